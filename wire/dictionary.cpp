@@ -1,11 +1,9 @@
 #include "wire/dictionary.hpp"
 
 #include <algorithm>
-#include <array>
 #include <bit>
+#include <functional>
 #include <limits>
-
-#include "wire/hash.hpp"
 
 namespace weir::wire {
 namespace {
@@ -26,8 +24,8 @@ class MetNames {
 
   [[nodiscard]] Answer add(std::uint32_t number) {
     constexpr int kTriesMax = 128;
-    const std::array<std::string_view, 1> parts{names_[number]};
-    const std::uint64_t hash = checksum_of(parts);
+    // The client library has this file, but not the hashes of hash.hpp.
+    const std::uint64_t hash = std::hash<std::string_view>{}(names_[number]);
     const auto tag = static_cast<std::uint32_t>(hash >> 32U);
     std::size_t place = static_cast<std::size_t>(hash) & (slots_.size() - 1);
     for (int tries = 0; tries < kTriesMax; ++tries) {

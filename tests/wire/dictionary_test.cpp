@@ -2,13 +2,11 @@
 
 #include <gtest/gtest.h>
 
-#include <array>
+#include <functional>
 #include <random>
 #include <set>
 #include <string>
 #include <vector>
-
-#include "wire/hash.hpp"
 
 namespace weir::wire {
 namespace {
@@ -33,8 +31,7 @@ TEST(Dictionary, DistinctHoldsForNamesWhoseHashesEndAlike) {
   std::vector<std::string> names;
   for (int i = 0; names.size() < 200; ++i) {
     std::string name = std::to_string(i);
-    const std::array<std::string_view, 1> parts{name};
-    if (checksum_of(parts) % 512 == 0) { names.push_back(std::move(name)); }
+    if (std::hash<std::string_view>{}(name) % 512 == 0) { names.push_back(std::move(name)); }
   }
   EXPECT_TRUE(are_distinct(names));
   names.back() = names.front();
