@@ -131,6 +131,12 @@ struct Client::Call {
     if (!last.problem) { last = Error{errc::unreachable, std::move(text), std::nullopt}; }
   }
 
+  /// The time that another round needs at least: as much as the last answer took. While it is certain that nothing was
+  /// done, it is no less than `way_back`, because an answer that comes too late would make the outcome unknown.
+  [[nodiscard]] milliseconds time_for_answer(milliseconds way_back) const {
+    return last.problem && !maybe_done ? std::max(answer_took, way_back) : answer_took;
+  }
+
   /// Returns the reason for the failure, and the members that did not answer.
   [[nodiscard]] Error reason() {
     if (last.problem) {
@@ -239,8 +245,9 @@ Result<HttpResponse> Client::send(const HttpRequest& request, Repeat repeat, std
     const bool round_done = call.attempts % members_.all().size() == 0;
     const auto pause = call.asked_pause ? *call.asked_pause : round_done ? call.pause : milliseconds(0);
     if (round_done) { call.pause = std::min(call.pause * 2, kPauseMax); }
-    // Once all were asked, ask again only if an answer that takes as long as the last one would still come in time.
-    if (Clock::now() + pause + (round_done ? call.answer_took : milliseconds(0)) >= call.deadline) { break; }
+    // Once all were asked, ask again only if the answer would still come in time.
+    const auto needed = round_done ? call.time_for_answer(std::min(kWayBack, options_.deadline / 4)) : milliseconds(0);
+    if (Clock::now() + pause + needed >= call.deadline) { break; }
     if (pause.count() > 0) { std::this_thread::sleep_for(pause); }
   }
   call.last.code =

@@ -167,10 +167,13 @@ export class Requests {
   async #repeat(request, span) {
     const {signal} = request.wishes;
     const tries = new Tries(request);
+    const wayBack = Math.min(kWayBackMs, span.left / 4);
     while (true) {
       const member = this.#members.pick((one) => tries.pauseOf(one));
       const pause = tries.pauseOf(member);
-      if (tries.count > 0 && pause >= span.left) throw tries.summary();
+      // An answer that comes too late would turn a refusal into an unknown outcome.
+      const needed = pause > 0 && tries.isRefused ? wayBack : 0;
+      if (tries.count > 0 && pause + needed >= span.left) throw tries.summary();
       await span.pause(pause);
       const tried = await this.#attempt(member, request, span);
       if (!(tried instanceof Failure)) return tried;

@@ -85,6 +85,11 @@ export class Tries {
     return Math.max(0, (this.#spared.get(member) ?? 0) - performance.now());
   }
 
+  /** Whether a broker has refused the request, and none may have carried it out. */
+  get isRefused() {
+    return !this.#isMaybeDone && this.#errors.some(({status}) => status);
+  }
+
   /** The error of a request that is not tried again. */
   summary() {
     const {method, context, repeat} = this.#request;

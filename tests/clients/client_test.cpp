@@ -3,10 +3,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
 
 #include "tests/clients/fake_broker.hpp"
-#include "tests/sanitized.hpp"
 
 namespace weir::client {
 namespace {
@@ -24,6 +24,8 @@ constexpr auto kDuplicate =
     R"({"topic":"orders/new","offset":42,"position":90213,"cursor":"e7.90213","id":"o-1001","time":"2026-11-20T22:50:01.123Z","duplicate":true})";
 constexpr auto kNoLeader =
     R"({"type":"urn:weir:problem:no-leader","title":"No leader at the moment","status":503,"detail":"2 of 3 members unreachable","retry_after_ms":1,"safe_to_retry":true})";
+constexpr auto kNoLeaderForASecond =
+    R"({"type":"urn:weir:problem:no-leader","title":"No leader at the moment","status":503,"detail":"2 of 3 members unreachable","retry_after_ms":1000,"safe_to_retry":true})";
 constexpr auto kUnknown =
     R"({"type":"urn:weir:problem:outcome-unknown","title":"Outcome unknown","status":504,"detail":"leader lost"})";
 
@@ -183,14 +185,27 @@ TEST(Publish, NoLeaderIsTriedAgainEvenWithoutId) {
 }
 
 TEST(Publish, NoLeaderUntilTheDeadlineSaysWhy) {
-  FakeBroker broker([](const FakeRequest&) { return FakeAnswer{.status = 503, .body = kNoLeader}; });
+  FakeBroker broker([](const FakeRequest&) { return FakeAnswer{.status = 503, .body = kNoLeaderForASecond}; });
   auto settings = options({broker.endpoint()});
-  settings.deadline = milliseconds(kSanitized ? 6'500 : 3'500);  // the last try comes almost a second before it
+  settings.deadline = milliseconds(1'999);  // the second try comes a second before it
   Client client(settings);
   const auto published = client.publish("orders/new", without_id());
   ASSERT_FALSE(published);
   EXPECT_EQ(published.error().code, errc::unreachable);
   EXPECT_THAT(published.error().text, HasSubstr("2 of 3 members unreachable"));
+}
+
+// Its answer would be lost, and "nothing was stored" would turn into "unknown".
+TEST(Publish, NoTryBeginsJustBeforeTheDeadline) {
+  FakeBroker broker([](const FakeRequest&) { return FakeAnswer{.status = 503, .body = kNoLeader}; });
+  auto settings = options({broker.endpoint()});
+  settings.deadline = milliseconds(1'000);
+  EXPECT_FALSE(Client(settings).publish("orders/new", without_id()));
+  // A try allows the broker half of the time that is left, or more.
+  const auto is_late = [](const FakeRequest& request) {
+    return std::stoi(request.target.substr(request.target.rfind('=') + 1)) < 100;
+  };
+  EXPECT_LE(std::ranges::count_if(broker.requests(), is_late), 1) << "a busy machine may delay the last one";
 }
 
 TEST(Publish, HungMemberIsLeftAtItsTimeout) {

@@ -56,6 +56,13 @@ test("a pause beyond the deadline is not waited for", async (t) => {
   assert.equal(server.asked.length, 1);
 });
 
+test("no try begins just before the deadline", async (t) => {
+  const server = await startServer(t, (response) =>
+    refuse(response, 503, "no-leader", {safe_to_retry: true, retry_after_ms: 1_750}));
+  await assert.rejects(connect({servers: server.address, deadline: 2_000}).publish("a", 1), {code: "no-leader"});
+  assert.equal(server.asked.length, 1);
+});
+
 test("pauses grow", async (t) => {
   const server = await startServer(t, (response) => refuse(response, 503, "no-leader", {safe_to_retry: true}));
   // If the time is up during a try, its outcome is unknown.

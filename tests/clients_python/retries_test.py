@@ -88,6 +88,12 @@ class Retries(unittest.TestCase):
         self.assertEqual((caught.exception.code, caught.exception.safe_to_retry), ("http-429", True))
         self.assertLess(time.monotonic() - began, 5)
 
+    def test_no_try_begins_just_before_the_deadline(self):
+        server = self.server(lambda call: call.problem(503, "no-leader", True, retry_after_ms=1750))
+        with self.assertRaises(weir.WeirError) as caught:
+            self.client(server, timeout=2).publish("orders/new", 1)
+        self.assertEqual((caught.exception.code, len(server.asked())), ("no-leader", 1))
+
     def test_pauses_grow_and_the_deadline_ends_them(self):
         server = self.server(lambda call: call.problem(503, "overloaded", True))
         began = time.monotonic()

@@ -13,13 +13,11 @@ from weir.events import OutgoingEvent, Published, encode
 from weir.members import Members
 from weir.settings import Settings
 from weir.transport import ANSWER_S, CONNECT_S, Answer, NoAnswer, NotSent, Request, Response, Transport, whole
-from weir.tries import Tries
+from weir.tries import WAY_BACK_S, Tries
 
 T = TypeVar("T")
 
 CLUSTER = Request("GET", "/v1/cluster")
-# The time reserved for the way back when a broker waited for a leader as long as it was told to.
-WAY_BACK_S = 0.25
 # Members that redirect to each other show that an election is under way. After this many redirections, a request pauses
 # as after a failure.
 REDIRECTIONS_MAX = 4

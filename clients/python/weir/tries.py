@@ -11,6 +11,8 @@ from weir.transport import Answer, Request
 # and doubles each time. Half of it is left to chance, so that clients do not return all at once.
 PAUSE_MIN_S = 0.05
 PAUSE_MAX_S = 1.0
+# The time reserved for the way back when a broker waited for a leader as long as it was told to.
+WAY_BACK_S = 0.25
 # These concern one server: the next one may take the request at once.
 ELSEWHERE = ("draining", "unfit")
 # The answer may have been lost behind the server that sent one of these.
@@ -35,6 +37,7 @@ class Tries:
     def begin(self, timeout_s: float) -> None:
         """Lets the time for all tries begin now."""
         self._end = time.monotonic() + timeout_s
+        self._way_back_s = min(WAY_BACK_S, timeout_s / 4)
 
     @property
     def moved(self) -> bool:
@@ -83,7 +86,9 @@ class Tries:
         if pause_s or self._failed % len(self._members.all) == 0:
             pause_s += random.uniform(self._pause_s / 2, self._pause_s)
             self._pause_s = min(self._pause_s * 2, PAUSE_MAX_S)
-        if pause_s >= self.left_s:
+        # An answer that comes too late would turn a refusal into an unknown outcome.
+        was_refused = pause_s > 0 and self._refusal is not None and not self._may_be_done
+        if pause_s + (self._way_back_s if was_refused else 0.0) >= self.left_s:
             raise self.given_up()
         self.server = self._members.after(self.server)
         return pause_s
