@@ -205,7 +205,7 @@ class Broker:
 
 
 class Cluster:
-    """`with Cluster(3) as cluster:` starts three brokers and waits for a leader."""
+    """`with Cluster(3) as cluster:` starts three brokers and waits until they serve every kind of request."""
 
     def __init__(self, count=3, start=True):
         self.folder = Path(tempfile.mkdtemp(prefix="weir-test-"))
@@ -218,6 +218,7 @@ class Cluster:
             try:
                 self.start_all()
                 self.wait_for_leader()
+                self.wait_for_level()
             except BaseException:
                 self.__exit__(*sys.exc_info())
                 raise
@@ -309,6 +310,14 @@ class Cluster:
 
     def wait_for_leader(self, among=None, bound_s=LEADER_BOUND_S):
         return wait_until(lambda: self.agreed_leader(among), bound_s, "one leader that all know")
+
+    def wait_for_level(self):
+        """A new cluster takes what only this release knows once all members have said that they know it."""
+
+        def raised():
+            return all(state and state["level"] > 1 for state in map(Broker.status, self.running()))
+
+        wait_until(raised, LEADER_BOUND_S, "the newest feature level on every node")
 
     def make_leader(self, broker):
         """Has leadership handed over until `broker` leads."""

@@ -140,10 +140,7 @@ class Ids(unittest.TestCase):
                 answer = broker.client.request(method, f"/v1/ids/{TOPIC}?{query}")
                 return answer.status, answer.json()
 
-            cluster.wait_for_leader()
             first, second, third = cluster
-            # A new cluster knows of owners as soon as all its members have said that they do.
-            wait_until(lambda: all(broker.status()["level"] > 1 for broker in cluster), 10, "the newest level")
             status, claimed = ask(first, "PUT", "mail-1", "w1", "5m")
             self.assertEqual((status, claimed["state"], claimed["owner"]), (201, "claimed", "w1"))
             for broker in cluster:
@@ -172,7 +169,6 @@ class Ids(unittest.TestCase):
 
     def test_a_sender_that_can_only_set_a_url(self):
         with Cluster(3) as cluster:
-            cluster.wait_for_leader()
             path = "/v1/events/hooks"
             settings = '{"id_from":"header:X-Delivery","keep":"x-event"}'
             created = cluster.follower().client.request("PUT", "/v1/topics/hooks", settings)
@@ -260,6 +256,15 @@ class IdsOnDisk(unittest.TestCase):
         changed = [{**self.batch(3)[0], "data": "something else"}]
         self.assertEqual(broker.client.publish_lines(TOPIC, changed).status, 422)
 
+    def wait_for_ids_on_disk(self, broker, more_than):
+        """Ids move after a checkpoint, unless others are still on their way. Repeats bring another checkpoint."""
+
+        def moved():
+            self.assertEqual(broker.client.publish_lines(TOPIC, self.batch(0)).status, 200)
+            return broker.metric("weir_id_runs_ids") > more_than
+
+        wait_until(moved, 30, f"ids of {broker.name} are on its disk", every_s=0.05)
+
     def test_they_are_known_by_every_node_after_every_start(self):
         with Cluster(3, start=False) as cluster:
             for broker in cluster:
@@ -271,11 +276,7 @@ class IdsOnDisk(unittest.TestCase):
             stored = self.BATCH * self.BATCHES
             cluster.wait_for_position(stored)
             for broker in cluster:
-                wait_until(
-                    lambda broker=broker: broker.metric("weir_id_runs_ids") > stored // 2,
-                    30,
-                    f"ids of {broker.name} are on its disk",
-                )
+                self.wait_for_ids_on_disk(broker, stored // 2)
             self.check_all_known(cluster.follower())
             for broker in cluster:
                 broker.kill()
@@ -287,7 +288,7 @@ class IdsOnDisk(unittest.TestCase):
             wiped.wipe()
             wiped.start()
             cluster.wait_for_position(stored)
-            wait_until(lambda: wiped.metric("weir_id_runs_ids") > 0, 30, "ids of the new one are on its disk")
+            self.wait_for_ids_on_disk(wiped, 0)
             self.check_all_known(wiped)
             for broker in cluster:
                 self.assertEqual(broker.status()["position"], stored, "nothing was stored twice")
