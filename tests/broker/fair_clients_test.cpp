@@ -77,6 +77,7 @@ TEST_F(Crowded, Fault59AGreedyClientLeavesRoomForAModestOne) {
   const auto modest = begin_publish(broker, "modest");
   const Reply greedy = refusal_beside_others();
   EXPECT_EQ(greedy.status, 429U) << greedy.body;
+  EXPECT_TRUE(greedy.head.starts_with("HTTP/1.1 429 Too Many Requests\r\n")) << greedy.head;
   EXPECT_GE(std::stoi(greedy.header("retry-after")), 1);
   EXPECT_TRUE(greedy.body.contains("urn:weir:problem:quota")) << greedy.body;
   EXPECT_GT(std::stoull(member(greedy.body, "share_bytes")), kBodyBytes);

@@ -101,7 +101,7 @@ Response& Response::add_header(std::string_view name, std::string_view value) {
 }
 
 std::string_view reason_phrase(unsigned status) {
-  constexpr std::array<std::pair<unsigned, std::string_view>, 32> kReasons = {{
+  constexpr std::array<std::pair<unsigned, std::string_view>, 33> kReasons = {{
       {100, "Continue"},
       {101, "Switching Protocols"},
       {200, "OK"},
@@ -127,6 +127,7 @@ std::string_view reason_phrase(unsigned status) {
       {417, "Expectation Failed"},
       {422, "Unprocessable Content"},
       {426, "Upgrade Required"},
+      {429, "Too Many Requests"},
       {431, "Request Header Fields Too Large"},
       {500, "Internal Server Error"},
       {501, "Not Implemented"},
