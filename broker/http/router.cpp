@@ -88,6 +88,7 @@ constexpr std::array kRoot = {Rule{Method::get, Route::root, Needs::nothing},
 constexpr std::array kConsole = {Rule{Method::get, Route::console, Needs::nothing},
                                  Rule{Method::head, Route::console, Needs::nothing}};
 
+/// The first one that matches counts.
 constexpr std::array kPlaces = {
     Place{"/v1/events", false, kEventsQuery},
     Place{"/v1/events/", true, kEvents},
@@ -95,11 +96,11 @@ constexpr std::array kPlaces = {
     Place{"/v1/topics", false, kTopics},
     Place{"/v1/topics/", true, kTopic},
     Place{"/v1/groups", false, kGroups},
-    Place{"/v1/groups/", true, kGroup},
     Place{"/v1/groups/", true, kGroupClaim, "/claim"},
     Place{"/v1/groups/", true, kGroupCommit, "/commit"},
     Place{"/v1/groups/", true, kGroupRenew, "/renew"},
     Place{"/v1/groups/", true, kGroupNack, "/nack"},
+    Place{"/v1/groups/", true, kGroup},
     Place{"/v1/batch", false, kBatch},
     Place{"/v1/cluster", false, kCluster},
     Place{"/v1/cluster/members", false, kMembers},
@@ -125,11 +126,8 @@ constexpr std::array kPlaces = {
 };
 
 const Place* find_place(std::string_view path) {
-  const Place* best = nullptr;
-  for (const Place& place : kPlaces) {
-    if (place.matches(path) && (best == nullptr || place.size() > best->size())) { best = &place; }
-  }
-  return best;
+  const auto* const found = std::ranges::find_if(kPlaces, [path](const Place& place) { return place.matches(path); });
+  return found == kPlaces.end() ? nullptr : found;
 }
 
 std::string allowed(const Place& place) {

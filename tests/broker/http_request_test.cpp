@@ -55,6 +55,13 @@ TEST(Router, KnowsItsRoutes) {
   EXPECT_EQ(routed(Method::get, "/"), "root");
 }
 
+TEST(Router, NoRuleHidesAnother) {
+  for (const RouteRule& rule : all_routes()) {
+    const std::string path = std::string(rule.path) + (rule.takes_name ? "x" : "") + std::string(rule.end);
+    EXPECT_EQ(routed(rule.method, path), std::string(to_string(rule.route)) + (rule.takes_name ? " x" : "")) << path;
+  }
+}
+
 TEST(Router, NamesWhatIsWrong) {
   EXPECT_EQ(routed(Method::get, "/v1/events/a/"), "400");
   EXPECT_EQ(routed(Method::get, "/v1/events/"), "400");

@@ -13,7 +13,7 @@ std::string_view without_port(std::string_view host) {
 
 bool is_loopback_ipv4(std::string_view host) {
   return host.starts_with("127.") && std::ranges::count(host, '.') == 3 &&
-         host.find_first_not_of("0123456789.") == std::string_view::npos;
+         std::ranges::all_of(host, [](char c) { return c == '.' || (c >= '0' && c <= '9'); });
 }
 
 }  // namespace

@@ -54,8 +54,11 @@ bool has_folded_line(std::string_view head) {
 }
 
 bool is_host(std::string_view host) {
-  return std::ranges::all_of(
-      host, [](char c) { return c > 0x20 && c < 0x7f && !std::string_view("/\\@?#\"<>,;").contains(c); });
+  constexpr std::string_view kRefused = "/\\@?#\"<>,;";
+  return std::ranges::all_of(host, [kRefused](char c) {
+    const bool is_usual = (c >= '0' && c <= ':') || (c >= 'a' && c <= 'z') || c == '.';  // spares the search
+    return is_usual || (c > 0x20 && c < 0x7f && !kRefused.contains(c));
+  });
 }
 
 /// Splits off the authority of a target in absolute form, which overrides Host (RFC 9112 §3.2.2).

@@ -181,7 +181,8 @@ void JsonObject::name(std::string_view name) {
   first_ = false;
   out_ += '"';
   out_ += name;
-  out_ += "\":";
+  out_ += '"';
+  out_ += ':';
 }
 
 JsonObject& JsonObject::text(std::string_view name, std::string_view value) {
