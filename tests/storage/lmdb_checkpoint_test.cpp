@@ -161,7 +161,9 @@ TEST_F(LmdbCheckpoints, WhatWasBeingWrittenWhenTheProcessEndedIsRemoved) {
 TEST_F(LmdbCheckpoints, FAULTS42_ASaveWithoutRoomChangesNothing) {
   grow(*store_, 1, 12, 100);
   save(10);
+  store_.reset();  // a child would inherit the locks that its thread holds, but not the thread
   const int status = status_of_child([&] {
+    store_ = open(data_).value();
     signal(SIGXFSZ, SIG_IGN);
     const rlimit small{.rlim_cur = 3'000, .rlim_max = RLIM_INFINITY};
     ASSERT_EQ(setrlimit(RLIMIT_FSIZE, &small), 0);
