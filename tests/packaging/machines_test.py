@@ -17,7 +17,7 @@ from machines import ROOT, Machine, prepare
 from repack import repack
 
 from cluster import wait_until
-from network import enter_network, ip
+from network import enter_network, ip, is_inside
 
 PAGE = (ROOT / "docs/operating.md").read_text()
 BRIDGE = "machines"
@@ -31,14 +31,19 @@ def blocks(heading, kind="sh"):
     return re.findall(rf"```{kind}\n(.*?)```", re.split(r"\n##+ ", section)[0], re.S)
 
 
+def put_packages(folder):
+    """Puts the packages that the machines install into a folder, and returns their files."""
+    packages = [Path(shutil.copy(os.environ["WEIR_PACKAGE"], folder / "weir.deb"))]
+    if released := os.environ.get("WEIR_RELEASED_BINARY"):
+        packages.append(repack(released, "0.0.1", packages[0]).rename(folder / "released.deb"))
+    return packages
+
+
 def setUpModule():
     global media
     media = Path(tempfile.mkdtemp(prefix="weir-media-"))
     unittest.addModuleCleanup(shutil.rmtree, media)
-    packages = [Path(shutil.copy(os.environ["WEIR_PACKAGE"], media / "weir.deb"))]
-    if released := os.environ.get("WEIR_RELEASED_BINARY"):
-        packages.append(repack(released, "0.0.1", packages[0]).rename(media / "released.deb"))
-    prepare(packages, "curl", "openssl")
+    put_packages(media)
     ip("link", "add", BRIDGE, "type", "bridge")
     ip("link", "set", BRIDGE, "up")
 
@@ -158,5 +163,9 @@ class ThreeMachines(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    # Nothing can be fetched from within the test's own network.
+    if not is_inside():
+        with tempfile.TemporaryDirectory() as folder:
+            prepare(put_packages(Path(folder)), "curl", "openssl")
     enter_network()
     unittest.main(verbosity=2)
