@@ -49,7 +49,7 @@ function(weir_starts_brokers test)
   set_tests_properties(${test} PROPERTIES COST ${cost} RUN_SERIAL ${is_alone})
   if(NOT is_alone)
     set_tests_properties(${test} PROPERTIES ENVIRONMENT_MODIFICATION
-                         "WEIR_ELECTION_TIMEOUT_MIN_MS=set:1s;WEIR_ELECTION_TIMEOUT_MAX_MS=set:2s")
+                         "WEIR_ELECTION_TIMEOUT_MIN_MS=set:1000;WEIR_ELECTION_TIMEOUT_MAX_MS=set:2000")
   endif()
 endfunction()
 
