@@ -75,6 +75,8 @@ class Build(unittest.TestCase):
         # The image for arm64 has the same libraries as the one for this machine.
         libraries = re.findall(r"\blib[\w.+-]+", run("dpkg-deb", "--field", package, "Depends"))
         self.assertIn("libssl3", libraries)
+        # libspdlog1.10 provides this name, which says with which fmt it was built.
+        libraries = [re.sub(r"-fmt\d+$", "", name) for name in libraries]
         installed = (ROOT / "docker/Dockerfile").read_text().split("FROM debian:12-slim")[1]
         self.assertEqual(set(libraries) - set(re.findall(r"\blib[\w.+-]+", installed)), set())
 

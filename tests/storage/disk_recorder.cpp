@@ -326,7 +326,7 @@ int fallocate(int file, int mode, off_t offset, off_t size) {
 
 int rename(const char* from, const char* to) noexcept {
   weir::storage::DiskRecorder::note_replaced(to);
-  const int done = static_cast<int>(syscall(SYS_rename, from, to));
+  const int done = static_cast<int>(syscall(SYS_renameat, AT_FDCWD, from, AT_FDCWD, to));
   if (done == 0) { weir::storage::DiskRecorder::note_rename(from, to); }
   return done;
 }
@@ -339,6 +339,6 @@ int unlinkat(int folder, const char* path, int flags) noexcept {
 
 int unlink(const char* path) noexcept {
   weir::storage::DiskRecorder::note_unlink(path);
-  return static_cast<int>(syscall(SYS_unlink, path));
+  return static_cast<int>(syscall(SYS_unlinkat, AT_FDCWD, path, 0));
 }
 }

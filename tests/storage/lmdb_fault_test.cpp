@@ -174,7 +174,6 @@ TEST_F(LmdbFaults, AFolderWhoseCreationFailedIsMadeAnew) {
 TEST_F(LmdbFaults, FAULTS42_ADiskThatIsFullToAnyPageKillsNobody) {
   constexpr std::size_t kPageBytes = 4096;
   constexpr std::size_t kDiskPages = 64;
-  constexpr int kNotTried = 77;
   const std::string disk = folder_ / "disk";
   std::filesystem::create_directory(disk);
   const auto try_with = [&disk](std::size_t free_pages) {
@@ -337,19 +336,16 @@ TEST_F(LmdbFaults, FAULTS54_AFolderThatCannotBeWrittenIsRefused) {
   std::filesystem::permissions(data_, std::filesystem::perms(0555));
   const int status = status_of_child([&] {
     // Permissions do not bind root.
-    if (getuid() == 0) {
-      ASSERT_EQ(setgroups(0, nullptr), 0);
-      ASSERT_EQ(setgid(65534), 0);
-      ASSERT_EQ(setuid(65534), 0);
-    }
+    if (getuid() == 0 && (setgroups(0, nullptr) != 0 || setgid(65534) != 0 || setuid(65534) != 0)) { _exit(kNotTried); }
     for (const std::string& path : {data_, folder_ / "data/inner", folder_ / "../no-such-parent/data"}) {
       const auto store = open_lmdb(path);
       ASSERT_FALSE(store.has_value()) << path;
       EXPECT_EQ(store.error().code, Errc::setup) << store.error().text;
     }
   });
-  EXPECT_EQ(status, 0);
   std::filesystem::permissions(data_, std::filesystem::perms(0700));
+  if (WIFEXITED(status) && WEXITSTATUS(status) == kNotTried) { GTEST_SKIP() << "root is the only user here"; }
+  EXPECT_EQ(status, 0);
 }
 
 TEST_F(LmdbFaults, ANodeNeedsAName) {

@@ -204,6 +204,9 @@ inline void poke(const std::string& path, std::size_t offset, std::string_view b
   ::close(file);
 }
 
+/// The exit code of a child for which this machine does not allow what the test needs.
+inline constexpr int kNotTried = 77;
+
 /// Runs `body` in a child, where a crash is only a status; its gtest failures make the status non-zero.
 inline int status_of_child(const std::function<void()>& body) {
   std::cout.flush();
