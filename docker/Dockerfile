@@ -45,9 +45,7 @@ VOLUME /var/lib/weir
 # 7400: programs and people; 7401: the other brokers.
 EXPOSE 7400 7401
 STOPSIGNAL SIGTERM
-# A port that speaks HTTPS answers this with 400, and is alive, too.
-HEALTHCHECK --interval=5s --timeout=3s --start-period=10s --retries=3 \
-  CMD ["bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/7400; printf 'GET /healthz HTTP/1.1\\r\\nHost: localhost\\r\\nConnection: close\\r\\n\\r\\n' >&3; head -n 1 <&3 | grep -qE ' (200|400) '"]
+HEALTHCHECK --interval=5s --timeout=3s --start-period=10s --retries=3 CMD ["weir", "health"]
 # Other containers and published ports do not reach a container's loopback.
 ENV WEIR_DATA=/var/lib/weir WEIR_HTTP=0.0.0.0:7400
 ENTRYPOINT ["weir"]

@@ -38,7 +38,7 @@ add_custom_command(
   OUTPUT ${texts}/weir.toml ${texts}/weir.bash ${texts}/weir.1.gz ${texts}/weir.toml.5.gz
   COMMAND ${CMAKE_COMMAND} -E env PYTHONDONTWRITEBYTECODE=1 $<TARGET_FILE:Python3::Interpreter>
           ${CMAKE_CURRENT_SOURCE_DIR}/make_texts.py $<TARGET_FILE:weir> ${texts}
-  DEPENDS weir ${scripts} completion.bash
+  DEPENDS weir ${scripts}
   VERBATIM)
 add_custom_target(weir_texts ALL DEPENDS ${texts}/weir.toml)
 install(FILES ${texts}/weir.1.gz DESTINATION share/man/man1 COMPONENT broker)

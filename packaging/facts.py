@@ -17,15 +17,6 @@ class Entry:
     spec: str
     lines: list[str]
 
-    @property
-    def names(self) -> list[str]:
-        return self.spec.split(" ")[0].split(",")
-
-    @property
-    def choices(self) -> list[str]:
-        found = re.search(r"\{(.+)\}", self.spec)
-        return found[1].split(",") if found else []
-
 
 @dataclass
 class Command:
@@ -61,12 +52,6 @@ class Setting:
         found = re.fullmatch(r"`([^`]+)`", self.preset)
         is_a_value = found and not re.fullmatch(r"[a-z]+\.[a-z_]+", found[1])  # not the name of another setting
         return found[1] if found and is_a_value else None
-
-    @property
-    def choices(self) -> list[str]:
-        """All values, if there are only a few."""
-        words = re.findall(r"`([^`]+)`", self.values)
-        return words if re.sub(r"`[^`]+`|,|\bor\b|\s", "", self.values) == "" else []
 
 
 def ask(binary: Path, *words: str) -> str:

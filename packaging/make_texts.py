@@ -9,7 +9,6 @@ import gzip
 import sys
 from pathlib import Path
 
-from completion import completion
 from facts import ask, commands, section_text, settings
 from manual import command_page, settings_page
 from settings_file import settings_file
@@ -25,7 +24,7 @@ def main() -> int:
     values = section_text(binary, "How values are written")
     folder.mkdir(parents=True, exist_ok=True)
     (folder / "weir.toml").write_text(settings_file(all_settings))
-    (folder / "weir.bash").write_text(completion(all_commands, all_settings))
+    (folder / "weir.bash").write_text(ask(binary, "completion", "bash"))
     # Manual pages are installed compressed. Without a time, the same text makes the same file.
     (folder / "weir.1.gz").write_bytes(gzip.compress(command_page(all_commands, version).encode(), mtime=0))
     (folder / "weir.toml.5.gz").write_bytes(

@@ -8,11 +8,12 @@
 #include <vector>
 
 #include "clients/cli/backup.hpp"
+#include "clients/cli/completion.hpp"
 #include "clients/cli/dev.hpp"
 #include "clients/cli/doctor.hpp"
 #include "clients/cli/group.hpp"
+#include "clients/cli/health.hpp"
 #include "clients/cli/invocation.hpp"
-#include "clients/cli/later.hpp"
 #include "clients/cli/members.hpp"
 #include "clients/cli/pub.hpp"
 #include "clients/cli/raft.hpp"
@@ -69,7 +70,8 @@ void add_verbs(CLI::App& root, Command& command, const ServerCommands& server) {
   add_tokens(add_parent(root, "token", "Tokens: who may do what"), command.invocation, command.tokens);
   add_secrets(add_parent(root, "secret", "The secret that members share"), command.exit_code);
   add_doctor(root, command.invocation, command.doctor, server);
-  add_later(root, command.exit_code);
+  add_health(root, command.exit_code);
+  add_completion(root);
   root.add_subcommand("version", "Print the version")->callback([] { print_data("weir " WEIR_VERSION "\n"); });
 }
 

@@ -146,11 +146,10 @@ TEST(CommandLine, ExitCodesTellWhatHappened) {
   EXPECT_EQ(refused.err, "weir: t: Bad\\x1b[31m name: t\n") << "what a server says is escaped";
 }
 
-TEST(CommandLine, VersionAndLaterVerbs) {
+TEST(CommandLine, VersionAndCompletion) {
   EXPECT_THAT(run_cli({"version"}).out, MatchesRegex("weir [0-9]+\\.[0-9]+\\.[0-9]+\n"));
-  const auto completion = run_cli({"completion"});
-  EXPECT_EQ(completion.code, 2);
-  EXPECT_EQ(completion.err, "weir: 'completion' comes with a later release\n");
+  EXPECT_THAT(run_cli({"completion", "bash"}).out, testing::HasSubstr("['weir topic rm']='topic ls'"));
+  EXPECT_EQ(run_cli({"completion", "csh"}).code, 2);
 }
 
 std::string event(std::uint64_t position, const std::string& rest) {

@@ -176,9 +176,9 @@ bench sub --events 1                              401     401    401      403   
 bench e2e --events 1 --warm-up 0                  401     401    401      403        403     403     0
 bench fanout --events 1 --warm-up 0 --readers 1   401     401    401      403        403     403     0
 """
-# These ask no broker, come with a later release, or say themselves what a token lacks (doctor).
+# These ask no broker, need no token (health), or say themselves what a token lacks (doctor).
 LOCAL_COMMANDS = {"serve", "restore", "recover", "storage check", "storage dump", "config show", "config reference"}
-LOCAL_COMMANDS |= {"secret create", "dev kill", "version", "doctor", "completion"}
+LOCAL_COMMANDS |= {"secret create", "dev kill", "version", "doctor", "health", "completion"}
 
 
 # Paths that look open, or like none, and mean /v1/tokens to whoever cleans them up (FAULTS 105).

@@ -9,12 +9,13 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from functools import partial
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/cluster"))
 from broker_client import BrokerClient  # noqa: E402  (the path comes first)
-from cluster import Cluster  # noqa: E402
+from cluster import Cluster, wait_until  # noqa: E402
 from secrets_in_output import new_token  # noqa: E402
 
 DOCKERFILE = ROOT / "docker" / "Dockerfile"
@@ -120,13 +121,25 @@ class Docker(unittest.TestCase):
         for name in re.findall(r"--preset (\S+)", " ".join(steps)):
             self.assertIn(name, [preset["name"] for preset in presets])
 
-    def test_the_health_check_is_a_command_that_finds_nobody_here(self):
+    def test_the_health_check_needs_no_credentials_and_fails_once_the_broker_hangs_or_is_gone(self):
         (check,) = of_kind("HEALTHCHECK")
-        command = json.loads(check[check.index("[") :])
-        self.assertEqual(command[:2], ["bash", "-c"])
-        done = subprocess.run(["bash", "-n", "-c", command[2]], capture_output=True, timeout=20, check=False)
-        self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertIn("/healthz", command[2])
+        program, *words = json.loads(check[check.index("[") :])
+        self.assertEqual(program, "weir")
+        for encrypted in (False, True):
+            with self.subTest(encrypted=encrypted), Cluster(1, start=False) as cluster:
+                (broker,) = cluster
+                if encrypted:
+                    key, certificate = cluster.folder / "weir.key", cluster.folder / "weir.pem"
+                    make = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=weir".split()
+                    subprocess.run([*make, "-keyout", key, "-out", certificate], capture_output=True, check=True)
+                    broker.extra = ["--http-tls-cert", str(certificate), "--http-tls-key", str(key)]
+                ask = partial(weir, *words, broker.http_address, variables={})
+                broker.start()
+                wait_until(lambda ask=ask: ask()[0] == 0, 30, "the broker is found healthy", every_s=0.05)
+                broker.freeze()
+                self.assertEqual(ask()[0], 3)
+                broker.kill()
+                self.assertEqual(ask()[0], 3)
 
     def test_variables_are_settings_of_serve(self):
         reference = weir("config", "reference", variables={})[1]

@@ -1,4 +1,4 @@
-# Completes the commands of weir. The tables above come from `weir --help`.
+# Completes the commands of weir. `weir completion bash` prints the tables before this script.
 
 # Prints the names that a command lists: those at the start of its JSON lines. The options say whom to ask.
 _weir_listed() {

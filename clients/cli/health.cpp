@@ -1,0 +1,47 @@
+#include "clients/cli/health.hpp"
+
+#include <CLI/App.hpp>
+#include <CLI/Config.hpp>
+#include <CLI/Formatter.hpp>
+#include <chrono>
+#include <memory>
+#include <string>
+
+#include "clients/cli/invocation.hpp"
+#include "clients/cli/text_format.hpp"
+#include "clients/cpp/http.hpp"
+
+namespace weir::cli {
+namespace {
+
+/// Less than container engines usually allow a check, so that they get to show the reason.
+constexpr std::chrono::seconds kHealthTimeout{2};
+
+ExitCode run_health(const std::string& address) {
+  auto endpoint = client::parse_endpoint(address);
+  if (!endpoint) { return report(endpoint.error()); }
+  // A port that speaks HTTPS says so in plain HTTP, from the thread that would have answered.
+  endpoint->is_tls = false;
+  const auto answer =
+      client::HttpConnection(*endpoint).exchange({.target = "/healthz"}, client::Clock::now() + kHealthTimeout);
+  if (!answer) {
+    say("weir: " + escape(answer.error().text));
+    return ExitCode::unreachable;
+  }
+  if (answer->status != 200 && !(answer->status == 400 && answer->body.contains("this port speaks HTTPS"))) {
+    return refuse(escape(endpoint->address()) + " answers /healthz with " + std::to_string(answer->status));
+  }
+  print_data("ok\n");
+  return ExitCode::ok;
+}
+
+}  // namespace
+
+void add_health(CLI::App& root, ExitCode& exit_code) {
+  auto* verb = root.add_subcommand("health", "Check that one broker responds; needs no credentials");
+  const auto address = std::make_shared<std::string>("127.0.0.1:7400");
+  verb->add_option("ADDRESS", *address, "Where it listens for clients; default: 127.0.0.1:7400");
+  verb->callback([address, &exit_code] { exit_code = run_health(*address); });
+}
+
+}  // namespace weir::cli
