@@ -42,6 +42,11 @@ struct CompletionTables {
   BashTable choices{"choices"};
 };
 
+/// The key of what is typed behind `path`.
+std::string followed_by(const std::string& path, const std::string& word) {
+  return path + ' ' + word;
+}
+
 /// All values of an option, if its help lists them: as `TEXT:{a,b}`, or for a setting as `Values: a, b or c`.
 std::vector<std::string> choices_of(const CLI::Option& option) {
   const std::string type = option.get_type_name();
@@ -77,7 +82,7 @@ void add_options_to(CompletionTables& tables, const CLI::App& verb, const std::s
     if (option->get_group().empty()) { continue; }  // hidden
     const auto add = [&](const std::string& name) {
       names.push_back(name);
-      tables.choices.add(path + ' ' + name, choices_of(*option));
+      tables.choices.add(followed_by(path, name), choices_of(*option));
     };
     for (const std::string& name : option->get_snames()) { add("-" + name); }
     for (const std::string& name : option->get_lnames()) { add("--" + name); }
@@ -94,7 +99,7 @@ std::string bash_completion(const CLI::App& root) {
     std::vector<std::string> words;
     for (const CLI::App* below : verb->get_subcommands([](const CLI::App* one) { return !one->get_group().empty(); })) {
       words.push_back(below->get_name());
-      open.emplace_back(below, path + ' ' + below->get_name());
+      open.emplace_back(below, followed_by(path, below->get_name()));
     }
     tables.words.add(path, words);
     tables.listings.add(path, listing_of(*verb));
