@@ -114,6 +114,39 @@ TEST_F(Coalescing, GathersWhatArrivesWhileTheDiskIsAtWork) {
   EXPECT_EQ(entry->publish()->event_count(), 3U);
 }
 
+TEST_F(Coalescing, AFullEntryQueuesBehindTheOneThatIsBeingWrittenButNoThird) {
+  const Request half{.events = {{.body = std::string(600'000, 'x')}}};
+  submit({.events = {{}}});
+  flush();
+  submit(half);
+  EXPECT_FALSE(flush()) << "more may come";
+  for (int i = 0; i < 3; ++i) { submit(half); }
+  EXPECT_TRUE(flush());
+  EXPECT_FALSE(flush());
+  EXPECT_THAT(disk.writes, SizeIs(2));
+  settle();
+  EXPECT_TRUE(flush());
+  EXPECT_TRUE(flush());
+  settle();
+  EXPECT_TRUE(flush());
+  submit({.events = {{}}});
+  EXPECT_FALSE(flush()) << "what was proposed no longer counts";
+}
+
+TEST_F(Coalescing, WritesThatHaveLeftFillNoEntry) {
+  const Request full{.events = {{.body = std::string(600'000, 'x')}, {.body = std::string(600'000, 'y')}}};
+  submit({.events = {{}}}, 60'000);
+  flush();
+  submit(full, 1);
+  coalescer.expire(clock.steady + 1'000);
+  submit({.events = {{}}});
+  EXPECT_FALSE(flush()) << "it has expired";
+  submit(full);
+  coalescer.leadership_lost();
+  submit({.events = {{}}});
+  EXPECT_FALSE(flush()) << "it was given back";
+}
+
 TEST_F(Coalescing, StampsLogTime) {
   submit({.events = {{}}});
   flush();

@@ -78,8 +78,8 @@ class Replica {
 
   [[nodiscard]] const raft::Raft& raft() const { return *raft_; }
   [[nodiscard]] bool leads() const { return !stopped_ && raft_ && raft_->role() == raft::Role::leader; }
-  /// All entries in the log are on this node's disk.
-  [[nodiscard]] bool disk_idle() const { return raft_->durable_index() == raft_->last_index(); }
+  /// How many entries of the log are not on this node's disk yet.
+  [[nodiscard]] std::uint64_t entries_unwritten() const { return raft_->last_index() - raft_->durable_index(); }
   [[nodiscard]] std::uint64_t disk_writes() const { return disk_writes_; }
   [[nodiscard]] std::uint64_t disk_write_us() const { return disk_write_us_; }
   /// The 99th percentile of the latest writes, or the duration of the current one if that is longer.

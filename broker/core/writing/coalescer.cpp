@@ -43,6 +43,12 @@ class TopicCount {
   std::bitset<8192> met_;
 };
 
+[[nodiscard]] std::size_t bytes_of_jobs(const std::vector<WriteJob>& jobs) {
+  std::size_t bytes = 0;
+  for (const WriteJob& job : jobs) { bytes += job.bytes(); }
+  return bytes;
+}
+
 void answer_unknown(WriteJob& job, const std::string& why) {
   job.refuse(wire::RefusalKind::outcome_unknown, why + "; it may or may not be stored");
 }
@@ -53,11 +59,19 @@ Coalescer::Coalescer(Replica& replica, LogTime& log_time, Clock& clock, Hooks ho
     : replica_(replica), log_time_(log_time), clock_(clock), hooks_(std::move(hooks)) {}
 
 void Coalescer::submit(WriteJob job) {
+  waiting_bytes_ += job.bytes();
   waiting_.push_back(std::move(job));
 }
 
+/// Waiting for the disk fills the next entry. One that is full gains nothing by it, and the disk would be idle while it
+/// is encoded. So it may queue behind the one that is being written.
+bool Coalescer::is_time_to_propose() const {
+  if (waiting_.empty() || !replica_.leads()) { return false; }
+  return replica_.entries_unwritten() <= (waiting_bytes_ >= kEntryCostTarget ? 1 : 0);
+}
+
 bool Coalescer::flush() {
-  if (waiting_.empty() || !replica_.leads() || !replica_.disk_idle()) { return false; }
+  if (!is_time_to_propose()) { return false; }
   auto jobs = gather();
   std::vector<raft::Proposal> proposals;
   proposals.push_back(encode(jobs));
@@ -68,6 +82,7 @@ bool Coalescer::flush() {
     std::ranges::move(jobs | std::views::reverse, std::front_inserter(waiting_));
     return false;
   }
+  waiting_bytes_ -= bytes_of_jobs(jobs);
   proposed_count_ += jobs.size();
   if (hooks_.appended) { hooks_.appended(jobs, *index); }
   proposed_.emplace(Place{*index, replica_.raft().current_term()}, std::move(jobs));
@@ -171,6 +186,7 @@ void Coalescer::skipped(raft::Index index) {
 
 void Coalescer::leadership_lost() {
   auto jobs = std::exchange(waiting_, {});
+  waiting_bytes_ = 0;
   for (auto& job : jobs) { hooks_.give_back(std::move(job)); }
 }
 
@@ -180,6 +196,7 @@ void Coalescer::expire(std::uint64_t now_us) {
       std::ranges::stable_partition(waiting_, [now_us](const WriteJob& job) { return job.deadline_us > now_us; });
   std::vector<WriteJob> expired(std::move_iterator(late.begin()), std::move_iterator(late.end()));
   waiting_.erase(late.begin(), late.end());
+  waiting_bytes_ -= bytes_of_jobs(expired);
   for (auto& job : take_late(now_us)) { answer_unknown(job, "no majority confirmed it in time"); }
   for (auto& job : expired) {
     job.refuse(wire::RefusalKind::overloaded, "the log did not take it in time; nothing was stored");
@@ -208,6 +225,7 @@ std::vector<WriteJob> Coalescer::take_late(std::uint64_t now_us) {
 void Coalescer::abandon(const std::string& why) {
   auto waiting = std::exchange(waiting_, {});
   auto proposed = std::exchange(proposed_, {});
+  waiting_bytes_ = 0;
   proposed_count_ = 0;
   for (auto& job : waiting) { job.refuse(wire::RefusalKind::no_leader, why); }
   for (auto& [place, jobs] : proposed) {

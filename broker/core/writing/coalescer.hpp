@@ -35,7 +35,8 @@ class Coalescer {
 
   /// Takes a write. The caller has checked the limits.
   void submit(WriteJob job);
-  /// Proposes the waiting writes if this node leads and its disk is idle. True: something was proposed.
+  /// Proposes the waiting writes if this node leads and its disk is idle, or if they fill an entry and the disk has
+  /// only one to write. True: something was proposed.
   bool flush();
   /// An entry was applied. Answers the writes in it.
   void applied(const DecodedEntry& entry, std::vector<wire::Outcome>& outcomes);
@@ -54,6 +55,7 @@ class Coalescer {
   /// This node may have led twice and proposed at the same index both times. Either entry may be committed.
   using Place = std::pair<raft::Index, raft::Term>;
 
+  [[nodiscard]] bool is_time_to_propose() const;
   /// The longest run of waiting writes of one kind that fits into one entry.
   std::vector<WriteJob> gather();
   raft::Proposal encode(const std::vector<WriteJob>& jobs);
@@ -68,6 +70,7 @@ class Coalescer {
   Clock& clock_;
   Hooks hooks_;
   std::deque<WriteJob> waiting_;
+  std::size_t waiting_bytes_ = 0;
   /// The writes of each entry, in the order of its requests. Answered ones have no `done`; at least one is not
   /// answered.
   std::map<Place, std::vector<WriteJob>> proposed_;
