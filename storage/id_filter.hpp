@@ -12,6 +12,7 @@
 
 #include "storage/huge_pages.hpp"
 #include "storage/id_run.hpp"
+#include "storage/prefetch.hpp"
 #include "storage/row_format.hpp"
 
 namespace weir::storage {
@@ -26,6 +27,7 @@ class IdFilter {
 
   void add(IdKey key) {
     Line& line = lines_[line_of(key)];
+#pragma GCC unroll 8
     for (const unsigned bit : bits_of(mixed(key))) { line[bit / 64] |= std::uint64_t{1} << (bit % 64); }
   }
   [[nodiscard]] bool may_contain(IdKey key) const {
@@ -37,7 +39,7 @@ class IdFilter {
     return (holds(4) & holds(5) & holds(6) & holds(7)) != 0;
   }
   /// Has the memory fetched that may_contain will need.
-  void prefetch(IdKey key) const { __builtin_prefetch(&lines_[line_of(key)]); }
+  void prefetch(IdKey key) const { prefetch_line(&lines_[line_of(key)]); }
   [[nodiscard]] std::size_t memory_bytes() const { return lines_.size() * sizeof(Line); }
 
   // --- as bytes: the lines' words, lowest byte first
@@ -82,6 +84,7 @@ class IdFilter {
   static std::array<unsigned, 8> bits_of(std::uint64_t hash) {
     std::uint64_t rest = hash * 0x9e3779b97f4a7c15ULL;
     std::array<unsigned, 8> bits{};
+#pragma GCC unroll 8
     for (unsigned& bit : bits) {
       bit = static_cast<unsigned>(rest % kLineBits);
       rest = rest / kLineBits | hash << 55U;  // one number holds only seven positions

@@ -9,6 +9,7 @@
 #include <list>
 #include <numeric>
 #include <optional>
+#include <ranges>
 #include <utility>
 
 #include "raft/check.hpp"
@@ -124,14 +125,6 @@ std::vector<Record> sorted(const std::vector<KeyedPlace>& ids) {
   return records;
 }
 
-/// Bit i is what `ask` says about keys[i].
-template <class Ask>
-std::uint32_t answers(std::span<const IdKey> keys, Ask ask) {
-  std::uint32_t bits = 0;
-  for (std::size_t i = 0; i < keys.size(); ++i) { bits |= std::uint32_t{ask(keys[i])} << i; }
-  return bits;
-}
-
 class FileRun final : public IdRun {
  public:
   FileRun(File file, const Head& head, std::vector<std::uint64_t> fences, IdFilter filter)
@@ -147,11 +140,14 @@ class FileRun final : public IdRun {
     return kBlocksBegin + fences_.size() * (kRunBlockBytes + sizeof(std::uint64_t)) + head_.filter_bytes;
   }
   [[nodiscard]] bool may_contain(IdKey key) const override { return filter_.may_contain(key); }
-  [[nodiscard]] std::uint32_t candidates(std::span<const IdKey> keys) const override {
-    return answers(keys, [this](IdKey key) { return filter_.may_contain(key); });
-  }
-  void prefetch(std::span<const IdKey> keys) const override {
-    for (const IdKey key : keys) { filter_.prefetch(key); }
+  void add_candidates(std::span<const IdKey> keys, std::vector<std::uint32_t>& numbers) const override {
+    // Each look-up asks for one line ahead. That takes half the time of asking for many lines at once.
+    constexpr std::size_t kAhead = 16;
+    for (const IdKey key : keys | std::views::take(kAhead)) { filter_.prefetch(key); }
+    for (std::uint32_t i = 0; i < keys.size(); ++i) {
+      if (i + kAhead < keys.size()) { filter_.prefetch(keys[i + kAhead]); }
+      if (filter_.may_contain(keys[i])) { numbers.push_back(i); }
+    }
   }
   [[nodiscard]] bool is_damaged() const override { return is_damaged_.load(std::memory_order_relaxed); }
 
@@ -396,8 +392,10 @@ std::expected<std::shared_ptr<const IdRun>, Error> open_id_run(const std::string
   return std::make_shared<const FileRun>(*std::move(file), *head, std::move(rest->fences), std::move(rest->filter));
 }
 
-std::uint32_t IdRun::candidates(std::span<const IdKey> keys) const {
-  return answers(keys, [this](IdKey key) { return may_contain(key); });
+void IdRun::add_candidates(std::span<const IdKey> keys, std::vector<std::uint32_t>& numbers) const {
+  for (std::uint32_t i = 0; i < keys.size(); ++i) {
+    if (may_contain(keys[i])) { numbers.push_back(i); }
+  }
 }
 
 bool has_damaged(const IdRuns& runs) {

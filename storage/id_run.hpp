@@ -67,11 +67,8 @@ class IdRun {
   [[nodiscard]] virtual std::uint64_t disk_bytes() const { return 0; }
   /// False = the run does not have the id. Never waits for the disk.
   [[nodiscard]] virtual bool may_contain(IdKey key) const = 0;
-  static constexpr std::size_t kKeysAtOnce = 32;
-  /// Asks may_contain() about up to so many keys. Bit i is the answer for keys[i].
-  [[nodiscard]] virtual std::uint32_t candidates(std::span<const IdKey> keys) const;
-  /// Has the memory fetched that may_contain will need for these keys. Does not wait for it.
-  virtual void prefetch(std::span<const IdKey> /*keys*/) const {}
+  /// Appends the number of each key that the run may contain. For many keys, this is much faster than asking for each.
+  virtual void add_candidates(std::span<const IdKey> keys, std::vector<std::uint32_t>& numbers) const;
   /// Reads and verifies everything. Calls `looked_at` with the size of each piece; an error from it ends the work.
   [[nodiscard]] virtual std::expected<void, Error> verify(
       const std::function<std::expected<void, Error>(std::size_t)>& /*looked_at*/) const {

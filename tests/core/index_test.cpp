@@ -352,6 +352,21 @@ TEST(DedupIndex, AnIdThatReturnsAgainAndAgainTakesLittleMemoryWhereverItBelongs)
   EXPECT_LT(index.memory_bytes() - empty, 100 * kTimes);
 }
 
+TEST(DedupIndex, IdsThatReturnAgainAndAgainKeepTheirOrderAmongOthersWhileTheTableGrows) {
+  std::mt19937_64 random(test_seed());
+  // All in one part of the table. Many returning ids are neighbours, so that their places mix in the same lines.
+  const auto hash_with = [](std::uint64_t fingerprint) { return IdHash{0, fingerprint << 32U}; };
+  DedupIndex index;
+  std::map<IdHash, std::vector<IdPlace>> places;
+  for (std::uint64_t time = 1; time <= 6'000; ++time) {
+    const std::uint64_t returning = (1 + random() % 3) * 0x3000'0000 + (random() % 40) * 0x10'0000;
+    const IdHash hash = hash_with(time % 2 == 0 ? returning : 2 + (random() >> 33U));
+    places[hash].push_back({Index{time}, 0});
+    index.insert(hash, places[hash].back());
+  }
+  for (const auto& [hash, expected] : places) { ASSERT_EQ(index.find(hash), expected); }
+}
+
 TEST(DedupIndex, WhatAFullLineTurnedAwayIsFoundAfterGrowing) {
   DedupIndex index;
   std::map<std::uint64_t, std::vector<IdPlace>> places;

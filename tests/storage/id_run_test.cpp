@@ -6,6 +6,7 @@
 
 #include <iterator>
 #include <map>
+#include <ranges>
 
 #include "storage/checkpoint_file.hpp"
 #include "storage/id_filter.hpp"
@@ -97,12 +98,13 @@ TEST_F(IdRunTest, AFilterOfSeveralPiecesIsReadWhole) {
   for (const KeyedPlace& id : ids) {
     ASSERT_TRUE(run->may_contain(id.key));
     keys.push_back(id.key);
-    if (keys.size() < IdRun::kKeysAtOnce) { continue; }
-    run->prefetch(keys);
-    ASSERT_EQ(run->candidates(keys), 0xffff'ffffU);
-    keys.clear();
   }
-  EXPECT_EQ(run->candidates(std::vector{key(5'000'000), ids[7].key, key(5'000'001), ids[199'999].key}), 0b1010U);
+  std::vector<std::uint32_t> all;
+  run->add_candidates(keys, all);
+  EXPECT_TRUE(std::ranges::equal(all, std::views::iota(0U, 200'000U)));
+  std::vector<std::uint32_t> some{9};
+  run->add_candidates(std::vector{key(5'000'000), ids[7].key, key(5'000'001), ids[199'999].key}, some);
+  EXPECT_EQ(some, (std::vector{9U, 1U, 3U}));
 }
 
 TEST_F(IdRunTest, AnEmptyOneHasNothing) {

@@ -4,9 +4,10 @@
 #include <array>
 #include <bit>
 #include <cstddef>
-#include <numeric>
 #include <utility>
 #include <vector>
+
+#include "storage/prefetch.hpp"
 
 namespace weir::broker {
 namespace {
@@ -40,6 +41,7 @@ class alignas(64) Line {
   // Without a branch for each slot: the processor could not predict which one matches.
   [[nodiscard]] bool holds(std::uint32_t fingerprint) const {
     unsigned found = 0;
+#pragma GCC unroll 5
     for (const std::uint32_t one : fingerprints_) { found |= static_cast<unsigned>(one == fingerprint); }
     return found != 0;
   }
@@ -71,7 +73,8 @@ class Shard {
  public:
   void insert(std::uint32_t fingerprint, std::uint64_t place) {
     if ((size_ + 1) * kLoadDenominator > homes_ * Line::kSlots * kLoadNumerator) { rebuild(); }
-    put(fingerprint, place);
+    const std::size_t at = room_from(home(fingerprint), fingerprint);
+    lines_[at].add(fingerprint, place);
     ++size_;
   }
 
@@ -121,63 +124,48 @@ class Shard {
   [[nodiscard]] std::size_t home(std::uint32_t fingerprint) const {
     return static_cast<std::size_t>(std::uint64_t{fingerprint} * homes_ >> 32U);
   }
-  /// An id that returns again and again fills one line after the other. More homes would not help if its own is one of
-  /// the last, so the table gets more lines behind them.
-  void put(std::uint32_t fingerprint, std::uint64_t place) {
-    std::size_t at = home(fingerprint);
+  /// The first line with a free slot. An id that returns again and again fills one line after the other. More homes
+  /// would not help if its own is one of the last, so the table gets more lines behind them.
+  std::size_t room_from(std::size_t at, std::uint32_t fingerprint) {
     for (; at < lines_.size() && lines_[at].is_full(); ++at) { lines_[at].pass(fingerprint); }
     if (at == lines_.size()) { lines_.emplace_back(); }
-    lines_[at].add(fingerprint, place);
+    return at;
   }
   void rebuild() {
     rebuild([](std::uint64_t /*place*/) { return false; });
   }
   /// Moves all places that are not unwanted into a table about half as large again as `homes_`. The factor varies, or
-  /// all shards would grow at the same time.
+  /// all shards would grow at the same time. Homes are in the order of fingerprints, so both tables are gone through
+  /// from front to back.
   template <class Unwanted>
   void rebuild(Unwanted unwanted) {
     const std::vector<Line> old = std::exchange(lines_, {});
     const std::size_t chance = old.empty() ? 0 : old.front().fingerprint(0) % 256;
     homes_ = std::max(kFirstHomes, homes_ + 1 + homes_ * (160 + chance) / 512);
     lines_.assign(homes_ + kTail, {});
-    fill(by_home(old, unwanted));
+    std::array<Passed, Line::kPassBits> passed{};
+    for (const Line& line : old) {
+      for (std::size_t slot = 0; slot < line.used(); ++slot) {
+        if (unwanted(line.place(slot))) { continue; }
+        const std::uint32_t fingerprint = line.fingerprint(slot);
+        std::size_t at = home(fingerprint);
+        if (lines_[at].is_full()) { at = room_after(passed[fingerprint % Line::kPassBits], at, fingerprint); }
+        lines_[at].add(fingerprint, line.place(slot));
+      }
+    }
   }
 
-  struct Id {
-    std::uint64_t place = 0;
-    std::uint32_t fingerprint = 0;
+  /// Lines [first, end) are full, and say that they were passed by ids with one pass bit.
+  struct Passed {
+    std::size_t first = 0;
+    std::size_t end = 0;
   };
-  /// What is not unwanted, in the order of homes. Ids with the same home keep their order.
-  template <class Unwanted>
-  [[nodiscard]] std::vector<Id> by_home(const std::vector<Line>& old, Unwanted unwanted) const {
-    const auto each = [&](auto wanted) {
-      for (const Line& line : old) {
-        for (std::size_t slot = 0; slot < line.used(); ++slot) {
-          if (!unwanted(line.place(slot))) { wanted(Id{line.place(slot), line.fingerprint(slot)}); }
-        }
-      }
-    };
-    std::vector<std::uint32_t> ends(homes_ + 1);
-    each([&](const Id& id) { ++ends[home(id.fingerprint) + 1]; });
-    std::partial_sum(ends.begin(), ends.end(), ends.begin());
-    std::vector<Id> ids(ends.back());
-    each([&](const Id& id) { ids[ends[home(id.fingerprint)]++] = id; });
-    return ids;
-  }
-  /// Fills empty lines. Each id goes on where the one before it went: with put(), each place of an id that returns
-  /// again and again would pass all the others.
-  void fill(const std::vector<Id>& ids) {
-    std::size_t at = 0;
-    std::array<std::size_t, Line::kPassBits> passed{};  // by bit: the lines before this one have it where they need it
-    for (const Id& id : ids) {
-      const std::size_t first = home(id.fingerprint);
-      at = std::max(at, first);
-      if (lines_[at].is_full()) { ++at; }
-      if (at == lines_.size()) { lines_.emplace_back(); }
-      lines_[at].add(id.fingerprint, id.place);
-      std::size_t& begin = passed[id.fingerprint % Line::kPassBits];
-      for (begin = std::max(begin, first); begin < at; ++begin) { lines_[begin].pass(id.fingerprint); }
-    }
+  /// Like room_from(), but skips the lines that the last id with the same pass bit has passed. Otherwise each place of
+  /// an id that returns again and again would pass all the others.
+  std::size_t room_after(Passed& passed, std::size_t at, std::uint32_t fingerprint) {
+    if (at < passed.first || at > passed.end) { passed = {.first = at, .end = at}; }
+    passed.end = room_from(passed.end, fingerprint);
+    return passed.end;
   }
 
   std::vector<Line> lines_;
@@ -187,9 +175,9 @@ class Shard {
 
 /// Ids that are looked up together.
 struct Batch {
-  std::array<storage::IdKey, storage::IdRun::kKeysAtOnce> keys{};
-  std::array<const Line*, storage::IdRun::kKeysAtOnce> lines{};  ///< at which the look-ups begin
-  std::size_t size = 0;
+  static constexpr std::size_t kSizeMax = 32;
+  std::span<const storage::IdKey> keys;
+  std::array<const Line*, kSizeMax> lines{};  ///< at which the look-ups begin
 };
 
 }  // namespace
@@ -223,28 +211,26 @@ struct DedupIndex::Table {
   }
 
   /// Has the line fetched at which a look-up begins.
-  void fetch(storage::IdKey key) const { __builtin_prefetch(first_line(key)); }
+  void fetch(storage::IdKey key) const { storage::prefetch_line(first_line(key)); }
   /// Requires that this line has arrived. If it is full, an id goes into one of the next.
   void fetch_room(storage::IdKey key) const {
     const Line* line = first_line(key);
     const auto next = static_cast<std::ptrdiff_t>(line->is_full());
-    __builtin_prefetch(line + next);
-    __builtin_prefetch(line + 2 * next);
+    storage::prefetch_line(line + next);
+    storage::prefetch_line(line + 2 * next);
   }
   /// Begins with the first of these ids. Has the memory fetched that candidates() will read.
-  void fetch(std::span<const storage::IdHash> hashes, Batch& batch) const {
-    batch.size = std::min(batch.keys.size(), hashes.size());
-    for (std::size_t i = 0; i < batch.size; ++i) {
-      batch.keys[i] = key_of(hashes[i]);
-      batch.lines[i] = first_line(batch.keys[i]);
-      __builtin_prefetch(batch.lines[i]);
+  void fetch(std::span<const storage::IdKey> keys, Batch& batch) const {
+    batch.keys = keys.first(std::min(Batch::kSizeMax, keys.size()));
+    for (std::size_t i = 0; i < batch.keys.size(); ++i) {
+      batch.lines[i] = first_line(keys[i]);
+      storage::prefetch_line(batch.lines[i]);
     }
-    for (const auto& run : runs) { run->prefetch(std::span(batch.keys).first(batch.size)); }
   }
   /// A bit for each id of the batch.
   [[nodiscard]] std::uint32_t candidates(const Batch& batch) const {
     std::uint32_t likely = 0;
-    for (std::size_t i = 0; i < batch.size; ++i) {
+    for (std::size_t i = 0; i < batch.keys.size(); ++i) {
       const std::uint32_t fingerprint = fingerprint_of(batch.keys[i]);
       const Line& line = *batch.lines[i];
       // Without a branch, as in Line::holds.
@@ -257,7 +243,6 @@ struct DedupIndex::Table {
       const int i = std::countr_zero(likely);
       if (may_contain(batch.keys[static_cast<std::size_t>(i)])) { found |= std::uint32_t{1} << i; }
     }
-    for (const auto& run : runs) { found |= run->candidates(std::span(batch.keys).first(batch.size)); }
     return found;
   }
   [[nodiscard]] bool is_in_runs(raft::Index index) const { return index >= first_in_runs && index <= last_in_runs; }
@@ -352,20 +337,25 @@ void DedupIndex::prefetch(std::span<const storage::IdHash> hashes) const {
   for (const storage::IdHash hash : hashes) { table_->fetch(key_of(hash)); }
 }
 
-// While one batch of ids is looked at, the memory for the next is on its way.
 std::vector<std::uint32_t> DedupIndex::candidates(std::span<const storage::IdHash> hashes) const {
+  std::vector<storage::IdKey> keys(hashes.size());
+  std::ranges::transform(hashes, keys.begin(), storage::key_of);
+  std::vector<std::uint32_t> numbers;
   Batch one;
   Batch other;
   Batch* batch = &one;
   Batch* next = &other;
-  std::vector<std::uint32_t> numbers;
-  table_->fetch(hashes, *batch);
-  for (std::size_t from = 0; from < hashes.size(); from += batch->size, std::swap(batch, next)) {
-    table_->fetch(hashes.subspan(from + batch->size), *next);
+  // While one batch of ids is looked at, the memory for the next is on its way.
+  table_->fetch(keys, *batch);
+  for (std::size_t from = 0; from < keys.size(); from += batch->keys.size(), std::swap(batch, next)) {
+    table_->fetch(std::span(keys).subspan(from + batch->keys.size()), *next);
     for (std::uint32_t found = table_->candidates(*batch); found != 0; found &= found - 1) {
       numbers.push_back(static_cast<std::uint32_t>(from) + static_cast<std::uint32_t>(std::countr_zero(found)));
     }
   }
+  for (const auto& run : table_->runs) { run->add_candidates(keys, numbers); }
+  std::ranges::sort(numbers);
+  numbers.erase(std::ranges::unique(numbers).begin(), numbers.end());
   return numbers;
 }
 

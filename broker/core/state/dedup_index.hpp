@@ -50,7 +50,7 @@ class DedupIndex {
   [[nodiscard]] bool may_contain(storage::IdHash hash) const;
   /// Which of these ids may have been inserted, in the table or in runs: their numbers, ascending. Nearly all ids of
   /// events are new, and the table and the filters of runs are larger than the processor's caches. So memory is asked
-  /// for many of them at once, which takes hardly longer than for one.
+  /// ahead, and several look-ups wait for it at the same time.
   [[nodiscard]] std::vector<std::uint32_t> candidates(std::span<const storage::IdHash> hashes) const;
   /// Grows whenever candidates() may have found more than before.
   [[nodiscard]] std::uint64_t additions() const;

@@ -203,7 +203,7 @@ EventId PublishPass::id_of(std::uint32_t ordinal) const {
 }
 
 void PublishPass::count_forever(std::uint32_t ordinal) {
-  if (current_.without_room || events_.id(ordinal).empty()) { return; }
+  if (!topics_.has_dedup_settings() || current_.without_room || events_.id(ordinal).empty()) { return; }
   const std::string_view topic = events_.topics()[events_.topic_number(ordinal)];
   if (!topics_.find_forever(topic)) { return; }
   current_.forever_bytes += ForeverIds::bytes_of(id_of(ordinal));
