@@ -119,6 +119,7 @@ class PublishView {
  private:
   friend raft::Bytes merge(std::span<const PublishView> requests, std::uint64_t time_ms,
                            std::span<const std::uint64_t> numbers);
+  friend raft::Bytes excerpt(const PublishView& entry, std::uint32_t first, std::uint32_t count, std::uint64_t time_ms);
   PublishView() = default;
   struct State;
   std::shared_ptr<const State> state_;
@@ -131,6 +132,11 @@ class PublishView {
 /// that stand in the requests themselves are ignored.
 [[nodiscard]] raft::Bytes merge(std::span<const PublishView> requests, std::uint64_t time_ms,
                                 std::span<const std::uint64_t> numbers = {});
+
+/// An entry of one request with `count` consecutive events of another, and nothing else of it: the same bytes as if the
+/// events were added to a PublishBuilder one by one. Requires at least one event.
+[[nodiscard]] raft::Bytes excerpt(const PublishView& entry, std::uint32_t first, std::uint32_t count,
+                                  std::uint64_t time_ms);
 
 /// A number that differs for each request and each run of a node; never 0.
 [[nodiscard]] std::uint64_t request_number(std::uint64_t boot_nonce, std::uint64_t number);

@@ -122,6 +122,27 @@ TEST(PublishEntry, ManyTopicsKeepTheirOrderOfFirstUse) {
   EXPECT_THAT(copy_of(view), ElementsAre(request));
 }
 
+TEST(Excerpt, HasTheBytesOfItsEventsAddedOneByOne) {
+  std::mt19937_64 random(seed());
+  for (int n = 0; n < 500; ++n) {
+    const std::vector requests{viewed(built(random_request(random))), viewed(built(full_batch())),
+                               viewed(built(random_request(random)))};
+    const PublishView entry = viewed(merge(requests, 5));
+    const auto first = static_cast<std::uint32_t>(random() % entry.event_count());
+    const auto count = static_cast<std::uint32_t>(1 + random() % (entry.event_count() - first));
+    Request wanted;
+    for (std::uint32_t i = first; i < first + count; ++i) { wanted.events.push_back(copy_of(entry.event(i))); }
+    const PublishView expected = viewed(built(wanted));
+    ASSERT_EQ(excerpt(entry, first, count, 7), merge({&expected, 1}, 7)) << first << " + " << count;
+  }
+}
+
+TEST(Excerpt, OfAnEntryWithFewColumnsHasNoMore) {
+  const Request two{.events = {{.body = "b"}, {.body = ""}}};
+  const Request last{.events = {two.events.back()}};
+  EXPECT_EQ(excerpt(viewed(built(two)), 1, 1, 0), built(last));
+}
+
 TEST(Merge, OfOneIsTheRequestWithTheTime) {
   std::mt19937_64 random(seed());
   for (int n = 0; n < 200; ++n) {

@@ -97,6 +97,7 @@ Step Delivery::take(ReadBatch batch, std::uint64_t now_ms, Room room) {
     }
     return step;
   }
+  step.events.reserve(batch.events.size());
   for (ReadEvent& event : batch.events) {
     finished_ = finished_ || left_ == 0 || beyond_end(event);
     if (finished_) { break; }

@@ -49,13 +49,19 @@ bool may_see_all(const wire::PublishView& entry, const ReadPlan& plan) {
 
 /// Copies the delivered events into an entry of their own.
 wire::PublishView copy_out(std::span<const ReadEvent> events) {
+  const ReadEvent& first = events.front();
+  const auto count = static_cast<std::uint32_t>(events.size());
+  // A reader that catches up nearly always gets consecutive events.
+  if (events.back().ordinal - first.ordinal + 1 == count) {
+    return *wire::PublishView::verify(wire::excerpt(*first.entry, first.ordinal, count, first.time_ms));
+  }
   wire::PublishBuilder builder;
   for (const ReadEvent& event : events) { builder.add(event.view()); }
   // Events from a valid entry always form a valid entry.
   auto bytes = builder.finish();
   WEIR_CHECK(bytes.has_value());
   const wire::PublishView built = *wire::PublishView::verify(*std::move(bytes));
-  return *wire::PublishView::verify(wire::merge(std::span(&built, 1), events.front().time_ms));
+  return *wire::PublishView::verify(wire::merge(std::span(&built, 1), first.time_ms));
 }
 
 constexpr std::size_t kAroundEntry = 512;  ///< the header, tables, and the places of events of a few topics
