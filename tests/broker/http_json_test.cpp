@@ -83,6 +83,24 @@ TEST(JsonText, Fault114StringsCannotLeaveTheirQuotes) {
   EXPECT_EQ(out, "\"a\xef\xbf\xbd\xef\xbf\xbd\"");
 }
 
+TEST(JsonText, ACharacterIsEscapedAlikeWhereverItStands) {
+  const auto quoted = [](std::string_view text) {
+    std::string out;
+    append_json_string(out, text);
+    return out;
+  };
+  for (int code = 0; code <= 0x7f; ++code) {
+    const std::string character(1, static_cast<char>(code));
+    const std::string alone = quoted(character);
+    for (std::size_t before = 0; before < 20; ++before) {
+      for (const std::string& after : {""s, "z"s, "\xc3\xa4 and some more"s}) {
+        const std::string front(before, 'a');
+        ASSERT_EQ(quoted(front + character + after), '"' + front + alone.substr(1, alone.size() - 2) + after + '"');
+      }
+    }
+  }
+}
+
 TEST(JsonText, MembersKeepTheirBytes) {
   const auto members = json_members(R"( { "a" : 1.0e5 ,"b\"\u00e4": "x\"}," ,"c":{"d":[1,{"e":"]"}]}, "f":[ ] } )");
   ASSERT_EQ(members.size(), 4U);

@@ -1,10 +1,12 @@
 #include "broker/http/text/json_text.hpp"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 
 #include "broker/http/message/query.hpp"
 #include "values/json_slices.hpp"
+#include "values/little_endian.hpp"
 #include "values/utf8.hpp"
 
 namespace weir::broker::http {
@@ -44,10 +46,21 @@ void append_escaped(std::string& out, unsigned char c) {
   }
 }
 
+/// Whether none of the eight bytes at `text` has to be escaped.
+bool are_plain(const char* text) {
+  constexpr std::uint64_t kEach = 0x0101'0101'0101'0101;
+  const auto bytes = little_endian::load<std::uint64_t>(text);
+  // Subtracting sets the top bit of a byte that was below the limit, and of none if no byte was.
+  const auto below = [](std::uint64_t word, std::uint64_t limit) { return (word - limit * kEach) & ~word; };
+  const auto equal = [&](std::uint64_t value) { return below(bytes ^ (value * kEach), 1); };
+  return ((below(bytes, 0x20) | equal('"') | equal('\\') | equal(0x7f)) & (0x80 * kEach)) == 0;
+}
+
 /// Appends well-formed text, escaped. DEL is escaped too, because terminals act on it.
 void append_escaped_text(std::string& out, std::string_view text) {
   std::size_t plain = 0;
   for (std::size_t i = 0; i < text.size(); ++i) {
+    while (text.size() - i > sizeof(std::uint64_t) && are_plain(&text[i])) { i += sizeof(std::uint64_t); }
     const auto c = static_cast<unsigned char>(text[i]);
     if (c >= 0x20 && c != '"' && c != '\\' && c != 0x7f) { continue; }
     out.append(text, plain, i - plain);
@@ -129,11 +142,11 @@ void append_json_string(std::string& out, std::string_view text) {
 }
 
 void append_json_on_one_line(std::string& out, std::string_view json) {
-  while (true) {
-    const auto end = json.find_first_of("\r\n");
-    out.append(json.substr(0, end));
-    if (end == std::string_view::npos) { return; }
-    json.remove_prefix(end + 1);
+  const auto begin = static_cast<std::ptrdiff_t>(out.size());
+  out += json;
+  // Most payloads have no line ends, and looking for one character is many times faster than looking for either.
+  for (const char line_end : {'\n', '\r'}) {
+    if (json.contains(line_end)) { out.erase(std::remove(out.begin() + begin, out.end(), line_end), out.end()); }
   }
 }
 
