@@ -32,8 +32,8 @@ EventMaker::EventMaker(std::string run, std::size_t payload_size, Ids ids, doubl
   }
 }
 
-void EventMaker::make_new(BenchEvent& event, std::uint64_t ns) {
-  event.body.assign(stamp_text(ns)).append(filling_);
+void EventMaker::make_new(BenchEvent& event, std::uint64_t ns, std::string_view body) {
+  event.body = body;
   event.id.clear();
   if (ids_ == Ids::every_event) { event.id.append(run_).append("-").append(std::to_string(made_)); }
   stamps_[made_ % kRemembered] = ns;
@@ -42,11 +42,12 @@ void EventMaker::make_new(BenchEvent& event, std::uint64_t ns) {
 
 std::span<const BenchEvent> EventMaker::make(std::size_t count, std::uint64_t ns) {
   batch_.resize(count);
+  const std::string body = stamp_text(ns) + filling_;
   for (BenchEvent& event : batch_) {
     // Computed from the count, not step by step, so that rounding errors do not add up.
     const auto due = static_cast<std::uint64_t>((repeats_ * static_cast<double>(made_ + repeated_ + 1)) + 1e-9);
     if (due <= repeated_ || made_ == 0) {
-      make_new(event, ns);
+      make_new(event, ns, body);
       continue;
     }
     const std::uint64_t back = 1 + ((repeated_ * 997) % std::min<std::uint64_t>(made_, kRemembered));

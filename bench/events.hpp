@@ -38,7 +38,7 @@ class EventMaker {
   /// How far back repeats go: far enough that most originals are stored, near enough to need little memory.
   static constexpr std::size_t kRemembered = 4096;
 
-  void make_new(BenchEvent& event, std::uint64_t ns);
+  void make_new(BenchEvent& event, std::uint64_t ns, std::string_view body);
 
   std::string run_;
   Ids ids_;
