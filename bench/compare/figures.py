@@ -134,6 +134,8 @@ def cells(row: BrokerResult, mode: str) -> list[str]:
     ]
 
 
+# The goal for weir's first row.
+TIMES_NATS = 10
 HEAD = ["broker", "on disk before the ack?", "events/s", "weir is", "p50 / p99 ms", "server cpu s per million"]
 
 
@@ -153,8 +155,25 @@ def text(result: Result) -> str:
             parts.append(f"{result['payload']} B, {heading}:\n\n{markdown(HEAD, rows)}")
     dedup = "\n".join(dedup_line(row, result["sent_again"]) for row in result["brokers"])
     parts.append("\"weir is\": the rate of weir's first row as a multiple of this one's, median of the rounds' ratios.")
+    parts += verdicts(result)
     parts.append(f"Ids are remembered:\n{dedup}")
     return "\n\n".join(parts) + "\n"
+
+
+def verdicts(result: Result) -> list[str]:
+    """Judges weir beside NATS, if they were measured with the work that the goal is for."""
+    if (result["payload"], result["in_flight"]) != (128, 1000):
+        return []
+    times = [
+        row["modes"]["ids"]["weir_is_times"]
+        for row in result["brokers"]
+        if row["peer"] == "nats" and "ids" in row["modes"]
+    ]
+    return [
+        f"With ids, weir is {significant(got)} × NATS; must {TIMES_NATS}; met? {'yes' if got >= TIMES_NATS else 'NO'}"
+        for got in times
+        if got is not None
+    ]
 
 
 def dedup_line(row: BrokerResult, sent_again: int) -> str:

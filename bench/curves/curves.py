@@ -81,7 +81,21 @@ def table(curve: Curve, runs: Sequence[Sequence[Run]]) -> str:
             cells += [goals.span(got[name]), times(got[name], points[0][name])]
         p99, megabytes = got["p99 ms"], goals.middle(run["mb_per_s"] for run in of_point)
         lines.append([*cells, *(goals.shown(value[0] if value else None) for value in (p99, megabytes))])
-    return figures.markdown(head, lines)
+    return figures.markdown(head, lines) + verdict(curve, runs)
+
+
+def verdict(curve: Curve, runs: Sequence[Sequence[Run]]) -> str:
+    """Judges the curve of stored events, if it goes as far as its goal. Ratios are taken within a round."""
+    if curve.points[-1].stored != goals.STORED_EVENTS:
+        return ""
+    ratios = goals.middle(
+        goals.ratio(last["events_per_s"], first["events_per_s"]) for first, last in zip(runs[0], runs[-1])
+    )
+    goal = goals.STORED
+    return (
+        f"\n\nWith {goals.STORED_EVENTS:,} events stored: {goals.span(ratios)} × the rate with none; must {goal.must}, "
+        f"stretch {goal.stretch}; met? {goal.met(ratios[0] if ratios else None)}"
+    )
 
 
 def svg(curve: Curve, runs: Sequence[Sequence[Run]]) -> str:

@@ -132,10 +132,11 @@ PAIRS = (
     Pair("TLS and a token, beside neither", BATCHES, BATCHES, (Goal(RATE_RATIO, 0.8),), protected=True),
     Pair("TLS and a token, beside neither, one outstanding", ONE, ONE, (Goal("p50 ms, added", 0.15),), protected=True),
 )
-# Measured elsewhere: by bench/curves/run at the last point of the curve of stored events, and by bench/start/run with
-# this many events.
+# For bench/curves/run: the rate with this many events stored, beside the rate with none.
+STORED_EVENTS = 50_000_000
 STORED = Goal(RATE_RATIO, 0.8, 0.95)
-STARTS = {10_000_000: Goal("s", 1), 100_000_000: Goal("s", 3)}
+# For bench/start/run, as (events, seconds): a node with up to this many events must serve within this time.
+STARTS = ((10_000_000, 1), (100_000_000, 3))
 MEMORY = (
     Memory(
         "memory of three idle brokers, 1,000 idle subscribers",
@@ -255,3 +256,12 @@ def judged(row: Work, rounds: Sequence[Measured]) -> list[list[str]]:
     runs = cast(Sequence[Run], rounds)
     told = ["deliveries/s"] if runs[0]["readers"] > 0 else ["events/s", "p50 ms", "p99 ms"]
     return lines_of(row, [figures(run) for run in runs], [*told, "cpu s/M"])
+
+
+def untold(row: Work, measured: Measured) -> list[str]:
+    """Returns the figures of the table that one round does not give. A reader of old events that got none has no rate
+    either: nothing was measured beside it."""
+    names = [line[1] for line in judged(row, [measured]) if line[4].startswith("?")]
+    if isinstance(row, Pair) and row.stored and cast(PairRuns, measured)["read_per_s"] == 0:
+        names.append("old events read/s")
+    return names

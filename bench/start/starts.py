@@ -8,8 +8,6 @@ import figures
 import goals
 
 MIB = 1 << 20
-# (events, seconds): a node with up to this many events must serve within this time.
-START_MUST = ((10_000_000, 3), (100_000_000, 15))
 MANY_IDS = 100_000_000
 HEAD = ["figure", "must", "stretch", "got [min-max]", "met?"]
 
@@ -53,7 +51,7 @@ class EventResult(TypedDict):
 
 
 def start_goal(events: int) -> float:
-    return next((must for most, must in START_MUST if events <= most), START_MUST[-1][1])
+    return next((must for most, must in goals.STARTS if events <= most), goals.STARTS[-1][1])
 
 
 def memory_goal(events: int) -> goals.Goal:

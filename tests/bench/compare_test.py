@@ -31,6 +31,7 @@ def run(rate, cpu_s=1.0):
 
 def row(name, on_disk, runs, weir_runs):
     return {
+        "peer": name,
         "name": name,
         "setting": "R3 <default>",
         "setting_one": "R3 alone",
@@ -85,6 +86,15 @@ class Figures(unittest.TestCase):
         self.assertIn("| 40,000 [10,000-50,000]    | 10.0 ×  | 0.90 / 12    | 25 ", text)
         self.assertIn("load average 0.1 before, 2.0 after; 3 rounds of 5 s", text)
         self.assertIn("2 minutes; recognised 999 of 1,000 sent again", text)
+
+    def test_weir_is_judged_beside_nats_with_the_work_of_the_goal(self):
+        def text(rate, **other):
+            return figures.text({**result(), "brokers": [row("nats", "no", [run(rate)], [run(100)])], **other})
+
+        self.assertIn("weir is 10.0 × NATS; must 10; met? yes", text(10))
+        self.assertIn("met? NO", text(11))
+        self.assertNotIn("met?", text(10, in_flight=64_000))
+        self.assertNotIn("met?", figures.text(result()))
 
     def test_who_knows_no_ids_takes_no_part_in_what_is_measured_with_them(self):
         without = result()

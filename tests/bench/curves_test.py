@@ -58,6 +58,15 @@ class Curves(unittest.TestCase):
         self.assertEqual(cells[1][:3], ["1,000", "150,000 [75,000-150,000]", "0.50 ×"])
         self.assertEqual(cells[1][4], "2.00 ×", "processor time for each event has doubled")
 
+    def test_the_curve_of_stored_events_is_judged_if_it_goes_far_enough(self):
+        def table(stored, runs):
+            points = (curves.Point(0, stored=0), curves.Point(stored, stored=stored))
+            return curves.table(curves.Curve("stored", "stored", points), runs)
+
+        self.assertRegex(table(50_000_000, RUNS), r"0.38 \[0.25-0.75\] × the rate with none; must 0.8, .* NO$")
+        self.assertRegex(table(50_000_000, [[run(100)], [run(80)]]), r"met\? yes$")
+        self.assertNotIn("must", table(5_000_000, RUNS))
+
     def test_what_no_node_says_is_left_open(self):
         silent = [RUNS[0], [run(1, cpu_s=None)]]
         self.assertIn("| ?", curves.table(CURVE, silent))

@@ -69,6 +69,13 @@ class Goals(unittest.TestCase):
         lines = goals.judged(pair, [{"first": run(10), "second": run(10), "read_per_s": 4000.0}])
         self.assertEqual(lines[-1][1:5:3], ["old events read/s", "4,000 [4,000-4,000]"])
 
+    def test_a_round_without_one_of_its_figures_is_named(self):
+        pair = goals.Pair("pair", "pub", "pub", (), stored=5)
+        for read_per_s, expected in ((4000.0, []), (None, ["old events read/s"]), (0.0, ["old events read/s"])):
+            measured = {"first": run(10), "second": run(10), "read_per_s": read_per_s}
+            self.assertEqual(goals.untold(pair, measured), expected)
+        self.assertEqual(goals.untold(goals.Row("work", "pub", ()), run(10, cpu_s=None)), ["cpu s/M"])
+
     def test_memory_is_judged_as_it_was_measured(self):
         row = goals.Memory("memory", 2, (goals.Goal("an idle broker, MiB", 30, 15),))
         (line,) = goals.judged(row, [{"an idle broker, MiB": 20.0, "an idle subscriber, KiB": 1.0}])

@@ -44,7 +44,7 @@ def result(events, seconds, rss_anon_of_id=10):
 class Starts(unittest.TestCase):
     def test_more_events_may_take_longer(self):
         bounds = [starts.start_goal(events) for events in (1, 10_000_000, 10_000_001, 100_000_000, 10**9)]
-        self.assertEqual(bounds, [3, 3, 15, 15, 15])
+        self.assertEqual(bounds, [1, 1, 3, 3, 3])
 
     def test_an_id_costs_what_table_and_runs_take(self):
         costs = starts.id_costs(METRICS, 126, 2)
@@ -58,8 +58,8 @@ class Starts(unittest.TestCase):
             lines = starts.text(result(10_000_000, seconds)).splitlines()
             return {line.split("|")[1].strip(): line.split("|")[5].strip() for line in lines if line.startswith("| ")}
 
-        self.assertEqual(verdict(2.5)["cold page cache: until /readyz is 200, s"], "yes")
-        self.assertEqual(verdict(3.5)["cold page cache: until /readyz is 200, s"], "NO")
+        self.assertEqual(verdict(0.9)["cold page cache: until /readyz is 200, s"], "yes")
+        self.assertEqual(verdict(1.1)["cold page cache: until /readyz is 200, s"], "NO")
         self.assertEqual(verdict(2.5)["memory then, B an id"], "", "judged from 100 million on")
 
     def test_a_node_that_had_to_be_killed_is_told(self):
