@@ -4,7 +4,7 @@ SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: help run test build install package machines check fmt bench sim mutants san soak fuzz tools tools-test tools-check
 
-# Processors for tests. `make test` runs twice as many tests at a time, because those that start brokers mostly wait.
+# Processors for tests. `make test` runs three times as many tests at a time, because those that start brokers mostly wait.
 TEST_JOBS ?= 2
 SEEDS ?= 1000
 # make soak: both bounds must be reached. make fuzz: for each target.
@@ -25,7 +25,7 @@ run: tools build ## build, start three brokers, show the example log, serve unti
 test: tools-test ## build everything and run every test
 	cmake --preset release
 	cmake --build --preset release
-	@ctest --preset release -j $$((2 * $(TEST_JOBS)))
+	@ctest --preset release -j $$((3 * $(TEST_JOBS)))
 
 build: ## the one binary: build/release/weir
 	cmake --preset release

@@ -21,7 +21,7 @@ function(weir_test name)
   endif()
   if(NOT WEIR_SANITIZE)
     # Compiling most tests takes far longer than running them. What they test is compiled as it is released.
-    target_compile_options(${name} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1> $<$<CONFIG:RelWithDebInfo>:-g0>)
+    target_compile_options(${name} PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og> $<$<CONFIG:RelWithDebInfo>:-g0>)
   endif()
   target_link_libraries(${name} PRIVATE weir_options ${ARG_LIBS} GTest::gmock_main)
   gtest_discover_tests(${name} DISCOVERY_TIMEOUT 60 PROPERTIES TIMEOUT ${ARG_TIMEOUT} COST ${ARG_COST}
