@@ -1,8 +1,9 @@
-// Cuts consecutive events out of an entry column by column, without looking at each event.
+// Cuts consecutive events out of an entry column by column, without decoding each event.
 #include <algorithm>
 #include <array>
 
 #include "raft/check.hpp"
+#include "wire/dictionary.hpp"
 #include "wire/publish_columns.hpp"
 
 namespace weir::wire {
@@ -36,18 +37,11 @@ class Cutter {
   [[nodiscard]] NameColumn names(const NameColumn& column, Cut cut) {
     if (cut.first == cut.end) { return {}; }
     if (column.numbers.empty()) { return column; }
-    constexpr std::uint32_t kUnused = ~std::uint32_t{0};
-    std::vector<std::uint32_t> renumbered(column.names.size(), kUnused);
+    Dictionary used;
     std::vector<std::uint32_t>& numbers = owned_.emplace_back(cut.end - cut.first);
-    NameColumn part{{}, numbers};
-    std::ranges::transform(cut.of(column.numbers), numbers.begin(), [&](std::uint32_t number) {
-      if (renumbered[number] == kUnused) {
-        renumbered[number] = static_cast<std::uint32_t>(part.names.size());
-        part.names.push_back(column.names[number]);
-      }
-      return renumbered[number];
-    });
-    return part;
+    std::ranges::transform(cut.of(column.numbers), numbers.begin(),
+                           [&](std::uint32_t number) { return used.add(column.names[number]); });
+    return {used.names(), numbers};
   }
 
   [[nodiscard]] std::span<const std::uint32_t> lowered(std::span<const std::uint32_t> numbers, std::uint32_t by) {
