@@ -50,7 +50,7 @@ class Writes {
   void leader_is(raft::NodeId leader) { forwarder_.leader_is(leader); }
   void leadership_lost() { coalescer_.leadership_lost(); }
   void peer_down(raft::NodeId peer) { forwarder_.peer_lost(peer); }
-  /// Leader: proposes the waiting writes if its disk is idle. True: something was proposed.
+  /// Leader: proposes the waiting writes if it is time (Coalescer::flush). True: something was proposed.
   bool flush() { return coalescer_.flush(); }
 
   // --- outcomes
