@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "broker/peers/peer_links.hpp"
+#include "tests/reserved_port.hpp"
 
 namespace weir::broker::peer_test {
 
@@ -91,11 +92,6 @@ inline std::string bytes_of(const wire::PeerMessage& message) {
   return bytes;
 }
 
-/// A port that was free a moment ago.
-inline std::uint16_t free_port(asio::io_context& context) {
-  return tcp::acceptor(context, tcp::endpoint(asio::ip::address_v4::loopback(), 0)).local_endpoint().port();
-}
-
 /// An address of this machine at which no member is.
 inline asio::ip::address_v4 elsewhere(unsigned number) {
   return asio::ip::make_address_v4(0x7f000100U + number);
@@ -151,7 +147,7 @@ class PeerCluster : public ::testing::Test {
   }
   void use(std::vector<std::string> names) {
     names_ = std::move(names);
-    for (std::size_t i = 0; i < names_.size(); ++i) { ports_.push_back(free_port(context_)); }
+    for (std::size_t i = 0; i < names_.size(); ++i) { ports_.push_back(weir::test::reserved_port()); }
   }
   [[nodiscard]] bool until(const std::function<bool()>& condition) { return run_until(context_, condition); }
   /// Both directions stand.

@@ -70,7 +70,7 @@ TEST_F(PeerLinksTest, AMemberThatMovedIsDialledAtItsNewAddress) {
   const auto a = start(0);
   auto b = start(1);
   ASSERT_TRUE(connect(*a, *b));
-  const std::uint16_t before = std::exchange(ports_[1], free_port(context_));
+  const std::uint16_t before = std::exchange(ports_[1], weir::test::reserved_port());
   b = start(1);
   ASSERT_TRUE(until([&] { return b->can_send_to(*a); }));
   const auto squatter = tcp::acceptor(context_, tcp::endpoint(asio::ip::address_v4::loopback(), before));
@@ -182,7 +182,7 @@ TEST_F(PeerLinksTest, ARestartedMemberIsFoundAgain) {
 TEST_F(PeerLinksTest, AMemberThatOnlyCalledIsGoneWithItsCall) {
   use({"n1", "n2"});
   auto unreachable = config(0);
-  unreachable.peers[0].raft.port = free_port(context_);
+  unreachable.peers[0].raft.port = weir::test::reserved_port();
   const auto a = start(0, unreachable);
   auto b = start(1);
   ASSERT_TRUE(until([&] { return a->node.ups == std::vector<std::string>{"n2"}; }));

@@ -15,6 +15,8 @@
 #include <optional>
 #include <stdexcept>
 
+#include "tests/reserved_port.hpp"
+
 namespace weir::test {
 namespace asio = boost::asio;
 namespace beast = boost::beast;
@@ -23,18 +25,19 @@ namespace ws = beast::websocket;
 
 namespace {
 
-std::pair<int, std::uint16_t> listen_somewhere() {
+int listen_at(std::uint16_t port) {
   const int descriptor = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const int yes = 1;
   sockaddr_in address{};
   address.sin_family = AF_INET;
+  address.sin_port = htons(port);
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  socklen_t size = sizeof address;
-  auto* generic = reinterpret_cast<sockaddr*>(&address);
-  if (::bind(descriptor, generic, size) != 0 || ::listen(descriptor, 16) != 0 ||
-      ::getsockname(descriptor, generic, &size) != 0) {
+  if (::setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) != 0 ||
+      ::bind(descriptor, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 ||
+      ::listen(descriptor, 16) != 0) {
     throw std::runtime_error("no port");
   }
-  return {descriptor, ntohs(address.sin_port)};
+  return descriptor;
 }
 
 class BeastSocket : public FakeSocket {
@@ -71,7 +74,8 @@ FakeRequest from_beast(const http::request<http::string_body>& request) {
 
 FakeBroker::FakeBroker(OnRequest on_request, OnSocket on_socket)
     : on_request_(std::move(on_request)), on_socket_(std::move(on_socket)) {
-  std::tie(listener_, port_) = listen_somewhere();
+  port_ = reserved_port();
+  listener_ = listen_at(port_);
   set_members({endpoint()});
   acceptor_ = std::thread([this] { accept(); });
 }
@@ -179,9 +183,7 @@ void FakeBroker::serve(int descriptor) {
 }
 
 client::Endpoint nobody() {
-  const auto [descriptor, port] = listen_somewhere();
-  ::close(descriptor);
-  return {.host = "127.0.0.1", .port = port};
+  return {.host = "127.0.0.1", .port = reserved_port()};
 }
 
 }  // namespace weir::test

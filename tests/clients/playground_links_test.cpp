@@ -11,11 +11,13 @@
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/post.hpp>
 #include <future>
+#include <mutex>
 #include <optional>
+#include <set>
 #include <thread>
 #include <utility>
 
-#include "clients/cli/ports.hpp"
+#include "tests/reserved_port.hpp"
 
 namespace weir::cli {
 namespace {
@@ -34,18 +36,21 @@ class LinkEnd {
   LinkEnd(LinkEnd&& other) noexcept : descriptor_(std::exchange(other.descriptor_, -1)) {}
   LinkEnd& operator=(LinkEnd&&) = delete;
 
-  static LinkEnd at(std::uint16_t port, int (*use)(int, const sockaddr*, socklen_t)) {
+  static LinkEnd at(std::uint16_t port) {
     LinkEnd end(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-    sockaddr_in address{};
-    address.sin_family = AF_INET;
-    address.sin_port = htons(port);
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    EXPECT_EQ(use(end.descriptor_, reinterpret_cast<const sockaddr*>(&address), sizeof address), 0) << port;
+    const int yes = 1;
+    EXPECT_EQ(::setsockopt(end.descriptor_, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes), 0);
+    end.use_port(port, ::bind);
     return end;
   }
   static LinkEnd listening(std::uint16_t port) {
-    LinkEnd end = at(port, ::bind);
+    LinkEnd end = at(port);
     EXPECT_EQ(::listen(end.descriptor_, 8), 0);
+    return end;
+  }
+  static LinkEnd calling(std::uint16_t from, std::uint16_t to) {
+    LinkEnd end = at(from);
+    end.use_port(to, ::connect);
     return end;
   }
 
@@ -74,18 +79,28 @@ class LinkEnd {
   }
 
  private:
+  void use_port(std::uint16_t port, int (*use)(int, const sockaddr*, socklen_t)) const {
+    sockaddr_in address{};
+    address.sin_family = AF_INET;
+    address.sin_port = htons(port);
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    EXPECT_EQ(use(descriptor_, reinterpret_cast<const sockaddr*>(&address), sizeof address), 0) << port;
+  }
+
   int descriptor_;
 };
 
 class PlaygroundLinksTest : public ::testing::Test {
  protected:
   PlaygroundLinksTest() {
-    const auto ports = choose_ports(3, 0, 0).value();
-    for (std::size_t n = 0; n < ports.size(); ++n) {
-      nodes_.push_back({.name = "n" + std::to_string(n + 1), .called_at = ports[n].http, .listens_at = ports[n].raft});
-      listening_.push_back(LinkEnd::listening(ports[n].raft));
+    for (const char* name : {"n1", "n2", "n3"}) {
+      nodes_.push_back({.name = name, .called_at = test::reserved_port(), .listens_at = test::reserved_port()});
+      listening_.push_back(LinkEnd::listening(nodes_.back().listens_at));
     }
-    links_.emplace(io_, nodes_, [](std::uint16_t, std::uint16_t) { return std::string("n1"); });
+    links_.emplace(io_, nodes_, [this](std::uint16_t callers_port, std::uint16_t) {
+      const std::lock_guard lock(mutex_);
+      return std::string(ports_of_n1_.contains(callers_port) ? "n1" : "");
+    });
     EXPECT_TRUE(links_->listen());
     thread_ = std::jthread([this] { io_.run(); });
   }
@@ -104,11 +119,18 @@ class PlaygroundLinksTest : public ::testing::Test {
   }
 
   /// A connection that n1 opens to node `n`.
-  [[nodiscard]] LinkEnd call(std::size_t n) const { return LinkEnd::at(nodes_[n - 1].called_at, ::connect); }
+  [[nodiscard]] LinkEnd call(std::size_t n) {
+    const std::uint16_t port = test::reserved_port();
+    const std::lock_guard lock(mutex_);
+    ports_of_n1_.insert(port);
+    return LinkEnd::calling(port, nodes_[n - 1].called_at);
+  }
   [[nodiscard]] LinkEnd answered(std::size_t n) const { return listening_[n - 1].accepted(); }
 
   std::vector<LinkedNode> nodes_;
   std::vector<LinkEnd> listening_;
+  std::mutex mutex_;
+  std::set<std::uint16_t> ports_of_n1_;
   boost::asio::io_context io_{1};
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_ = boost::asio::make_work_guard(io_);
   std::optional<PlaygroundLinks> links_;
@@ -122,6 +144,16 @@ TEST_F(PlaygroundLinksTest, PassOnWhatBothSidesSay) {
   EXPECT_EQ(n2.read("hello"), "hello");
   n2.send("welcome");
   EXPECT_EQ(n1.read("welcome"), "welcome");
+}
+
+TEST_F(PlaygroundLinksTest, HangUpOnAStrangerAndKeepTheConnectionOfTheMember) {
+  const LinkEnd n1 = call(2);
+  const LinkEnd n2 = answered(2);
+  const LinkEnd stranger = LinkEnd::calling(test::reserved_port(), nodes_[1].called_at);
+  EXPECT_TRUE(stranger.is_ready(kPatienceMs));
+  EXPECT_FALSE(listening_[1].is_ready(0));
+  n1.send("hello");
+  EXPECT_EQ(n2.read("hello"), "hello");
 }
 
 TEST_F(PlaygroundLinksTest, HoldBackWhatIsSentWhileTheyAreCut) {
@@ -175,13 +207,13 @@ TEST_F(PlaygroundLinksTest, EndForBothWhenOneHangsUp) {
 }
 
 TEST(PlaygroundLinks, NameAPortThatIsTaken) {
-  const auto ports = choose_ports(1, 0, 0).value();
-  const LinkEnd taken = LinkEnd::listening(ports[0].http);
+  const std::uint16_t port = test::reserved_port();
+  const LinkEnd taken = LinkEnd::listening(port);
   boost::asio::io_context io;
-  PlaygroundLinks links(io, {{.name = "n1", .called_at = ports[0].http, .listens_at = ports[0].raft}}, {});
+  PlaygroundLinks links(io, {{.name = "n1", .called_at = port, .listens_at = test::reserved_port()}}, {});
   const auto listening = links.listen();
   ASSERT_FALSE(listening);
-  EXPECT_NE(listening.error().find("port " + std::to_string(ports[0].http)), std::string::npos) << listening.error();
+  EXPECT_NE(listening.error().find("port " + std::to_string(port)), std::string::npos) << listening.error();
 }
 
 }  // namespace
