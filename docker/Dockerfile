@@ -34,7 +34,6 @@ RUN apt-get update \
       libspdlog1.10 \
       libssl3 \
       libstdc++6 \
-      libxxhash0 \
       openssl \
  && rm -rf /var/lib/apt/lists/* \
  && useradd --system --uid 7400 --no-create-home --shell /usr/sbin/nologin weir \

@@ -98,14 +98,9 @@ std::expected<Head, Error> read_head(const File& file) {
 
 /// The checksum of each of config, state and delta is seeded with the one before.
 std::uint64_t checksum_of_body(std::string_view config, std::string_view state, std::span<const raft::Bytes> delta) {
-  std::uint64_t checksum = 0;
-  for (const std::string_view part : {config, state}) {
-    checksum = XXH3_64bits_withSeed(part.data(), part.size(), checksum);
-  }
-  const std::unique_ptr<XXH3_state_t, decltype(&XXH3_freeState)> whole(XXH3_createState(), XXH3_freeState);
-  XXH3_64bits_reset_withSeed(whole.get(), checksum);
-  for (const raft::Bytes& part : delta) { XXH3_64bits_update(whole.get(), part.data(), part.size()); }
-  return XXH3_64bits_digest(whole.get());
+  Xxh3 whole(xxh3(state, xxh3(config)));
+  for (const raft::Bytes& part : delta) { whole.add(part.view()); }
+  return whole.value();
 }
 
 std::uint64_t size_of(std::span<const raft::Bytes> parts) {

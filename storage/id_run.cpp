@@ -72,7 +72,7 @@ Record record_in(std::string_view block, std::size_t number) {
 
 /// Seeded with the block's number, so that no block is taken for another.
 std::uint64_t checksum_of_block(std::string_view block, std::uint64_t number) {
-  return XXH3_64bits_withSeed(block.data() + kChecksumEnd, kRunBlockBytes - kChecksumEnd, number);
+  return xxh3(block.substr(kChecksumEnd, kRunBlockBytes - kChecksumEnd), number);
 }
 
 std::uint64_t blocks_for(std::uint64_t records) {
@@ -258,7 +258,7 @@ class Writer {
                     .last = last,
                     .count = count_,
                     .filter_bytes = filter_.memory_bytes(),
-                    .tail_checksum = XXH3_64bits(tail.data(), tail.size())};
+                    .tail_checksum = xxh3(tail)};
     if (auto written = file_.write_at(0, encode_head(head)); !written) { return written; }
     return file_.sync();
   }
@@ -337,14 +337,13 @@ struct Tail {
 /// Reads in pieces that fit into the processor's cache, as the filters of a start may have hundreds of MiB.
 std::expected<Tail, Error> read_tail(const File& file, std::uint64_t at, std::uint64_t blocks,
                                      std::uint64_t filter_bytes) {
-  const std::unique_ptr<XXH3_state_t, decltype(&XXH3_freeState)> hash(XXH3_createState(), XXH3_freeState);
-  XXH3_64bits_reset(hash.get());
+  Xxh3 hash;
   std::string piece;
   const auto read = [&](std::uint64_t bytes) -> std::expected<void, Error> {
     piece.resize(std::min<std::uint64_t>(bytes, kTailPieceBytes));
     if (auto found = file.read_at(at, piece); !found) { return found; }
     at += piece.size();
-    XXH3_64bits_update(hash.get(), piece.data(), piece.size());
+    hash.add(piece);
     return {};
   };
   Tail tail{.fences = std::vector<std::uint64_t>(blocks), .filter = IdFilter::of_size(filter_bytes)};
@@ -358,7 +357,7 @@ std::expected<Tail, Error> read_tail(const File& file, std::uint64_t at, std::ui
     if (auto found = read(filter_bytes - from); !found) { return std::unexpected(found.error()); }
     tail.filter.load(from, piece);
   }
-  tail.checksum = XXH3_64bits_digest(hash.get());
+  tail.checksum = hash.value();
   return tail;
 }
 

@@ -2,8 +2,6 @@
 // checkpoint_file, id_run, snapshot_content. Pure functions, safe from any thread.
 #pragma once
 
-#include <xxhash.h>
-
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -16,6 +14,7 @@
 #include "raft/types.hpp"
 #include "storage/error.hpp"
 #include "storage/schema.hpp"
+#include "values/checksum.hpp"
 #include "values/little_endian.hpp"
 
 namespace weir::storage {
@@ -49,7 +48,7 @@ using little_endian::store;
 }
 
 [[nodiscard]] inline std::uint64_t checksum_of(std::string_view row) {
-  return XXH3_64bits(row.data() + kChecksumEnd, row.size() - kChecksumEnd);
+  return xxh3(row.substr(kChecksumEnd));
 }
 
 /// Fills in the prefix and returns the row's checksum.

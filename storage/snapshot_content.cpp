@@ -99,7 +99,7 @@ std::optional<std::uint64_t> content_bytes(std::uint64_t framed_bytes) {
 }
 
 std::uint64_t block_checksum(std::string_view block, std::uint64_t number, std::uint64_t snapshot_number) {
-  return XXH3_64bits_withSeed(block.data(), block.size(), snapshot_number + number);
+  return xxh3(block, snapshot_number + number);
 }
 
 std::expected<std::unique_ptr<SnapshotSource>, Error> SnapshotSource::make(const CheckpointFiles& checkpoints,
@@ -133,7 +133,7 @@ std::expected<std::unique_ptr<SnapshotSource>, Error> SnapshotSource::make(const
   source->content_bytes_ = list.size + manifest.file_bytes();
   source->snapshot_ = {.index = index,
                        .term = manifest.term,
-                       .number = XXH3_64bits_withSeed(list.bytes.data(), list.bytes.size(), incarnation),
+                       .number = xxh3(list.bytes, incarnation),
                        .size = framed_bytes(source->content_bytes_),
                        .config = std::move(newest->config)};
   return source;

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "raft/check.hpp"
+#include "values/checksum.hpp"
 #include "values/little_endian.hpp"
 #include "wire/entry.hpp"
-#include "wire/hash.hpp"
 
 namespace weir::wire {
 namespace {
@@ -89,7 +89,7 @@ std::uint64_t frame_checksum(std::uint64_t before, std::uint32_t kind, std::stri
   little_endian::append(prefix, before);
   little_endian::append(prefix, kind);
   const std::array<std::string_view, 2> parts{prefix, payload};
-  return checksum_of(parts);
+  return xxh3(parts);
 }
 
 }  // namespace

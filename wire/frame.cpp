@@ -6,9 +6,9 @@
 #include <string>
 #include <type_traits>
 
+#include "values/checksum.hpp"
 #include "values/little_endian.hpp"
 #include "wire/flat.hpp"
-#include "wire/hash.hpp"
 #include "wire/rules.hpp"
 
 namespace weir::wire {
@@ -59,7 +59,7 @@ EncodedFrame seal(FrameType type, std::string_view table, std::vector<raft::Byte
     append(std::move(attachment));
     append(zeros(padding));
   }
-  little_endian::store(head.data() + kCheckedBytes, checksum_of(checked));
+  little_endian::store(head.data() + kCheckedBytes, xxh3(checked));
   frame.parts.front() = raft::Bytes::own(std::move(head));
   return frame;
 }
@@ -99,7 +99,7 @@ std::expected<Payload, Error> Payload::open(const FrameHeader& header, raft::Byt
                                                       " bytes, the frame says " + std::to_string(header.length)});
   }
   const std::array checked{std::string_view(header.checked.data(), header.checked.size()), bytes.view()};
-  if (checksum_of(checked) != header.checksum) {
+  if (xxh3(checked) != header.checksum) {
     return std::unexpected(Error{Errc::bad_checksum, "frame of type " + text_of(header.type)});
   }
   Payload payload;

@@ -1,4 +1,4 @@
-#include "wire/hash.hpp"
+// The hashes that wire/entry.hpp and wire/event.hpp declare.
 
 // Compiled in: the library would keep its streaming state on the heap, and every event is hashed.
 #define XXH_INLINE_ALL
@@ -8,6 +8,7 @@
 #include <cstring>
 #include <initializer_list>
 
+#include "values/checksum.hpp"
 #include "values/little_endian.hpp"
 #include "wire/entry.hpp"
 #include "wire/event.hpp"
@@ -50,13 +51,6 @@ Hash128 hash_prefixed(std::initializer_list<std::string_view> parts) {
 
 }  // namespace
 
-std::uint64_t checksum_of(std::span<const std::string_view> parts) {
-  XXH3_state_t state;
-  XXH3_64bits_reset(&state);
-  for (const auto part : parts) { XXH3_64bits_update(&state, part.data(), part.size()); }
-  return XXH3_64bits_digest(&state);
-}
-
 Hash128 id_hash(std::string_view topic, std::string_view source, std::string_view id) {
   return hash_prefixed({topic, source, id});
 }
@@ -78,7 +72,7 @@ bool has_no_data(raft::Command command) {
 
 std::uint64_t entry_checksum(raft::Command command, std::string_view data) {
   if (has_no_data(command)) { return 0; }
-  return XXH3_64bits_withSeed(data.data(), data.size(), static_cast<std::uint64_t>(command));
+  return xxh3(data, static_cast<std::uint64_t>(command));
 }
 
 bool checksum_holds(const raft::Entry& entry) {

@@ -10,8 +10,8 @@
 #include "storage/lmdb_log_store.hpp"
 #include "tests/broker/http_fixture.hpp"
 #include "tests/storage/sample.hpp"
+#include "values/checksum.hpp"
 #include "values/little_endian.hpp"
-#include "wire/hash.hpp"
 
 namespace weir::broker::http {
 namespace {

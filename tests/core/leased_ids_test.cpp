@@ -13,8 +13,8 @@
 #include "broker/core/state/known_ids.hpp"
 #include "raft/random.hpp"
 #include "tests/core/samples.hpp"
+#include "values/checksum.hpp"
 #include "values/little_endian.hpp"
-#include "wire/hash.hpp"
 
 namespace weir::broker::test {
 namespace {
@@ -68,7 +68,7 @@ class PlainLeases {
         little_endian::append(numbers, std::uint64_t{text->size()});
       }
       const std::array<std::string_view, 5> parts{numbers, claim.topic, claim.source, claim.id, lease.owner};
-      digest ^= wire::checksum_of(parts);
+      digest ^= xxh3(parts);
     }
     return digest;
   }

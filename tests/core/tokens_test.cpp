@@ -8,8 +8,8 @@
 #include <set>
 
 #include "tests/core/node_fixture.hpp"
+#include "values/checksum.hpp"
 #include "values/little_endian.hpp"
-#include "wire/hash.hpp"
 
 namespace weir::broker::test {
 namespace {
@@ -163,7 +163,7 @@ TEST_F(TokensTest, Fault040UntilThereIsOneAllIsAsBefore) {
     little_endian::append(hashed, number);
   }
   const std::array<std::string_view, 1> parts{hashed};
-  EXPECT_EQ(log.digest.value(), wire::checksum_of(parts));
+  EXPECT_EQ(log.digest.value(), xxh3(parts));
 
   const auto version = [this] { return static_cast<int>(log.state.save()[12]); };
   EXPECT_EQ(version(), 5);

@@ -10,7 +10,7 @@
 #include "broker/core/state/retention.hpp"
 #include "raft/random.hpp"
 #include "tests/core/samples.hpp"
-#include "wire/hash.hpp"
+#include "values/checksum.hpp"
 
 namespace weir::broker::test {
 namespace {
@@ -296,7 +296,7 @@ TEST(TopicIds, Fault063AreThoseThatASimpleModelRemembersAcrossRestarts) {
 std::string with_version(std::string saved, char version) {
   saved[12] = version;
   const std::array parts{std::string_view(saved).substr(8)};
-  const std::uint64_t checksum = wire::checksum_of(parts);
+  const std::uint64_t checksum = xxh3(parts);
   std::memcpy(saved.data(), &checksum, sizeof checksum);
   return saved;
 }

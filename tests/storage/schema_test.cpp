@@ -4,11 +4,11 @@
 #include <gtest/gtest.h>
 
 #define XXH_INLINE_ALL
-#include <xxhash.h>
 
 #include <sstream>
 
 #include "tests/storage/sample.hpp"
+#include "values/checksum.hpp"
 #include "values/little_endian.hpp"
 
 namespace weir::storage {
@@ -146,7 +146,7 @@ TEST(Schema, AChunkIsReadAsItWasWritten) {
 std::string of_version_1(std::string row, std::size_t size) {
   row.resize(size);
   row[12] = 1;
-  const std::uint64_t checksum = XXH3_64bits(row.data() + 8, row.size() - 8);
+  const std::uint64_t checksum = xxh3(std::string_view(row).substr(8));
   little_endian::store(row.data(), checksum);
   return row;
 }

@@ -1,2 +1,3 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
-weir_test(values_test SOURCES ${sources} LIBS weir_values)
+find_library(XXHASH_LIBRARY xxhash REQUIRED)
+weir_test(values_test SOURCES ${sources} LIBS weir_values weir_checksum ${XXHASH_LIBRARY})

@@ -3,8 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "values/checksum.hpp"
 #include "wire/entry.hpp"
-#include "wire/hash.hpp"
 
 namespace weir::wire {
 namespace {
@@ -110,7 +110,7 @@ TEST(BackupStream, TheFormatStays) {
   const std::string bytes = joined(sample_frames());
   const std::vector<std::string_view> parts{bytes};
   EXPECT_EQ(bytes.size(), 364U);
-  EXPECT_EQ(checksum_of(parts), 5'208'636'292'321'135'447U);
+  EXPECT_EQ(xxh3(parts), 5'208'636'292'321'135'447U);
 }
 
 TEST(BackupStream, CutAtAnyByteItIsNoBackup) {

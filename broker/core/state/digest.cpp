@@ -6,8 +6,8 @@
 #include <variant>
 
 #include "raft/check.hpp"
+#include "values/checksum.hpp"
 #include "values/little_endian.hpp"
-#include "wire/hash.hpp"
 
 namespace weir::broker {
 namespace {
@@ -145,7 +145,7 @@ void Digest::applied(const DecodedEntry& entry, const Applied& applied, const St
     put(said, state.senders().digest());
   }
   const std::array<std::string_view, 1> parts{said};
-  value_ = wire::checksum_of(parts);
+  value_ = xxh3(parts);
   index_ = entry.index;
   if (is_periodic(index_) || index_ == wanted_) { mark(); }
 }

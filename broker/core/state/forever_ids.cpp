@@ -8,7 +8,7 @@
 
 #include "broker/core/state/grow_vector.hpp"
 #include "raft/check.hpp"
-#include "wire/hash.hpp"
+#include "values/checksum.hpp"
 
 namespace weir::broker {
 namespace {
@@ -23,7 +23,7 @@ constexpr std::size_t kTextBlockLast = std::size_t{64} << 10U;
   std::array<char, sizeof numbers> bytes;
   std::memcpy(bytes.data(), numbers.data(), sizeof numbers);
   const std::array parts{std::string_view(bytes.data(), bytes.size()), id.source, id.id};
-  return wire::checksum_of(parts);
+  return xxh3(parts);
 }
 
 }  // namespace

@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "wire/hash.hpp"
+#include "values/checksum.hpp"
 
 namespace weir::broker {
 namespace {

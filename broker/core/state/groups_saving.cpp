@@ -3,7 +3,7 @@
 #include <array>
 
 #include "broker/core/state/groups.hpp"
-#include "wire/hash.hpp"
+#include "values/checksum.hpp"
 
 namespace weir::broker {
 namespace {
@@ -198,7 +198,7 @@ Groups::Totals Groups::totals_of(const std::string& name, const Group& group) {
   ImageWriter deliveries;
   save_deliveries_of(deliveries, name, group);
   const std::array<std::string_view, 2> parts{bytes, deliveries.content()};
-  return {.digest = wire::checksum_of(parts),
+  return {.digest = xxh3(parts),
           .bytes = group_bytes + deliveries.content().size(),
           .with_deliveries = deliveries.content().empty() ? 0U : 1U};
 }

@@ -4,7 +4,7 @@
 #include <array>
 
 #include "broker/core/state/known_ids.hpp"
-#include "wire/hash.hpp"
+#include "values/checksum.hpp"
 
 namespace weir::broker {
 namespace {
@@ -145,7 +145,7 @@ std::uint64_t LeasedIds::digest_of(const Place& place) {
     little_endian::append(numbers, number);
   }
   const std::array<std::string_view, 5> parts{numbers, topic, key.source, key.id, value.lease.owner};
-  return wire::checksum_of(parts);
+  return xxh3(parts);
 }
 
 // --- checkpoints

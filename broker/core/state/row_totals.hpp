@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "wire/hash.hpp"
+#include "values/checksum.hpp"
 
 namespace weir::broker {
 
@@ -29,7 +29,7 @@ class RowTotals {
  private:
   [[nodiscard]] static std::uint64_t digest_of(std::string_view row) {
     const std::array<std::string_view, 1> parts{row};
-    return wire::checksum_of(parts);
+    return xxh3(parts);
   }
 
   std::uint64_t digest_ = 0;

@@ -4,7 +4,7 @@
 #include <cstring>
 #include <utility>
 
-#include "wire/hash.hpp"
+#include "values/checksum.hpp"
 
 namespace weir::broker {
 namespace {
@@ -15,7 +15,7 @@ constexpr std::size_t kVersionPlace = 12;
 
 [[nodiscard]] std::uint64_t checksum(std::string_view bytes) {
   const std::array parts{bytes};
-  return wire::checksum_of(parts);
+  return xxh3(parts);
 }
 
 }  // namespace

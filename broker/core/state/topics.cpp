@@ -5,7 +5,7 @@
 #include <cstring>
 
 #include "raft/check.hpp"
-#include "wire/hash.hpp"
+#include "values/checksum.hpp"
 
 namespace weir::broker {
 namespace {
@@ -165,7 +165,7 @@ void Topics::count_settings(const Topic& topic, std::uint64_t more) {
     std::array<char, sizeof numbers> bytes;
     std::memcpy(bytes.data(), numbers.data(), sizeof numbers);
     const std::array<std::string_view, 2> parts{std::string_view(bytes.data(), bytes.size()), topic.name};
-    settings_digest_ ^= wire::checksum_of(parts);
+    settings_digest_ ^= xxh3(parts);
   }
 }
 
