@@ -16,6 +16,7 @@
 #include "storage/file.hpp"
 #include "storage/huge_pages.hpp"
 #include "storage/id_filter.hpp"
+#include "storage/id_sorter.hpp"
 #include "storage/row_format.hpp"
 
 namespace weir::storage {
@@ -50,11 +51,7 @@ Piece new_piece(std::size_t blocks) {
   return piece;
 }
 
-struct Record {
-  std::uint64_t key_and_ordinal = 0;
-  std::uint64_t log_index = 0;
-  friend auto operator<=>(const Record&, const Record&) = default;
-};
+using Record = IdRecord;
 
 Record pack(const KeyedPlace& id) {
   WEIR_CHECK(id.place.ordinal <= kOrdinalMax, id.place.ordinal);
@@ -109,21 +106,27 @@ std::expected<Head, Error> decode_head(std::string_view bytes) {
               .tail_checksum = load_u64(bytes, 48)};
 }
 
-/// Keys are spread evenly, so the upper bits of a key nearly give its place. Sorting the rest is quick.
-std::vector<Record> sorted(const std::vector<KeyedPlace>& ids) {
-  constexpr std::size_t kIdsOfPart = 8;
-  const std::size_t parts = ids.size() / kIdsOfPart + 1;
-  const auto part_of = [parts](const KeyedPlace& id) { return (id.key.value >> (IdKey::kBits - 32)) * parts >> 32U; };
-  std::vector<std::uint32_t> ends(parts + 1);
-  for (const KeyedPlace& id : ids) { ++ends[part_of(id) + 1]; }
-  std::partial_sum(ends.begin(), ends.end(), ends.begin());
-  std::vector<Record> records(ids.size());
-  for (const KeyedPlace& id : ids) { records[ends[part_of(id)]++] = pack(id); }
-  for (std::size_t part = 0; part < parts; ++part) {
-    std::sort(records.begin() + (part == 0 ? 0 : ends[part - 1]), records.begin() + ends[part]);
+/// Records, divided by the upper bits of their keys into parts that are small enough for an IdSorter.
+class Parts {
+ public:
+  static constexpr unsigned kBits = 8;
+  static constexpr std::size_t kCount = std::size_t{1} << kBits;
+
+  explicit Parts(const std::vector<KeyedPlace>& ids) : records_(ids.size()) {
+    const auto part_of = [](const KeyedPlace& id) { return id.key.value >> (IdKey::kBits - kBits); };
+    for (const KeyedPlace& id : ids) { ++begins_[part_of(id) + 1]; }
+    std::partial_sum(begins_.begin(), begins_.end(), begins_.begin());
+    auto next = begins_;
+    for (const KeyedPlace& id : ids) { records_[next[part_of(id)]++] = pack(id); }
   }
-  return records;
-}
+  [[nodiscard]] std::span<const Record> operator[](std::size_t part) const {
+    return std::span(records_).subspan(begins_[part], begins_[part + 1] - begins_[part]);
+  }
+
+ private:
+  std::vector<Record, HugePageAllocator<Record>> records_;
+  std::array<std::size_t, kCount + 1> begins_{};
+};
 
 class FileRun final : public IdRun {
  public:
@@ -230,19 +233,15 @@ class Writer {
     return Writer(*std::move(file), count_max);
   }
 
-  std::expected<void, Error> add(const Record& record) {
-    if (in_block_ == 0) {
-      fences_.push_back(record.key_and_ordinal);
-      piece_.resize(piece_.size() + kRunBlockBytes, '\0');
+  std::expected<void, Error> add(std::span<const Record> records) {
+    while (!records.empty()) {
+      const auto part = records.first(std::min(records.size(), kRecordsOfBlock - in_block_));
+      records = records.subspan(part.size());
+      add_to_block(part);
+      if (in_block_ > 0 || piece_.size() < kPieceBlocks * kRunBlockBytes) { continue; }
+      if (auto written = write_piece(); !written) { return written; }
     }
-    char* const at = piece_.data() + piece_.size() - kRunBlockBytes + kChecksumEnd + in_block_ * kRecordBytes;
-    store(at, record.key_and_ordinal);
-    store(at + 8, record.log_index);
-    filter_.add({record.key_and_ordinal >> kOrdinalBits});
-    ++count_;
-    if (++in_block_ < kRecordsOfBlock) { return {}; }
-    in_block_ = 0;
-    return piece_.size() < kPieceBlocks * kRunBlockBytes ? std::expected<void, Error>() : write_piece();
+    return {};
   }
 
   std::expected<void, Error> finish(raft::Index first, raft::Index last) {
@@ -266,6 +265,22 @@ class Writer {
  private:
   Writer(File file, std::uint64_t count_max) : file_(std::move(file)), filter_(count_max) {
     go_through(Through::disk, file_.descriptor());
+  }
+
+  void add_to_block(std::span<const Record> records) {
+    if (in_block_ == 0) {
+      fences_.push_back(records.front().key_and_ordinal);
+      piece_.resize(piece_.size() + kRunBlockBytes, '\0');
+    }
+    char* at = piece_.data() + piece_.size() - kRunBlockBytes + kChecksumEnd + in_block_ * kRecordBytes;
+    for (const Record& record : records) {
+      store(at, record.key_and_ordinal);
+      store(at + 8, record.log_index);
+      at += kRecordBytes;
+      filter_.add({record.key_and_ordinal >> kOrdinalBits});
+    }
+    count_ += records.size();
+    in_block_ = (in_block_ + records.size()) % kRecordsOfBlock;
   }
 
   /// Writes a piece and flushes it, like File::write_in_pieces.
@@ -293,28 +308,35 @@ class Writer {
   std::uint64_t end_ = kBlocksBegin;
 };
 
-/// The records of a run, one after the other.
+/// The records of a run, block by block.
 class Reader {
  public:
   explicit Reader(const FileRun& run) : run_(&run), file_(run.past_cache()) {}
 
-  /// nullopt at the end.
-  std::expected<std::optional<Record>, Error> next() {
-    if (at_ == run_->records_in(block_)) {
-      ++block_;
-      at_ = 0;
-    }
-    if (block_ >= run_->block_count()) { return std::nullopt; }
-    if (block_ >= piece_end_) {
+  /// Reads ahead, so that a block's worth of records is at hand, unless the run ends before.
+  std::expected<void, Error> fill() {
+    if (at_hand_.size() >= kRecordsOfBlock || block_ == run_->block_count()) { return {}; }
+    if (block_ == piece_end_) {
       const std::uint64_t count = std::min<std::uint64_t>(kMergedBlocks, run_->block_count() - block_);
       piece_.resize(count * kRunBlockBytes);
       piece_begin_ = block_;
       piece_end_ = block_ + count;
-      if (auto read = run_->read_blocks(block_, piece_, file_); !read) {
-        return std::unexpected(std::move(read.error()));
-      }
+      if (auto read = run_->read_blocks(block_, piece_, file_); !read) { return read; }
     }
-    return record_in({piece_.data() + (block_ - piece_begin_) * kRunBlockBytes, kRunBlockBytes}, at_++);
+    const std::string_view block(piece_.data() + (block_ - piece_begin_) * kRunBlockBytes, kRunBlockBytes);
+    const std::size_t count = run_->records_in(block_++);
+    for (std::size_t number = 0; number < count; ++number) { at_hand_.push_back(record_in(block, number)); }
+    return {};
+  }
+  /// No record that is still on disk is less than this one; nullopt if there is none.
+  [[nodiscard]] std::optional<Record> bound() const {
+    return block_ == run_->block_count() ? std::nullopt : std::optional(at_hand_.back());
+  }
+  /// Moves the records up to `last` to the end of `taken`; all that are at hand if it is nullopt.
+  void take(const std::optional<Record>& last, std::vector<Record>& taken) {
+    const auto end = last ? std::ranges::upper_bound(at_hand_, *last) : at_hand_.end();
+    taken.insert(taken.end(), at_hand_.begin(), end);
+    at_hand_.erase(at_hand_.begin(), end);
   }
 
  private:
@@ -323,8 +345,8 @@ class Reader {
   Piece piece_ = new_piece(kMergedBlocks);
   std::uint64_t piece_begin_ = 0;
   std::uint64_t piece_end_ = 0;
-  std::uint64_t block_ = 0;
-  std::size_t at_ = 0;
+  std::uint64_t block_ = 0;  ///< the next to be read
+  std::vector<Record> at_hand_;
 };
 
 /// What follows a run's blocks.
@@ -419,45 +441,38 @@ std::expected<void, Error> write_id_run(const std::string& path, raft::Index fir
                                         const std::vector<KeyedPlace>& ids) {
   auto writer = Writer::begin(path, ids.size());
   if (!writer) { return std::unexpected(std::move(writer.error())); }
-  for (const Record& record : sorted(ids)) {
-    if (auto added = writer->add(record); !added) { return added; }
+  const Parts parts(ids);
+  IdSorter sorter;
+  for (std::size_t part = 0; part < Parts::kCount; ++part) {
+    if (auto added = writer->add(sorter.sorted(parts[part])); !added) { return added; }
   }
   return writer->finish(first, last);
 }
 
+// Each round takes from all runs what is certain to come next, and sorts it. Choosing the least record each time would
+// be several times slower, because the processor cannot predict which run has it.
 std::expected<void, Error> merge_id_runs(const std::string& path, const IdRuns& runs, raft::Index first_needed) {
-  struct Source {
-    Reader reader;
-    Record record;
-  };
-  std::list<Source> sources;
+  std::list<Reader> readers;
   std::uint64_t count_max = 0;
   for (const auto& run : runs) {
-    sources.push_back({Reader(static_cast<const FileRun&>(*run)), {}});
+    readers.emplace_back(static_cast<const FileRun&>(*run));
     count_max += run->size();
   }
-  // False once a source has no more.
-  const auto go_on = [](Source& source) -> std::expected<bool, Error> {
-    auto next = source.reader.next();
-    if (!next) { return std::unexpected(std::move(next.error())); }
-    if (*next) { source.record = **next; }
-    return next->has_value();
-  };
   auto writer = Writer::begin(path, count_max);
   if (!writer) { return std::unexpected(std::move(writer.error())); }
-  for (auto source = sources.begin(); source != sources.end();) {
-    const auto more = go_on(*source);
-    if (!more) { return std::unexpected(more.error()); }
-    source = *more ? std::next(source) : sources.erase(source);
-  }
-  while (!sources.empty()) {
-    const auto least = std::ranges::min_element(sources, {}, &Source::record);
-    if (least->record.log_index >= first_needed.value) {
-      if (auto added = writer->add(least->record); !added) { return added; }
+  IdSorter sorter;
+  std::vector<Record> taken;
+  for (bool has_more = true; has_more;) {
+    std::optional<Record> last;
+    for (Reader& reader : readers) {
+      if (auto filled = reader.fill(); !filled) { return filled; }
+      if (const auto bound = reader.bound(); bound && (!last || *bound < *last)) { last = bound; }
     }
-    const auto more = go_on(*least);
-    if (!more) { return std::unexpected(more.error()); }
-    if (!*more) { sources.erase(least); }
+    has_more = last.has_value();
+    taken.clear();
+    for (Reader& reader : readers) { reader.take(last, taken); }
+    std::erase_if(taken, [first_needed](const Record& record) { return record.log_index < first_needed.value; });
+    if (auto added = writer->add(sorter.sorted(taken)); !added) { return added; }
   }
   return writer->finish(runs.front()->first_index(), runs.back()->last_index());
 }

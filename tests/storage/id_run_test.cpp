@@ -6,6 +6,7 @@
 
 #include <iterator>
 #include <map>
+#include <random>
 #include <ranges>
 
 #include "storage/checkpoint_file.hpp"
@@ -187,6 +188,41 @@ TEST_F(IdRunTest, MergedTheyHoldWhatIsStillWanted) {
     } else {
       ASSERT_THAT(find({*merged}, id.key), ElementsAre(id.place));
     }
+  }
+}
+
+// Sorting and merging are quick for keys that are spread evenly. They must be right for all others too.
+TEST_F(IdRunTest, AreWrittenAndMergedInOrderHoweverTheirKeysAreSpread) {
+  const std::uint32_t seed = std::random_device()();
+  SCOPED_TRACE("seed " + std::to_string(seed));
+  std::mt19937_64 random(seed);
+  for (int round = 0; round < 12; ++round) {
+    std::map<IdKey, std::vector<IdPlace>> model;
+    IdRuns runs;
+    for (std::uint64_t index = 1; index <= 5; ++index) {
+      const std::uint32_t count = std::array{0U, 1U, 255U, 510U, 700U, 6'000U}[random() % 6];
+      const std::uint64_t range = std::array<std::uint64_t, 4>{1, 50, 1U << 20U, kKeys}[random() % 4];
+      const std::uint64_t least = std::array<std::uint64_t, 2>{0, kKeys - range}[random() % 2];
+      std::vector<KeyedPlace> ids;
+      for (std::uint32_t ordinal = 0; ordinal < count; ++ordinal) {
+        ids.push_back({{least + random() % range}, {Index{index}, ordinal}});
+        if (index > 1) { model[ids.back().key].push_back(ids.back().place); }
+      }
+      std::ranges::shuffle(ids, random);
+      const std::string path = folder_ / std::to_string(index);
+      ASSERT_TRUE(write_id_run(path, Index{index}, Index{index}, ids).has_value());
+      runs.push_back(open_id_run(path).value());
+    }
+    ASSERT_TRUE(merge_id_runs(path_, runs, Index{2}).has_value());
+    const auto merged = open_id_run(path_).value();
+    std::size_t count = 0;
+    for (const auto& [wanted, places] : model) {
+      auto found = find({merged}, wanted);
+      std::ranges::sort(found);
+      ASSERT_EQ(found, places) << "round " << round << ", key " << wanted.value;
+      count += places.size();
+    }
+    ASSERT_EQ(merged->size(), count);
   }
 }
 
