@@ -16,12 +16,11 @@ target_link_libraries(weir_peer_protocols PUBLIC weir_bench PRIVATE fmt::fmt)
 add_executable(weir_peers compare/main.cpp)
 target_link_libraries(weir_peers PRIVATE weir_options weir_peer_protocols fmt::fmt)
 
-# Parts by themselves; built on demand.
-add_executable(storage_bench EXCLUDE_FROM_ALL storage_bench.cpp)
+# Parts by themselves. They are in every build, so that `make bench` cannot break unnoticed.
+add_executable(storage_bench storage_bench.cpp)
 target_link_libraries(storage_bench PRIVATE weir_options weir_storage)
-add_executable(ids_bench EXCLUDE_FROM_ALL ids_bench.cpp)
-target_link_libraries(ids_bench PRIVATE weir_options weir_storage)
-# Its test runs it small.
+add_executable(ids_bench ids_bench.cpp)
+target_link_libraries(ids_bench PRIVATE weir_options weir_core)
 add_executable(retention_bench retention_bench.cpp)
 target_link_libraries(retention_bench PRIVATE weir_options weir_storage Threads::Threads)
 
