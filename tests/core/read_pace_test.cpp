@@ -64,6 +64,17 @@ TEST_F(Pace, ThoseThatWaitGoOnInOrderWhenPublishersPause) {
   EXPECT_THAT(fetched, ElementsAre(0, 1, 2, 3, 4));
 }
 
+TEST_F(Pace, ReadersUseAPauseOfPublishersAndGiveWayAgainAfterIt) {
+  go_on(21, 1'000'000);
+  for (int i = 0; i < 5; ++i) { ask(i); }
+  for (int tick = 0; tick < 2; ++tick) { pace.tick(now_us += 10'000); }
+  EXPECT_THAT(fetched, ElementsAre(0)) << "a flush may take this long";
+  pace.tick(now_us += 10'000);
+  EXPECT_THAT(fetched, ElementsAre(0, 1, 2, 3, 4));
+  go_on(1, 1'000'000);
+  EXPECT_TRUE(pace.is_busy());
+}
+
 TEST_F(Pace, ManySmallRequestsKeepPublishersBusyToo) {
   for (int tick = 0; tick < 20; ++tick) {
     pace.applied(200, 1'000);

@@ -11,8 +11,10 @@ constexpr std::uint64_t kRequestNs = 20'000;
 constexpr std::uint64_t kByteNs = 10;
 /// Publishers are busy when they take a tenth of a processor. Below that, there is time for everybody.
 constexpr std::uint64_t kBusyPart = 10;
-/// The time over which that is measured: long enough for several entries, and too short for a reader to notice.
+/// The time over which that is measured: long enough for several entries.
 constexpr std::uint64_t kWindowUs = 100'000;
+/// When nothing was applied for this long, readers need not wait for the end of the next window.
+constexpr std::uint64_t kPauseUs = 30'000;
 /// How much unused allowance is kept, as time. A reader that comes after a pause gets no more than this at once.
 constexpr std::int64_t kSavedUpUs = 20'000;
 constexpr std::int64_t kSecondUs = 1'000'000;
@@ -30,14 +32,16 @@ void ReadPace::ask(Fetch fetch) {
 
 void ReadPace::applied(std::size_t requests, std::size_t bytes) {
   work_ns_ += requests * kRequestNs + bytes * kByteNs;
+  if (requests > 0) { worked_us_ = ticked_us_; }
 }
 
 void ReadPace::tick(std::uint64_t now_us) {
   if (now_us - window_us_ >= kWindowUs) {
-    busy_ = work_ns_ * kBusyPart > (now_us - window_us_) * 1000;
+    was_busy_ = work_ns_ * kBusyPart > (now_us - window_us_) * 1000;
     work_ns_ = 0;
     window_us_ = now_us;
   }
+  busy_ = was_busy_ && now_us - worked_us_ <= kPauseUs;
   const auto rate = static_cast<std::int64_t>(bytes_per_s_);
   const auto elapsed_us = std::min(static_cast<std::int64_t>(now_us - std::exchange(ticked_us_, now_us)), kSecondUs);
   allowance_ = std::min(allowance_ + elapsed_us * rate / kSecondUs, kSavedUpUs * rate / kSecondUs);

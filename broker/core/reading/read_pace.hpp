@@ -33,7 +33,9 @@ class ReadPace {
  private:
   std::size_t bytes_per_s_;
   bool busy_ = false;
-  std::uint64_t work_ns_ = 0;  ///< of publishers, since window_us_
+  bool was_busy_ = false;        ///< in the last window
+  std::uint64_t worked_us_ = 0;  ///< the tick after which the latest request was applied
+  std::uint64_t work_ns_ = 0;    ///< of publishers, since window_us_
   std::uint64_t window_us_ = 0;
   std::uint64_t ticked_us_ = 0;
   std::int64_t allowance_ = 0;  ///< in bytes; negative if more was fetched than allowed
