@@ -86,19 +86,19 @@ void may_contain_id(benchmark::State& state, Asked which) {
   state.counters["said_yes"] = static_cast<double>(found) / static_cast<double>(look);
 }
 
-/// What apply does with the ids of an entry of new events: asks for all of them, then looks at each and inserts it.
+/// What apply does with the ids of an entry of new events: asks for all of them, then inserts them.
 void take_entries(benchmark::State& state) {
   DedupIndex index = index_of(held(state));
   std::uint64_t number = held(state);
   std::vector<storage::IdHash> hashes;
+  std::vector<DedupIndex::Id> ids;
   std::size_t found = 0;
   for (auto _ : state) {
     hashes.clear();
-    for (std::uint64_t i = 0; i < kIdsOfEntry; ++i) { hashes.push_back(id_of(number + i).hash); }
+    ids.clear();
+    for (std::uint64_t i = 0; i < kIdsOfEntry; ++i) { hashes.push_back(ids.emplace_back(id_of(number++)).hash); }
     found += index.candidates(hashes).size();
-    index.prefetch(hashes);
-    for (const storage::IdHash hash : hashes) { found += index.may_contain(hash) ? 1 : 0; }
-    for (const storage::IdHash hash : hashes) { index.insert(hash, id_of(number++).place); }
+    index.insert(ids);
   }
   WEIR_CHECK(found < kEntries, found);
   report(state, kIdsOfEntry, kIdsOfEntry * sizeof(storage::IdHash));

@@ -468,16 +468,48 @@ TEST(IdHashes, AnswersAreRenewedWhenIdsWereAdded) {
   EXPECT_THAT(hashes.candidates(index), ElementsAre(0U, 1U, 2U));
 }
 
-TEST(IdHashes, APartEndsWhereTheEventsEnd) {
-  const IdHashes hashes({id_hash(0), id_hash(1), id_hash(2)});
-  const auto part = [&hashes](std::size_t first, std::size_t end) {
-    const auto found = hashes.part(first, end);
-    return std::vector<IdHash>(found.begin(), found.end());
+TEST(IdHashes, OnlyKnownIdsAndRepeatsWithinTheEntryMayBeInTheLog) {
+  DedupIndex index;
+  index.insert(id_hash(1), {Index{2}, 0});
+  const IdHash none;
+  const IdHashes hashes({id_hash(0), id_hash(1), id_hash(2), none, id_hash(3), id_hash(2), none, id_hash(2)});
+  EXPECT_THAT(hashes.may_be_in_log(index), ElementsAre(false, true, true, false, false, true, false, true));
+}
+
+TEST(DedupIndex, WhatIsLoadedIsFoundInOrderAndTakesNoMoreMemory) {
+  // All in one part of the table, which so takes them in several goes. Every seventh is the same id.
+  const auto hash = [](std::uint32_t number) {
+    return IdHash{.high = 0, .low = number % 7 == 0 ? 0 : id_hash(number).low};
   };
-  EXPECT_THAT(part(1, 2), ElementsAre(id_hash(1)));
-  EXPECT_THAT(part(2, 9), ElementsAre(id_hash(2)));
-  EXPECT_THAT(part(3, 9), IsEmpty());
-  EXPECT_THAT(part(32, 64), IsEmpty());
+  constexpr std::uint32_t kIds = 10'000;
+  DedupIndex inserted;
+  DedupIndex loaded;
+  const std::size_t empty = loaded.memory_bytes();
+  for (std::uint32_t number = 0; number < kIds; ++number) {
+    const DedupIndex::Id id{hash(number), {Index{1 + number / 100}, number % 100}};
+    inserted.insert(id.hash, id.place);
+    loaded.load({&id, 1});
+    ASSERT_GE(loaded.memory_bytes(), empty + std::size_t{12} * (number + 1)) << "a start must know when memory is full";
+  }
+  loaded.finish_loading();
+  EXPECT_EQ(loaded.size(), kIds);
+  EXPECT_LT(loaded.memory_bytes(), empty + std::size_t{28} * kIds);
+  for (std::uint32_t number = 0; number < kIds; ++number) {
+    ASSERT_EQ(loaded.find(hash(number)), inserted.find(hash(number))) << number;
+  }
+}
+
+TEST(DedupIndex, IdsThatMoveToRunsWhileTheyAreLoadedLeaveTheTable) {
+  DedupIndex index;
+  const std::vector<DedupIndex::Id> ids{{id_hash(0), {Index{1}, 0}}, {id_hash(1), {Index{2}, 0}}};
+  index.load(ids);
+  const std::vector<storage::KeyedPlace> moved{{key_of(id_hash(0)), {Index{1}, 0}}};
+  index.take_runs({std::make_shared<sim::MemoryIdRun>(Index{1}, Index{1}, moved)});
+  index.sweep_all();
+  index.finish_loading();
+  EXPECT_EQ(index.size(), 1U);
+  EXPECT_THAT(index.find(id_hash(0)), IsEmpty());
+  EXPECT_THAT(index.find(id_hash(1)), ElementsAre(ids[1].place));
 }
 
 TEST(DedupIndex, MemoryIsCountedAndModest) {

@@ -69,13 +69,28 @@ class alignas(64) Line {
 };
 static_assert(sizeof(Line) == 64);
 
+struct Slot {
+  std::uint32_t fingerprint = kEmpty;
+  std::uint64_t place = 0;
+};
+
 class Shard {
  public:
   void insert(std::uint32_t fingerprint, std::uint64_t place) {
-    if ((size_ + 1) * kLoadDenominator > homes_ * Line::kSlots * kLoadNumerator) { rebuild(); }
+    if (!has_room(1)) { rebuild(); }
     const std::size_t at = room_from(home(fingerprint), fingerprint);
     lines_[at].add(fingerprint, place);
     ++size_;
+  }
+  /// Grows only once.
+  void insert(std::span<const Slot> slots) {
+    if (!has_room(slots.size())) {
+      // rebuild() adds at least five sixteenths.
+      homes_ = std::max(homes_, homes_for(size_ + slots.size()) * 16 / 21 + 1);
+      rebuild();
+    }
+    for (const Slot& slot : slots) { storage::prefetch_line(first_of(slot.fingerprint)); }
+    for (const Slot& slot : slots) { insert(slot.fingerprint, slot.place); }
   }
 
   /// Calls `found` with every place of this fingerprint, in order of insertion; stops when it returns false.
@@ -106,7 +121,7 @@ class Shard {
     }
     if (count == 0) { return 0; }
     size_ -= count;
-    homes_ = size_ * kLoadDenominator / (kLoadNumerator * Line::kSlots);
+    homes_ = homes_for(size_);
     rebuild(unwanted);
     return count;
   }
@@ -121,6 +136,12 @@ class Shard {
   // Extra lines after the last home. Lines do not wrap round, so equal fingerprints stay in order when the table grows.
   static constexpr std::size_t kTail = 6;
 
+  [[nodiscard]] static std::size_t homes_for(std::size_t size) {
+    return size * kLoadDenominator / (kLoadNumerator * Line::kSlots);
+  }
+  [[nodiscard]] bool has_room(std::size_t more) const {
+    return (size_ + more) * kLoadDenominator <= homes_ * Line::kSlots * kLoadNumerator;
+  }
   [[nodiscard]] std::size_t home(std::uint32_t fingerprint) const {
     return static_cast<std::size_t>(std::uint64_t{fingerprint} * homes_ >> 32U);
   }
@@ -184,6 +205,7 @@ struct Batch {
 
 struct DedupIndex::Table {
   std::array<Shard, kShards> shards;
+  std::vector<std::vector<Slot>> loaded;  ///< for each shard, what load() has not inserted yet; empty after loading
   std::vector<storage::IdPlace> elsewhere;
   std::size_t size = 0;
   storage::IdRuns runs;
@@ -277,11 +299,34 @@ void DedupIndex::insert(storage::IdHash hash, storage::IdPlace place) {
 // Memory is asked twice before an id has its turn: for the line where it belongs, and for the one where there is room.
 void DedupIndex::insert(std::span<const Id> ids) {
   constexpr std::size_t kAhead = 16;
+  for (const Id& id : ids.first(std::min(ids.size(), 2 * kAhead))) { table_->fetch(key_of(id.hash)); }
   for (std::size_t i = 0; i < ids.size(); ++i) {
     if (i + 2 * kAhead < ids.size()) { table_->fetch(key_of(ids[i + 2 * kAhead].hash)); }
     if (i + kAhead < ids.size()) { table_->fetch_room(key_of(ids[i + kAhead].hash)); }
     insert(ids[i].hash, ids[i].place);
   }
+}
+
+void DedupIndex::load(std::span<const Id> ids) {
+  constexpr std::size_t kSlotsMax = 2048;
+  table_->loaded.resize(kShards);
+  for (const Id& id : ids) {
+    const storage::IdKey key = key_of(id.hash);
+    std::vector<Slot>& slots = table_->loaded[Table::shard_of(key)];
+    Slot& slot = slots.emplace_back();
+    slot.fingerprint = Table::fingerprint_of(key);
+    slot.place = table_->pack(id.place);
+    if (slots.size() < kSlotsMax) { continue; }
+    table_->shards[Table::shard_of(key)].insert(slots);
+    slots.clear();
+  }
+  table_->size += ids.size();
+}
+
+void DedupIndex::finish_loading() {
+  const auto loaded = std::exchange(table_->loaded, {});
+  for (std::size_t shard = 0; shard < loaded.size(); ++shard) { table_->shards[shard].insert(loaded[shard]); }
+  ++table_->additions;
 }
 
 void DedupIndex::forget_before(raft::Index index) {
@@ -299,6 +344,7 @@ void DedupIndex::sweep() {
 }
 
 void DedupIndex::sweep_all() {
+  finish_loading();
   while (table_->to_sweep != 0) { sweep(); }
 }
 
@@ -333,10 +379,6 @@ std::vector<storage::IdPlace> DedupIndex::find(storage::IdHash hash) const {
   return places;
 }
 
-void DedupIndex::prefetch(std::span<const storage::IdHash> hashes) const {
-  for (const storage::IdHash hash : hashes) { table_->fetch(key_of(hash)); }
-}
-
 std::vector<std::uint32_t> DedupIndex::candidates(std::span<const storage::IdHash> hashes) const {
   std::vector<storage::IdKey> keys(hashes.size());
   std::ranges::transform(hashes, keys.begin(), storage::key_of);
@@ -360,9 +402,7 @@ std::vector<std::uint32_t> DedupIndex::candidates(std::span<const storage::IdHas
 }
 
 bool DedupIndex::may_contain(storage::IdHash hash) const {
-  const storage::IdKey key = key_of(hash);
-  table_->fetch_room(key);  // a new id is inserted soon after this
-  return table_->may_contain(key);
+  return table_->may_contain(key_of(hash));
 }
 
 std::uint64_t DedupIndex::additions() const {
@@ -382,6 +422,7 @@ std::size_t DedupIndex::size() const {
 std::size_t DedupIndex::memory_bytes() const {
   std::size_t bytes = sizeof(Table) + table_->elsewhere.capacity() * sizeof(storage::IdPlace);
   for (const Shard& shard : table_->shards) { bytes += shard.memory_bytes(); }
+  for (const auto& slots : table_->loaded) { bytes += slots.size() * sizeof(Slot); }
   return bytes;
 }
 

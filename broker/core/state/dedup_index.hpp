@@ -30,6 +30,10 @@ class DedupIndex {
   void insert(storage::IdHash hash, storage::IdPlace place);
   /// Same as one by one, but the memory for each id is fetched ahead.
   void insert(std::span<const Id> ids);
+  /// For a start, which brings millions of ids: they are collected, and go into one part of the table at a time, which
+  /// then fits into the processor's cache. They cannot be found before finish_loading(), which frees up to 32 MiB.
+  void load(std::span<const Id> ids);
+  void finish_loading();
   /// Ids in these runs leave the table part by part (sweep). Until then they are in both.
   void take_runs(storage::IdRuns runs);
   [[nodiscard]] const storage::IdRuns& runs() const;
@@ -54,8 +58,6 @@ class DedupIndex {
   [[nodiscard]] std::vector<std::uint32_t> candidates(std::span<const storage::IdHash> hashes) const;
   /// Grows whenever candidates() may have found more than before.
   [[nodiscard]] std::uint64_t additions() const;
-  /// Has the memory fetched that may_contain, find and insert will need. Does not wait for it.
-  void prefetch(std::span<const storage::IdHash> hashes) const;
   /// Counts the ids in runs and in the table, including those that sweep() has yet to remove.
   [[nodiscard]] std::uint64_t size_with_runs() const;
   // --- only the table, including ids that sweep() has yet to remove

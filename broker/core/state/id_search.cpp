@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/core/state/sibling_ids.hpp"
 #include "broker/core/state/state_machine.hpp"
 #include "broker/core/state/stored_entry.hpp"
 #include "raft/check.hpp"
@@ -56,17 +57,29 @@ IdHashes id_hashes(const DecodedEntry& entry) {
   return IdHashes(std::move(hashes));
 }
 
-std::span<const storage::IdHash> IdHashes::part(std::size_t first, std::size_t end) const {
-  const std::span all(hashes_);
-  return all.first(std::min(end, all.size())).subspan(std::min(first, all.size()));
-}
-
 const std::vector<std::uint32_t>& IdHashes::candidates(const DedupIndex& index) const {
   if (additions_ != index.additions()) {
     candidates_ = index.candidates(hashes_);
     additions_ = index.additions();
   }
   return candidates_;
+}
+
+std::vector<bool> IdHashes::may_be_in_log(const DedupIndex& index) const {
+  std::vector<bool> answers(hashes_.size());
+  for (const std::uint32_t ordinal : candidates(index)) { answers[ordinal] = true; }
+  SiblingIds earlier;
+  earlier.begin(hashes_.size());
+  for (std::uint32_t ordinal = 0; ordinal < hashes_.size(); ++ordinal) {
+    const storage::IdHash hash = hashes_[ordinal];
+    if (hash == storage::IdHash{}) { continue; }
+    const auto is_same = [this, hash](std::uint32_t other) { return hashes_[other] == hash; };
+    if (const auto first = earlier.find_or_add(hash.low, ordinal, is_same)) {
+      answers[*first] = true;
+      answers[ordinal] = true;
+    }
+  }
+  return answers;
 }
 
 void add_places(const std::vector<storage::IdKey>& keys, const std::vector<storage::KeyedPlace>& found,
@@ -179,12 +192,22 @@ std::optional<raft::Index> IdSearch::last_entry_of(const wire::IdClaim& id) cons
   return places.empty() ? std::nullopt : std::optional(std::ranges::max(places).log_index);
 }
 
-std::optional<IdMatch> IdSearch::match(storage::IdHash hash, std::string_view topic, const EventId& id,
-                                       const Past& past) const {
+std::optional<IdMatch> IdSearch::match_in_memory(storage::IdHash hash, std::string_view topic,
+                                                 const EventId& id) const {
   if (const auto row = forever_row(hash, topic, id)) { return IdMatch{.place = {}, .entry = nullptr, .row = row}; }
   if (const IdLease* lease = state_.lease_on(hash, topic, id)) {
     return IdMatch{.place = {}, .entry = nullptr, .lease = lease};
   }
+  return std::nullopt;
+}
+
+bool IdSearch::has_ids_in_memory() const {
+  return state_.ids().forever().size() > 0 || !state_.leased_ids().empty();
+}
+
+std::optional<IdMatch> IdSearch::match(storage::IdHash hash, std::string_view topic, const EventId& id,
+                                       const Past& past) const {
+  if (auto found = match_in_memory(hash, topic, id)) { return found; }
   const bool in_runs = !past.places.empty() && past.places.contains(key_of(hash));
   if (!in_runs && !state_.ids().index().may_contain(hash)) { return std::nullopt; }
   const raft::Index first = first_remembered(topic, state_.time_ms());

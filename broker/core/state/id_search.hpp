@@ -8,7 +8,6 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -30,11 +29,12 @@ class IdHashes {
  public:
   explicit IdHashes(std::vector<storage::IdHash> hashes) : hashes_(std::move(hashes)) {}
   [[nodiscard]] storage::IdHash operator[](std::uint32_t ordinal) const { return hashes_[ordinal]; }
-  /// The hashes of events [first, end), as far as there are that many.
-  [[nodiscard]] std::span<const storage::IdHash> part(std::size_t first, std::size_t end) const;
   /// DedupIndex::candidates. Answers the same question at once if nothing was added meanwhile: look-ups are repeated
   /// after the disk has answered. Requires the same index every time.
   [[nodiscard]] const std::vector<std::uint32_t>& candidates(const DedupIndex& index) const;
+  /// By ordinal, whether the id is a candidate, or may stand in this entry more than once. Nearly all are neither, and
+  /// apply need not look for them in the log.
+  [[nodiscard]] std::vector<bool> may_be_in_log(const DedupIndex& index) const;
 
  private:
   std::vector<storage::IdHash> hashes_;
@@ -106,6 +106,11 @@ class IdSearch {
   // --- for apply
   [[nodiscard]] std::optional<IdMatch> match(storage::IdHash hash, std::string_view topic, const EventId& id,
                                              const Past& past) const;
+  /// The part of match() that needs no entry: an id that outlives its event, or has a lease.
+  [[nodiscard]] std::optional<IdMatch> match_in_memory(storage::IdHash hash, std::string_view topic,
+                                                       const EventId& id) const;
+  /// Whether match_in_memory() can find any id at all.
+  [[nodiscard]] bool has_ids_in_memory() const;
   /// How often this id was claimed for good and then released, as far as the log still says so (id_claims.cpp).
   [[nodiscard]] std::size_t releases(storage::IdHash hash, const wire::IdClaim& claim, const Past& past) const;
   /// A batch is remembered by its key as long as one of its events is retained.

@@ -17,8 +17,15 @@ storage::IdHash hash_of_batch(std::string_view key) {
 // --- additions
 
 void KnownIds::add(storage::IdHash hash, storage::IdPlace place, DeltaWriter& delta) {
-  index_.insert(hash, place);
+  DedupIndex::Id& id = added_.emplace_back();
+  id.hash = hash;
+  id.place = place;
   delta.add(hash, place, DeltaWriter::Kind::event);
+}
+
+void KnownIds::update_index() {
+  index_.insert(added_);
+  added_.clear();
 }
 
 void KnownIds::add_claim(storage::IdHash hash, storage::IdPlace place, DeltaWriter& delta) {

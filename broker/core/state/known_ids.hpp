@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -35,8 +36,10 @@ class KnownIds {
   [[nodiscard]] const ForeverIds& forever() const { return forever_; }
 
   // --- additions, which go into `delta` too
-  /// The id of an event, or the key of a batch.
+  /// The id of an event, or the key of a batch. index() has it only after update_index(), because many ids are inserted
+  /// faster together than one by one.
   void add(storage::IdHash hash, storage::IdPlace place, DeltaWriter& delta);
+  void update_index();
   void add_claim(storage::IdHash hash, storage::IdPlace place, DeltaWriter& delta);
   /// Requires that forever() has room for it and does not have it yet.
   void add_forever(TopicId topic, storage::IdHash hash, const EventId& id, const ForeverRow& row, DeltaWriter& delta);
@@ -66,7 +69,9 @@ class KnownIds {
   /// Saves how many ids deltas must hold that outlive their events, and their digest. The ids themselves are in deltas.
   void save(ImageWriter& image) const;
   void restore(ImageReader& image);
-  void restore_ids(const std::vector<DedupIndex::Id>& ids) { index_.insert(ids); }
+  /// The index finds them after finish_restore().
+  void restore_ids(std::span<const DedupIndex::Id> ids) { index_.load(ids); }
+  void finish_restore() { index_.finish_loading(); }
   /// This entry has claims.
   void note_claims(raft::Index index);
   /// Ignores an id that an earlier delta had already.
@@ -79,6 +84,7 @@ class KnownIds {
 
  private:
   DedupIndex index_;
+  std::vector<DedupIndex::Id> added_;  ///< not in index_ yet
   ForeverIds forever_;
   raft::Index claims_before_;
   std::deque<raft::Index> claim_entries_;  ///< entries whose claims are retained, ascending

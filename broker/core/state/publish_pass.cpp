@@ -22,6 +22,7 @@ PublishPass::PublishPass(const StateMachine& state, Tables tables, const Decoded
       past_(past),
       parts_(events_.topics().size()),
       hashes_(hashes),
+      may_be_in_log_(hashes.may_be_in_log(tables.ids.index())),
       results_(events_.event_count()) {}
 
 bool PublishPass::go_on(std::size_t looks) {
@@ -30,11 +31,12 @@ bool PublishPass::go_on(std::size_t looks) {
   applied_.outcomes.reserve(events_.request_count());
   while (applied_.outcomes.size() < events_.request_count()) {
     auto outcome = decide();
-    if (!outcome) { return false; }
+    if (!outcome) { break; }
     applied_.outcomes.push_back(*std::move(outcome));
     stage_ = Stage::begin;
   }
-  return finish();
+  ids_.update_index();
+  return applied_.outcomes.size() == events_.request_count() && finish();
 }
 
 bool PublishPass::may_look(std::size_t looks) {
@@ -80,20 +82,27 @@ wire::Outcome PublishPass::refuse(wire::Refused refused) {
 }
 
 std::expected<bool, wire::Refused> PublishPass::check_ids() {
+  const bool has_ids_in_memory = search_.has_ids_in_memory();
   for (; current_.next < current_.request.event_count; ++current_.next) {
     if (!may_look()) { return false; }
     const std::uint32_t ordinal = current_.request.first_event + current_.next;
-    prefetch_ids(ordinal);
+    if (!may_be_in_log_[ordinal] && !has_ids_in_memory) {
+      note_finding(ordinal, {});
+      continue;
+    }
     auto finding = check_id(ordinal);
     if (!finding) { return std::unexpected(std::move(finding.error())); }
-    if (finding->kind == Finding::Kind::fresh) {
-      current_.is_repeat = false;
-      count_forever(ordinal);
-    }
-    current_.findings.push_back(*finding);
+    note_finding(ordinal, *finding);
   }
   current_.next = 0;
   return true;
+}
+
+void PublishPass::note_finding(std::uint32_t ordinal, const Finding& finding) {
+  current_.findings.push_back(finding);
+  if (finding.kind != Finding::Kind::fresh) { return; }
+  current_.is_repeat = false;
+  count_forever(ordinal);
 }
 
 /// A repeat is recognised before anything else is checked. If all its events are stored, the request was accepted
@@ -108,20 +117,20 @@ std::optional<wire::Refused> PublishPass::check_rest() const {
   return current_.without_room ? std::optional(ids_.no_room_forever(*current_.without_room)) : std::nullopt;
 }
 
-void PublishPass::prefetch_ids(std::uint32_t ordinal) const {
-  // Long enough for memory to answer, and short enough for the cache to keep the answers.
-  constexpr std::uint32_t kAhead = 32;
-  if (ordinal % kAhead != 0) { return; }
-  ids_.index().prefetch(hashes_.part(ordinal == 0 ? 0 : ordinal + kAhead, ordinal + 2 * kAhead));
+std::optional<IdMatch> PublishPass::find_id(std::uint32_t ordinal) {
+  const std::string_view topic = events_.topics()[events_.topic_number(ordinal)];
+  if (!may_be_in_log_[ordinal]) { return search_.match_in_memory(hashes_[ordinal], topic, id_of(ordinal)); }
+  ids_.update_index();
+  return search_.match(hashes_[ordinal], topic, id_of(ordinal), past_);
 }
 
 std::expected<PublishPass::Finding, wire::Refused> PublishPass::check_id(std::uint32_t ordinal) {
-  const EventId id = id_of(ordinal);
-  const std::uint32_t number = events_.topic_number(ordinal);
-  if (id.id.empty() || !topics_.remembers_ids(events_.topics()[number])) { return Finding{}; }
-  const auto known = search_.match(hashes_[ordinal], events_.topics()[number], id, past_);
+  if (events_.id(ordinal).empty() || !topics_.remembers_ids(events_.topics()[events_.topic_number(ordinal)])) {
+    return Finding{};
+  }
+  const auto known = find_id(ordinal);
   if (known) { return compare(*known, ordinal, ordinal - current_.request.first_event); }
-  if (current_.request.event_count == 1) { return Finding{}; }
+  if (!may_be_in_log_[ordinal]) { return Finding{}; }
   const auto same = [this, ordinal](std::uint32_t other) {
     return hashes_[ordinal] == hashes_[other] && is_same_id(ordinal, other);
   };

@@ -83,8 +83,9 @@ class PublishPass {
   /// Finds out what the ids say about each event. The error is the refusal.
   std::expected<bool, wire::Refused> check_ids();
   std::expected<Finding, wire::Refused> check_id(std::uint32_t ordinal);
-  /// Has the memory fetched that the ids soon after this one will need.
-  void prefetch_ids(std::uint32_t ordinal) const;
+  void note_finding(std::uint32_t ordinal, const Finding& finding);
+  /// What has had the id of this event before: in an earlier entry, or in an earlier request of this one.
+  [[nodiscard]] std::optional<IdMatch> find_id(std::uint32_t ordinal);
   [[nodiscard]] bool is_same_id(std::uint32_t ordinal, std::uint32_t other) const;
   std::expected<Finding, wire::Refused> compare(const IdMatch& match, std::uint32_t ordinal, std::uint32_t in_request);
   [[nodiscard]] wire::Refused refuse_claimed(const IdMatch& match, std::uint32_t in_request) const;
@@ -140,6 +141,7 @@ class PublishPass {
   std::vector<Part> parts_;             ///< by the topic's number in the entry
   std::vector<std::uint32_t> skipped_;  ///< ascending
   const IdHashes& hashes_;
+  const std::vector<bool> may_be_in_log_;   ///< by ordinal
   std::vector<wire::EventResult> results_;  ///< of this entry's events decided so far, by ordinal
   /// Earlier entries that have the originals of duplicates. They are kept because many duplicates often lead to the
   /// same few entries, and each entry costs a pass over it.

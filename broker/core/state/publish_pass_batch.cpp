@@ -48,8 +48,7 @@ wire::EventResult PublishPass::recall_event(std::uint32_t ordinal, const std::op
   wire::EventResult result = given.value_or(wire::EventResult{});
   // The event was a duplicate when the batch was stored. Its id leads to the original, unless that is gone.
   if (!given && !events_.id(ordinal).empty()) {
-    const auto match =
-        search_.match(hashes_[ordinal], events_.topics()[events_.topic_number(ordinal)], id_of(ordinal), past_);
+    const auto match = find_id(ordinal);
     if (match && match->is_event()) { result = original(*match); }
   }
   result.storing = wire::Storing::duplicate;
@@ -68,6 +67,7 @@ void PublishPass::remember_key() {
   if (!is_batch_ || current_.request.request_id.empty()) { return; }
   const auto number = static_cast<std::uint32_t>(applied_.outcomes.size());
   ids_.add(hash_of_batch(current_.request.request_id), {.log_index = entry_->index, .ordinal = number}, delta_);
+  ids_.update_index();  // the next request may have the same key
 }
 
 void PublishPass::commit() {

@@ -1,6 +1,8 @@
 #include "broker/core/state/state_delta.hpp"
 
+#include <algorithm>
 #include <array>
+#include <iterator>
 #include <span>
 #include <utility>
 
@@ -162,23 +164,18 @@ namespace {
   return row;
 }
 
-/// Calls `take` with each id of a record of kind event or claim.
-template <class Take>
-void read_ids(ImageReader& image, raft::Index log_index, Take take) {
-  const auto read_hash = [&image] {
-    storage::IdHash hash;
-    hash.high = image.u64();
-    hash.low = image.u64();
-    return hash;
-  };
-  if (image.version() < kIdsInRuns) {
-    const storage::IdHash hash = read_hash();
-    take({.hash = hash, .place = {.log_index = log_index, .ordinal = image.u32()}});
-    return;
-  }
-  std::uint32_t ordinal = image.u32();
-  for (std::uint32_t left = image.count(kIdBytes); left > 0; --left) {
-    take({.hash = read_hash(), .place = {.log_index = log_index, .ordinal = ordinal++}});
+/// Replaces `ids` with those of a record of kind event or claim.
+void read_ids(ImageReader& image, raft::Index log_index, std::vector<DedupIndex::Id>& ids) {
+  const bool is_run = image.version() >= kIdsInRuns;
+  std::uint32_t ordinal = is_run ? image.u32() : 0;
+  std::string_view hashes = image.text((is_run ? image.count(kIdBytes) : 1) * kIdBytes);
+  if (!is_run) { ordinal = image.u32(); }
+  ids.resize(hashes.size() / kIdBytes);
+  for (DedupIndex::Id& id : ids) {
+    id.hash.high = little_endian::take<std::uint64_t>(hashes);
+    id.hash.low = little_endian::take<std::uint64_t>(hashes);
+    id.place.log_index = log_index;
+    id.place.ordinal = ordinal++;
   }
 }
 
@@ -209,6 +206,7 @@ std::expected<void, std::string> read_delta(std::string_view delta, const DeltaR
   auto image = open_delta(delta);
   if (!image) { return unusable(image.error()); }
   raft::Index ids_of;
+  std::vector<DedupIndex::Id> ids;
   while (!image->at_end()) {
     const std::uint8_t kind = image->u8();
     if (kind == kRow) {
@@ -220,9 +218,8 @@ std::expected<void, std::string> read_delta(std::string_view delta, const DeltaR
       ids_of = raft::Index{image->u64()};
     } else if (kind == static_cast<std::uint8_t>(DeltaWriter::Kind::event) ||
                kind == static_cast<std::uint8_t>(DeltaWriter::Kind::claim)) {
-      read_ids(*image, ids_of, [&records, kind](const DedupIndex::Id& id) {
-        if (records.id) { records.id(id, static_cast<DeltaWriter::Kind>(kind)); }
-      });
+      read_ids(*image, ids_of, ids);
+      if (records.ids && !ids.empty()) { records.ids(ids, static_cast<DeltaWriter::Kind>(kind)); }
     } else if (kind == kForeverId) {
       read_forever_id(*image, records.forever_id);
     } else {
@@ -233,9 +230,12 @@ std::expected<void, std::string> read_delta(std::string_view delta, const DeltaR
 }
 
 std::expected<void, std::string> ids_in_delta(std::string_view delta, std::vector<storage::KeyedPlace>& ids) {
-  return read_delta(delta, {.id = [&ids](const DedupIndex::Id& id, DeltaWriter::Kind /*kind*/) {
-                      ids.push_back({.key = key_of(id.hash), .place = id.place});
-                    }});
+  const auto take = [&ids](std::span<const DedupIndex::Id> found, DeltaWriter::Kind /*kind*/) {
+    std::ranges::transform(found, std::back_inserter(ids), [](const DedupIndex::Id& id) {
+      return storage::KeyedPlace{.key = key_of(id.hash), .place = id.place};
+    });
+  };
+  return read_delta(delta, {.ids = take});
 }
 
 }  // namespace weir::broker

@@ -27,6 +27,7 @@
 #include <expected>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -77,7 +78,8 @@ class DeltaWriter {
 struct DeltaRecords {
   /// False = the row does not fit, which makes the delta unusable.
   std::function<bool(const EntryRow&)> row = nullptr;
-  std::function<void(const DedupIndex::Id&, DeltaWriter::Kind)> id = nullptr;
+  /// At least one id, and all of one entry.
+  std::function<void(std::span<const DedupIndex::Id>, DeltaWriter::Kind)> ids = nullptr;
   ForeverIds::Visit forever_id = nullptr;
 };
 

@@ -130,23 +130,19 @@ std::expected<void, std::string> StateMachine::restore(std::string_view state) {
 }
 
 std::expected<void, std::string> StateMachine::add_delta(std::string_view delta) {
-  std::vector<DedupIndex::Id> ids;
-  ids.reserve(delta.size() / sizeof(storage::IdHash));
   const auto take_row = [this](const EntryRow& row) {
     return row.log_index < first_index_ || (row.log_index <= applied_index_ && topics_.restore(row));
   };
-  const auto take_id = [this, &ids](const DedupIndex::Id& id, DeltaWriter::Kind kind) {
-    const raft::Index index = id.place.log_index;
+  const auto take_ids = [this](std::span<const DedupIndex::Id> ids, DeltaWriter::Kind kind) {
+    const raft::Index index = ids.front().place.log_index;
     if (index < first_index_ || index > applied_index_) { return; }
-    if (!ids_.index().is_in_runs(index)) { ids.push_back(id); }
+    if (!ids_.index().is_in_runs(index)) { ids_.restore_ids(ids); }
     if (kind == DeltaWriter::Kind::claim) { ids_.note_claims(index); }
   };
   const auto take_forever_id = [this](TopicId topic, const EventId& id, const ForeverRow& row) {
     restore_forever_id(topic, id, row);
   };
-  auto read = read_delta(delta, {.row = take_row, .id = take_id, .forever_id = take_forever_id});
-  if (read) { ids_.restore_ids(ids); }
-  return read;
+  return read_delta(delta, {.row = take_row, .ids = take_ids, .forever_id = take_forever_id});
 }
 
 /// A topic may have forgotten the id since: it went with the topic, or the topic did not remember ids forever for a
@@ -167,6 +163,7 @@ std::expected<void, std::string> StateMachine::finish_restore() {
   }
   topics_.finish_restore();
   removed_to_ = events().position_before(first_index_);
+  ids_.finish_restore();
   ids_.forget_before(first_index_);
   return {};
 }
