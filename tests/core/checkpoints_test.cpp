@@ -31,6 +31,18 @@ class CheckpointTest : public testing::Test {
     const DecodedEntryPtr entry = decoded(machine_.log.back());
     checkpoints_.applied(machine_.state, machine_.digest, *entry, config_entry(), founding_);
   }
+  /// Between two single events. The checkpoint of the second is being saved.
+  void publish_many() {
+    constexpr std::size_t kEvents = 1'000;
+    publish("first");
+    for (std::size_t first = 0; first < kMany; first += kEvents) {
+      Request request;
+      for (std::size_t id = first; id < first + kEvents; ++id) { request.events.push_back({.id = std::to_string(id)}); }
+      machine_.publish({request});
+    }
+    disk_.finish_save();
+    publish("last");
+  }
   /// What a start would have: nullopt if there is no checkpoint, the error's text in `error_`.
   std::optional<Checkpoints::Loaded> load() {
     std::optional<Checkpoints::Loaded> result;
@@ -61,6 +73,7 @@ class CheckpointTest : public testing::Test {
   /// Events before this offset go, without a checkpoint being taken.
   void remove_before(std::uint64_t offset) { machine_.apply(retain_entry({{"t", Offset{offset}}})); }
 
+  static constexpr std::size_t kMany = 160'000;
   FakeDisk disk_;
   Applying machine_;
   raft::Bytes founding_ = config_entry().data;
@@ -156,18 +169,7 @@ TEST_F(CheckpointTest, OneThatIsCutAnywhereIsRefused) {
 
 // Growing, it would be copied again and again while heartbeats wait.
 TEST_F(CheckpointTest, ManyEventsMakeSeveralDeltas) {
-  publish("first");
-  constexpr int kEntries = 160;
-  constexpr int kEvents = 1'000;
-  for (int entry = 0; entry < kEntries; ++entry) {
-    Request request;
-    for (int event = 0; event < kEvents; ++event) {
-      request.events.push_back({.id = std::to_string(entry * kEvents + event)});
-    }
-    machine_.publish({request});
-  }
-  disk_.finish_save();
-  publish("last");
+  publish_many();
   ASSERT_THAT(disk_.saves, SizeIs(1));
   const auto& parts = disk_.saves.front().checkpoint.delta;
   EXPECT_THAT(parts, SizeIs(3)) << "160,000 ids of 16 bytes";
@@ -175,8 +177,28 @@ TEST_F(CheckpointTest, ManyEventsMakeSeveralDeltas) {
   disk_.finish_save();
   const auto loaded = load();
   ASSERT_TRUE(loaded.has_value()) << error_;
-  EXPECT_EQ(loaded->state.ids().index().size(), kEntries * kEvents + 2U);
+  EXPECT_EQ(loaded->state.ids().index().size(), kMany + 2U);
   EXPECT_EQ(loaded->state.last_position(), machine_.state.last_position());
+}
+
+// A member that installs a snapshot must go on answering its leader.
+TEST_F(CheckpointTest, ManyIdsAreLoadedInManyTurns) {
+  publish_many();
+  disk_.finish_save();
+  Turns turns([] { return true; });
+  Checkpoints next(disk_, {}, life_.life,
+                   {.saved = {}, .in_turns = [&](Turns::Step step) { turns.begin(std::move(step)); }});
+  std::optional<Checkpoints::Loaded> result;
+  next.load([&](auto loaded) { result = std::move(loaded).value(); });
+  for (int turn = 0; turn < 100 && !result; ++turn) {
+    disk_.finish_all();
+    turns.go_on();
+  }
+  ASSERT_TRUE(result.has_value());
+  EXPECT_EQ(turns.steps(), 7U) << "four deltas, the end of the first checkpoint, and two turns to fill the table";
+  for (std::size_t id = 0; id < kMany; ++id) {
+    ASSERT_TRUE(result->state.ids().index().may_contain(hash_of("t", {.source = {}, .id = std::to_string(id)}))) << id;
+  }
 }
 
 TEST_F(CheckpointTest, OneThatNamesAnotherEntryThanItsStateIsRefused) {

@@ -499,6 +499,23 @@ TEST(DedupIndex, WhatIsLoadedIsFoundInOrderAndTakesNoMoreMemory) {
   }
 }
 
+TEST(DedupIndex, LoadingAndSweepingAreFinishedInSteps) {
+  constexpr std::uint32_t kIds = 100'000;
+  DedupIndex index;
+  for (std::uint32_t number = 0; number < kIds; ++number) {
+    const DedupIndex::Id id{id_hash(number), {Index{1 + number % 2}, number / 2}};
+    index.load({&id, 1});
+  }
+  index.forget_before(Index{2});
+  int steps = 1;
+  for (; steps < 100 && !index.sweep_all(kIds / 10); ++steps) {}
+  EXPECT_NEAR(steps, 20, 2) << "each id is inserted, and looked at again";
+  EXPECT_EQ(index.size(), kIds / 2);
+  for (std::uint32_t number = 0; number < kIds; ++number) {
+    ASSERT_EQ(index.may_contain(id_hash(number)), number % 2 == 1) << number;
+  }
+}
+
 TEST(DedupIndex, IdsThatMoveToRunsWhileTheyAreLoadedLeaveTheTable) {
   DedupIndex index;
   const std::vector<DedupIndex::Id> ids{{id_hash(0), {Index{1}, 0}}, {id_hash(1), {Index{2}, 0}}};

@@ -1,6 +1,7 @@
 #include "broker/core/recovery/checkpoints.hpp"
 
 #include <algorithm>
+#include <deque>
 #include <utility>
 
 #include "raft/check.hpp"
@@ -19,6 +20,8 @@ constexpr std::size_t kRestatedBytes = std::size_t{256} << 10U;
 constexpr std::size_t kTicksOfQuiet = 100;
 constexpr std::size_t kQuietShare = 65'536;
 constexpr std::size_t kEarlyShare = 4;
+/// How many ids of the table one turn of loading may move or look at. This takes about a millisecond.
+constexpr std::size_t kIdsPerTurn = 131'072;
 /// How often it is tried to rebuild damaged runs of ids. A disk that keeps damaging them is not trusted for ever.
 constexpr int kMendsMax = 3;
 
@@ -56,33 +59,41 @@ void put_frame(std::string& out, std::string_view content) {
   return loaded.state.restore(*state);
 }
 
-template <class Take>
-[[nodiscard]] std::expected<void, std::string> each_delta(const storage::Checkpoint& checkpoint, Take take) {
+/// They point into the checkpoint, and have about a MiB each.
+[[nodiscard]] std::expected<std::deque<std::string_view>, std::string> deltas_of(
+    const storage::Checkpoint& checkpoint) {
+  std::deque<std::string_view> deltas;
   for (const raft::Bytes& part : checkpoint.delta) {
     std::string_view rest = part.view();
     while (!rest.empty()) {
       const std::string_view from = rest;
       if (!take_frame(rest)) { return std::unexpected("its delta is cut off"); }
-      if (auto taken = take(from.substr(0, from.size() - rest.size())); !taken) { return taken; }
+      deltas.push_back(from.substr(0, from.size() - rest.size()));
     }
   }
-  return {};
+  return deltas;
 }
 
 /// Implements storage::IdsOf.
 [[nodiscard]] std::expected<void, std::string> ids_of(const storage::Checkpoint& checkpoint,
                                                       std::vector<storage::KeyedPlace>& ids) {
-  return each_delta(checkpoint, [&ids](std::string_view delta) { return ids_in_delta(delta, ids); });
+  const auto deltas = deltas_of(checkpoint);
+  if (!deltas) { return std::unexpected(deltas.error()); }
+  for (const std::string_view delta : *deltas) {
+    if (auto taken = ids_in_delta(delta, ids); !taken) { return taken; }
+  }
+  return {};
 }
 
 }  // namespace
 
 struct Checkpoints::Loading {
   std::vector<raft::Index> indexes;  ///< oldest first; the state is taken from the last one
-  std::size_t deltas_asked = 0;      ///< one more than deltas_added, or as many: the next is read meanwhile
-  std::size_t deltas_added = 0;
-  std::optional<Read> next;  ///< has arrived and waits for its turn
-  bool is_moving_ids = false;
+  std::size_t asked = 0;             ///< how many of them the disk was asked for
+  std::size_t taken = 0;             ///< how many have become `current`
+  std::optional<storage::Checkpoint> current;
+  std::deque<std::string_view> deltas;  ///< of `current`, still to be added
+  std::optional<Read> next;             ///< has arrived and waits until `current` is done with
   Loaded loaded;
   LoadDone done;  ///< null once it was called
 };
@@ -93,6 +104,16 @@ Checkpoints::Checkpoints(Disk& disk, CheckpointLimits limits, Life& life, Hooks 
       limits_(limits),
       hooks_(std::move(hooks)),
       self_(std::make_shared<Checkpoints*>(this)) {}
+
+void Checkpoints::in_turns(Turns::Step step) {
+  if (!hooks_.in_turns) {
+    while (!step(kNoLimit)) {}
+    return;
+  }
+  hooks_.in_turns([self = std::weak_ptr(self_), step = std::move(step)](std::size_t looks) mutable {
+    return self.expired() || step(looks);
+  });
+}
 
 // --- putting back
 
@@ -121,7 +142,7 @@ void Checkpoints::load(LoadDone done) {
       end_loading(*loading, std::unexpected(not_understood(std::move(done.error()))));
       return;
     }
-    read_delta_ahead(loading);
+    read_ahead(loading);
   });
 }
 
@@ -132,56 +153,72 @@ void Checkpoints::read(const std::shared_ptr<Loading>& loading, raft::Index inde
   });
 }
 
-/// Deltas may be large. So there are at most two at a time: one is read while the one before is added.
-void Checkpoints::read_delta_ahead(const std::shared_ptr<Loading>& loading) {
-  if (loading->deltas_asked == loading->indexes.size()) { return; }
-  read(loading, loading->indexes[loading->deltas_asked++], [this, loading](Read read) {
+/// Checkpoints may be large. So there are at most two at a time: one is read while the one before is added.
+void Checkpoints::read_ahead(const std::shared_ptr<Loading>& loading) {
+  if (loading->asked == loading->indexes.size()) { return; }
+  read(loading, loading->indexes[loading->asked++], [this, loading](Read read) {
     loading->next = std::move(read);
-    add_next_delta(loading);
+    if (!loading->current) { add_next(loading); }
   });
 }
 
-void Checkpoints::add_next_delta(const std::shared_ptr<Loading>& loading) {
-  if (!loading->next || loading->is_moving_ids) { return; }
-  const Read checkpoint = *std::exchange(loading->next, std::nullopt);
+void Checkpoints::add_next(const std::shared_ptr<Loading>& loading) {
+  loading->current.reset();
+  if (!loading->next) { return; }
+  Read checkpoint = *std::exchange(loading->next, std::nullopt);
   if (!checkpoint) {
     end_loading(*loading, std::unexpected(checkpoint.error()));
     return;
   }
-  read_delta_ahead(loading);
-  StateMachine& state = loading->loaded.state;
-  auto added = each_delta(*checkpoint, [&state](std::string_view delta) { return state.add_delta(delta); });
-  if (!added) {
-    end_loading(*loading, std::unexpected(not_understood(std::move(added.error()))));
+  loading->current = *std::move(checkpoint);
+  ++loading->taken;
+  auto deltas = deltas_of(*loading->current);
+  if (!deltas) {
+    end_loading(*loading, std::unexpected(not_understood(std::move(deltas.error()))));
     return;
   }
-  ++loading->deltas_added;
-  if (loading->deltas_added == loading->indexes.size()) {
-    loaded(*loading);
-    return;
+  loading->deltas = *std::move(deltas);
+  read_ahead(loading);
+  in_turns([this, loading](std::size_t /*looks*/) { return add_delta(loading); });
+}
+
+bool Checkpoints::add_delta(const std::shared_ptr<Loading>& loading) {
+  StateMachine& state = loading->loaded.state;
+  if (!loading->deltas.empty()) {
+    auto added = state.add_delta(loading->deltas.front());
+    loading->deltas.pop_front();
+    if (!added) { end_loading(*loading, std::unexpected(not_understood(std::move(added.error())))); }
+    return !added;
   }
   const DedupIndex& ids = state.ids().index();
-  if (ids.memory_bytes() > limits_.ids_bytes && !ids.is_in_runs(checkpoint->index)) {
-    move_loaded_ids(loading, checkpoint->index);
+  if (loading->taken == loading->indexes.size()) {
+    if (!state.index_restored_ids(kIdsPerTurn)) { return false; }
+    loaded(*loading);
+  } else if (ids.memory_bytes() > limits_.ids_bytes && !ids.is_in_runs(loading->current->index)) {
+    move_loaded_ids(loading);
+  } else {
+    add_next(loading);
   }
+  return true;
 }
 
 /// The table of ids is full, and the remaining deltas add more. If there is no room for a run on disk, the table keeps
 /// growing.
-void Checkpoints::move_loaded_ids(const std::shared_ptr<Loading>& loading, raft::Index up_to) {
-  loading->is_moving_ids = true;
-  disk_.move_ids(up_to, ids_of,
-                 [self = std::weak_ptr(self_), loading](std::expected<storage::IdRuns, storage::Error> runs) {
-                   const auto alive = self.lock();
-                   if (!alive) { return; }
-                   loading->is_moving_ids = false;
-                   if (runs) {
-                     loading->loaded.state.take_id_runs(*std::move(runs));
-                     loading->loaded.state.sweep_ids();
-                   } else {
-                     (*alive)->life_.notice("ids stay in memory: " + runs.error().text);
+void Checkpoints::move_loaded_ids(const std::shared_ptr<Loading>& loading) {
+  disk_.move_ids(loading->current->index, ids_of,
+                 [this, self = std::weak_ptr(self_), loading](std::expected<storage::IdRuns, storage::Error> runs) {
+                   if (self.expired()) { return; }
+                   if (!runs) {
+                     life_.notice("ids stay in memory: " + runs.error().text);
+                     add_next(loading);
+                     return;
                    }
-                   (*alive)->add_next_delta(loading);
+                   loading->loaded.state.take_id_runs(*std::move(runs));
+                   in_turns([this, loading](std::size_t /*looks*/) {
+                     const bool is_swept = loading->loaded.state.sweep_ids(kIdsPerTurn);
+                     if (is_swept) { add_next(loading); }
+                     return is_swept;
+                   });
                  });
 }
 
@@ -290,15 +327,7 @@ void Checkpoints::take(StateMachine& state, const Digest& digest, const raft::En
   do { pending_deltas_.push_back(raft::Bytes::own(state.take_delta())); } while (state.delta_bytes() > 0);
   applied_bytes_ = 0;
   saving_ = true;
-  auto step = [self = std::weak_ptr(self_), &state, taking = std::move(taking)](std::size_t looks) {
-    const auto alive = self.lock();
-    return !alive || (*alive)->go_on(state, taking, looks);
-  };
-  if (hooks_.in_turns) {
-    hooks_.in_turns(std::move(step));
-  } else {
-    step(kNoLimit);
-  }
+  in_turns([this, &state, taking = std::move(taking)](std::size_t looks) { return go_on(state, taking, looks); });
 }
 
 bool Checkpoints::go_on(StateMachine& state, const Taking& taking, std::size_t looks) {

@@ -111,6 +111,8 @@ class Checkpoints {
     std::string digest;
   };
 
+  /// Runs the step until it returns true, or until this object is gone.
+  void in_turns(Turns::Step step);
   void take(StateMachine& state, const Digest& digest, const raft::Entry& config, const raft::Bytes& founding_data);
   /// True: the checkpoint is on its way to the disk.
   bool go_on(StateMachine& state, const Taking& taking, std::size_t looks);
@@ -122,9 +124,12 @@ class Checkpoints {
   using Read = std::expected<storage::Checkpoint, storage::Error>;
   using ReadDone = std::move_only_function<void(Read)>;
   void read(const std::shared_ptr<Loading>& loading, raft::Index index, ReadDone done);
-  void read_delta_ahead(const std::shared_ptr<Loading>& loading);
-  void add_next_delta(const std::shared_ptr<Loading>& loading);
-  void move_loaded_ids(const std::shared_ptr<Loading>& loading, raft::Index up_to);
+  void read_ahead(const std::shared_ptr<Loading>& loading);
+  /// Goes on with the next checkpoint, now or when it has been read.
+  void add_next(const std::shared_ptr<Loading>& loading);
+  /// One turn's work on the current checkpoint. True: it needs no more turns.
+  bool add_delta(const std::shared_ptr<Loading>& loading);
+  void move_loaded_ids(const std::shared_ptr<Loading>& loading);
   void move_ids();
   void mend_id_runs();
   void loaded(Loading& loading);

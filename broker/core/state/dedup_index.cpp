@@ -126,6 +126,7 @@ class Shard {
     return count;
   }
 
+  [[nodiscard]] std::size_t size() const { return size_; }
   [[nodiscard]] std::size_t memory_bytes() const { return lines_.capacity() * sizeof(Line); }
 
  private:
@@ -206,6 +207,7 @@ struct Batch {
 struct DedupIndex::Table {
   std::array<Shard, kShards> shards;
   std::vector<std::vector<Slot>> loaded;  ///< for each shard, what load() has not inserted yet; empty after loading
+  std::size_t loaded_count = 0;           ///< all ids that load() was given
   std::vector<storage::IdPlace> elsewhere;
   std::size_t size = 0;
   storage::IdRuns runs;
@@ -307,26 +309,33 @@ void DedupIndex::insert(std::span<const Id> ids) {
   }
 }
 
+// The shards take their ids in turn. If each did so when it had enough, all would do it at about the same time.
 void DedupIndex::load(std::span<const Id> ids) {
-  constexpr std::size_t kSlotsMax = 2048;
+  // What a shard has collected by its next turn, give or take a few per cent. That fits into a vector of 2,048.
+  constexpr std::size_t kIdsPerShard = 1800;
   table_->loaded.resize(kShards);
   for (const Id& id : ids) {
     const storage::IdKey key = key_of(id.hash);
-    std::vector<Slot>& slots = table_->loaded[Table::shard_of(key)];
-    Slot& slot = slots.emplace_back();
+    Slot& slot = table_->loaded[Table::shard_of(key)].emplace_back();
     slot.fingerprint = Table::fingerprint_of(key);
     slot.place = table_->pack(id.place);
-    if (slots.size() < kSlotsMax) { continue; }
-    table_->shards[Table::shard_of(key)].insert(slots);
-    slots.clear();
+    if (++table_->loaded_count % kIdsPerShard != 0) { continue; }
+    const std::size_t shard = table_->loaded_count / kIdsPerShard % kShards;
+    table_->shards[shard].insert(table_->loaded[shard]);
+    table_->loaded[shard].clear();
   }
   table_->size += ids.size();
 }
 
-void DedupIndex::finish_loading() {
-  const auto loaded = std::exchange(table_->loaded, {});
-  for (std::size_t shard = 0; shard < loaded.size(); ++shard) { table_->shards[shard].insert(loaded[shard]); }
-  ++table_->additions;
+bool DedupIndex::finish_loading(std::size_t ids_max) {
+  auto& loaded = table_->loaded;
+  for (std::size_t touched = 0; !loaded.empty() && touched < ids_max; loaded.pop_back()) {
+    Shard& shard = table_->shards[loaded.size() - 1];
+    shard.insert(loaded.back());
+    touched += shard.size();
+    ++table_->additions;
+  }
+  return loaded.empty();
 }
 
 void DedupIndex::forget_before(raft::Index index) {
@@ -343,9 +352,12 @@ void DedupIndex::sweep() {
   --table_->to_sweep;
 }
 
-void DedupIndex::sweep_all() {
-  finish_loading();
-  while (table_->to_sweep != 0) { sweep(); }
+bool DedupIndex::sweep_all(std::size_t ids_max) {
+  if (!finish_loading(ids_max)) { return false; }
+  for (std::size_t touched = 0; table_->to_sweep != 0 && touched < ids_max; sweep()) {
+    touched += table_->shards[table_->next_shard].size();
+  }
+  return table_->to_sweep == 0;
 }
 
 void DedupIndex::take_runs(storage::IdRuns runs) {

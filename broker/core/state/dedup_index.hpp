@@ -33,7 +33,8 @@ class DedupIndex {
   /// For a start, which brings millions of ids: they are collected, and go into one part of the table at a time, which
   /// then fits into the processor's cache. They cannot be found before finish_loading(), which frees up to 32 MiB.
   void load(std::span<const Id> ids);
-  void finish_loading();
+  /// Stops once it has touched about `ids_max` ids. False: it must be called again.
+  bool finish_loading(std::size_t ids_max = SIZE_MAX);
   /// Ids in these runs leave the table part by part (sweep). Until then they are in both.
   void take_runs(storage::IdRuns runs);
   [[nodiscard]] const storage::IdRuns& runs() const;
@@ -47,8 +48,8 @@ class DedupIndex {
   /// Removes forgotten ids from one of the table's 1,024 parts. This takes about a millisecond at 100 million ids, and
   /// hardly any time if there is nothing to remove.
   void sweep();
-  /// Does all of sweep()'s work at once.
-  void sweep_all();
+  /// Does all of sweep()'s work, after that of finish_loading(). `ids_max` and the result are as there.
+  bool sweep_all(std::size_t ids_max = SIZE_MAX);
   /// The places in the table, in order of insertion; nearly always none or one.
   [[nodiscard]] std::vector<storage::IdPlace> find(storage::IdHash hash) const;
   [[nodiscard]] bool may_contain(storage::IdHash hash) const;

@@ -62,7 +62,7 @@ class KnownIds {
   void forget_forever(TopicId topic) { forever_.clear(topic); }
   /// Frees memory in small steps, or all at once (DedupIndex).
   void sweep() { index_.sweep(); }
-  void sweep_all() { index_.sweep_all(); }
+  bool sweep_all(std::size_t ids_max) { return index_.sweep_all(ids_max); }
   void take_runs(storage::IdRuns runs) { index_.take_runs(std::move(runs)); }
 
   // --- checkpoints
@@ -71,7 +71,7 @@ class KnownIds {
   void restore(ImageReader& image);
   /// The index finds them after finish_restore().
   void restore_ids(std::span<const DedupIndex::Id> ids) { index_.load(ids); }
-  void finish_restore() { index_.finish_loading(); }
+  bool finish_restore(std::size_t ids_max = SIZE_MAX) { return index_.finish_loading(ids_max); }
   /// This entry has claims.
   void note_claims(raft::Index index);
   /// Ignores an id that an earlier delta had already.

@@ -102,7 +102,8 @@ class StateMachine {
   // --- ids that have moved from memory to disk
   /// From now on, look-ups use these runs on disk. Memory frees its copies gradually, or at once with sweep_ids().
   void take_id_runs(storage::IdRuns runs) { ids_.take_runs(std::move(runs)); }
-  void sweep_ids() { ids_.sweep_all(); }
+  /// Stops once it has touched about `ids_max` ids. False: it must be called again.
+  bool sweep_ids(std::size_t ids_max = SIZE_MAX) { return ids_.sweep_all(ids_max); }
 
   // --- checkpoints (state_saving.cpp)
   /// The small tables as of applied_index().
@@ -130,6 +131,8 @@ class StateMachine {
   [[nodiscard]] std::expected<void, std::string> restore(std::string_view state);
   [[nodiscard]] std::expected<void, std::string> add_delta(std::string_view delta);
   [[nodiscard]] std::expected<void, std::string> finish_restore();
+  /// Does the longest part of finish_restore() beforehand, in steps like sweep_ids().
+  bool index_restored_ids(std::size_t ids_max) { return ids_.finish_restore(ids_max); }
 
  private:
   struct Applying;
