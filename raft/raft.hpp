@@ -113,6 +113,8 @@ class Raft {
   /// Leader only: appends one entry per proposal (at least one) and returns the index of the first. A leader that is
   /// handing over answers not_leader as well: nothing was appended, and another leader will follow.
   [[nodiscard]] std::expected<Index, ProposeError> propose(std::vector<Proposal> proposals);
+  /// Whether propose() would now append one proposal with this much data.
+  [[nodiscard]] bool would_append(std::size_t bytes) const { return !defect_of_append(1, bytes + kEntryOverheadBytes); }
   /// Leader only: appends one CONFIG entry, in force at once. Compared with the latest configuration, it may add a
   /// learner, promote one that has caught up, remove one member, or change nobody's standing (other data).
   [[nodiscard]] std::expected<Index, ChangeError> change_membership(Proposal proposal);

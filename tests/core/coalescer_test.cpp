@@ -29,6 +29,7 @@ class Coalescing : public testing::Test {
   static raft::Config config() {
     raft::Config config;
     config.id = raft::NodeId{1};
+    config.uncommitted_bytes_max = std::size_t{4} << 20U;
     return config;
   }
   /// Of the only voter.
@@ -85,12 +86,17 @@ class Coalescing : public testing::Test {
   std::vector<WriteJob> given_back;
   std::vector<std::string> outcomes;
   wire::Level level = wire::Level::first;
+  int encoded = 0;  ///< entries of publishes: the level is asked for each
   Coalescer coalescer{replica,
                       log_time,
                       clock,
                       {.give_back = [this](WriteJob job) { given_back.push_back(std::move(job)); },
                        .answer = [](WriteJob& job, wire::Outcome& outcome) { job.answer(std::move(outcome)); },
-                       .level = [this] { return level; }}};
+                       .level =
+                           [this] {
+                             ++encoded;
+                             return level;
+                           }}};
 };
 
 TEST_F(Coalescing, ALoneWriteWaitsForNobody) {
@@ -258,6 +264,18 @@ TEST_F(Coalescing, GivesBackWhatWaitsWhenLeadershipIsLostAndKeepsWhatWasProposed
   settle();
   applied({stored(1)});
   EXPECT_EQ(outcomes[0], "0@1") << "its fate is known after all";
+}
+
+TEST_F(Coalescing, AnEntryThatRaftRefusedIsNotEncodedAgainUntilThereIsRoom) {
+  const Request large{.events = std::vector<Event>(3, {.body = std::string(900'000, 'x')})};
+  submit(large);
+  EXPECT_TRUE(flush());
+  submit(large);
+  for (int i = 0; i < 5; ++i) { EXPECT_FALSE(flush()) << "too much is uncommitted"; }
+  EXPECT_EQ(encoded, 2);
+  settle();
+  EXPECT_TRUE(flush());
+  EXPECT_EQ(encoded, 3);
 }
 
 TEST_F(Coalescing, Fault065AtTheDeadlineProposedIsUnknownAndWaitingIsRefused) {

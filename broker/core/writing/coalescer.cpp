@@ -66,7 +66,7 @@ void Coalescer::submit(WriteJob job) {
 /// Waiting for the disk fills the next entry. One that is full gains nothing by it, and the disk would be idle while it
 /// is encoded. So it may queue behind the one that is being written.
 bool Coalescer::is_time_to_propose() const {
-  if (waiting_.empty() || !replica_.leads()) { return false; }
+  if (waiting_.empty() || !replica_.leads() || !replica_.raft().would_append(refused_bytes_)) { return false; }
   return replica_.entries_unwritten() <= (waiting_bytes_ >= kEntryCostTarget ? 1 : 0);
 }
 
@@ -75,7 +75,9 @@ bool Coalescer::flush() {
   auto jobs = gather();
   std::vector<raft::Proposal> proposals;
   proposals.push_back(encode(jobs));
+  const std::size_t bytes = proposals.front().data.size();
   const auto index = replica_.propose(std::move(proposals));
+  refused_bytes_ = index ? 0 : bytes;
   if (!index) {
     // Too much is uncommitted, or leadership is being handed over. The writes wait for a later try or for their
     // deadline.

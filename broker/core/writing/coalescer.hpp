@@ -71,6 +71,8 @@ class Coalescer {
   Hooks hooks_;
   std::deque<WriteJob> waiting_;
   std::size_t waiting_bytes_ = 0;
+  /// The size of the last entry if Raft refused it. Encoding another is wasted until there is room for as much.
+  std::size_t refused_bytes_ = 0;
   /// The writes of each entry, in the order of its requests. Answered ones have no `done`; at least one is not
   /// answered.
   std::map<Place, std::vector<WriteJob>> proposed_;
