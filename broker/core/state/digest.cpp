@@ -144,8 +144,7 @@ void Digest::applied(const DecodedEntry& entry, const Applied& applied, const St
     put(said, kSenders);
     put(said, state.senders().digest());
   }
-  const std::array<std::string_view, 1> parts{said};
-  value_ = xxh3(parts);
+  value_ = xxh3(said);
   index_ = entry.index;
   if (is_periodic(index_) || index_ == wanted_) { mark(); }
 }

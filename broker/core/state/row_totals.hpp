@@ -2,7 +2,6 @@
 // Runs on the core strand.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
@@ -15,11 +14,11 @@ namespace weir::broker {
 class RowTotals {
  public:
   void add(std::string_view row) {
-    digest_ ^= digest_of(row);
+    digest_ ^= xxh3(row);
     bytes_ += row.size();
   }
   void take_out(std::string_view row) {
-    digest_ ^= digest_of(row);
+    digest_ ^= xxh3(row);
     bytes_ -= row.size();
   }
   /// 0 while there are no rows.
@@ -27,11 +26,6 @@ class RowTotals {
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
  private:
-  [[nodiscard]] static std::uint64_t digest_of(std::string_view row) {
-    const std::array<std::string_view, 1> parts{row};
-    return xxh3(parts);
-  }
-
   std::uint64_t digest_ = 0;
   std::size_t bytes_ = 0;
 };

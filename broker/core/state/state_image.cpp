@@ -1,6 +1,5 @@
 #include "broker/core/state/state_image.hpp"
 
-#include <array>
 #include <cstring>
 #include <utility>
 
@@ -13,24 +12,19 @@ constexpr std::size_t kMagicSize = 4;
 constexpr std::size_t kMagicPlace = 8;
 constexpr std::size_t kVersionPlace = 12;
 
-[[nodiscard]] std::uint64_t checksum(std::string_view bytes) {
-  const std::array parts{bytes};
-  return xxh3(parts);
-}
-
 }  // namespace
 
 void finish_image(std::span<char> image, std::string_view magic, std::uint16_t version) {
   std::memcpy(image.data() + kMagicPlace, magic.data(), kMagicSize);
   little_endian::store(image.data() + kVersionPlace, version);
-  little_endian::store(image.data(), checksum(std::string_view(image.data(), image.size()).substr(kMagicPlace)));
+  little_endian::store(image.data(), xxh3(std::string_view(image.data(), image.size()).substr(kMagicPlace)));
 }
 
 std::expected<ImageReader, std::string> ImageReader::open(std::string_view image, std::string_view magic) {
   if (image.size() < kImageHeadBytes) { return std::unexpected("cut short"); }
   ImageReader reader(image);
   const std::uint64_t sum = reader.u64();
-  if (sum != checksum(image.substr(sizeof sum))) { return std::unexpected("its checksum does not hold"); }
+  if (sum != xxh3(image.substr(sizeof sum))) { return std::unexpected("its checksum does not hold"); }
   if (reader.text(kMagicSize) != magic) { return std::unexpected("not a " + std::string(magic) + " image"); }
   reader.version_ = reader.u16();
   const std::uint16_t newest = magic == kStateMagic ? kStateVersion : kDeltaVersion;
