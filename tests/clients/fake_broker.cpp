@@ -1,7 +1,5 @@
 #include "tests/clients/fake_broker.hpp"
 
-#include <arpa/inet.h>
-#include <netinet/in.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -13,7 +11,6 @@
 #include <boost/beast/http/write.hpp>
 #include <boost/beast/websocket/stream.hpp>
 #include <optional>
-#include <stdexcept>
 
 #include "tests/reserved_port.hpp"
 
@@ -24,21 +21,6 @@ namespace http = beast::http;
 namespace ws = beast::websocket;
 
 namespace {
-
-int listen_at(std::uint16_t port) {
-  const int descriptor = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  const int yes = 1;
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_port = htons(port);
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  if (::setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) != 0 ||
-      ::bind(descriptor, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 ||
-      ::listen(descriptor, 16) != 0) {
-    throw std::runtime_error("no port");
-  }
-  return descriptor;
-}
 
 class BeastSocket : public FakeSocket {
  public:
@@ -75,7 +57,7 @@ FakeRequest from_beast(const http::request<http::string_body>& request) {
 FakeBroker::FakeBroker(OnRequest on_request, OnSocket on_socket)
     : on_request_(std::move(on_request)), on_socket_(std::move(on_socket)) {
   port_ = reserved_port();
-  listener_ = listen_at(port_);
+  listener_ = listener_at(port_);
   set_members({endpoint()});
   acceptor_ = std::thread([this] { accept(); });
 }

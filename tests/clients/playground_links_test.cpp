@@ -36,21 +36,11 @@ class LinkEnd {
   LinkEnd(LinkEnd&& other) noexcept : descriptor_(std::exchange(other.descriptor_, -1)) {}
   LinkEnd& operator=(LinkEnd&&) = delete;
 
-  static LinkEnd at(std::uint16_t port) {
-    LinkEnd end(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-    const int yes = 1;
-    EXPECT_EQ(::setsockopt(end.descriptor_, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes), 0);
-    end.use_port(port, ::bind);
-    return end;
-  }
-  static LinkEnd listening(std::uint16_t port) {
-    LinkEnd end = at(port);
-    EXPECT_EQ(::listen(end.descriptor_, 8), 0);
-    return end;
-  }
+  static LinkEnd listening(std::uint16_t port) { return LinkEnd(test::listener_at(port)); }
   static LinkEnd calling(std::uint16_t from, std::uint16_t to) {
-    LinkEnd end = at(from);
-    end.use_port(to, ::connect);
+    LinkEnd end(test::socket_at(from));
+    const sockaddr_in address = test::loopback_address(to);
+    EXPECT_EQ(::connect(end.descriptor_, reinterpret_cast<const sockaddr*>(&address), sizeof address), 0) << to;
     return end;
   }
 
@@ -79,14 +69,6 @@ class LinkEnd {
   }
 
  private:
-  void use_port(std::uint16_t port, int (*use)(int, const sockaddr*, socklen_t)) const {
-    sockaddr_in address{};
-    address.sin_family = AF_INET;
-    address.sin_port = htons(port);
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    EXPECT_EQ(use(descriptor_, reinterpret_cast<const sockaddr*>(&address), sizeof address), 0) << port;
-  }
-
   int descriptor_;
 };
 
