@@ -2,7 +2,8 @@ find_package(fmt REQUIRED)
 
 # `weir bench`: drives a cluster from outside and counts. Part of the one binary.
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
-list(FILTER sources EXCLUDE REGEX "_bench\\.cpp$")
+# broker/CMakeLists.txt compiles command.cpp with the other commands.
+list(FILTER sources EXCLUDE REGEX "(_bench|/command)\\.cpp$")
 add_library(weir_bench STATIC ${sources})
 weir_compile_in_groups(weir_bench)
 target_link_libraries(weir_bench PUBLIC weir_options weir_cli weir_client PRIVATE weir_wire weir_tls weir_asio fmt::fmt)

@@ -10,16 +10,16 @@ namespace weir::bench {
 
 namespace {
 
-constexpr std::string_view kSubprotocol = "weir.bin.v1";
+constexpr std::string_view kBinProtocol = "weir.bin.v1";
 /// How many events the broker may send ahead: a few megabytes of small ones.
-constexpr std::uint64_t kCredit = 65'536;
+constexpr std::uint64_t kBinCredit = 65'536;
 
 class BinPublish final : public PublishProtocol {
  public:
   BinPublish(std::string lines, std::shared_ptr<Topics> topics)
       : server_lines_(std::move(lines)), topics_(std::move(topics)) {}
 
-  [[nodiscard]] std::string opening() const override { return upgrade_request(server_lines_, kSubprotocol); }
+  [[nodiscard]] std::string opening() const override { return upgrade_request(server_lines_, kBinProtocol); }
   [[nodiscard]] Taken open(std::string_view in) override { return take_upgrade(in); }
   void append(std::string& out, std::uint64_t rid, std::span<const BenchEvent> events) override {
     wire::PublishBuilder builder;
@@ -73,8 +73,8 @@ Taken BinPublish::take(std::string_view in, std::vector<Answer>& answers, std::s
 class BinRead final : public ReadProtocol {
  public:
   BinRead(const std::string& lines, const std::string& topic, ReadFrom from)
-      : opening_(upgrade_request(lines, kSubprotocol)) {
-    append_frame(opening_, Opcode::text, subscribe_frame(topic, from, kCredit));
+      : opening_(upgrade_request(lines, kBinProtocol)) {
+    append_frame(opening_, Opcode::text, subscribe_frame(topic, from, kBinCredit));
   }
 
   [[nodiscard]] std::string opening() const override { return opening_; }
@@ -103,7 +103,7 @@ std::expected<void, std::string> BinRead::hear(const WsFrame& frame, const Heard
 
 Taken BinRead::take(std::string_view in, const Heard& heard, std::string& reply) {
   auto taken = take_frames(in, reply, [&](const WsFrame& frame) { return hear(frame, heard); });
-  if (taken && uncredited_ >= kCredit / 4) {
+  if (taken && uncredited_ >= kBinCredit / 4) {
     append_frame(reply, Opcode::text, credit_frame(std::exchange(uncredited_, 0)));
   }
   return taken;

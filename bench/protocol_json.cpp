@@ -11,9 +11,9 @@ namespace weir::bench {
 
 namespace {
 
-constexpr std::string_view kSubprotocol = "weir.json.v1";
+constexpr std::string_view kJsonProtocol = "weir.json.v1";
 /// How many events the broker may send ahead.
-constexpr std::uint64_t kCredit = 16'384;
+constexpr std::uint64_t kJsonCredit = 16'384;
 
 /// Publishes one event per frame.
 class JsonPublish final : public PublishProtocol {
@@ -21,7 +21,7 @@ class JsonPublish final : public PublishProtocol {
   JsonPublish(std::string lines, std::shared_ptr<Topics> topics)
       : server_lines_(std::move(lines)), topics_(std::move(topics)) {}
 
-  [[nodiscard]] std::string opening() const override { return upgrade_request(server_lines_, kSubprotocol); }
+  [[nodiscard]] std::string opening() const override { return upgrade_request(server_lines_, kJsonProtocol); }
   [[nodiscard]] Taken open(std::string_view in) override { return take_upgrade(in); }
   void append(std::string& out, std::uint64_t rid, std::span<const BenchEvent> events) override {
     frame_.clear();
@@ -75,8 +75,8 @@ std::optional<std::string_view> payload_of(std::string_view event) {
 class JsonRead final : public ReadProtocol {
  public:
   JsonRead(const std::string& lines, const std::string& topic, ReadFrom from)
-      : opening_(upgrade_request(lines, kSubprotocol)) {
-    append_frame(opening_, Opcode::text, subscribe_frame(topic, from, kCredit));
+      : opening_(upgrade_request(lines, kJsonProtocol)) {
+    append_frame(opening_, Opcode::text, subscribe_frame(topic, from, kJsonCredit));
   }
 
   [[nodiscard]] std::string opening() const override { return opening_; }
@@ -92,7 +92,7 @@ Taken JsonRead::take(std::string_view in, const Heard& heard, std::string& reply
   return take_frames(in, reply, [&](const WsFrame& frame) -> std::expected<void, std::string> {
     if (!frame.payload.starts_with(R"({"op":"event")")) { return take_notice(frame.payload, heard); }
     if (const auto body = payload_of(frame.payload)) { heard.event(*body); }
-    if (++uncredited_ >= kCredit / 2) {
+    if (++uncredited_ >= kJsonCredit / 2) {
       append_frame(reply, Opcode::text, credit_frame(std::exchange(uncredited_, 0)));
     }
     return {};

@@ -22,7 +22,7 @@ double per_million(double seconds, std::uint64_t count) {
   return count > 0 ? seconds * 1e6 / static_cast<double>(count) : 0;
 }
 
-double milliseconds(std::uint64_t ns) {
+double in_milliseconds(std::uint64_t ns) {
   return static_cast<double>(ns) / 1e6;
 }
 
@@ -77,9 +77,9 @@ std::string rate_line(std::string_view what, std::uint64_t events, const BenchOp
 std::string latency_line(std::string_view what, const Histogram& histogram) {
   std::string text = fmt::format("{:<13}", what);
   for (const auto& [name, share] : kQuantiles) {
-    text += fmt::format("{} {:.3f}  ", name, milliseconds(histogram.quantile(share)));
+    text += fmt::format("{} {:.3f}  ", name, in_milliseconds(histogram.quantile(share)));
   }
-  return text + fmt::format("max {:.3f} ms\n", milliseconds(histogram.max()));
+  return text + fmt::format("max {:.3f} ms\n", in_milliseconds(histogram.max()));
 }
 
 std::string outcome_line(const Tally& tally) {

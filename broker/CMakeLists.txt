@@ -10,7 +10,9 @@ target_link_libraries(weir_core PUBLIC weir_raft weir_wire weir_storage)
 # The shell gives the core its threads, files and sockets, and serves HTTP.
 file(GLOB_RECURSE broker_sources CONFIGURE_DEPENDS *.cpp)
 list(FILTER broker_sources EXCLUDE REGEX "^${CMAKE_CURRENT_SOURCE_DIR}/core/")
-list(FILTER broker_sources EXCLUDE REGEX "/main\\.cpp$")
+set(commands main.cpp copy_commands.cpp serve_command.cpp)
+list(TRANSFORM commands PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+list(REMOVE_ITEM broker_sources ${commands})
 add_library(weir_broker STATIC ${broker_sources})
 weir_compile_in_groups(weir_broker)
 
@@ -42,8 +44,12 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
 endif()
 target_link_libraries(weir_broker PUBLIC weir_core weir_values weir_tls weir_asio Boost::json Boost::url spdlog::spdlog)
 
-add_executable(weir main.cpp)
-target_link_libraries(weir PRIVATE weir_broker weir_cli weir_bench)
+# The commands are one group, because CLI11 is compiled anew for each. Like weir_cli, they need little optimising.
+find_package(fmt REQUIRED)
+add_executable(weir ${commands} ../bench/command.cpp)
+weir_compile_in_groups(weir)
+target_compile_options(weir PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>)
+target_link_libraries(weir PRIVATE weir_broker weir_cli weir_bench fmt::fmt)
 # Memory is often freed by another thread (docs/design/limits.md#allocator). Sanitizers have their own allocator.
 if(NOT WEIR_SANITIZE)
   find_library(WEIR_JEMALLOC jemalloc REQUIRED)

@@ -28,7 +28,7 @@ constexpr std::string_view kPrefix = "checkpoint-";
 constexpr std::string_view kSuffix = ".wck";
 constexpr const char* kBegunName = "checkpoint.new";
 
-constexpr const char* kWayOut =
+constexpr const char* kCheckpointWayOut =
     "; the node must not run without it: move the whole data folder away and start again, the node then joins as a "
     "new member and copies from its peers (a cluster of one: restore a backup)";
 
@@ -77,7 +77,7 @@ std::expected<Head, Error> decode_head(std::string_view bytes) {
 }
 
 std::unexpected<Error> in_checkpoint(const std::string& path, Error error) {
-  return in_file(path, std::move(error), kWayOut);
+  return in_file(path, std::move(error), kCheckpointWayOut);
 }
 
 /// Reads the head, and checks that the file has the size that the head says.

@@ -14,12 +14,12 @@ namespace weir::storage {
 namespace {
 
 constexpr raft::Index kFirstIndex{1};
-constexpr const char* kWayOut =
+constexpr const char* kGenerationWayOut =
     "; put it back, or move the whole data folder away and start again: the node then joins as a new member and copies "
     "the log from its peers";
 
 std::expected<void, Error> expect_file(const std::string& path) {
-  if (access(path.c_str(), F_OK) != 0) { return in_file(path, {Errc::damaged, "is missing"}, kWayOut); }
+  if (access(path.c_str(), F_OK) != 0) { return in_file(path, {Errc::damaged, "is missing"}, kGenerationWayOut); }
   return {};
 }
 
@@ -73,7 +73,7 @@ std::expected<std::vector<CheckpointRecord>, Error> find_checkpoints(const std::
     if (record.index < first_index || record.index > log.last_index) { continue; }
     if (term_at(log.term_runs, record.index) == record.term) { continue; }
     return in_file(generation + "/" + checkpoint_file_name(record.index),
-                   {Errc::damaged, "is of an entry of another term than the log has there"}, kWayOut);
+                   {Errc::damaged, "is of an entry of another term than the log has there"}, kGenerationWayOut);
   }
   return records;
 }

@@ -48,7 +48,7 @@ constexpr std::uint16_t kDepthMax = 32;
 constexpr std::uint64_t kMetaPages = 2;
 
 template <std::unsigned_integral T>
-T load(std::string_view bytes, std::size_t offset) {
+T load_at(std::string_view bytes, std::size_t offset) {
   T value{};
   std::memcpy(&value, bytes.data() + offset, sizeof value);
   return value;
@@ -85,8 +85,8 @@ struct Bounds {
 };
 
 Table table_at(std::string_view page, std::size_t offset) {
-  return {load<std::uint16_t>(page, offset + 4), load<std::uint16_t>(page, offset + 6),
-          load<std::uint64_t>(page, offset + 32), load<std::uint64_t>(page, offset + 40)};
+  return {load_at<std::uint16_t>(page, offset + 4), load_at<std::uint16_t>(page, offset + 6),
+          load_at<std::uint64_t>(page, offset + 32), load_at<std::uint64_t>(page, offset + 40)};
 }
 
 class Walk {
@@ -135,15 +135,15 @@ std::expected<Meta, Error> Walk::read_meta(std::uint64_t number) {
   std::array<char, kMetaEnd> bytes{};
   if (auto ok = file_.read_at(number * page_size_, bytes); !ok) { return std::unexpected(ok.error()); }
   const std::string_view page(bytes.data(), bytes.size());
-  const auto psize = load<std::uint32_t>(page, kFreeTableOffset);
+  const auto psize = load_at<std::uint32_t>(page, kFreeTableOffset);
   if (number == 0) { page_size_ = psize; }
-  if (load<std::uint64_t>(page, 0) != number || load<std::uint16_t>(page, 10) != kMetaPage ||
-      load<std::uint32_t>(page, 16) != kMagic || load<std::uint32_t>(page, 20) != kDataVersion || psize != page_size_ ||
-      !std::has_single_bit(psize) || psize < 512 || psize > 65536) {
+  if (load_at<std::uint64_t>(page, 0) != number || load_at<std::uint16_t>(page, 10) != kMetaPage ||
+      load_at<std::uint32_t>(page, 16) != kMagic || load_at<std::uint32_t>(page, 20) != kDataVersion ||
+      psize != page_size_ || !std::has_single_bit(psize) || psize < 512 || psize > 65536) {
     return damaged("meta page " + std::to_string(number) + " is not one of LMDB 0.9");
   }
   Meta meta{table_at(page, kFreeTableOffset), table_at(page, kMainTableOffset),
-            load<std::uint64_t>(page, kLastPageOffset), load<std::uint64_t>(page, kTxnOffset)};
+            load_at<std::uint64_t>(page, kLastPageOffset), load_at<std::uint64_t>(page, kTxnOffset)};
   if ((meta.free.flags & kTableFlags) != kIntegerKeyTable || meta.main.flags != 0) {
     return damaged("meta page " + std::to_string(number) + " has unknown flags");
   }
@@ -186,24 +186,24 @@ Done Walk::claim(std::uint64_t page, std::uint64_t count) {
 }
 
 std::expected<std::vector<Node>, Error> Walk::nodes_of(std::string_view page, std::uint64_t number) const {
-  const std::size_t lower = load<std::uint16_t>(page, 12);
-  const std::size_t upper = load<std::uint16_t>(page, 14);
-  const bool branch = load<std::uint16_t>(page, 10) == kBranchPage;
+  const std::size_t lower = load_at<std::uint16_t>(page, 12);
+  const std::size_t upper = load_at<std::uint16_t>(page, 14);
+  const bool branch = load_at<std::uint16_t>(page, 10) == kBranchPage;
   const std::string at = "page " + std::to_string(number);
   if (lower < kPageHeaderSize || lower > upper || upper > page.size() || lower % 2 != 0) {
     return damaged(at + " has no valid header");
   }
   std::vector<Node> nodes;
   for (std::size_t slot = kPageHeaderSize; slot < lower; slot += 2) {
-    const std::size_t start = load<std::uint16_t>(page, slot);
+    const std::size_t start = load_at<std::uint16_t>(page, slot);
     if (start < upper || start % 2 != 0 || start + kNodeHeaderSize > page.size()) {
       return damaged(at + " points outside of itself");
     }
-    const std::size_t low = load<std::uint16_t>(page, start);
-    const std::size_t high = load<std::uint16_t>(page, start + 2);
+    const std::size_t low = load_at<std::uint16_t>(page, start);
+    const std::size_t high = load_at<std::uint16_t>(page, start + 2);
     Node node;
-    node.flags = load<std::uint16_t>(page, start + 4);
-    const std::size_t key_size = load<std::uint16_t>(page, start + 6);
+    node.flags = load_at<std::uint16_t>(page, start + 4);
+    const std::size_t key_size = load_at<std::uint16_t>(page, start + 6);
     if (key_size > page.size() - start - kNodeHeaderSize) { return damaged(at + " has a key that leaves it"); }
     node.key = page.substr(start + kNodeHeaderSize, key_size);
     node.rest = page.substr(start + kNodeHeaderSize + key_size);
@@ -221,13 +221,13 @@ std::expected<std::vector<Node>, Error> Walk::nodes_of(std::string_view page, st
 
 std::expected<std::string_view, Error> Walk::value_of(const Node& node) {
   if ((node.flags & kBigValueNode) == 0) { return node.rest.substr(0, node.value_size); }
-  const auto first = load<std::uint64_t>(node.rest, 0);
+  const auto first = load_at<std::uint64_t>(node.rest, 0);
   if (first >= claimed_.size()) { return damaged("a value begins beyond the last page"); }
   std::array<char, kPageHeaderSize> header{};
   if (auto ok = file_.read_at(first * page_size_, header); !ok) { return std::unexpected(ok.error()); }
   const std::string_view head(header.data(), header.size());
-  const std::uint64_t pages = load<std::uint32_t>(head, 12);
-  if (load<std::uint64_t>(head, 0) != first || load<std::uint16_t>(head, 10) != kExtentPage ||
+  const std::uint64_t pages = load_at<std::uint32_t>(head, 12);
+  if (load_at<std::uint64_t>(head, 0) != first || load_at<std::uint16_t>(head, 10) != kExtentPage ||
       pages * page_size_ < kPageHeaderSize + node.value_size) {
     return damaged("page " + std::to_string(first) + " does not begin the value it should");
   }
@@ -242,7 +242,9 @@ std::expected<std::string_view, Error> Walk::value_of(const Node& node) {
 std::expected<std::string_view, Error> Walk::value_left_out(const Node& node) {
   if ((node.flags & kBigValueNode) == 0) { return node.rest.substr(0, node.value_size); }
   const std::uint64_t pages = (kPageHeaderSize + node.value_size + page_size_ - 1) / page_size_;
-  if (auto ok = claim(load<std::uint64_t>(node.rest, 0), pages); !ok) { return std::unexpected(std::move(ok.error())); }
+  if (auto ok = claim(load_at<std::uint64_t>(node.rest, 0), pages); !ok) {
+    return std::unexpected(std::move(ok.error()));
+  }
   return std::string_view();
 }
 
@@ -254,12 +256,12 @@ std::string comparable(std::string_view key, bool integer_keys) {
 }
 
 Done Walk::walk_leaf(TableWalk& walk, std::string_view page, const Bounds& bounds) {
-  auto nodes = nodes_of(page, load<std::uint64_t>(page, 0));
+  auto nodes = nodes_of(page, load_at<std::uint64_t>(page, 0));
   if (!nodes) { return std::unexpected(std::move(nodes.error())); }
   for (const Node& node : *nodes) {
     std::string key = comparable(node.key, walk.integer_keys);
     if (key < bounds.low || (bounds.high && key >= *bounds.high) || (walk.entries > 0 && key <= walk.last_key)) {
-      return damaged("page " + std::to_string(load<std::uint64_t>(page, 0)) + " has keys out of order");
+      return damaged("page " + std::to_string(load_at<std::uint64_t>(page, 0)) + " has keys out of order");
     }
     walk.last_key = std::move(key);
     walk.entries++;
@@ -271,7 +273,7 @@ Done Walk::walk_leaf(TableWalk& walk, std::string_view page, const Bounds& bound
 }
 
 Done Walk::walk_branch(TableWalk& walk, std::string_view page, std::uint16_t depth, const Bounds& bounds) {
-  auto nodes = nodes_of(page, load<std::uint64_t>(page, 0));
+  auto nodes = nodes_of(page, load_at<std::uint64_t>(page, 0));
   if (!nodes) { return std::unexpected(std::move(nodes.error())); }
   for (std::size_t child = 0; child < nodes->size(); ++child) {
     // LMDB never reads the first separator: everything below the second belongs to the first child.
@@ -279,7 +281,7 @@ Done Walk::walk_branch(TableWalk& walk, std::string_view page, std::uint16_t dep
     if (child > 0) { inner.low = comparable((*nodes)[child].key, walk.integer_keys); }
     if (child + 1 < nodes->size()) { inner.high = comparable((*nodes)[child + 1].key, walk.integer_keys); }
     if (inner.low < bounds.low || (bounds.high && inner.high && *inner.high > *bounds.high)) {
-      return damaged("page " + std::to_string(load<std::uint64_t>(page, 0)) + " has separators out of order");
+      return damaged("page " + std::to_string(load_at<std::uint64_t>(page, 0)) + " has separators out of order");
     }
     if (auto ok = walk_page(walk, (*nodes)[child].child, static_cast<std::uint16_t>(depth + 1), inner); !ok) {
       return ok;
@@ -293,7 +295,7 @@ Done Walk::walk_page(TableWalk& walk, std::uint64_t number, std::uint16_t depth,
   std::string page(page_size_, '\0');
   if (auto ok = file_.read_at(number * page_size_, page); !ok) { return ok; }
   const std::uint16_t kind = depth == walk.depth ? kLeafPage : kBranchPage;
-  if (load<std::uint64_t>(page, 0) != number || load<std::uint16_t>(page, 10) != kind) {
+  if (load_at<std::uint64_t>(page, 0) != number || load_at<std::uint16_t>(page, 10) != kind) {
     return damaged("page " + std::to_string(number) + " is not the page that belongs there");
   }
   return kind == kLeafPage ? walk_leaf(walk, page, bounds) : walk_branch(walk, page, depth, bounds);
@@ -317,10 +319,10 @@ Done Walk::walk_table(const Table& table, bool integer_keys, const RowVisitor& v
 // A row of the free table: a count, then that many page numbers. A page both free and in use would be overwritten.
 Done Walk::claim_free_pages(std::string_view list) {
   if (list.size() < sizeof(std::uint64_t)) { return damaged("a list of free pages is too short"); }
-  const auto count = load<std::uint64_t>(list, 0);
+  const auto count = load_at<std::uint64_t>(list, 0);
   if (count > list.size() / sizeof(std::uint64_t) - 1) { return damaged("a list of free pages is too short"); }
   for (std::uint64_t slot = 1; slot <= count; ++slot) {
-    if (auto ok = claim(load<std::uint64_t>(list, slot * sizeof(std::uint64_t)), 1); !ok) { return ok; }
+    if (auto ok = claim(load_at<std::uint64_t>(list, slot * sizeof(std::uint64_t)), 1); !ok) { return ok; }
   }
   return {};
 }
@@ -329,7 +331,7 @@ std::expected<TreeShape, Error> Walk::run(const RowVisitor& visitor) {
   auto shape = walk_rows(visitor);
   if (!shape) { return shape; }
   auto walked = walk_table(meta_.free, true, [this](std::string_view key, std::string_view value) -> Done {
-    if (key.size() != sizeof(std::uint64_t) || load<std::uint64_t>(key, 0) > meta_.txn) {
+    if (key.size() != sizeof(std::uint64_t) || load_at<std::uint64_t>(key, 0) > meta_.txn) {
       return damaged("a list of free pages has a wrong key");
     }
     return claim_free_pages(value);

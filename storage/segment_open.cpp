@@ -26,7 +26,7 @@ constexpr std::uint32_t kSpareReaders = 4;
 // free pages.
 constexpr std::uint64_t kOvershootBytes = std::uint64_t{192} << 20U;
 // The name of a segment until it is complete, so a segment with its own name can be trusted.
-constexpr const char* kBegunName = "begun.mdb";
+constexpr const char* kBegunSegmentName = "begun.mdb";
 
 Flush flush_of(Durability durability) {
   switch (durability) {
@@ -40,7 +40,7 @@ Flush flush_of(Durability durability) {
   return Flush::data_and_meta;
 }
 
-std::expected<std::uint64_t, Error> size_of(const std::string& path) {
+std::expected<std::uint64_t, Error> file_size_of(const std::string& path) {
   std::error_code code;
   const std::uint64_t size = fs::file_size(path, code);
   if (code) { return in_file(path, {Errc::setup, "cannot read its size: " + code.message()}); }
@@ -95,7 +95,7 @@ std::expected<void, Error> remove_file(const std::string& path) {
 std::expected<std::shared_ptr<Segment>, Error> create_segment(const std::string& generation, const SegmentHead& head,
                                                               std::uint64_t bytes, const SegmentOptions& options,
                                                               SegmentFiles* files) {
-  const std::string begun = generation + "/" + kBegunName;
+  const std::string begun = generation + "/" + kBegunSegmentName;
   const SegmentRecord record{head.first_index, head.segment_id};
   const std::string path = generation + "/" + segment_file_name(record);
   static_cast<void>(unlink(begun.c_str()));
@@ -119,7 +119,7 @@ std::expected<std::shared_ptr<const Segment>, Error> open_rolled_segment(const s
                                                                          const SegmentRecord& record,
                                                                          const SegmentHead& head) {
   const std::string path = generation + "/" + segment_file_name(record);
-  const auto size = size_of(path);
+  const auto size = file_size_of(path);
   if (!size) { return std::unexpected(size.error()); }
   auto env = Env::open({.path = path, .map_bytes = *size, .access = Env::Access::read});
   if (!env) { return std::unexpected(std::move(env.error())); }
@@ -138,7 +138,7 @@ std::expected<OpenedSegments, Error> open_segments(const std::string& generation
     opened.segments.push_back(std::move(*segment));
   }
   const std::string path = generation + "/" + segment_file_name(records.back());
-  const auto size = size_of(path);
+  const auto size = file_size_of(path);
   if (!size) { return std::unexpected(size.error()); }
   auto env = Env::open(active_options(path, *size, options));
   if (!env) { return std::unexpected(std::move(env.error())); }
@@ -179,7 +179,7 @@ std::expected<void, Error> remove_left_over_files(const std::string& generation,
     const std::string path = std::string(generation).append("/").append(name);
     const bool is_segment = name.starts_with("segment-") && name.ends_with(".mdb");
     const bool is_seal = name.ends_with(kSealSuffix) || name.ends_with(".seal.new");
-    const bool is_left_over = name == SegmentFiles::kNextName || name == kBegunName || name == kRewriteName ||
+    const bool is_left_over = name == SegmentFiles::kNextName || name == kBegunSegmentName || name == kRewriteName ||
                               (is_segment && !listed.contains(name)) ||
                               (is_seal && !listed.contains(name.substr(0, name.size() - kSealSuffix.size())));
     if (!is_left_over) { continue; }

@@ -4,6 +4,17 @@ if(WEIR_SANITIZE)
   set(time_factor 5)
 endif()
 
+# GoogleTest's headers are read once, for all tests. That takes the same options as the tests have.
+if(NOT WEIR_SANITIZE)
+  file(CONFIGURE OUTPUT test_headers.cpp CONTENT "")
+  add_library(weir_test_headers OBJECT ${CMAKE_CURRENT_BINARY_DIR}/test_headers.cpp)
+  target_link_libraries(weir_test_headers PRIVATE weir_options GTest::gmock)
+  target_precompile_headers(weir_test_headers PRIVATE <gmock/gmock.h> <gtest/gtest.h> <algorithm> <chrono> <deque>
+                            <expected> <filesystem> <fstream> <random> <ranges> <thread>)
+  # Compiling most tests takes far longer than running them. What they test is compiled as it is released.
+  target_compile_options(weir_test_headers PUBLIC $<$<CONFIG:RelWithDebInfo>:-Og> $<$<CONFIG:RelWithDebInfo>:-g0>)
+endif()
+
 # weir_test(NAME LIBS target... [TIMEOUT seconds] [COST seconds]): one GoogleTest binary from the sources of this folder's
 # *_test.cpp. Tests with a higher COST start earlier.
 function(weir_test name)
@@ -20,8 +31,8 @@ function(weir_test name)
     weir_compile_in_groups(${name})
   endif()
   if(NOT WEIR_SANITIZE)
-    # Compiling most tests takes far longer than running them. What they test is compiled as it is released.
-    target_compile_options(${name} PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og> $<$<CONFIG:RelWithDebInfo>:-g0>)
+    target_link_libraries(${name} PRIVATE weir_test_headers)
+    target_precompile_headers(${name} REUSE_FROM weir_test_headers)
   endif()
   target_link_libraries(${name} PRIVATE weir_options ${ARG_LIBS} GTest::gmock_main)
   gtest_discover_tests(${name} DISCOVERY_TIMEOUT 60 PROPERTIES TIMEOUT ${ARG_TIMEOUT} COST ${ARG_COST}

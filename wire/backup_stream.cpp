@@ -21,9 +21,9 @@ constexpr std::uint32_t kEnd = 5;
 constexpr std::string_view kMagic = "WEIRBAK";
 constexpr char kVersion = 1;
 constexpr std::size_t kFrameHeadBytes = 16;
-constexpr std::size_t kNameBytesMax = 255;
+constexpr std::size_t kFileNameBytesMax = 255;
 
-std::unexpected<Error> malformed(std::string text) {
+std::unexpected<Error> bad_backup(std::string text) {
   return std::unexpected(Error{Errc::malformed, "the backup " + std::move(text)});
 }
 
@@ -153,7 +153,7 @@ std::expected<std::optional<BackupPart>, Error> BackupReader::next() {
   if (at_begin) {
     const std::string_view start = rest.substr(0, kMagic.size());
     if (start != kMagic.substr(0, start.size())) {
-      return malformed("does not begin with WEIRBAK: this is another file");
+      return bad_backup("does not begin with WEIRBAK: this is another file");
     }
     if (rest.size() <= kMagic.size()) { return std::nullopt; }
     if (rest[kMagic.size()] != kVersion) {
@@ -168,7 +168,7 @@ std::expected<std::optional<BackupPart>, Error> BackupReader::next() {
   const auto kind = fields.number<std::uint32_t>();
   const auto checksum = fields.u64();
   if (!fields.whole()) { return std::nullopt; }
-  if (size > kBackupFrameBytesMax) { return malformed("has a frame longer than any backup has: it was changed"); }
+  if (size > kBackupFrameBytesMax) { return bad_backup("has a frame longer than any backup has: it was changed"); }
   if (rest.size() - kFrameHeadBytes < size) { return std::nullopt; }
   const std::string_view payload = rest.substr(kFrameHeadBytes, size);
   if (frame_checksum(checksum_, kind, payload) != checksum) {
@@ -188,13 +188,13 @@ std::expected<void, Error> BackupReader::finish() const {
     return std::unexpected(
         Error{Errc::truncated, "the backup has no end: it was cut off; do not use it, take another one"});
   }
-  if (taken_ != bytes_.size()) { return malformed("has more bytes after its end"); }
+  if (taken_ != bytes_.size()) { return bad_backup("has more bytes after its end"); }
   return {};
 }
 
 BackupReader::Part BackupReader::take(std::uint32_t kind, std::string_view payload) {
-  if (ended_) { return malformed("has more bytes after its end"); }
-  if (head_.has_value() == (kind == kHead)) { return malformed("does not have exactly one head, at its beginning"); }
+  if (ended_) { return bad_backup("has more bytes after its end"); }
+  if (head_.has_value() == (kind == kHead)) { return bad_backup("does not have exactly one head, at its beginning"); }
   switch (kind) {
     case kHead:
       return take_head(payload);
@@ -227,9 +227,9 @@ BackupReader::Part BackupReader::take_head(std::string_view payload) {
   head.ids = fields.u64();
   head.digest = fields.u64();
   const bool fits = fields.whole() && fields.at_end() && head.index != raft::Index{} && head.term != raft::Term{} &&
-                    head.cluster_id.size() <= kNameBytesMax && head.epoch.size() <= kNameBytesMax &&
-                    head.node.size() <= kNameBytesMax;
-  if (!fits) { return malformed("has an invalid head"); }
+                    head.cluster_id.size() <= kFileNameBytesMax && head.epoch.size() <= kFileNameBytesMax &&
+                    head.node.size() <= kFileNameBytesMax;
+  if (!fits) { return bad_backup("has an invalid head"); }
   head_ = head;
   return head;
 }
@@ -246,7 +246,7 @@ BackupReader::Part BackupReader::take_snapshot(std::string_view payload) {
                     snapshot.index <= head_->index && snapshot.term <= head_->term && snapshot.size > 0 &&
                     snapshot.config.command == raft::Command::config && snapshot.config.index <= snapshot.index &&
                     checksum_holds(snapshot.config);
-  if (!fits) { return malformed("has an invalid or misplaced snapshot"); }
+  if (!fits) { return bad_backup("has an invalid or misplaced snapshot"); }
   begun_ = true;
   snapshot_left_ = snapshot.size;
   reached_ = snapshot.index;
@@ -255,13 +255,13 @@ BackupReader::Part BackupReader::take_snapshot(std::string_view payload) {
 }
 
 BackupReader::Part BackupReader::take_piece(std::string_view payload) {
-  if (payload.empty() || payload.size() > snapshot_left_) { return malformed("has an empty or extra snapshot piece"); }
+  if (payload.empty() || payload.size() > snapshot_left_) { return bad_backup("has an empty or extra snapshot piece"); }
   snapshot_left_ -= payload.size();
   return BackupPiece{payload};
 }
 
 BackupReader::Part BackupReader::take_entries(std::string_view payload) {
-  if (snapshot_left_ > 0) { return malformed("has entries before its snapshot is complete"); }
+  if (snapshot_left_ > 0) { return bad_backup("has entries before its snapshot is complete"); }
   begun_ = true;
   BackupEntries entries;
   Fields fields(payload);
@@ -269,7 +269,7 @@ BackupReader::Part BackupReader::take_entries(std::string_view payload) {
     raft::Entry entry = fields.entry();
     const bool fits = fields.whole() && entry.index == reached_.next() && entry.index <= head_->index &&
                       entry.term >= term_ && entry.term <= head_->term && entry.term != raft::Term{};
-    if (!fits) { return malformed("has an entry that does not follow the one before it"); }
+    if (!fits) { return bad_backup("has an entry that does not follow the one before it"); }
     if (!checksum_holds(entry)) {
       return std::unexpected(Error{Errc::bad_checksum, "the backup's entry " + std::to_string(entry.index.value) +
                                                            " does not match its checksum; take another backup"});
@@ -278,13 +278,13 @@ BackupReader::Part BackupReader::take_entries(std::string_view payload) {
     term_ = entry.term;
     entries.push_back(std::move(entry));
   }
-  if (entries.empty()) { return malformed("has a frame without entries"); }
+  if (entries.empty()) { return bad_backup("has a frame without entries"); }
   return entries;
 }
 
 BackupReader::Part BackupReader::take_end(std::string_view payload) {
   if (!payload.empty() || snapshot_left_ > 0 || reached_ != head_->index || term_ != head_->term) {
-    return malformed("ends before it is complete");
+    return bad_backup("ends before it is complete");
   }
   ended_ = true;
   return BackupEnd{};

@@ -24,7 +24,7 @@ raft::Bytes zeros(std::size_t size) {
   return {nullptr, std::string_view(kZeros.data(), size)};
 }
 
-std::string text_of(FrameType type) {
+std::string name_of_type(FrameType type) {
   return std::to_string(static_cast<unsigned>(type));
 }
 
@@ -81,7 +81,9 @@ std::expected<FrameHeader, Error> decode_header(std::string_view bytes, std::siz
                                                         ", this build speaks " + std::to_string(kFrameVersion)});
   }
   std::ranges::copy(bytes.substr(0, kCheckedBytes), header.checked.begin());
-  if (!known(header.type)) { return std::unexpected(Error{Errc::unknown_type, "frame type " + text_of(header.type)}); }
+  if (!known(header.type)) {
+    return std::unexpected(Error{Errc::unknown_type, "frame type " + name_of_type(header.type)});
+  }
   if (flags != 0) { return malformed("frame flags: none are known to this build"); }
   if (header.length > length_max) {
     return std::unexpected(Error{Errc::too_large, "frame of " + std::to_string(header.length) + " bytes, at most " +
@@ -100,7 +102,7 @@ std::expected<Payload, Error> Payload::open(const FrameHeader& header, raft::Byt
   }
   const std::array checked{std::string_view(header.checked.data(), header.checked.size()), bytes.view()};
   if (xxh3(checked) != header.checksum) {
-    return std::unexpected(Error{Errc::bad_checksum, "frame of type " + text_of(header.type)});
+    return std::unexpected(Error{Errc::bad_checksum, "frame of type " + name_of_type(header.type)});
   }
   Payload payload;
   payload.bytes_ = aligned(std::move(bytes));

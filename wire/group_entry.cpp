@@ -10,7 +10,7 @@ namespace weir::wire {
 namespace {
 
 /// The least that a change takes: its place in the vector, a table with one offset, a string of one byte.
-constexpr std::size_t kChangeBytesMin = 4 + 8 + 8;
+constexpr std::size_t kGroupChangeBytesMin = 4 + 8 + 8;
 
 void check_lease(const GroupChange& change, Rules& rules) {
   const bool claims = change.action == GroupAction::claim;
@@ -112,7 +112,7 @@ std::expected<GroupEntry, Error> decode_group(const raft::Bytes& data) {
     return std::unexpected(Error{Errc::too_large, "GROUP entry: " + std::to_string(data.size()) + " bytes"});
   }
   const auto bytes = aligned(data);
-  const auto tables = static_cast<flatbuffers::uoffset_t>(1 + bytes.size() / kChangeBytesMin);
+  const auto tables = static_cast<flatbuffers::uoffset_t>(1 + bytes.size() / kGroupChangeBytesMin);
   const auto* table = verified<fbs::GroupEntry>(bytes.view(), VerifyLimits{.depth = 2, .tables = tables});
   if (table == nullptr) { return malformed("GROUP entry: not a FlatBuffer of this schema"); }
   Rules rules("GROUP entry");

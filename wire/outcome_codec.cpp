@@ -14,7 +14,7 @@ namespace {
 using flatbuffers::FlatBufferBuilder;
 
 /// ForwardReply and its outcome.
-constexpr VerifyLimits kLimits{.depth = 2, .tables = 2};
+constexpr VerifyLimits kOutcomeLimits{.depth = 2, .tables = 2};
 
 fbs::EventResult to_fbs(const EventResult& result) {
   return {result.offset.value, result.position.value, result.time_ms, static_cast<fbs::Storing>(result.storing)};
@@ -186,7 +186,7 @@ EncodedFrame encode_reply(const ForwardReply& reply) {
 }
 
 std::expected<ForwardReply, Error> decode_reply(const Payload& payload) {
-  const auto* table = verified_prefixed<fbs::ForwardReply>(payload.table(), kFrameIdentifier, kLimits);
+  const auto* table = verified_prefixed<fbs::ForwardReply>(payload.table(), kFrameIdentifier, kOutcomeLimits);
   if (table == nullptr) { return malformed("ForwardReply: not a FlatBuffer of this schema"); }
   Rules rules("ForwardReply");
   ForwardReply reply{table->number(), table->boot_nonce(), {}};

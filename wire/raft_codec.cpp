@@ -10,7 +10,7 @@ namespace {
 using flatbuffers::FlatBufferBuilder;
 
 /// Message and its body.
-constexpr VerifyLimits kLimits{.depth = 2, .tables = 2};
+constexpr VerifyLimits kMessageLimits{.depth = 2, .tables = 2};
 
 fbs::ReadContext to_fbs(const raft::ReadContext& context) {
   return {context.node.value, context.boot_nonce, context.sequence};
@@ -290,7 +290,7 @@ EncodedFrame encode_message(const raft::Message& message) {
 }
 
 std::expected<raft::Message, Error> decode_message(Payload& payload) {
-  const auto* table = verified_prefixed<fbs::Message>(payload.table(), kFrameIdentifier, kLimits);
+  const auto* table = verified_prefixed<fbs::Message>(payload.table(), kFrameIdentifier, kMessageLimits);
   if (table == nullptr) { return malformed("raft message: not a FlatBuffer of this schema"); }
   Rules rules("raft message");
   rules.that(table->from() != 0 && table->to() != 0, "from and to: not 0");

@@ -10,7 +10,7 @@ namespace weir::wire {
 namespace {
 
 /// The least that a change takes: its place in the vector, a table with one offset, a string of one byte.
-constexpr std::size_t kChangeBytesMin = 4 + 8 + 8;
+constexpr std::size_t kTopicChangeBytesMin = 4 + 8 + 8;
 
 fbs::Setting to_fbs(const Setting& setting) {
   return {setting.value, static_cast<fbs::SettingKind>(setting.kind)};
@@ -81,7 +81,7 @@ std::expected<TopicEntry, Error> decode_topic(const raft::Bytes& data) {
     return std::unexpected(Error{Errc::too_large, "TOPIC entry: " + std::to_string(data.size()) + " bytes"});
   }
   const auto bytes = aligned(data);
-  const auto tables = static_cast<flatbuffers::uoffset_t>(1 + bytes.size() / kChangeBytesMin);
+  const auto tables = static_cast<flatbuffers::uoffset_t>(1 + bytes.size() / kTopicChangeBytesMin);
   const auto* table = verified<fbs::TopicEntry>(bytes.view(), VerifyLimits{.depth = 2, .tables = tables});
   if (table == nullptr) { return malformed("TOPIC entry: not a FlatBuffer of this schema"); }
   Rules rules("TOPIC entry");

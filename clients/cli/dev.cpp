@@ -21,7 +21,7 @@ namespace {
 /// Far above an election, which takes a fraction of a second.
 constexpr std::chrono::seconds kElectionTimeout{15};
 /// How often the survivors are asked: fine enough for a figure in milliseconds.
-constexpr std::chrono::milliseconds kAskEvery{5};
+constexpr std::chrono::milliseconds kAskForLeaderEvery{5};
 
 std::string role_text(const DevNode& node, const Leadership& before) {
   const auto term = " of term " + std::to_string(before.term);
@@ -40,7 +40,7 @@ ExitCode wait_for_next_leader(const DevFile& dev, const DevNode& killed, const L
                  std::to_string(std::chrono::round<std::chrono::milliseconds>(Clock::now() - start).count()) + " ms\n");
       return ExitCode::ok;
     }
-    std::this_thread::sleep_for(kAskEvery);
+    std::this_thread::sleep_for(kAskForLeaderEvery);
   }
   print_data(line + "\n");
   say("weir: no new leader within 15 s; the nodes' logs are in " + escape(dev.folder.string()) +

@@ -71,9 +71,7 @@ void remove_leftovers(const Places& places) {
 
 std::expected<fs::path, std::string> temporary_folder(const Places& places) {
   std::string name = (places.temp / (std::string(kTemporaryPrefix) + "XXXXXX")).string();
-  if (::mkdtemp(name.data()) == nullptr) {
-    return std::unexpected(name + ": " + std::generic_category().message(errno));
-  }
+  if (::mkdtemp(name.data()) == nullptr) { return std::unexpected(name + ": " + system_text(errno)); }
   return fs::path(name);
 }
 

@@ -105,7 +105,7 @@ Written open_folder_for_credentials(const fs::path& folder) {
   fs::create_directories(folder.parent_path(), error);
   if (error) { return std::unexpected(folder.parent_path().string() + ": " + error.message()); }
   if (::mkdir(folder.c_str(), 0700) != 0 && errno != EEXIST) {
-    return std::unexpected(folder.string() + ": " + std::generic_category().message(errno));
+    return std::unexpected(folder.string() + ": " + system_text(errno));
   }
   return check_private(folder, ::geteuid());
 }

@@ -13,6 +13,7 @@
 #include <iterator>
 #include <system_error>
 
+#include "clients/cli/text_format.hpp"
 #include "clients/cpp/json_fields.hpp"
 
 namespace weir::cli {
@@ -28,10 +29,6 @@ std::string environment(const char* name) {
   // Read on the main thread before any other exists (cli.hpp).
   const char* value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe)
   return value == nullptr ? std::string{} : std::string(value);
-}
-
-std::string system_text(int code) {
-  return std::generic_category().message(code);
 }
 
 /// Opens the folder. What is checked and locked is then this folder, even if the name is given to another one.

@@ -26,7 +26,7 @@ namespace fs = std::filesystem;
 using std::chrono::steady_clock;
 
 std::string reason() {
-  return std::generic_category().message(errno);
+  return system_text(errno);
 }
 
 /// A file that no folder shows, and that is gone when it is closed.
@@ -133,7 +133,7 @@ std::string why_not_free(const std::string& address) {
   ::freeaddrinfo(found);
   if (error == EADDRINUSE) { return " is taken by another program; end that, or choose another port"; }
   if (error == EADDRNOTAVAIL) { return " is no address of this machine; correct the settings"; }
-  return error == 0 ? "" : " cannot be used: " + std::generic_category().message(error);
+  return error == 0 ? "" : " cannot be used: " + system_text(error);
 }
 
 Finding examine_ports(const LocalBroker& broker) {

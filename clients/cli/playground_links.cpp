@@ -25,7 +25,7 @@ constexpr std::size_t kLinkReadBytes = std::size_t{64} << 10U;
 constexpr std::size_t kLinkBytesMax = std::size_t{8} << 20U;
 /// Members give up a connection on which nothing is acknowledged for this long. They cannot notice it by themselves
 /// here, because this process acknowledges what they send.
-constexpr std::chrono::seconds kSilenceMax{5};
+constexpr std::chrono::seconds kLinkSilenceMax{5};
 /// A node may call before `weir dev` has noted its process.
 constexpr milliseconds kAskAgain{40};
 constexpr int kAsksMax = 25;
@@ -258,7 +258,7 @@ void PlaygroundLinks::set(const LinkName& name, LinkFault fault) {
   if (!fault.is_cut) {
     link.patience.cancel();
   } else if (!was_cut) {
-    link.patience.expires_after(kSilenceMax);
+    link.patience.expires_after(kLinkSilenceMax);
     link.patience.async_wait([&link](const error_code& stopped) {
       if (!stopped && link.fault.is_cut && link.connection) { link.connection->close(); }
     });

@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "clients/cli/process.hpp"
+#include "clients/cli/text_format.hpp"
 
 namespace weir::cli {
 namespace {
@@ -109,7 +110,7 @@ std::expected<void, std::string> write_clock(const fs::path& file, std::chrono::
   const bool is_written = descriptor >= 0 && ::pwrite(descriptor, &ms, sizeof ms, 0) == sizeof ms;
   const int code = errno;
   if (descriptor >= 0) { ::close(descriptor); }
-  if (!is_written) { return std::unexpected(file.string() + ": " + std::generic_category().message(code)); }
+  if (!is_written) { return std::unexpected(file.string() + ": " + system_text(code)); }
   return {};
 }
 

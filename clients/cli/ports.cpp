@@ -6,7 +6,8 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <system_error>
+
+#include "clients/cli/text_format.hpp"
 
 namespace weir::cli {
 namespace {
@@ -23,7 +24,7 @@ class Finder {
 
   std::expected<std::uint16_t, std::string> find(std::uint16_t wanted) {
     const int descriptor = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (descriptor < 0) { return std::unexpected(std::generic_category().message(errno)); }
+    if (descriptor < 0) { return std::unexpected(system_text(errno)); }
     held_.push_back(descriptor);
     // Like the broker, ignore connections of an earlier run that are still closing (TIME_WAIT).
     const int yes = 1;
@@ -36,8 +37,8 @@ class Finder {
     auto* generic = reinterpret_cast<sockaddr*>(&address);
     if (::bind(descriptor, generic, size) != 0 || ::listen(descriptor, 1) != 0 ||
         ::getsockname(descriptor, generic, &size) != 0) {
-      return std::unexpected("port " + std::to_string(wanted) + " of 127.0.0.1 cannot be used (" +
-                             std::generic_category().message(errno) + "); name others with --port; 0 picks free ones");
+      return std::unexpected("port " + std::to_string(wanted) + " of 127.0.0.1 cannot be used (" + system_text(errno) +
+                             "); name others with --port; 0 picks free ones");
     }
     return ntohs(address.sin_port);
   }

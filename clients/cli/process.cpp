@@ -12,17 +12,14 @@
 #include <cerrno>
 #include <csignal>
 #include <fstream>
-#include <system_error>
 #include <utility>
+
+#include "clients/cli/text_format.hpp"
 
 namespace weir::cli {
 namespace {
 
 constexpr auto kThisBinary = "/proc/self/exe";
-
-std::string system_text(int code) {
-  return std::generic_category().message(code);
-}
 
 sigset_t handled_signals() {
   sigset_t signals;

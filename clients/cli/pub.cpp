@@ -8,7 +8,6 @@
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
 #include <cerrno>
-#include <system_error>
 
 #include "clients/cli/text_format.hpp"
 #include "clients/cpp/json_slices.hpp"
@@ -48,7 +47,7 @@ class Input {
   /// Returns why the input cannot be read; empty if nothing speaks against it.
   [[nodiscard]] std::string problem() const {
     struct stat status{};
-    if (descriptor_ < 0 || ::fstat(descriptor_, &status) != 0) { return std::generic_category().message(errno); }
+    if (descriptor_ < 0 || ::fstat(descriptor_, &status) != 0) { return system_text(errno); }
     return S_ISDIR(status.st_mode) ? "it is a folder" : "";
   }
 
@@ -64,7 +63,7 @@ Result<std::string> read_whole(int descriptor) {
     const auto got = ::read(descriptor, bytes.data() + before, 65'536);
     bytes.resize(before + static_cast<std::size_t>(got > 0 ? got : 0));
     if (got == 0) { return bytes; }
-    if (got < 0 && errno != EINTR) { return failure(errc::refused, std::generic_category().message(errno)); }
+    if (got < 0 && errno != EINTR) { return failure(errc::refused, system_text(errno)); }
   }
   return failure(errc::refused, "the input is larger than 8 MiB; --lines publishes it line by line");
 }

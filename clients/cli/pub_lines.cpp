@@ -1,7 +1,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <cmath>
-#include <system_error>
 #include <thread>
 #include <utility>
 
@@ -194,7 +193,7 @@ class LinePublisher {
   bool refuse(Outcome outcome, ExitCode& code) {
     const int error = errno;
     const auto where = "weir: line " + std::to_string(line_number_ + 1) + ": ";
-    say(where + (outcome == Outcome::too_long ? "longer than 1 MiB" : std::generic_category().message(error)));
+    say(where + (outcome == Outcome::too_long ? "longer than 1 MiB" : system_text(error)));
     code = ExitCode::refused;
     return false;
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <system_error>
 
 #include "clients/cpp/text.hpp"
 
@@ -204,6 +205,10 @@ std::string lag_text(const client::MemberView& member, const StatusRow* leader) 
 }
 
 }  // namespace
+
+std::string system_text(int code) {
+  return std::generic_category().message(code);
+}
 
 std::string bytes_text(std::uint64_t bytes) {
   constexpr std::array<std::string_view, 5> kUnits{"B", "KiB", "MiB", "GiB", "TiB"};

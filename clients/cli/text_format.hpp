@@ -20,6 +20,9 @@ namespace weir::cli {
 /// "0.9 ms" below 100 ms, "241 ms" from there.
 [[nodiscard]] std::string milliseconds_text(std::chrono::nanoseconds time);
 
+/// "No such file or directory", of an errno.
+[[nodiscard]] std::string system_text(int code);
+
 /// "1.5 GiB".
 [[nodiscard]] std::string bytes_text(std::uint64_t bytes);
 

@@ -13,6 +13,7 @@
 #include <optional>
 #include <system_error>
 
+#include "clients/cli/text_format.hpp"
 #include "values/source.hpp"
 #include "values/text_file.hpp"
 #include "values/typed.hpp"
@@ -24,7 +25,7 @@ namespace {
 constexpr std::size_t kTokenFileBytesMax = 4096;
 
 std::string errno_text() {
-  return std::generic_category().message(errno);
+  return system_text(errno);
 }
 
 /// Takes the token out of the text that `origin` gave.

@@ -65,18 +65,18 @@ void add_settings(CLI::App& verb, TopicOptions& options) {
   verb.footer(kDefault);
 }
 
-ExitCode run_create(const TopicOptions& options, const Invocation& invocation) {
+ExitCode run_topic_create(const TopicOptions& options, const Invocation& invocation) {
   const auto answer = ask(
       invocation, [&options](Client& broker) { return client::create_topic(broker, options.topic, options.settings); });
   return print(invocation, answer, shown);
 }
 
-ExitCode run_info(const TopicOptions& options, const Invocation& invocation) {
+ExitCode run_topic_info(const TopicOptions& options, const Invocation& invocation) {
   const auto answer = ask(invocation, [&options](Client& broker) { return client::topic_info(broker, options.topic); });
   return print(invocation, answer, shown);
 }
 
-ExitCode run_set(const TopicOptions& options, const Invocation& invocation) {
+ExitCode run_topic_set(const TopicOptions& options, const Invocation& invocation) {
   if (options.settings == client::TopicSettings{}) {
     say("weir: name at least one setting to change; see weir topic set --help");
     return ExitCode::usage;
@@ -86,7 +86,7 @@ ExitCode run_set(const TopicOptions& options, const Invocation& invocation) {
   return print(invocation, answer, shown);
 }
 
-ExitCode run_rm(const TopicOptions& options, const Invocation& invocation) {
+ExitCode run_topic_rm(const TopicOptions& options, const Invocation& invocation) {
   const auto answer =
       ask(invocation, [&options](Client& broker) { return client::remove_topic(broker, options.topic); });
   return print(invocation, answer, removed);
@@ -102,10 +102,10 @@ void add_topics(const Parents& parents, Invocation& invocation, TopicOptions& op
     verb->callback([&options, &invocation, run] { invocation.exit_code = run(options, invocation); });
     return *verb;
   };
-  add_settings(add("create", "Create a topic; refused if it exists with other settings", run_create), options);
-  add("info", "Show a topic's settings and size", run_info);
-  add_settings(add("set", "Change the settings that are given", run_set), options);
-  add("rm", "Remove a topic with all its events and ids", run_rm);
+  add_settings(add("create", "Create a topic; refused if it exists with other settings", run_topic_create), options);
+  add("info", "Show a topic's settings and size", run_topic_info);
+  add_settings(add("set", "Change the settings that are given", run_topic_set), options);
+  add("rm", "Remove a topic with all its events and ids", run_topic_rm);
 }
 
 }  // namespace weir::cli

@@ -10,7 +10,7 @@ namespace {
 
 using namespace std::string_literals;
 
-std::expected<Request, HeadError> parse(const std::string& text, HeadLimits limits = {}) {
+std::expected<Request, HeadError> parse_text(const std::string& text, HeadLimits limits = {}) {
   RequestParser parser(limits);
   const auto taken = parser.take_head(text);
   if (!taken) { return std::unexpected(taken.error()); }
@@ -18,13 +18,13 @@ std::expected<Request, HeadError> parse(const std::string& text, HeadLimits limi
   return parser.request();
 }
 
-unsigned status_of(const std::string& text) {
-  const auto parsed = parse(text);
+unsigned status_of_head(const std::string& text) {
+  const auto parsed = parse_text(text);
   return parsed ? 200 : parsed.error().status;
 }
 
 TEST(Head, IsTakenApart) {
-  const auto request = parse(
+  const auto request = parse_text(
       "POST /v1/events/a%20b?id=1&x HTTP/1.1\r\nHost: localhost:7400\r\nContent-Type:\t text/plain \r\n"
       "Content-Length: 5\r\n\r\nhello");
   ASSERT_TRUE(request) << request.error().text;
@@ -52,32 +52,32 @@ TEST(Head, WaitsForItsEndAtEveryCut) {
 }
 
 TEST(Head, EmptyLinesBeforeItMeanNothing) {
-  EXPECT_EQ(parse("\r\n\r\nGET /x HTTP/1.1\r\nHost: a\r\n\r\n")->path, "/x");
+  EXPECT_EQ(parse_text("\r\n\r\nGET /x HTTP/1.1\r\nHost: a\r\n\r\n")->path, "/x");
   RequestParser parser({});
   EXPECT_EQ(parser.take_head("\r\n\r").value(), 2U);
 }
 
 TEST(Head, ConnectionCloseAndHttp10EndIt) {
-  EXPECT_FALSE(parse("GET / HTTP/1.1\r\nHost: a\r\nConnection: x, Close\r\n\r\n")->keep_alive());
-  EXPECT_FALSE(parse("GET / HTTP/1.0\r\n\r\n")->keep_alive());
-  EXPECT_TRUE(parse("GET / HTTP/1.0\r\nConnection: keep-alive\r\n\r\n")->keep_alive());
+  EXPECT_FALSE(parse_text("GET / HTTP/1.1\r\nHost: a\r\nConnection: x, Close\r\n\r\n")->keep_alive());
+  EXPECT_FALSE(parse_text("GET / HTTP/1.0\r\n\r\n")->keep_alive());
+  EXPECT_TRUE(parse_text("GET / HTTP/1.0\r\nConnection: keep-alive\r\n\r\n")->keep_alive());
 }
 
 TEST(Head, AbsoluteFormGoesBeforeHost) {
-  EXPECT_EQ(parse("GET http://a/x?y HTTP/1.1\r\nHost: a\r\n\r\n")->path, "/x");
-  EXPECT_EQ(parse("GET HTTP://A:80/x HTTP/1.1\r\nHost: a\r\n\r\n")->path, "/x");
-  const auto other = parse("GET http://b/x HTTP/1.1\r\nHost: a\r\n\r\n");
+  EXPECT_EQ(parse_text("GET http://a/x?y HTTP/1.1\r\nHost: a\r\n\r\n")->path, "/x");
+  EXPECT_EQ(parse_text("GET HTTP://A:80/x HTTP/1.1\r\nHost: a\r\n\r\n")->path, "/x");
+  const auto other = parse_text("GET http://b/x HTTP/1.1\r\nHost: a\r\n\r\n");
   ASSERT_TRUE(other) << other.error().text;
   EXPECT_EQ(other->field("host"), "b") << "what is allowed is judged by the host that was asked";
-  EXPECT_EQ(parse("GET http://a?q HTTP/1.1\r\nHost: a\r\n\r\n")->path, "/");
-  EXPECT_EQ(parse("GET http://a?q HTTP/1.1\r\nHost: a\r\n\r\n")->query, "q");
-  EXPECT_EQ(status_of("GET http://user@a/x HTTP/1.1\r\nHost: a\r\n\r\n"), 400U);
-  EXPECT_EQ(status_of("GET ftp://a/x HTTP/1.1\r\nHost: a\r\n\r\n"), 400U);
+  EXPECT_EQ(parse_text("GET http://a?q HTTP/1.1\r\nHost: a\r\n\r\n")->path, "/");
+  EXPECT_EQ(parse_text("GET http://a?q HTTP/1.1\r\nHost: a\r\n\r\n")->query, "q");
+  EXPECT_EQ(status_of_head("GET http://user@a/x HTTP/1.1\r\nHost: a\r\n\r\n"), 400U);
+  EXPECT_EQ(status_of_head("GET ftp://a/x HTTP/1.1\r\nHost: a\r\n\r\n"), 400U);
 }
 
 TEST(Head, ListsMayStandInSeveralLines) {
-  const auto request =
-      parse("GET / HTTP/1.1\r\nHost: a\r\nPrefer: a\r\nPrefer: redirect\r\nAccept: text/plain\r\nAccept: b/c\r\n\r\n");
+  const auto request = parse_text(
+      "GET / HTTP/1.1\r\nHost: a\r\nPrefer: a\r\nPrefer: redirect\r\nAccept: text/plain\r\nAccept: b/c\r\n\r\n");
   ASSERT_TRUE(request) << request.error().text;
   EXPECT_TRUE(request->has_token("prefer", "redirect"));
   EXPECT_EQ(request->list("accept"), "text/plain, b/c");
@@ -114,52 +114,52 @@ TEST(Head, Fault90SmugglingIsRefused) {
            ": no name\r\n"s,
            "Host: b\r\n"s,
        }) {
-    EXPECT_EQ(status_of(post + headers + "\r\n"), 400U) << headers;
+    EXPECT_EQ(status_of_head(post + headers + "\r\n"), 400U) << headers;
   }
-  EXPECT_EQ(status_of("POST /x HTTP/1.0\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"), 400U);
-  EXPECT_EQ(status_of("POST /x HTTP/1.1\r\n\r\n"), 400U) << "no Host";
-  EXPECT_EQ(status_of("POST /x HTTP/1.1\r\nHost: a/b\r\n\r\n"), 400U);
-  EXPECT_EQ(status_of("POST /x HTTP/1.1\nHost: a\n\n"), 400U) << "bare LF";
+  EXPECT_EQ(status_of_head("POST /x HTTP/1.0\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"), 400U);
+  EXPECT_EQ(status_of_head("POST /x HTTP/1.1\r\n\r\n"), 400U) << "no Host";
+  EXPECT_EQ(status_of_head("POST /x HTTP/1.1\r\nHost: a/b\r\n\r\n"), 400U);
+  EXPECT_EQ(status_of_head("POST /x HTTP/1.1\nHost: a\n\n"), 400U) << "bare LF";
 }
 
 TEST(Head, Fault90UnknownExpectIsRefused) {
-  EXPECT_EQ(status_of("POST /x HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\n\r\n"), 200U);
-  EXPECT_EQ(status_of("POST /x HTTP/1.1\r\nHost: a\r\nExpect: more\r\n\r\n"), 417U);
-  const auto old = parse("POST /x HTTP/1.0\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n");
+  EXPECT_EQ(status_of_head("POST /x HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\n\r\n"), 200U);
+  EXPECT_EQ(status_of_head("POST /x HTTP/1.1\r\nHost: a\r\nExpect: more\r\n\r\n"), 417U);
+  const auto old = parse_text("POST /x HTTP/1.0\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n");
   ASSERT_TRUE(old) << old.error().text;
   EXPECT_EQ(old->field("expect"), std::nullopt) << "HTTP/1.0 knows no 100 Continue";
 }
 
 TEST(Head, Fault91LengthsBeyondEverythingAreRefused) {
-  EXPECT_EQ(status_of("POST /x HTTP/1.1\r\nHost: a\r\nContent-Length: 99999999999999999999999\r\n\r\n"), 400U);
+  EXPECT_EQ(status_of_head("POST /x HTTP/1.1\r\nHost: a\r\nContent-Length: 99999999999999999999999\r\n\r\n"), 400U);
 }
 
 TEST(Head, Fault92LimitsHaveTheirOwnStatus) {
-  EXPECT_EQ(status_of("GET /" + std::string(std::size_t{1} << 20U, 'a')), 414U);
-  EXPECT_EQ(status_of("GET / HTTP/1.1\r\nHost: a\r\nX: " + std::string(std::size_t{1} << 20U, 'a')), 431U);
+  EXPECT_EQ(status_of_head("GET /" + std::string(std::size_t{1} << 20U, 'a')), 414U);
+  EXPECT_EQ(status_of_head("GET / HTTP/1.1\r\nHost: a\r\nX: " + std::string(std::size_t{1} << 20U, 'a')), 431U);
   std::string many = "GET / HTTP/1.1\r\nHost: a\r\n";
   for (int i = 0; i < 64; ++i) { many += "X" + std::to_string(i) + ": y\r\n"; }
-  EXPECT_EQ(status_of(many + "\r\n"), 431U);
+  EXPECT_EQ(status_of_head(many + "\r\n"), 431U);
 }
 
 TEST(Head, Fault92ExactlyAtTheLimitPasses) {
   const std::string rest = " HTTP/1.1\r\nHost: a\r\n\r\n";
   const std::size_t path = 4096 - std::string_view("GET  HTTP/1.1").size();
-  EXPECT_EQ(status_of("GET /" + std::string(path - 1, 'a') + rest), 200U);
-  EXPECT_EQ(status_of("GET /" + std::string(path, 'a') + rest), 414U);
+  EXPECT_EQ(status_of_head("GET /" + std::string(path - 1, 'a') + rest), 200U);
+  EXPECT_EQ(status_of_head("GET /" + std::string(path, 'a') + rest), 414U);
 }
 
 TEST(Head, Fault100OtherProtocolsShowInTheFirstByte) {
-  EXPECT_EQ(status_of("\x16\x03\x01\x02"s), 400U) << "TLS hello";
-  EXPECT_EQ(status_of("\0\0\0\x10"s), 400U) << "peer frame";
-  EXPECT_EQ(status_of("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"), 505U);
-  EXPECT_EQ(status_of("GET / HTTP/3\r\nHost: a\r\n\r\n"), 505U);
-  EXPECT_EQ(status_of("GET /\r\nHost: a\r\n\r\n"), 400U);
-  EXPECT_EQ(status_of("CONNECT a:1 HTTP/1.1\r\nHost: a\r\n\r\n"), 400U);
-  EXPECT_EQ(status_of("GET /a b HTTP/1.1\r\nHost: a\r\n\r\n"), 400U);
-  EXPECT_EQ(status_of("GET /a\x01 HTTP/1.1\r\nHost: a\r\n\r\n"), 400U);
-  EXPECT_EQ(status_of("GET /a#b HTTP/1.1\r\nHost: a\r\n\r\n"), 400U);
-  EXPECT_EQ(status_of("G@T / HTTP/1.1\r\nHost: a\r\n\r\n"), 400U);
+  EXPECT_EQ(status_of_head("\x16\x03\x01\x02"s), 400U) << "TLS hello";
+  EXPECT_EQ(status_of_head("\0\0\0\x10"s), 400U) << "peer frame";
+  EXPECT_EQ(status_of_head("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"), 505U);
+  EXPECT_EQ(status_of_head("GET / HTTP/3\r\nHost: a\r\n\r\n"), 505U);
+  EXPECT_EQ(status_of_head("GET /\r\nHost: a\r\n\r\n"), 400U);
+  EXPECT_EQ(status_of_head("CONNECT a:1 HTTP/1.1\r\nHost: a\r\n\r\n"), 400U);
+  EXPECT_EQ(status_of_head("GET /a b HTTP/1.1\r\nHost: a\r\n\r\n"), 400U);
+  EXPECT_EQ(status_of_head("GET /a\x01 HTTP/1.1\r\nHost: a\r\n\r\n"), 400U);
+  EXPECT_EQ(status_of_head("GET /a#b HTTP/1.1\r\nHost: a\r\n\r\n"), 400U);
+  EXPECT_EQ(status_of_head("G@T / HTTP/1.1\r\nHost: a\r\n\r\n"), 400U);
 }
 
 struct Decoded {

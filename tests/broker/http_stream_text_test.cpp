@@ -11,7 +11,7 @@
 namespace weir::broker::http {
 namespace {
 
-constexpr std::uint64_t kNow = 1'800'000'000'000;
+constexpr std::uint64_t kNowMs = 1'800'000'000'000;
 
 ReadPlan plan_for(std::string_view topic, From from = FromEarliest{}) {
   ReadPlan plan = websocket_plan({});
@@ -34,7 +34,7 @@ ReadBatch batch_of(std::uint64_t from, std::uint64_t to, bool up_to_date = true)
   for (std::uint64_t offset = from; offset < to; ++offset) {
     wire::EventView event = json_event("a", "1");
     event.key = offset % 2 == 0 ? "even" : "odd";
-    batch.events.push_back(read_event(event, offset, offset + 100, kNow - 1000 + offset));
+    batch.events.push_back(read_event(event, offset, offset + 100, kNowMs - 1000 + offset));
   }
   batch.next.after = Position{to + 99};
   batch.up_to_date = up_to_date;
@@ -58,7 +58,7 @@ std::string offsets(const Step& step) {
 
 TEST(Delivery, GivesWhatIsThere) {
   Delivery delivery(plan_for("a"), start_at(0, 3));
-  EXPECT_EQ(offsets(delivery.take(batch_of(0, 3), kNow)), "0 1 2 caught-up ");
+  EXPECT_EQ(offsets(delivery.take(batch_of(0, 3), kNowMs)), "0 1 2 caught-up ");
   EXPECT_EQ(delivery.position()->value, 102U);
   EXPECT_EQ(delivery.next_offset().value, 3U);
   EXPECT_FALSE(delivery.gap_at_start());
@@ -69,22 +69,22 @@ TEST(Delivery, Fault74StopsExactlyAtItsLimit) {
   plan.limit = 2;
   Delivery delivery(plan, start_at(0, 5));
   EXPECT_EQ(delivery.limits(1000, 1).events_max, 2U);
-  EXPECT_EQ(offsets(delivery.take(batch_of(0, 5), kNow)), "0 1 finished ");
+  EXPECT_EQ(offsets(delivery.take(batch_of(0, 5), kNowMs)), "0 1 finished ");
   EXPECT_EQ(delivery.position()->value, 101U) << "the cursor stays behind the last event given";
 }
 
 TEST(Delivery, GivesWhatThereIsRoomForAndTheRestLater) {
   Delivery delivery(plan_for("a"), start_at(0, 5));
-  Step step = delivery.take(batch_of(0, 5), kNow, {.bytes = 600, .first = 0});
+  Step step = delivery.take(batch_of(0, 5), kNowMs, {.bytes = 600, .first = 0});
   EXPECT_EQ(offsets(step), "0 1 ");
   EXPECT_TRUE(step.full);
   EXPECT_EQ(delivery.state().after, Position{101});
-  step = delivery.take(batch_of(2, 5), kNow, {.bytes = 0, .first = 0});
+  step = delivery.take(batch_of(2, 5), kNowMs, {.bytes = 0, .first = 0});
   EXPECT_EQ(offsets(step), "");
   EXPECT_TRUE(step.full);
-  step = delivery.take(batch_of(2, 5), kNow, {.bytes = 0, .first = 600});
+  step = delivery.take(batch_of(2, 5), kNowMs, {.bytes = 0, .first = 600});
   EXPECT_EQ(offsets(step), "2 ");
-  EXPECT_EQ(offsets(delivery.take(batch_of(3, 5), kNow)), "3 4 caught-up ");
+  EXPECT_EQ(offsets(delivery.take(batch_of(3, 5), kNowMs)), "3 4 caught-up ");
 }
 
 TEST(Delivery, FiltersByKeyButMovesOn) {
@@ -92,8 +92,8 @@ TEST(Delivery, FiltersByKeyButMovesOn) {
   plan.key = "odd";
   plan.limit = 2;
   Delivery delivery(plan, start_at(0, 9));
-  EXPECT_EQ(offsets(delivery.take(batch_of(0, 2, false), kNow)), "1 ");
-  EXPECT_EQ(offsets(delivery.take(batch_of(2, 9), kNow)), "3 finished ");
+  EXPECT_EQ(offsets(delivery.take(batch_of(0, 2, false), kNowMs)), "1 ");
+  EXPECT_EQ(offsets(delivery.take(batch_of(2, 9), kNowMs)), "3 finished ");
   EXPECT_EQ(delivery.next_offset().value, 4U);
 }
 
@@ -102,15 +102,15 @@ TEST(Delivery, UntilIsInclusiveInAllItsForms) {
     ReadPlan plan = plan_for("a");
     plan.until = std::move(until);
     Delivery delivery(plan, start_at(0, 5));
-    return offsets(delivery.take(batch_of(0, 5), kNow));
+    return offsets(delivery.take(batch_of(0, 5), kNowMs));
   };
   EXPECT_EQ(replay(Offset{2}), "0 1 2 finished ");
   EXPECT_EQ(replay(Offset{4}), "0 1 2 3 4 caught-up finished ");
   EXPECT_EQ(replay(Offset{5}), "0 1 2 3 4 caught-up ") << "not written yet: waits";
   EXPECT_EQ(replay(UntilCursor{"e7", Position{101}}), "0 1 finished ");
-  EXPECT_EQ(replay(UntilTime{kNow - 1000 + 1}), "0 1 finished ");
-  EXPECT_EQ(replay(UntilTime{kNow - 1}), "0 1 2 3 4 caught-up finished ") << "past: nothing more can come";
-  EXPECT_EQ(replay(UntilTime{kNow + 1}), "0 1 2 3 4 caught-up ") << "still to come: waits";
+  EXPECT_EQ(replay(UntilTime{kNowMs - 1000 + 1}), "0 1 finished ");
+  EXPECT_EQ(replay(UntilTime{kNowMs - 1}), "0 1 2 3 4 caught-up finished ") << "past: nothing more can come";
+  EXPECT_EQ(replay(UntilTime{kNowMs + 1}), "0 1 2 3 4 caught-up ") << "still to come: waits";
 }
 
 TEST(Delivery, Fault56MissingEventsAreAGapNeverSilence) {
@@ -121,8 +121,8 @@ TEST(Delivery, Fault56MissingEventsAreAGapNeverSilence) {
   EXPECT_FALSE(Delivery(plan_for("a", FromOffset{Offset{5}}), start_at(5, 9)).gap_at_start()) << "exactly first";
 
   Delivery trimmed_meanwhile(plan_for("a"), start_at(0, 9));
-  EXPECT_EQ(offsets(trimmed_meanwhile.take(batch_of(0, 2, false), kNow)), "0 1 ");
-  EXPECT_EQ(offsets(trimmed_meanwhile.take(batch_of(5, 7), kNow)), "5 6 gap 2-4 caught-up ");
+  EXPECT_EQ(offsets(trimmed_meanwhile.take(batch_of(0, 2, false), kNowMs)), "0 1 ");
+  EXPECT_EQ(offsets(trimmed_meanwhile.take(batch_of(5, 7), kNowMs)), "5 6 gap 2-4 caught-up ");
 }
 
 TEST(Delivery, Fault68FromTheFutureWaitsAndNamesItsPlace) {
@@ -135,16 +135,16 @@ TEST(Delivery, AnEmptyReadGoesOnAtTheEnd) {
   ReadBatch nothing;
   nothing.up_to_date = true;
   Delivery delivery(plan_for("a", FromCursor{"e7", Position{104}}), start_at(0, 5));
-  EXPECT_EQ(offsets(delivery.take(std::move(nothing), kNow)), "caught-up ");
+  EXPECT_EQ(offsets(delivery.take(std::move(nothing), kNowMs)), "caught-up ");
   EXPECT_EQ(delivery.next_offset().value, 5U);
-  EXPECT_EQ(offsets(delivery.take(batch_of(7, 8), kNow)), "7 gap 5-6 caught-up ");
+  EXPECT_EQ(offsets(delivery.take(batch_of(7, 8), kNowMs)), "7 gap 5-6 caught-up ");
 }
 
 TEST(Delivery, ReadersThatHaveComeEquallyFarAskForTheSameWhereverTheyBegan) {
   ReadState from_offset;
   from_offset.offset_floor = Offset{2};
   ReadState from_time;
-  from_time.time_floor_ms = kNow - 998;
+  from_time.time_floor_ms = kNowMs - 998;
   ReadState after_retention;
   after_retention.gap_told = Position{101};
   ReadState same;
@@ -156,7 +156,7 @@ TEST(Delivery, ReadersThatHaveComeEquallyFarAskForTheSameWhereverTheyBegan) {
     ReadBatch batch = batch_of(2, 5);
     batch.next = began;  // as the core leaves it
     batch.next.after = same.after;
-    EXPECT_EQ(offsets(delivery.take(std::move(batch), kNow)), "2 3 4 caught-up ");
+    EXPECT_EQ(offsets(delivery.take(std::move(batch), kNowMs)), "2 3 4 caught-up ");
     EXPECT_TRUE(delivery.state() == same) << delivery.state().offset_floor.value << ' '
                                           << delivery.state().time_floor_ms << ' ' << delivery.state().gap_told.value;
   }
@@ -181,12 +181,12 @@ TEST(Delivery, Fault056WhatRetentionTookFromUnderAPatternOrACursorIsToldByPositi
   removed.next.gap_told = Position{8};
   const std::string told = "gap of positions 3-8";
   Delivery pattern(plan_for("a/**", FromEarliest{}), {});
-  EXPECT_EQ(offsets(pattern.take(removed, kNow)), told);
+  EXPECT_EQ(offsets(pattern.take(removed, kNowMs)), told);
   EXPECT_EQ(pattern.state().gap_told, Position{8}) << "once";
   Delivery cursor(plan_for("a", FromCursor{"e7", Position{2}}), start_at(4, 9));
-  EXPECT_EQ(offsets(cursor.take(removed, kNow)), told);
+  EXPECT_EQ(offsets(cursor.take(removed, kNowMs)), told);
   Delivery counted(plan_for("a", FromOffset{Offset{4}}), start_at(4, 9));
-  EXPECT_EQ(offsets(counted.take(removed, kNow)), "") << "the next offset will show it";
+  EXPECT_EQ(offsets(counted.take(removed, kNowMs)), "") << "the next offset will show it";
   EXPECT_EQ(gap_members({.topic = {}, .from = {}, .to = {}, .positions = removed.removed}),
             R"("missing":{"from_position":3,"to_position":8})");
 }
@@ -218,7 +218,7 @@ TEST(StreamText, BarePayloadsHaveNoControls) {
 
 template <class T>
 T operation(std::string_view frame) {
-  const WsOperation parsed = parse_operation(frame, {}, kNow);
+  const WsOperation parsed = parse_operation(frame, {}, kNowMs);
   const auto* const wanted = std::get_if<T>(&parsed);
   if (wanted == nullptr) {
     ADD_FAILURE() << frame << ": "
@@ -274,7 +274,7 @@ TEST(WsMessage, Fault95BadFramesAreAnsweredWithTheirNumbers) {
                             "{\"op\":\"auth\"}",
                             "{\"op\":\"commit\",\"rid\":1}",
                             "{\"op\":\"pub\",\"op\":\"pub\"}"}) {
-    EXPECT_TRUE(std::holds_alternative<WsRefused>(parse_operation(frame, {}, kNow))) << frame;
+    EXPECT_TRUE(std::holds_alternative<WsRefused>(parse_operation(frame, {}, kNowMs))) << frame;
   }
   const auto refused = operation<WsRefused>(R"({"op":"pub","rid":9,"topic":"*","data":1})");
   EXPECT_EQ(refused.rid, 9U);

@@ -17,7 +17,7 @@ namespace {
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-[[nodiscard]] Request one(const std::string& id) {
+[[nodiscard]] Request one_with_body(const std::string& id) {
   return {.events = {{.id = id, .body = "body of " + id}}};
 }
 
@@ -26,8 +26,8 @@ TEST(Digest, IsTheSameForTheSameLogAndChangesWithEveryEntry) {
   Applying b;
   std::set<std::uint64_t> seen;
   for (const std::string id : {"x", "y", "x", "z"}) {
-    a.publish({one(id)});
-    b.publish({one(id)});
+    a.publish({one_with_body(id)});
+    b.publish({one_with_body(id)});
     EXPECT_EQ(a.digest.value(), b.digest.value()) << id;
     EXPECT_TRUE(seen.insert(a.digest.value()).second) << id;
   }
@@ -37,9 +37,10 @@ TEST(Digest, IsTheSameForTheSameLogAndChangesWithEveryEntry) {
 /// The state after "x"; what the next entry does is told to the digest with one lie in it.
 [[nodiscard]] std::uint64_t told(const std::function<void(DecodedEntry&, Applied&)>& lie) {
   Applying machine;
-  machine.publish({one("x")});
+  machine.publish({one_with_body("x")});
   Digest digest = machine.digest;
-  Applied applied = machine.publish({one("x"), one("y"), {.events = {{.id = "x", .body = "other"}}}});
+  Applied applied =
+      machine.publish({one_with_body("x"), one_with_body("y"), {.events = {{.id = "x", .body = "other"}}}});
   DecodedEntry entry = *decoded(machine.log.back());
   lie(entry, applied);
   digest.applied(entry, applied, machine.state);
@@ -77,7 +78,7 @@ TEST(Digest, LeavesMarksWhereAllDoAndWhereItIsAsked) {
   Applying machine;
   machine.digest = Digest(4);
   const auto publish = [&](int count) {
-    for (int i = 0; i < count; ++i) { machine.publish({one(std::to_string(machine.log.size()))}); }
+    for (int i = 0; i < count; ++i) { machine.publish({one_with_body(std::to_string(machine.log.size()))}); }
   };
   publish(3);
   EXPECT_EQ(machine.digest.report(), std::nullopt);
@@ -99,7 +100,7 @@ TEST(Digest, LeavesMarksWhereAllDoAndWhereItIsAsked) {
 TEST(Digest, ComesBackFromACheckpoint) {
   Applying machine;
   machine.digest = Digest(2);
-  for (const std::string id : {"a", "b", "c", "d", "e"}) { machine.publish({one(id)}); }
+  for (const std::string id : {"a", "b", "c", "d", "e"}) { machine.publish({one_with_body(id)}); }
   const wire::DigestEntry dispute{
       .time_ms = 1, .index = raft::Index{2}, .reports = {{raft::NodeId{1}, 1}, {raft::NodeId{2}, 2}}};
   machine.digest.compared(dispute, Digest::Outcome::open);

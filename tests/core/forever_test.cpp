@@ -33,10 +33,6 @@ wire::TopicChange removed(const std::string& topic = "t") {
   return {.topic = topic, .action = wire::TopicAction::remove, .settings = {}};
 }
 
-std::string outcome(const Applied& applied) {
-  return text_of(applied.outcomes.at(0));
-}
-
 class Forever : public testing::Test {
  protected:
   std::string store(const std::string& id, const std::string& body = "body", const std::string& source = {}) {

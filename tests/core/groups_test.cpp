@@ -12,10 +12,6 @@ namespace {
 
 using testing::HasSubstr;
 
-std::string outcome(const Applied& applied) {
-  return text_of(applied.outcomes.at(0));
-}
-
 class GroupsTest : public testing::Test {
  protected:
   void SetUp() override {

@@ -50,12 +50,6 @@ class Moving {
   storage::IdRuns runs_;
 };
 
-std::vector<std::string> texts_of(const Applied& applied) {
-  std::vector<std::string> texts;
-  for (const auto& outcome : applied.outcomes) { texts.push_back(text_of(outcome)); }
-  return texts;
-}
-
 TEST(IdRuns, AnIdInARunIsADuplicateWithItsPlace) {
   Moving node;
   node.applying.publish({{.events = {{.id = "a"}, {.id = "b", .body = "of b"}}}});

@@ -36,12 +36,6 @@ raft::Entry retain_entry(const std::map<std::string, std::uint64_t>& floors, std
   return entry;
 }
 
-std::vector<std::string> texts_of(const Applied& applied) {
-  std::vector<std::string> texts;
-  for (const auto& outcome : applied.outcomes) { texts.push_back(text_of(outcome)); }
-  return texts;
-}
-
 /// A log in files of sixteen entries, large enough that what is kept decides.
 class Rewriting {
  public:
@@ -300,7 +294,7 @@ TEST(LogRewriting, AnAnswerAboutALogThatWasReplacedIsOfNoUse) {
 // --- nobody decides otherwise
 
 /// Of a node at one entry: what a checkpoint has of it.
-struct Saved {
+struct SavedState {
   Index index;
   std::string state;
   std::string digest;
@@ -386,8 +380,8 @@ class HoledNode {
  private:
   Rewriting log_;
   std::vector<std::pair<Index, std::string>> deltas_;
-  std::vector<Saved> saved_;
-  std::optional<Saved> sent_;
+  std::vector<SavedState> saved_;
+  std::optional<SavedState> sent_;
 };
 
 raft::Entry random_entry(std::mt19937_64& random, const Applying& node, std::uint64_t time_ms) {

@@ -19,10 +19,6 @@ namespace {
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-std::string outcome(const Applied& applied) {
-  return text_of(applied.outcomes.at(0));
-}
-
 std::optional<wire::Claimed> find(const Applying& log, const std::string& topic, const std::string& id) {
   return IdSearch(log.state).find({.topic = topic, .source = {}, .id = id},
                                   [&log](raft::Index index) { return decoded(log.log[index.value - 1]); });

@@ -262,6 +262,16 @@ namespace {
 
 }  // namespace
 
+std::string outcome(const Applied& applied) {
+  return text_of(applied.outcomes.at(0));
+}
+
+std::vector<std::string> texts_of(const Applied& applied) {
+  std::vector<std::string> texts;
+  for (const auto& each : applied.outcomes) { texts.push_back(text_of(each)); }
+  return texts;
+}
+
 WriteJob job_of(const Request& request, std::uint64_t deadline_us, std::move_only_function<void(wire::Outcome)> done) {
   auto view = view_of(request);
   const auto repeatable = view.every_event_has_id() ? Repeatable::yes : Repeatable::no;

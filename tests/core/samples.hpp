@@ -89,6 +89,9 @@ class Applying {
 /// finished, its generation, its lease and how often its event came: "claimed 5 g4 L3 x1"; of a token what was done:
 /// "created".
 [[nodiscard]] std::string text_of(const wire::Outcome& outcome);
+/// Of the first request of an entry, and of all.
+[[nodiscard]] std::string outcome(const Applied& applied);
+[[nodiscard]] std::vector<std::string> texts_of(const Applied& applied);
 
 [[nodiscard]] WriteJob job_of(const Request& request, std::uint64_t deadline_us,
                               std::move_only_function<void(wire::Outcome)> done);

@@ -24,9 +24,9 @@ auto answer_of(Search& search, std::size_t step) {
 }
 
 /// Every row and topic looked at.
-class Plain {
+class PlainSearch {
  public:
-  Plain(const StateMachine& state, const Selector& selector) : state_(state), selector_(selector) {}
+  PlainSearch(const StateMachine& state, const Selector& selector) : state_(state), selector_(selector) {}
 
   [[nodiscard]] std::vector<raft::Index> rows_after(Position after) const {
     std::vector<raft::Index> found;
@@ -146,7 +146,7 @@ TEST_F(SearchModel, Fault072SaysWhatALookAtEverythingWouldHoweverSmallTheSteps) 
   for (int round = 0; round < 600; ++round) {
     apply_one();
     const Selector& selector = selectors[random.between(0, static_cast<std::uint32_t>(selectors.size()) - 1)];
-    const Plain plain(log.state, selector);
+    const PlainSearch plain(log.state, selector);
     const std::size_t step = random.between(1, random.between(0, 1) == 0 ? 9 : 500);
     const Position at{random.between(0, static_cast<std::uint32_t>(log.state.last_position().value))};
     ASSERT_EQ(rows_after(selector, at, step), plain.rows_after(at)) << round << " " << at.value << " by " << step;

@@ -35,10 +35,6 @@ wire::TopicSettings dedup(wire::Setting setting) {
   return {.age_ms = {}, .bytes = {}, .count = {}, .dedup_ms = setting};
 }
 
-std::string outcome(const Applied& applied) {
-  return text_of(applied.outcomes.at(0));
-}
-
 class Topics : public testing::Test {
  protected:
   std::string store(const std::string& id, std::uint64_t time_ms = 1'000, const std::string& topic = "t") {

@@ -17,10 +17,6 @@ RequestVoteReply pre_vote(VoteAnswer answer) {
   return {.kind = VoteKind::pre_vote, .answer = answer};
 }
 
-VoteAnswer answer_of(const Output& output) {
-  return only<RequestVoteReply>(output.messages_after_persist).answer;
-}
-
 TEST(PreVote, RaisesNoTermAndRecordsNoVote) {
   Solo node({.log = {1}});
   const Output output = node.time_out();

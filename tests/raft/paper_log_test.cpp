@@ -13,10 +13,6 @@ using testing::ElementsAre;
 using testing::IsEmpty;
 using testing::SizeIs;
 
-AppendEntriesReply reply_of(const Output& output) {
-  return only<AppendEntriesReply>(output.messages_after_persist);
-}
-
 // Figure 2, leaders: "If command received from client: append entry to local log"; §5.3: "then issues AppendEntries
 // RPCs in parallel to each of the other servers"
 TEST(Replication, AProposalGoesToTheLogAndToTheFollowersAtOnce) {

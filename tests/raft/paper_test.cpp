@@ -19,14 +19,6 @@ RequestVoteReply granted() {
   return {.kind = VoteKind::vote, .answer = VoteAnswer::granted};
 }
 
-VoteAnswer answer_of(const Output& output) {
-  return only<RequestVoteReply>(output.messages_after_persist).answer;
-}
-
-AppendEntriesReply reply_of(const Output& output) {
-  return only<AppendEntriesReply>(output.messages_after_persist);
-}
-
 // --- Terms
 
 // §5.1: "if one server's current term is smaller than the other's, then it updates its current term to the larger

@@ -177,4 +177,12 @@ inline std::vector<std::uint64_t> terms_of(const Raft& raft) {
   return terms;
 }
 
+inline VoteAnswer answer_of(const Output& output) {
+  return only<RequestVoteReply>(output.messages_after_persist).answer;
+}
+
+inline AppendEntriesReply reply_of(const Output& output) {
+  return only<AppendEntriesReply>(output.messages_after_persist);
+}
+
 }  // namespace weir::raft::test

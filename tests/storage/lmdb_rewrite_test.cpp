@@ -23,7 +23,7 @@ using testing::HasSubstr;
 using testing::IsEmpty;
 using testing::Not;
 
-constexpr std::size_t kEntryBytes = 40'000;
+constexpr std::size_t kRewrittenBytes = 40'000;
 constexpr std::uint64_t kLast = 120;
 
 class LmdbRewrite : public testing::Test {
@@ -31,7 +31,7 @@ class LmdbRewrite : public testing::Test {
   LmdbRewrite() {
     reopen();
     for (std::uint64_t index = 1; index <= kLast; ++index) {
-      log_.push_back(entry(index, 1, kEntryBytes));
+      log_.push_back(entry(index, 1, kRewrittenBytes));
       EXPECT_TRUE(append_one(*store_, {hard_state(1), std::nullopt, {&log_.back(), 1}}).has_value());
     }
     files_ = store_->log_files();
@@ -135,7 +135,7 @@ TEST_F(LmdbRewrite, FAULTS44_DamageBehindTheSealIsFoundByReadsAndByCheck) {
   store_->wait_for_background();
   const std::string path = path_of(1);
   const std::uint64_t kept = (files_[1].first.value + 9) / 10 * 10;
-  const std::size_t place = read_file(path).find(data_for(kept, 1, kEntryBytes));
+  const std::size_t place = read_file(path).find(data_for(kept, 1, kRewrittenBytes));
   ASSERT_NE(place, std::string::npos);
   poke(path, place + 100, "rot");
   reopen();
@@ -180,7 +180,7 @@ TEST_F(LmdbRewrite, FAULTS44_NoFlippedBitChangesWhatIsRead) {
 
 TEST_F(LmdbRewrite, FAULTS44_DamageInTheOldFileIsNeverCopied) {
   const std::string path = path_of(1);
-  const std::size_t place = read_file(path).find(data_for(files_[1].first.value + 3, 1, kEntryBytes));
+  const std::size_t place = read_file(path).find(data_for(files_[1].first.value + 3, 1, kRewrittenBytes));
   ASSERT_NE(place, std::string::npos);
   poke(path, place + 100, "rot");
   std::expected<RewriteAnswer, Error> answer = RewriteAnswer::more;

@@ -27,7 +27,7 @@ using testing::Not;
 using testing::SizeIs;
 using testing::UnorderedElementsAre;
 
-constexpr std::size_t kEntryBytes = 100'000;
+constexpr std::size_t kSealedEntryBytes = 100'000;
 constexpr std::chrono::seconds kBound{20};
 
 TEST(SegmentSeal, IsReadAsItWasWritten) {
@@ -62,7 +62,8 @@ class LmdbSeal : public testing::Test {
   }
   void fill(std::uint64_t first, std::uint64_t last, std::uint64_t term = 1) {
     for (std::uint64_t index = first; index <= last; ++index) {
-      ASSERT_TRUE(append_one(*store_, {hard_state(term), std::nullopt, entries(index, index, term, kEntryBytes)}));
+      ASSERT_TRUE(
+          append_one(*store_, {hard_state(term), std::nullopt, entries(index, index, term, kSealedEntryBytes)}));
     }
   }
   // Four files and a bit, all but the last with seals.
@@ -84,7 +85,7 @@ class LmdbSeal : public testing::Test {
   }
   /// Where the data of an entry stands in its file.
   static std::size_t place_of(const std::string& path, std::uint64_t index) {
-    return read_file(path).find(data_for(index, 1, kEntryBytes));
+    return read_file(path).find(data_for(index, 1, kSealedEntryBytes));
   }
   Error must_be_damaged() {
     store_.reset();
@@ -123,7 +124,7 @@ TEST_F(LmdbSeal, WithoutThemAStartFindsTheSameLog) {
   for (const std::string& path : seals()) { std::filesystem::remove(path); }
   reopen();
   expect_same(store_->recovered(), with);
-  EXPECT_EQ(read_all(*store_), entries(1, 40, 1, kEntryBytes));
+  EXPECT_EQ(read_all(*store_), entries(1, 40, 1, kSealedEntryBytes));
   EXPECT_THAT(seals(), SizeIs(segment_files(data_).size() - 1)) << "and makes them again";
 }
 
@@ -133,7 +134,7 @@ TEST_F(LmdbSeal, FAULTS44_ADamagedSealIsAsNone) {
   const std::string whole = read_file(path);
   poke(path, 70, "x");
   reopen();
-  EXPECT_EQ(read_all(*store_), entries(1, 40, 1, kEntryBytes));
+  EXPECT_EQ(read_all(*store_), entries(1, 40, 1, kSealedEntryBytes));
   EXPECT_EQ(read_file(path), whole) << "it was made anew";
   write_file(path, "");
   reopen();
@@ -185,7 +186,7 @@ TEST_F(LmdbSeal, OneOfALogThatWasCutShorterIsNotBelieved) {
   ASSERT_TRUE(append_one(*store_, {hard_state(2), Index{5}, entries(5, 7, 2)}).has_value());
   store_->wait_for_background();
   reopen();
-  auto expected = entries(1, 4, 1, kEntryBytes);
+  auto expected = entries(1, 4, 1, kSealedEntryBytes);
   for (const auto& more : entries(5, 7, 2)) { expected.push_back(more); }
   EXPECT_EQ(read_all(*store_), expected);
   EXPECT_EQ(store_->recovered().term_runs, (std::vector<raft::TermRun>{{Term{1}, Index{1}}, {Term{2}, Index{5}}}));
@@ -229,7 +230,8 @@ TEST_F(LmdbSeal, FAULTS44_AMappedPageThatCannotBeReadIsDamageAndNoCrash) {
   const auto rewritten = store_->rewrite(file.first, [](Index, raft::Command) { return false; }, ~std::size_t{0});
   ASSERT_FALSE(rewritten.has_value());
   EXPECT_EQ(rewritten.error().code, Errc::damaged);
-  EXPECT_EQ(store_->read(Index{1}, Index{5}, ~std::size_t{0}), entries(1, 5, 1, kEntryBytes)) << "others are well";
+  EXPECT_EQ(store_->read(Index{1}, Index{5}, ~std::size_t{0}), entries(1, 5, 1, kSealedEntryBytes))
+      << "others are well";
 }
 
 // --- the scrub
@@ -299,7 +301,7 @@ TEST_F(LmdbScrub, GoesOverEverythingAgainAndAgainWhileTheLogGrowsAndIsDropped) {
 TEST_F(LmdbScrub, FAULTS44_ABitThatRotsInAFileOfTheLogIsFound) {
   fill_and_seal();
   const std::string path = segment_files(data_)[1];
-  const std::size_t place = read_file(path).find(data_for(12, 1, kEntryBytes));
+  const std::size_t place = read_file(path).find(data_for(12, 1, kSealedEntryBytes));
   ASSERT_NE(place, std::string::npos);
   begin(fast());
   ASSERT_TRUE(comes_true([&] { return scrub_->passes() > 0; }));
@@ -338,7 +340,7 @@ TEST_F(LmdbScrub, IsPaced) {
   slow.bytes_per_s = 200'000;
   const auto begun = std::chrono::steady_clock::now();
   begin(slow);
-  ASSERT_TRUE(comes_true([&] { return scrub_->bytes() >= 6 * kEntryBytes; }));
+  ASSERT_TRUE(comes_true([&] { return scrub_->bytes() >= 6 * kSealedEntryBytes; }));
   // Two seconds' worth, and the chunk that is read before its pace is counted.
   EXPECT_GE(std::chrono::steady_clock::now() - begun, std::chrono::milliseconds(1'900));
 }

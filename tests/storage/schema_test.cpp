@@ -17,7 +17,7 @@ namespace {
 using raft::Index;
 using raft::Term;
 
-constexpr std::size_t kPageSize = 4096;
+constexpr std::size_t kLmdbPageBytes = 4096;
 
 std::string chunk_of(const ChunkHeader& header, const std::vector<raft::Entry>& entries) {
   std::vector<const raft::Entry*> pointers;
@@ -26,7 +26,7 @@ std::string chunk_of(const ChunkHeader& header, const std::vector<raft::Entry>& 
     pointers.push_back(&entry);
     body_size += record_size(entry.data.size());
   }
-  std::string out(chunk_size(body_size, kPageSize), '?');
+  std::string out(chunk_size(body_size, kLmdbPageBytes), '?');
   write_chunk(out, header, {}, pointers);
   return out;
 }

@@ -8,7 +8,7 @@ namespace {
 
 using wire::MemberKind;
 
-[[nodiscard]] std::unexpected<ChangeRefusal> refused(ChangeRefusalKind kind, std::string detail) {
+[[nodiscard]] std::unexpected<ChangeRefusal> refuse_change(ChangeRefusalKind kind, std::string detail) {
   return std::unexpected(ChangeRefusal{.kind = kind, .detail = std::move(detail)});
 }
 
@@ -66,40 +66,44 @@ std::expected<wire::ConfigEntry, ChangeRefusal> changed(wire::ConfigEntry config
   switch (change.action) {
     case MemberAction::add:
     case MemberAction::add_learner: {
-      if (known) { return refused(ChangeRefusalKind::conflict, name + " is a member already"); }
+      if (known) { return refuse_change(ChangeRefusalKind::conflict, name + " is a member already"); }
       if (hello == nullptr) {
-        return refused(ChangeRefusalKind::not_connected,
-                       name + " has not contacted this node; start it with --peers that name the members, then add it");
+        return refuse_change(
+            ChangeRefusalKind::not_connected,
+            name + " has not contacted this node; start it with --peers that name the members, then add it");
       }
       for (const auto& [expected, said] : {std::pair(&change.raft_address, &hello->raft_address),
                                            std::pair(&change.http_address, &hello->http_address)}) {
         if (!expected->empty() && *expected != *said) {
-          return refused(ChangeRefusalKind::conflict, name + " says it is reached at " + *said + ", not at " +
-                                                          *expected + "; start it with that address to advertise");
+          return refuse_change(ChangeRefusalKind::conflict, name + " says it is reached at " + *said + ", not at " +
+                                                                *expected +
+                                                                "; start it with that address to advertise");
         }
       }
       if (auto why = why_too_old(*hello, level)) {
-        return refused(ChangeRefusalKind::conflict, *std::move(why) + ", then add it");
+        return refuse_change(ChangeRefusalKind::conflict, *std::move(why) + ", then add it");
       }
       const bool stays = change.action == MemberAction::add_learner;
       config.members.push_back(to_member(*hello, stays ? MemberKind::learner : MemberKind::joining));
       return config;
     }
     case MemberAction::promote:
-      if (!known) { return refused(ChangeRefusalKind::no_member, "there is no member " + name); }
+      if (!known) { return refuse_change(ChangeRefusalKind::no_member, "there is no member " + name); }
       if (member->kind != MemberKind::learner && member->kind != MemberKind::joining) {
-        return refused(ChangeRefusalKind::conflict, name + " is not a learner");
+        return refuse_change(ChangeRefusalKind::conflict, name + " is not a learner");
       }
       member->kind = MemberKind::voter;
       return config;
     case MemberAction::remove:
-      if (!known) { return refused(ChangeRefusalKind::no_member, "there is no member " + name); }
-      if (is_last_voter(config, *member)) { return refused(ChangeRefusalKind::conflict, name + " is the last voter"); }
+      if (!known) { return refuse_change(ChangeRefusalKind::no_member, "there is no member " + name); }
+      if (is_last_voter(config, *member)) {
+        return refuse_change(ChangeRefusalKind::conflict, name + " is the last voter");
+      }
       if (auto defect = defect_of_removal(config, *member, lost)) { return std::unexpected(*std::move(defect)); }
       config.members.erase(member);
       return config;
   }
-  return refused(ChangeRefusalKind::conflict, "unknown change");
+  return refuse_change(ChangeRefusalKind::conflict, "unknown change");
 }
 
 std::optional<wire::ConfigEntry> next_step(const wire::ConfigEntry& config, raft::NodeId self, const Peers& peers,

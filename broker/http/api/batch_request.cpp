@@ -20,10 +20,6 @@ using Taken = std::expected<void, Problem>;
 /// The levels above a payload: the body's object, `publish` and the event.
 constexpr std::size_t kLevelsAbovePayload = 3;
 
-std::unexpected<Problem> refuse(std::string text) {
-  return std::unexpected(bad_request(std::move(text)));
-}
-
 Taken add_event(BatchRequest& batch, wire::PublishBuilder& builder, std::string_view text, const EventInput& shared,
                 const HttpLimits& limits) {
   const std::string where = "publish[" + std::to_string(batch.ids.size()) + "]: ";

@@ -29,10 +29,6 @@ constexpr std::string_view kStartForms =
 
 using Change = std::expected<wire::GroupChange, Problem>;
 
-std::unexpected<Problem> refuse(std::string text) {
-  return std::unexpected(bad_request(std::move(text)));
-}
-
 /// Sets where `change` puts the group. Offsets are refused, as they count within one topic. `text`: `from` as written.
 std::expected<void, Problem> take_start(wire::GroupChange& change, const From& from, std::string_view text,
                                         std::string_view epoch) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -39,6 +40,10 @@ struct Problem {
 };
 
 [[nodiscard]] Problem bad_request(std::string detail);
+/// bad_request(), as the result of a parser.
+[[nodiscard]] inline std::unexpected<Problem> refuse(std::string detail) {
+  return std::unexpected(bad_request(std::move(detail)));
+}
 [[nodiscard]] Problem not_found(std::string detail);
 [[nodiscard]] Problem method_not_allowed(std::string_view method, std::string allow);
 /// For a method that no route supports.

@@ -26,10 +26,6 @@ std::optional<std::uint64_t> parse_moment(std::string_view text, std::uint64_t n
 
 using Taken = std::expected<void, Problem>;
 
-std::unexpected<Problem> refuse(std::string text) {
-  return std::unexpected(bad_request(std::move(text)));
-}
-
 Taken take_selector(ReadPlan& plan, const Query& query, std::string_view name) {
   std::vector<std::string_view> patterns;
   for (const Query::Parameter& parameter : query.parameters()) {

@@ -21,7 +21,7 @@ using Parsed = std::expected<std::uint64_t, std::string>;
 using Parser = Parsed (*)(std::string_view);
 
 /// The nesting of a body: the settings, and those of `retention` in them.
-constexpr std::size_t kDepthMax = 3;
+constexpr std::size_t kSettingsDepthMax = 3;
 
 Parsed parse_bytes(std::string_view text) {
   return values::parse_size(text, values::kSizeMax);
@@ -69,7 +69,7 @@ std::expected<void, Problem> parse_retention(std::string_view body, wire::TopicS
   return {};
 }
 
-using Texts = std::expected<std::vector<std::string>, Problem>;
+using TextList = std::expected<std::vector<std::string>, Problem>;
 
 /// What a list in the settings for senders may hold.
 struct ListRule {
@@ -85,7 +85,7 @@ constexpr ListRule kKeptNames = {
     .count_max = wire::kKeptNamesMax, .divide = values::split_list, .check = check_kept_name};
 
 /// A text, an array of texts, or null for none.
-Texts texts_in(const JsonMember& member, const ListRule& rule) {
+TextList texts_in(const JsonMember& member, const ListRule& rule) {
   const JsonKind kind = json_kind(member.value);
   if (kind == JsonKind::null) { return {}; }
   std::vector<std::string> texts;
@@ -100,8 +100,8 @@ Texts texts_in(const JsonMember& member, const ListRule& rule) {
   return std::unexpected(bad_request(member.name + " must be a string, an array of strings, or null"));
 }
 
-Texts parse_list(const JsonMember& member, const ListRule& rule) {
-  Texts texts = texts_in(member, rule);
+TextList parse_list(const JsonMember& member, const ListRule& rule) {
+  TextList texts = texts_in(member, rule);
   if (!texts) { return texts; }
   std::size_t bytes = 0;
   for (std::string& text : *texts) {
@@ -133,7 +133,7 @@ std::expected<void, Problem> parse_senders(const JsonMember& member, wire::Sende
     return {};
   }
   const bool is_id = member.name == "id_from";
-  Texts texts = parse_list(member, is_id ? kIdPlaces : kKeptNames);
+  TextList texts = parse_list(member, is_id ? kIdPlaces : kKeptNames);
   if (!texts) { return std::unexpected(std::move(texts.error())); }
   (is_id ? senders.id_from : senders.keep) = *std::move(texts);
   return {};
@@ -186,7 +186,7 @@ wire::Setting as_setting(std::uint64_t limit) {
 std::expected<ParsedSettings, Problem> parse_settings(std::string_view body, wire::Setting unnamed) {
   ParsedSettings parsed{.settings = {.age_ms = unnamed, .bytes = unnamed, .count = unnamed, .dedup_ms = unnamed},
                         .senders = {}};
-  auto members = members_of_body(body, kDepthMax);
+  auto members = members_of_body(body, kSettingsDepthMax);
   if (!members) { return std::unexpected(bad_request(std::move(members.error()))); }
   for (const JsonMember& member : *members) {
     if (member.name == "retention") {

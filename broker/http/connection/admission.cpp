@@ -37,7 +37,7 @@ Entry enter(Visitor& visitor, const Credentials& credentials, const Request& req
 }
 
 /// An invalid token in a header is refused at once. A browser sends the cookie of an old session by itself.
-Verdict refuse(const Request& request, Transport transport) {
+Verdict refusal_of(const Request& request, Transport transport) {
   if (transport == Transport::websocket && !request.field("authorization")) { return {}; }
   return std::unexpected(unauthenticated());
 }
@@ -64,7 +64,7 @@ std::optional<Verdict> judge_request(Connection& connection, Request& request, c
       request.caller = visitor.caller();
       return judge(request.caller, match);
     case Entry::refused:
-      return refuse(request, transport);
+      return refusal_of(request, transport);
     case Entry::unsure:
       break;
   }
@@ -78,7 +78,7 @@ asio::awaitable<Verdict> judge_after_barrier(std::shared_ptr<Connection> connect
   Verdict learnt = co_await learn_tokens(connection->thread_ptr(), timeout_ms, purpose);
   if (!learnt) { co_return learnt; }
   auto verdict = judge_request(*connection, *request, match, transport);
-  co_return verdict ? *std::move(verdict) : refuse(*request, transport);
+  co_return verdict ? *std::move(verdict) : refusal_of(*request, transport);
 }
 
 asio::awaitable<std::expected<Caller, Problem>> find_owner(std::shared_ptr<NetThread> thread, std::string token) {

@@ -18,7 +18,7 @@ namespace asio = boost::asio;
 
 namespace {
 
-Problem refusal(wire::RefusalKind kind, Offset offset, std::string detail = {}) {
+Problem refusal_of_kind(wire::RefusalKind kind, Offset offset, std::string detail = {}) {
   return refusal_problem({.kind = kind, .event = 0, .offset = offset, .detail = std::move(detail)}, Retry::safe);
 }
 
@@ -53,7 +53,7 @@ asio::awaitable<std::optional<Problem>> certain_refusal(std::shared_ptr<NetThrea
     const auto start = co_await thread->gateway().start_read(*selector, FromLatest{});
     // Requests in progress may still advance the topic to the expected offset, but nothing moves it back.
     const bool passed = start && start->next_offset > *publish->expected_next;
-    if (passed) { co_return refusal(wire::RefusalKind::expectation_failed, start->next_offset); }
+    if (passed) { co_return refusal_of_kind(wire::RefusalKind::expectation_failed, start->next_offset); }
   }
   if (!has_id) { co_return std::nullopt; }
   const auto view = wire::PublishView::verify(publish->bytes);
@@ -65,11 +65,13 @@ asio::awaitable<std::optional<Problem>> certain_refusal(std::shared_ptr<NetThrea
   const std::uint64_t now_ms = wall_clock_ms();
   if (is_over(**found, now_ms)) { co_return std::nullopt; }
   if ((*found)->state != wire::ClaimState::published_before) {
-    co_return refusal(wire::RefusalKind::id_claimed, {}, claimed_text(**found, now_ms));
+    co_return refusal_of_kind(wire::RefusalKind::id_claimed, {}, claimed_text(**found, now_ms));
   }
   const Offset offset = (*found)->original.offset;
   const auto stored = co_await event_at(thread, *selector, offset);
-  if (stored && is_other_event(stored->view(), event)) { co_return refusal(wire::RefusalKind::id_reuse, offset); }
+  if (stored && is_other_event(stored->view(), event)) {
+    co_return refusal_of_kind(wire::RefusalKind::id_reuse, offset);
+  }
   co_return std::nullopt;
 }
 

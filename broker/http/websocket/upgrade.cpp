@@ -5,8 +5,8 @@ namespace weir::broker::http {
 
 namespace {
 
-constexpr std::string_view kJson = "weir.json.v1";
-constexpr std::string_view kBin = "weir.bin.v1";
+constexpr std::string_view kJsonProtocol = "weir.json.v1";
+constexpr std::string_view kBinProtocol = "weir.bin.v1";
 constexpr std::string_view kCloudEvents = "cloudevents.json";
 
 }  // namespace
@@ -33,15 +33,15 @@ std::expected<Subprotocol, Problem> check_upgrade(const Request& request) {
   if (!key || key->size() != 16) { return std::unexpected(bad_request("Sec-WebSocket-Key is not 16 bytes in base64")); }
   if (!request.field("sec-websocket-protocol")) { return Subprotocol::unnamed; }
   // If the client supports several, choose the cheapest one.
-  if (request.has_token("sec-websocket-protocol", kBin)) { return Subprotocol::bin; }
-  if (request.has_token("sec-websocket-protocol", kJson)) { return Subprotocol::json; }
+  if (request.has_token("sec-websocket-protocol", kBinProtocol)) { return Subprotocol::bin; }
+  if (request.has_token("sec-websocket-protocol", kJsonProtocol)) { return Subprotocol::json; }
   if (request.has_token("sec-websocket-protocol", kCloudEvents)) { return Subprotocol::cloud_events; }
   return std::unexpected(bad_request("the supported subprotocols are weir.json.v1, weir.bin.v1 and cloudevents.json"));
 }
 
 std::string_view to_string(Subprotocol protocol) {
-  if (protocol == Subprotocol::bin) { return kBin; }
-  return protocol == Subprotocol::cloud_events ? kCloudEvents : kJson;
+  if (protocol == Subprotocol::bin) { return kBinProtocol; }
+  return protocol == Subprotocol::cloud_events ? kCloudEvents : kJsonProtocol;
 }
 
 }  // namespace weir::broker::http
