@@ -16,6 +16,8 @@ constexpr std::size_t kReadBatchBytes = std::size_t{1} << 20U;
 
 /// The pause before a write that found no room is tried again.
 constexpr std::chrono::milliseconds kRoomRetry{250};
+/// After this long without a write, the store may do what it has put off.
+constexpr std::chrono::milliseconds kPauseToTidyUp{500};
 
 [[nodiscard]] std::size_t data_bytes(const std::vector<raft::Entry>& entries) {
   std::size_t bytes = 0;
@@ -125,6 +127,10 @@ void DiskThread::stop(std::move_only_function<void()> stopped) {
 void DiskThread::run_writer() {
   storage::begin_thread("weir-disk");
   for (;;) {
+    if (writer_jobs_.stays_empty_for(kPauseToTidyUp) && !failed_) {
+      // The next write reports an error.
+      if (const auto tidied = store_.tidy_up(); !tidied) { failed_ = tidied.error(); }
+    }
     std::vector<WriterJob> jobs = writer_jobs_.take_all();
     if (jobs.empty()) { return; }
     std::vector<Answer> answers;

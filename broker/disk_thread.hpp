@@ -56,6 +56,11 @@ class JobQueue {
     const std::scoped_lock lock(mutex_);
     return std::exchange(jobs_, {});
   }
+  /// Waits for a job or for the end, but no longer than this. True: neither has come.
+  [[nodiscard]] bool stays_empty_for(std::chrono::milliseconds time) {
+    std::unique_lock lock(mutex_);
+    return !filled_.wait_for(lock, time, [this] { return closed_ || !jobs_.empty(); });
+  }
   /// Waits for jobs and takes all of them; empty = closed and nothing left.
   [[nodiscard]] std::vector<Job> take_all() {
     std::unique_lock lock(mutex_);

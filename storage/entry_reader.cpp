@@ -18,6 +18,12 @@ struct Wanted {
   raft::Index segment_last;  ///< of the segment that is being read; later entries in it were truncated
   std::size_t bytes_left;
   bool done = false;
+
+  void take(raft::Index index, std::size_t data_size) {
+    next = index.next();
+    done = index == last || data_size >= bytes_left;
+    if (!done) { bytes_left -= data_size; }
+  }
 };
 
 // Bytes [begin, end) of a chunk's body.
@@ -40,9 +46,7 @@ Range take_range(const ChunkView& chunk, Wanted& wanted) {
       continue;
     }
     range.end = offset;
-    wanted.next = index.next();
-    wanted.done = index == wanted.last || data_size >= wanted.bytes_left;
-    if (!wanted.done) { wanted.bytes_left -= data_size; }
+    wanted.take(index, data_size);
   }
   return range;
 }
@@ -77,9 +81,9 @@ std::expected<ChunkView, Error> verify(const Row& row, const std::string& path, 
 
 // Adds the wanted entries of one segment.
 std::expected<void, Error> read_segment(const Segment& segment, Wanted& wanted, std::vector<raft::Entry>& entries) {
-  auto txn = ReadTxn::begin(segment.env);
-  if (!txn) { return std::unexpected(std::move(txn.error())); }
-  auto cursor = txn->cursor();
+  auto view = segment.journal->view(segment.env);
+  if (!view) { return std::unexpected(std::move(view.error())); }
+  auto cursor = view->tree.cursor();
   if (!cursor) { return std::unexpected(std::move(cursor.error())); }
   auto row = cursor->seek_at_or_before(segment_key(wanted.next));
   if (row && *row && index_of_key((*row)->key) == raft::Index{0}) {
@@ -94,6 +98,11 @@ std::expected<void, Error> read_segment(const Segment& segment, Wanted& wanted, 
     row = cursor->next();
   }
   if (!row) { return std::unexpected(std::move(row.error())); }
+  for (raft::Entry& entry : view->entries) {
+    if (wanted.done || entry.index != wanted.next) { continue; }
+    wanted.take(entry.index, entry.data.size());
+    entries.push_back(std::move(entry));
+  }
   return {};
 }
 

@@ -266,6 +266,22 @@ std::expected<void, Error> Env::reserve(std::uint64_t bytes) {
   return {};
 }
 
+// The place stays the same until the rows come close, so its blocks are written and its pages in the cache.
+std::optional<std::uint64_t> Env::set_aside(std::uint64_t bytes) {
+  const std::uint64_t reach = (bytes_with(bytes) + page_size_ - 1) / page_size_ * page_size_;
+  if (aside_ >= reach) { return aside_; }
+  const std::uint64_t end = reach + bytes;
+  if (end > options_.full_bytes || (end > allocated_bytes_ && !take_space_to(end))) { return std::nullopt; }
+  aside_ = (allocated_bytes_ - bytes) / page_size_ * page_size_;
+  write_zeros(aside_, aside_ + bytes);
+  return aside_;
+}
+
+std::expected<void, Error> Env::write_aside(std::uint64_t offset, std::string_view pages) {
+  if (auto written = write_at(descriptor(), options_.path, offset, pages); !written) { return written; }
+  return sync();
+}
+
 std::expected<void, Error> Env::take_space_to(std::uint64_t end) {
   if (end > options_.map_bytes) { return failure(options_.path, "grow", MDB_MAP_FULL); }
   const int fd = descriptor();
@@ -284,17 +300,20 @@ std::expected<void, Error> Env::take_space_to(std::uint64_t end) {
   return {};
 }
 
-// Nothing after the last page in use is needed: what a power cut undid has been found and saved by then
-// (tail_scan.hpp). If this fails, flushes are only slower. It writes past the page cache, because copying zeros into
-// the cache would cost more than they gain.
+// Nothing after the last page in use is needed: the journal is empty, and what a power cut undid has been found and
+// saved by then (tail_scan.hpp).
 void Env::write_ahead_to(std::uint64_t end) {
-  std::uint64_t at = std::max(ahead_bytes_, used_bytes());
+  const std::uint64_t begin = std::max(ahead_bytes_, used_bytes());
   ahead_bytes_ = std::min({(end + kAheadStep - 1) / kAheadStep * kAheadStep, allocated_bytes_, options_.full_bytes});
+  write_zeros(begin, ahead_bytes_);
+}
+
+// If this fails, flushes are only slower. It writes past the page cache, because copying zeros into the cache would
+// cost more than they gain.
+void Env::write_zeros(std::uint64_t begin, std::uint64_t end) const {
   auto file = File::open(options_.path, O_WRONLY | O_DIRECT);
-  while (file && at < ahead_bytes_) {
-    const std::string_view piece = zeros().substr(0, ahead_bytes_ - at);
-    if (!file->write_at(at, piece)) { return; }
-    at += piece.size();
+  for (std::uint64_t at = begin; file && at < end; at += zeros().size()) {
+    if (!file->write_at(at, zeros().substr(0, end - at))) { return; }
   }
 }
 

@@ -62,6 +62,7 @@ class Env {
   /// Tells the Env that its data file was renamed. LMDB itself uses the file's descriptor.
   void moved_to(std::string path) { options_.path = std::move(path); }
   [[nodiscard]] std::size_t page_size() const { return page_size_; }
+  [[nodiscard]] std::uint64_t full_bytes() const { return options_.full_bytes; }
 
   /// How many bytes from the file's beginning LMDB uses. If nobody writes to the file, this is its whole content.
   [[nodiscard]] std::uint64_t used_bytes() const;
@@ -76,6 +77,13 @@ class Env {
   /// Whether reserve(bytes) would succeed without new disk space.
   [[nodiscard]] bool has_space_for(std::uint64_t bytes) const { return bytes_with(bytes) <= allocated_bytes_; }
 
+  /// Finds a place for `bytes`, whole pages, at the end of the file. LMDB does not reach it with as many bytes of new
+  /// rows, and has the space for those. What is written there lasts until such a commit is over, and no longer. Empty:
+  /// the file would exceed Options::full_bytes, or the disk is full.
+  [[nodiscard]] std::optional<std::uint64_t> set_aside(std::uint64_t bytes);
+  /// Writes into such a place, and flushes the file.
+  [[nodiscard]] std::expected<void, Error> write_aside(std::uint64_t offset, std::string_view pages);
+
   /// On return, everything that `flush` left out is durable.
   [[nodiscard]] std::expected<void, Error> sync();
 
@@ -88,12 +96,14 @@ class Env {
       : options_(std::move(options)), env_(std::move(env)), page_size_(page_size), allocated_bytes_(allocated_bytes) {}
   [[nodiscard]] std::expected<void, Error> take_space_to(std::uint64_t end);
   void write_ahead_to(std::uint64_t end);
+  void write_zeros(std::uint64_t begin, std::uint64_t end) const;
 
   Options options_;
   std::unique_ptr<MDB_env, Closer> env_;
   std::size_t page_size_;
   std::uint64_t allocated_bytes_;  ///< the file has disk space up to here
   std::uint64_t ahead_bytes_ = 0;  ///< up to here its blocks have been written, with rows or with zeros
+  std::uint64_t aside_ = 0;        ///< what set_aside() has answered last
 };
 
 /// Walks the rows of a transaction in key order (bytes compared as unsigned).

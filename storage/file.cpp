@@ -93,16 +93,21 @@ std::expected<void, Error> File::read_at(std::uint64_t offset, std::span<char> o
   return storage::read_at(descriptor_, path_, offset, out);
 }
 
-std::expected<void, Error> File::write_at(std::uint64_t offset, std::string_view bytes) {
+std::expected<void, Error> write_at(int descriptor, const std::string& path, std::uint64_t offset,
+                                    std::string_view bytes) {
   while (!bytes.empty()) {
-    const ssize_t count = pwrite(descriptor_, bytes.data(), bytes.size(), static_cast<off_t>(offset));
+    const ssize_t count = pwrite(descriptor, bytes.data(), bytes.size(), static_cast<off_t>(offset));
     if (count < 0 && errno == EINTR) { continue; }
-    if (count < 0) { return failure_errno(path_, "write"); }
-    if (count == 0) { return std::unexpected(Error{Errc::disk_full, path_ + ": no room to write it"}); }
+    if (count < 0) { return failure_errno(path, "write"); }
+    if (count == 0) { return std::unexpected(Error{Errc::disk_full, path + ": no room to write it"}); }
     bytes.remove_prefix(static_cast<std::size_t>(count));
     offset += static_cast<std::uint64_t>(count);
   }
   return {};
+}
+
+std::expected<void, Error> File::write_at(std::uint64_t offset, std::string_view bytes) {
+  return storage::write_at(descriptor_, path_, offset, bytes);
 }
 
 std::expected<void, Error> File::write_in_pieces(std::uint64_t offset, std::string_view bytes) {

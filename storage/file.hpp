@@ -62,6 +62,10 @@ bool go_through(Through way, int descriptor);
 [[nodiscard]] std::expected<void, Error> read_at(int descriptor, const std::string& path, std::uint64_t offset,
                                                  std::span<char> out);
 
+/// The same for File::write_at.
+[[nodiscard]] std::expected<void, Error> write_at(int descriptor, const std::string& path, std::uint64_t offset,
+                                                  std::string_view bytes);
+
 /// Adds the file's name to the error's text. For damage it also adds the way out, if one is given.
 [[nodiscard]] std::unexpected<Error> in_file(const std::string& path, Error error, std::string_view way_out = {});
 

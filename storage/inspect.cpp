@@ -89,6 +89,24 @@ void dump_head(const SegmentHead& head, const LinePrinter& print) {
   print(line);
 }
 
+void dump_record(raft::Index index, const RecordView& record, const LinePrinter& print) {
+  print("    " + text_of(index) + "  term " + std::to_string(record.term.value) + "  " +
+        std::string(to_string(record.command)) + "  data " + std::to_string(record.data.size()) + "  checksum " +
+        hex(record.checksum));
+}
+
+/// Prints nothing unless the log is whole: check_folder says what is wrong with it.
+void dump_lost_chunks(const std::string& generation, const StateRows& state, const LinePrinter& print) {
+  const auto log = recover_log(generation, state.segments, Seals::unused);
+  if (!log) { return; }
+  for (const LostChunk& chunk : log->lost) {
+    print("  chunk  " + text_of(chunk.first_index) + ".." + text_of(chunk.entries.back().index) + "  not in the tree");
+    for (const raft::Entry& entry : chunk.entries) {
+      dump_record(entry.index, {entry.term, entry.command, entry.checksum, entry.data.view()}, print);
+    }
+  }
+}
+
 void dump_chunk(const ChunkView& chunk, std::size_t size, const LinePrinter& print) {
   const ChunkHeader& header = chunk.header();
   print("  chunk  " + text_of(header.first_index) + ".." + text_of(chunk.last_index()) + "  sequence " +
@@ -97,9 +115,7 @@ void dump_chunk(const ChunkView& chunk, std::size_t size, const LinePrinter& pri
   std::size_t offset = 0;
   for (std::uint32_t number = 0; number < header.count; ++number) {
     const RecordView record = record_at(chunk.body(), offset);
-    print("    " + text_of(header.first_index + number) + "  term " + std::to_string(record.term.value) + "  " +
-          std::string(to_string(record.command)) + "  data " + std::to_string(record.data.size()) + "  checksum " +
-          hex(record.checksum));
+    dump_record(header.first_index + number, record, print);
     offset += record_size(record.data.size());
   }
 }
@@ -199,8 +215,7 @@ std::expected<void, Error> check_folder(const std::string& folder, const LinePri
                      text_of(log->last_index) + "  terms in " + std::to_string(log->term_runs.size()) + " runs  whole";
   if (!log->lost.empty()) {
     line += "; " + std::to_string(log->lost.size()) +
-            " chunks after it that a power cut undid: the next start "
-            "restores them";
+            " chunks after it that a crash kept out of the tree: the next start restores them";
   }
   print(line);
   return {};
@@ -229,6 +244,7 @@ std::expected<void, Error> dump_folder(const std::string& folder, const LinePrin
     print(path.substr(generation.size() + 1));
     if (auto walked = walk_segment(path, print); !walked) { return std::unexpected(std::move(walked.error())); }
   }
+  dump_lost_chunks(generation, *state, print);
   return look_at_checkpoints(generation, print);
 }
 

@@ -98,6 +98,10 @@ LmdbLogStore::LmdbLogStore(DataFolder folder, SegmentOptions options, Generation
   identity_.lost_data = folder_.damage().has_value();
 }
 
+LmdbLogStore::~LmdbLogStore() {
+  [[maybe_unused]] const auto tidied = writer_.tidy_up();
+}
+
 std::expected<void, Error> LmdbLogStore::mend(const RecoveredLog& log) {
   if (is_half_founded(writer_.state(), log)) {
     if (auto dropped = writer_.drop_half_founded(log.lost.size()); !dropped) { return dropped; }
@@ -147,6 +151,10 @@ std::expected<void, Error> LmdbLogStore::append(std::span<const LogWrite> writes
     piece = LogWriter::Piece::further;
   }
   return {};
+}
+
+std::expected<void, Error> LmdbLogStore::tidy_up() {
+  return writer_.tidy_up();
 }
 
 // Completes the second generation next to the first. The name in CURRENT decides which one counts.

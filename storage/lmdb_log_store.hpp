@@ -57,7 +57,8 @@ class LmdbLogStore final : public LogStore {
   [[nodiscard]] static std::expected<std::unique_ptr<LmdbLogStore>, Error> open(const Options& options);
   LmdbLogStore(const LmdbLogStore&) = delete;
   LmdbLogStore& operator=(const LmdbLogStore&) = delete;
-  ~LmdbLogStore() override = default;
+  /// Calls tidy_up(). If that fails, the next start does the work.
+  ~LmdbLogStore() override;
 
   // --- LogStore
   [[nodiscard]] const Identity& identity() const override { return identity_; }
@@ -65,6 +66,7 @@ class LmdbLogStore final : public LogStore {
   [[nodiscard]] std::expected<void, Error> create_cluster(std::string_view cluster_id,
                                                           const raft::Entry& config) override;
   [[nodiscard]] std::expected<void, Error> append(std::span<const LogWrite> writes) override;
+  [[nodiscard]] std::expected<void, Error> tidy_up() override;
   [[nodiscard]] std::expected<void, Error> drop_before(raft::Index index) override;
   [[nodiscard]] std::expected<void, Error> roll() override;
   [[nodiscard]] raft::Index first_index() const override;

@@ -195,7 +195,7 @@ std::expected<RecoveredLog, Error> recover_log(const std::string& generation, st
   // Only the newest segment may have a commit that was not flushed completely: rolling flushes the one before.
   const std::string newest = generation + "/" + segment_file_name(records.back());
   auto lost = find_lost_chunks(newest, records.back().segment_id, log.chain, log.last_index);
-  if (!lost) { return std::unexpected(std::move(lost.error())); }
+  if (!lost) { return in_file(newest, std::move(lost.error()), kWayOut); }
   log.lost = std::move(*lost);
   return log;
 }

@@ -16,11 +16,13 @@
 
 namespace weir::storage {
 
-/// A chunk that is in a file but not in its tree. Its commit was the last before a power cut, and the meta page that
-/// points to it was not flushed (Flush::data).
+/// A chunk that is in a file but not in its tree. It is in the journal, or its commit was the last before a power cut,
+/// and the meta page that points to it was not flushed (Flush::data).
 struct LostChunk {
   raft::Index first_index;
   std::vector<raft::Entry> entries;
+  std::uint64_t place = 0;  ///< of its first page in the file
+  std::size_t size = 0;     ///< of the chunk
 };
 
 struct RecoveredLog {

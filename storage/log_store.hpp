@@ -128,6 +128,9 @@ class LogStore {
   /// the caller stops the node, because a failed flush is never retried. The one exception is disk_full: nothing was
   /// written, and the same call may be made again.
   [[nodiscard]] virtual std::expected<void, Error> append(std::span<const LogWrite> writes) = 0;
+  /// Call this when appends have paused. The store does what it has put off to make them faster. Entries are neither
+  /// more nor less durable afterwards. After an error nothing more can be written.
+  [[nodiscard]] virtual std::expected<void, Error> tidy_up() { return {}; }
 
   /// Drops entries before `index`, but only whole files from the front of the log, and none that the newest snapshot
   /// that can be sent needs. The files are removed in the background. Errors as append(). Requires an index that is at

@@ -11,6 +11,18 @@
 namespace weir::storage {
 namespace {
 
+/// A larger chunk gains less from the journal than writing it twice costs.
+constexpr std::size_t kSmallChunkBytes = std::size_t{32} << 10U;
+/// A large append after small ones waits for a commit of the journal. If they alternate, that is more than it saves.
+constexpr std::uint64_t kSmallAppendsBeforeJournal = 8;
+
+std::vector<const raft::Entry*> pointers_to(const std::vector<raft::Entry>& entries) {
+  std::vector<const raft::Entry*> pointers;
+  pointers.reserve(entries.size());
+  for (const raft::Entry& entry : entries) { pointers.push_back(&entry); }
+  return pointers;
+}
+
 // The chunk that holds `index`. It is verified, because records that are kept must not get a new checksum if they are
 // damaged.
 std::expected<ChunkView, Error> chunk_with(const Txn& txn, const std::string& path, raft::Index index) {
@@ -67,6 +79,57 @@ LogTail::LogTail(std::shared_ptr<Segment> segment, const RecoveredLog& log, Dura
       last_index_(log.last_index),
       chain_(log.chain) {}
 
+// --- the journal
+
+std::expected<bool, Error> LogTail::choose_journal(Entries entries, bool may_use) {
+  Journal& journal = *segment_->journal;
+  const std::size_t size = size_of_chunk(0, entries);
+  const bool is_small = may_use && durability_ == Durability::one_flush && size <= kSmallChunkBytes;
+  small_appends_ = is_small ? small_appends_ + 1 : 0;
+  if (is_small && journal.has_room(env(), size)) { return true; }
+  if (auto committed = commit_journal(); !committed) { return std::unexpected(std::move(committed.error())); }
+  return small_appends_ > kSmallAppendsBeforeJournal && journal.open(env(), size);
+}
+
+std::expected<void, Error> LogTail::append_to_journal(Entries entries) {
+  if (segment_->journal->entries().empty()) { checksum_before_journal_ = chain_.checksum; }
+  std::string chunk(size_of_chunk(0, entries), '\0');
+  encode_next(chunk, {last_index_.next(), {}, 0, {}}, entries);
+  return segment_->journal->add(env(), chunk, entries);
+}
+
+// One chunk replaces the journal's in the chain. It has the sequence of the last of them, so that a copy of it can
+// never pass for a later one. No scan would find it, so the commit is flushed completely before the journal's pages
+// may be used again.
+std::expected<void, Error> LogTail::commit_journal() {
+  Journal& journal = *segment_->journal;
+  if (!journal.entries().empty()) {
+    const raft::Index first = journal.entries().front().index;
+    chain_ = {.sequence = chain_.sequence - 1, .checksum = checksum_before_journal_};
+    last_index_ = first.prev();
+    truncate_runs(term_runs_, first);
+    if (auto appended = append(pointers_to(journal.entries())); !appended) { return appended; }
+    if (auto synced = env().sync(); !synced) { return synced; }
+  }
+  journal.close(env());
+  return {};
+}
+
+// --- the tree
+
+std::expected<void, Error> LogTail::restore(const std::vector<LostChunk>& lost) {
+  auto txn = WriteTxn::begin(segment_->env);
+  if (!txn) { return std::unexpected(std::move(txn.error())); }
+  for (const LostChunk& chunk : lost) {
+    const auto entries = pointers_to(chunk.entries);
+    for (Entries rest(entries); !rest.empty();) {
+      if (auto put = put_chunk(*txn, {last_index_.next(), {}, 0, {}}, rest); !put) { return put; }
+    }
+  }
+  if (auto committed = txn->commit(); !committed) { return committed; }
+  return segment_->env.sync();
+}
+
 std::expected<void, Error> LogTail::append(Entries entries) {
   while (!entries.empty()) {
     auto txn = WriteTxn::begin(segment_->env);
@@ -104,28 +167,34 @@ std::expected<void, Error> LogTail::truncate(raft::Index from, Entries& rest) {
 }
 
 std::expected<void, Error> LogTail::put_chunk(WriteTxn& txn, const Kept& kept, Entries& rest) {
-  is_segment_used_ = true;
-  const std::size_t fresh = count_for_chunk(rest, kept.bytes.size(), kChunkBytesTarget);
-  const Entries entries = rest.first(fresh);
-  rest = rest.subspan(fresh);
-  std::size_t body_size = kept.bytes.size();
+  const Entries entries = rest.first(count_for_chunk(rest, kept.bytes.size(), kChunkBytesTarget));
+  rest = rest.subspan(entries.size());
+  auto room = txn.append(segment_key(kept.first_index), size_of_chunk(kept.bytes.size(), entries));
+  if (!room) { return std::unexpected(std::move(room.error())); }
+  encode_next(*room, kept, entries);
+  return {};
+}
+
+std::size_t LogTail::size_of_chunk(std::size_t kept_bytes, Entries entries) const {
+  std::size_t body_size = kept_bytes;
   for (const raft::Entry* entry : entries) { body_size += record_size(entry->data.size()); }
+  return chunk_size(body_size, segment_->env.page_size());
+}
+
+void LogTail::encode_next(std::span<char> room, const Kept& kept, Entries entries) {
+  is_segment_used_ = true;
   for (const raft::Entry* entry : entries) {
     WEIR_CHECK(term_runs_.empty() || entry->term >= term_runs_.back().term, entry->index, entry->term);
     extend_runs(term_runs_, entry->index, entry->term);
   }
-
   const ChunkHeader header{head_.segment_id,
                            chain_.sequence + 1,
                            kept.first_index,
                            entries.empty() ? kept.last_term : entries.back()->term,
-                           kept.count + static_cast<std::uint32_t>(fresh),
+                           kept.count + static_cast<std::uint32_t>(entries.size()),
                            chain_.checksum};
-  auto room = txn.append(segment_key(header.first_index), chunk_size(body_size, segment_->env.page_size()));
-  if (!room) { return std::unexpected(std::move(room.error())); }
-  chain_ = {header.sequence, write_chunk(*room, header, kept.bytes, entries)};
+  chain_ = {header.sequence, write_chunk(room, header, kept.bytes, entries)};
   last_index_ = header.first_index + (header.count - 1);
-  return {};
 }
 
 std::expected<SegmentHead, Error> LogTail::head_of_next(raft::Index first, const Segments& segments) const {

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <expected>
 #include <memory>
+#include <span>
 #include <vector>
 
 #include "raft/entry.hpp"
@@ -32,6 +33,20 @@ class LogTail {
   [[nodiscard]] Env& env() { return segment_->env; }
   [[nodiscard]] const Env& env() const { return segment_->env; }
 
+  // --- the journal. Everything else that writes, and head_of_next(), requires that it was committed.
+  /// Whether these entries, which come next, go into the journal. If not, it is committed. Call this once before each
+  /// write. `may_use`: false if they come with a truncation, or if the disk is short of space.
+  [[nodiscard]] std::expected<bool, Error> choose_journal(Entries entries, bool may_use);
+  /// Appends entries for which choose_journal() was true. They are durable on return.
+  [[nodiscard]] std::expected<void, Error> append_to_journal(Entries entries);
+  /// Puts the entries of the journal into the tree, as one chunk, and closes it.
+  [[nodiscard]] std::expected<void, Error> commit_journal();
+  /// The next small appends go into the tree, as after a large one.
+  void forget_small_appends() { small_appends_ = 0; }
+
+  // --- the tree
+  /// Writes these chunks, which continue the log, as they were. They take one commit, which is flushed completely.
+  [[nodiscard]] std::expected<void, Error> restore(const std::vector<LostChunk>& lost);
   /// Appends the entries after last_index(). They are durable on return, as far as Durability says.
   [[nodiscard]] std::expected<void, Error> append(Entries entries);
   /// Removes all entries from `from` on, and takes as many of `rest` as fit into the same commit. Requires that the
@@ -52,6 +67,9 @@ class LogTail {
   static Kept keep(const ChunkView& chunk, raft::Index up_to);
   /// Puts one chunk of `kept` and the first of `rest`, which it takes off.
   [[nodiscard]] std::expected<void, Error> put_chunk(WriteTxn& txn, const Kept& kept, Entries& rest);
+  [[nodiscard]] std::size_t size_of_chunk(std::size_t kept_bytes, Entries entries) const;
+  /// Fills `room` with the chunk that comes next. It is the end of the log from now on.
+  void encode_next(std::span<char> room, const Kept& kept, Entries entries);
 
   Durability durability_;
   std::shared_ptr<Segment> segment_;
@@ -60,6 +78,8 @@ class LogTail {
   std::vector<raft::TermRun> term_runs_;
   raft::Index last_index_;
   ChainEnd chain_;  ///< the checksum of the chunk that holds last_index_, and the highest sequence used
+  std::uint64_t small_appends_ = 0;            ///< in a row
+  std::uint64_t checksum_before_journal_ = 0;  ///< of the last chunk in the tree, while the journal has entries
 };
 
 }  // namespace weir::storage

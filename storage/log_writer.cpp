@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 #include <utility>
 
 #include "raft/check.hpp"
@@ -62,6 +63,10 @@ std::expected<void, Error> LogWriter::write(const Step& step, Piece piece) {
   if (step.truncate_from || !step.entries.empty()) {
     // A truncation may write a chunk's remaining entries again.
     taken = record_bytes(step.entries) + (step.truncate_from ? kChunkBytesTarget : 0);
+    const bool may_use_journal = !step.truncate_from && !files_.segment_files()->is_reserve_needed();
+    const auto is_for_journal = tail_.choose_journal(step.entries, may_use_journal);
+    if (!is_for_journal) { return fail(is_for_journal.error()); }
+    if (*is_for_journal) { return write_to_journal(step, taken); }
     const std::uint64_t bytes = taken + (taken / kChunkBytesTarget + 1) * kCommitBytes;
     if (piece == Piece::first && must_give_way(step, bytes)) {
       return in_file(tail_.env().path(), {Errc::disk_full, "events wait until disk space has been freed"});
@@ -82,6 +87,24 @@ std::expected<void, Error> LogWriter::write(const Step& step, Piece piece) {
   // A file that rolled has given back what it did not use.
   files_.segment_files()->took(taken);
   prepare_next();
+  return {};
+}
+
+// The journal has its space, and so has its commit.
+std::expected<void, Error> LogWriter::write_to_journal(const Step& step, std::uint64_t bytes) {
+  if (step.hard_state) {
+    if (auto saved = state_.save(*step.hard_state); !saved) { return fail(std::move(saved.error())); }
+  }
+  if (auto written = tail_.append_to_journal(step.entries); !written) { return fail(std::move(written.error())); }
+  files_.segment_files()->took(bytes);
+  prepare_next();
+  return {};
+}
+
+std::expected<void, Error> LogWriter::tidy_up() {
+  if (auto usable = expect_usable(); !usable) { return usable; }
+  tail_.forget_small_appends();
+  if (auto committed = tail_.commit_journal(); !committed) { return fail(std::move(committed.error())); }
   return {};
 }
 
@@ -160,7 +183,7 @@ std::expected<void, Error> LogWriter::commit(const SegmentPtr& fresh, const raft
 }
 
 std::expected<void, Error> LogWriter::roll() {
-  if (auto usable = expect_usable(); !usable) { return usable; }
+  if (auto tidied = tidy_up(); !tidied) { return tidied; }
   if (!tail_.is_segment_used()) { return {}; }
   const auto fresh = begin_needed_segment(tail_.last_index().next(), 0);
   if (!fresh && fresh.error().code == Errc::disk_full) { return std::unexpected(fresh.error()); }
@@ -246,25 +269,21 @@ std::expected<void, Error> LogWriter::drop_half_founded(std::size_t lost_chunks)
   return tail_.truncate(raft::Index{1}, none);
 }
 
-// The chunks go into a new segment, which is listed once they are in it. The file where they were found is not changed,
-// so this can be interrupted and repeated at any point.
+// The pages in which the chunks were found must not change, so that this can be interrupted and repeated at any point.
+// Those of a journal lie where the commit does not reach. Other chunks go into a new segment, which is listed once they
+// are in it.
 std::expected<void, Error> LogWriter::restore(const std::vector<LostChunk>& lost) {
-  if (lost.empty()) { return {}; }
+  // A process may have died in the middle of LogTail::commit_journal(), and the journal is about to be overwritten.
+  if (lost.empty()) { return tail_.env().sync(); }
   std::uint64_t bytes = 0;
-  for (const LostChunk& chunk : lost) {
-    bytes += kCommitBytes;
-    for (const raft::Entry& entry : chunk.entries) { bytes += record_size(entry.data.size()); }
+  for (const LostChunk& chunk : lost) { bytes += bytes_in_pages(chunk.size, tail_.env().page_size()); }
+  if (std::ranges::min(lost | std::views::transform(&LostChunk::place)) >= tail_.env().bytes_with(bytes)) {
+    return tail_.restore(lost);
   }
-  const auto fresh = begin_needed_segment(tail_.last_index().next(), bytes);
+  const auto fresh = begin_needed_segment(tail_.last_index().next(), bytes + kCommitBytes);
   if (!fresh) { return std::unexpected(fresh.error()); }
   tail_.continue_in(*fresh);
-  std::vector<const raft::Entry*> entries;
-  for (const LostChunk& chunk : lost) {
-    entries.clear();
-    for (const raft::Entry& entry : chunk.entries) { entries.push_back(&entry); }
-    if (auto put = tail_.append(entries); !put) { return put; }
-  }
-  if (auto synced = tail_.env().sync(); !synced) { return synced; }
+  if (auto restored = tail_.restore(lost); !restored) { return restored; }
   return commit(*fresh, state_.hard_state());
 }
 

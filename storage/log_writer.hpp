@@ -41,6 +41,8 @@ class LogWriter {
   enum class Piece : std::uint8_t { first = 1, further = 2 };
   /// See LogStore::append. Requires writes without an install.
   [[nodiscard]] Done append(std::span<const LogWrite> writes, Piece piece = Piece::first);
+  /// See LogStore::tidy_up. Puts what is in the journal into the file's tree.
+  [[nodiscard]] Done tidy_up();
   /// Asks for the next file once the one in use is half full.
   void prepare_next();
 
@@ -62,7 +64,7 @@ class LogWriter {
   // --- what a start has found
   /// Removes the entry of a create_cluster() that was interrupted. `lost_chunks`: how many a scan found.
   [[nodiscard]] Done drop_half_founded(std::size_t lost_chunks);
-  /// Writes chunks whose commit a power cut undid to the end of the log.
+  /// Writes chunks that were in the journal, or whose commit a power cut undid, to the end of the log.
   [[nodiscard]] Done restore(const std::vector<LostChunk>& lost);
 
   // --- failure
@@ -84,6 +86,7 @@ class LogWriter {
   };
 
   [[nodiscard]] Done write(const Step& step, Piece piece);
+  [[nodiscard]] Done write_to_journal(const Step& step, std::uint64_t bytes);
   /// Finds room for `bytes`: in the segment in use (nullptr), or in a new one. disk_full: nothing was written.
   [[nodiscard]] std::expected<SegmentPtr, Error> make_room(const Step& step, std::uint64_t bytes);
   [[nodiscard]] bool must_roll(const Step& step, std::uint64_t bytes) const;

@@ -11,6 +11,9 @@
 namespace weir::storage {
 namespace {
 
+/// Stands where LMDB's pages have their number, which is never as high.
+constexpr std::string_view kJournalMark = "WJOURNAL";
+
 constexpr std::size_t kHardStateSize = 40;
 constexpr std::size_t kIdentityFixedSize = 26;
 constexpr std::size_t kSegmentListFixedSize = 24;
@@ -211,6 +214,21 @@ std::uint64_t write_chunk(std::span<char> out, const ChunkHeader& header, std::s
   store(out.data() + 56, header.last_term.value);
   store(out.data() + 64, header.previous_checksum);
   return seal(out, Magic::chunk);
+}
+
+std::size_t bytes_in_pages(std::size_t chunk_size, std::size_t page_size) {
+  return (kChunkPlaceInPage + chunk_size + page_size - 1) / page_size * page_size;
+}
+
+std::string journal_pages(std::string_view chunk, std::size_t page_size) {
+  std::string pages(bytes_in_pages(chunk.size(), page_size), '\0');
+  kJournalMark.copy(pages.data(), kJournalMark.size());
+  chunk.copy(pages.data() + kChunkPlaceInPage, chunk.size());
+  return pages;
+}
+
+bool is_journal_page(std::string_view page) {
+  return page.starts_with(kJournalMark);
 }
 
 std::string hollow_record(raft::Term term) {

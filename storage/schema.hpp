@@ -119,6 +119,14 @@ inline constexpr std::size_t kEntryDataBytesMax = std::size_t{16} << 20U;
 std::uint64_t write_chunk(std::span<char> out, const ChunkHeader& header, std::string_view kept,
                           std::span<const raft::Entry* const> entries);
 
+/// A chunk begins this far into its first page, behind LMDB's header or the journal's mark.
+inline constexpr std::size_t kChunkPlaceInPage = 16;
+/// What a chunk takes in the file, in the tree as in the journal.
+[[nodiscard]] std::size_t bytes_in_pages(std::size_t chunk_size, std::size_t page_size);
+/// The pages that hold a chunk in the journal.
+[[nodiscard]] std::string journal_pages(std::string_view chunk, std::size_t page_size);
+[[nodiscard]] bool is_journal_page(std::string_view page);
+
 /// The record of a hollow entry, as it stands in a chunk's body.
 [[nodiscard]] std::string hollow_record(raft::Term term);
 

@@ -51,7 +51,7 @@ std::vector<LogFile> log_files(const Segments& segments) {
 }
 
 std::uint64_t log_bytes(const Segments& segments) {
-  std::uint64_t bytes = 0;
+  std::uint64_t bytes = segments.back()->journal->record_bytes();
   for (const auto& segment : segments) { bytes += segment->env.used_bytes(); }
   return bytes;
 }

@@ -9,6 +9,7 @@
 
 #include "raft/types.hpp"
 #include "storage/env.hpp"
+#include "storage/journal.hpp"
 #include "storage/log_store.hpp"
 #include "storage/schema.hpp"
 
@@ -19,6 +20,7 @@ struct Segment {
   SegmentRecord record;
   SegmentHead head;  ///< as it was when the segment was created or opened
   Env env;
+  std::unique_ptr<Journal> journal = std::make_unique<Journal>();  ///< empty once the segment has rolled
 };
 /// All files of the log in the order of their indexes; at least one. The last one is in use, the others have rolled.
 using Segments = std::vector<std::shared_ptr<const Segment>>;

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "storage/file.hpp"
+#include "storage/row_format.hpp"
 
 namespace weir::storage {
 namespace {
@@ -20,7 +21,8 @@ constexpr std::uint32_t kChunkBytesMax = std::uint32_t{64} << 20U;
 /// Where a chunk may begin, according to its header. Nothing of it is verified yet.
 struct Candidate {
   ChunkClaim claim;
-  std::uint64_t offset = 0;
+  std::uint64_t page = 0;  ///< the offset of its first page
+  bool is_in_journal = false;
 };
 
 class Scan {
@@ -34,9 +36,10 @@ class Scan {
       block.resize(std::min<std::uint64_t>(kBlockBytes, size_ - begin));
       if (auto got = file_.read_at(begin, block); !got) { return std::unexpected(std::move(got.error())); }
       for (std::size_t page = 0; page < block.size(); page += kScanPageSize) {
-        const auto claim = claim_at(std::string_view(block).substr(page));
-        if (claim && claim->segment_id == segment_id && claim->sequence > sequence) {
-          found.push_back({*claim, begin + page + kValueOffset});
+        const std::string_view bytes = std::string_view(block).substr(page);
+        const auto claim = claim_at(bytes);
+        if (claim && claim->segment_id == segment_id && claim->sequence > sequence && claim->size <= kChunkBytesMax) {
+          found.push_back({*claim, begin + page, is_journal_page(bytes)});
         }
       }
     }
@@ -45,20 +48,19 @@ class Scan {
 
   /// Reads the candidate's bytes, as far as the file has them.
   std::expected<std::string, Error> value(const Candidate& candidate) const {
-    std::string bytes(std::min<std::uint64_t>(candidate.claim.size, size_ - candidate.offset), '\0');
-    if (auto got = file_.read_at(candidate.offset, bytes); !got) { return std::unexpected(std::move(got.error())); }
+    const std::uint64_t offset = candidate.page + kChunkPlaceInPage;
+    std::string bytes(std::min<std::uint64_t>(candidate.claim.size, size_ - offset), '\0');
+    if (auto got = file_.read_at(offset, bytes); !got) { return std::unexpected(std::move(got.error())); }
     return bytes;
   }
 
  private:
-  // LMDB's pages have 4 KiB, or a multiple of it. With larger pages, no chunk begins at the additional places. A value
-  // in pages of its own begins after the page's header.
+  // LMDB's pages have 4 KiB, or a multiple of it. With larger pages, no chunk begins at the additional places.
   static constexpr std::size_t kScanPageSize = 4096;
-  static constexpr std::size_t kValueOffset = 16;
 
   static std::optional<ChunkClaim> claim_at(std::string_view page) {
-    if (page.size() < kValueOffset + kChunkHeaderSize) { return std::nullopt; }
-    return claim_of_chunk(page.substr(kValueOffset, kChunkHeaderSize));
+    if (page.size() < kChunkPlaceInPage + kChunkHeaderSize) { return std::nullopt; }
+    return claim_of_chunk(page.substr(kChunkPlaceInPage, kChunkHeaderSize));
   }
 
   const File& file_;
@@ -77,6 +79,20 @@ std::vector<raft::Entry> entries_of(const ChunkView& chunk) {
   return entries;
 }
 
+// A chunk goes into the journal only when all before it are durable. So if one is missing there, no crash explains it.
+std::expected<void, Error> expect_none_after(const Scan& scan, const std::vector<Candidate>& candidates,
+                                             std::uint64_t sequence, raft::Index last_index) {
+  for (const Candidate& candidate : candidates) {
+    if (!candidate.is_in_journal || candidate.claim.sequence <= sequence) { continue; }
+    const auto value = scan.value(candidate);
+    if (!value) { return std::unexpected(value.error()); }
+    if (!ChunkView::verify(*value)) { continue; }
+    return damaged("entry " + std::to_string(last_index.next().value) + " is missing, but entry " +
+                   std::to_string(candidate.claim.first_index.value) + " is in the journal");
+  }
+  return {};
+}
+
 std::expected<std::vector<LostChunk>, Error> find(const Scan& scan, std::uint64_t segment_id, ChainEnd chain,
                                                   raft::Index last_index) {
   auto candidates = scan.candidates(segment_id, chain.sequence);
@@ -87,7 +103,7 @@ std::expected<std::vector<LostChunk>, Error> find(const Scan& scan, std::uint64_
     for (const Candidate& candidate : *candidates) {
       const ChunkClaim& claim = candidate.claim;
       if (claim.sequence != chain.sequence + 1 || claim.previous_checksum != chain.checksum ||
-          claim.first_index != last_index.next() || claim.size > kChunkBytesMax) {
+          claim.first_index != last_index.next()) {
         continue;
       }
       auto value = scan.value(candidate);
@@ -95,12 +111,15 @@ std::expected<std::vector<LostChunk>, Error> find(const Scan& scan, std::uint64_
       const auto chunk = ChunkView::verify(*value);
       // The chunk did not reach the disk completely, so it was never acknowledged.
       if (!chunk) { continue; }
-      lost.push_back({claim.first_index, entries_of(*chunk)});
+      lost.push_back({claim.first_index, entries_of(*chunk), candidate.page, claim.size});
       chain = chunk->chain_end();
       last_index = chunk->last_index();
       found = true;
       break;
     }
+  }
+  if (auto whole = expect_none_after(scan, *candidates, chain.sequence, last_index); !whole) {
+    return std::unexpected(std::move(whole.error()));
   }
   return lost;
 }

@@ -49,6 +49,12 @@ class FakeStore final : public storage::LogStore {
     record(call);
     return take_failure();
   }
+  /// Not among the calls, because any test may pause.
+  [[nodiscard]] Result tidy_up() override {
+    ++tidied;
+    if (cannot_tidy) { return std::unexpected(storage::Error{storage::Errc::io, "cannot tidy up"}); }
+    return {};
+  }
   [[nodiscard]] Result drop_before(raft::Index index) override {
     record("drop " + std::to_string(index.value));
     return take_failure();
@@ -125,6 +131,8 @@ class FakeStore final : public storage::LogStore {
     failure_ = std::move(error);
   }
 
+  std::atomic<int> tidied = 0;
+  std::atomic<bool> cannot_tidy = false;
   std::atomic<bool> slow = false;
   std::counting_semaphore<1000> saving{0};
   std::counting_semaphore<1000> save_gate{0};
@@ -183,6 +191,15 @@ TEST_F(DiskThreadTest, WhatWaitsForTheDiskSharesOneAppend) {
   run_until([this] { return done_.size() == 5; });
   EXPECT_EQ(done_, (std::vector<std::string>{"1", "2", "3", "4", "5"}));
   EXPECT_EQ(store_.calls(), (std::vector<std::string>{"append 1", "append 2 3 4 5"}));
+}
+
+TEST_F(DiskThreadTest, InAPauseTheStoreTidiesUpAndTheNextWriteLearnsOfAFailure) {
+  store_.cannot_tidy = true;
+  run_until([this] { return store_.tidied > 0; });
+  write(1);
+  run_until([this] { return !done_.empty(); });
+  EXPECT_EQ(done_.front(), "1 failed: cannot tidy up");
+  EXPECT_TRUE(store_.calls().empty());
 }
 
 TEST_F(DiskThreadTest, AWriteKeepsItsPartsAndItsPlace) {

@@ -185,6 +185,21 @@ class Upgrade(unittest.TestCase):
 
             self.under_writes(cluster, steps)
 
+    def test_the_release_finds_what_a_killed_node_had_in_its_journal(self):
+        with Cluster(1, start=False) as cluster:
+            (broker,) = cluster
+            broker.extra = ["--hold-level", "1"]
+            cluster.start_all()
+            for number in range(30):
+                self.assertEqual(self.publish_order(cluster, number).status, 201)
+            broker.kill()
+            broker.weir, broker.extra = released(), []
+            broker.start()
+            for number in range(30):
+                self.assertEqual(self.publish_order(cluster, number).status, 200, "it is stored already")
+            segments = list(broker.data.glob("gen-*/segment-*.mdb"))
+            self.assertEqual(len(segments), 2, "it restores chunks into a new file")
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -47,6 +47,7 @@ struct Leader {
 enum class Mix : std::uint8_t {
   usual = 1,     ///< mostly what Raft writes
   rewrites = 2,  ///< every other step a file is written anew
+  small = 3,     ///< long runs of small appends, which go into the journal
 };
 
 struct Kind {
@@ -276,19 +277,45 @@ class PowerCut : public testing::TestWithParam<Kind> {
     } else if (number % 6 == 4 && covered < last) {
       ASSERT_NO_FATAL_FAILURE(save_next(store, step));
     } else {
-      ASSERT_NO_FATAL_FAILURE(grow(store, step));
+      ASSERT_NO_FATAL_FAILURE(grow(store, step, 2 + below(3), 20'000 + below(30'000)));
     }
   }
 
-  void grow(LmdbLogStore& store, Step& step) {
-    step.state_after = hard_state(std::max<std::uint64_t>(step.state_before.current_term.value, 1) + below(2));
+  // By one entry and `more`.
+  void grow(LmdbLogStore& store, Step& step, std::uint64_t more, std::size_t size) {
+    const std::uint64_t term = step.state_before.current_term.value;
+    if (term == 0 || below(GetParam().mix == Mix::small ? 10 : 2) == 0) { step.state_after = hard_state(term + 1); }
     const std::uint64_t from = step.before.size() + 1;
-    step.entries = entries(from, from + 2 + below(3), step.state_after.current_term.value, 20'000 + below(30'000));
+    step.entries = entries(from, from + more, step.state_after.current_term.value, size);
     step.write.truncate_from = Index{from};
     step.write.hard_state = step.state_after;
     LogWrite write{.hard_state = step.state_after, .truncate_from = {}, .entries = step.entries};
     const auto done = append_one(store, write);
     ASSERT_TRUE(done.has_value()) << done.error().text;
+  }
+
+  void write_next(LmdbLogStore& store, Step& step) {
+    const Index floor =
+        std::max(step.first_before, step.checkpoints_before.empty() ? Index{1} : step.checkpoints_before.back().next());
+    Step written = next_step(step.before, step.state_before, floor);
+    step.write = written.write;
+    step.entries = std::move(written.entries);
+    step.state_after = written.state_after;
+    LogWrite write = step.write;
+    write.entries = step.entries;
+    const auto done = append_one(store, write);
+    ASSERT_TRUE(done.has_value()) << done.error().text;
+  }
+
+  // Between the runs comes anything that must find the journal's entries in the tree.
+  void make_small_step(LmdbLogStore& store, Step& step, std::uint64_t number) {
+    if (below(10) == 0) {
+      ASSERT_NO_FATAL_FAILURE(write_next(store, step));
+    } else if (number % 70 == 69) {
+      ASSERT_TRUE((below(2) == 0 ? store.roll() : store.tidy_up()).has_value());
+    } else {
+      ASSERT_NO_FATAL_FAILURE(grow(store, step, below(3), below(4) == 0 ? below(4'000) : below(200)));
+    }
   }
 
   // Mostly what Raft writes; now and then a checkpoint, the front that goes, a snapshot that takes the place of all.
@@ -307,26 +334,21 @@ class PowerCut : public testing::TestWithParam<Kind> {
                (step.checkpoints_before.empty() || step.checkpoints_before.back() < Index{step.before.size()})) {
       ASSERT_NO_FATAL_FAILURE(save_next(store, step));
     } else {
-      const Index floor = std::max(step.first_before,
-                                   step.checkpoints_before.empty() ? Index{1} : step.checkpoints_before.back().next());
-      Step written = next_step(step.before, step.state_before, floor);
-      step.write = written.write;
-      step.entries = std::move(written.entries);
-      step.state_after = written.state_after;
-      LogWrite write = step.write;
-      write.entries = step.entries;
-      const auto done = append_one(store, write);
-      ASSERT_TRUE(done.has_value()) << done.error().text;
+      ASSERT_NO_FATAL_FAILURE(write_next(store, step));
     }
   }
 
   std::vector<Step> run_steps(LmdbLogStore& store, DiskRecorder& recorder) {
-    constexpr std::uint64_t kSteps = 120;
+    const std::uint64_t count = GetParam().mix == Mix::small ? 300 : 120;
     std::vector<Step> steps;
     Step next;
-    for (std::uint64_t number = 0; number < kSteps; ++number) {
+    for (std::uint64_t number = 0; number < count; ++number) {
       next.write.truncate_from = Index{next.before.size() + 1};
-      GetParam().mix == Mix::usual ? make_step(store, next, number) : make_rewriting_step(store, next, number);
+      if (GetParam().mix == Mix::small) {
+        make_small_step(store, next, number);
+      } else {
+        GetParam().mix == Mix::usual ? make_step(store, next, number) : make_rewriting_step(store, next, number);
+      }
       if (testing::Test::HasFatalFailure()) { return steps; }
       next.first_after = store.first_index();
       steps.push_back(next);
@@ -378,6 +400,10 @@ TEST_P(PowerCut, FAULTS27_FAULTS46_NothingAcknowledgedIsLostAtAnyMoment) {
     EXPECT_GE(rewrites_, 10U);
     return;
   }
+  if (GetParam().mix == Mix::small) {
+    EXPECT_GE(std::ranges::count_if(ops, [](const DiskOp& op) { return is_journal_page(op.bytes); }), 40);
+    return;
+  }
   EXPECT_GE(installs_, 2U);
   EXPECT_GT(restored_, GetParam().durability == Durability::one_flush ? images_ / 20 : 0);
 }
@@ -389,9 +415,11 @@ INSTANTIATE_TEST_SUITE_P(Kinds, PowerCut,
                          testing::Values(Kind{Durability::two_flushes, kSmall}, Kind{Durability::two_flushes, kLarge},
                                          Kind{Durability::one_flush, kSmall}, Kind{Durability::one_flush, kLarge},
                                          Kind{Durability::two_flushes, kMedium, Mix::rewrites},
-                                         Kind{Durability::one_flush, kMedium, Mix::rewrites}),
+                                         Kind{Durability::one_flush, kMedium, Mix::rewrites},
+                                         Kind{Durability::one_flush, 2 * kMedium, Mix::small}),
                          [](const auto& info) {
                            const bool one_flush = info.param.durability == Durability::one_flush;
+                           if (info.param.mix == Mix::small) { return std::string("OneFlushJournal"); }
                            if (info.param.mix == Mix::rewrites) {
                              return std::string(one_flush ? "OneFlush" : "TwoFlushes") + "FilesRewritten";
                            }
