@@ -3,7 +3,7 @@ add_library(weir_fuzz_targets STATIC targets.cpp access_targets.cpp http_targets
 weir_compile_in_groups(weir_fuzz_targets)
 target_link_libraries(weir_fuzz_targets PUBLIC weir_options weir_broker weir_tls weir_wire GTest::gtest)
 
-weir_test(fuzz_test SOURCES replay_test.cpp LIBS weir_fuzz_targets)
+weir_test(fuzz_test SOURCES replay_test.cpp LIBS weir_fuzz_targets COST 10)
 target_compile_definitions(fuzz_test PRIVATE WEIR_FUZZ_CORPUS="${CMAKE_CURRENT_SOURCE_DIR}/corpus")
 
 if(WEIR_FUZZ)
