@@ -55,6 +55,10 @@ class Crowded : public testing::Test {
   void go_on() {
     broker.on_core([this] { broker.disk().release(); });
   }
+  /// Until all its publishes are answered, the greedy client may still have more than its share.
+  void wait_for_greedy() {
+    for (const auto& client : waiting) { client->reply(); }
+  }
   /// The greedy client's next refusal, once it is one of several clients.
   Reply refusal_beside_others() {
     const auto deadline = std::chrono::steady_clock::now() + kPatience;
@@ -84,6 +88,7 @@ TEST_F(Crowded, Fault59AGreedyClientLeavesRoomForAModestOne) {
   EXPECT_FALSE(modest->has_input()) << "it waits for the log";
   go_on();
   EXPECT_EQ(modest->reply().status, 201U);
+  wait_for_greedy();
   EXPECT_EQ(ask(broker, "POST /v1/events/a", bearer("greedy"), "1").status, 201U);
 }
 
@@ -99,8 +104,10 @@ TEST_F(Crowded, AWebSocketIsRefusedByAFrameAndGoesOn) {
   EXPECT_EQ(refusal_beside_others().status, 429U);
   go_on();
   EXPECT_TRUE(modest.next_text().starts_with(R"({"op":"ack","rid":1,)"));
+  wait_for_greedy();
   socket.send_text(R"({"op":"pub","rid":2,"topic":"a","data":1})");
-  EXPECT_TRUE(socket.next_text().starts_with(R"({"op":"ack","rid":2,)"));
+  const std::string taken = socket.next_text();
+  EXPECT_TRUE(taken.starts_with(R"({"op":"ack","rid":2,)")) << taken;
 }
 
 TEST_F(Crowded, WhoeverComesBackTooEarlyWaits) {
