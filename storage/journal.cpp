@@ -12,7 +12,7 @@ namespace {
 
 /// Enough for 256 single events. Its entries always fit into one chunk.
 constexpr std::uint64_t kJournalBytesMax = kChunkBytesTarget;
-/// The end of a file must do without a journal: twice its size, so that its commit cannot reach it.
+/// A journal needs free space of twice its size: for itself and for its commit. So it is small in a small file.
 constexpr std::uint64_t kJournalsPerFile = 16;
 
 }  // namespace

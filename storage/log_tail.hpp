@@ -35,7 +35,7 @@ class LogTail {
 
   // --- the journal. Everything else that writes, and head_of_next(), requires that it was committed.
   /// Whether these entries, which come next, go into the journal. If not, it is committed. Call this once before each
-  /// write. `may_use`: false if they come with a truncation, or if the disk is short of space.
+  /// write. `may_use`: false if they come with a truncation, or if the disk's reserve is in use.
   [[nodiscard]] std::expected<bool, Error> choose_journal(Entries entries, bool may_use);
   /// Appends entries for which choose_journal() was true. They are durable on return.
   [[nodiscard]] std::expected<void, Error> append_to_journal(Entries entries);
