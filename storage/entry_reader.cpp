@@ -81,7 +81,7 @@ std::expected<ChunkView, Error> verify(const Row& row, const std::string& path, 
 
 // Adds the wanted entries of one segment.
 std::expected<void, Error> read_segment(const Segment& segment, Wanted& wanted, std::vector<raft::Entry>& entries) {
-  auto view = segment.journal->view(segment.env);
+  auto view = segment.journal->view(segment.env, wanted.last);
   if (!view) { return std::unexpected(std::move(view.error())); }
   auto cursor = view->tree.cursor();
   if (!cursor) { return std::unexpected(std::move(cursor.error())); }

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <optional>
+#include <span>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -95,9 +96,9 @@ void dump_record(raft::Index index, const RecordView& record, const LinePrinter&
         hex(record.checksum));
 }
 
-/// Prints nothing unless the log is whole: check_folder says what is wrong with it.
+/// Only the newest file can have any. Prints nothing unless it is whole: check_folder says what is wrong with it.
 void dump_lost_chunks(const std::string& generation, const StateRows& state, const LinePrinter& print) {
-  const auto log = recover_log(generation, state.segments, Seals::unused);
+  const auto log = recover_log(generation, std::span(state.segments).last(1), Seals::unused);
   if (!log) { return; }
   for (const LostChunk& chunk : log->lost) {
     print("  chunk  " + text_of(chunk.first_index) + ".." + text_of(chunk.entries.back().index) + "  not in the tree");

@@ -18,11 +18,12 @@ constexpr std::uint64_t kJournalsPerFile = 16;
 }  // namespace
 
 // The transaction begins under the lock. Otherwise the entries might have been committed and truncated by then.
-std::expected<Journal::View, Error> Journal::view(const Env& env) const {
+std::expected<Journal::View, Error> Journal::view(const Env& env, raft::Index last) const {
   const std::scoped_lock lock(mutex_);
   auto tree = ReadTxn::begin(env);
   if (!tree) { return std::unexpected(std::move(tree.error())); }
-  return View{.tree = *std::move(tree), .entries = entries_};
+  const auto end = std::ranges::upper_bound(entries_, last, {}, &raft::Entry::index);
+  return View{.tree = *std::move(tree), .entries = {entries_.begin(), end}};
 }
 
 std::uint64_t Journal::record_bytes() const {

@@ -25,12 +25,14 @@ class Journal {
     ReadTxn tree;
     std::vector<raft::Entry> entries;
   };
-  [[nodiscard]] std::expected<View, Error> view(const Env& env) const;
+  /// Leaves out the journal's entries after `last`.
+  [[nodiscard]] std::expected<View, Error> view(const Env& env, raft::Index last) const;
   /// What its entries will take in the tree.
   [[nodiscard]] std::uint64_t record_bytes() const;
 
   /// Finds its place in the file. Requires that it is closed. False: there is no room for a chunk of this size.
   [[nodiscard]] bool open(Env& env, std::size_t chunk_size);
+  [[nodiscard]] bool is_open() const { return size_ != 0; }
   /// Whether it is open and a chunk of this size fits.
   [[nodiscard]] bool has_room(const Env& env, std::size_t chunk_size) const;
   /// The chunk, which holds these entries, is durable on return. Requires has_room().

@@ -91,6 +91,10 @@ std::expected<bool, Error> LogTail::choose_journal(Entries entries, bool may_use
   return small_appends_ > kSmallAppendsBeforeJournal && journal.open(env(), size);
 }
 
+std::expected<void, Error> LogTail::append(Entries entries) {
+  return segment_->journal->is_open() && !entries.empty() ? append_to_journal(entries) : append_to_tree(entries);
+}
+
 std::expected<void, Error> LogTail::append_to_journal(Entries entries) {
   if (segment_->journal->entries().empty()) { checksum_before_journal_ = chain_.checksum; }
   std::string chunk(size_of_chunk(0, entries), '\0');
@@ -108,7 +112,7 @@ std::expected<void, Error> LogTail::commit_journal() {
     chain_ = {.sequence = chain_.sequence - 1, .checksum = checksum_before_journal_};
     last_index_ = first.prev();
     truncate_runs(term_runs_, first);
-    if (auto appended = append(pointers_to(journal.entries())); !appended) { return appended; }
+    if (auto appended = append_to_tree(pointers_to(journal.entries())); !appended) { return appended; }
     if (auto synced = env().sync(); !synced) { return synced; }
   }
   journal.close(env());
@@ -130,7 +134,7 @@ std::expected<void, Error> LogTail::restore(const std::vector<LostChunk>& lost) 
   return segment_->env.sync();
 }
 
-std::expected<void, Error> LogTail::append(Entries entries) {
+std::expected<void, Error> LogTail::append_to_tree(Entries entries) {
   while (!entries.empty()) {
     auto txn = WriteTxn::begin(segment_->env);
     if (!txn) { return std::unexpected(std::move(txn.error())); }

@@ -37,8 +37,9 @@ class LogTail {
   /// Whether these entries, which come next, go into the journal. If not, it is committed. Call this once before each
   /// write. `may_use`: false if they come with a truncation, or if the disk's reserve is in use.
   [[nodiscard]] std::expected<bool, Error> choose_journal(Entries entries, bool may_use);
-  /// Appends entries for which choose_journal() was true. They are durable on return.
-  [[nodiscard]] std::expected<void, Error> append_to_journal(Entries entries);
+  /// Appends the entries after last_index(), where choose_journal() has said. They are durable on return, as far as
+  /// Durability says.
+  [[nodiscard]] std::expected<void, Error> append(Entries entries);
   /// Puts the entries of the journal into the tree, as one chunk, and closes it.
   [[nodiscard]] std::expected<void, Error> commit_journal();
   /// The next small appends go into the tree, as after a large one.
@@ -47,8 +48,6 @@ class LogTail {
   // --- the tree
   /// Writes these chunks, which continue the log, as they were. They take one commit, which is flushed completely.
   [[nodiscard]] std::expected<void, Error> restore(const std::vector<LostChunk>& lost);
-  /// Appends the entries after last_index(). They are durable on return, as far as Durability says.
-  [[nodiscard]] std::expected<void, Error> append(Entries entries);
   /// Removes all entries from `from` on, and takes as many of `rest` as fit into the same commit. Requires that the
   /// segment in use begins at `from` or before.
   [[nodiscard]] std::expected<void, Error> truncate(raft::Index from, Entries& rest);
@@ -65,6 +64,8 @@ class LogTail {
  private:
   struct Kept;
   static Kept keep(const ChunkView& chunk, raft::Index up_to);
+  [[nodiscard]] std::expected<void, Error> append_to_journal(Entries entries);
+  [[nodiscard]] std::expected<void, Error> append_to_tree(Entries entries);
   /// Puts one chunk of `kept` and the first of `rest`, which it takes off.
   [[nodiscard]] std::expected<void, Error> put_chunk(WriteTxn& txn, const Kept& kept, Entries& rest);
   [[nodiscard]] std::size_t size_of_chunk(std::size_t kept_bytes, Entries entries) const;

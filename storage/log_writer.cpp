@@ -58,47 +58,35 @@ std::expected<void, Error> LogWriter::append(std::span<const LogWrite> writes, P
 }
 
 std::expected<void, Error> LogWriter::write(const Step& step, Piece piece) {
-  SegmentPtr fresh;
-  std::uint64_t taken = 0;
-  if (step.truncate_from || !step.entries.empty()) {
-    // A truncation may write a chunk's remaining entries again.
-    taken = record_bytes(step.entries) + (step.truncate_from ? kChunkBytesTarget : 0);
-    const bool may_use_journal = !step.truncate_from && !files_.segment_files()->is_reserve_needed();
-    const auto is_for_journal = tail_.choose_journal(step.entries, may_use_journal);
-    if (!is_for_journal) { return fail(is_for_journal.error()); }
-    if (*is_for_journal) { return write_to_journal(step, taken); }
-    const std::uint64_t bytes = taken + (taken / kChunkBytesTarget + 1) * kCommitBytes;
-    if (piece == Piece::first && must_give_way(step, bytes)) {
-      return in_file(tail_.env().path(), {Errc::disk_full, "events wait until disk space has been freed"});
-    }
-    auto room = make_room(step, bytes);
-    if (!room && room.error().code == Errc::disk_full && !brings_events(step.entries)) {
-      const SegmentFiles::ReserveUse use(files_.segment_files());
-      room = make_room(step, bytes);
-    }
-    // Nothing was written: once there is room, the same call can succeed.
-    if (!room && room.error().code == Errc::disk_full && piece == Piece::first) {
-      return std::unexpected(std::move(room.error()));
-    }
-    if (!room) { return fail(std::move(room.error())); }
-    fresh = *std::move(room);
-  }
-  if (auto written = write_to_disk(step, fresh); !written) { return fail(std::move(written.error())); }
+  // A truncation may write a chunk's remaining entries again.
+  const std::uint64_t taken = record_bytes(step.entries) + (step.truncate_from ? kChunkBytesTarget : 0);
+  const auto fresh = find_place(step, taken, piece);
+  if (!fresh) { return std::unexpected(fresh.error()); }
+  if (auto written = write_to_disk(step, *fresh); !written) { return fail(std::move(written.error())); }
   // A file that rolled has given back what it did not use.
   files_.segment_files()->took(taken);
   prepare_next();
   return {};
 }
 
-// The journal has its space, and so has its commit.
-std::expected<void, Error> LogWriter::write_to_journal(const Step& step, std::uint64_t bytes) {
-  if (step.hard_state) {
-    if (auto saved = state_.save(*step.hard_state); !saved) { return fail(std::move(saved.error())); }
+std::expected<LogWriter::SegmentPtr, Error> LogWriter::find_place(const Step& step, std::uint64_t taken, Piece piece) {
+  if (!step.truncate_from && step.entries.empty()) { return nullptr; }
+  const bool may_use_journal = !step.truncate_from && !files_.segment_files()->is_reserve_needed();
+  const auto is_for_journal = tail_.choose_journal(step.entries, may_use_journal);
+  if (!is_for_journal) { return fail(is_for_journal.error()); }
+  if (*is_for_journal) { return nullptr; }  // it has its space, and so has its commit
+  const std::uint64_t bytes = taken + (taken / kChunkBytesTarget + 1) * kCommitBytes;
+  if (piece == Piece::first && must_give_way(step, bytes)) {
+    return in_file(tail_.env().path(), {Errc::disk_full, "events wait until disk space has been freed"});
   }
-  if (auto written = tail_.append_to_journal(step.entries); !written) { return fail(std::move(written.error())); }
-  files_.segment_files()->took(bytes);
-  prepare_next();
-  return {};
+  auto room = make_room(step, bytes);
+  if (!room && room.error().code == Errc::disk_full && !brings_events(step.entries)) {
+    const SegmentFiles::ReserveUse use(files_.segment_files());
+    room = make_room(step, bytes);
+  }
+  // Nothing was written: once there is room, the same call can succeed.
+  if (room || (room.error().code == Errc::disk_full && piece == Piece::first)) { return room; }
+  return fail(std::move(room.error()));
 }
 
 std::expected<void, Error> LogWriter::tidy_up() {

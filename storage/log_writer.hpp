@@ -86,7 +86,9 @@ class LogWriter {
   };
 
   [[nodiscard]] Done write(const Step& step, Piece piece);
-  [[nodiscard]] Done write_to_journal(const Step& step, std::uint64_t bytes);
+  /// Finds the place for a step that takes `taken` bytes: a new segment, or the one in use (nullptr). Any error but
+  /// disk_full has ended writing.
+  [[nodiscard]] std::expected<SegmentPtr, Error> find_place(const Step& step, std::uint64_t taken, Piece piece);
   /// Finds room for `bytes`: in the segment in use (nullptr), or in a new one. disk_full: nothing was written.
   [[nodiscard]] std::expected<SegmentPtr, Error> make_room(const Step& step, std::uint64_t bytes);
   [[nodiscard]] bool must_roll(const Step& step, std::uint64_t bytes) const;

@@ -241,6 +241,36 @@ TEST_F(LmdbFaults, FAULTS43_TheMapsEndIsNeverReached) {
   EXPECT_EQ(read_all(**LmdbLogStore::open(options)), log);
 }
 
+TEST_F(LmdbFaults, FAULTS42_ADiskThatFillsBehindTheJournalLosesNothing) {
+  constexpr std::size_t kSize = 4500;
+  const TempFolder folder{Medium::memory};
+  const std::string data = folder / "data";
+  const auto store =
+      LmdbLogStore::open({.folder = data, .node_name = "n1", .durability = Durability::one_flush}).value();
+  std::vector<raft::Entry> log;
+  const auto append_next = [&] {
+    const raft::Entry next = entry(log.size() + 1, 1, kSize);
+    auto done = append_one(*store, {hard_state(1), std::nullopt, {&next, 1}});
+    if (done) { log.push_back(next); }
+    return done;
+  };
+  while (log.size() < 20) { ASSERT_TRUE(append_next().has_value()); }
+  {
+    const std::uint64_t file_bytes = std::filesystem::file_size(segment_file(data));
+    const FullDisk full(file_bytes);
+    while (log.size() * kSize < file_bytes && append_next()) {}
+    EXPECT_GT(log.size(), file_bytes / 8192) << "without the journal, each entry would take two pages";
+    const auto refused = append_next();
+    ASSERT_FALSE(refused.has_value());
+    EXPECT_EQ(refused.error().code, Errc::disk_full) << refused.error().text;
+    EXPECT_EQ(read_all(*store), log);
+  }
+  for (int more = 0; more < 20; ++more) { ASSERT_TRUE(append_next().has_value()); }
+  store->wait_for_background();
+  std::filesystem::copy(data, folder / "killed", std::filesystem::copy_options::recursive);
+  EXPECT_EQ(read_all(*must_open(folder / "killed")), log);
+}
+
 TEST_F(LmdbFaults, FAULTS47_AShortWriteIsNoCommit) {
   auto store = must_open(data_);
   ASSERT_TRUE(append_one(*store, {hard_state(1), std::nullopt, entries(1, 3, 1)}).has_value());
