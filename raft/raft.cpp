@@ -48,9 +48,11 @@ void Raft::tick() {
   ++ticks_;
   ++election_elapsed_;
   expire_forwarded_reads();
+  // The only voter has no leader to wait for when it starts.
+  const bool starts_alone = ticks_ == 1 && decides_alone();
   if (role_ == Role::leader) {
     tick_leader();
-  } else if (election_elapsed_ >= election_timeout_) {
+  } else if (election_elapsed_ >= election_timeout_ || starts_alone) {
     campaign(VoteKind::pre_vote);
   }
 }

@@ -17,6 +17,15 @@ RequestVoteReply pre_vote(VoteAnswer answer) {
   return {.kind = VoteKind::pre_vote, .answer = answer};
 }
 
+TEST(Start, OnlyTheOnlyVoterStandsWithItsFirstTick) {
+  Solo alone({.size = 1});
+  alone.raft.tick();
+  EXPECT_EQ(alone.raft.role(), Role::leader);
+  Solo one_of_two({.size = 2});
+  one_of_two.raft.tick();
+  EXPECT_EQ(one_of_two.raft.role(), Role::follower);
+}
+
 TEST(PreVote, RaisesNoTermAndRecordsNoVote) {
   Solo node({.log = {1}});
   const Output output = node.time_out();
