@@ -147,10 +147,10 @@ class Shard {
     return static_cast<std::size_t>(std::uint64_t{fingerprint} * homes_ >> 32U);
   }
   /// The first line with a free slot. An id that returns again and again fills one line after the other. More homes
-  /// would not help if its own is one of the last, so the table gets more lines behind them.
+  /// would not help if its own is one of the last, so the table gets more lines behind them. The last line stays empty.
   std::size_t room_from(std::size_t at, std::uint32_t fingerprint) {
     for (; at < lines_.size() && lines_[at].is_full(); ++at) { lines_[at].pass(fingerprint); }
-    if (at == lines_.size()) { lines_.emplace_back(); }
+    if (at + 1 == lines_.size()) { lines_.emplace_back(); }
     return at;
   }
   void rebuild() {
@@ -195,12 +195,30 @@ class Shard {
   std::size_t size_ = 0;
 };
 
-/// Ids that are looked up together.
+/// Ids that are looked up or inserted together.
 struct Batch {
   static constexpr std::size_t kSizeMax = 32;
   std::span<const storage::IdKey> keys;
   std::array<const Line*, kSizeMax> lines{};  ///< at which the look-ups begin
 };
+
+/// An id whose line is full goes into one of the next, sometimes many lines on. This has them fetched, for all ids of
+/// the batch in step, so that they wait for memory together. It uses up Batch::lines.
+void fetch_room(Batch& batch) {
+  for (std::size_t count = batch.keys.size(); count > 0;) {
+    std::size_t full = 0;
+    for (std::size_t i = 0; i < count; ++i) {
+      const Line* const line = batch.lines[i];
+      batch.lines[full] = line + 1;
+      full += static_cast<std::size_t>(line->is_full());  // without a branch, as in Line::holds
+    }
+    for (std::size_t i = 0; i < full; ++i) {
+      storage::prefetch_line(batch.lines[i]);
+      storage::prefetch_line(batch.lines[i] + 1);
+    }
+    count = full;
+  }
+}
 
 }  // namespace
 
@@ -234,22 +252,12 @@ struct DedupIndex::Table {
     return found;
   }
 
-  /// Has the line fetched at which a look-up begins.
-  void fetch(storage::IdKey key) const { storage::prefetch_line(first_line(key)); }
-  /// Requires that this line has arrived. If it is full, an id goes into one of the next.
-  void fetch_room(storage::IdKey key) const {
-    const Line* line = first_line(key);
-    const auto next = static_cast<std::ptrdiff_t>(line->is_full());
-    storage::prefetch_line(line + next);
-    storage::prefetch_line(line + 2 * next);
-  }
-  /// Begins with the first of these ids. Has the memory fetched that candidates() will read.
+  /// Begins with the first of these ids, and has their first lines fetched. The loop that asks for them does nothing
+  /// else: each request has to find its page first, and the processor does so only for instructions that are close.
   void fetch(std::span<const storage::IdKey> keys, Batch& batch) const {
     batch.keys = keys.first(std::min(Batch::kSizeMax, keys.size()));
-    for (std::size_t i = 0; i < batch.keys.size(); ++i) {
-      batch.lines[i] = first_line(keys[i]);
-      storage::prefetch_line(batch.lines[i]);
-    }
+    for (std::size_t i = 0; i < batch.keys.size(); ++i) { batch.lines[i] = first_line(keys[i]); }
+    for (std::size_t i = 0; i < batch.keys.size(); ++i) { storage::prefetch_line(batch.lines[i]); }
   }
   /// A bit for each id of the batch.
   [[nodiscard]] std::uint32_t candidates(const Batch& batch) const {
@@ -298,14 +306,19 @@ void DedupIndex::insert(storage::IdHash hash, storage::IdPlace place) {
   ++table_->additions;
 }
 
-// Memory is asked twice before an id has its turn: for the line where it belongs, and for the one where there is room.
 void DedupIndex::insert(std::span<const Id> ids) {
-  constexpr std::size_t kAhead = 16;
-  for (const Id& id : ids.first(std::min(ids.size(), 2 * kAhead))) { table_->fetch(key_of(id.hash)); }
-  for (std::size_t i = 0; i < ids.size(); ++i) {
-    if (i + 2 * kAhead < ids.size()) { table_->fetch(key_of(ids[i + 2 * kAhead].hash)); }
-    if (i + kAhead < ids.size()) { table_->fetch_room(key_of(ids[i + kAhead].hash)); }
-    insert(ids[i].hash, ids[i].place);
+  std::array<storage::IdKey, Batch::kSizeMax> keys;
+  Batch batch;
+  table_->size += ids.size();
+  table_->additions += ids.size();
+  for (; !ids.empty(); ids = ids.subspan(batch.keys.size())) {
+    const std::size_t count = std::min(ids.size(), keys.size());
+    for (std::size_t i = 0; i < count; ++i) { keys[i] = key_of(ids[i].hash); }
+    table_->fetch(std::span(keys).first(count), batch);
+    fetch_room(batch);
+    for (std::size_t i = 0; i < count; ++i) {
+      table_->shards[Table::shard_of(keys[i])].insert(Table::fingerprint_of(keys[i]), table_->pack(ids[i].place));
+    }
   }
 }
 

@@ -16,26 +16,23 @@ storage::IdHash hash_of_batch(std::string_view key) {
 
 // --- additions
 
-void KnownIds::add(storage::IdHash hash, storage::IdPlace place, DeltaWriter& delta) {
-  DedupIndex::Id& id = added_.emplace_back();
-  id.hash = hash;
-  id.place = place;
-  delta.add(hash, place, DeltaWriter::Kind::event);
-}
-
-void KnownIds::update_index() {
+void KnownIds::update_index(DeltaWriter& delta) {
+  if (added_.empty()) { return; }
+  delta.add(added_, DeltaWriter::Kind::event);
   index_.insert(added_);
   added_.clear();
 }
 
 void KnownIds::add_claim(storage::IdHash hash, storage::IdPlace place, DeltaWriter& delta) {
   index_.insert(hash, place);
-  delta.add(hash, place, DeltaWriter::Kind::claim);
+  const DedupIndex::Id id{.hash = hash, .place = place};
+  delta.add({&id, 1}, DeltaWriter::Kind::claim);
   note_claims(place.log_index);
 }
 
 void KnownIds::add_forever(TopicId topic, storage::IdHash hash, const EventId& id, const ForeverRow& row,
                            DeltaWriter& delta) {
+  update_index(delta);  // so that the order in a delta does not depend on the steps in which an entry was applied
   forever_.add(topic, hash, id, row);
   delta.add(topic, id, row);
 }

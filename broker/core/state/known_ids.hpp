@@ -36,10 +36,10 @@ class KnownIds {
   [[nodiscard]] const ForeverIds& forever() const { return forever_; }
 
   // --- additions, which go into `delta` too
-  /// The id of an event, or the key of a batch. index() has it only after update_index(), because many ids are inserted
-  /// faster together than one by one.
-  void add(storage::IdHash hash, storage::IdPlace place, DeltaWriter& delta);
-  void update_index();
+  /// The id of an event, or the key of a batch. index() and `delta` have it only after update_index(), because many ids
+  /// are added faster together than one by one.
+  void add(storage::IdHash hash, storage::IdPlace place) { added_.push_back({.hash = hash, .place = place}); }
+  void update_index(DeltaWriter& delta);
   void add_claim(storage::IdHash hash, storage::IdPlace place, DeltaWriter& delta);
   /// Requires that forever() has room for it and does not have it yet.
   void add_forever(TopicId topic, storage::IdHash hash, const EventId& id, const ForeverRow& row, DeltaWriter& delta);

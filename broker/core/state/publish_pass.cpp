@@ -1,6 +1,7 @@
 #include "broker/core/state/publish_pass.hpp"
 
 #include <algorithm>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -35,7 +36,7 @@ bool PublishPass::go_on(std::size_t looks) {
     applied_.outcomes.push_back(*std::move(outcome));
     stage_ = Stage::begin;
   }
-  ids_.update_index();
+  ids_.update_index(delta_);
   return applied_.outcomes.size() == events_.request_count() && finish();
 }
 
@@ -68,9 +69,8 @@ void PublishPass::begin_request() {
   current_.next = 0;
   current_.batch = find_batch();
   current_.siblings.begin(current_.request.event_count);
-  current_.findings.clear();
-  current_.findings.reserve(current_.request.event_count);
-  current_.is_repeat = true;
+  current_.repeats.clear();
+  current_.next_repeat = 0;
   current_.forever_bytes = 0;
   current_.without_room.reset();
   stage_ = current_.batch ? Stage::recall : Stage::check;
@@ -87,31 +87,29 @@ std::expected<bool, wire::Refused> PublishPass::check_ids() {
     if (!may_look()) { return false; }
     const std::uint32_t ordinal = current_.request.first_event + current_.next;
     if (!may_be_in_log_[ordinal] && !has_ids_in_memory) {
-      note_finding(ordinal, {});
+      count_forever(ordinal);
       continue;
     }
     auto finding = check_id(ordinal);
     if (!finding) { return std::unexpected(std::move(finding.error())); }
-    note_finding(ordinal, *finding);
+    if (finding->kind == Finding::Kind::fresh) {
+      count_forever(ordinal);
+    } else {
+      current_.repeats.push_back({.ordinal = ordinal, .finding = *finding});
+    }
   }
   current_.next = 0;
   return true;
 }
 
-void PublishPass::note_finding(std::uint32_t ordinal, const Finding& finding) {
-  current_.findings.push_back(finding);
-  if (finding.kind != Finding::Kind::fresh) { return; }
-  current_.is_repeat = false;
-  count_forever(ordinal);
-}
-
 /// A repeat is recognised before anything else is checked. If all its events are stored, the request was accepted
 /// before.
 std::optional<wire::Refused> PublishPass::check_rest() const {
-  if (!current_.is_repeat) {
+  const bool is_repeat = current_.repeats.size() == current_.request.event_count;
+  if (!is_repeat) {
     if (auto refused = check_expectations()) { return refused; }
   }
-  if (auto refused = check_commits(current_.is_repeat ? Groups::With::nothing_new : Groups::With::new_events)) {
+  if (auto refused = check_commits(is_repeat ? Groups::With::nothing_new : Groups::With::new_events)) {
     return refused;
   }
   return current_.without_room ? std::optional(ids_.no_room_forever(*current_.without_room)) : std::nullopt;
@@ -120,7 +118,7 @@ std::optional<wire::Refused> PublishPass::check_rest() const {
 std::optional<IdMatch> PublishPass::find_id(std::uint32_t ordinal) {
   const std::string_view topic = events_.topics()[events_.topic_number(ordinal)];
   if (!may_be_in_log_[ordinal]) { return search_.match_in_memory(hashes_[ordinal], topic, id_of(ordinal)); }
-  ids_.update_index();
+  ids_.update_index(delta_);
   return search_.match(hashes_[ordinal], topic, id_of(ordinal), past_);
 }
 
@@ -237,12 +235,14 @@ std::optional<wire::Outcome> PublishPass::store() {
   for (; current_.next < current_.request.event_count; ++current_.next) {
     if (!may_look()) { return std::nullopt; }
     const std::uint32_t ordinal = current_.request.first_event + current_.next;
-    const Finding& finding = current_.findings[current_.next];
-    if (finding.kind == Finding::Kind::fresh) {
+    const auto repeats = std::span(current_.repeats).subspan(current_.next_repeat);
+    if (repeats.empty() || repeats.front().ordinal != ordinal) {
       store_event(ordinal);
       ++applied_.stored;
       continue;
     }
+    const Finding& finding = repeats.front().finding;
+    ++current_.next_repeat;
     skipped_.push_back(ordinal);
     ++applied_.duplicates;
     results_[ordinal] = finding.kind == Finding::Kind::duplicate ? finding.original : results_[finding.sibling];
@@ -261,6 +261,8 @@ void PublishPass::store_event(std::uint32_t ordinal) {
     part.topic = topics_.find_or_create(events_.topics()[number]);
     part.first_offset = topics_.events().next_offset(part.topic);
     topics_.make_room(part.topic);
+    part.remembers_ids = topics_.remembers_ids(events_.topics()[number]);
+    part.remembers_forever = topics_[part.topic].settings.dedup_ms.kind == wire::Setting::Kind::forever;
   }
   results_[ordinal] = {.offset = part.first_offset + part.count,
                        .position = state_.last_position() + 1 + stored_,
@@ -269,15 +271,12 @@ void PublishPass::store_event(std::uint32_t ordinal) {
   ++part.count;
   part.bytes += static_cast<std::uint32_t>(events_.body_size(ordinal));
   part.last = stored_++;
-  if (!events_.id(ordinal).empty() && topics_.remembers_ids(events_.topics()[number])) {
-    remember(ordinal, part.topic);
-  }
+  if (!part.remembers_ids || events_.id(ordinal).empty()) { return; }
+  ids_.add(hashes_[ordinal], {.log_index = entry_->index, .ordinal = ordinal});
+  if (part.remembers_forever) { remember_forever(ordinal, part.topic); }
 }
 
-void PublishPass::remember(std::uint32_t ordinal, TopicId topic) {
-  const storage::IdPlace place{.log_index = entry_->index, .ordinal = ordinal};
-  ids_.add(hashes_[ordinal], place, delta_);
-  if (topics_[topic].settings.dedup_ms.kind != wire::Setting::Kind::forever) { return; }
+void PublishPass::remember_forever(std::uint32_t ordinal, TopicId topic) {
   ids_.add_forever(topic, hashes_[ordinal], id_of(ordinal),
                    {.log_index = entry_->index,
                     .offset = results_[ordinal].offset,

@@ -50,6 +50,11 @@ class PublishPass {
     wire::EventResult original;  ///< the stored event, if this is a duplicate
     std::uint32_t sibling = 0;   ///< ordinal of an earlier event of the same request
   };
+  /// An event that is not fresh. Nearly all are, and nothing is noted about those.
+  struct Repeat {
+    std::uint32_t ordinal = 0;
+    Finding finding;
+  };
   /// The events of one topic that the entry stores.
   struct Part {
     TopicId topic;
@@ -57,6 +62,8 @@ class PublishPass {
     std::uint32_t count = 0;  ///< 0 = it stores none, and nothing else is set
     std::uint32_t bytes = 0;
     std::uint32_t last = 0;  ///< the last event's number among all events that the entry stored
+    bool remembers_ids = false;
+    bool remembers_forever = false;
   };
 
   /// The request that is being decided.
@@ -65,8 +72,8 @@ class PublishPass {
     std::uint32_t next = 0;        ///< its event that is looked at next
     std::optional<IdMatch> batch;  ///< stored before under the same key
     SiblingIds siblings;
-    std::vector<Finding> findings;
-    bool is_repeat = true;  ///< none of its events is new
+    std::vector<Repeat> repeats;  ///< by ascending ordinal
+    std::size_t next_repeat = 0;  ///< the first of them that store() has not passed
     std::size_t forever_bytes = 0;
     /// The first topic for whose ids there is no room.
     std::optional<std::string_view> without_room;
@@ -83,7 +90,6 @@ class PublishPass {
   /// Finds out what the ids say about each event. The error is the refusal.
   std::expected<bool, wire::Refused> check_ids();
   std::expected<Finding, wire::Refused> check_id(std::uint32_t ordinal);
-  void note_finding(std::uint32_t ordinal, const Finding& finding);
   /// What has had the id of this event before: in an earlier entry, or in an earlier request of this one.
   [[nodiscard]] std::optional<IdMatch> find_id(std::uint32_t ordinal);
   [[nodiscard]] bool is_same_id(std::uint32_t ordinal, std::uint32_t other) const;
@@ -101,8 +107,8 @@ class PublishPass {
   [[nodiscard]] EventId id_of(std::uint32_t ordinal) const;
   [[nodiscard]] Offset next_offset(std::string_view topic) const;
   void store_event(std::uint32_t ordinal);
-  /// Remembers the id of an event that was just stored.
-  void remember(std::uint32_t ordinal, TopicId topic);
+  /// Gives the id of an event that was just stored a row that outlives it.
+  void remember_forever(std::uint32_t ordinal, TopicId topic);
   void skip_request();
 
   // --- the entry

@@ -66,8 +66,8 @@ std::optional<wire::Refused> PublishPass::check_commits(Groups::With with) const
 void PublishPass::remember_key() {
   if (!is_batch_ || current_.request.request_id.empty()) { return; }
   const auto number = static_cast<std::uint32_t>(applied_.outcomes.size());
-  ids_.add(hash_of_batch(current_.request.request_id), {.log_index = entry_->index, .ordinal = number}, delta_);
-  ids_.update_index();  // the next request may have the same key
+  ids_.add(hash_of_batch(current_.request.request_id), {.log_index = entry_->index, .ordinal = number});
+  ids_.update_index(delta_);  // the next request may have the same key
 }
 
 void PublishPass::commit() {

@@ -59,7 +59,18 @@ void DeltaWriter::add(const EntryRow& row) {
   }
 }
 
-void DeltaWriter::add(storage::IdHash hash, storage::IdPlace place, Kind kind) {
+void DeltaWriter::add(std::span<const DedupIndex::Id> ids, Kind kind) {
+  const auto is_apart = [](const DedupIndex::Id& one, const DedupIndex::Id& next) {
+    return next.place.log_index != one.place.log_index || next.place.ordinal != one.place.ordinal + 1;
+  };
+  while (!ids.empty()) {
+    const auto last = std::ranges::adjacent_find(ids, is_apart);
+    ids = ids.subspan(add_run({ids.begin(), last == ids.end() ? last : std::next(last)}, kind));
+  }
+}
+
+std::size_t DeltaWriter::add_run(std::span<const DedupIndex::Id> ids, Kind kind) {
+  const storage::IdPlace place = ids.front().place;
   make_room();
   if (place.log_index != ids_of_) {
     ids_of_ = place.log_index;
@@ -72,13 +83,20 @@ void DeltaWriter::add(storage::IdHash hash, storage::IdPlace place, Kind kind) {
     run_ = Run{.kind = kind, .begin = image_.size(), .next = place.ordinal, .count = 0};
     little_endian::append(image_, run_->count);
   }
-  std::array<char, sizeof hash.high + sizeof hash.low> record;
-  little_endian::store(record.data(), hash.high);
-  little_endian::store(record.data() + sizeof hash.high, hash.low);
-  image_.append(record.data(), record.size());
-  ++run_->next;
-  ++run_->count;
+  const std::size_t begin = image_.size();
+  const std::size_t room = std::max(kDeltaBytes, begin + 1) - begin;
+  ids = ids.first(std::min(ids.size(), (room + kIdBytes - 1) / kIdBytes));
+  image_.resize(begin + ids.size() * kIdBytes);
+  char* at = image_.data() + begin;
+  for (const DedupIndex::Id& id : ids) {
+    little_endian::store(at, id.hash.high);
+    little_endian::store(at + sizeof id.hash.high, id.hash.low);
+    at += kIdBytes;
+  }
+  run_->next += static_cast<std::uint32_t>(ids.size());
+  run_->count += static_cast<std::uint32_t>(ids.size());
   little_endian::store(image_.data() + run_->begin, run_->count);
+  return ids.size();
 }
 
 void DeltaWriter::add(TopicId topic, const EventId& id, const ForeverRow& row) {

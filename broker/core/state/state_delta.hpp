@@ -47,7 +47,7 @@ class DeltaWriter {
   enum class Kind : std::uint8_t { event = 3, claim = 4 };
   DeltaWriter() { begin(); }
   void add(const EntryRow& row);
-  void add(storage::IdHash hash, storage::IdPlace place, Kind kind);
+  void add(std::span<const DedupIndex::Id> ids, Kind kind);
   void add(TopicId topic, const EventId& id, const ForeverRow& row);
   /// The size of everything that take() has not returned yet.
   [[nodiscard]] std::size_t bytes() const;
@@ -65,6 +65,8 @@ class DeltaWriter {
   void begin();
   void make_room();
   void begin_record(char kind);
+  /// Requires ids of one entry whose ordinals follow each other. Returns how many it took until the delta was full.
+  std::size_t add_run(std::span<const DedupIndex::Id> ids, Kind kind);
   [[nodiscard]] std::string finish();
 
   std::deque<std::string> full_;  ///< oldest first
