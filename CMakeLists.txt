@@ -27,6 +27,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # libstdc++ 12 calls what it deprecates itself; clang tells of it.
   target_compile_options(weir_options INTERFACE -Wno-deprecated-declarations)
 endif()
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  # g++ copies small structs in one load right after it has written them field by field. The processor stalls on that.
+  target_compile_options(weir_options INTERFACE -fno-tree-slp-vectorize)
+endif()
 if(WEIR_SANITIZE)
   target_compile_options(weir_options INTERFACE -fsanitize=${WEIR_SANITIZE} -fno-omit-frame-pointer)
   target_link_options(weir_options INTERFACE -fsanitize=${WEIR_SANITIZE})
