@@ -136,5 +136,21 @@ TEST(JsonText, NumbersAreWholeAndBelowTwoToThe53) {
   }
 }
 
+TEST(JsonObjects, EscapeEveryByteAsAStringDoesWhereverItStands) {
+  for (std::size_t size = 1; size <= 20; ++size) {
+    for (std::size_t at = 0; at < size; ++at) {
+      for (int byte = 0; byte < 256; ++byte) {
+        std::string text(size, 'a');
+        text[at] = static_cast<char>(byte);
+        std::string expected = R"({"n":1,"t":)";
+        append_json_string(expected, text);
+        std::string written;
+        JsonObject(written).number("n", 1).text("t", text).end();
+        ASSERT_EQ(written, expected + '}') << "byte " << byte << " at " << at;
+      }
+    }
+  }
+}
+
 }  // namespace
 }  // namespace weir::broker::http

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <utility>
 
 #include "broker/http/message/query.hpp"
 #include "values/json_slices.hpp"
@@ -14,6 +15,10 @@ namespace weir::broker::http {
 namespace {
 
 constexpr std::string_view kSpaces = " \t\r\n";
+constexpr std::string_view kQuote = "\"";
+constexpr std::string_view kNameEnd = "\":";
+/// A 1 in each byte of a word.
+constexpr std::uint64_t kEach = 0x0101'0101'0101'0101;
 
 std::string_view trim_json(std::string_view text) {
   const auto first = text.find_first_not_of(kSpaces);
@@ -48,12 +53,38 @@ void append_escaped(std::string& out, unsigned char c) {
 
 /// Whether none of the eight bytes at `text` has to be escaped.
 bool are_plain(const char* text) {
-  constexpr std::uint64_t kEach = 0x0101'0101'0101'0101;
   const auto bytes = little_endian::load<std::uint64_t>(text);
   // Subtracting sets the top bit of a byte that was below the limit, and of none if no byte was.
   const auto below = [](std::uint64_t word, std::uint64_t limit) { return (word - limit * kEach) & ~word; };
   const auto equal = [&](std::uint64_t value) { return below(bytes ^ (value * kEach), 1); };
   return ((below(bytes, 0x20) | equal('"') | equal('\\') | equal(0x7f)) & (0x80 * kEach)) == 0;
+}
+
+/// Whether it is ASCII and nothing in it has to be escaped, like most names, ids and keys.
+bool is_plain_ascii(std::string_view text) {
+  constexpr std::size_t kWord = sizeof(std::uint64_t);
+  if (text.size() < kWord) {
+    return std::ranges::all_of(text, [](unsigned char c) { return c >= 0x20 && c < 0x7f && c != '"' && c != '\\'; });
+  }
+  const auto is_plain_at = [text](std::size_t at) {
+    return (little_endian::load<std::uint64_t>(&text[at]) & (0x80 * kEach)) == 0 && are_plain(&text[at]);
+  };
+  for (std::size_t at = 0; at + kWord < text.size(); at += kWord) {
+    if (!is_plain_at(at)) { return false; }
+  }
+  return is_plain_at(text.size() - kWord);
+}
+
+/// Appends all parts at once. Each append of its own would cost more than copying a short part.
+template <class... Parts>
+void append_all(std::string& out, Parts... parts) {
+  const std::size_t begin = out.size();
+  const std::size_t end = begin + (parts.size() + ...);
+  out.resize_and_overwrite(end, [&](char* text, std::size_t /*size*/) {
+    char* at = text + begin;
+    ((at = std::ranges::copy(parts, at).out), ...);
+    return end;
+  });
 }
 
 /// Appends well-formed text, escaped. DEL is escaped too, because terminals act on it.
@@ -189,18 +220,17 @@ std::optional<std::uint64_t> json_unsigned(std::string_view value) {
   return parse_unsigned(value);
 }
 
-void JsonObject::name(std::string_view name) {
-  if (!first_) { out_ += ','; }
-  first_ = false;
-  out_ += '"';
-  out_ += name;
-  out_ += '"';
-  out_ += ':';
+std::string_view JsonObject::before_name() {
+  return std::exchange(first_, false) ? kQuote : ",\"";
 }
 
 JsonObject& JsonObject::text(std::string_view name, std::string_view value) {
-  this->name(name);
-  append_json_string(out_, value);
+  if (is_plain_ascii(value)) {
+    append_all(out_, before_name(), name, kNameEnd, kQuote, value, kQuote);
+  } else {
+    append_all(out_, before_name(), name, kNameEnd);
+    append_json_string(out_, value);
+  }
   return *this;
 }
 
@@ -209,10 +239,8 @@ JsonObject& JsonObject::text_or_null(std::string_view name, std::string_view val
 }
 
 JsonObject& JsonObject::number(std::string_view name, std::uint64_t value) {
-  this->name(name);
   std::array<char, 20> digits{};
-  out_.append(digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), value).ptr);
-  return *this;
+  return raw(name, {digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), value).ptr});
 }
 
 JsonObject& JsonObject::number_or_null(std::string_view name, std::optional<std::uint64_t> value) {
@@ -220,8 +248,7 @@ JsonObject& JsonObject::number_or_null(std::string_view name, std::optional<std:
 }
 
 JsonObject& JsonObject::raw(std::string_view name, std::string_view json) {
-  this->name(name);
-  out_ += json;
+  append_all(out_, before_name(), name, kNameEnd, json);
   return *this;
 }
 

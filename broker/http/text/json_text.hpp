@@ -46,7 +46,8 @@ class JsonObject {
   void end() { out_ += '}'; }
 
  private:
-  void name(std::string_view name);
+  /// The comma, if one is needed, and the opening quote.
+  std::string_view before_name();
 
   std::string& out_;
   bool first_ = true;
