@@ -60,13 +60,13 @@ void encode_ws_bin(benchmark::State& state) {
 }
 BENCHMARK(encode_ws_bin)->Arg(1)->Arg(1000);
 
-/// Selects the events for one subscriber, with its gaps, limits and ends. The figure includes copying the events.
+/// Selects the events for one subscriber, with its gaps, limits and ends.
 void select_events(benchmark::State& state) {
   const auto events = read_events_of(static_cast<std::size_t>(state.range(0)));
-  broker::ReadBatch batch;
-  batch.events = events;
-  batch.next.after = events.back().position;
-  batch.up_to_date = true;
+  const auto batch = std::make_shared<broker::ReadBatch>();
+  batch->events = events;
+  batch->next.after = events.back().position;
+  batch->up_to_date = true;
   broker::ReadStart start;
   start.topic_exists = true;
   for (auto _ : state) {

@@ -67,6 +67,49 @@ TEST_F(Rounds, OneThatTakesLongLetsOtherWorkPass) {
   EXPECT_THAT(served, ElementsAre(1, 100, 2));
 }
 
+// A WebSocket needs a turn of the thread for each message that it reads.
+TEST_F(Rounds, APublisherGetsManyTurnsForEachOfTheirsHoweverManyAreUnfinished) {
+  constexpr int kRounds = 4;
+  constexpr int kTurnsOfRound = 20;
+  int turns = 0;
+  for (int round = 0; round < kRounds; ++round) {
+    rounds->in_turns([&turns, left = kTurnsOfRound]() mutable {
+      const auto begins = Clock::now();
+      while (Clock::now() < begins + std::chrono::milliseconds(1)) {}
+      ++turns;
+      return --left == 0;
+    });
+  }
+  int messages = 0;
+  std::function<void()> read = [&] {
+    ++messages;
+    if (turns < kRounds * kTurnsOfRound) {
+      boost::asio::post(net, [&read] { read(); });
+    }
+  };
+  read();
+  net.run_for(std::chrono::seconds(20));
+  EXPECT_EQ(turns, kRounds * kTurnsOfRound);
+  EXPECT_GT(messages, 4 * turns);
+}
+
+TEST_F(Rounds, UnfinishedOnesTakeTurnsAndEndWithTheirThread) {
+  auto other = std::make_unique<boost::asio::io_context>(1);
+  auto own = std::make_shared<DeliveryRounds>(other->get_executor());
+  const auto reader = std::make_shared<int>();
+  for (const int number : {1, 2}) {
+    own->in_turns([this, number, reader, own] {
+      if (served.empty() || served.back() != number) { served.push_back(number); }
+      return false;
+    });
+  }
+  while (served.size() < 5) { ASSERT_EQ(other->run_one(), 1U); }
+  EXPECT_THAT(served, ElementsAre(1, 2, 1, 2, 1));
+  own.reset();
+  other.reset();
+  EXPECT_EQ(reader.use_count(), 1);
+}
+
 TEST(SharedReads, ReadersWithNearlyTheSameCreditAskForTheSame) {
   constexpr std::uint64_t kMost = 1'000;
   EXPECT_EQ(shared_count(kMost, 600), shared_count(kMost, 999));

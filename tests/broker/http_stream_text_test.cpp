@@ -29,7 +29,7 @@ ReadStart start_at(std::uint64_t first, std::uint64_t next) {
 }
 
 /// Events [from, to) of topic a, at positions offset + 100.
-ReadBatch batch_of(std::uint64_t from, std::uint64_t to, bool up_to_date = true) {
+std::shared_ptr<ReadBatch> batch_of(std::uint64_t from, std::uint64_t to, bool up_to_date = true) {
   ReadBatch batch;
   for (std::uint64_t offset = from; offset < to; ++offset) {
     wire::EventView event = json_event("a", "1");
@@ -38,7 +38,7 @@ ReadBatch batch_of(std::uint64_t from, std::uint64_t to, bool up_to_date = true)
   }
   batch.next.after = Position{to + 99};
   batch.up_to_date = up_to_date;
-  return batch;
+  return std::make_shared<ReadBatch>(std::move(batch));
 }
 
 std::string offsets(const Step& step) {
@@ -135,7 +135,7 @@ TEST(Delivery, AnEmptyReadGoesOnAtTheEnd) {
   ReadBatch nothing;
   nothing.up_to_date = true;
   Delivery delivery(plan_for("a", FromCursor{"e7", Position{104}}), start_at(0, 5));
-  EXPECT_EQ(offsets(delivery.take(std::move(nothing), kNowMs)), "caught-up ");
+  EXPECT_EQ(offsets(delivery.take(std::make_shared<ReadBatch>(nothing), kNowMs)), "caught-up ");
   EXPECT_EQ(delivery.next_offset().value, 5U);
   EXPECT_EQ(offsets(delivery.take(batch_of(7, 8), kNowMs)), "7 gap 5-6 caught-up ");
 }
@@ -153,10 +153,10 @@ TEST(Delivery, ReadersThatHaveComeEquallyFarAskForTheSameWhereverTheyBegan) {
     ReadStart start = start_at(0, 5);
     start.state = began;
     Delivery delivery(plan_for("a"), start);
-    ReadBatch batch = batch_of(2, 5);
+    ReadBatch batch = *batch_of(2, 5);
     batch.next = began;  // as the core leaves it
     batch.next.after = same.after;
-    EXPECT_EQ(offsets(delivery.take(std::move(batch), kNowMs)), "2 3 4 caught-up ");
+    EXPECT_EQ(offsets(delivery.take(std::make_shared<ReadBatch>(batch), kNowMs)), "2 3 4 caught-up ");
     EXPECT_TRUE(delivery.state() == same) << delivery.state().offset_floor.value << ' '
                                           << delivery.state().time_floor_ms << ' ' << delivery.state().gap_told.value;
   }
@@ -181,12 +181,12 @@ TEST(Delivery, Fault056WhatRetentionTookFromUnderAPatternOrACursorIsToldByPositi
   removed.next.gap_told = Position{8};
   const std::string told = "gap of positions 3-8";
   Delivery pattern(plan_for("a/**", FromEarliest{}), {});
-  EXPECT_EQ(offsets(pattern.take(removed, kNowMs)), told);
+  EXPECT_EQ(offsets(pattern.take(std::make_shared<ReadBatch>(removed), kNowMs)), told);
   EXPECT_EQ(pattern.state().gap_told, Position{8}) << "once";
   Delivery cursor(plan_for("a", FromCursor{"e7", Position{2}}), start_at(4, 9));
-  EXPECT_EQ(offsets(cursor.take(removed, kNowMs)), told);
+  EXPECT_EQ(offsets(cursor.take(std::make_shared<ReadBatch>(removed), kNowMs)), told);
   Delivery counted(plan_for("a", FromOffset{Offset{4}}), start_at(4, 9));
-  EXPECT_EQ(offsets(counted.take(removed, kNowMs)), "") << "the next offset will show it";
+  EXPECT_EQ(offsets(counted.take(std::make_shared<ReadBatch>(removed), kNowMs)), "") << "the next offset will show it";
   EXPECT_EQ(gap_members({.topic = {}, .from = {}, .to = {}, .positions = removed.removed}),
             R"("missing":{"from_position":3,"to_position":8})");
 }

@@ -1,7 +1,9 @@
 #include "broker/http/api/delivery.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
+#include <vector>
 
 namespace weir::broker::http {
 
@@ -83,31 +85,47 @@ std::optional<Gap> Delivery::gap_before(const ReadEvent& event) const {
   return gap;
 }
 
-Step Delivery::take(ReadBatch batch, std::uint64_t now_ms, Room room) {
+Step Delivery::take(std::shared_ptr<const ReadBatch> batch, std::uint64_t now_ms, Room room) {
   Step step;
-  std::size_t taken = 0;
-  if (batch.removed) {
-    state_ = batch.next;
+  if (const auto& removed = batch->removed) {
+    state_ = batch->next;
     // If the next offset is known, the next event shows exactly what is missing.
     if (!single_ || !next_is_known_) {
-      step.gap = Gap{.topic = {}, .from = {}, .to = {}, .positions = batch.removed};
+      step.gap = Gap{.topic = {}, .from = {}, .to = {}, .positions = removed};
       // One topic loses its oldest events first. With several, retained events may precede what others lost.
-      step.gap->after = single_ ? batch.removed->to : position_;
-      step.gap->told = batch.removed->to;
+      step.gap->after = single_ ? removed->to : position_;
+      step.gap->told = removed->to;
     }
     return step;
   }
-  step.events.reserve(batch.events.size());
-  for (ReadEvent& event : batch.events) {
+  if (pass(batch->events, room, step)) {
+    step.caught_up = batch->up_to_date;
+    pass_end(*batch, now_ms);
+  }
+  step.finished = finished_;
+  if (!plan_.key) {
+    step.owner = std::move(batch);
+    return step;
+  }
+  auto wanted = std::make_shared<std::vector<ReadEvent>>();
+  std::ranges::copy_if(step.events, std::back_inserter(*wanted), [this](const auto& one) { return is_wanted(one); });
+  step.events = *wanted;
+  step.owner = std::move(wanted);
+  return step;
+}
+
+bool Delivery::pass(std::span<const ReadEvent> events, Room room, Step& step) {
+  std::size_t taken = 0;
+  for (const ReadEvent& event : events) {
     finished_ = finished_ || left_ == 0 || beyond_end(event);
     if (finished_) { break; }
-    const bool wanted = !plan_.key || event.view().key == *plan_.key;
+    const bool wanted = is_wanted(event);
     const std::size_t size = wanted ? text_bytes(event) : 0;
     step.full = taken + size > std::max(room.bytes, taken == 0 ? room.first : 0);
-    if (step.full) { return step; }
+    if (step.full) { return false; }
     if (auto gap = gap_before(event)) {
       // Report the gap where it occurs: first deliver the events before it, then read this event again.
-      if (!step.events.empty()) { return step; }
+      if (taken > 0) { return false; }
       step.gap = std::move(gap);
     }
     state_.after = event.position;
@@ -116,35 +134,33 @@ Step Delivery::take(ReadBatch batch, std::uint64_t now_ms, Room room) {
     is_placed_ = true;
     next_offset_ = event.offset.next();
     next_is_known_ = true;
-    if (!wanted) { continue; }
+    step.events = events.first(step.events.size() + 1);
     taken += size;
-    step.events.push_back(std::move(event));
-    --left_;
+    left_ -= wanted ? 1 : 0;
   }
-  if (!finished_) {
-    state_ = batch.next;
-    position_ = std::max(position_, batch.next.after);
-    step.caught_up = batch.up_to_date;
-    // Everything from here on is wanted, unless the read waits for a future offset or time.
-    const bool waits = state_.offset_floor > end_at_start_ || state_.time_floor_ms > now_ms;
-    is_placed_ = is_placed_ || (batch.up_to_date && state_.skip == 0 && !waits);
-    if (batch.up_to_date && !next_is_known_) {
-      // There was no event, so reading continues at the end. A time floor may hold events back: then report no gap.
-      next_offset_ = std::max(next_offset_, end_at_start_);
-      next_is_known_ = state_.time_floor_ms == 0;
-    }
-    finished_ = left_ == 0 || end_reached(batch, now_ms);
-    // Readers that have come equally far share their reads if they ask for the same (Tail::read), wherever they began.
-    // So what is settled is forgotten: removals that lie behind, and the floors once an event has passed them, as all
-    // later ones do.
-    if (state_.gap_told <= state_.after) { state_.gap_told = {}; }
-    if (!batch.events.empty()) {
-      state_.offset_floor = {};
-      state_.time_floor_ms = 0;
-    }
+  return !finished_;
+}
+
+void Delivery::pass_end(const ReadBatch& batch, std::uint64_t now_ms) {
+  state_ = batch.next;
+  position_ = std::max(position_, batch.next.after);
+  // Everything from here on is wanted, unless the read waits for a future offset or time.
+  const bool waits = state_.offset_floor > end_at_start_ || state_.time_floor_ms > now_ms;
+  is_placed_ = is_placed_ || (batch.up_to_date && state_.skip == 0 && !waits);
+  if (batch.up_to_date && !next_is_known_) {
+    // There was no event, so reading continues at the end. A time floor may hold events back: then report no gap.
+    next_offset_ = std::max(next_offset_, end_at_start_);
+    next_is_known_ = state_.time_floor_ms == 0;
   }
-  step.finished = finished_;
-  return step;
+  finished_ = left_ == 0 || end_reached(batch, now_ms);
+  // Readers that have come equally far share their reads if they ask for the same (Tail::read), wherever they began.
+  // So what is settled is forgotten: removals that lie behind, and the floors once an event has passed them, as all
+  // later ones do.
+  if (state_.gap_told <= state_.after) { state_.gap_told = {}; }
+  if (!batch.events.empty()) {
+    state_.offset_floor = {};
+    state_.time_floor_ms = 0;
+  }
 }
 
 }  // namespace weir::broker::http

@@ -5,9 +5,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
+#include <memory>
 #include <optional>
+#include <span>
 #include <string>
-#include <vector>
 
 #include "broker/core/reading.hpp"
 #include "broker/http/api/read_query.hpp"
@@ -30,10 +31,11 @@ struct Gap {
 /// What to deliver from one batch, in this order: the gap, the events, the end.
 struct Step {
   std::optional<Gap> gap;
-  std::vector<ReadEvent> events;
-  bool full = false;       ///< there was no room for the next event, which will be read again
-  bool caught_up = false;  ///< this node has applied no further event that matches
-  bool finished = false;   ///< limit or until was reached
+  std::span<const ReadEvent> events;
+  std::shared_ptr<const void> owner;  ///< of the events, which other readers may share
+  bool full = false;                  ///< there was no room for the next event, which will be read again
+  bool caught_up = false;             ///< this node has applied no further event that matches
+  bool finished = false;              ///< limit or until was reached
 };
 
 class Delivery {
@@ -58,9 +60,15 @@ class Delivery {
   [[nodiscard]] bool finished() const { return finished_; }
 
   /// Takes as many events as there is room for.
-  [[nodiscard]] Step take(ReadBatch batch, std::uint64_t now_ms, Room room = {});
+  [[nodiscard]] Step take(std::shared_ptr<const ReadBatch> batch, std::uint64_t now_ms, Room room = {});
 
  private:
+  [[nodiscard]] bool is_wanted(const ReadEvent& event) const { return !plan_.key || event.view().key == *plan_.key; }
+  /// Moves past events until one has no room, lies beyond the end, or follows a gap that has to wait for the next step.
+  /// Sets Step::events to those that it passed, wanted or not. False: the reader has to read the others again.
+  bool pass(std::span<const ReadEvent> events, Room room, Step& step);
+  /// Moves to where the batch ends, after all of its events.
+  void pass_end(const ReadBatch& batch, std::uint64_t now_ms);
   bool beyond_end(const ReadEvent& event) const;
   bool end_reached(const ReadBatch& batch, std::uint64_t now_ms) const;
   std::optional<Gap> gap_before(const ReadEvent& event) const;

@@ -13,8 +13,21 @@ namespace {
 constexpr std::chrono::microseconds kPausePerReader{40};
 /// A shorter pause gathers too little to be worth a timer.
 constexpr std::chrono::milliseconds kPauseMin{1};
-/// For how long groups of readers are served in one turn. There may be one for each topic.
+/// For how long readers are served in one turn, and for how long others may then have the thread. An answer may be
+/// encrypted and written to a socket at once: one event takes microseconds, and a full batch a thousand times as much.
 constexpr std::chrono::milliseconds kServeTime{1};
+/// How often other work comes between two such turns. A WebSocket reads one message each time, so with a single lap, a
+/// publisher could not even send a thousand events a second. A lap without any work takes a microsecond or two.
+constexpr int kLapsBetween = 32;
+
+/// One turn. False: there is more to do.
+bool serve_for_a_turn(DeliveryRounds::Step& step) {
+  const auto turn_ends = DeliveryRounds::Clock::now() + kServeTime;
+  while (!step()) {
+    if (DeliveryRounds::Clock::now() >= turn_ends) { return false; }
+  }
+  return true;
+}
 
 }  // namespace
 
@@ -34,20 +47,35 @@ void DeliveryRounds::ask(Clock::time_point last, Serve serve) {
 
 void DeliveryRounds::begin_round() {
   // Those that are served may ask again at once, for another round.
-  serve(std::exchange(waiting_, {}), 0);
+  in_turns([round = std::exchange(waiting_, {}), next = std::size_t{0}]() mutable {
+    if (next < round.size()) { round[next++](); }
+    return next == round.size();
+  });
 }
 
-void DeliveryRounds::serve(std::vector<Serve> round, std::size_t first) {
-  const auto turn_ends = Clock::now() + kServeTime;
-  for (std::size_t next = first; next < round.size(); ++next) {
-    if (next > first && Clock::now() >= turn_ends) {
-      boost::asio::post(next_.get_executor(), [weak = weak_from_this(), round = std::move(round), next]() mutable {
-        if (const auto self = weak.lock()) { self->serve(std::move(round), next); }
-      });
+void DeliveryRounds::in_turns(Step step) {
+  if (serve_for_a_turn(step)) { return; }
+  auto steps = unfinished_.lock();
+  if (!steps) {
+    steps = std::make_shared<Steps>();
+    unfinished_ = steps;
+  }
+  steps->push_back(std::move(step));
+  if (steps->size() == 1) { go_on_later(next_.get_executor(), steps, kLapsBetween, Clock::now() + kServeTime); }
+}
+
+void DeliveryRounds::go_on_later(const boost::asio::any_io_executor& net, std::shared_ptr<Steps> steps, int laps,
+                                 Clock::time_point until) {
+  boost::asio::post(net, [net, steps = std::move(steps), laps, until]() mutable {
+    if (laps > 1 && Clock::now() < until) {
+      go_on_later(net, std::move(steps), laps - 1, until);
       return;
     }
-    round[next]();
-  }
+    // It stays in the queue meanwhile, so that in_turns() starts no second chain of turns.
+    if (!serve_for_a_turn(steps->front())) { steps->push_back(std::move(steps->front())); }
+    steps->pop_front();
+    if (!steps->empty()) { go_on_later(net, std::move(steps), kLapsBetween, Clock::now() + kServeTime); }
+  });
 }
 
 void DeliveryRounds::served(std::size_t readers) {

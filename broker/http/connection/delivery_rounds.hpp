@@ -7,6 +7,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <cstddef>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <vector>
@@ -29,14 +30,26 @@ class DeliveryRounds : public std::enable_shared_from_this<DeliveryRounds> {
   /// So many readers are being served. The more they are, the longer the pause until the next round.
   void served(std::size_t readers);
 
+  /// Serves one reader, or one group of them. False: there are more.
+  using Step = std::move_only_function<bool()>;
+  /// Calls `step` until it returns true, beginning at once. If that takes long, it goes on in later turns of the
+  /// thread, and other work comes in between.
+  void in_turns(Step step);
+
  private:
+  using Steps = std::deque<Step>;
+
   void begin_round();
-  /// Serves this round from number `first` on. If that takes long, other work comes in between.
-  void serve(std::vector<Serve> round, std::size_t first);
+  /// Lets the thread go `laps` times through whatever else is ready, or until `until`. Then the first of `steps` has a
+  /// turn.
+  static void go_on_later(const boost::asio::any_io_executor& net, std::shared_ptr<Steps> steps, int laps,
+                          Clock::time_point until);
 
   Clock::time_point rests_until_;
   std::vector<Serve> waiting_;  ///< for next_
   boost::asio::steady_timer next_;
+  /// What in_turns() has not finished. The posted task owns it: if that never runs, the readers are destroyed with it.
+  std::weak_ptr<Steps> unfinished_;
 };
 
 }  // namespace weir::broker::http

@@ -203,26 +203,23 @@ void Subscription::read(ReadTurns::Size size, BatchEnd end, FindRoomFor room, St
   if (!follows_) { size = thread_->turns()->size(size); }
   ReadLimits limits = delivery_.limits(size.events, size.bytes);
   limits.end = end;
-  auto taken = [self = shared_from_this(), room = std::move(room),
-                done = std::move(done)](std::expected<ReadBatch, ReadError> batch) mutable {
-    const Room free = batch ? room(*batch) : Room{};
-    done(self->take(std::move(batch), free));
-  };
+  auto taken = [self = shared_from_this(), room = std::move(room), done = std::move(done)](
+                   const Tail::Result& batch) mutable { done(self->take(batch, batch ? room(**batch) : Room{})); };
   if (!follows_) {
     thread_->gateway().read(delivery_.plan().selector, delivery_.state(), limits, thread_->net().get_executor(),
-                            std::move(taken));
+                            [taken = std::move(taken)](std::expected<ReadBatch, ReadError> batch) mutable {
+                              taken(Tail::share(std::move(batch)));
+                            });
     return;
   }
-  tail().read(delivery_.state(), limits, [taken = std::move(taken)](const Tail::Result& result) mutable {
-    taken(result ? std::expected<ReadBatch, ReadError>(**result) : std::unexpected(result.error()));
-  });
+  tail().read(delivery_.state(), limits, std::move(taken));
 }
 
-std::expected<Step, Problem> Subscription::take(std::expected<ReadBatch, ReadError> batch, Room room) {
+std::expected<Step, Problem> Subscription::take(const Tail::Result& batch, Room room) {
   if (!batch) { return std::unexpected(read_problem(batch.error())); }
-  applied_ = batch->applied;
-  const ReadTurn next = batch->fetched ? ReadTurn::disk : ReadTurn::memory;
-  Step step = delivery_.take(*std::move(batch), wall_clock_ms(), room);
+  applied_ = (*batch)->applied;
+  const ReadTurn next = (*batch)->fetched ? ReadTurn::disk : ReadTurn::memory;
+  Step step = delivery_.take(*batch, wall_clock_ms(), room);
   const ReadPlan& plan = delivery_.plan();
   const bool has_end = !std::holds_alternative<std::monostate>(plan.until);
   follows_ = follows_ || (step.caught_up && plan.mode == Mode::stream && !has_end);

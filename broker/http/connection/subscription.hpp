@@ -68,7 +68,7 @@ class Subscription : public std::enable_shared_from_this<Subscription> {
 
  private:
   [[nodiscard]] Tail& tail();
-  [[nodiscard]] std::expected<Step, Problem> take(std::expected<ReadBatch, ReadError> batch, Room room);
+  [[nodiscard]] std::expected<Step, Problem> take(const Tail::Result& batch, Room room);
 
   std::shared_ptr<NetThread> thread_;
   const std::uint64_t goaways_at_start_;

@@ -2,7 +2,6 @@
 
 #include <bit>
 #include <boost/asio/post.hpp>
-#include <chrono>
 #include <utility>
 
 namespace weir::broker::http {
@@ -11,14 +10,16 @@ namespace {
 
 /// How many readers are woken in one turn of the net thread, which takes about a millisecond.
 constexpr std::size_t kWokenPerTurn = 1000;
-/// For how long readers are answered in one turn. An answer may be encrypted and written to a socket at once: one event
-/// takes microseconds, and a full batch a thousand times as much.
-constexpr std::chrono::milliseconds kAnswersTime{1};
 
 }  // namespace
 
 std::uint64_t shared_count(std::uint64_t most, std::uint64_t allowed) {
   return allowed < most ? std::bit_floor(allowed) : most;
+}
+
+Tail::Result Tail::share(std::expected<ReadBatch, ReadError> batch) {
+  if (!batch) { return std::unexpected(batch.error()); }
+  return std::make_shared<const ReadBatch>(*std::move(batch));
 }
 
 void Tail::read(const ReadState& from, ReadLimits limits, Done done) {
@@ -32,26 +33,15 @@ void Tail::read(const ReadState& from, ReadLimits limits, Done done) {
   auto pending = std::make_shared<Pending>(from, limits);
   pending->answers.push_back(std::move(done));
   pending_.push_back(pending);
-  gateway_.read(selector_, from, limits, net_,
-                [pending = std::move(pending), net = net_](std::expected<ReadBatch, ReadError> batch) {
-                  answer(pending,
-                         batch ? Result(std::make_shared<const ReadBatch>(*std::move(batch)))
-                               : Result(std::unexpected(batch.error())),
-                         net);
-                });
-}
-
-void Tail::answer(std::shared_ptr<Pending> pending, const Result& result, const boost::asio::any_io_executor& net,
-                  std::size_t first) {
-  // The callbacks may call read() at once, which must not join this finished read.
-  pending->answered = true;
-  const auto turn_ends = DeliveryRounds::Clock::now() + kAnswersTime;
-  std::size_t next = first;
-  do {
-    pending->answers[next++](result);
-  } while (next < pending->answers.size() && DeliveryRounds::Clock::now() < turn_ends);
-  if (next == pending->answers.size()) { return; }
-  boost::asio::post(net, [pending = std::move(pending), result, net, next] { answer(pending, result, net, next); });
+  auto answer = [pending = std::move(pending), rounds = rounds_](std::expected<ReadBatch, ReadError> batch) {
+    // The callbacks may call read() at once, which must not join this finished read.
+    pending->answered = true;
+    rounds->in_turns([pending, result = share(std::move(batch)), next = std::size_t{0}]() mutable {
+      pending->answers[next++](result);
+      return next == pending->answers.size();
+    });
+  };
+  gateway_.read(selector_, from, limits, net_, std::move(answer));
 }
 
 Tail::Waiting Tail::wait(Position after, Wake wake) {

@@ -27,6 +27,7 @@ class Tail : public std::enable_shared_from_this<Tail> {
   using Result = std::expected<std::shared_ptr<const ReadBatch>, ReadError>;
   using Done = std::move_only_function<void(const Result&)>;
   using Wake = std::move_only_function<void()>;
+  [[nodiscard]] static Result share(std::expected<ReadBatch, ReadError> batch);
 
   Tail(Gateway& gateway, boost::asio::any_io_executor net, std::shared_ptr<const Selector> selector,
        std::shared_ptr<DeliveryRounds> rounds)
@@ -68,9 +69,6 @@ class Tail : public std::enable_shared_from_this<Tail> {
     Gateway::Watch handle;
   };
 
-  /// Answers the readers from number `first` on. If they are many, other work comes in between.
-  static void answer(std::shared_ptr<Pending> pending, const Result& result, const boost::asio::any_io_executor& net,
-                     std::size_t first = 0);
   /// There is an event.
   void woken();
   void begin_round();
