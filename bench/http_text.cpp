@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <algorithm>
 #include <charconv>
+#include <cstring>
 
 #include "clients/cpp/http.hpp"
 
@@ -136,6 +137,18 @@ std::optional<std::string_view> text_after(std::string_view text, std::string_vi
   const auto end = text.find('"', begin);
   if (end == std::string_view::npos) { return std::nullopt; }
   return text.substr(begin, end - begin);
+}
+
+// It is the last member, and a bench publishes no quotes, so the last two surround it. A search from the front would
+// stop at the thirty before them.
+std::optional<std::string_view> payload_of(std::string_view event) {
+  constexpr std::string_view kName = R"("data":")";
+  constexpr std::string_view kEnd = "\"}";
+  const std::string_view rest = event.substr(0, event.size() - std::min(event.size(), kEnd.size()));
+  const auto* const quote = static_cast<const char*>(::memrchr(rest.data(), '"', rest.size()));
+  const std::size_t begin = quote == nullptr ? 0 : static_cast<std::size_t>(quote - rest.data()) + 1;
+  const bool is_last = event.ends_with(kEnd) && rest.substr(0, begin).ends_with(kName);
+  return is_last ? std::optional(rest.substr(begin)) : text_after(event, kName);
 }
 
 std::optional<std::size_t> chunk_size(std::string_view line) {

@@ -66,6 +66,8 @@ template <class Hear>
 [[nodiscard]] std::optional<std::uint64_t> number_after(std::string_view text, std::string_view name);
 /// Returns the text after the first `name`, up to the next quote; nothing if there is none.
 [[nodiscard]] std::optional<std::string_view> text_after(std::string_view text, std::string_view name);
+/// The payload of an event in JSON.
+[[nodiscard]] std::optional<std::string_view> payload_of(std::string_view event);
 
 /// Parses the size line of a chunk, which has hex digits.
 [[nodiscard]] std::optional<std::size_t> chunk_size(std::string_view line);

@@ -159,7 +159,7 @@ Taken NdjsonRead::take(std::string_view in, const Heard& heard, std::string& /*r
 void NdjsonRead::hear(std::string_view line, const Heard& heard) {
   if (line.starts_with(R"({"control":"caught-up")")) { heard.caught_up(); }
   if (!line.starts_with(R"({"topic":)")) { return; }
-  if (const auto body = text_after(line, R"("data":")")) { heard.event(*body); }
+  if (const auto body = payload_of(line)) { heard.event(*body); }
 }
 
 }  // namespace

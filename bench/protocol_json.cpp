@@ -1,7 +1,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstring>
 #include <utility>
 
 #include "bench/http_text.hpp"
@@ -58,18 +57,6 @@ Taken JsonPublish::take(std::string_view in, std::vector<Answer>& answers, std::
     answers.push_back(std::move(*answer));
     return {};
   });
-}
-
-/// The payload of an event. It is the last member, and a bench publishes no quotes, so the last two surround it. A
-/// search from the front would stop at the thirty before them.
-std::optional<std::string_view> payload_of(std::string_view event) {
-  constexpr std::string_view kName = R"("data":")";
-  constexpr std::string_view kEnd = "\"}";
-  const std::string_view rest = event.substr(0, event.size() - std::min(event.size(), kEnd.size()));
-  const auto* const quote = static_cast<const char*>(::memrchr(rest.data(), '"', rest.size()));
-  const std::size_t begin = quote == nullptr ? 0 : static_cast<std::size_t>(quote - rest.data()) + 1;
-  const bool is_last = event.ends_with(kEnd) && rest.substr(0, begin).ends_with(kName);
-  return is_last ? std::optional(rest.substr(begin)) : text_after(event, kName);
 }
 
 class JsonRead final : public ReadProtocol {
