@@ -50,7 +50,7 @@ class PublishPass {
     wire::EventResult original;  ///< the stored event, if this is a duplicate
     std::uint32_t sibling = 0;   ///< ordinal of an earlier event of the same request
   };
-  /// An event that is not fresh. Nearly all are, and nothing is noted about those.
+  /// An event that is a duplicate. Nothing is noted about fresh events, which are nearly all.
   struct Repeat {
     std::uint32_t ordinal = 0;
     Finding finding;

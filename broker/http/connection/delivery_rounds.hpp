@@ -33,7 +33,7 @@ class DeliveryRounds : public std::enable_shared_from_this<DeliveryRounds> {
   /// Serves one reader, or one group of them. False: there are more.
   using Step = std::move_only_function<bool()>;
   /// Calls `step` until it returns true, beginning at once. If that takes long, it goes on in later turns of the
-  /// thread, and other work comes in between.
+  /// thread, and other work comes in between. A reader waits in one step at a time, which bounds the queue.
   void in_turns(Step step);
 
  private:
