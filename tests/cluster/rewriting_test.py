@@ -131,7 +131,8 @@ class Rewriting(unittest.TestCase):
         self.cluster.wait_for_position(self.position() + 1)
         self.assertGreater(added.metric("weir_snapshots_installed_total"), 0)
         self.assertTrue(added.client.read_all(LONG) == before, "n4 serves other events")
-        self.assertLess(rolled_bytes(added), self.published_bytes() / 3)
+        # That is less than a third in rolled files, and the leader's active file, which n4 does not continue.
+        self.assertLess(rolled_bytes(added), self.published_bytes() / 3 + 1.5 * SEGMENT_BYTES)
         weir("cluster", "verify", "--server", leader.http_address)
 
     def test_a_member_that_was_away_is_helped(self):
