@@ -198,6 +198,8 @@ async function replay(page, other, {old, next, term}) {
       .filter({has: other.getByRole("cell", {name: node, exact: true})});
   await step(old, "drops its entries from").last().waitFor();
   await step(next, `wants to lead term ${term}`).getByRole("button").last().click();
+  // The page shows the chosen moment with its next picture. Until then, the ring shows the end of the file.
+  await other.locator(".steps .current").waitFor();
   const stood = () => other.locator(".ring").getAttribute("aria-label");
   const isNext = new RegExp(`^${next} leads term ${term}`);
   assert.doesNotMatch(await stood(), isNext);
