@@ -89,11 +89,13 @@ TEST(JsonText, ACharacterIsEscapedAlikeWhereverItStands) {
     append_json_string(out, text);
     return out;
   };
-  for (int code = 0; code <= 0x7f; ++code) {
+  for (int code = 0; code <= 0xff; ++code) {
     const std::string character(1, static_cast<char>(code));
     const std::string alone = quoted(character);
+    // A text that is not UTF-8 loses its other characters beyond ASCII, too.
+    const std::string umlaut = code < 0x80 ? "\xc3\xa4" : "";
     for (std::size_t before = 0; before < 20; ++before) {
-      for (const std::string& after : {""s, "z"s, "\xc3\xa4 and some more"s}) {
+      for (const std::string& after : {""s, "z"s, " and some more"s, umlaut + " and some more"s}) {
         const std::string front(before, 'a');
         ASSERT_EQ(quoted(front + character + after), '"' + front + alone.substr(1, alone.size() - 2) + after + '"');
       }
@@ -133,22 +135,6 @@ TEST(JsonText, NumbersAreWholeAndBelowTwoToThe53) {
   EXPECT_EQ(json_unsigned("9007199254740991"), 9007199254740991U);
   for (const char* text : {"9007199254740992", "-1", "1.0", "1e3", "\"1\"", "null", ""}) {
     EXPECT_FALSE(json_unsigned(text)) << text;
-  }
-}
-
-TEST(JsonObjects, EscapeEveryByteAsAStringDoesWhereverItStands) {
-  for (std::size_t size = 1; size <= 20; ++size) {
-    for (std::size_t at = 0; at < size; ++at) {
-      for (int byte = 0; byte < 256; ++byte) {
-        std::string text(size, 'a');
-        text[at] = static_cast<char>(byte);
-        std::string expected = R"({"n":1,"t":)";
-        append_json_string(expected, text);
-        std::string written;
-        JsonObject(written).number("n", 1).text("t", text).end();
-        ASSERT_EQ(written, expected + '}') << "byte " << byte << " at " << at;
-      }
-    }
   }
 }
 

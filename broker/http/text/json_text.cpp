@@ -157,6 +157,10 @@ std::string unescaped(std::string_view rest) {
 }  // namespace
 
 void append_json_string(std::string& out, std::string_view text) {
+  if (is_plain_ascii(text)) {
+    append_all(out, kQuote, text, kQuote);
+    return;
+  }
   out += '"';
   if (values::is_utf8(text)) {
     append_escaped_text(out, text);
@@ -225,12 +229,8 @@ std::string_view JsonObject::before_name() {
 }
 
 JsonObject& JsonObject::text(std::string_view name, std::string_view value) {
-  if (is_plain_ascii(value)) {
-    append_all(out_, before_name(), name, kNameEnd, kQuote, value, kQuote);
-  } else {
-    append_all(out_, before_name(), name, kNameEnd);
-    append_json_string(out_, value);
-  }
+  append_all(out_, before_name(), name, kNameEnd);
+  append_json_string(out_, value);
   return *this;
 }
 
