@@ -72,6 +72,10 @@ function(weir_compile_in_groups target)
 endfunction()
 
 find_package(Threads REQUIRED)
+if(PROJECT_IS_TOP_LEVEL)
+  # The system's Python, even if PATH names another one first: it has the packages that .ci/install has installed.
+  find_program(Python3_EXECUTABLE python3 HINTS /usr/bin)
+endif()
 
 # What Asio and Beast need not repeat in every source that includes them is compiled once.
 find_package(Boost 1.81 REQUIRED)
