@@ -25,6 +25,8 @@ from broker_client import BrokerClient, Unreachable
 # for them.
 TIME_FACTOR = float(os.environ.get("WEIR_TIME_FACTOR", "1"))
 LEADER_BOUND_S = 15
+# How often all brokers are asked for a state that lasts. Asking more often takes the processor from the other tests.
+ASK_ALL_EVERY_S = 0.03
 # Below Linux's range for outgoing connections, so that no client socket can take a port between two starts.
 PORTS = range(20_000, 32_000)
 PORTS_AT_ONCE = 100
@@ -309,7 +311,7 @@ class Cluster:
         return leads[0] if len(leads) == 1 and leads[0].name == states[0]["leader"] else None
 
     def wait_for_leader(self, among=None, bound_s=LEADER_BOUND_S):
-        return wait_until(lambda: self.agreed_leader(among), bound_s, "one leader that all know")
+        return wait_until(lambda: self.agreed_leader(among), bound_s, "one leader that all know", ASK_ALL_EVERY_S)
 
     def wait_for_level(self):
         """A new cluster takes what only this release knows once all members have said that they know it."""
@@ -317,7 +319,7 @@ class Cluster:
         def raised():
             return all(state and state["level"] > 1 for state in map(Broker.status, self.running()))
 
-        wait_until(raised, LEADER_BOUND_S, "the newest feature level on every node")
+        wait_until(raised, LEADER_BOUND_S, "the newest feature level on every node", ASK_ALL_EVERY_S)
 
     def make_leader(self, broker):
         """Has leadership handed over until `broker` leads."""
@@ -338,7 +340,7 @@ class Cluster:
             states = [broker.status() for broker in among or self.running()]
             return all(state and state["position"] >= position for state in states)
 
-        wait_until(reached, bound_s, f"position {position} on every node")
+        wait_until(reached, bound_s, f"position {position} on every node", ASK_ALL_EVERY_S)
 
     def follower(self):
         leader = self.wait_for_leader()
