@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <climits>
 #include <filesystem>
 #include <mutex>
 #include <utility>
@@ -92,15 +93,14 @@ void apply_some(SparseFile& file, const std::vector<DiskOp>& ops, std::mt19937_6
 }  // namespace
 
 void SparseFile::write(std::uint64_t offset, std::string_view bytes) {
+  static const std::string kZeros(kPage, '\0');
   grow(offset + bytes.size());
   while (!bytes.empty()) {
     const std::size_t begin = offset % kPage;
     const std::size_t count = std::min(bytes.size(), kPage - begin);
     const std::string_view part = bytes.substr(0, count);
     auto it = pages_.find(offset / kPage);
-    if (it == pages_.end() && part.find_first_not_of('\0') != std::string_view::npos) {
-      it = pages_.emplace(offset / kPage, std::string(kPage, '\0')).first;
-    }
+    if (it == pages_.end() && !kZeros.starts_with(part)) { it = pages_.emplace(offset / kPage, kZeros).first; }
     if (it != pages_.end()) { it->second.replace(begin, count, part); }
     offset += count;
     bytes.remove_prefix(count);
@@ -111,9 +111,17 @@ void SparseFile::store(const std::string& path) const {
   const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
   EXPECT_GE(file, 0) << path;
   EXPECT_EQ(syscall(SYS_ftruncate, file, size_), 0);
-  for (const auto& [number, page] : pages_) {
-    const std::size_t count = std::min<std::uint64_t>(kPage, size_ - number * kPage);
-    EXPECT_EQ(syscall(SYS_pwrite64, file, page.data(), count, number * kPage), static_cast<long>(count));
+  // Pages that follow each other take one call.
+  for (auto page = pages_.begin(); page != pages_.end();) {
+    const std::uint64_t begin = page->first * kPage;
+    std::uint64_t end = begin;
+    std::vector<iovec> parts;
+    for (; page != pages_.end() && page->first * kPage == end && parts.size() < IOV_MAX; ++page) {
+      parts.push_back({const_cast<char*>(page->second.data()), std::min<std::uint64_t>(kPage, size_ - end)});
+      end += parts.back().iov_len;
+    }
+    EXPECT_EQ(::pwritev(file, parts.data(), static_cast<int>(parts.size()), static_cast<off_t>(begin)),
+              static_cast<ssize_t>(end - begin));
   }
   ::close(file);
 }
@@ -271,12 +279,16 @@ void PowerCuts::cut(const std::string& folder, std::mt19937_64& random) const {
   const std::size_t count = random() % (unflushed_names_.size() + 1);
   for (std::size_t at = 0; at < count; ++at) { apply(names, unflushed_names_[at]); }
   for (const auto& [name, number] : names) {
-    const auto durable = files_.find(number);
-    SparseFile file = durable == files_.end() ? SparseFile() : durable->second;
-    if (const auto pending = unflushed_.find(number); pending != unflushed_.end()) {
-      apply_some(file, pending->second, random);
-    }
     std::filesystem::create_directories(folder + "/" + folder_of(name));
+    const SparseFile empty;
+    const SparseFile& durable = files_.contains(number) ? files_.at(number) : empty;
+    const auto pending = unflushed_.find(number);
+    if (pending == unflushed_.end() || pending->second.empty()) {
+      durable.store(folder + "/" + name);
+      continue;
+    }
+    SparseFile file = durable;
+    apply_some(file, pending->second, random);
     file.store(folder + "/" + name);
   }
 }
