@@ -12,8 +12,6 @@
 namespace weir::fuzz {
 namespace {
 
-constexpr int kMutationsOfEach = 3000;
-
 std::vector<std::string> inputs_of(const Target& target) {
   auto inputs = target.seeds();
   const std::filesystem::path folder = std::filesystem::path(WEIR_FUZZ_CORPUS) / target.name;
@@ -52,7 +50,7 @@ TEST_P(Fuzz, SeedsFindingsAndTheirMutationsKeepThePromises) {  // FAULTS 87, 88,
   std::mt19937_64 random(20261121);
   for (const auto& input : inputs_of(GetParam())) {
     GetParam().run(input);
-    for (int i = 0; i < kMutationsOfEach; ++i) { GetParam().run(mutated(input, random)); }
+    for (int i = 0; i < GetParam().mutations; ++i) { GetParam().run(mutated(input, random)); }
   }
   GetParam().run({});
 }

@@ -20,6 +20,8 @@ struct Target {
   void (*run)(std::string_view bytes);
   /// Inputs that reach far; mutation starts from these.
   std::vector<std::string> (*seeds)();
+  /// How many mutations of each input a test run tries. Fewer if one takes milliseconds.
+  int mutations = 3000;
 };
 
 [[nodiscard]] std::span<const Target> targets();
