@@ -35,8 +35,8 @@ function(weir_test name)
     target_precompile_headers(${name} REUSE_FROM weir_test_headers)
   endif()
   target_link_libraries(${name} PRIVATE weir_options ${ARG_LIBS} GTest::gmock_main)
-  gtest_discover_tests(${name} DISCOVERY_TIMEOUT 60 PROPERTIES TIMEOUT ${ARG_TIMEOUT} COST ${ARG_COST}
-                       WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+  gtest_discover_tests(${name} DISCOVERY_TIMEOUT 60 NO_PRETTY_VALUES
+                       PROPERTIES TIMEOUT ${ARG_TIMEOUT} COST ${ARG_COST} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 endfunction()
 
 # weir_starts_brokers(TEST): tests that start brokers mostly wait. So they run beside each other and beside all others,
