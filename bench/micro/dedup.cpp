@@ -1,6 +1,7 @@
 // The table of ids. The argument is the number of ids in it.
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <vector>
 
 #include "bench/micro/samples.hpp"
@@ -39,6 +40,12 @@ DedupIndex index_of(std::uint64_t count) {
   }
   return index;
 }
+/// The same, filled once for all benchmarks that only read.
+const DedupIndex& shared_index_of(std::uint64_t count) {
+  static std::map<std::uint64_t, DedupIndex> indexes;
+  if (!indexes.contains(count)) { indexes.emplace(count, index_of(count)); }
+  return indexes.at(count);
+}
 std::uint64_t held(const benchmark::State& state) {
   return static_cast<std::uint64_t>(state.range(0));
 }
@@ -66,7 +73,7 @@ std::vector<storage::IdHash> asked(std::uint64_t held, Asked which) {
 }
 
 void find_ids(benchmark::State& state, Asked which) {
-  const DedupIndex index = index_of(held(state));
+  const DedupIndex& index = shared_index_of(held(state));
   const auto hashes = asked(held(state), which);
   std::size_t look = 0;
   std::size_t found = 0;
@@ -76,7 +83,7 @@ void find_ids(benchmark::State& state, Asked which) {
 }
 
 void may_contain_id(benchmark::State& state, Asked which) {
-  const DedupIndex index = index_of(held(state));
+  const DedupIndex& index = shared_index_of(held(state));
   const auto hashes = asked(held(state), which);
   std::size_t look = 0;
   std::size_t found = 0;
