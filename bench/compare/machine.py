@@ -34,10 +34,12 @@ def add_weir(parser: argparse.ArgumentParser) -> None:
 
 
 def prepare(command: str, folder: Path | None, programs: Iterable[Path]) -> None:
-    """Ends the command if `folder` (None: the folder for temporary files) is in memory or a program is missing. Makes
-    SIGTERM end the command as Ctrl-C does: through every `with`, which stops what was started."""
+    """Ends the command if `folder` (None: the folder for temporary files) is missing or in memory, or a program is
+    missing. Makes SIGTERM end the command as Ctrl-C does: through every `with`, which stops what was started."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     folder = folder or Path(tempfile.gettempdir())
+    if not folder.is_dir():
+        sys.exit(f"{command}: {folder} is not a folder; create it, or choose another one with --dir")
     if is_in_memory(folder.resolve()):
         sys.exit(f"{command}: {folder} is in memory, where a flush costs nothing; choose a disk with --dir")
     for program in programs:

@@ -49,6 +49,13 @@ class Figures(unittest.TestCase):
         self.assertEqual(list((self.folder / "data").iterdir()), [], f"data was left behind: {done.stderr}")
         return done.stdout, out
 
+    def test_a_missing_folder_is_named(self):
+        missing = self.folder / "missing"
+        command = [sys.executable, BENCH / "rows" / "run", "--weir", binary(), "--dir", missing, "--out", self.folder]
+        done = subprocess.run(command, capture_output=True, text=True, timeout=BOUND_S, check=False)
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(done.stderr, r"\Arows: .*/missing is not a folder")
+
     def test_a_start(self):
         printed, out = self.take("start", "--events", "20000", "--rounds", "1", "--again", "5000")
         result = json.loads((out / "start_20000.json").read_text())
