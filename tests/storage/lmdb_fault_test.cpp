@@ -5,7 +5,6 @@
 #include <sched.h>
 #include <signal.h>
 #include <sys/mount.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 
 #include <atomic>
@@ -13,6 +12,7 @@
 #include <thread>
 
 #include "storage/lmdb/env.hpp"
+#include "tests/storage/file_size_limit.hpp"
 #include "tests/storage/flush_hook.hpp"
 #include "tests/storage/sample.hpp"
 
@@ -21,26 +21,6 @@ namespace {
 
 using raft::Index;
 using testing::HasSubstr;
-
-/// No file may grow beyond `bytes` while it lives: what a full disk is to whoever writes, on any file system.
-class FullDisk {
- public:
-  explicit FullDisk(std::uint64_t bytes) {
-    signal(SIGXFSZ, SIG_IGN);
-    getrlimit(RLIMIT_FSIZE, &before_);
-    const rlimit limit{bytes, before_.rlim_max};
-    setrlimit(RLIMIT_FSIZE, &limit);
-  }
-  FullDisk(const FullDisk&) = delete;
-  FullDisk& operator=(const FullDisk&) = delete;
-  ~FullDisk() {
-    setrlimit(RLIMIT_FSIZE, &before_);
-    signal(SIGXFSZ, SIG_DFL);
-  }
-
- private:
-  rlimit before_{};
-};
 
 class LmdbFaults : public testing::Test {
  protected:
@@ -136,7 +116,7 @@ TEST_F(LmdbFaults, FAULTS42_AFullDiskRefusesAndGoesOnWhenThereIsRoom) {
   ASSERT_TRUE(append_one(*store, {hard_state(1), std::nullopt, {}}).has_value());
   std::uint64_t acked = 0;
   {
-    const FullDisk full(std::uint64_t{12} << 20U);
+    const FileSizeLimit full(std::uint64_t{12} << 20U);
     Error refusal{};
     acked = fill(*store, 1, 300'000, refusal);
     EXPECT_EQ(refusal.code, Errc::disk_full) << refusal.text;
@@ -153,7 +133,7 @@ TEST_F(LmdbFaults, FAULTS42_AFullDiskRefusesAndGoesOnWhenThereIsRoom) {
 }
 
 TEST_F(LmdbFaults, FAULTS42_ADiskFullFromTheBeginningIsSaid) {
-  const FullDisk full(std::uint64_t{1} << 20U);
+  const FileSizeLimit full(std::uint64_t{1} << 20U);
   const auto store = open_lmdb(data_);
   ASSERT_FALSE(store.has_value());
   EXPECT_EQ(store.error().code, Errc::disk_full) << store.error().text;
@@ -161,7 +141,7 @@ TEST_F(LmdbFaults, FAULTS42_ADiskFullFromTheBeginningIsSaid) {
 
 TEST_F(LmdbFaults, AFolderWhoseCreationFailedIsMadeAnew) {
   {
-    const FullDisk full(std::uint64_t{1} << 20U);
+    const FileSizeLimit full(std::uint64_t{1} << 20U);
     ASSERT_FALSE(open_lmdb(data_).has_value());
   }
   auto store = must_open(data_);
@@ -257,7 +237,7 @@ TEST_F(LmdbFaults, FAULTS42_ADiskThatFillsBehindTheJournalLosesNothing) {
   while (log.size() < 20) { ASSERT_TRUE(append_next().has_value()); }
   {
     const std::uint64_t file_bytes = std::filesystem::file_size(segment_file(data));
-    const FullDisk full(file_bytes);
+    const FileSizeLimit full(file_bytes);
     while (log.size() * kSize < file_bytes && append_next()) {}
     EXPECT_GT(log.size(), file_bytes / 8192) << "without the journal, each entry would take two pages";
     const auto refused = append_next();
@@ -276,7 +256,7 @@ TEST_F(LmdbFaults, FAULTS47_AShortWriteIsNoCommit) {
   ASSERT_TRUE(append_one(*store, {hard_state(1), std::nullopt, entries(1, 3, 1)}).has_value());
   {
     // Space was taken ahead, so nobody asks for more; the kernel writes up to the limit and says so.
-    const FullDisk cuts_writes(std::uint64_t{100} << 10U);
+    const FileSizeLimit cuts_writes(std::uint64_t{100} << 10U);
     for (int again = 0; again < 2; ++again) {
       EXPECT_EQ(append_entries(*store, entries(4, 4, 1, 300'000)).error().code, Errc::io);
     }
