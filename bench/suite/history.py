@@ -5,11 +5,10 @@ import time
 from argparse import ArgumentParser, Namespace
 from functools import partial
 
-from broker_client import Unreachable
 from cluster import Broker, wait_until
 
 from .plan import Benchmark, Failed, Figures, Rows, Step, Table, Trial, single
-from .start import drop_from_page_cache
+from .start import timed_restart
 from .testbed import MIB, NO_PACKS, P99, RATE, Testbed, ask, memory_bytes
 
 BATCHES = "--protocol bin --batch 100 --in-flight 64000"
@@ -22,24 +21,11 @@ WITHOUT, WITH = "not packing", "packing"
 PACKING = {"WEIR_PACK_LOG_BYTES": "64MiB", "WEIR_SEGMENT_BYTES": "64MiB"}
 
 
-def restart(node: Broker, env: dict[str, str], cold: bool = False) -> float:
-    """Returns the seconds until the node is ready."""
-
-    def is_ready() -> bool:
-        try:
-            return node.client.get("/readyz").status == 200
-        except Unreachable:
-            return False
-
-    if code := node.terminate(BOUND_S):
-        raise Failed(f"the node stopped with {code}")
-    if cold:
-        drop_from_page_cache(node.data)
+def restart(bed: Testbed, env: dict[str, str], cold: bool = False) -> float:
+    """Restarts the only node with these settings for packs."""
+    (node,) = bed
     node.env = {name: value for name, value in node.env.items() if not name.startswith("WEIR_PACK_")} | env
-    began = time.monotonic()
-    node.start()
-    wait_until(is_ready, BOUND_S, "/readyz is 200")
-    return time.monotonic() - began
+    return timed_restart(bed, node, cold)
 
 
 def wait_until_packed(node: Broker, events: int) -> None:
@@ -62,7 +48,7 @@ def with_history(events: int, load: str, trial: Trial) -> Figures:
         if events:
             bed.fill(events, f"{load} --topic history --payload 16")
         wait_until_packed(node, events)
-        seconds = sorted(restart(node, NO_PACKS, cold=True) for _ in range(STARTS))[STARTS // 2]
+        seconds = sorted(restart(bed, NO_PACKS, cold=True) for _ in range(STARTS))[STARTS // 2]
         figures = {"cold start, s": seconds, "memory, MiB": memory_bytes(node) / MIB}
         figures["packs"] = int(node.metrics()["weir_packs"])
         return figures | {RATE: bed.measure(f"pub {BATCHES} --topic history --payload 16")[RATE]}
@@ -90,12 +76,12 @@ def reading(trial: Trial) -> Rows:
                 ask(node.client, "POST", f"/v1/events/rare?id={number}", number)
         else:
             bed.fill(events, f"{BATCHES} --topic dense" + (" --topics 1000" if row == ALL else ""))
-        restart(node, NO_PACKS)
+        restart(bed, NO_PACKS)
         from_log = read_rate(node, pattern, events)[RATE]
-        restart(node, PACK_SOON)
+        restart(bed, PACK_SOON)
         wait_until_packed(node, stored)
         ask(node.client, "DELETE", "/v1/topics/tick")
-        restart(node, NO_PACKS)
+        restart(bed, NO_PACKS)
         from_packs = read_rate(node, pattern, events)[RATE]
         yield row, {"from the log, events/s": from_log, "from packs": from_packs, "ratio": from_packs / from_log}
 

@@ -59,7 +59,9 @@ def id_costs(metrics: Mapping[str, float], memory: int, events: int) -> Figures:
     }
 
 
-def restart(bed: Testbed, node: Broker, row: str) -> Figures:
+def timed_restart(bed: Testbed, node: Broker, cold: bool) -> float:
+    """Returns the seconds until the node is ready."""
+
     def is_ready() -> bool:
         bed.check_nobody_fell_over()
         try:
@@ -69,12 +71,17 @@ def restart(bed: Testbed, node: Broker, row: str) -> Figures:
 
     if code := node.terminate(START_BOUND_S):
         raise Failed(f"the node stopped with {code}")
-    if row == COLD:
+    if cold:
         drop_from_page_cache(node.data)
-    began, events = time.monotonic(), bed.trial.options.events
+    began = time.monotonic()
     node.start()
     wait_until(is_ready, START_BOUND_S, "/readyz is 200")
-    figures = {"until /readyz is 200, s": time.monotonic() - began, "processor seconds": cpu_seconds(node)}
+    return time.monotonic() - began
+
+
+def restart(bed: Testbed, node: Broker, row: str) -> Figures:
+    seconds, events = timed_restart(bed, node, cold=row == COLD), bed.trial.options.events
+    figures = {"until /readyz is 200, s": seconds, "processor seconds": cpu_seconds(node)}
     figures |= id_costs(node.metrics(), memory_bytes(node), events)
     return figures | {"disk, B per event": sum(path.stat().st_blocks * 512 for path in files_of(node.data)) / events}
 
