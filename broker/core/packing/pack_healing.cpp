@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/core/packing/pack_serving.hpp"
+#include "broker/core/packs/open_pack.hpp"
 
 namespace weir::broker {
 namespace {
@@ -23,10 +24,6 @@ constexpr std::uint64_t kFileOverheadBytes = std::uint64_t{1} << 20U;
 
 [[nodiscard]] std::string pack_text(std::uint64_t number) {
   return "pack " + std::to_string(number);
-}
-
-[[nodiscard]] storage::Error other_content() {
-  return {storage::Errc::damaged, "the file has another content than was built"};
 }
 
 /// Members' bytes may differ, but not their content. PackStore::put verifies that the content matches the digest.

@@ -110,9 +110,7 @@ std::uint64_t PackProposals::now_ms() const {
 void PackProposals::begin_to_make_room() {
   room_at_us_ = clock_.steady_us() + kRoomPauseUs;
   survey_at_us_ = 0;
-  if (oldest_unpacked_ms(std::max(state_.first_index(), state_.packs().packed_to().next()))) {
-    cut_to(state_.applied_index());
-  }
+  if (oldest_unpacked_ms(state_.first_uncut())) { cut_to(state_.applied_index()); }
   // A pack for which there is no room may be smaller if it is ordered again, without what was removed since.
   const std::uint64_t removals = state_.topics().removal_count();
   if (!changes_.empty() || is_surveying_ || std::exchange(removals_at_room_, removals) == removals) { return; }
@@ -125,7 +123,7 @@ void PackProposals::begin_to_make_room() {
 // --- cuts
 
 std::optional<CutLimits> PackProposals::cut_due() const {
-  const raft::Index first = std::max(state_.first_index(), state_.packs().packed_to().next());
+  const raft::Index first = state_.first_uncut();
   if (first > state_.applied_index() || jobs_from(state_, PackSource::log) >= kJobsAhead) { return std::nullopt; }
   CutLimits cut{.first = first, .last = state_.applied_index(), .weight = limits_.pack_bytes};
   if (const raft::Index wanted = std::max(wanted_.cut_to, wanted_.erase_to); wanted >= first) {

@@ -21,7 +21,7 @@ class PackProposals {
   PackProposals(const PackLimits& limits, const StateMachine& state, Replica& replica, LogTime& log_time, Disk& disk,
                 Turns& turns, const Clock& clock, Life& life, PackTrouble trouble);
 
-  /// This node's role has changed, or a snapshot replaces its state. All wishes are forgotten.
+  /// This node's role has changed. All wishes are forgotten.
   void begin_anew();
   /// Call this every few ticks.
   void tend();

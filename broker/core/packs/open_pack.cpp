@@ -9,13 +9,15 @@ namespace {
 [[nodiscard]] PackResult<storage::packs::PackReader> open_built(const BuiltPack& pack) {
   auto reader = storage::open_pack(pack.file);
   if (!reader) { return failed_in(pack.file, std::move(reader.error())); }
-  if (reader->trailer().content_digest() != pack.facts.content_digest) {
-    return failed_in(pack.file, {storage::Errc::damaged, "the file has another content than was built"});
-  }
+  if (reader->trailer().content_digest() != pack.facts.content_digest) { return failed_in(pack.file, other_content()); }
   return *std::move(reader);
 }
 
 }  // namespace
+
+storage::Error other_content() {
+  return {storage::Errc::damaged, "the file has another content than was built"};
+}
 
 PackResult<OpenPack> OpenPack::open(const BuiltPack& pack) {
   auto reader = open_built(pack);

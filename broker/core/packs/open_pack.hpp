@@ -50,6 +50,9 @@ class OpenPack {
   Block block_;
 };
 
+/// A file's content digest is not that of the pack that was built.
+[[nodiscard]] storage::Error other_content();
+
 /// The ids of a pack.
 [[nodiscard]] PackResult<storage::packs::SortedReader<storage::packs::Id>> open_ids(const BuiltPack& pack);
 

@@ -211,6 +211,10 @@ void StateMachine::follow_floors() {
   } else {
     first_index_ = std::max(first_index_, packs_.rows().front().first_index);
   }
+  follow_first_index();
+}
+
+void StateMachine::follow_first_index() {
   removed_to_ = packs_.rows().empty() ? events().position_before(first_index_) : packs_.rows().front().after;
   ids_.forget_before(first_needed());
 }
@@ -269,7 +273,7 @@ void StateMachine::pack(const wire::PackEntry& entry) {
 void StateMachine::cut(raft::Index last) {
   if (last <= packs_.packed_to()) { return; }
   PackRow row{.number = applied_index_.value,
-              .first_index = std::max(first_index_, packs_.packed_to().next()),
+              .first_index = first_uncut(),
               .last_index = last,
               .after = {},
               .last_position = {},

@@ -108,6 +108,8 @@ class StateMachine {
   [[nodiscard]] raft::Index first_index() const { return first_index_; }
   /// No event up to here is retained.
   [[nodiscard]] Position removed_to() const { return removed_to_; }
+  /// Where the next cut begins.
+  [[nodiscard]] raft::Index first_uncut() const { return std::max(first_index_, packs_.packed_to().next()); }
   [[nodiscard]] Horizon horizon() const;
   /// Whether something of this entry is retained. Such an entry is never hollow.
   [[nodiscard]] bool retains(raft::Index index) const;
@@ -209,6 +211,8 @@ class StateMachine {
   void follow_shelf();
   /// Floors have risen: drops what is no longer needed.
   void follow_floors();
+  /// Brings removed_to() and the ids in line with first_index().
+  void follow_first_index();
   /// Frees a little of the memory that is no longer needed.
   void trim();
 

@@ -67,7 +67,7 @@ class DeadLetterWriter {
   [[nodiscard]] std::optional<Dead> next_dead(const std::string& name, const Group& group, std::uint64_t now_ms) const;
   void claim(Dead dead);
   void read(Dead dead);
-  /// `entry`: the one that the event lies in; null if retention has removed it.
+  /// `events` begins with the dead event, unless retention has removed it.
   void store(Dead dead, const std::vector<ReadEvent>& events);
   [[nodiscard]] bool is_wanted(const Dead& dead, std::string_view topic, Offset offset) const;
   [[nodiscard]] static std::expected<WriteRequest, wire::Refused> letter_of(const Dead& dead,

@@ -179,9 +179,8 @@ std::expected<void, std::string> StateMachine::finish_restore() {
     return std::unexpected("the saved state is not whole: ids that outlive their events are missing from its deltas");
   }
   topics_.finish_restore();
-  removed_to_ = packs_.rows().empty() ? events().position_before(first_index_) : packs_.rows().front().after;
   ids_.finish_restore();
-  ids_.forget_before(first_needed());
+  follow_first_index();
   return {};
 }
 
