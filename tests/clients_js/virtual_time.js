@@ -5,22 +5,34 @@ import assert from "node:assert/strict";
 const kTickMs = 20;
 const kEndMs = 600_000;
 
-/** Runs `body(clock)` with timers and performance.now() mocked. `clock.advance(ms)` settles after that time. */
+/**
+ * Runs `body(clock)` with timers and performance.now() replaced. `clock.advance(ms)` settles after that time.
+ * Node's mock timers would do, but to clear one of an earlier test removes another of this test.
+ */
 export async function inVirtualTime(t, body) {
   let now = 0;
-  t.mock.method(performance, "now", () => now);
-  t.mock.timers.enable({apis: ["setTimeout"]});
   const alarms = new Set();
-  const advance = (ms) => new Promise((ring) => alarms.add({at: now + ms, ring}));
+  const set = (ring, ms) => {
+    const alarm = {at: now + ms, ring, unref: () => alarm};
+    alarms.add(alarm);
+    return alarm;
+  };
+  const real = {setTimeout, clearTimeout};
+  const clear = (alarm) => alarms.delete(alarm) || real.clearTimeout(alarm);
+  Object.assign(globalThis, {setTimeout: set, clearTimeout: clear});
+  performance.now = () => now;
+  t.after(() => {
+    Object.assign(globalThis, real);
+    delete performance.now;
+  });
   let isOver = false;
-  const outcome = body({advance}).finally(() => isOver = true);
+  const outcome = body({advance: (ms) => new Promise((ring) => set(ring, ms))}).finally(() => isOver = true);
   outcome.catch(() => {});
   for (await new Promise(setImmediate); !isOver; await new Promise(setImmediate)) {
     assert.ok(now < kEndMs, "the test is stuck");
     now += kTickMs;
-    t.mock.timers.tick(kTickMs);
-    for (const alarm of alarms) {
-      if (alarm.at <= now && alarms.delete(alarm)) alarm.ring();
+    for (const alarm of [...alarms].filter(({at}) => at <= now).sort((a, b) => a.at - b.at)) {
+      if (alarms.delete(alarm)) alarm.ring();
     }
   }
   await outcome;

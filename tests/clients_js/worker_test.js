@@ -61,7 +61,7 @@ test("a cluster that cannot release without counting gets a plain nack at once",
 
 test("an onError that throws or rejects neither ends the worker nor keeps the lease", async (t) => {
   const printed = t.mock.method(console, "error", () => {});
-  for (const onError of [assert.fail, async (error) => assert.fail(error)]) {
+  for (const onError of [(error) => assert.fail(error), async (error) => assert.fail(error)]) {
     const {group, changes, signal, stop} = startGroup();
     let calls = 0;
     await group.run("a", () => (++calls === 1 ? assert.fail("once") : stop()), {signal, onError});
