@@ -2,7 +2,8 @@
 
 import {EncodedEvents} from "./encoding.js";
 import {Group} from "./groups.js";
-import {storeBatch, storeInTopic} from "./publishing.js";
+import {PublishQueue} from "./publish_queue.js";
+import {batchWrite, checkTopic, topicWrite} from "./publishing.js";
 import {Requests} from "./requests.js";
 import {Subscription} from "./subscription.js";
 
@@ -14,27 +15,39 @@ import {Subscription} from "./subscription.js";
 /** @implements {Weir} */
 class Client {
   #requests;
+  #queue;
 
   /** @param {import("./weir.js").ConnectOptions} options */
   constructor(options) {
     this.#requests = new Requests(options);
+    this.#queue = new PublishQueue(this.#requests, options);
   }
 
   /** @param {string} topic @param {any} data @param {import("./weir.js").EventOptions & PublishOptions} options */
   async publish(topic, data, {expect, deadline, signal, ...event} = {}) {
     const events = new EncodedEvents().add({...event, data}, undefined);
-    const {results, cursor} = await storeInTopic(this.#requests, topic, events, {expect, deadline, signal});
+    checkTopic(topic);
+    const write = expect === undefined ? undefined : topicWrite(topic, events, expect);
+    const {results, cursor} = await this.#queue.add({topic, events, write}, deadline, signal);
     return {topic, cursor, ...results[0]};
   }
 
   /** @param {string} topic @param {Iterable<import("./weir.js").NewEvent>} events @param {PublishOptions} options */
-  async publishAll(topic, events, options = {}) {
-    return storeInTopic(this.#requests, topic, new EncodedEvents().addAll(events, "events", () => undefined), options);
+  async publishAll(topic, events, {expect, deadline, signal} = {}) {
+    const encoded = new EncodedEvents().addAll(events, "events", () => undefined);
+    checkTopic(topic);
+    if (encoded.lines.length === 0) return {topic, results: [], stored: 0, duplicates: 0, cursor: ""};
+    return this.#queue.add({topic, events: encoded, write: topicWrite(topic, encoded, expect)}, deadline, signal);
   }
 
   /** @param {import("./weir.js").Batch} batch @param {import("./weir.js").CallOptions} options */
-  async batch({publish = [], ...conditions}, options) {
-    return storeBatch(this.#requests, new EncodedEvents().addAll(publish, "publish"), conditions, options);
+  async batch({publish = [], ...conditions}, {deadline, signal} = {}) {
+    const events = new EncodedEvents().addAll(publish, "publish");
+    return this.#queue.add({topic: "", events, write: batchWrite(events, conditions)}, deadline, signal);
+  }
+
+  ready() {
+    return this.#queue.ready();
   }
 
   /** @param {string | string[]} topics @param {import("./weir.js").SubscribeOptions} options */
@@ -49,8 +62,8 @@ class Client {
 
   /** @param {string} method @param {string} path @param {import("./weir.js").RequestOptions} options */
   async request(method, path, options) {
-    const {response, body} = await this.#requests.send(method.toUpperCase(), path, options);
-    return {status: response.status, headers: response.headers, body};
+    const {response, body} = await this.#requests.send(method.toUpperCase(), path, {...options, isRaw: true});
+    return {status: response.status, headers: /** @type {Headers} */ (response.headers), body};
   }
 }
 

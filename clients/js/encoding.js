@@ -17,13 +17,26 @@ const kEncoder = new TextEncoder();
  * @typedef {{member: string, size: number}} Payload `member`: of the event's JSON object; `size`: as it is stored
  */
 
+const kHex = Array.from({length: 256}, (_, byte) => byte.toString(16).padStart(2, "0"));
+// Random numbers for many ids: to ask for a few costs as much as to encode an event.
+const kRandom = new Uint16Array(5 * 256);
+let randomUsed = kRandom.length;
+
 /** @param {number} value below 2^16 */
-const digits = (value) => value.toString(16).padStart(4, "0");
+const digits = (value) => kHex[value >> 8] + kHex[value & 0xff];
+
+function random() {
+  if (randomUsed === kRandom.length) {
+    crypto.getRandomValues(kRandom);
+    randomUsed = 0;
+  }
+  return kRandom[randomUsed++];
+}
 
 /** A UUID of version 7: ids that rise with time cost a broker least. Works in pages without https, too. */
 export function makeId() {
   const time = Date.now().toString(16).padStart(12, "0");
-  const [a, b, c, d, e] = crypto.getRandomValues(new Uint16Array(5));
+  const [a, b, c, d, e] = [random(), random(), random(), random(), random()];
   const version = digits(0x7000 | (a & 0xfff));
   const variant = digits(0x8000 | (b & 0x3fff));
   return `${time.slice(0, 8)}-${time.slice(8)}-${version}-${variant}-${digits(c)}${digits(d)}${digits(e)}`;

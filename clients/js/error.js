@@ -6,6 +6,7 @@ const kComeAgain = new Set([408, 429, 503]);
 const kOutcomeUnknown = new Set([502, 504]);
 // What older brokers answer to requests that came later: a route, its method, or a member of the body.
 const kUnknownToOlder = /^(there is no route |this route does not know |the body has a member .* that has no place)/;
+export const kUnknownTitle = "It is not known whether this was carried out";
 
 /** @typedef {import("./weir.js").WeirError} Promised */
 
@@ -53,6 +54,16 @@ export class WeirError extends Error {
     const {name, message, code, status, detail, safeToRetry} = this;
     return {name, message, code, status, detail, safeToRetry};
   }
+}
+
+/**
+ * The same error once more, for another call that it concerns.
+ * @param {WeirError} error
+ * @param {string} context
+ */
+export function copyOf({code, detail, status, safeToRetry, problem, cause}, context) {
+  const title = code === "outcome-unknown" ? kUnknownTitle : problem.title;
+  return new WeirError(code, detail, {context, title, status, safeToRetry, problem, cause});
 }
 
 /** @param {string} detail */

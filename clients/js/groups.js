@@ -3,7 +3,7 @@
 import {EncodedEvents, textOf} from "./encoding.js";
 import {WeirError, gapError, olderMembers, unknownAnswer} from "./error.js";
 import {WeirEvent} from "./events.js";
-import {storeBatch} from "./publishing.js";
+import {batchWrite, store} from "./publishing.js";
 import {Worker, kLeaseMs} from "./worker.js";
 
 // A claim waits in steps, so that one that lost its broker has time left for another.
@@ -89,9 +89,10 @@ export class Claim {
   }
 
   /** @param {EncodedEvents} results @param {CommitOptions} options */
-  commitEncoded(results, {through = this.cursor, expect, ...options} = {}) {
+  async commitEncoded(results, {through = this.cursor, expect, ...options} = {}) {
     const commit = {group: this.#group, lease: this.lease, cursor: through};
-    return storeBatch(this.#requests, results, {commit, expect}, options);
+    // Not behind the client's publishes: a long queue would cost the lease.
+    return store(this.#requests, batchWrite(results, {commit, expect}), options);
   }
 
   /** @param {number} [span] @param {CallOptions} [options] */

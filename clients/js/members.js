@@ -55,7 +55,12 @@ export class Member {
   /** @param {string} origin */
   constructor(origin) {
     this.origin = origin;
-    this.host = new URL(origin).host;
+    const {protocol, host, hostname, port} = new URL(origin);
+    this.scheme = protocol.slice(0, -1);
+    this.host = host;
+    /** Without the brackets of an IPv6 address. */
+    this.hostname = hostname.replace(/[[\]]/g, "");
+    this.port = port;
   }
 }
 

@@ -3,10 +3,11 @@
 import {EncodedEvents, kBatchBytesMax, makeId, textOf, utf8Size} from "./encoding.js";
 import {WeirError, badArgument, unknownAnswer} from "./error.js";
 import {encodeJson, entriesOf} from "./json.js";
+import {requestOf} from "./requests.js";
 
 /**
- * @typedef {import("./requests.js").Requests} Requests
- * @typedef {import("./weir.js").RequestOptions & {body: string}} Write
+ * @typedef {{request: import("./requests.js").Request, events: EncodedEvents, topic?: string}} Write `topic`: that the
+ *     response must name
  */
 
 /**
@@ -21,13 +22,15 @@ function areResultsOf(results, {names}) {
 
 /**
  * Adds what the caller needs to go on after a failed write.
- * @param {WeirError} error
+ * @param {unknown} thrown
  * @param {EncodedEvents} events
- * @param {string} body
+ * @param {unknown} [body] of the request
  */
-function explain(error, {names}, body) {
+export function explain(thrown, {names}, body) {
+  if (!(thrown instanceof WeirError)) return thrown;
+  let error = thrown;
   const {code, status, problem} = error;
-  if (code === "too-large" && utf8Size(body) > kBatchBytesMax) {
+  if (code === "too-large" && typeof body === "string" && utf8Size(body) > kBatchBytesMax) {
     const size = `with ids, headers and base64 for bytes, the request has ${utf8Size(body)} bytes`;
     error = new WeirError(code, `${error.detail}; ${size}`, {status, problem});
   }
@@ -38,55 +41,70 @@ function explain(error, {names}, body) {
 }
 
 /**
- * @param {Requests} requests
- * @param {string} path
+ * Returns the body of the response to a write, if it is about the write's events.
  * @param {Write} write
- * @param {EncodedEvents} events
- * @param {string} [topic] that the response must name
+ * @param {{text: string, body: any}} response
  */
-async function store(requests, path, write, events, topic) {
-  try {
-    const {text, body} = await requests.send("POST", path, {...write, repeat: true});
-    const isOurs = areResultsOf(body?.results, events) && (body.topic ?? topic) === topic;
-    if (!isOurs) throw unknownAnswer(`POST ${path}`, text);
-    return body;
-  } catch (error) {
-    throw error instanceof WeirError ? explain(error, events, write.body) : error;
-  }
+export function resultOf({request, events, topic}, {text, body}) {
+  const isOurs = areResultsOf(body?.results, events) && (body.topic ?? topic) === topic;
+  if (!isOurs) throw unknownAnswer(request.context, text);
+  return body;
+}
+
+/** @param {string} topic */
+export const pathOf = (topic) => `/v1/events/${topic.split("/").map(encodeURIComponent).join("/")}`;
+
+/**
+ * Refuses what cannot be part of a path, whether or not the event will travel with its topic there.
+ * @param {unknown} topic
+ */
+export function checkTopic(topic) {
+  if (typeof topic !== "string") throw badArgument(`a topic is a string such as "orders/new", not ${String(topic)}`);
+  textOf(topic, "topic");
+  if (/(^|\/)\.\.?(\/|$)/.test(topic)) throw badArgument(`the topic '${topic}' has a level that is . or ..`);
 }
 
 /**
  * Stores all events in one topic, or none.
- * @param {Requests} requests
  * @param {string} topic
  * @param {EncodedEvents} events
- * @param {import("./weir.js").PublishOptions} options
- * @returns {Promise<import("./weir.js").PublishedAll>}
+ * @param {number | undefined} expect
+ * @returns {Write}
  */
-export async function storeInTopic(requests, topic, events, {expect, deadline, signal}) {
-  if (typeof topic !== "string") throw badArgument(`a topic is a string such as "orders/new", not ${String(topic)}`);
-  if (events.lines.length === 0) return {topic, results: [], stored: 0, duplicates: 0, cursor: ""};
-  const path = `/v1/events/${textOf(topic, "topic")?.split("/").map(encodeURIComponent).join("/")}`;
+export function topicWrite(topic, events, expect) {
   // Overrides the topic's settings for senders that can only set a URL: these lines are events.
   const headers = {"Content-Type": "application/x-ndjson; lines=events"};
-  const body = `${events.lines.join("\n")}\n`;
-  return store(requests, path, {body, headers, query: {expect}, deadline, signal}, events, topic);
+  const wishes = {body: `${events.lines.join("\n")}\n`, headers, query: expect === undefined ? undefined : {expect}};
+  return {request: requestOf("POST", pathOf(topic), {...wishes, repeat: true}), events, topic};
 }
 
 /**
  * Stores the events and the commit in one log entry, or nothing.
- * @param {Requests} requests
  * @param {EncodedEvents} events
  * @param {Omit<import("./weir.js").Batch, "publish">} conditions
- * @param {import("./weir.js").CallOptions} options
- * @returns {Promise<import("./weir.js").BatchStored>}
+ * @returns {Write}
  */
-export async function storeBatch(requests, events, {commit, expect}, {deadline, signal} = {}) {
+export function batchWrite(events, {commit, expect}) {
   const next = entriesOf(expect, "expect").map(([topic, offset]) => [topic, {next: offset}]);
   const members = [`"publish":[${events.lines.join()}]`];
   if (commit) members.push(`"commit":${encodeJson(commit, "commit")}`);
   if (next.length > 0) members.push(`"expect":${encodeJson(Object.fromEntries(next), "expect")}`);
   // The key makes a retry known even to topics that ignore ids.
   const headers = {"Content-Type": "application/json", "Idempotency-Key": `"${makeId()}"`};
-  return store(requests, "/v1/batch", {body: `{${members.join()}}`, headers, deadline, signal}, events);
+  return {request: requestOf("POST", "/v1/batch", {body: `{${members.join()}}`, headers, repeat: true}), events};
+}
+
+/**
+ * Sends a write that need not wait for the client's publishes.
+ * @param {import("./requests.js").Requests} requests
+ * @param {Write} write
+ * @param {import("./weir.js").CallOptions} options
+ */
+export async function store(requests, write, {deadline, signal}) {
+  const {method, path, wishes} = write.request;
+  try {
+    return resultOf(write, await requests.send(method, path, {...wishes, deadline, signal}));
+  } catch (error) {
+    throw explain(error, write.events, wishes.body);
+  }
 }

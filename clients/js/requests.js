@@ -7,6 +7,7 @@ import {encodeJson, entriesOf} from "./json.js";
 import {Members} from "./members.js";
 import {Span} from "./span.js";
 import {TokenSource} from "./token.js";
+import {chooseTransports, kIsBrowser} from "./transports.js";
 import {Failure, Tries, judge} from "./tries.js";
 
 // How long a member may take to say who is in the cluster.
@@ -17,19 +18,25 @@ const kHearAgainMs = 60_000;
 const kWayBackMs = 250;
 // While there is no leader, brokers hold writes to these for `timeout=`.
 const kWaitsForLeader = /^\/v1\/(events|topics|groups|ids|batch)\b/;
-// fetch() in Node would open a connection for each of 10,000 requests.
+// Node would open a connection for each of 10,000 requests.
 const kAtOnce = 32;
 const kJson = /[/+]json\b/i;
 // A browser pairs requests and responses itself, and would ask in a preflight whether it may send the header.
-const kSendsRequestId = "process" in globalThis && !("document" in globalThis || "importScripts" in globalThis);
+const kSendsRequestId = "process" in globalThis && !kIsBrowser;
 
 /**
  * @typedef {import("./members.js").Member} Member
- * @typedef {import("./weir.js").RequestOptions & {wait?: number, isStream?: boolean, giveUpOn?: string}} Wishes `wait`:
- *     for how many milliseconds the broker was told to hold the request; `giveUpOn`: an error code that is not retried
- * @typedef {Omit<Wishes, "headers"> & {headers?: Headers}} Encoded
+ * @typedef {import("./transports.js").Reply} Reply
+ * @typedef {object} OwnWishes
+ * @property {number} [wait] for how many milliseconds the broker was told to hold the request
+ * @property {boolean} [isStream]
+ * @property {boolean} [isRaw] The user has written the request, and gets the headers of the response.
+ * @property {string} [giveUpOn] an error code that is not retried
+ * @property {() => string} [compose] returns the body of each try
+ * @typedef {import("./weir.js").RequestOptions & OwnWishes} Wishes
+ * @typedef {Omit<Wishes, "headers" | "body"> & {headers?: Record<string, string>, body?: string | Uint8Array}} Encoded
  * @typedef {{method: string, path: string, context: string, repeat: boolean, wishes: Encoded}} Request
- * @typedef {{member: Member, response: Response, text: string, body: any, span: Span, token: string}} Exchange
+ * @typedef {{member: Member, response: Reply, text: string, body: any, span: Span, token: string}} Exchange
  */
 
 /**
@@ -38,6 +45,7 @@ const kSendsRequestId = "process" in globalThis && !("document" in globalThis ||
  * @param {unknown} values
  */
 function withQuery(path, values) {
+  if (values === undefined) return path;
   const query = new URLSearchParams();
   for (const [name, value] of entriesOf(values, "query")) {
     for (const one of Array.isArray(value) ? value : [value]) {
@@ -60,25 +68,44 @@ function checkPath(path) {
 }
 
 /**
- * Headers and body as fetch() takes them. What it would refuse is refused here, before anything may have been sent.
- * @param {Wishes} wishes
+ * A user's headers, by their names in lower case. What fetch() would refuse is refused before anything was sent.
+ * @param {Wishes["headers"]} named
  */
-function encodeWishes({headers: named, body}) {
-  let headers;
+function checkedHeaders(named) {
   try {
-    headers = new Headers(/** @type {HeadersInit | undefined} */ (named));
+    return Object.fromEntries(new Headers(/** @type {HeadersInit | undefined} */ (named)));
   } catch (error) {
     throw badArgument(`HTTP has no such headers: ${/** @type {Error} */ (error).message}`);
   }
+}
+
+/**
+ * Headers and body as transports take them.
+ * @param {Wishes} wishes
+ */
+function encodeWishes({headers: named, body, isRaw}) {
+  const headers = isRaw ? checkedHeaders(named) : /** @type {Record<string, string> | undefined} */ (named);
   if (body === undefined || typeof body === "string") return {headers, body};
   // A copy: the caller may reuse its buffer before the last retry.
   const bytes = bytesOf(body)?.slice();
   if (bytes) return {headers, body: bytes};
-  if (!headers.has("Content-Type")) headers.set("Content-Type", "application/json");
-  return {headers, body: encodeJson(body, "body")};
+  return {headers: {"content-type": "application/json", ...headers}, body: encodeJson(body, "body")};
 }
 
-/** @param {Response} response */
+/**
+ * @param {string} method
+ * @param {string} path
+ * @param {Wishes} wishes
+ * @returns {Request}
+ */
+export function requestOf(method, path, wishes) {
+  checkPath(path);
+  const {repeat = method === "GET" || method === "HEAD", query} = wishes;
+  const context = `${method} ${path.split("?")[0]}`;
+  return {method, path: withQuery(path, query), context, repeat, wishes: {...wishes, ...encodeWishes(wishes)}};
+}
+
+/** @param {Reply} response */
 async function contentOf(response) {
   const text = await response.text();
   const isJson = response.ok && text !== "" && kJson.test(response.headers.get("Content-Type") ?? "");
@@ -116,8 +143,7 @@ const isUnauthenticated = (error) => error instanceof WeirError && error.code ==
 export class Requests {
   #members;
   #tokens;
-  #fetch;
-  #deadline;
+  #transports;
   #answerTimeout;
   #learns;
   #gate = new Gate(kAtOnce);
@@ -131,8 +157,8 @@ export class Requests {
     const {deadline = 10_000, answerTimeout = 6_000, silenceTimeout = 40_000} = times;
     this.#members = new Members(servers);
     this.#tokens = new TokenSource({token, tokenFile});
-    this.#fetch = fetch ?? globalThis.fetch;
-    this.#deadline = deadline;
+    this.#transports = chooseTransports(fetch, silenceTimeout);
+    this.deadline = deadline;
     this.#answerTimeout = answerTimeout;
     this.silenceTimeout = silenceTimeout;
     this.#learns = learnMembers;
@@ -145,11 +171,9 @@ export class Requests {
    * @param {Wishes} wishes With `isStream`, the body is still to come, and the caller ends `span`.
    */
   async send(method, path, wishes = {}) {
-    checkPath(path);
-    const {repeat = method === "GET" || method === "HEAD", wait = 0, deadline = this.#deadline, signal} = wishes;
-    const context = `${method} ${path.split("?")[0]}`;
-    const encoded = {...wishes, ...encodeWishes(wishes)};
-    const request = {method, path: withQuery(path, wishes.query), context, repeat, wishes: encoded};
+    const request = requestOf(method, path, wishes);
+    const {context} = request;
+    const {wait = 0, deadline = this.deadline, signal} = wishes;
     // Whoever waits for events may do so for long.
     const isShort = !wishes.isStream && wait === 0;
     const began = performance.now();
@@ -160,14 +184,27 @@ export class Requests {
       const detail = `not sent, because ${kAtOnce} earlier requests of this client were in flight all the time`;
       throw signal?.aborted ? signal.reason : new WeirError("unreachable", detail, {context, safeToRetry: true});
     }
-    const span = new Span(Math.ceil(timeLeft()), signal);
     try {
-      const exchange = await this.#authenticated(request, span);
+      const exchange = await this.sendNow(request, new Tries(request), timeLeft());
       if (isShort) this.#progressAt = performance.now();
       return exchange;
     } finally {
-      span.close();
       if (isShort) this.#gate.leave();
+    }
+  }
+
+  /**
+   * Like send(), for a caller that has its own queue and watches the tries.
+   * @param {Request} request
+   * @param {Tries} tries
+   * @param {number} ms how long they may take
+   */
+  async sendNow(request, tries, ms) {
+    const span = new Span(Math.ceil(ms), request.wishes.signal);
+    try {
+      return await this.#authenticated(request, tries, span);
+    } finally {
+      span.close();
     }
   }
 
@@ -177,7 +214,7 @@ export class Requests {
    * @param {AbortSignal} signal
    */
   async hasOtherToken({token}, signal) {
-    const span = new Span(this.#deadline, signal);
+    const span = new Span(this.deadline, signal);
     try {
       return (await loaded(this.#tokens.replace(token), span, signal)) !== undefined;
     } finally {
@@ -206,11 +243,11 @@ export class Requests {
   /**
    * Sends the request with the current token and, after a 401, once more if there is a new one.
    * @param {Request} request
+   * @param {Tries} tries
    * @param {Span} span
    */
-  async #authenticated(request, span) {
+  async #authenticated(request, tries, span) {
     const {signal} = request.wishes;
-    const tries = new Tries(request);
     const token = await loaded(this.#tokens.current(), span, signal);
     try {
       return await this.#repeat(request, token, tries, span).catch(async (error) => {
@@ -240,8 +277,8 @@ export class Requests {
       // An answer that comes too late would turn a refusal into an unknown outcome.
       const needed = pause > 0 && tries.isRefused ? wayBack : 0;
       if (tries.count > 0 && pause + needed >= span.left) throw tries.summary();
-      await span.pause(pause);
-      const tried = await this.#attempt(member, request, token, span);
+      if (pause > 0) await span.pause(pause);
+      const tried = await this.#attempt(member, request, token, tries, span);
       if (!(tried instanceof Failure)) return tried;
       if (signal?.aborted) throw signal.reason;
       tries.add(member, tried);
@@ -253,10 +290,10 @@ export class Requests {
    * @param {Member} member
    * @param {Request} request
    * @param {string} token
+   * @param {Tries} tries
    * @param {Span} span
    */
-  async #attempt(member, request, token, span) {
-    let isSent = false;
+  async #attempt(member, request, token, tries, span) {
     let exchange;
     try {
       // Only a member that has answered gets the request: a browser does not tell a refused connection from a lost
@@ -264,12 +301,14 @@ export class Requests {
       await span.race(this.#heard(member, token));
       // The span's own timer is late while a page computes.
       if (span.left <= 0) throw new Error("the time was up before the request was sent");
-      isSent = true;
+      tries.isInFlight = true;
       exchange = await this.#exchange(member, this.#inTime(request, span.left), token, span.left);
     } catch (cause) {
       this.#members.leave(member);
-      const isMaybeDone = isSent && /** @type {any} */ (cause)?.cause?.code !== "ECONNREFUSED";
+      const isMaybeDone = tries.isInFlight && /** @type {any} */ (cause)?.cause?.code !== "ECONNREFUSED";
       return new Failure(unreachable(member, cause), {isMaybeDone, mayRepeat: request.repeat || !isMaybeDone});
+    } finally {
+      tries.isInFlight = false;
     }
     const {response, text} = exchange;
     if (response.type === "opaqueredirect" || response.status === 307) return this.#follow(exchange, span);
@@ -299,15 +338,14 @@ export class Requests {
    * @returns {Promise<Exchange>}
    */
   async #exchange(member, {method, path, wishes}, token, left) {
-    const headers = new Headers(wishes.headers);
-    if (token) headers.set("Authorization", `Bearer ${token}`);
+    const headers = {...wishes.headers};
+    if (token) headers.authorization = `Bearer ${token}`;
     const id = kSendsRequestId ? makeId() : undefined;
-    if (id) headers.set("Weir-Request-Id", id);
+    if (id) headers["weir-request-id"] = id;
     const span = new Span(Math.min(this.#answerTimeout + (wishes.wait ?? 0), left), wishes.signal);
     try {
-      const fetch = this.#fetch;
-      const init = {method, headers, body: /** @type {BodyInit} */ (wishes.body), signal: span.signal};
-      const response = await fetch(member.origin + path, {...init, redirect: "manual"});
+      const transport = this.#transports[wishes.isStream ? "stream" : wishes.isRaw ? "raw" : "call"];
+      const response = await transport(member, {method, path, headers, body: wishes.compose?.() ?? wishes.body}, span);
       const echo = response.headers.get("Weir-Request-Id") ?? id;
       if (id && echo !== id) throw new Error("the response belongs to another request");
       if (response.ok && wishes.isStream) return {member, response, text: "", body: null, span, token};

@@ -1,7 +1,7 @@
 // A stretch of time that ends by itself, or with the caller's signal.
 
 // Timers cannot be longer; 24 days are as good as forever.
-const kTimerMax = 2 ** 31 - 1;
+export const kTimerMax = 2 ** 31 - 1;
 
 /**
  * For each signal, its only listener and the callbacks behind it. Node warns of a leak at the eleventh listener.
@@ -30,11 +30,23 @@ export function onAbort(signal, callback) {
 }
 
 export class Span {
-  #controller = new AbortController();
+  /**
+   * Made only for those who ask for a signal, which is expensive.
+   * @type {AbortController | undefined}
+   */
+  #controller;
+  /** @type {Set<() => void>} */
+  #callbacks = new Set();
   #unwatch;
   #end;
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer;
+  isOver = false;
+  /**
+   * Why it is over.
+   * @type {unknown}
+   */
+  reason;
 
   /**
    * @param {number} ms
@@ -42,11 +54,13 @@ export class Span {
    */
   constructor(ms, outer) {
     this.#end = performance.now() + ms;
-    this.#unwatch = onAbort(outer, () => this.#controller.abort(outer?.reason));
+    this.#unwatch = onAbort(outer, () => this.#finish(outer?.reason));
     this.restart(ms);
   }
 
   get signal() {
+    this.#controller ??= new AbortController();
+    if (this.isOver) this.#controller.abort(this.reason);
     return this.#controller.signal;
   }
   /** Milliseconds until the end that the constructor was given. */
@@ -60,7 +74,7 @@ export class Span {
    */
   restart(ms) {
     this.hold();
-    const expire = () => this.#controller.abort(new Error(`nothing came within ${ms} ms`));
+    const expire = () => this.#finish(new Error(`nothing came within ${ms} ms`));
     if (ms <= kTimerMax) this.#timer = setTimeout(expire, ms);
   }
 
@@ -78,7 +92,17 @@ export class Span {
   /** Ends what was started with the signal. */
   abort() {
     this.close();
-    this.#controller.abort();
+    this.#finish(undefined);
+  }
+
+  /**
+   * Calls back when the span ends, or at once if it has. Returns the function that cancels this.
+   * @param {() => void} callback
+   */
+  onEnd(callback) {
+    if (this.isOver) callback();
+    else this.#callbacks.add(callback);
+    return () => void this.#callbacks.delete(callback);
   }
 
   /**
@@ -88,12 +112,9 @@ export class Span {
    * @returns {Promise<T>}
    */
   race(promise) {
-    const {signal} = this;
     return new Promise((resolve, reject) => {
-      const stop = () => reject(signal.reason);
-      if (signal.aborted) stop();
-      signal.addEventListener("abort", stop);
-      promise.then(resolve, reject).finally(() => signal.removeEventListener("abort", stop));
+      const unwatch = this.onEnd(() => reject(this.reason));
+      promise.then(resolve, reject).then(unwatch);
     });
   }
 
@@ -106,6 +127,15 @@ export class Span {
     let timer;
     const pause = new Promise((resolve) => timer = setTimeout(resolve, Math.min(ms, kTimerMax)));
     await this.race(pause).catch(() => clearTimeout(timer));
+  }
+
+  /** @param {unknown} reason */
+  #finish(reason) {
+    if (this.isOver) return;
+    this.isOver = true;
+    this.reason = reason;
+    this.#controller?.abort(reason);
+    for (const callback of this.#callbacks) callback();
   }
 }
 

@@ -1,6 +1,6 @@
 // What the tries of one request show: whether to try again, when, with whom, and which error is the last word.
 
-import {WeirError, refusal} from "./error.js";
+import {WeirError, kUnknownTitle, refusal} from "./error.js";
 import {pauseAfter} from "./members.js";
 
 // A subscription may look for a broker for days; the last errors tell enough.
@@ -27,7 +27,7 @@ export class Failure {
 
 /**
  * How long an answer asks to wait, in milliseconds.
- * @param {Headers} headers
+ * @param {Pick<Headers, "get">} headers
  * @param {Record<string, any>} problem
  */
 function askedPause(headers, problem) {
@@ -39,7 +39,7 @@ function askedPause(headers, problem) {
 /**
  * What an answer means that is no success. Throws its error if it is the last word.
  * @param {Request} request
- * @param {Response} response
+ * @param {import("./transports.js").Reply} response
  * @param {string} text
  */
 export function judge({context, repeat, wishes}, {status, headers}, text) {
@@ -52,7 +52,7 @@ export function judge({context, repeat, wishes}, {status, headers}, text) {
 
 export class Tries {
   #request;
-  #isMaybeDone = false;
+  #isMaybeDone;
   /**
    * The newest first.
    * @type {WeirError[]}
@@ -64,10 +64,16 @@ export class Tries {
    */
   #spared = new Map();
   count = 0;
+  /** Whether a try was sent and has no response yet. */
+  isInFlight = false;
 
-  /** @param {Request} request */
-  constructor(request) {
+  /**
+   * @param {Pick<Request, "method" | "context" | "repeat">} request
+   * @param {{isMaybeDone?: boolean}} before whether another request may have done its work
+   */
+  constructor(request, {isMaybeDone = false} = {}) {
     this.#request = request;
+    this.#isMaybeDone = isMaybeDone;
   }
 
   /**
@@ -87,7 +93,8 @@ export class Tries {
 
   /** Whether a try may have been carried out. */
   get isMaybeDone() {
-    return this.#isMaybeDone && this.#request.method !== "GET" && this.#request.method !== "HEAD";
+    const {method} = this.#request;
+    return (this.#isMaybeDone || this.isInFlight) && method !== "GET" && method !== "HEAD";
   }
 
   /** Whether a broker has refused the request, and none may have carried it out. */
@@ -98,11 +105,10 @@ export class Tries {
   /** The error of a request that is not tried again. */
   summary() {
     const {context, repeat} = this.#request;
-    const details = [...new Set(this.#errors.map(({detail}) => detail))].join("; ");
+    const details = [...new Set(this.#errors.map(({detail}) => detail))].join("; ") || "no response in time";
     if (this.isMaybeDone) {
-      const {status} = this.#errors[0];
-      const title = "It is not known whether this was carried out";
-      return new WeirError("outcome-unknown", details, {context, title, status, safeToRetry: repeat});
+      const status = this.#errors[0]?.status;
+      return new WeirError("outcome-unknown", details, {context, title: kUnknownTitle, status, safeToRetry: repeat});
     }
     // What a broker reported explains more than a connection that failed.
     const reported = this.#errors.find(({status}) => status);

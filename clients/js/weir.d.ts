@@ -8,7 +8,7 @@ export interface ConnectOptions {
   servers: string | string[];
   /** Sent to these servers and to members of the cluster, and to nobody else. */
   token?: string | TokenCallback;
-  /** Instead of `token`, in Node: a file that holds it. It is read for each call and after a 401. */
+  /** Instead of `token`, in Node: a file that holds it. It is read for each request and after a 401. */
   tokenFile?: string | URL;
   /**
    * How long a call may take, with all its retries. Time spent queueing behind calls that succeed is not counted.
@@ -21,13 +21,18 @@ export interface ConnectOptions {
   silenceTimeout?: number;
   /** False: use only `servers`, for instance because a proxy hides the members. */
   learnMembers?: boolean;
-  /** Used instead of the global `fetch`. */
+  /**
+   * How many bytes of publishes may queue. Beyond that, `ready()` waits, and while requests fail, further publishes are
+   * rejected with `overloaded`. Default: 64 MiB.
+   */
+  queueBytes?: number;
+  /** Gets every request, in place of the global `fetch`, of `node:http` and of a browser's WebSocket. */
   fetch?: typeof fetch;
 }
 
 /**
- * Returns the current token. It is called for each call and each connection of a subscription, so cache a token that is
- * expensive to get. After a 401 it is called with `rejected: true`, and the request is retried if the token differs.
+ * Returns the current token. It is called for each request and each connection of a subscription, so cache a token that
+ * is expensive to get. After a 401 it is called with `rejected: true`, and the request is retried if the token differs.
  */
 export type TokenCallback = (why: {rejected: boolean}) => string | Promise<string>;
 
@@ -46,6 +51,9 @@ export interface Weir {
    * Stores one event of up to 1 MiB and returns once it is on disk on a majority of the members. `data` is encoded
    * before the call returns; a value that JSON would lose, such as a Set or NaN, is rejected with its path.
    *
+   * Events are stored in the order of the calls, also those of `publishAll` and `batch`. Concurrent calls share a
+   * request, and an event that is refused fails only its own call.
+   *
    * @example const {offset} = await weir.publish("orders/new", {sku: "A1"}, {id: "o-1001"});
    */
   publish(topic: string, data: unknown, options?: EventOptions & PublishOptions): Promise<Published>;
@@ -61,6 +69,12 @@ export interface Weir {
    * @example await weir.batch({publish: [{topic: "debits", data: 5}, {topic: "credits", data: 5}]});
    */
   batch(batch: Batch, options?: CallOptions): Promise<BatchStored>;
+  /**
+   * Backpressure for a loop that does not await each publish: resolves when less than `queueBytes` are queued.
+   *
+   * @example for (const row of rows) { await weir.ready(); weir.publish("rows", row).catch(console.error); }
+   */
+  ready(): Promise<void>;
   /**
    * The events of topics and patterns, in order, each once. A subscription begins when the loop does, and ends when the
    * loop is left or `signal` is aborted. If the connection is lost, it resumes on another.

@@ -9,12 +9,13 @@ if(NOT TARGET weir OR NOT WEIR_NODE OR node_version LESS 20)
 endif()
 
 math(EXPR timeout "180 * ${time_factor}")
-foreach(name cluster faults group package page publish stream token values worker)
+foreach(name cluster faults group node order package page publish queue socket stream token values worker)
   add_test(NAME clients_js_${name}
            COMMAND ${WEIR_NODE} --test-reporter=spec ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.js)
   set_tests_properties(
-    clients_js_${name} PROPERTIES TIMEOUT ${timeout}
-                                  ENVIRONMENT "WEIR_BINARY=$<TARGET_FILE:weir>;WEIR_TIME_FACTOR=${time_factor}")
+    clients_js_${name}
+    PROPERTIES TIMEOUT ${timeout}
+               ENVIRONMENT "WEIR_BINARY=$<TARGET_FILE:weir>;WEIR_RELEASED_BINARY=${WEIR_RELEASED_BINARY};WEIR_TIME_FACTOR=${time_factor}")
   weir_starts_brokers(clients_js_${name})
 endforeach()
 

@@ -33,8 +33,7 @@ export function temporaryFolder() {
 }
 
 /** Starts brokers that end with the test `t`. */
-export async function startCluster(t, {nodes = 3, settings = {}} = {}) {
-  const binary = process.env.WEIR_BINARY;
+export async function startCluster(t, {nodes = 3, settings = {}, binary = process.env.WEIR_BINARY} = {}) {
   assert.ok(binary, "set WEIR_BINARY to the weir binary, e.g. WEIR_BINARY=build/release/weir");
   const folder = temporaryFolder();
   const env = {...process.env, XDG_RUNTIME_DIR: folder, TMPDIR: folder, ...settings};
@@ -57,6 +56,11 @@ export async function startCluster(t, {nodes = 3, settings = {}} = {}) {
   return {
     servers,
     connect: (options = {}) => connect({servers, deadline: kBoundMs, answerTimeout: kBoundMs / 4, ...options}),
+    /** Whether every broker is ready. */
+    isWhole: () => Promise.all(servers.map((server) => fetch(`http://${server}/readyz`).then(async (response) => {
+      await response.text();
+      return response.ok;
+    }, () => false))).then((states) => states.every(Boolean)),
     /** Kills the leader without a warning; returns when another one leads. */
     killLeader: (token = "") =>
       promisify(execFile)(binary, ["dev", "kill", "leader"], {env: {...env, ...(token && {WEIR_TOKEN: token})}}),

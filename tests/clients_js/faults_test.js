@@ -293,17 +293,19 @@ test("a response that names another topic, id or group is no success", async () 
 });
 
 test("to queue behind calls that succeed is no failure", (t) => inVirtualTime(t, async (clock) => {
-  const {fetch} = fakeBroker((request) => clock.advance(400).then(() => stored(request)));
+  const {fetch} = fakeBroker(() => clock.advance(400).then(() => Response.json({})));
   const weir = connect({servers: "a.example:80", fetch, deadline: 1_000});
-  const published = Array.from({length: 320}, (_, n) => weir.publish("a", n));
-  await assert.rejects(weir.publish("a", "hurried", {deadline: 1_000}), {code: "unreachable", message: /not sent/});
-  await Promise.all(published);
+  const call = (options) => weir.request("GET", "/v1/topics", options);
+  const calls = Array.from({length: 320}, () => call());
+  await assert.rejects(call({deadline: 1_000}), {code: "unreachable", message: /not sent/});
+  await Promise.all(calls);
   assert.ok(performance.now() > 3_000);
 }));
 
 test("calls that queue for a dead cluster fail together", (t) => inVirtualTime(t, async () => {
   const weir = connect({servers: "a.example:80", deadline: 1_000, ...fakeBroker(hang)});
-  const outcomes = await Promise.allSettled(Array.from({length: 320}, (_, n) => weir.publish("a", n)));
+  const calls = [() => weir.publish("a", 1), () => weir.publishAll("a", [{data: 1}]), () => weir.request("GET", "/")];
+  const outcomes = await Promise.allSettled(Array.from({length: 320}, (_, n) => calls[n % 3]()));
   assert.ok(outcomes.every(({status}) => status === "rejected"));
   assert.ok(performance.now() < 2_000);
 }));
@@ -318,9 +320,9 @@ test("a broker is told to give up first on whatever waits for a leader", async (
 });
 
 test("many calls share a few connections", async (t) => {
-  const server = await startServer(t, (response, asked) => setImmediate(store, response, asked));
+  const server = await startServer(t, (response) => setImmediate(() => response.writeHead(204).end()));
   const weir = connect({servers: server.address, answerTimeout: 60_000, deadline: 60_000});
-  await Promise.all(Array.from({length: 200}, (_, n) => weir.publish("a", n)));
+  await Promise.all(Array.from({length: 200}, () => weir.group("g").claim(null)));
   assert.equal(server.asked.length, 200);
   assert.ok(server.most <= 33, `${server.most} connections`);
 });

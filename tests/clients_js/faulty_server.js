@@ -7,11 +7,11 @@ import {createServer} from "node:http";
  * Returns its `address`; `asked`, the requests so far; `members`, the addresses that it names as the cluster's; `heard`,
  * how often it did; and `most`, how many connections there were at the same time.
  */
-export async function startServer(t, answer) {
+export async function startServer(t, answer, create = createServer) {
   const asked = [];
   const connections = new Set();
   const faulty = {address: "", asked, members: [], most: 0, heard: 0};
-  const server = createServer(async (request, response) => {
+  const server = create(async (request, response) => {
     const {pathname: path, searchParams: query} = new URL(request.url, "http://faulty");
     const {method, headers} = request;
     let body = "";

@@ -1,4 +1,5 @@
-// The client in Chromium, in a page of another origin that shows a token, while the leader dies.
+// The client in Chromium, in a page of another origin that sends a token: a leader dies, and subscriptions share a
+// connection.
 
 import assert from "node:assert/strict";
 import {spawn} from "node:child_process";
@@ -27,16 +28,38 @@ async function publish() {
 for (const work of [listen(), publish()]) work.catch((error) => errors.push(String(error)));
 </script>`;
 
+// Its tests bring their own scripts. `sockets` has every WebSocket that was made.
+const kEmptyPage = `<!doctype html><title>weir</title><script type="module">
+import {connect} from "./weir-client/weir.js";
+
+const sockets = [];
+window.WebSocket = class extends WebSocket {
+  events = 0;
+  constructor(url) {
+    super(url);
+    sockets.push(this);
+    this.addEventListener("message", ({data}) => this.events += JSON.parse(data).op === "event");
+  }
+};
+const openSockets = () => sockets.filter(({readyState}) => readyState === WebSocket.OPEN);
+async function all(events) {
+  const read = [];
+  for await (const {data} of events) read.push(data);
+  return read;
+}
+Object.assign(window, {connect, sockets, openSockets, all});
+</script>`;
+
 const kFlags = ["--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-proxy-server",
   "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"];
 
 /** Serves the page and the client's files; returns its origin. */
-async function serve(t) {
+async function serve(t, page = kPage) {
   const server = createServer(async ({url}, response) => {
     const [, file] = /^\/weir-client\/(\w+\.js)$/.exec(url) ?? [];
     if (url !== "/" && !file) return response.writeHead(404).end();
     response.setHeader("Content-Type", file ? "text/javascript" : "text/html; charset=utf-8");
-    response.end(file ? await readFile(new URL(`../../clients/js/${file}`, import.meta.url)) : kPage);
+    response.end(file ? await readFile(new URL(`../../clients/js/${file}`, import.meta.url)) : page);
   });
   await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
   t.after(() => {
@@ -65,7 +88,8 @@ async function open(t, url) {
     return value;
   };
   const options = {binary: "/usr/bin/chromium", args: [...kFlags, `--user-data-dir=${folder}/profile`]};
-  const {sessionId} = await ask("POST", "", {capabilities: {alwaysMatch: {"goog:chromeOptions": options}}});
+  const wanted = {"goog:chromeOptions": options, timeouts: {script: kBoundMs}};
+  const {sessionId} = await ask("POST", "", {capabilities: {alwaysMatch: wanted}});
   t.after(async () => {
     await ask("DELETE", `/${sessionId}`);
     driver.kill();
@@ -96,3 +120,117 @@ test("a page of another origin loses and repeats nothing", async (t) => {
   assert.deepEqual(stored, Array.from(stored.keys()));
   assert.deepEqual(await waitUntil(() => heard(stored.length), "the last events"), stored);
 });
+
+async function checkSubscriptions(t, binary) {
+  const origin = await serve(t, kEmptyPage);
+  const cluster = await startCluster(t, {nodes: 1, binary, settings: {WEIR_HTTP_ORIGINS: origin}});
+  const createToken = async (weir, name, allow) =>
+    (await weir.request("PUT", `/v1/tokens/${name}`, {body: {allow}})).body.token;
+  const root = await createToken(cluster.connect(), "root", ["admin"]);
+  const admin = cluster.connect({token: root});
+  const page = await open(t, `${origin}/`);
+  const options = {servers: cluster.servers, token: root, deadline: kBoundMs, answerTimeout: kBoundMs / 4};
+  /** Runs a function in the page, with a new client. */
+  const inPage = (work, ...more) =>
+    page(`sockets.length = 0; return (${work})(connect(${JSON.stringify(options)}), ...${JSON.stringify(more)})`);
+
+  await t.test("share a WebSocket, up to the broker's limit, and leave room for publishes", async () => {
+    for (const [count, connections] of [[20, 1], [70, 2]]) {
+      const outcome = await inPage(async (weir, count) => {
+        const topics = Array.from({length: count}, (_, n) => `many-${count}/${n}`);
+        const subscriptions = topics.map((topic) => weir.subscribe(topic, {from: "earliest"}));
+        const firsts = Promise.all(subscriptions.map((events) => events.next()));
+        await Promise.all(topics.map((topic, n) => weir.publish(topic, n)));
+        const data = (await firsts).map(({value}) => value.data);
+        await Promise.all(subscriptions.map((events) => events.return()));
+        return [data, sockets.length, openSockets().length];
+      }, count);
+      assert.deepEqual(outcome, [Array.from({length: count}, (_, n) => n), connections, 0]);
+    }
+  });
+
+  await t.test("that are not read get no more events, and hold up no other", async () => {
+    const numbers = Array.from({length: 5_000}, (_, n) => n);
+    await admin.publishAll("long", numbers.map((data) => ({data})));
+    const {first, second, unread, connections} = await inPage(async (weir) => {
+      const [slow, fast] = [1, 2].map(() => weir.subscribe("long", {from: "earliest", until: "latest"}));
+      const {value} = await slow.next();
+      const second = await all(fast);
+      const unread = sockets[0].events - second.length;
+      return {first: [value.data, ...await all(slow)], second, unread, connections: sockets.length};
+    });
+    assert.deepEqual([first, second, connections], [numbers, numbers, 1]);
+    assert.ok(unread <= 600, `${unread} events were sent to a subscription that was not read`);
+  });
+
+  await t.test("keep their options, notices and errors", async () => {
+    await admin.publishAll("keyed", ["a", "b", "a", "b"].map((key, data) => ({key, data})));
+    await admin.request("PUT", "/v1/topics/short", {body: {retention: {count: 1}}});
+    await admin.publishAll("short", [{data: "gone"}, {data: "gone"}]);
+    await admin.publish("short", "kept");
+    const firstOffset = async () => (await admin.request("GET", "/v1/topics/short")).body.first_offset;
+    await waitUntil(async () => (await firstOffset()) === 2, "retention removes events");
+    const read = (weir) => Promise.all([
+      ["keyed", {from: 1, until: 2}], ["keyed", {from: -1}], ["keyed", {key: "b"}], [["keyed", "none/+"], {}],
+      ["keyed", {from: new Date(0)}], ["none", {}], ["no topic", {}], ["keyed", {from: "after:eaaaaaaaa.1"}],
+      ["short", {from: 0}], ["short", {from: 0, hears: true}],
+    ].map(async ([topics, {hears, ...options}]) => {
+      const seen = [];
+      const onNotice = hears && (({kind, missing}) => kind === "gap" && seen.push(missing));
+      try {
+        for await (const {text} of weir.subscribe(topics, {from: "earliest", until: "latest", onNotice, ...options})) {
+          seen.push(text);
+        }
+      } catch ({code, status, problem}) {
+        seen.push(code, status, problem.cursor ?? null);
+      }
+      return seen;
+    }));
+    const overHttp = await read(admin);
+    assert.deepEqual(overHttp.slice(0, 3), [["1", "2"], ["3"], ["1", "3"]]);
+    assert.deepEqual(await inPage(read), overHttp);
+  });
+
+  await t.test("outlast silence, fail alone without a right, and resume with the next token", async () => {
+    const tokens = [await createToken(admin, "old", ["sub:news"]), await createToken(admin, "new", ["sub:news"])];
+    const seen = await inPage(async (admin, options, tokens) => {
+      const token = ({rejected}) => (rejected && tokens.length > 1 && tokens.shift(), tokens[0]);
+      const weir = connect({...options, token});
+      const codeOf = (events) => events.next().then(() => "an event", ({code}) => code);
+      const events = weir.subscribe("news", {from: "earliest"});
+      await admin.publish("news", "before");
+      const seen = [(await events.next()).value.data, await codeOf(weir.subscribe("secrets")), sockets.length];
+      await admin.request("DELETE", "/v1/tokens/old");
+      await admin.publish("news", "after");
+      seen.push((await events.next()).value.data);
+      await admin.request("DELETE", "/v1/tokens/new");
+      seen.push(await codeOf(events), await codeOf(connect({...options, token: ""}).subscribe("news")));
+
+      const quiet = connect({...options, silenceTimeout: 1_500}).subscribe("quiet");
+      const known = sockets.length;
+      quiet.next();
+      while (sockets.length === known) await admin.request("GET", "/v1/cluster");
+      seen.push(await new Promise((resolve) => sockets[known].addEventListener("message", ({data}) => {
+        if (JSON.parse(data).sid === 0) resolve("a sign of life");
+      })));
+      await quiet.return();
+      return seen;
+    }, options, tokens);
+    assert.deepEqual(seen, ["before", "forbidden", 1, "after", "unauthenticated", "unauthenticated", "a sign of life"]);
+  });
+
+  await t.test("use HTTP where WebSockets are not allowed", async () => {
+    const outcome = await inPage(async (weir) => {
+      const policy = {httpEquiv: "Content-Security-Policy", content: "connect-src http://127.0.0.1:*"};
+      document.head.append(Object.assign(document.createElement("meta"), policy));
+      return [await all(weir.subscribe("keyed", {from: "earliest", until: "latest"})), sockets[0]?.events ?? 0];
+    });
+    assert.deepEqual(outcome, [[0, 1, 2, 3], 0]);
+  });
+}
+
+test("a page's subscriptions", (t) => checkSubscriptions(t, process.env.WEIR_BINARY));
+
+const kReleased = process.env.WEIR_RELEASED_BINARY;
+test("a page's subscriptions to a released broker", {skip: !kReleased && "WEIR_RELEASED_BINARY names no binary"},
+    (t) => checkSubscriptions(t, kReleased));

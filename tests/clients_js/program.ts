@@ -9,6 +9,7 @@ const weir = connect({servers: "localhost:7400", token: "weir_ops_secret"});
 
 export async function main(signal: AbortSignal): Promise<void> {
   const published: Published = await weir.publish("orders/new", {sku: "A1"}, {id: "o-1", expect: 0, signal});
+  await connect({servers: "localhost:7400", queueBytes: 2 ** 20}).ready();
   const next: number = published.offset + 1;
   for await (const event of weir.subscribe<Order>(["orders/**"], {from: next, onNotice: (notice) => {
     if (notice.kind === "gap" && "topic" in notice.missing) console.log(notice.missing.from);

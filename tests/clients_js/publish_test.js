@@ -110,12 +110,6 @@ test("publishing to a broker", async (t) => {
     await assert.rejects(weir.publish("expected", 2, {expect: 0}), (error) => error.problem.next === 1);
   });
 
-  await t.test("2,000 publishes at once", async () => {
-    await Promise.all(Array.from({length: 2_000}, (_, n) => weir.publish("flood", n)));
-    const numbers = (await all(weir, "flood")).map(({data}) => data);
-    assert.deepEqual(numbers.toSorted((a, b) => a - b), Array.from(numbers.keys()));
-  });
-
   await t.test("rare calls", async () => {
     const settings = {retention: {age: "7d"}};
     assert.equal((await weir.request("PUT", "/v1/topics/readings", {body: settings})).body.topic, "readings");

@@ -1,0 +1,71 @@
+// Requests through node:http and node:https, which take a third of the processor time of Node's fetch().
+
+// Shorter than the idle timeouts of brokers and proxies, so that no request meets a connection that is being closed.
+const kIdleMs = 4_000;
+
+/**
+ * @typedef {import("./transports.js").Transport} Transport
+ * @typedef {{request: Function, agent: unknown}} Protocol
+ */
+
+/** @param {string} name @returns {Promise<Protocol>} */
+async function load(name) {
+  // Not a literal, so that bundlers for browsers leave it alone.
+  const {request, Agent} = await import(/* webpackIgnore: true */ /* @vite-ignore */ name);
+  return {request, agent: new Agent({keepAlive: true, timeout: kIdleMs})};
+}
+
+/**
+ * Whether this is Node, and fetch() is as Node made it. A program that has replaced fetch(), or has given it a proxy or
+ * certificates with undici's setGlobalDispatcher(), expects its requests there.
+ */
+export function canReplaceFetch() {
+  const {process, navigator, fetch, [Symbol.for("undici.globalDispatcher.1")]: dispatcher} =
+      /** @type {any} */ (globalThis);
+  const isNode = process?.release?.name === "node" && (navigator?.userAgent ?? "Node.js").startsWith("Node.js");
+  if (!isNode || !/undici/i.test(String(fetch))) return false;
+  if (!dispatcher) return true;
+  const options = Object.getOwnPropertySymbols(dispatcher).find(({description}) => description === "options");
+  return dispatcher.constructor.name === "Agent" && options !== undefined && !dispatcher[options].connect;
+}
+
+/**
+ * @param {any} response an IncomingMessage
+ * @param {string} text its body
+ * @returns {import("./transports.js").Reply}
+ */
+function replyOf({statusCode: status, headers}, text) {
+  const get = (/** @type {string} */ name) => headers[name.toLowerCase()] ?? null;
+  return {status, ok: status >= 200 && status < 300, headers: {get}, text: async () => text};
+}
+
+/**
+ * Returns a transport with its own keep-alive connections. Idle ones do not keep the process alive.
+ * @returns {Transport}
+ */
+export function nodeTransport() {
+  /** @type {Record<string, Promise<Protocol>>} */
+  const protocols = {};
+  return async ({scheme, hostname, port}, {method, path, headers, body}, span) => {
+    const {request, agent} = await (protocols[scheme] ??= load(`node:${scheme}`));
+    return new Promise((resolve, reject) => {
+      if (span.isOver) throw span.reason;
+      // As fetch() does, name the reason as the cause.
+      const fail = (/** @type {unknown} */ cause) => reject(new Error("the request failed", {cause}));
+      const sent = request({agent, hostname, port, method, path, headers}, (/** @type {any} */ response) => {
+        let text = "";
+        response.setEncoding("utf8").on("error", fail);
+        response.on("data", (/** @type {string} */ piece) => text += piece);
+        response.on("end", () => {
+          unwatch();
+          resolve(replyOf(response, text));
+        });
+      });
+      const unwatch = span.onEnd(() => {
+        reject(span.reason);
+        sent.destroy();
+      });
+      sent.on("error", fail).end(body);
+    });
+  };
+}

@@ -1,0 +1,270 @@
+// A client's publishes, in the order of the calls. One request is in flight, because a second could overtake a first
+// that is retried. It carries as many of the oldest calls as can share it.
+
+import {WeirError, badArgument, copyOf, fromProblem, unknownAnswer} from "./error.js";
+import {explain, pathOf, resultOf, topicWrite} from "./publishing.js";
+import {requestOf} from "./requests.js";
+import {kTimerMax, onAbort} from "./span.js";
+import {Tries} from "./tries.js";
+
+// Larger requests are no faster. This size passes nginx's default limit.
+const kSharedSizeMax = 1_000_000;
+const kSharedCallsMax = 4_096;
+// About what a call takes in memory beside its events.
+const kCallBytes = 700;
+// A call whose time is up waits for a request that ends this soon after: the request knows more about the failure.
+const kSlackMs = 20;
+// After a broker has refused `atomic=false`, the client asks again this much later.
+const kAskAgainMs = 60_000;
+
+/**
+ * @typedef {object} Work
+ * @property {string} topic
+ * @property {import("./encoding.js").EncodedEvents} events
+ * @property {import("./publishing.js").Write} [write] the request of a call that cannot share one
+ *
+ * @typedef {object} State
+ * @property {number} size in characters
+ * @property {number} began by performance.now()
+ * @property {number | undefined} deadline its own
+ * @property {number} callsMax how many calls a request may carry that begins with this one
+ * @property {Tries | undefined} tries of the last request that carried it
+ * @property {ReturnType<typeof setTimeout> | undefined} timer
+ * @property {(() => void) | undefined} unwatch
+ * @property {(result: any) => void} resolve
+ * @property {(error: unknown) => void} reject
+ *
+ * @typedef {Work & State} Call
+ * @typedef {{waiting: number, end: number, stop: AbortController, tries: Tries}} Flight
+ */
+
+/** @param {Work} call */
+const contextOf = ({write, topic}) => write?.request.context ?? `POST ${pathOf(topic)}`;
+
+/** @param {Call} call */
+const memberOf = ({topic, events}) => `{"topic":${JSON.stringify(topic)},${events.lines[0].slice(1)}`;
+
+/**
+ * Whether a result is about the event of this call. A topic that ignores ids may return none.
+ * @param {any} result
+ * @param {Call} call
+ */
+function isResultOf(result, {topic, events: {names: [{id}]}}) {
+  return typeof result?.problem?.type === "string" || (result?.topic === topic && (result.id ?? id) === id);
+}
+
+/**
+ * Whether a request was refused for what it holds, so that a part of it may be accepted.
+ * @param {unknown} error
+ * @returns {error is WeirError}
+ */
+function isRefusal(error) {
+  if (!(error instanceof WeirError) || error.safeToRetry || error.code === "outcome-unknown") return false;
+  return error.status !== null && error.status >= 400 && error.status < 500 && error.status !== 401;
+}
+
+export class PublishQueue {
+  #requests;
+  #bytesMax;
+  /**
+   * The calls that are not settled, the oldest first.
+   * @type {Set<Call>}
+   */
+  #calls = new Set();
+  #bytes = 0;
+  #isSending = false;
+  /** @type {Flight | undefined} */
+  #flight;
+  /** When a broker last accepted or refused a request for good, by performance.now(). */
+  #progressAt = -Infinity;
+  /** Whether a request has failed since then. */
+  #hasFailed = false;
+  /** Until when shared requests are atomic, by performance.now(). */
+  #atomicUntil = -Infinity;
+  /** @type {Promise<void> | undefined} */
+  #ready;
+  #becomeReady = () => {};
+
+  /** @param {import("./requests.js").Requests} requests @param {{queueBytes?: number}} options */
+  constructor(requests, {queueBytes = 64 * 2 ** 20}) {
+    if (typeof queueBytes !== "number" || !(queueBytes > 0)) throw badArgument("queueBytes must be a number above 0");
+    this.#requests = requests;
+    this.#bytesMax = queueBytes;
+  }
+
+  /**
+   * Resolves with the body of the response that the call would get alone.
+   * @param {Work} work
+   * @param {number | undefined} deadline
+   * @param {AbortSignal | undefined} signal
+   * @returns {Promise<any>}
+   */
+  add({topic, events, write}, deadline, signal) {
+    return new Promise((resolve, reject) => {
+      if (signal?.aborted) throw signal.reason;
+      if (this.#bytes >= this.#bytesMax && (this.#hasFailed || this.#flight?.tries.count)) {
+        const detail = `not sent, because requests fail and ${this.#bytes} bytes are queued; await ready() first`;
+        const context = contextOf({topic, events, write});
+        throw explain(new WeirError("overloaded", detail, {context, safeToRetry: true}), events);
+      }
+      // A call with its own request holds its events twice.
+      const size = write ? 2 * (write.request.wishes.body?.length ?? 0) : topic.length + events.lines[0].length + 12;
+      /** @type {Call} */
+      const call = {topic, events, write, size, began: performance.now(), deadline, callsMax: kSharedCallsMax,
+        tries: undefined, timer: undefined, unwatch: undefined, resolve, reject};
+      call.unwatch = signal && onAbort(signal, () => this.#leave(call) && reject(signal.reason));
+      this.#calls.add(call);
+      this.#bytes += size + kCallBytes;
+      this.#expireIn(deadline ?? this.#requests.deadline, call);
+      if (!this.#isSending) this.#sendAll();
+    });
+  }
+
+  /** Resolves when the queue is below its bound. */
+  async ready() {
+    while (this.#bytes >= this.#bytesMax) await (this.#ready ??= new Promise((resolve) => this.#becomeReady = resolve));
+  }
+
+  /**
+   * Waiting behind calls that succeed is no failure, so only a deadline of the call itself includes that time.
+   * @param {Call} call
+   */
+  #endOf({began, deadline}) {
+    return deadline === undefined ? Math.max(began, this.#progressAt) + this.#requests.deadline : began + deadline;
+  }
+
+  /** @param {number} ms @param {Call} call */
+  #expireIn(ms, call) {
+    call.timer = setTimeout(() => this.#expire(call), Math.min(Math.ceil(ms), kTimerMax));
+  }
+
+  /** @param {Call} call */
+  #expire(call) {
+    const [end, now, flight] = [this.#endOf(call), performance.now(), this.#flight];
+    if (end > now) return this.#expireIn(end - now, call);
+    if (flight && call.tries === flight.tries && flight.end - end < kSlackMs) return this.#expireIn(kSlackMs, call);
+    const detail = "not sent, because earlier publishes of this client were in flight all the time";
+    this.#fail(call, call.tries?.summary() ?? new WeirError("unreachable", detail, {safeToRetry: true}));
+  }
+
+  /**
+   * Takes a call out of the queue, and out of further tries. Returns false if it had left before.
+   * @param {Call} call
+   */
+  #leave(call) {
+    if (!this.#calls.delete(call)) return false;
+    clearTimeout(call.timer);
+    call.unwatch?.();
+    this.#bytes -= call.size + kCallBytes;
+    if (this.#ready && this.#bytes < this.#bytesMax) {
+      this.#ready = undefined;
+      this.#becomeReady();
+    }
+    const flight = this.#flight;
+    if (flight && call.tries === flight.tries && --flight.waiting === 0) flight.stop.abort();
+    return true;
+  }
+
+  /** @param {Call} call @param {unknown} error which other calls may get, too */
+  #fail(call, error) {
+    if (!this.#leave(call)) return;
+    const own = error instanceof WeirError ? copyOf(error, contextOf(call)) : error;
+    call.reject(explain(own, call.events, call.write?.request.wishes.body));
+  }
+
+  async #sendAll() {
+    this.#isSending = true;
+    // Lets the code that made this call make its others.
+    await undefined;
+    while (this.#calls.size > 0) await this.#send(this.#oldest());
+    this.#isSending = false;
+  }
+
+  /** The calls of the next request. */
+  #oldest() {
+    const [first] = this.#calls;
+    if (first.write) return [first];
+    const calls = [];
+    let size = 0;
+    for (const call of this.#calls) {
+      size += call.size;
+      if (call !== first && (call.write || size > kSharedSizeMax || calls.length >= first.callsMax)) break;
+      calls.push(call);
+    }
+    return calls;
+  }
+
+  /**
+   * Settles the calls, or leaves them in the queue for smaller requests.
+   * @param {Call[]} calls
+   */
+  async #send(calls) {
+    try {
+      await (calls.length === 1 ? this.#sendAlone(calls[0]) : this.#sendTogether(calls));
+    } catch (error) {
+      if (isRefusal(error)) this.#noteProgress();
+      else if (error instanceof WeirError) this.#hasFailed = true;
+      if (!isRefusal(error) || calls.length === 1) {
+        for (const call of calls) this.#fail(call, error);
+      } else if (error.detail.startsWith("unknown parameter 'atomic'") && performance.now() >= this.#atomicUntil) {
+        this.#atomicUntil = performance.now() + kAskAgainMs;
+      } else {
+        for (const call of calls) call.callsMax = Math.ceil(calls.length / 2);
+      }
+    }
+  }
+
+  /** @param {Call} call */
+  async #sendAlone(call) {
+    const write = call.write ?? topicWrite(call.topic, call.events, undefined);
+    const result = resultOf(write, await this.#fly(write.request, [call]));
+    if (this.#leave(call)) call.resolve(result);
+  }
+
+  /** @param {Call[]} calls */
+  async #sendTogether(calls) {
+    let sent = calls;
+    // A call that has ended may have been told that nothing was stored.
+    const compose = () => {
+      sent = calls.filter((call) => this.#calls.has(call));
+      return `{"publish":[${sent.map(memberOf).join()}]}`;
+    };
+    const path = performance.now() < this.#atomicUntil ? "/v1/batch" : "/v1/batch?atomic=false";
+    const request = requestOf("POST", path, {headers: {"Content-Type": "application/json"}, compose, repeat: true});
+    const {text, body} = await this.#fly(request, calls);
+    const results = body?.results;
+    const isOurs = results?.length === sent.length && sent.every((call, n) => isResultOf(results[n], call));
+    if (!isOurs) throw unknownAnswer(request.context, text);
+    sent.forEach((call, n) => {
+      const {problem, offset, position, id, duplicate, cursor} = results[n];
+      if (problem) this.#fail(call, fromProblem(request.context, problem));
+      else if (this.#leave(call)) call.resolve({results: [{offset, position, id, duplicate}], cursor});
+    });
+  }
+
+  /**
+   * Tries the request for as long as one of its calls waits.
+   * @param {import("./requests.js").Request} request
+   * @param {Call[]} calls
+   */
+  async #fly(request, calls) {
+    const tries = new Tries(request, {isMaybeDone: calls.some((call) => call.tries?.isMaybeDone)});
+    const end = calls.reduce((last, call) => Math.max(last, this.#endOf(call)), -Infinity);
+    const stop = new AbortController();
+    for (const call of calls) call.tries = tries;
+    this.#flight = {waiting: calls.length, end, stop, tries};
+    try {
+      const wishes = {...request.wishes, signal: stop.signal};
+      const response = await this.#requests.sendNow({...request, wishes}, tries, end - performance.now());
+      this.#noteProgress();
+      return response;
+    } finally {
+      this.#flight = undefined;
+    }
+  }
+
+  #noteProgress() {
+    this.#progressAt = performance.now();
+    this.#hasFailed = false;
+  }
+}

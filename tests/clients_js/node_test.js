@@ -1,0 +1,82 @@
+// The client's own connections in Node: kept alive, verified by TLS, and left to a fetch() that a program has set up.
+
+import assert from "node:assert/strict";
+import {execFile} from "node:child_process";
+import {readFileSync} from "node:fs";
+import {createServer} from "node:https";
+import {join, resolve} from "node:path";
+import {test} from "node:test";
+import {promisify} from "node:util";
+
+import {connect} from "../../clients/js/weir.js";
+import {kBoundMs, temporaryFolder, waitUntil} from "./cluster.js";
+import {lose, startServer, store} from "./faulty_server.js";
+
+const run = promisify(execFile);
+const kClient = new URL("../../clients/js/weir.js", import.meta.url);
+
+/** Publishes once in a new process, which must end by itself. Returns "stored" or the error. */
+async function publishInChild(servers, {before = "", env = {}, deadline = kBoundMs}) {
+  const script = `import {connect} from "${kClient}"; ${before};
+      const weir = connect({servers: "${servers}", deadline: ${deadline}, answerTimeout: ${deadline}});
+      console.log(await weir.publish("a", 1).then(() => "stored", String));`;
+  const options = {env: {...process.env, ...env}, timeout: kBoundMs};
+  return (await run("node", ["--input-type=module", "--eval", script], options)).stdout.trim();
+}
+
+test("publishes reuse a connection, without fetch()", async (t) => {
+  const ports = new Set();
+  const server = await startServer(t, (response, asked) => {
+    ports.add(response.socket.remotePort);
+    store(response, asked);
+  });
+  const weir = connect({servers: server.address});
+  for (let n = 0; n < 20; n++) await weir.publish("a", "süß");
+  assert.ok(ports.size <= 2, `${ports.size} connections`);
+  const [{headers, body}] = server.asked;
+  assert.deepEqual([headers["user-agent"], JSON.parse(body).data], [undefined, "süß"]);
+});
+
+test("a response that is cut is a lost response", async (t) => {
+  const server = await startServer(t, (response, asked, count) =>
+    (count > 1 ? store(response, asked) : response.write('{"topic":', () => lose(response))));
+  await connect({servers: server.address}).publish("a", 1);
+  assert.equal(server.asked.length, 2);
+});
+
+test("a request that is given up closes its connection", async (t) => {
+  const control = new AbortController();
+  let isClosed = false;
+  const server = await startServer(t, (response) => {
+    response.on("close", () => isClosed = true);
+    control.abort();
+  });
+  await assert.rejects(connect({servers: server.address}).publish("a", 1, control), {name: "AbortError"});
+  await waitUntil(() => isClosed, "the connection is closed");
+});
+
+test("a server's certificate must be from a CA that the program trusts", async (t) => {
+  const folder = temporaryFolder();
+  await run(resolve(process.env.WEIR_BINARY), ["certificate", "create", "127.0.0.1"], {cwd: folder});
+  const [ca, cert, key] = ["ca.pem", "weir.pem", "weir.key"].map((name) => join(folder, name));
+  const create = (serve) => createServer({cert: readFileSync(cert), key: readFileSync(key)}, serve);
+  const server = await startServer(t, store, create);
+  const url = `https://${server.address}`;
+
+  assert.match(await publishInChild(url, {deadline: 2_000}), /\(unreachable\)/);
+  assert.equal(server.heard + server.asked.length, 0);
+  assert.equal(await publishInChild(url, {env: {NODE_EXTRA_CA_CERTS: ca}}), "stored");
+  // What undici's setGlobalDispatcher() does.
+  const before = `new Headers();
+      const name = Symbol.for("undici.globalDispatcher.1");
+      const ca = ${JSON.stringify(readFileSync(ca, "utf8"))};
+      globalThis[name] = new globalThis[name].constructor({connect: {ca}})`;
+  assert.equal(await publishInChild(url, {before}), "stored");
+});
+
+test("a global fetch() that was replaced gets the requests", async (t) => {
+  const server = await startServer(t, store);
+  const {mock} = t.mock.method(globalThis, "fetch");
+  await connect({servers: server.address}).publish("a", 1);
+  assert.deepEqual(mock.calls.map(({arguments: [url]}) => new URL(url).pathname), ["/v1/cluster", "/v1/events/a"]);
+});

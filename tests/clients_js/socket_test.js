@@ -1,0 +1,81 @@
+// A browser's shared WebSocket, with a scripted broker: credit, silence and goaway. page_test.js has a real browser.
+
+import assert from "node:assert/strict";
+import {test} from "node:test";
+
+import {eventAt} from "./faulty_server.js";
+import {fakeBroker, inVirtualTime} from "./virtual_time.js";
+
+globalThis.document = {};
+const {connect} = await import("../../clients/js/weir.js");
+
+/** Returns a client, and its sockets so far. `serve(message, socket)` gets what it sends, once it is subscribed. */
+function browser(serve, options) {
+  const sockets = [];
+  globalThis.fetch = fakeBroker(() => assert.fail("a subscription has used fetch()")).fetch;
+  globalThis.WebSocket = class {
+    static OPEN = 1;
+    readyState = 0;
+    sent = [];
+    constructor(url) {
+      this.url = url;
+      this.number = sockets.push(this);
+      setImmediate(() => (this.readyState = 1, this.onopen?.()));
+    }
+    send(text) {
+      const message = JSON.parse(text);
+      this.sent.push(message);
+      if (message.op === "sub") this.say({op: "subscribed", sid: message.sid, cursor: "eaaaaaaaa.0"});
+      serve(message, this);
+    }
+    say(message) {
+      queueMicrotask(() => this.onmessage?.({data: JSON.stringify(message)}));
+    }
+    close() {
+      this.readyState = 3;
+    }
+  };
+  return {weir: connect({servers: ["https://a.example", "https://b.example"], ...options}), sockets};
+}
+
+test("an unread subscription gets less credit for larger events", (t) => inVirtualTime(t, async (clock) => {
+  for (const [size, least, most] of [[10, 256, 1_024], [100_000, 3, 16]]) {
+    let sent = 0;
+    const {weir, sockets} = browser(({op, sid, credit, n = credit}, socket) => {
+      while (op !== "unsub" && n-- > 0) socket.say({op: "event", sid, ...eventAt(++sent, "x".repeat(size))});
+    });
+    const events = weir.subscribe("a");
+    for (let read = 1; read <= 40; read++) assert.equal((await events.next()).value.position, read);
+    await clock.advance(1_000);
+    assert.ok(sent - 40 >= least && sent - 40 <= most, `${sent} events of ${size} bytes`);
+    await events.return();
+    assert.equal(sockets[0].readyState, 3);
+  }
+}));
+
+test("a quiet WebSocket is kept, and a silent one is replaced", (t) => inVirtualTime(t, async () => {
+  const {weir, sockets} = browser(({op, sid}, socket) => {
+    if (socket.number > 1 && op === "sub") socket.say({op: "event", sid, ...eventAt(1)});
+    if (op === "unsub" && performance.now() < 5_000) socket.say({op: "error", sid, problem: {status: 404}});
+  }, {silenceTimeout: 900});
+  const subscriptions = [weir.subscribe("a"), weir.subscribe("b")];
+  await Promise.all(subscriptions.map((events) => events.next()));
+  assert.ok(performance.now() > 5_000 && performance.now() < 6_500, `after ${performance.now()} ms`);
+  assert.deepEqual(sockets.map(({url, readyState}) => [url, readyState]),
+      [["wss://a.example/v1/ws", 3], ["wss://b.example/v1/ws", 1]]);
+  await Promise.all(subscriptions.map((events) => events.return()));
+}));
+
+test("after goaway, each subscription resumes behind its own cursor", (t) => inVirtualTime(t, async () => {
+  const {weir, sockets} = browser(({op, sid}, socket) => {
+    if (op === "sub" && socket.number > 1) socket.say({op: "event", sid, ...eventAt(9)});
+    else if (op === "sub" && sid === 2) socket.say({op: "goaway", to: null, cursors: {1: "e.5", 2: "e.7"}});
+  }, {token: "secret"});
+  const subscriptions = [weir.subscribe("a", {key: "k"}), weir.subscribe(["b", "c/+"], {key: "k"})];
+  await Promise.all(subscriptions.map((events) => events.next()));
+  const [auth, ...others] = sockets[1].sent;
+  assert.deepEqual([auth.op, auth.token, sockets.length], ["auth", "secret", 2]);
+  assert.deepEqual(others.filter(({op}) => op === "sub").map(({topic, from, key}) => `${topic} ${from} ${key}`).sort(),
+      ["a after:e.5 k", "b,c/+ after:e.7 k"]);
+  await Promise.all(subscriptions.map((events) => events.return()));
+}));
