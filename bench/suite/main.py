@@ -16,7 +16,8 @@ from pathlib import Path
 
 from broker_client import Unreachable
 
-from . import chart, compare, console, curves, history, memory, neighbours, overload, programs, rates, start, tables
+from . import chart, clients, compare, console, curves, history, memory, neighbours, overload, programs, rates, start
+from . import tables
 from .packages import ROOT
 from .plan import Benchmark, Failed, Run, Step, Table, Trial, in_turn
 
@@ -26,6 +27,7 @@ BENCHMARKS = (
     rates.COSTS,
     curves.CURVES,
     compare.COMPARE,
+    clients.CLIENTS,
     memory.MEMORY,
     programs.FAILOVER,
     neighbours.NEIGHBOURS,

@@ -1,0 +1,96 @@
+"""What a program gets through the JavaScript and Python clients. bench/clients/ has the programs."""
+
+import subprocess
+import sys
+from argparse import ArgumentParser, Namespace
+from collections.abc import Sequence
+from functools import partial
+from pathlib import Path
+
+from . import packages, peers
+from .packages import ROOT
+from .plan import Benchmark, Failed, Figures, Step, Table, Trial, single
+from .testbed import RATE, Testbed, generate
+
+AT_ONCE = 64
+CLIENT_CPU = "client cpu s/M"
+NATS_PACKAGE = "nats@2.29.3"
+NATS_ROW = "npm nats, JetStream R3, default flushing"
+PEERS = ROOT / "build" / "peers"
+PROGRAMS = ROOT / "bench" / "clients"
+
+
+def figures(trial: Trial, command: Sequence[object], servers: str, at_once: int) -> Figures:
+    seconds = trial.options.seconds
+    run = generate(trial, [*command, "--servers", servers, "--at-once", at_once, "--seconds", seconds], seconds)
+    if not run["events"]:
+        raise Failed("no event was counted while it was measured")
+    return {RATE: run["events"] / run["seconds"], CLIENT_CPU: run["cpu_seconds"] * 1e6 / run["events"]}
+
+
+def node(trial: Trial, *arguments: object) -> list[object]:
+    return ["node", PROGRAMS / "publish.mjs", "--warm-up", trial.options.warm_up, *arguments]
+
+
+def to_weir(trial: Trial, command: Sequence[object], at_once: int) -> Figures:
+    """Like the client of NATS, it talks to the leader."""
+    with Testbed(trial) as bed:
+        leader = bed.wait_for_leader()
+        brokers = sorted(bed, key=lambda broker: broker is not leader)
+        return figures(trial, command, ",".join(f"http://{broker.http_address}" for broker in brokers), at_once)
+
+
+def through_javascript(checkout: Path, at_once: int, trial: Trial) -> Figures:
+    return to_weir(trial, node(trial, "--client", checkout / "clients" / "js"), at_once)
+
+
+def through_python(checkout: Path, mode: str, trial: Trial) -> Figures:
+    command = [sys.executable, "-B", PROGRAMS / "publish.py", "--client", checkout / "clients" / "python"]
+    return to_weir(trial, [*command, "--mode", mode], AT_ONCE)
+
+
+def install_nats() -> Path:
+    """Installs the package if it is missing, without running anything of it; returns its directory."""
+    prefix = PEERS / NATS_PACKAGE
+    directory = prefix / "node_modules" / "nats"
+    if not directory.is_dir():
+        command = ["npm", "install", f"--prefix={prefix}", "--no-audit", "--no-fund", "--ignore-scripts", NATS_PACKAGE]
+        done = subprocess.run(command, capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            raise Failed(f"npm cannot install {NATS_PACKAGE}:\n{done.stderr}")
+    return directory
+
+
+def through_nats(at_once: int, trial: Trial) -> Figures:
+    command = node(trial, "--nats", install_nats())
+    with peers.Servers(trial.options.dir, packages.unpack(PEERS)) as servers:
+        return figures(trial, command, peers.Nats().start(servers), at_once)
+
+
+def tables(options: Namespace) -> list[Table]:
+    earlier = options.earlier
+    if earlier and not (earlier / "clients").is_dir():
+        raise Failed(f"--earlier: {earlier} is no checkout of weir")
+
+    def javascript(name: str, title: str, at_once: int) -> Table:
+        checkouts = {"weir": ROOT} | ({"weir, the earlier client": earlier} if earlier else {})
+        steps = [single(row, partial(through_javascript, checkout, at_once)) for row, checkout in checkouts.items()]
+        return Table(name, title, [single(NATS_ROW, partial(through_nats, at_once)), *steps], (RATE,))
+
+    def python(row: str, checkout: Path, mode: str) -> Step:
+        return single(row, partial(through_python, checkout, mode))
+
+    steps = [python("asyncio, the earlier client", earlier, "asyncio")] if earlier else []
+    steps += [python("asyncio", ROOT, "asyncio"), python("blocking producer", ROOT, "producer")]
+    return [
+        javascript("js_concurrent", f"JavaScript, {AT_ONCE} publishes at a time", AT_ONCE),
+        javascript("js_sequential", "JavaScript, one publish at a time", 1),
+        Table("python", f"Python, {AT_ONCE} publishes at a time", steps, (RATE,)),
+    ]
+
+
+def add_options(parser: ArgumentParser) -> None:
+    parser.add_argument("--earlier", type=Path, help="a checkout of an earlier release, whose clients are measured too")
+
+
+CLIENTS = Benchmark("clients", "publishing through the JavaScript and Python clients, beside NATS", tables, add_options)
