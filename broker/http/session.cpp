@@ -34,9 +34,13 @@ constexpr std::size_t kUnusedBodyBytesMax = std::size_t{64} << 10U;
 /// Answers up to this size, such as health checks and errors, are always sent: the connection limit bounds them.
 constexpr std::size_t kSmallAnswerBytes = std::size_t{16} << 10U;
 
+bool can_queue(Connection& connection, const Response& response) {
+  return response.body.size() <= kSmallAnswerBytes || connection.queued().admits(response.body.size());
+}
+
 /// The answer as it is sent.
 std::string answer_text(Connection& connection, const Request& request, Response response, After after) {
-  if (response.body.size() > kSmallAnswerBytes && !connection.queued().admits(response.body.size())) {
+  if (!can_queue(connection, response)) {
     response = to_response(overloaded("too many answers wait for clients that do not read them"));
   }
   std::string text = head_text(response, BodyFraming::length, after, request);
@@ -105,6 +109,14 @@ Response checked_answer(Connection& connection, const Request& request, const Ro
   const bool is_withheld = must_still_be_admitted(request, route) && !connection.visitor().is_admitted();
   if (is_withheld) { return to_response(connection.visitor().refusal()); }
   return response;
+}
+
+/// Results that cannot be queued must not become a 503, which says that nothing was stored.
+Response queueable_results(Connection& connection, Response response) {
+  if (response.status >= 300 || can_queue(connection, response)) { return response; }
+  return to_response(Failure{FailureKind::outcome_unknown,
+                             "the request was carried out, but there is no memory for its response; only events with "
+                             "ids can be sent again safely"});
 }
 
 void become_websocket(Connection& connection, SharedEncoders encoders, SharedRequest request, Subprotocol protocol,
@@ -188,8 +200,9 @@ asio::awaitable<Next> serve_request(SharedConnection connection, SharedEncoders 
   }
   if (!response) { response = co_await match->route->operation->handle(connection, request, std::move(match->name)); }
   if (match) { response = checked_answer(*connection, *request, *match->route, *std::move(response)); }
-  connection->http().metrics().answered(row, response->status);
   forget_body(*connection, *request);
+  if (match && match->route->is(kStoresEvents)) { response = queueable_results(*connection, *std::move(response)); }
+  connection->http().metrics().answered(row, response->status);
   if (response->after == After::already_sent) { co_return Next::close; }
   if (match) { connection->http().metrics().took(row, Clock::now() - began); }
   const After after = after_answer(*connection, *request, *response);

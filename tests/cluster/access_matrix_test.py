@@ -50,6 +50,8 @@ GET    /v1/ids/orders/there?id=first           401     401    401      403      
 PUT    /v1/ids/orders/there?id=claimed         401     401    401      403        403     403     201
 DELETE /v1/ids/orders/there?id=free&owner=w    401     401    401      403        403     403     200
 POST   /v1/batch                               401     401    401      403        403     403     201
+POST   /v1/batch?atomic=false                  401     401    401      200        200     200     200
+POST   /v1/events/orders/there?atomic=false    401     401    401      403        403     403     201
 GET    /v1/topics                              401     401    401      200        200     200     200
 HEAD   /v1/topics                              401     401    401      200        200     200     200
 GET    /v1/topics/orders/there                 401     401    401      403        200     403     200
@@ -110,6 +112,7 @@ HEAD   /ui/playground.json                     401     401    401      200      
 BODIES = {
     "POST /v1/events/orders/there": MARK,
     "POST /v1/batch": '{"publish":[{"topic":"orders/there","data":1}]}',
+    "POST /v1/batch?atomic=false": '{"publish":[{"topic":"orders/there","data":1}]}',
     "PATCH /v1/topics/orders/there": '{"dedup":"retained"}',
     "PUT /v1/groups/billing-there": '{"pattern":"orders/there"}',
     "POST /v1/groups/billing-there/commit": '{"cursor":"CURSOR"}',
@@ -277,6 +280,15 @@ class AccessMatrix(unittest.TestCase):
             return str(answer.status), f"{headers} {answer.body[:1000].decode(errors='replace')}"
 
         self.check(ROUTES, ask)
+
+    def test_each_event_of_a_non_atomic_batch_needs_its_own_right(self):  # FAULTS 107, 116
+        used = {"id": "first", "data": "other"}
+        events = [{"topic": topic, **used} for topic in ("orders/there", "elsewhere/batch", "orders/ghost")]
+        response = self.clients["elsewhere"].request("POST", "/v1/batch?atomic=false", json.dumps({"publish": events}))
+        there, allowed, ghost = response.json()["results"]
+        self.assertEqual((there["problem"]["status"], allowed["offset"]), (403, 0))
+        self.assertEqual(str(ghost).replace("ghost", "there"), str(there))
+        self.assertEqual(self.clients["admin"].get("/v1/topics/orders/ghost").status, 404)
 
     def test_frames(self):  # FAULTS 106, 107
         def ask(caller, op, name):

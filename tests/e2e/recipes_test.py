@@ -60,7 +60,7 @@ class Recipes(unittest.TestCase):
 
     def check_once(self, path, headers, body, expected):
         """Sends the request twice. `expected`: (id, payload) of each event; an id may be a pattern."""
-        for status in (201, 200):
+        for status in (200 if "atomic=false" in path else 201, 200):
             answer = self.broker.client.request("POST", path, body, headers)
             self.assertEqual(answer.status, status, repr(answer))
         events = self.broker.client.events(path.partition("?")[0].removeprefix("/v1/events/"))
@@ -89,7 +89,7 @@ class Recipes(unittest.TestCase):
         events = [
             {"id": f"cf4e54a5@000000000000000{n}", "PROGRAM": "sshd", "MESSAGE": f"session {n}"} for n in (1, 2, 3)
         ]
-        body = "\n".join(json.dumps(event) for event in events)
+        body = "\n".join(json.dumps(event) for event in [*events, {"id": "too-large", "MESSAGE": "x" * (1 << 20)}])
         self.check_once(path_of("syslog-ng"), headers, body, [(event["id"], event) for event in events])
 
     def test_vector(self):

@@ -28,9 +28,10 @@ constexpr std::string_view kEpoch = "eabcdefgh";
 constexpr std::size_t kBodyMax = 1 << 16;
 
 void promise_storable(const http::PublishRequest& request) {
+  if (request.invalid.size() == request.ids.size()) { return; }
   const auto view = wire::PublishView::verify(request.bytes);
   promise(view.has_value(), "what the edge built verifies");
-  promise(view->event_count() == request.ids.size(), "one id, or none, an event");
+  promise(view->event_count() + request.invalid.size() == request.ids.size(), "one id, or none, an event");
 }
 
 /// `change`: as it would be proposed. Nothing stops a cluster like an entry that its members cannot read.
@@ -43,6 +44,7 @@ void promise_readable(const std::expected<wire::GroupChange, broker::Failure>& c
 
 void promise_readable(const http::BatchRequest& batch) {
   if (batch.lone_commit) { return promise_readable(*batch.lone_commit); }
+  if (batch.invalid.size() == batch.ids.size()) { return; }
   promise(wire::PublishView::verify(batch.bytes).has_value(), "a batch can be judged");
 }
 

@@ -1,5 +1,6 @@
 #include "broker/http/api/answers.hpp"
 
+#include "broker/http/api/publish_events.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/runtime/time_text.hpp"
 #include "broker/service/read/cursor.hpp"
@@ -49,9 +50,7 @@ Response batch_response(const PublishRequest& publish, const wire::Published& pu
     stored += duplicate ? 0 : 1;
     last = std::max(last, result.position);
     if (i > 0) { body += ','; }
-    JsonObject entry(body);
-    entry.number("offset", result.offset.value).number("position", result.position.value);
-    entry.text_or_null("id", publish.ids[i]).raw("duplicate", duplicate ? "true" : "false").end();
+    append_line_result(body, result, publish.ids[i]);
   }
   body += ']';
   object.number("stored", stored).number("duplicates", published.results.size() - stored);
@@ -65,9 +64,7 @@ Response batch_response(const PublishRequest& publish, const wire::Published& pu
 Failure with_line(Failure failure, const PublishRequest& publish, const wire::Refused& refused) {
   if (publish.shape != Shape::batch || refused.event >= publish.lines.size()) { return failure; }
   if (refused.kind != wire::RefusalKind::id_reuse && refused.kind != wire::RefusalKind::id_claimed) { return failure; }
-  const std::string line = std::to_string(publish.lines[refused.event]);
-  failure.detail = "line " + line + ": " + failure.detail;
-  return std::move(failure).with("line", std::uint64_t{publish.lines[refused.event]});
+  return in_line(publish.lines[refused.event], std::move(failure));
 }
 
 /// A release that finds nothing succeeds like the first: its answer may have been lost.
@@ -95,11 +92,22 @@ std::string result_json(const wire::EventResult& result, std::string_view topic,
                         std::string_view epoch) {
   std::string json;
   json.reserve(kResultBytes + topic.size() + id.size());
+  append_result_json(json, result, topic, id, epoch);
+  return json;
+}
+
+void append_result_json(std::string& json, const wire::EventResult& result, std::string_view topic, std::string_view id,
+                        std::string_view epoch) {
   JsonObject object(json);
   object.text("topic", topic);
   append_place(object, json, result, id, epoch);
   object.raw("duplicate", result.storing == wire::Storing::duplicate ? "true" : "false").end();
-  return json;
+}
+
+void append_line_result(std::string& json, const wire::EventResult& result, std::string_view id) {
+  JsonObject object(json);
+  object.number("offset", result.offset.value).number("position", result.position.value).text_or_null("id", id);
+  object.raw("duplicate", result.storing == wire::Storing::duplicate ? "true" : "false").end();
 }
 
 Response publish_response(const PublishRequest& publish, const wire::Outcome& outcome, std::string_view epoch) {

@@ -23,6 +23,10 @@ namespace weir::broker::http {
 /// One stored event as a JSON object: topic, offset, position, cursor, id, time, duplicate.
 [[nodiscard]] std::string result_json(const wire::EventResult& result, std::string_view topic, std::string_view id,
                                       std::string_view epoch);
+void append_result_json(std::string& json, const wire::EventResult& result, std::string_view topic, std::string_view id,
+                        std::string_view epoch);
+/// The short form, for the lines of a request to one topic: offset, position, id, duplicate.
+void append_line_result(std::string& json, const wire::EventResult& result, std::string_view id);
 
 /// The answers to GET, PUT and DELETE /v1/ids/{topic}.
 [[nodiscard]] std::string claim_json(const wire::IdClaim& claim, const wire::Claimed& claimed, std::string_view epoch);

@@ -8,6 +8,9 @@
 #include "broker/http/api/json_body.hpp"
 #include "broker/http/api/publish_request.hpp"
 #include "broker/http/message/query.hpp"
+#include "broker/http/text/json_check.hpp"
+#include "values/json_slices.hpp"
+#include "values/text_file.hpp"
 #include "values/utf8.hpp"
 #include "wire/entry.hpp"
 
@@ -20,31 +23,47 @@ using Taken = std::expected<void, Failure>;
 /// The levels above a payload: the body's object, `publish` and the event.
 constexpr std::size_t kLevelsAbovePayload = 3;
 
-Taken add_event(BatchRequest& batch, wire::PublishBuilder& builder, std::string_view text, const EventInput& shared,
-                const HttpLimits& limits) {
-  const std::string where = "publish[" + std::to_string(batch.ids.size()) + "]: ";
+/// Whether the JSON of the events is known to be valid.
+enum class JsonState : std::uint8_t { checked = 1, unchecked = 2 };
+
+std::expected<EventInput, Failure> batch_event(std::string_view text, JsonState state, const EventInput& shared,
+                                               const HttpLimits& limits) {
+  if (state == JsonState::unchecked) {
+    if (auto checked = check_json(text, limits.json_depth_max + 1); !checked) { return refuse(checked.error()); }
+  }
   auto parsed = event_from_json(text, limits, shared);
-  if (!parsed) { return std::unexpected(std::move(parsed.error()).at(where)); }
-  if (parsed->kind == LineKind::control) { return refuse(where + "an event has 'data' or 'data_base64'"); }
-  EventInput& event = parsed->event;
-  if (auto checked = check_topic(event.topic); !checked) { return refuse(where + checked.error()); }
-  batch.payload_bytes += event.view().body.size();
-  if (batch.payload_bytes > limits.batch_bytes_max) { return std::unexpected(too_large(batch_too_large(limits))); }
-  builder.add(event.view());
-  batch.topics.push_back(std::move(event.topic));
-  batch.ids.push_back(std::move(event.id));
+  if (!parsed) { return std::unexpected(std::move(parsed.error())); }
+  if (parsed->kind == LineKind::control) { return refuse("an event has 'data' or 'data_base64'"); }
+  if (auto checked = check_topic(parsed->event.topic); !checked) { return refuse(checked.error()); }
+  return std::move(parsed->event);
+}
+
+Taken add_event(BatchRequest& batch, wire::PublishBuilder& builder, std::expected<EventInput, Failure> event,
+                const HttpLimits& limits) {
+  if (event) {
+    const wire::EventView view = event->view();
+    batch.payload_bytes += view.body.size();
+    if (batch.payload_bytes > limits.batch_bytes_max) { return std::unexpected(too_large(batch_too_large(limits))); }
+    builder.add(view);
+  } else if (batch.atomic == Atomic::yes) {
+    return std::unexpected(std::move(event.error()).at("publish[" + std::to_string(batch.ids.size()) + "]: "));
+  } else {
+    batch.invalid.push_back({.number = batch.ids.size(), .failure = std::move(event.error())});
+    event.emplace();
+  }
+  batch.topics.push_back(std::move(event->topic));
+  batch.ids.push_back(std::move(event->id));
   return {};
 }
 
-Taken add_events(BatchRequest& batch, wire::PublishBuilder& builder, std::string_view value, const EventInput& shared,
-                 const HttpLimits& limits) {
-  if (json_kind(value) != JsonKind::array) { return refuse("'publish' must be an array of events"); }
-  for (const std::string_view element : json_elements(value)) {
+Taken add_events(BatchRequest& batch, wire::PublishBuilder& builder, const std::vector<std::string_view>& elements,
+                 JsonState state, const EventInput& shared, const HttpLimits& limits) {
+  for (const std::string_view element : elements) {
     if (batch.ids.size() == limits.batch_events_max) {
       return std::unexpected(too_large("a batch holds at most " + std::to_string(limits.batch_events_max) + " events"));
     }
-    if (auto added = add_event(batch, builder, element, shared, limits); !added) { return added; }
-    if (!builder.fits()) { break; }
+    Taken added = add_event(batch, builder, batch_event(element, state, shared, limits), limits);
+    if (!added || !builder.fits()) { return added; }
   }
   return {};
 }
@@ -126,6 +145,50 @@ std::expected<BatchRequest, Failure> without_events(BatchRequest batch, std::vec
   return batch;
 }
 
+/// The elements of `publish`, if the body has no other member. Their JSON may be invalid.
+std::optional<std::vector<std::string_view>> events_of_body(std::string_view body) {
+  const auto members = values::json_members(body);
+  if (!members || members->size() != 1 || members->front().first != "publish") { return std::nullopt; }
+  return values::json_items(members->front().second);
+}
+
+std::expected<BatchRequest, Failure> non_atomic_batch(std::string_view body, const EventInput& shared,
+                                                      const HttpLimits& limits) {
+  body.remove_prefix(values::mark_size(body));
+  const auto checked = check_json(body, limits.json_depth_max + kLevelsAbovePayload);
+  const auto elements = events_of_body(body);
+  if (!checked && !elements) { return refuse(checked.error()); }
+  if (!elements || elements->empty()) {
+    return refuse(R"(with atomic=false the body is {"publish":[…]}: at least one event, and no 'commit' or 'expect')");
+  }
+  BatchRequest batch;
+  batch.atomic = Atomic::no;
+  wire::PublishBuilder builder;
+  Taken taken =
+      add_events(batch, builder, *elements, checked ? JsonState::checked : JsonState::unchecked, shared, limits);
+  if (!taken) { return std::unexpected(std::move(taken.error())); }
+  if (batch.invalid.size() == batch.ids.size()) { return batch; }
+  auto bytes = builder.finish();
+  if (!bytes) { return std::unexpected(too_large(std::move(bytes.error().text))); }
+  batch.bytes = std::move(*bytes);
+  return batch;
+}
+
+std::expected<BatchRequest, Failure> atomic_batch(const Request& request, std::string_view epoch,
+                                                  const EventInput& shared, const HttpLimits& limits) {
+  const auto members = members_of_body(request.body, limits.json_depth_max + kLevelsAbovePayload);
+  if (!members) { return refuse(members.error()); }
+  for (const JsonMember& member : *members) {
+    if (member.name != "publish" && member.name != "commit" && member.name != "expect") {
+      return refuse("the body has an unknown member '" + member.name +
+                    "'; the known members are publish, commit and expect");
+    }
+  }
+  auto key = key_of(request, limits);
+  if (!key) { return std::unexpected(std::move(key.error())); }
+  return batch_of(*members, *std::move(key), epoch, limits, shared);
+}
+
 }  // namespace
 
 bool BatchRequest::is_known_again() const {
@@ -143,7 +206,8 @@ std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& mem
   for (const JsonMember& member : members) {
     Taken taken;
     if (member.name == "publish") {
-      taken = add_events(batch, builder, member.value, shared, limits);
+      if (json_kind(member.value) != JsonKind::array) { return refuse("'publish' must be an array of events"); }
+      taken = add_events(batch, builder, json_elements(member.value), JsonState::checked, shared, limits);
     } else if (member.name == "expect") {
       taken = add_expectations(builder, member.value);
       expects = true;
@@ -168,23 +232,16 @@ std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& mem
 
 std::expected<BatchRequest, Failure> parse_batch(const Request& request, std::string_view epoch,
                                                  const HttpLimits& limits) {
-  const auto query = Query::parse(request.query, {"timeout", "key", "source"});
+  const auto query = Query::parse(request.query, {"timeout", "key", "source", "atomic"});
   if (!query) { return refuse(query.error()); }
   const auto timeout = parse_timeout(query->get("timeout"), limits.publish_timeout_ms);
   if (!timeout) { return std::unexpected(timeout.error()); }
-  const auto members = members_of_body(request.body, limits.json_depth_max + kLevelsAbovePayload);
-  if (!members) { return refuse(members.error()); }
-  for (const JsonMember& member : *members) {
-    if (member.name != "publish" && member.name != "commit" && member.name != "expect") {
-      return refuse("the body has an unknown member '" + member.name +
-                    "'; the known members are publish, commit and expect");
-    }
-  }
-  auto key = key_of(request, limits);
-  if (!key) { return std::unexpected(std::move(key.error())); }
+  const auto atomic = parse_atomic(request, *query);
+  if (!atomic) { return std::unexpected(atomic.error()); }
   const auto shared = shared_fields(request, *query, limits);
   if (!shared) { return refuse(shared.error()); }
-  auto batch = batch_of(*members, *std::move(key), epoch, limits, *shared);
+  auto batch = *atomic == Atomic::yes ? atomic_batch(request, epoch, *shared, limits)
+                                      : non_atomic_batch(request.body, *shared, limits);
   if (batch) { batch->timeout_ms = *timeout; }
   return batch;
 }

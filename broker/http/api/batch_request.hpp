@@ -1,4 +1,4 @@
-// Parses atomic batches: events of several topics, group commits, expectations (docs/api.md). Pure: no thread rule.
+// Parses batches: events of several topics, group commits, expectations (docs/api.md). Pure: no thread rule.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +13,7 @@
 #include "broker/http/message/request.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/service/limits.hpp"
+#include "broker/service/write/event_outcome.hpp"
 #include "broker/service/write/write_content.hpp"
 #include "raft/types.hpp"
 #include "wire/group.hpp"
@@ -26,10 +27,12 @@ inline constexpr std::size_t kBatchCommitsMax = 16;
 enum class CommitShape : std::uint8_t { one = 1, several = 2 };
 
 struct BatchRequest {
-  raft::Bytes bytes;                   ///< built by wire::PublishBuilder; empty for a lone commit
+  raft::Bytes bytes;                   ///< built by wire::PublishBuilder; empty if there is no valid event
   std::vector<std::string> topics;     ///< one per event
   std::vector<std::string> ids;        ///< one per event; empty = none
   std::vector<std::string> committed;  ///< cursors, one per commit
+  InvalidEvents invalid;               ///< with Atomic::no; they count in `topics` and `ids`, and are not in `bytes`
+  Atomic atomic = Atomic::yes;
   CommitShape commits = CommitShape::one;
   std::optional<wire::GroupChange> lone_commit;  ///< set if the batch has no events, only this
   std::string key;                               ///< its Idempotency-Key or Weir-Id; empty = none

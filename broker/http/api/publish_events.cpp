@@ -4,12 +4,14 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "broker/http/api/cloud_event.hpp"
 #include "broker/http/api/event_input.hpp"
 #include "broker/http/message/media_type.hpp"
 #include "broker/http/text/json_check.hpp"
 #include "broker/http/text/json_text.hpp"
+#include "values/json_slices.hpp"
 #include "values/line_scanner.hpp"
 #include "values/text_file.hpp"
 #include "values/typed.hpp"
@@ -24,10 +26,6 @@ std::unexpected<Failure> refuse_body(std::string text) {
   return std::unexpected(bad_request(std::move(text)));
 }
 
-Failure in_line(std::uint32_t line, Failure failure) {
-  return std::move(failure).at("line " + std::to_string(line) + ": ").with("line", std::uint64_t{line});
-}
-
 Failure bad_line(JsonFault fault, std::string_view line) {
   if (fault.kind == JsonFaultKind::cut) {
     fault.text += "; each event must be on one line (jq -c ";
@@ -37,29 +35,6 @@ Failure bad_line(JsonFault fault, std::string_view line) {
     fault.text += "; end each event with a line break (curl -d removes them, --data-binary keeps them)";
   }
   return bad_request(std::move(fault.text));
-}
-
-/// Calls `add(line, number)` for each line that is not blank, until one is refused or no more events fit.
-template <class Add>
-Added for_each_line(std::string_view text, values::LineSyntax syntax, const wire::PublishBuilder& builder, Add add) {
-  if (const std::string why = values::foreign_encoding(text); !why.empty()) {
-    return refuse_body("the body cannot be read in lines: " + why);
-  }
-  values::LineScanner scanner(syntax);
-  for (std::uint32_t next_number = 1; !text.empty() && builder.fits();) {
-    const std::uint32_t number = next_number;
-    const auto scanned = scanner.next(text, values::LineScanner::Input::complete);
-    if (!scanned) { return std::unexpected(in_line(number, bad_request(std::string(values::kUnclosedQuote)))); }
-    text.remove_prefix(scanned->size);
-    next_number += scanned->lines;
-    std::string_view line = scanned->text;
-    // Files that were joined with cat have a byte order mark in front of each.
-    line.remove_prefix(values::mark_size(line));
-    if (line.ends_with('\r')) { line.remove_suffix(1); }
-    if (trim(line).empty()) { continue; }
-    if (Added added = add(line, number); !added) { return added; }
-  }
-  return {};
 }
 
 /// Adds the events of one request.
@@ -83,6 +58,7 @@ class EventAdder {
 
  private:
   using Id = std::expected<std::string, Failure>;
+  using Elements = std::vector<std::string_view>;
 
   /// The id to which id_from leads. Empty if it names no place. `sent`: as for id_at().
   [[nodiscard]] Id named_id(std::string_view sent) const;
@@ -92,7 +68,19 @@ class EventAdder {
   [[nodiscard]] bool has_own_id() const;
   /// Checks that the request does not give all of its events one id, and reads what it says of each of them.
   Added begin_several();
+  /// Counts an event, valid or not, for the response.
+  Added count(std::string id, std::uint32_t line);
   Added add(EventInput event, std::uint32_t line);
+  /// The event in this line is invalid. That refuses an atomic request.
+  Added reject(std::uint32_t line, Failure failure);
+  /// Calls `add_one(line, number)` for each line that is not blank, until it fails or no more events fit.
+  template <class AddLine>
+  Added for_each_line(std::string_view text, values::LineSyntax syntax, AddLine add_one);
+  /// The same for the elements of an array. `depth_max`: if set, each is checked for valid JSON first.
+  template <class AddElement>
+  Added for_each_element(const Elements& elements, std::optional<std::size_t> depth_max, AddElement add_one);
+  /// The elements of an array that is not valid JSON, if the request is not atomic and they can be told apart.
+  [[nodiscard]] std::optional<Elements> unchecked_elements(std::string_view array) const;
   Added add_line(std::string_view line, std::uint32_t number);
   /// `type`: of a payload that was checked. Empty: the payload decides.
   Added add_payload(std::string_view payload, std::uint32_t number, std::string_view type);
@@ -190,29 +178,77 @@ Added EventAdder::end_several() const {
   return {};
 }
 
-Added EventAdder::add(EventInput event, std::uint32_t line) {
+Added EventAdder::count(std::string id, std::uint32_t line) {
   if (publish_.ids.size() == limits_.batch_events_max) {
     return std::unexpected(too_large("a batch holds at most " + std::to_string(limits_.batch_events_max) + " events"));
   }
-  payload_bytes_ += event.view().body.size();
-  if (payload_bytes_ > limits_.batch_bytes_max) { return std::unexpected(too_large(batch_too_large(limits_))); }
-  event.topic = publish_.topic;
-  builder_.add(event.view());
-  publish_.ids.push_back(std::move(event.id));
+  publish_.ids.push_back(std::move(id));
   publish_.lines.push_back(line);
   return {};
+}
+
+Added EventAdder::add(EventInput event, std::uint32_t line) {
+  event.topic = publish_.topic;
+  const wire::EventView view = event.view();
+  payload_bytes_ += view.body.size();
+  if (payload_bytes_ > limits_.batch_bytes_max) { return std::unexpected(too_large(batch_too_large(limits_))); }
+  builder_.add(view);
+  return count(std::move(event.id), line);
+}
+
+Added EventAdder::reject(std::uint32_t line, Failure failure) {
+  if (publish_.atomic == Atomic::yes) { return std::unexpected(in_line(line, std::move(failure))); }
+  publish_.invalid.push_back({.number = publish_.ids.size(), .failure = std::move(failure)});
+  return count({}, line);
+}
+
+template <class AddLine>
+Added EventAdder::for_each_line(std::string_view text, values::LineSyntax syntax, AddLine add_one) {
+  if (const std::string why = values::foreign_encoding(text); !why.empty()) {
+    return refuse_body("the body cannot be read in lines: " + why);
+  }
+  values::LineScanner scanner(syntax);
+  for (std::uint32_t next_number = 1; !text.empty() && builder_.fits();) {
+    const std::uint32_t number = next_number;
+    const auto scanned = scanner.next(text, values::LineScanner::Input::complete);
+    if (!scanned) { return reject(number, bad_request(std::string(values::kUnclosedQuote))); }
+    text.remove_prefix(scanned->size);
+    next_number += scanned->lines;
+    std::string_view line = scanned->text;
+    // Files that were joined with cat have a byte order mark in front of each.
+    line.remove_prefix(values::mark_size(line));
+    if (line.ends_with('\r')) { line.remove_suffix(1); }
+    if (trim(line).empty()) { continue; }
+    if (Added added = add_one(line, number); !added) { return added; }
+  }
+  return {};
+}
+
+template <class AddElement>
+Added EventAdder::for_each_element(const Elements& elements, std::optional<std::size_t> depth_max, AddElement add_one) {
+  std::uint32_t number = 0;
+  for (const std::string_view value : elements) {
+    auto fault = depth_max ? find_json_fault(value, *depth_max) : std::nullopt;
+    Added added = fault ? reject(++number, bad_request(std::move(fault->text))) : add_one(value, ++number);
+    if (!added || !builder_.fits()) { return added; }
+  }
+  return {};
+}
+
+std::optional<EventAdder::Elements> EventAdder::unchecked_elements(std::string_view array) const {
+  return publish_.atomic == Atomic::no ? values::json_items(array) : std::nullopt;
 }
 
 Added EventAdder::add_line(std::string_view line, std::uint32_t number) {
   // The payload is nested one level deep in its line.
   if (auto fault = find_json_fault(line, limits_.json_depth_max + 1)) {
-    return std::unexpected(in_line(number, bad_line(*std::move(fault), line)));
+    return reject(number, bad_line(*std::move(fault), line));
   }
   auto parsed = event_from_json(line, limits_, shared_);
-  if (!parsed) { return std::unexpected(in_line(number, std::move(parsed.error()))); }
+  if (!parsed) { return reject(number, std::move(parsed.error())); }
   if (parsed->kind == LineKind::control) { return {}; }
   auto id = id_instead_of_own(line);
-  if (!id) { return std::unexpected(in_line(number, std::move(id.error()))); }
+  if (!id) { return reject(number, std::move(id.error())); }
   if (!id->empty()) { parsed->event.id = *std::move(id); }
   return add(std::move(parsed->event), number);
 }
@@ -220,7 +256,7 @@ Added EventAdder::add_line(std::string_view line, std::uint32_t number) {
 Added EventAdder::add_lines() {
   if (Added begun = begin_several(); !begun) { return begun; }
   const Added added =
-      for_each_line(request_.body, values::LineSyntax::text, builder_,
+      for_each_line(request_.body, values::LineSyntax::text,
                     [this](std::string_view line, std::uint32_t number) { return add_line(trim(line), number); });
   return added ? end_several() : added;
 }
@@ -231,16 +267,16 @@ Added EventAdder::add_payload(std::string_view payload, std::uint32_t number, st
   event.body = payload;
   if (type.empty()) {
     if (auto taken = take_body(event, {}, payload, limits_.json_depth_max); !taken) {
-      return std::unexpected(in_line(number, bad_request(std::move(taken.error()))));
+      return reject(number, bad_request(std::move(taken.error())));
     }
   }
   if (event.body.size() > limits_.event_bytes_max) {
-    return std::unexpected(
-        in_line(number, too_large("the payload is longer than " + std::to_string(limits_.event_bytes_max) + " bytes")));
+    return reject(number,
+                  too_large("the payload is longer than " + std::to_string(limits_.event_bytes_max) + " bytes"));
   }
   const bool is_json = payload_kind(event.content_type) == PayloadKind::json;
   auto id = named_id(is_json ? event.body : std::string_view{});
-  if (!id) { return std::unexpected(in_line(number, std::move(id.error()))); }
+  if (!id) { return reject(number, std::move(id.error())); }
   event.id = *std::move(id);
   return add(std::move(event), number);
 }
@@ -259,21 +295,23 @@ Added EventAdder::add_payloads() {
   if (!has_lines && (is_json || type.empty())) {
     const auto fault = find_json_fault(all, limits_.json_depth_max + 1);
     const bool is_array = json_kind(all) == JsonKind::array;
+    const auto add_one = [this](std::string_view value, std::uint32_t number) {
+      return add_payload(value, number, "application/json");
+    };
     if (!fault) {
-      std::uint32_t number = 0;
-      for (const std::string_view value : is_array ? json_elements(all) : std::vector{all}) {
-        Added added = add_payload(value, ++number, "application/json");
-        if (!added || !builder_.fits()) { return added; }
-      }
-      return end_several();
+      const Added added = for_each_element(is_array ? json_elements(all) : std::vector{all}, std::nullopt, add_one);
+      return added ? end_several() : added;
     }
-    if (is_json && is_array && fault->kind != JsonFaultKind::followed) { return refuse_body(fault->text); }
+    if (is_json && is_array && fault->kind != JsonFaultKind::followed) {
+      const auto elements = unchecked_elements(all);
+      return elements ? for_each_element(*elements, limits_.json_depth_max, add_one) : refuse_body(fault->text);
+    }
   }
   const auto syntax =
       values::is_table(media_type(type).value_or("")) ? values::LineSyntax::table : values::LineSyntax::text;
-  const Added added = for_each_line(all, syntax, builder_, [&](std::string_view line, std::uint32_t number) -> Added {
+  const Added added = for_each_line(all, syntax, [&](std::string_view line, std::uint32_t number) -> Added {
     auto fault = is_json ? find_json_fault(line, limits_.json_depth_max) : std::nullopt;
-    if (fault) { return std::unexpected(in_line(number, bad_line(*std::move(fault), trim(line)))); }
+    if (fault) { return reject(number, bad_line(*std::move(fault), trim(line))); }
     return add_payload(is_json ? trim(line) : line, number, type);
   });
   return added ? end_several() : added;
@@ -282,23 +320,24 @@ Added EventAdder::add_payloads() {
 Added EventAdder::add_cloud_batch() {
   if (Added begun = begin_several(); !begun) { return begun; }
   const std::string_view body = std::string_view(request_.body).substr(values::mark_size(request_.body));
+  const auto add_one = [this](std::string_view value, std::uint32_t number) -> Added {
+    auto id = id_instead_of_own(value);
+    if (!id) { return reject(number, std::move(id.error())); }
+    auto event = event_from_cloud(value, limits_, shared_, *std::move(id));
+    if (!event) { return reject(number, std::move(event.error())); }
+    return add(*std::move(event), number);
+  };
   // The payload is nested two levels deep: in the event and in the array.
   if (auto checked = check_json(body, limits_.json_depth_max + 2); !checked) {
+    if (auto elements = unchecked_elements(body)) {
+      return for_each_element(*elements, limits_.json_depth_max + 1, add_one);
+    }
     return refuse_body(std::move(checked.error()));
   }
   if (json_kind(body) != JsonKind::array) {
     return refuse_body("the body must be an array; one CloudEvent is application/cloudevents+json");
   }
-  std::uint32_t number = 0;
-  for (const std::string_view value : json_elements(body)) {
-    ++number;
-    auto id = id_instead_of_own(value);
-    if (!id) { return std::unexpected(in_line(number, std::move(id.error()))); }
-    auto event = event_from_cloud(value, limits_, shared_, *std::move(id));
-    if (!event) { return std::unexpected(in_line(number, std::move(event.error()))); }
-    if (Added added = add(*std::move(event), number); !added || !builder_.fits()) { return added; }
-  }
-  return {};  // the array may be empty (JSON format §4.3)
+  return for_each_element(json_elements(body), std::nullopt, add_one);  // it may be empty (JSON format §4.3)
 }
 
 /// True if the body has no lines or elements of which a topic's setting could speak: it is one JSON value, but no
@@ -313,6 +352,10 @@ bool is_one_event(const PublishBody& body) {
 }
 
 }  // namespace
+
+Failure in_line(std::uint32_t line, Failure failure) {
+  return std::move(failure).at("line " + std::to_string(line) + ": ").with("line", std::uint64_t{line});
+}
 
 std::expected<void, Failure> read_events(const PublishBody& body, PublishRequest& publish,
                                          wire::PublishBuilder& builder) {

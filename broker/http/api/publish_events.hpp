@@ -2,6 +2,7 @@
 // (docs/api.md#events). Pure: no thread rule.
 #pragma once
 
+#include <cstdint>
 #include <expected>
 
 #include "broker/http/api/problem.hpp"
@@ -21,6 +22,9 @@ struct PublishBody {
   const SenderOptions& senders;
   const HttpLimits& limits;
 };
+
+/// Names the line, or the element of an array, that caused the failure.
+[[nodiscard]] Failure in_line(std::uint32_t line, Failure failure);
 
 /// Adds the events to `builder`, and what the answer says of them to `publish`, whose topic is set.
 [[nodiscard]] std::expected<void, Failure> read_events(const PublishBody& body, PublishRequest& publish,

@@ -95,13 +95,25 @@ std::expected<std::uint32_t, Failure> parse_timeout(std::optional<std::string_vi
   return static_cast<std::uint32_t>(std::clamp<std::uint64_t>(*ms, 1, kTimeoutMsMax));
 }
 
+std::expected<Atomic, Failure> parse_atomic(const Request& request, const Query& query) {
+  const auto text = query.get("atomic");
+  if (!text) { return Atomic::yes; }
+  const auto atomic = values::parse_bool(*text);
+  if (!atomic) { return refuse("atomic must be " + atomic.error()); }
+  if (*atomic) { return Atomic::yes; }
+  if (request.field("idempotency-key") || request.field("weir-id")) {
+    return refuse("with atomic=false a request has no Idempotency-Key or Weir-Id; give each event an id");
+  }
+  return Atomic::no;
+}
+
 std::expected<PublishRequest, Failure> parse_publish(const Request& request, std::string_view topic,
                                                      std::string_view epoch, const HttpLimits& limits, Plus plus,
                                                      const wire::SenderSettings& of_topic) {
   if (auto checked = check_topic(topic); !checked) { return std::unexpected(bad_request(std::move(checked.error()))); }
-  auto query =
-      Query::parse(request.query,
-                   {"id", "source", "key", "expect", "ack", "timeout", "trace", "lines", "id_from", "keep"}, "id_from");
+  auto query = Query::parse(
+      request.query, {"id", "source", "key", "expect", "ack", "timeout", "trace", "lines", "id_from", "keep", "atomic"},
+      "id_from");
   if (!query) { return std::unexpected(bad_request(std::move(query.error()))); }
   const auto senders = parse_sender_options(*query, request, of_topic);
   if (!senders) { return std::unexpected(bad_request(senders.error())); }
@@ -115,8 +127,14 @@ std::expected<PublishRequest, Failure> parse_publish(const Request& request, std
   if (!ack) { return std::unexpected(ack.error()); }
   const auto timeout = parse_timeout(query->get("timeout"), limits.publish_timeout_ms);
   if (!timeout) { return std::unexpected(timeout.error()); }
+  const auto atomic = parse_atomic(request, *query);
+  if (!atomic) { return std::unexpected(atomic.error()); }
+  if (*atomic == Atomic::no && (*expected_next || *ack == Ack::none)) {
+    return refuse("atomic=false cannot be combined with expect, If-Match, If-None-Match or ack=none");
+  }
 
   PublishRequest publish;
+  publish.atomic = *atomic;
   publish.topic = topic;
   publish.ack = *ack;
   publish.expected_next = *expected_next;
@@ -124,7 +142,7 @@ std::expected<PublishRequest, Failure> parse_publish(const Request& request, std
   wire::PublishBuilder builder;
   const PublishBody body{.request = request, .query = *query, .senders = *senders, .limits = limits};
   if (auto read = read_events(body, publish, builder); !read) { return std::unexpected(std::move(read.error())); }
-  if (publish.ids.empty()) {
+  if (publish.ids.size() == publish.invalid.size()) {
     if (*expected_next) { return std::unexpected(bad_request("a batch without events cannot expect an offset")); }
     return publish;
   }

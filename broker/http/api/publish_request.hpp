@@ -13,6 +13,7 @@
 #include "broker/http/message/query.hpp"
 #include "broker/http/message/request.hpp"
 #include "broker/service/limits.hpp"
+#include "broker/service/write/event_outcome.hpp"
 #include "raft/types.hpp"
 #include "wire/topic.hpp"
 
@@ -22,11 +23,13 @@ enum class Shape : std::uint8_t { single = 1, batch = 2 };
 enum class Ack : std::uint8_t { quorum = 1, none = 2 };
 
 struct PublishRequest {
-  raft::Bytes bytes;  ///< built by wire::PublishBuilder; none for an empty batch of CloudEvents
+  raft::Bytes bytes;  ///< built by wire::PublishBuilder; none if there is no valid event
   std::string topic;
   std::vector<std::string> ids;      ///< one per event; empty = none
   std::vector<std::uint32_t> lines;  ///< of a batch: the line of each event, from 1
+  InvalidEvents invalid;             ///< with Atomic::no; they count in `ids` and `lines`, and are not in `bytes`
   Shape shape = Shape::single;
+  Atomic atomic = Atomic::yes;
   Ack ack = Ack::quorum;
   std::optional<Offset> expected_next;
   std::uint32_t timeout_ms = 0;
@@ -51,6 +54,9 @@ struct PublishRequest {
 inline constexpr std::uint32_t kTimeoutMsMax = 60'000;
 [[nodiscard]] std::expected<std::uint32_t, Failure> parse_timeout(std::optional<std::string_view> text,
                                                                   std::uint32_t default_ms);
+
+/// Parses `atomic=`. With `false`, refuses an Idempotency-Key, which stands for a whole request.
+[[nodiscard]] std::expected<Atomic, Failure> parse_atomic(const Request& request, const Query& query);
 
 /// The longest body of a batch. The limit is on payloads, and base64 makes them a third longer; the rest is for ids and
 /// names.

@@ -68,6 +68,7 @@ R"json({
   "ack": {"name": "ack", "in": "query", "description": "`none`: do not wait for the outcome.", "schema": {"enum": ["quorum", "none"]}, "example": "none"},
   "timeout": {"name": "timeout", "in": "query", "description": "How long to wait for a leader and the outcome.", "schema": {"type": "string"}, "example": "5s"},
   "trace": {"name": "trace", "in": "query", "description": "Let those who watch the consensus follow this event.", "schema": {"enum": ["1"]}, "example": "1"},
+  "atomic": {"name": "atomic", "in": "query", "description": "With `false`, a refused event does not refuse the others of its request: the response has a result or a problem for each.", "schema": {"type": "boolean", "default": true}, "example": true},
   "lines": {"name": "lines", "in": "query", "description": "Each line, or each element of an array, is the payload of an event (`data`), or an event in weir's own form (`events`).", "schema": {"enum": ["data", "events"]}, "example": "data"},
   "id_from": {"name": "id_from", "in": "query", "description": "Where the id stands: `header:NAME` or `json:/PATH`.", "schema": {"type": "array", "items": {"type": "string"}}, "example": ["json:/sku"]},
   "keep": {"name": "keep", "in": "query", "description": "Request headers to store with the event, separated by commas.", "schema": {"type": "string"}, "example": "x-request-id,user-agent"},
@@ -156,11 +157,12 @@ R"json({
   }},
   "PublishedBatch": {"type": "object", "required": ["topic", "results", "stored", "duplicates", "cursor"], "properties": {
     "topic": {"type": "string"},
-    "results": {"type": "array", "items": {"type": "object", "required": ["offset", "position", "id", "duplicate"], "properties": {
+    "results": {"type": "array", "items": {"oneOf": [{"type": "object", "required": ["offset", "position", "id", "duplicate"], "properties": {
       "offset": {"type": "integer"}, "position": {"type": "integer"}, "id": {"type": ["string", "null"]}, "duplicate": {"type": "boolean"}
-    }}},
-    "stored": {"type": "integer"}, "duplicates": {"type": "integer"}, "cursor": {"type": "string"}
+    }}, {"$ref": "#/components/schemas/RefusedEvent"}]}},
+    "stored": {"type": "integer"}, "duplicates": {"type": "integer"}, "refused": {"type": "integer"}, "cursor": {"type": ["string", "null"]}
   }},
+  "RefusedEvent": {"type": "object", "description": "Only with `atomic=false`.", "required": ["problem"], "properties": {"problem": {"$ref": "#/components/schemas/Problem"}}},
   "FoundId": {"type": "object", "required": ["topic", "state", "id", "time"], "properties": {
     "topic": {"type": "string"}, "state": {"enum": ["published", "claimed", "released"]}, "id": {"type": "string"}, "source": {"type": "string"},
     "offset": {"type": "integer"}, "position": {"type": "integer"}, "cursor": {"type": "string"}, "time": {"type": "string"},
@@ -174,8 +176,8 @@ R"json({
     "publish": {"$ref": "#/components/schemas/BatchEvents"}, "commit": {"$ref": "#/components/schemas/BatchCommits"}, "expect": {"$ref": "#/components/schemas/BatchExpectations"}
   }},
   "BatchResult": {"type": "object", "required": ["results", "stored", "duplicates"], "properties": {
-    "results": {"type": "array", "items": {"$ref": "#/components/schemas/PublishedEvent"}},
-    "stored": {"type": "integer"}, "duplicates": {"type": "integer"}, "cursor": {"type": "string"}, "committed": {"type": ["string", "array"]}
+    "results": {"type": "array", "items": {"oneOf": [{"$ref": "#/components/schemas/PublishedEvent"}, {"$ref": "#/components/schemas/RefusedEvent"}]}},
+    "stored": {"type": "integer"}, "duplicates": {"type": "integer"}, "refused": {"type": "integer"}, "cursor": {"type": ["string", "null"]}, "committed": {"type": ["string", "array"]}
   }},
   "TopicSettings": {"type": "object", "properties": {
     "retention": {"type": ["object", "null"], "properties": {"age": {"type": ["string", "null"]}, "bytes": {"type": ["string", "integer", "null"]}, "count": {"type": ["string", "integer", "null"]}}},

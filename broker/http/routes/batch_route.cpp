@@ -1,4 +1,4 @@
-// Atomic batches: events of several topics, with commits and expectations (docs/api.md).
+// Batches: events of several topics, with commits and expectations (docs/api.md).
 #include "broker/http/routes/batch_route.hpp"
 
 #include <utility>
@@ -6,6 +6,7 @@
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/batch_request.hpp"
 #include "broker/http/api/group_answers.hpp"
+#include "broker/http/routes/each_route.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/service/session/offload.hpp"
 
@@ -28,6 +29,10 @@ Answer batch_route(std::shared_ptr<Connection> connection, SharedRequest request
     batch = co_await offload<std::expected<BatchRequest, Failure>>(*thread, std::move(parse));
   }
   if (!batch) { co_return to_response(batch.error()); }
+  if (batch->atomic == Atomic::no) {
+    Response each = co_await serve_each(connection, *std::move(batch));
+    co_return each;
+  }
   const Written written = co_await write_for(*connection, batch->take_content(), batch->timeout_ms);
   if (!written) { co_return to_response(written.error()); }
   const wire::Outcome& outcome = *written;
@@ -50,11 +55,12 @@ constexpr Operation kBatchOperation{
     .handle = batch_route,
     .description = R"json({
   "summary": "Store events of several topics and commit groups, all or nothing",
-  "parameters": ["idempotency_key", "source", "key", "timeout", "id_header", "key_header"],
+  "description": "With `atomic=false`, each event succeeds or fails by itself, and the body has only `publish`.",
+  "parameters": ["idempotency_key", "source", "key", "timeout", "atomic", "id_header", "key_header"],
   "requestBody": {"required": true, "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Batch"}, "example": {"publish": [{"topic": "invoices", "id": "i-1", "data": {"n": 1}}]}}}},
   "headers": ["Weir-Durability"],
   "responses": {
-    "200": {"description": "Stored before, or nothing but a commit.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/BatchResult"}}}},
+    "200": {"description": "Stored before, or nothing but a commit. With `atomic=false`: a result or a problem for each event.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/BatchResult"}}}},
     "201": {"description": "Stored now.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/BatchResult"}}}}
   },
   "problems": [404, 409, 410, 412, 422, 504, 507]

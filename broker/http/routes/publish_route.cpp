@@ -7,6 +7,7 @@
 
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/publish_request.hpp"
+#include "broker/http/routes/each_route.hpp"
 #include "broker/http/routes/id_spelling.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/service/session/authentication.hpp"
@@ -109,6 +110,10 @@ Answer publish_route(std::shared_ptr<Connection> connection, SharedRequest reque
   }
   if (!publish) { co_return to_response(publish.error()); }
   if (publish->ids.empty()) { co_return empty_batch_response(*publish, *status); }
+  if (publish->atomic == Atomic::no && publish->shape == Shape::batch) {
+    Response response = co_await serve_each(connection, *std::move(publish));
+    co_return response;
+  }
   if (publish->ack == Ack::none) {
     Response response = co_await publish_unacknowledged(connection, *std::move(publish), status);
     co_return response;
@@ -139,7 +144,7 @@ constexpr Operation kPublishOperation{
     .description = R"json({
   "summary": "Publish an event, or many",
   "description": "The Content-Type decides how the body is read. A request that is repeated with the same ids stores nothing twice. Headers `ce-*` make the body the data of a CloudEvent, and headers `Weir-H-NAME` are stored with the event. The body may be compressed with gzip, deflate, zstd or snappy.",
-  "parameters": ["id", "idempotency_key", "source", "key", "expect", "ack", "timeout", "trace", "lines", "id_from", "keep",
+  "parameters": ["id", "idempotency_key", "source", "key", "expect", "ack", "timeout", "trace", "lines", "id_from", "keep", "atomic",
     "id_header", "key_header", "trace_header", "if_match", "if_empty"],
   "requestBody": {"content": {
     "application/json": {"schema": {}, "example": {"sku": "A1", "n": 2}},
@@ -151,7 +156,7 @@ constexpr Operation kPublishOperation{
   }},
   "headers": ["Weir-Durability", "Weir-Offset", "Weir-Duplicate"],
   "responses": {
-    "200": {"description": "Stored before. Offset and time are those of the first time.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Published"}}}},
+    "200": {"description": "Stored before. Offset and time are those of the first time. With `atomic=false`: a result or a problem for each event.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Published"}}}},
     "201": {"description": "Stored now: on disk on a majority of the members.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Published"}}}},
     "202": {"description": "Accepted with `ack=none`. The event may be lost.", "content": {"application/json": {"schema": {"type": "object", "required": ["accepted"], "properties": {"accepted": {"const": true}}}}}}
   },

@@ -1,0 +1,70 @@
+#include "broker/http/api/each_response.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+
+#include "broker/http/api/answers.hpp"
+#include "broker/http/api/publish_events.hpp"
+#include "broker/http/text/json_text.hpp"
+#include "broker/service/read/cursor.hpp"
+
+namespace weir::broker::http {
+
+namespace {
+
+void append_problem(std::string& json, const Failure& failure) {
+  JsonObject(json).raw("problem", to_json(failure)).end();
+}
+
+/// `topic`: empty if each result names its own. `append(json, number)` writes the member for one event.
+template <class Append>
+Response outcomes_response(std::string_view topic, const EventOutcomes& outcomes, std::string_view epoch,
+                           Append append) {
+  Response response{.status = 200, .content_type = "application/json"};
+  response.add_header("Weir-Durability", "quorum-disk");
+  JsonObject object(response.body);
+  if (!topic.empty()) { object.text("topic", topic); }
+  object.raw("results", "[");
+  std::uint64_t stored = 0;
+  std::uint64_t duplicates = 0;
+  Position last;
+  for (std::size_t number = 0; number < outcomes.size(); ++number) {
+    if (number > 0) { response.body += ','; }
+    append(response.body, number);
+    if (const EventOutcome& outcome = outcomes[number]) {
+      ++(outcome->storing == wire::Storing::stored ? stored : duplicates);
+      last = std::max(last, outcome->position);
+    }
+  }
+  response.body += ']';
+  object.number("stored", stored).number("duplicates", duplicates);
+  object.number("refused", outcomes.size() - stored - duplicates);
+  object.text_or_null("cursor", stored + duplicates > 0 ? format_cursor(epoch, last) : std::string{}).end();
+  response.body += '\n';
+  return response;
+}
+
+}  // namespace
+
+Response each_response(const BatchRequest& batch, const EventOutcomes& outcomes, std::string_view epoch) {
+  return outcomes_response({}, outcomes, epoch, [&](std::string& json, std::size_t number) {
+    if (const EventOutcome& outcome = outcomes[number]) {
+      append_result_json(json, *outcome, batch.topics[number], batch.ids[number], epoch);
+    } else {
+      append_problem(json, outcome.error());
+    }
+  });
+}
+
+Response each_response(const PublishRequest& publish, const EventOutcomes& outcomes, std::string_view epoch) {
+  return outcomes_response(publish.topic, outcomes, epoch, [&](std::string& json, std::size_t number) {
+    if (const EventOutcome& outcome = outcomes[number]) {
+      append_line_result(json, *outcome, publish.ids[number]);
+    } else {
+      append_problem(json, in_line(publish.lines[number], outcome.error()));
+    }
+  });
+}
+
+}  // namespace weir::broker::http

@@ -1,0 +1,234 @@
+#include "broker/service/session/publish_each.hpp"
+
+#include <chrono>
+#include <map>
+#include <optional>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "broker/core/state/ids/same_content.hpp"
+#include "broker/runtime/hop.hpp"
+#include "broker/service/access/authorize.hpp"
+#include "broker/service/session/barrier.hpp"
+#include "broker/service/session/client_session.hpp"
+#include "broker/service/session/dry_run.hpp"
+#include "broker/service/session/offload.hpp"
+
+namespace weir::broker {
+
+namespace {
+
+/// The third write follows a dry run. It is refused only if another client took one of the ids in between.
+constexpr std::size_t kEachWritesMax = 5;
+
+using DedupKind = wire::Setting::Kind;
+
+/// The valid events of one request, and what is known about each so far.
+class EachPublisher {
+ public:
+  EachPublisher(std::shared_ptr<ClientSession> session, wire::PublishView events, const EachPublish& publish)
+      : session_(std::move(session)),
+        events_(std::move(events)),
+        topic_refusal_(publish.topic_refusal),
+        deadline_(SteadyClock::now() + std::chrono::milliseconds(publish.timeout_ms)),
+        outcomes_(events_.event_count()) {}
+
+  boost::asio::awaitable<Decision> publish();
+  [[nodiscard]] EventOutcomes take_outcomes() { return std::move(outcomes_); }
+
+ private:
+  void refuse_forbidden();
+  /// The events that are not refused so far.
+  [[nodiscard]] std::vector<std::uint32_t> candidates() const;
+  [[nodiscard]] raft::Bytes encode(const std::vector<std::uint32_t>& ordinals) const;
+  boost::asio::awaitable<Written> write(const std::vector<std::uint32_t>& ordinals);
+  void take_results(const std::vector<std::uint32_t>& ordinals, const wire::Published& published);
+  [[nodiscard]] bool concerns_events(const wire::Refused& refused) const;
+  /// A refusal names at most one event. This finds all that the cluster refuses.
+  boost::asio::awaitable<Decision> find_refused(wire::Refused refused);
+  boost::asio::awaitable<Decision> read_dedup_settings();
+  void refuse_permanent_ids(const wire::Refused& no_capacity);
+  void find_conflicts(wire::Level level);
+  [[nodiscard]] bool is_long() const { return events_.bytes().size() >= kLongTextBytes; }
+
+  std::shared_ptr<ClientSession> session_;
+  wire::PublishView events_;
+  TopicRefusal topic_refusal_;
+  SteadyClock::time_point deadline_;
+  EventOutcomes outcomes_;        ///< by ordinal
+  std::vector<DedupKind> dedup_;  ///< by the topic's number
+  /// Events that have the id of an earlier one of the request, with other content, and that earlier one.
+  std::map<std::uint32_t, std::uint32_t> conflicts_;
+};
+
+boost::asio::awaitable<Decision> EachPublisher::publish() {
+  refuse_forbidden();
+  for (std::size_t count = 1;; ++count) {
+    const std::vector<std::uint32_t> ordinals = candidates();
+    if (ordinals.empty()) { co_return Decision{}; }
+    const Written written = co_await write(ordinals);
+    if (!written) { co_return std::unexpected(written.error()); }
+    const auto* const refused = std::get_if<wire::Refused>(&*written);
+    if (refused == nullptr) {
+      take_results(ordinals, std::get<wire::Published>(*written));
+      co_return Decision{};
+    }
+    if (!concerns_events(*refused)) {
+      co_return std::unexpected(failure_of(*refused, events_.every_event_has_id() ? Retry::safe : Retry::unsafe));
+    }
+    if (count == kEachWritesMax) {
+      co_return std::unexpected(overloaded("other clients keep taking the ids of these events; nothing was stored"));
+    }
+    // Most requests with a refused event have only that one, and need no dry run.
+    auto failure = event_failure(*refused);
+    if (count == 1 && failure && failure->kind != FailureKind::no_topic) {
+      outcomes_[ordinals.at(refused->event)] = std::unexpected(*std::move(failure));
+      continue;
+    }
+    Decision found = co_await find_refused(*refused);
+    if (!found) { co_return found; }
+  }
+}
+
+void EachPublisher::refuse_forbidden() {
+  if (authorize(session_->caller(), events_)) { return; }
+  for (std::uint32_t ordinal = 0; ordinal < events_.event_count(); ++ordinal) {
+    const std::string_view topic = events_.topics()[events_.topic_number(ordinal)];
+    Decision allowed = authorize(session_->caller(), wire::Verb::publish, topic);
+    if (!allowed) { outcomes_[ordinal] = std::unexpected(std::move(allowed.error())); }
+  }
+}
+
+std::vector<std::uint32_t> EachPublisher::candidates() const {
+  std::vector<std::uint32_t> ordinals;
+  ordinals.reserve(outcomes_.size());
+  for (std::uint32_t ordinal = 0; ordinal < events_.event_count(); ++ordinal) {
+    if (outcomes_[ordinal] && !conflicts_.contains(ordinal)) { ordinals.push_back(ordinal); }
+  }
+  return ordinals;
+}
+
+raft::Bytes EachPublisher::encode(const std::vector<std::uint32_t>& ordinals) const {
+  wire::PublishBuilder builder;
+  for (const std::uint32_t ordinal : ordinals) { builder.add(events_.event(ordinal)); }
+  return builder.finish().value_or(raft::Bytes{});
+}
+
+boost::asio::awaitable<Written> EachPublisher::write(const std::vector<std::uint32_t>& ordinals) {
+  WriteContent content = WriteRequest(events_);
+  if (ordinals.size() < events_.event_count() && is_long()) {
+    auto work = [&] { return encode(ordinals); };
+    content = co_await offload<raft::Bytes>(*session_->thread(), std::move(work));
+  } else if (ordinals.size() < events_.event_count()) {
+    content = encode(ordinals);
+  }
+  const WriteOptions options{.timeout_ms = timeout_until(deadline_)};
+  Written written = co_await result_of(*session_, &ClientSession::write, std::move(content), options);
+  co_return written;
+}
+
+void EachPublisher::take_results(const std::vector<std::uint32_t>& ordinals, const wire::Published& published) {
+  for (std::size_t i = 0; i < ordinals.size(); ++i) { outcomes_[ordinals[i]] = published.results.at(i); }
+  for (const auto& [ordinal, first] : conflicts_) {
+    const wire::Refused reuse{
+        .kind = wire::RefusalKind::id_reuse, .event = 0, .offset = outcomes_[first]->offset, .detail = {}};
+    outcomes_[ordinal] = std::unexpected(failure_of(reuse, Retry::unsafe));
+  }
+}
+
+bool EachPublisher::concerns_events(const wire::Refused& refused) const {
+  using Kind = wire::RefusalKind;
+  if (refused.kind == Kind::no_topic || refused.kind == Kind::quota) {
+    return topic_refusal_ == TopicRefusal::fails_events;
+  }
+  return refused.kind == Kind::id_reuse || refused.kind == Kind::id_claimed;
+}
+
+boost::asio::awaitable<Decision> EachPublisher::find_refused(wire::Refused refused) {
+  conflicts_.clear();
+  const std::vector<std::uint32_t> ordinals = candidates();
+  DryRun asked{.events = events_, .ordinals = ordinals, .deadline = deadline_};
+  auto alone = co_await dry_run(session_, std::move(asked));
+  if (!alone) { co_return std::unexpected(std::move(alone.error())); }
+  for (std::size_t i = 0; i < ordinals.size(); ++i) { outcomes_[ordinals[i]] = std::move((*alone)[i]); }
+  // What remains depends on the events together: their ids may need too much memory, or be the same.
+  Decision read = co_await read_dedup_settings();
+  if (!read) { co_return read; }
+  const auto status = co_await session_->thread()->status();
+  auto work = [&] {
+    if (refused.kind == wire::RefusalKind::quota) { refuse_permanent_ids(refused); }
+    find_conflicts(status->level.in_force);
+    return Decision{};
+  };
+  Decision done = co_await offload<Decision>(*session_->thread(), std::move(work));
+  co_return done;
+}
+
+boost::asio::awaitable<Decision> EachPublisher::read_dedup_settings() {
+  Decision current = co_await pass_barrier(session_->thread(), timeout_until(deadline_));
+  if (!current) { co_return current; }
+  dedup_.clear();
+  for (const std::string_view name : events_.topics()) {
+    std::string wanted(name);
+    const auto topic = co_await session_->thread()->gateway().topic(std::move(wanted));
+    dedup_.push_back(topic ? topic->settings.dedup_ms.kind : DedupKind::unset);
+  }
+  co_return Decision{};
+}
+
+/// All new ones are refused, although a few of them might still fit.
+void EachPublisher::refuse_permanent_ids(const wire::Refused& no_capacity) {
+  for (const std::uint32_t ordinal : candidates()) {
+    const bool has_new_id = outcomes_[ordinal]->storing == wire::Storing::stored && !events_.id(ordinal).empty();
+    if (has_new_id && dedup_[events_.topic_number(ordinal)] == DedupKind::forever) {
+      outcomes_[ordinal] = std::unexpected(failure_of(no_capacity, Retry::unsafe));
+    }
+  }
+}
+
+void EachPublisher::find_conflicts(wire::Level level) {
+  std::map<std::tuple<std::uint32_t, std::string_view, std::string_view>, std::uint32_t> firsts;
+  std::map<std::uint32_t, wire::Hash128> contents;  // of those firsts whose id came again
+  for (const std::uint32_t ordinal : candidates()) {
+    const std::uint32_t topic = events_.topic_number(ordinal);
+    if (events_.id(ordinal).empty() || dedup_[topic] == DedupKind::off) { continue; }
+    const auto key = std::tuple(topic, events_.source(ordinal), events_.id(ordinal));
+    const std::uint32_t first = firsts.try_emplace(key, ordinal).first->second;
+    if (first == ordinal) { continue; }
+    if (!contents.contains(first)) { contents.emplace(first, remembered_content(events_.event(first), level)); }
+    if (!is_same_content(contents.at(first), events_.event(ordinal), level)) { conflicts_.emplace(ordinal, first); }
+  }
+}
+
+/// Puts the invalid events back between the valid ones.
+EventOutcomes in_request_order(EventOutcomes valid, InvalidEvents invalid) {
+  if (invalid.empty()) { return valid; }
+  EventOutcomes all;
+  all.reserve(valid.size() + invalid.size());
+  auto next = valid.begin();
+  for (InvalidEvent& event : invalid) {
+    while (all.size() < event.number) { all.push_back(std::move(*next++)); }
+    all.emplace_back(std::unexpect, std::move(event.failure));
+  }
+  all.insert(all.end(), std::move_iterator(next), std::move_iterator(valid.end()));
+  return all;
+}
+
+}  // namespace
+
+boost::asio::awaitable<std::expected<EventOutcomes, Failure>> publish_each(std::shared_ptr<ClientSession> session,
+                                                                           EachPublish publish) {
+  if (publish.valid.size() == 0) { co_return in_request_order({}, std::move(publish.invalid)); }
+  // A principal that is no longer admitted must not pass for one that lacks some rights.
+  if (!session->visitor().is_admitted()) { co_return std::unexpected(session->visitor().refusal()); }
+  auto request = to_write_request(std::move(publish.valid));
+  if (!request) { co_return std::unexpected(failure_of(request.error(), Retry::unsafe)); }
+  EachPublisher publisher(std::move(session), std::get<wire::PublishView>(*std::move(request)), publish);
+  Decision published = co_await publisher.publish();
+  if (!published) { co_return std::unexpected(std::move(published.error())); }
+  co_return in_request_order(publisher.take_outcomes(), std::move(publish.invalid));
+}
+
+}  // namespace weir::broker
