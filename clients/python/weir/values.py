@@ -4,6 +4,7 @@ import dataclasses
 import enum
 import json
 import math
+import re
 import uuid
 from collections.abc import Iterable, Mapping
 from datetime import UTC, date, datetime, time, timedelta
@@ -16,6 +17,10 @@ Name = str | int | uuid.UUID
 Start = str | int | datetime | date | timedelta
 
 quoted = json.JSONEncoder(ensure_ascii=False).encode
+# Several times as fast as json_text(), with the same result for the values that it takes.
+plain_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
+# A key that may not have been a string. plain_json() does not notice if another key has the same text.
+CONVERTED_KEY = re.compile(r'"(?:[-0-9][-+.e0-9]*|true|false|null)":')
 
 
 class Unfit(Exception):
@@ -29,6 +34,12 @@ class Unfit(Exception):
 
 def to_json(data: Any) -> bytes:
     """Returns compact JSON. Raises TypeError or ValueError with a path such as data['items'][2]."""
+    try:
+        text = plain_json(data)
+        if not CONVERTED_KEY.search(text):
+            return text.encode()
+    except (TypeError, ValueError, RecursionError):
+        pass  # json_text() converts more types, and says where a value is unfit
     try:
         return json_text(data, set()).encode()
     except Unfit as unfit:
