@@ -100,14 +100,14 @@ class Transport(unittest.IsolatedAsyncioTestCase):
         # Each response takes a second by this clock, so the last request waits much longer than its timeout.
         clock = SimpleNamespace(monotonic=lambda: time.monotonic() + len(server.calls))
         with mock.patch("weir.asynchronous.time", clock):
-            await asyncio.gather(*(client.publish("orders/new", number) for number in range(300)))
+            await asyncio.gather(*(client.request("POST", "/v1/batch", {"publish": []}) for _ in range(300)))
         self.assertLessEqual(len(used), REQUESTS_MAX)
 
     async def test_requests_do_not_queue_for_ever_behind_a_dead_server(self):
         server = self.server(lambda call: call.hang())
         client = await self.client(server, timeout=0.5)
         errors = await asyncio.gather(
-            *(client.publish("a", 1) for _ in range(10 * REQUESTS_MAX)), return_exceptions=True
+            *(client.request("GET", "/v1/topics") for _ in range(10 * REQUESTS_MAX)), return_exceptions=True
         )
         self.assertLessEqual(len(server.asked()), 3 * REQUESTS_MAX)
         self.assertEqual((errors[-1].code, errors[-1].safe_to_retry), ("unreachable", True))

@@ -13,6 +13,7 @@ Only the names below and those of weir.aio are for users; the modules behind the
 from weir.client import Batch, Claim, Client, Group, Subscription
 from weir.errors import EpochChangedError, ExpectationFailedError, GapError, LeaseLostError, WeirError
 from weir.events import CaughtUp, Event, Gap, Lost, Notice, OutgoingEvent, Published, Resumed
+from weir.producer import Producer
 from weir.transport import Answer
 
 __all__ = [
@@ -31,6 +32,7 @@ __all__ = [
     "Lost",
     "Notice",
     "OutgoingEvent",
+    "Producer",
     "Published",
     "Resumed",
     "Subscription",

@@ -9,19 +9,23 @@ Example::
 """
 
 import asyncio
+import functools
+import itertools
 import sys
 import weakref
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Mapping
 from types import TracebackType
 from typing import Any, TypeVar
 
+from weir.aio_publisher import Publisher
 from weir.asynchronous import AsyncTransport
 from weir.batches import Contents
 from weir.events import Event, Gap, Notice, OutgoingEvent, Published
 from weir.groups import Claimed, Claimer, ClaimOptions, NamedGroup
 from weir.leases import Leases
 from weir.outgoing import Outgoing
-from weir.session import any_request, sessions
+from weir.process import PerProcess
+from weir.session import Session, any_request, sessions
 from weir.settings import Settings
 from weir.subscription import Reader
 from weir.tokens import FilePath
@@ -55,10 +59,10 @@ class Client:
         async with weir.aio.Client("localhost:7400") as client:
             await client.publish("orders/new", {"sku": "A1"}, id="o-1001")
 
-    The tasks of one event loop may share a client. It has at most 32 requests in flight; the others wait for their
-    turn, which does not count towards `timeout` while servers respond. A forked process may inherit the client and use
-    it in an event loop of its own. A subscription, a claim or a batch belongs to one process, and to one task at a
-    time.
+    The tasks of one event loop may share a client. Concurrent publishes share a request, and are stored in the order
+    of the calls. Of other requests, at most 32 are in flight. Waiting for one's turn does not count towards `timeout`
+    while servers respond. A forked process may inherit the client and use it in an event loop of its own. A
+    subscription, a claim or a batch belongs to one process, and to one task at a time.
 
     Args:
         server: One or more addresses, HOST:PORT or https://HOST[:PORT]. The client discovers the other members.
@@ -84,6 +88,9 @@ class Client:
         settings = Settings(server, token, token_file, ca_file)
         self._session, for_leases = sessions(settings, AsyncTransport, timeout, reconnect)
         self._leases = Leases(for_leases)
+        self._publisher = PerProcess(functools.partial(Publisher, self._session))
+        # Drawn by the call, because asyncio.wait() and as_completed() start their coroutines in any order.
+        self._tickets = itertools.count()
 
     async def __aenter__(self) -> "Client":
         return self
@@ -94,6 +101,7 @@ class Client:
         """Closes the client. Workers in other tasks get `timeout` seconds to finish; the rest is given back."""
         await self._session.transport.close()
         await self._leases.close(error, patience_s=self._session.timeout_s)
+        await self._publisher.get().close()
 
     async def close(self) -> None:
         """Stops gracefully. Any task or the body of a worker's loop may call this.
@@ -107,6 +115,7 @@ class Client:
         """
         await self._session.transport.close()
         await self._leases.close(sys.exception())
+        await self._publisher.get().close()
 
     def publish(
         self,
@@ -122,6 +131,9 @@ class Client:
     ) -> Coroutine[Any, Any, Published]:
         """Stores an event and returns where it is. Retries are idempotent, so a lost response does not store it twice.
         The event is encoded by this call, and sent when the result is awaited.
+
+        Calls that are awaited together share a request and are stored in the order of the calls; each fails only for
+        its own event. A call that is cancelled is not sent any more, but may have been stored.
 
         Example::
 
@@ -143,22 +155,29 @@ class Client:
             WeirError: The event is too large, the broker refused it, or no server responded in time.
         """
         event = OutgoingEvent(data, id, source, key, headers, content_type)
-        return _encoded_now(lambda: Outgoing.one(topic, event, expect), self._store_one)
+        ticket = next(self._tickets)
+        return _encoded_now(lambda: Outgoing.one(topic, event, expect), lambda one: self._store_one(ticket, one))
 
-    async def _store_one(self, outgoing: Outgoing) -> Published:
-        return (await self._session.store(outgoing))[0]
+    async def _store_one(self, ticket: int, outgoing: Outgoing) -> Published:
+        return (await self._publisher.get().store(ticket, outgoing))[0]
+
+    async def _store(self, ticket: int, outgoing: Outgoing) -> list[Published]:
+        return await self._publisher.get().store(ticket, outgoing) if outgoing.events else []
 
     def publish_all(self, topic: str, events: Iterable[Any]) -> Coroutine[Any, Any, list[Published]]:
-        """Stores all events in order, or none. Each is an OutgoingEvent, or only its data.
+        """Stores all events in order, or none. Each is an OutgoingEvent, or only its data. The call keeps its
+        place among those of publish().
 
         Example::
 
             await client.publish_all("orders/new", [{"sku": "B7"}, weir.OutgoingEvent({"sku": "C3"}, id="o-1002")])
         """
-        return _encoded_now(lambda: Outgoing.all(topic, events), self._session.store)
+        ticket = next(self._tickets)
+        return _encoded_now(lambda: Outgoing.all(topic, events), lambda outgoing: self._store(ticket, outgoing))
 
     def batch(self) -> "Batch":
-        """Collects events for several topics. They are stored atomically at the end of the `async with` block.
+        """Collects events for several topics. They are stored atomically at the end of the `async with` block, after
+        the events of the publishes that are in flight then.
 
         Example::
 
@@ -166,7 +185,7 @@ class Client:
                 batch.publish("orders/new", {"sku": "D4"})
                 batch.publish("log", "one more order")
         """
-        return Batch(self._session)
+        return OrderedBatch(self._session, lambda: self._publisher.get().wait_for_earlier(next(self._tickets)))
 
     def subscribe(self, *topics: str, from_: Start = "latest", key: Name | None = None) -> "Subscription":
         """Reads topics and patterns without end.
@@ -371,3 +390,14 @@ class Batch(Contents):
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         await self._end(error)
+
+
+class OrderedBatch(Batch):
+    """A batch that does not overtake earlier publishes. Its Idempotency-Key needs a request of its own."""
+
+    def __init__(self, session: Session, wait_for_earlier: Callable[[], Awaitable[float]]) -> None:
+        super().__init__(session)
+        self._wait_for_earlier = wait_for_earlier
+
+    async def _store(self, timeout_s: float | None = None) -> list[Published]:
+        return await super()._store(await self._wait_for_earlier()) if self._outgoing.events else []

@@ -67,12 +67,15 @@ class Contents:
             return
         self._owner.take()
         try:
-            self.results = await self._session.store(self._outgoing, commit=self._commit, key=uuid.uuid4().hex)
+            self.results = await self._store()
         except BaseException as refusal:
             await self._abort(refusal)
             raise
         if self._claim is not None and self._commit == self._claim.progress(None):
             await self._claim._lease.settle()
+
+    async def _store(self, timeout_s: float | None = None) -> list[Published]:
+        return await self._session.store(self._outgoing, commit=self._commit, key=uuid.uuid4().hex, timeout_s=timeout_s)
 
     async def _abort(self, error: BaseException) -> None:
         if self._claim is not None:

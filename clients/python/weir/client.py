@@ -1,6 +1,7 @@
 """The client for threads."""
 
 import atexit
+import contextlib
 import inspect
 import sys
 import weakref
@@ -14,7 +15,8 @@ from weir.events import Event, Gap, Notice, OutgoingEvent, Published
 from weir.groups import Claimed, Claimer, ClaimOptions, NamedGroup
 from weir.leases import Leases
 from weir.outgoing import Outgoing
-from weir.session import any_request, sessions
+from weir.producer import QUEUE_BYTES, Producer
+from weir.session import Session, any_request, sessions
 from weir.settings import Settings
 from weir.subscription import Reader
 from weir.tokens import FilePath
@@ -72,6 +74,9 @@ class Client:
         settings = Settings(server, token, token_file, ca_file)
         self._session, for_leases = sessions(settings, BlockingTransport, timeout, reconnect)
         self._leases = Leases(for_leases, _note_busy)
+        self._settings = settings
+        self._producers: set[weakref.ref[Producer]] = set()
+        self._is_closed = False
 
     def __enter__(self) -> "Client":
         return self
@@ -79,20 +84,28 @@ class Client:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        """Closes the client. Workers on other threads get `timeout` seconds to finish; the rest is given back."""
-        complete(self._session.transport.close())
-        complete(self._leases.close(error, patience_s=self._session.timeout_s))
+        """Closes the client and its producers. Workers on other threads get `timeout` seconds to finish; the rest is
+        given back."""
+        self._is_closed = True
+        with contextlib.ExitStack() as producers:
+            for reference in self._producers.copy():
+                if producer := reference():
+                    producers.callback(producer.__exit__, kind, error, trace)
+            complete(self._session.transport.close())
+            complete(self._leases.close(error, patience_s=self._session.timeout_s))
 
     def close(self) -> None:
         """Stops gracefully. Any thread, a signal handler, or the body of a worker's loop may call this.
 
         Loops over subscriptions end. A worker can still commit the claim that it is working on, and then its loop ends;
-        other claimed events are given back without counting a delivery. All other calls fail with "closed".
+        other claimed events are given back without counting a delivery. Producers still send what they have queued.
+        All other calls fail with "closed".
 
         Example::
 
             signal.signal(signal.SIGTERM, lambda *_: client.close())
         """
+        self._is_closed = True
         complete(self._session.transport.close())
         complete(self._leases.close(sys.exception()))
 
@@ -140,6 +153,28 @@ class Client:
             client.publish_all("orders/new", [{"sku": "B7"}, weir.OutgoingEvent({"sku": "C3"}, id="o-1002")])
         """
         return complete(self._session.store(Outgoing.all(topic, events)))
+
+    def producer(self, *, timeout: float | None = None, queue_bytes: int = QUEUE_BYTES) -> Producer:
+        """Returns a producer, whose publish() returns a future instead of waiting for the response.
+
+        Example::
+
+            with client.producer() as producer:
+                futures = [producer.publish("orders/new", order) for order in orders]
+
+        Args:
+            timeout: The seconds for which an event is retried. Default: the client's.
+            queue_bytes: publish() blocks while the queued events need this much memory. Default: 32 MiB.
+        """
+        timeout_s = self._session.timeout_s if timeout is None else timeout
+
+        def new_session() -> Session:  # with connections of its own, which close() leaves open
+            own = self._session
+            return Session(own.members, own.token, BlockingTransport(self._settings), timeout_s, own.reconnect_s)
+
+        producer = Producer(new_session, lambda: self._is_closed, timeout_s, queue_bytes)
+        self._producers.add(weakref.ref(producer, self._producers.discard))
+        return producer
 
     def batch(self) -> "Batch":
         """Collects events for several topics. They are stored atomically at the end of the `with` block.

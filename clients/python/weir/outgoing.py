@@ -1,6 +1,7 @@
 """Events on their way to the broker. They are encoded when they are handed over, so later changes do not reach them."""
 
 import base64
+import copy
 import json
 import uuid
 from collections.abc import Iterable, Mapping
@@ -15,6 +16,8 @@ from weir.values import name_text, quoted, text_bytes, to_json
 EVENT_BYTES_MAX = 1024 * 1024
 BATCH_BYTES_MAX = 8 * 1024 * 1024
 BATCH_EVENTS_MAX = 65_536
+
+ascii_json = json.JSONEncoder(check_circular=False, separators=(",", ":")).encode
 
 
 def encode(data: Any, content_type: str | None) -> tuple[bytes, str]:
@@ -60,7 +63,7 @@ def encode_event(topic: str, event: OutgoingEvent) -> Encoded:
         }
     is_own_json = not isinstance(event.data, (str, bytes, bytearray, memoryview))
     data = b'"data":' + payload if is_own_json else payload_member(payload, content_type)
-    head = json.dumps(members, separators=(",", ":")).encode()
+    head = ascii_json(members).encode()
     return Encoded(topic, event_id, event.id is None, len(payload), b"%b,%b}" % (head[:-1], data))
 
 
@@ -85,6 +88,7 @@ class Outgoing:
     def __init__(self) -> None:
         self.events: list[Encoded] = []
         self.size = 0  #: of all payloads
+        self.encoded_size = 0  #: of the events in the body
         self.expect: dict[str, int] = {}
 
     @classmethod
@@ -117,6 +121,13 @@ class Outgoing:
             raise too_large(f"the payloads of a batch have at most {BATCH_BYTES_MAX} bytes together")
         self.events.append(encoded)
         self.size += encoded.size
+        self.encoded_size += len(encoded.json)
+
+    def extend(self, other: "Outgoing") -> None:
+        self.events += other.events
+        self.size += other.size
+        self.encoded_size += other.encoded_size
+        self.expect |= other.expect
 
     def body(self, commit: Mapping[str, str] | None) -> bytes:
         members = [b'"publish":[%b]' % b",".join(event.json for event in self.events)]
@@ -128,9 +139,26 @@ class Outgoing:
         return b"{%b}" % b",".join(members)
 
     def is_named_by(self, response: Any) -> bool:
-        """Whether a response of POST /v1/batch is about these events."""
-        named = [(result["topic"], result["id"]) for result in response["results"]]
-        return named == [(event.topic, event.id) for event in self.events]
+        """Whether a response of POST /v1/batch is about these events. A refusal does not name its event."""
+        results = response["results"]
+        return len(results) == len(self.events) and all(
+            "problem" in result or (result["topic"], result["id"]) == (event.topic, event.id)
+            for result, event in zip(results, self.events)
+        )
+
+    def own_error(self, error: WeirError) -> WeirError:
+        """Returns a copy of the error of a request with these events, with what it means for them."""
+        own = copy.copy(error)
+        own.__cause__ = error.__cause__
+        # The caller can repeat the ids that it gave, not those that were made here.
+        if error.code == "outcome-unknown" and any(event.is_id_generated for event in self.events):
+            own.safe_to_retry = False
+        if error.status == 413 and (size := len(self.body(None))) > BATCH_BYTES_MAX:
+            own.detail += (
+                f"; the payloads have {self.size} bytes, but with ids, headers and base64 for binary data the"
+                f" request has {size}"
+            )
+        return own
 
 
 def too_large(detail: str) -> WeirError:

@@ -8,10 +8,10 @@ from typing import Any, TypeVar
 from urllib.parse import parse_qs, quote, urlsplit
 
 from weir.addresses import Address
-from weir.errors import WeirError
+from weir.errors import WeirError, closed
 from weir.events import JSON, Published
 from weir.members import Members
-from weir.outgoing import BATCH_BYTES_MAX, Outgoing, encode
+from weir.outgoing import Outgoing, encode
 from weir.settings import Settings
 from weir.tokens import Token
 from weir.transport import ANSWER_S, CONNECT_S, Answer, NoAnswer, NotSent, Request, Response, Transport, whole
@@ -70,23 +70,31 @@ class Session:
             except NoAnswer as reason:
                 tries.no_answer(reason)
             is_token_replaced = False
-            await self.pause(tries.next())
+            await self._before_retry(request, tries)
 
     async def call(self, request: Request, timeout_s: float | None = None) -> Answer:
         """Returns the first answer that is a success, as a whole."""
         async with self.transport.permit(request, timeout_s or self.timeout_s) as left_s:
-            tries = Tries(self.members, request, left_s)
-            while True:
-                response = await self.open(request, tries)
-                try:
-                    answer = await whole(response, tries.answer_s)
-                    if belongs_to(answer, request):
-                        return answer
-                    response.discard()
-                    tries.no_answer(MISMATCH)
-                except NoAnswer as reason:
-                    tries.no_answer(reason)
-                await self.pause(tries.next())
+            return await self.exchange(request, Tries(self.members, request, left_s))
+
+    async def exchange(self, request: Request, tries: Tries) -> Answer:
+        """As call(), without waiting for a permit."""
+        while True:
+            response = await self.open(request, tries)
+            try:
+                answer = await whole(response, tries.answer_s)
+                if belongs_to(answer, request):
+                    return answer
+                response.discard()
+                tries.no_answer(MISMATCH)
+            except NoAnswer as reason:
+                tries.no_answer(reason)
+            await self._before_retry(request, tries)
+
+    async def _before_retry(self, request: Request, tries: Tries) -> None:
+        await self.pause(tries.next())
+        if not request.is_wanted():
+            raise closed()
 
     async def _send(self, server: Address, request: Request, token: str, timeout_s: float) -> Response:
         own = {"Accept-Encoding": "identity", "Weir-Request-Id": uuid.uuid4().hex}
@@ -118,7 +126,12 @@ class Session:
         return target
 
     async def store(
-        self, outgoing: Outgoing, *, commit: Mapping[str, str] | None = None, key: str | None = None
+        self,
+        outgoing: Outgoing,
+        *,
+        commit: Mapping[str, str] | None = None,
+        key: str | None = None,
+        timeout_s: float | None = None,
     ) -> list[Published]:
         """Stores all events and the commit, or nothing. Sends nothing if there is nothing to store."""
         if not outgoing.events and not commit:
@@ -127,17 +140,9 @@ class Session:
         body = outgoing.body(commit)
         request = Request("POST", "/v1/batch", body, headers, takes_timeout=True, is_named_by=outgoing.is_named_by)
         try:
-            answer = await self.call(request)
+            answer = await self.call(request, timeout_s)
         except WeirError as error:
-            # The caller can repeat the ids that it gave, not those that were made here.
-            if error.code == "outcome-unknown" and any(event.is_id_generated for event in outgoing.events):
-                error.safe_to_retry = False
-            if error.status == 413 and len(body) > BATCH_BYTES_MAX:
-                error.detail += (
-                    f"; the payloads have {outgoing.size} bytes, but with ids, headers and base64 for binary data the"
-                    f" request has {len(body)}"
-                )
-            raise
+            raise outgoing.own_error(error) from error.__cause__
         return decoded(answer, lambda result: [Published.from_json(one) for one in result["results"]])
 
 

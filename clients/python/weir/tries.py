@@ -44,6 +44,10 @@ class Tries:
         return self._failed > 0
 
     @property
+    def may_be_done(self) -> bool:
+        return self._may_be_done
+
+    @property
     def left_s(self) -> float:
         return self._end - time.monotonic()
 

@@ -1,0 +1,209 @@
+"""The rules by which calls share requests: what goes into a batch, and what its response means for each call.
+
+There is no I/O, clock or lock here. aio_publisher.py and producer.py each drive a queue, one batch at a time.
+"""
+
+import itertools
+import math
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Generic, TypeVar
+
+from weir.errors import WeirError
+from weir.events import Published
+from weir.outgoing import Outgoing
+
+F = TypeVar("F")
+
+# Larger batches are no faster, and keep their first call waiting longer. A single call may exceed both.
+SHARED_CALLS_MAX = 4096
+SHARED_BYTES_MAX = 960 * 1024
+# How long batches are atomic after a broker has refused atomic=false. It may have been upgraded by then.
+ATOMIC_FOR_S = 60.0
+# While no server responds, calls give up in groups, each in this last part of its timeout. If each call used its last
+# moment, the oldest of a steady stream would never leave a request enough time to succeed.
+LAST_PART = 0.25
+
+#: The results of a call's events, or why it failed.
+Outcome = list[Published] | Exception
+
+
+@dataclass(slots=True)
+class Call(Generic[F]):
+    """Events that are stored together or not at all. A call without events only waits for the calls before it."""
+
+    ticket: int  #: its place in the order of calls
+    outgoing: Outgoing
+    future: F
+    began: float
+    may_be_stored: bool = False  #: a request with it got no response
+
+
+@dataclass
+class SharedBatch(Generic[F]):
+    """The calls of one request."""
+
+    began: float
+    timeout_s: float
+    calls: list[Call[F]] = field(default_factory=list)
+    outgoing: Outgoing = field(default_factory=Outgoing)
+    is_atomic: bool = True
+
+
+@dataclass(frozen=True)
+class Reply:
+    """How the request of a batch ended."""
+
+    results: list[Published | WeirError] | Exception  #: one for each event, or the failure of the whole request
+    may_be_stored: bool = False  #: a try got no response
+    is_withdrawn: bool = False  #: a cancellation ended it, so its calls stay queued
+
+
+class PublishQueue(Generic[F]):
+    """Calls in their order. Each stays until it has an outcome, so no later one can overtake it."""
+
+    def __init__(self, timeout_s: float) -> None:
+        self.size = 0  #: of the encoded events of all calls
+        self._timeout_s = timeout_s
+        self._calls: dict[int, Call[F]] = {}
+        self._last_ticket = -1
+        self._is_sorted = True
+        self._calls_max = SHARED_CALLS_MAX
+        self._atomic_until = -math.inf
+        self._outage: tuple[float, WeirError] | None = None  # since when no request was served, and the last reason
+
+    def __len__(self) -> int:
+        return len(self._calls)
+
+    def add(self, call: Call[F]) -> None:
+        if call.ticket < self._last_ticket:
+            self._is_sorted = False
+        else:
+            self._last_ticket = call.ticket
+        self._calls[call.ticket] = call
+        self.size += call.outgoing.encoded_size
+
+    def remove(self, call: Call[F]) -> None:
+        if self._calls.pop(call.ticket, None) is not None:
+            self.size -= call.outgoing.encoded_size
+
+    def left_s(self, call: Call[F], now: float) -> float:
+        """Time in the queue counts only during an outage."""
+        if self._outage is None:
+            return self._timeout_s
+        return max(call.began, self._outage[0]) + self._timeout_s - now
+
+    def finish_unsent(self, now: float) -> list[tuple[Call[F], Outcome]]:
+        """Removes the first calls as far as they need no request: their time is up, or they have no events."""
+        if not self._is_sorted:
+            self._calls, self._is_sorted = dict(sorted(self._calls.items())), True
+        finished: list[tuple[Call[F], Outcome]] = []
+        for call in self._calls.values():
+            if self._outage and self.left_s(call, now) < self._timeout_s * LAST_PART:
+                finished.append((call, error_for(call, unsent(self._outage[1]))))
+            elif not call.outgoing.events:
+                finished.append((call, []))
+            else:
+                break
+        return self._without(finished)
+
+    def next_batch(self, now: float, start: Callable[[F], bool]) -> SharedBatch[F] | None:
+        """Returns the first calls, as many as can share a request. Call finish_unsent() first. A call is dropped if
+        `start` returns False for its future."""
+        calls = list(itertools.islice(self._calls.values(), self._calls_max))
+        if not calls:
+            return None
+        batch: SharedBatch[F] = SharedBatch(now, self.left_s(calls[0], now))
+        topics: set[str] = set()
+        for call in calls:
+            if not call.outgoing.events:
+                continue
+            if batch.calls and not self._fits(call, batch, topics):
+                break
+            if not start(call.future):
+                self.remove(call)
+                continue
+            batch.calls.append(call)
+            batch.outgoing.extend(call.outgoing)
+            for event in call.outgoing.events:
+                topics.add(event.topic)
+        is_plain = 1 < len(batch.calls) == len(batch.outgoing.events) and not batch.outgoing.expect
+        batch.is_atomic = not is_plain or now < self._atomic_until
+        return batch if batch.calls else None
+
+    def _fits(self, call: Call[F], batch: SharedBatch[F], topics: set[str]) -> bool:
+        return (
+            batch.outgoing.encoded_size + call.outgoing.encoded_size <= SHARED_BYTES_MAX
+            # The broker checks expectations before it stores any event of the batch.
+            and topics.isdisjoint(call.outgoing.expect)
+            and self.left_s(call, batch.began) <= batch.timeout_s + self._timeout_s * LAST_PART
+        )
+
+    def settle(self, batch: SharedBatch[F], reply: Reply, now: float) -> list[tuple[Call[F], Outcome]]:
+        """Removes the calls that the reply decides, and returns their outcomes. The others go into the next batches."""
+        if not isinstance(reply.results, Exception):
+            self._outage = None
+            self._calls_max = min(2 * self._calls_max, SHARED_CALLS_MAX)
+            return self._without(dealt_out(batch, reply.results))
+        error = reply.results
+        for call in batch.calls:
+            call.may_be_stored |= reply.may_be_stored
+        if isinstance(error, WeirError) and (error.status is None or error.safe_to_retry):
+            self._outage = (self._outage[0] if self._outage else batch.began, error)
+        else:
+            self._outage = None
+        if reply.is_withdrawn:
+            return []
+        if len(batch.calls) == 1 or not may_concern_one_call(error):
+            return self._without([(call, error_for(call, error)) for call in batch.calls])
+        if not batch.is_atomic and isinstance(error, WeirError) and error.status == 400:
+            self._atomic_until = now + ATOMIC_FOR_S
+        else:
+            self._calls_max = len(batch.calls) // 2  # until the call at fault travels alone
+        return []
+
+    def fail_all(self, error: WeirError) -> list[tuple[Call[F], Outcome]]:
+        return self._without([(call, error_for(call, error)) for call in self._calls.values()])
+
+    def _without(self, finished: list[tuple[Call[F], Outcome]]) -> list[tuple[Call[F], Outcome]]:
+        for call, _ in finished:
+            self.remove(call)
+        return finished
+
+
+def dealt_out(batch: SharedBatch[F], results: list[Published | WeirError]) -> list[tuple[Call[F], Outcome]]:
+    finished: list[tuple[Call[F], Outcome]] = []
+    end = 0
+    for call in batch.calls:
+        begin, end = end, end + len(call.outgoing.events)
+        first = results[begin]
+        # Only calls of one event travel in a batch that is not atomic, so a refusal is never among other results.
+        stored = [result for result in results[begin:end] if isinstance(result, Published)]
+        finished.append((call, first if isinstance(first, WeirError) else stored))
+    return finished
+
+
+def may_concern_one_call(error: Exception) -> bool:
+    """Whether the other calls of a refused request might be stored without the one at fault, or in smaller batches."""
+    if not isinstance(error, WeirError) or error.status is None:
+        return False
+    return 400 <= error.status < 500 and error.status != 401 and not error.safe_to_retry
+
+
+def unsent(cause: WeirError) -> WeirError:
+    if cause.status is not None:
+        return cause
+    return WeirError(
+        "unreachable", f"not sent, because the request before it failed: {cause.detail}", safe_to_retry=True
+    )
+
+
+def error_for(call: Call[F], error: Exception) -> Exception:
+    """Returns the failure of a request as one of its calls sees it."""
+    if not isinstance(error, WeirError):
+        return error  # of a token callback
+    if call.may_be_stored and error.code != "outcome-unknown" and (error.safe_to_retry or error.status == 401):
+        error = WeirError(
+            "outcome-unknown", f"this may have been carried out, but no answer says so: {error}", safe_to_retry=True
+        )
+    return call.outgoing.own_error(error)

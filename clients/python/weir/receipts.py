@@ -1,0 +1,84 @@
+"""The futures of a producer. They notice which errors are read, so that no other failure goes unreported."""
+
+import threading
+from collections.abc import Callable
+from concurrent.futures import Future
+from dataclasses import dataclass
+
+from weir.errors import WeirError
+from weir.events import Published
+from weir.leases import LOG
+from weir.process import this_process
+
+
+class Receipt(Future[Published]):
+    on_read: Callable[["Receipt"], None] | None = None
+
+    def result(self, timeout: float | None = None) -> Published:
+        try:
+            return super().result(timeout)
+        finally:
+            self._note_read()
+
+    def exception(self, timeout: float | None = None) -> BaseException | None:
+        error = super().exception(timeout)
+        self._note_read()
+        return error
+
+    def start(self) -> bool:
+        """Ends the time in which it can be cancelled. Returns False if it was."""
+        return self.running() or self.set_running_or_notify_cancel()
+
+    def _note_read(self) -> None:
+        if (on_read := self.on_read) and self.done():
+            on_read(self)
+
+
+@dataclass
+class Unread:
+    example: Exception
+    count: int = 0
+
+
+class Failures:
+    """Counts the errors that nobody has read. It keeps one of each code, so its size is bounded."""
+
+    def __init__(self) -> None:
+        self._process = this_process()
+        self._lock = threading.RLock()
+        self._unread: dict[str, Unread] = {}
+
+    def __del__(self) -> None:
+        if self._process == this_process():
+            self.log_unread()
+
+    def fail(self, receipt: Receipt, error: Exception) -> None:
+        def on_read(receipt: Receipt) -> None:
+            with self._lock:
+                if receipt.on_read:
+                    receipt.on_read = None
+                    unread.count -= 1
+
+        with self._lock:
+            code = error.code if isinstance(error, WeirError) else type(error).__name__
+            unread = self._unread.setdefault(code, Unread(error))
+            if not unread.count:
+                unread.example = error
+            unread.count += 1
+        receipt.on_read = on_read
+        receipt.set_exception(error)
+
+    def raise_unread(self) -> None:
+        if counts := self._take():
+            error = counts[0][1].example
+            error.add_note(f"Failed events of the producer: {', '.join(f'{one.count} {code}' for code, one in counts)}")
+            raise error
+
+    def log_unread(self) -> None:
+        for _, unread in self._take():
+            LOG.error("%d events of a producer have failed, such as this one: %s", unread.count, unread.example)
+
+    def _take(self) -> list[tuple[str, Unread]]:
+        with self._lock:
+            taken, self._unread = self._unread, {}
+            return [(code, unread) for code, unread in taken.items() if unread.count]
