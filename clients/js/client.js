@@ -24,12 +24,15 @@ class Client {
   }
 
   /** @param {string} topic @param {any} data @param {import("./weir.js").EventOptions & PublishOptions} options */
-  async publish(topic, data, {expect, deadline, signal, ...event} = {}) {
-    const events = new EncodedEvents().add({...event, data}, undefined);
+  async publish(topic, data, options = {}) {
+    const {expect, deadline, signal} = options;
+    // A spread would take twice as long.
+    const events = new EncodedEvents().add(Object.assign({}, options, {data}), undefined);
     checkTopic(topic);
     const write = expect === undefined ? undefined : topicWrite(topic, events, expect);
     const {results, cursor} = await this.#queue.add({topic, events, write}, deadline, signal);
-    return {topic, cursor, ...results[0]};
+    const [{offset, position, id, duplicate}] = results;
+    return {topic, cursor, offset, position, id, duplicate};
   }
 
   /** @param {string} topic @param {Iterable<import("./weir.js").NewEvent>} events @param {PublishOptions} options */

@@ -3,6 +3,7 @@
 import {badArgument} from "./error.js";
 
 const kBoxes = new Set(["Number", "String", "Boolean"]);
+const kPlainLevels = 16;
 
 /** @param {unknown} value */
 const tagOf = (value) => Object.prototype.toString.call(value).slice(8, -1);
@@ -57,6 +58,25 @@ function lossOf(value, holder, key) {
   }
 }
 
+/**
+ * Whether a value has only parts that need no closer look. JSON.stringify() is twice as fast without one.
+ * @param {any} value
+ * @param {number} levels how deep to look, which also ends a cycle
+ * @returns {boolean}
+ */
+function isPlain(value, levels) {
+  if (value === null || typeof value === "string" || typeof value === "boolean") return true;
+  if (typeof value !== "object") return Number.isFinite(value);
+  if (levels === 0 || value.toJSON !== undefined) return false;
+  if (Array.isArray(value)) {
+    for (let at = 0; at < value.length; at++) if (!isPlain(value[at], levels - 1)) return false;
+    return true;
+  }
+  if (Object.getPrototypeOf(value) !== Object.prototype) return false;
+  for (const key in value) if (!isPlain(value[key], levels - 1)) return false;
+  return true;
+}
+
 /** @param {unknown} holder @param {string} key */
 function stepTo(holder, key) {
   if (Array.isArray(holder)) return `[${key}]`;
@@ -89,7 +109,7 @@ export function encodeJson(root, name) {
   }
   let json;
   try {
-    json = JSON.stringify(root, check);
+    json = JSON.stringify(root, isPlain(root, kPlainLevels) ? undefined : check);
   } catch (error) {
     const {code, message} = /** @type {any} */ (error) ?? {};
     throw code === "bad-argument" ? error : badArgument(`${name} cannot be encoded as JSON: ${message}`);

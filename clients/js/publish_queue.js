@@ -7,8 +7,8 @@ import {requestOf} from "./requests.js";
 import {kTimerMax, onAbort} from "./span.js";
 import {Tries} from "./tries.js";
 
-// Larger requests are no faster. This size passes nginx's default limit.
-const kSharedSizeMax = 1_000_000;
+// In characters. A link of 1 Mbit/s carries this well within the default `answerTimeout`.
+const kSharedSizeMax = 256 * 1_024;
 const kSharedCallsMax = 4_096;
 // About what a call takes in memory beside its events.
 const kCallBytes = 700;
@@ -27,6 +27,7 @@ const kAskAgainMs = 60_000;
  * @property {number} size in characters
  * @property {number} began by performance.now()
  * @property {number | undefined} deadline its own
+ * @property {AbortSignal | undefined} signal
  * @property {number} callsMax how many calls a request may carry that begins with this one
  * @property {Tries | undefined} tries of the last request that carried it
  * @property {ReturnType<typeof setTimeout> | undefined} timer
@@ -35,7 +36,7 @@ const kAskAgainMs = 60_000;
  * @property {(error: unknown) => void} reject
  *
  * @typedef {Work & State} Call
- * @typedef {{waiting: number, end: number, stop: AbortController, tries: Tries}} Flight
+ * @typedef {{waiting: number, end: number, stop?: AbortController, tries: Tries}} Flight
  */
 
 /** @param {Work} call */
@@ -110,7 +111,7 @@ export class PublishQueue {
       // A call with its own request holds its events twice.
       const size = write ? 2 * (write.request.wishes.body?.length ?? 0) : topic.length + events.lines[0].length + 12;
       /** @type {Call} */
-      const call = {topic, events, write, size, began: performance.now(), deadline, callsMax: kSharedCallsMax,
+      const call = {topic, events, write, size, began: performance.now(), deadline, signal, callsMax: kSharedCallsMax,
         tries: undefined, timer: undefined, unwatch: undefined, resolve, reject};
       call.unwatch = signal && onAbort(signal, () => this.#leave(call) && reject(signal.reason));
       this.#calls.add(call);
@@ -161,7 +162,7 @@ export class PublishQueue {
       this.#becomeReady();
     }
     const flight = this.#flight;
-    if (flight && call.tries === flight.tries && --flight.waiting === 0) flight.stop.abort();
+    if (flight && call.tries === flight.tries && --flight.waiting === 0) flight.stop?.abort();
     return true;
   }
 
@@ -206,7 +207,7 @@ export class PublishQueue {
       else if (error instanceof WeirError) this.#hasFailed = true;
       if (!isRefusal(error) || calls.length === 1) {
         for (const call of calls) this.#fail(call, error);
-      } else if (error.detail.startsWith("unknown parameter 'atomic'") && performance.now() >= this.#atomicUntil) {
+      } else if (/^unknown parameter 'atomic'/.test(error.detail) && performance.now() >= this.#atomicUntil) {
         this.#atomicUntil = performance.now() + kAskAgainMs;
       } else {
         for (const call of calls) call.callsMax = Math.ceil(calls.length / 2);
@@ -250,11 +251,12 @@ export class PublishQueue {
   async #fly(request, calls) {
     const tries = new Tries(request, {isMaybeDone: calls.some((call) => call.tries?.isMaybeDone)});
     const end = calls.reduce((last, call) => Math.max(last, this.#endOf(call)), -Infinity);
-    const stop = new AbortController();
+    // A signal is expensive to make, and a lone call needs none but its own.
+    const stop = calls.length > 1 ? new AbortController() : undefined;
     for (const call of calls) call.tries = tries;
     this.#flight = {waiting: calls.length, end, stop, tries};
     try {
-      const wishes = {...request.wishes, signal: stop.signal};
+      const wishes = {...request.wishes, signal: stop?.signal ?? calls[0].signal};
       const response = await this.#requests.sendNow({...request, wishes}, tries, end - performance.now());
       this.#noteProgress();
       return response;

@@ -95,7 +95,7 @@ test("requests are bounded, and halved for a proxy that takes less", async () =>
   const codes = await codesOf(data.map((one) => weir.publish("a", one)));
   assert.deepEqual(codes, data.map((_, n) => (n === 20 ? "refused" : "stored")));
   assert.deepEqual(log.map(Number), numbersTo(30).toSpliced(20, 1));
-  assert.ok(asked.every(({body}) => body.length < 2 ** 20));
+  assert.ok(asked.every(({body}) => body.length < 310_000));
 });
 
 test("a call that is aborted or out of time is left out of later tries", (t) => inVirtualTime(t, async (clock) => {
