@@ -35,10 +35,12 @@ import {connect} from "./weir-client/weir.js";
 const sockets = [];
 window.WebSocket = class extends WebSocket {
   events = 0;
+  probes = 0;
   constructor(url) {
     super(url);
     sockets.push(this);
     this.addEventListener("message", ({data}) => this.events += JSON.parse(data).op === "event");
+    this.addEventListener("message", ({data}) => this.probes += JSON.parse(data).sid === 0);
   }
 };
 const openSockets = () => sockets.filter(({readyState}) => readyState === WebSocket.OPEN);
@@ -191,7 +193,7 @@ async function checkSubscriptions(t, binary) {
     assert.deepEqual(await inPage(read), overHttp);
   });
 
-  await t.test("outlast silence, fail alone without a right, and resume with the next token", async () => {
+  await t.test("fail alone without a right, and resume with the next token", async () => {
     const tokens = [await createToken(admin, "old", ["sub:news"]), await createToken(admin, "new", ["sub:news"])];
     const seen = await inPage(async (admin, options, tokens) => {
       const token = ({rejected}) => (rejected && tokens.length > 1 && tokens.shift(), tokens[0]);
@@ -205,18 +207,18 @@ async function checkSubscriptions(t, binary) {
       seen.push((await events.next()).value.data);
       await admin.request("DELETE", "/v1/tokens/new");
       seen.push(await codeOf(events), await codeOf(connect({...options, token: ""}).subscribe("news")));
-
-      const quiet = connect({...options, silenceTimeout: 1_500}).subscribe("quiet");
-      const known = sockets.length;
-      quiet.next();
-      while (sockets.length === known) await admin.request("GET", "/v1/cluster");
-      seen.push(await new Promise((resolve) => sockets[known].addEventListener("message", ({data}) => {
-        if (JSON.parse(data).sid === 0) resolve("a sign of life");
-      })));
-      await quiet.return();
       return seen;
     }, options, tokens);
-    assert.deepEqual(seen, ["before", "forbidden", 1, "after", "unauthenticated", "unauthenticated", "a sign of life"]);
+    assert.deepEqual(seen, ["before", "forbidden", 1, "after", "unauthenticated", "unauthenticated"]);
+  });
+
+  await t.test("get a sign of life from a quiet broker", async () => {
+    await inPage((_, options) => {
+      window.quiet = connect({...options, silenceTimeout: 1_500}).subscribe("quiet");
+      window.quiet.next();
+    }, options);
+    await waitUntil(() => page("return sockets.some(({probes}) => probes > 0)"), "the response to a probe");
+    await page("return quiet.return()");
   });
 
   await t.test("use HTTP where WebSockets are not allowed", async () => {
