@@ -63,6 +63,15 @@ class Json(unittest.TestCase):
         for value in [{1: 1, 1.5: 2, None: 3, False: (4,)}, *(random_json(chance) for _ in range(500))]:
             self.assertEqual(to_json(value).decode(), json.dumps(value, ensure_ascii=False, separators=(",", ":")))
 
+    def test_a_value_has_the_same_bytes_beside_one_that_the_json_module_lacks(self):
+        chance = random.Random(SEED)
+        for value in (random_json(chance) for _ in range(500)):
+            self.assertEqual(to_json([value, Decimal(1)]), to_json([value, 1]))
+
+    def test_keys_of_any_type_that_collide_are_refused(self):
+        for key in (-7, 1.5, 1e100, 1e-9, True, False, None):
+            self.assertRaisesRegex(ValueError, "two keys", to_json, {"a": {key: 1, json.dumps(key): 2}})
+
     def test_values_of_the_standard_library_are_converted_without_loss(self):
         shared = [1]
         for value, text in (

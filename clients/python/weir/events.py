@@ -57,8 +57,15 @@ class Published:
     def from_json(cls, result: Mapping[str, Any]) -> "Published":
         """Reads an element of `results` in the response of POST /v1/batch."""
         time = result["time"] and datetime.fromisoformat(result["time"])
-        place = {name: result[name] for name in ("topic", "offset", "position", "cursor", "id", "duplicate")}
-        return cls(time=time, **place)
+        return cls(
+            result["topic"],
+            result["offset"],
+            result["position"],
+            result["cursor"],
+            result["id"],
+            time,
+            result["duplicate"],
+        )
 
 
 @dataclass(frozen=True)

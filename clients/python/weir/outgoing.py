@@ -34,7 +34,7 @@ def encode(data: Any, content_type: str | None) -> tuple[bytes, str]:
     return to_json(data), content_type or JSON
 
 
-@dataclass(frozen=True)
+@dataclass(slots=True)
 class Encoded:
     topic: str
     id: str
@@ -52,19 +52,19 @@ def encode_event(topic: str, event: OutgoingEvent) -> Encoded:
     event_id = str(uuid.uuid4()) if event.id is None else name_text(event.id, "id")
     if not event_id:
         raise ValueError("id is empty; leave it out to have one generated")
-    members: dict[str, Any] = {"topic": topic, "id": event_id, "content_type": content_type}
+    head = f'"topic":{ascii_json(topic)},"id":{ascii_json(event_id)},"content_type":{ascii_json(content_type)}'
     for name, value in (("source", event.source), ("key", event.key)):
         if value is not None and (text := name_text(value, name)):
-            members[name] = text
+            head += f',"{name}":{ascii_json(text)}'
     if event.headers is not None:
-        members["headers"] = {
+        headers = {
             name_text(name, "a header's name"): name_text(value, f"headers[{name!r}]")
             for name, value in dict(event.headers).items()
         }
+        head += f',"headers":{ascii_json(headers)}'
     is_own_json = not isinstance(event.data, (str, bytes, bytearray, memoryview))
     data = b'"data":' + payload if is_own_json else payload_member(payload, content_type)
-    head = ascii_json(members).encode()
-    return Encoded(topic, event_id, event.id is None, len(payload), b"%b,%b}" % (head[:-1], data))
+    return Encoded(topic, event_id, event.id is None, len(payload), b"{%b,%b}" % (head.encode(), data))
 
 
 def payload_member(payload: bytes, content_type: str) -> bytes:

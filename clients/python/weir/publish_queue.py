@@ -7,7 +7,7 @@ import itertools
 import math
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Generic, TypeVar
+from typing import Generic, TypeVar, cast
 
 from weir.errors import WeirError
 from weir.events import Published
@@ -178,8 +178,7 @@ def dealt_out(batch: SharedBatch[F], results: list[Published | WeirError]) -> li
         begin, end = end, end + len(call.outgoing.events)
         first = results[begin]
         # Only calls of one event travel in a batch that is not atomic, so a refusal is never among other results.
-        stored = [result for result in results[begin:end] if isinstance(result, Published)]
-        finished.append((call, first if isinstance(first, WeirError) else stored))
+        finished.append((call, first if isinstance(first, WeirError) else cast("list[Published]", results[begin:end])))
     return finished
 
 

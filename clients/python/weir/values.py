@@ -124,6 +124,8 @@ def json_part(value: Any, parents: set[int], step: str, key: object) -> str:
 
 def name_text(value: object, argument: str) -> str:
     """Returns the text of a Name. `argument` names it in errors."""
+    if type(value) is str and value.isascii():
+        return value
     if isinstance(value, enum.Enum):
         value = value.value
     if isinstance(value, bool) or not isinstance(value, (str, int, uuid.UUID)):
