@@ -12,7 +12,7 @@
 #include <tuple>
 #include <vector>
 
-#include "broker/core/packs/open_pack.hpp"
+#include "broker/core/packs/window_build.hpp"
 
 namespace weir::broker {
 
@@ -31,27 +31,28 @@ class PackWindows {
   /// Requires a position before the end of the shelf.
   [[nodiscard]] PackResult<PackedEvents> read(const Shelf& shelf, const Selector& selector, Position after,
                                               ReadLimits limits);
+  /// If the last read has ended in a large window, begins the one behind it, so that the reader need not wait there.
+  void look_ahead(const Shelf& shelf, const Selector& selector);
+  /// One step of that work. True: nothing is left of it. An error ends it; the read itself will report that.
+  [[nodiscard]] bool build_ahead();
 
  private:
-  /// The number of the pack, Selector::text(), and the last position of the window.
+  /// The pack, the selector and the last position of a window.
   using Key = std::tuple<std::uint64_t, std::string, Position>;
-  /// All matching events of one pack between two positions.
-  struct Window {
-    Key key;
-    Position after;
-    std::vector<ReadEvent> events;
-    std::size_t bytes = 0;
-  };
+  using Place = std::list<PackWindow>::iterator;
 
   /// The window that has the position behind `after`. Valid until the next call.
-  [[nodiscard]] PackResult<const Window*> window(const BuiltPack& pack, const Selector& selector, Position after,
-                                                 std::size_t& fetched_bytes);
-  [[nodiscard]] const Window& keep(Window window);
+  [[nodiscard]] PackResult<const PackWindow*> window(const BuiltPack& pack, const Selector& selector, Position after,
+                                                     std::size_t& fetched_bytes);
+  /// The same among those that are kept; the end if there is none.
+  [[nodiscard]] Place find(std::uint64_t pack, const std::string& selector, Position after);
+  void keep(PackWindow window);
 
   std::size_t bytes_max_;
   std::size_t bytes_ = 0;
-  std::list<Window> windows_;  ///< most recently used first
-  std::map<Key, std::list<Window>::iterator> places_;
+  std::list<PackWindow> windows_;  ///< most recently used first
+  std::map<Key, Place> places_;
+  std::optional<WindowBuild> ahead_;
 };
 
 }  // namespace weir::broker

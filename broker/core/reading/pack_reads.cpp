@@ -45,11 +45,13 @@ void PackReads::prepare(Selector selector, Position after, ReadLimits limits) {
   if (after >= state_.shelf()->last_position || std::exchange(is_preparing_, true)) { return; }
   disk_.work(
       Lane::reads,
-      [caches = caches_, shelf = state_.shelf(), selector = std::move(selector), after,
-       limits](const storage::LogStore&) {
+      [caches = caches_, shelf = state_.shelf(), selector = std::move(selector), after, limits,
+       has_read = false](const storage::LogStore&) mutable {
         // The read itself reports what goes wrong.
-        [[maybe_unused]] const auto read = caches->windows.read(*shelf, selector, after, limits);
-        return true;
+        if (!std::exchange(has_read, true) && caches->windows.read(*shelf, selector, after, limits)) {
+          caches->windows.look_ahead(*shelf, selector);
+        }
+        return caches->windows.build_ahead();
       },
       [self = std::weak_ptr(self_)] {
         if (const auto alive = self.lock()) { (*alive)->is_preparing_ = false; }
