@@ -16,8 +16,8 @@ from pathlib import Path
 
 from broker_client import Unreachable
 
-from . import chart, clients, compare, console, curves, history, memory, neighbours, overload, programs, rates, start
-from . import tables
+from . import chart, clients, compare, console, curves, history, memory, neighbours, overload, programs, rates, scale
+from . import start, tables
 from .packages import ROOT
 from .plan import Benchmark, Failed, Run, Step, Table, Trial, in_turn
 
@@ -35,6 +35,7 @@ BENCHMARKS = (
     console.CONSOLE,
     start.START,
     history.HISTORY,
+    scale.SCALE,
     programs.STORAGE,
 )
 # The cluster's harness asserts what it waits for.
