@@ -23,12 +23,10 @@ void count_runs(const storage::IdRuns& runs, IdCounters& ids) {
 
 void count_packs(const StateMachine& state, const Disk& disk, PackCounters& packs) {
   if (const auto store = disk.packs()) {
-    for (const storage::PackFilePtr& file : store->files()) {
-      ++packs.files;
-      packs.bytes += file->size();
-    }
+    packs.files = store->files().size();
+    packs.bytes = store->bytes();
   }
-  for (const BuiltPack& pack : state.shelf()->packs) { packs.events += pack.facts.events; }
+  packs.events = state.shelf()->packs.events();
   packs.to_build = state.local_packs().jobs().size();
 }
 

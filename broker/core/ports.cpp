@@ -5,7 +5,7 @@
 namespace weir::broker {
 
 void Disk::work(Lane /*lane*/, Step /*step*/, std::move_only_function<void()> /*done*/) {
-  WEIR_CHECK(false, "this disk has no packs");
+  WEIR_CHECK(false, "this disk has no lanes");
 }
 
 }  // namespace weir::broker

@@ -158,8 +158,7 @@ std::expected<std::shared_ptr<PackFiles>, Error> PackFiles::open(const std::stri
   std::shared_ptr<PackFiles> files(new PackFiles(generation, std::move(segment_files), *std::move(runs)));
   for (const PackRecord& record : *records) {
     files->last_copy_ = std::max(files->last_copy_, record.copy);
-    const auto older =
-        std::exchange(files->packs_[record.number], std::make_shared<DiskPack>(files->generation_, record));
+    const auto older = files->replace(record.number, std::make_shared<DiskPack>(files->generation_, record));
     if (older && unlink(older->file().path().c_str()) != 0) {
       return failure_errno(older->file().path(), "remove what an earlier start left");
     }
@@ -178,23 +177,43 @@ std::shared_ptr<SharedFile> PackFiles::generation() const {
   return generation_;
 }
 
-std::vector<DiskPackPtr> PackFiles::disk_packs() const {
+PackFileMap PackFiles::files() const {
   const std::scoped_lock lock(mutex_);
+  return packs_;
+}
+
+std::uint64_t PackFiles::bytes() const {
+  const std::scoped_lock lock(mutex_);
+  return bytes_;
+}
+
+PackFilePtr PackFiles::find(std::uint64_t number) const {
+  const std::scoped_lock lock(mutex_);
+  const PackFilePtr* const found = packs_.find(number);
+  return found == nullptr ? nullptr : *found;
+}
+
+std::vector<DiskPackPtr> PackFiles::disk_packs() const {
   std::vector<DiskPackPtr> all;
-  all.reserve(packs_.size());
-  for (const auto& [number, pack] : packs_) { all.push_back(pack); }
+  for (const PackFilePtr& file : files()) { all.push_back(std::static_pointer_cast<const DiskPack>(file)); }
   return all;
 }
 
-std::vector<PackFilePtr> PackFiles::files() const {
-  const std::vector<DiskPackPtr> all = disk_packs();
-  return {all.begin(), all.end()};
+DiskPackPtr PackFiles::disk_pack(std::uint64_t number) const {
+  return std::static_pointer_cast<const DiskPack>(find(number));
 }
 
-DiskPackPtr PackFiles::disk_pack(std::uint64_t number) const {
-  const std::scoped_lock lock(mutex_);
-  const auto found = packs_.find(number);
-  return found == packs_.end() ? nullptr : found->second;
+DiskPackPtr PackFiles::replace(std::uint64_t number, const DiskPackPtr& pack) {
+  const PackFilePtr* const found = packs_.find(number);
+  DiskPackPtr older = found == nullptr ? nullptr : std::static_pointer_cast<const DiskPack>(*found);
+  if (older) { bytes_ -= older->size(); }
+  if (pack) {
+    bytes_ += pack->size();
+    packs_.put(number, pack);
+  } else {
+    packs_.erase(number);
+  }
+  return older;
 }
 
 std::expected<PackFilePtr, Error> PackFiles::put(std::uint64_t number, std::string_view bytes) {
@@ -209,14 +228,14 @@ std::expected<PackFilePtr, Error> PackFiles::put(std::uint64_t number, std::stri
   const std::scoped_lock lock(mutex_);
   if (!generation_) { return replaced_by_snapshot(); }
   if (!stored) { return std::unexpected(std::move(stored.error())); }
-  if (const auto older = std::exchange(packs_[number], pack)) { older->file_.remove_when_unused(segment_files_); }
+  if (const auto older = replace(number, pack)) { older->file_.remove_when_unused(segment_files_); }
   return PackFilePtr(pack);
 }
 
 void PackFiles::remove(std::span<const std::uint64_t> numbers) {
   const std::scoped_lock lock(mutex_);
   for (const std::uint64_t number : numbers) {
-    if (const auto removed = packs_.extract(number)) { removed.mapped()->file_.remove_when_unused(segment_files_); }
+    if (const auto removed = replace(number, nullptr)) { removed->file_.remove_when_unused(segment_files_); }
   }
 }
 
@@ -249,7 +268,8 @@ std::set<std::uint64_t> PackFiles::take_suspects() {
 
 std::shared_ptr<SharedFile> PackFiles::retire() {
   const std::scoped_lock lock(mutex_);
-  packs_.clear();
+  packs_ = {};
+  bytes_ = 0;
   return std::exchange(generation_, nullptr);
 }
 

@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <expected>
 #include <functional>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -58,7 +57,7 @@ class DiskPack final : public PackFile {
 
   const std::shared_ptr<const SharedFile> generation_;
   const PackRecord record_;
-  SharedFile file_;
+  mutable SharedFile file_;
 };
 using DiskPackPtr = std::shared_ptr<const DiskPack>;
 
@@ -70,8 +69,9 @@ class PackFiles final : public PackStore {
                                                                              std::weak_ptr<SegmentFiles> segment_files);
 
   // --- PackStore
-  [[nodiscard]] std::vector<PackFilePtr> files() const override;
-  [[nodiscard]] PackFilePtr find(std::uint64_t number) const override { return disk_pack(number); }
+  [[nodiscard]] PackFileMap files() const override;
+  [[nodiscard]] std::uint64_t bytes() const override;
+  [[nodiscard]] PackFilePtr find(std::uint64_t number) const override;
   [[nodiscard]] std::expected<PackFilePtr, Error> put(std::uint64_t number, std::string_view bytes) override;
   void remove(std::span<const std::uint64_t> numbers) override;
   [[nodiscard]] std::expected<IdRuns, Error> index(std::span<const IndexedPack> packs, const KeysOf& keys_of,
@@ -94,6 +94,8 @@ class PackFiles final : public PackStore {
   PackFiles(const std::string& generation, std::weak_ptr<SegmentFiles> segment_files, std::unique_ptr<PackRuns> runs);
   /// Null once the store is retired.
   [[nodiscard]] std::shared_ptr<SharedFile> generation() const;
+  /// Makes `pack` the copy of this number, or none if it is null. Returns the copy before. Requires the mutex.
+  DiskPackPtr replace(std::uint64_t number, const DiskPackPtr& pack);
 
   const std::weak_ptr<SegmentFiles> segment_files_;
   const std::unique_ptr<PackRuns> runs_;
@@ -101,7 +103,8 @@ class PackFiles final : public PackStore {
 
   mutable std::mutex mutex_;  // protects everything below
   std::shared_ptr<SharedFile> generation_;
-  std::map<std::uint64_t, std::shared_ptr<DiskPack>> packs_;
+  PackFileMap packs_;  ///< each is a DiskPack
+  std::uint64_t bytes_ = 0;
   std::set<std::uint64_t> suspects_;
 };
 

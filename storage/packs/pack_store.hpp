@@ -16,6 +16,7 @@
 #include "storage/error.hpp"
 #include "storage/ids/id_run.hpp"
 #include "storage/packs/pack_reader.hpp"
+#include "values/shared_map.hpp"
 
 namespace weir::storage {
 
@@ -33,6 +34,8 @@ class PackFile {
   [[nodiscard]] virtual std::expected<void, Error> read_at(std::uint64_t offset, std::span<char> out) const = 0;
 };
 using PackFilePtr = std::shared_ptr<const PackFile>;
+/// By number.
+using PackFileMap = values::SharedMap<PackFilePtr>;
 
 /// The reader holds the file.
 [[nodiscard]] inline std::expected<packs::PackReader, Error> open_pack(const PackFilePtr& file) {
@@ -68,8 +71,9 @@ class PackStore {
   PackStore& operator=(const PackStore&) = delete;
   virtual ~PackStore() = default;
 
-  /// Ascending by number.
-  [[nodiscard]] virtual std::vector<PackFilePtr> files() const = 0;
+  [[nodiscard]] virtual PackFileMap files() const = 0;
+  /// The size of all those files.
+  [[nodiscard]] virtual std::uint64_t bytes() const = 0;
   /// Null if there is no such pack.
   [[nodiscard]] virtual PackFilePtr find(std::uint64_t number) const = 0;
   /// Writes a pack, reads it back and verifies it. On return it is durable, and has replaced any other copy with that

@@ -15,6 +15,7 @@
 #include "broker/core/life.hpp"
 #include "broker/core/ports.hpp"
 #include "tests/sim/memory_id_run.hpp"
+#include "tests/sim/sim_log_store.hpp"
 
 namespace weir::broker::test {
 
@@ -87,6 +88,13 @@ class FakeDisk final : public Disk {
   [[nodiscard]] std::vector<storage::LogFile> log_files() const override { return files; }
   [[nodiscard]] raft::Index hollow_to() const override { return hollow; }
   [[nodiscard]] raft::Index first_index() const override { return first; }
+  /// Work on the state that is being loaded needs no store, and is done at once.
+  void work(Lane /*lane*/, Step step, std::move_only_function<void()> done) override {
+    sim::SimDisk empty("n1", 1);
+    const auto store = sim::SimLogStore::open(empty, "n1").value();
+    while (!step(*store)) {}
+    done();
+  }
   void roll(WriteDone done) override { rolls.push_back(std::move(done)); }
   [[nodiscard]] storage::DiskSpace space(std::uint64_t bytes) const override {
     return bytes > room_bytes ? storage::DiskSpace::nearly_full : room;

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "broker/core/recovery/log_trimming.hpp"
 #include "tests/core/packed_node.hpp"
 
 namespace weir::broker::test {
@@ -34,6 +35,11 @@ std::uint64_t packed_keys(const PackedNode& one) {
   std::uint64_t keys = 0;
   for (const auto& run : one.shelf().runs) { keys += run->size(); }
   return keys;
+}
+
+void make_tiny_packs(NodeConfig& config) {
+  config.packs.pack_bytes = 1;
+  config.packs.merges = false;
 }
 
 TEST(Packs, AnIdleNodePacksItsEventsAndThenComesToRest) {
@@ -98,7 +104,7 @@ TEST(Packs, TheContentIsThatOfTheCutHoweverLateItIsBuilt) {
     }
     one.builds = true;
     for (int i = 0; i < 100 && one.shelf().packs.empty(); ++i) { one.pass_ms(10); }
-    return one.shelf().packs.at(0).facts;
+    return one.shelf().packs[0].facts;
   };
   EXPECT_EQ(facts(true), facts(false));
   EXPECT_EQ(facts(true).ids, 10U);
@@ -170,10 +176,7 @@ TEST(Packs, ClaimsEndWithTheAgeOfTheBroker) {
 }
 
 TEST(Packs, ARareTopicIsReadWithoutThePacksThatLackIt) {
-  PackedNode one([](NodeConfig& config) {
-    config.packs.pack_bytes = 1;
-    config.packs.merges = false;
-  });
+  PackedNode one(make_tiny_packs);
   one.publish(with_ids("rare", 0, 1));
   for (int i = 0; i < 150; ++i) { one.publish(with_ids("busy", i, 1)); }
   one.publish(with_ids("rare", 1, 1));
@@ -182,6 +185,54 @@ TEST(Packs, ARareTopicIsReadWithoutThePacksThatLackIt) {
   one.pack_reads = 0;
   EXPECT_THAT(one.read({"rare"}), SizeIs(2));
   EXPECT_EQ(one.pack_reads, 1U);
+}
+
+TEST(Packs, ManyOfThemAreSavedInStepsAsTheyWereAtTheBeginning) {
+  PackedNode one(make_tiny_packs);
+  for (int i = 0; i < 100; ++i) { one.publish(with_ids("t", i, 1)); }
+  one.pack_all();
+  ImageWriter whole;
+  ASSERT_TRUE(PackSaving("before", one.state().packs(), one.state().local_packs(), "after").go_on(SIZE_MAX, whole));
+
+  PackSaving saving("before", one.state().packs(), one.state().local_packs(), "after");
+  EXPECT_EQ(saving.bytes(), whole.content().size());
+  one.write(removal_of("t"));
+  ImageWriter image;
+  int steps = 1;
+  for (; !saving.go_on(10, image); ++steps) { one.pass_ms(1'000); }
+  EXPECT_THAT(one.shelf().packs, IsEmpty());
+  EXPECT_EQ(steps, 21);
+  EXPECT_TRUE(image.content() == whole.content());
+}
+
+TEST(Packs, TheyAreDroppedAFewAtATime) {
+  PackedNode one(make_tiny_packs);
+  for (int i = 0; i < 700; ++i) { one.publish(with_ids(i < 650 || i % 3 == 0 ? "goes" : "stays", i, 1, "b")); }
+  one.pack_all();
+  one.write(removal_of("goes"));
+  for (int tick = 0; tick < 1'000; ++tick) {
+    const std::size_t before = one.shelf().packs.size();
+    one.pass_ms(10);
+    ASSERT_LE(before - one.shelf().packs.size(), 512U);
+  }
+  ASSERT_EQ(one.shelf().packs.size(), 33U);
+  EXPECT_EQ(one.shelf().packs.events(), 33U);
+  EXPECT_EQ(one.store().packs()->files().size(), 33U);
+}
+
+TEST(Packs, TheFilesThatAShelfLacksAreFoundUpToWhatItHasBuilt) {
+  PackedNode one(make_tiny_packs);
+  for (int i = 0; i < 40; ++i) { one.publish(with_ids("t", i, 1)); }
+  one.pack_all();
+  const BuiltPacks& all = one.shelf().packs;
+  const auto fewer = std::make_shared<Shelf>(one.shelf());
+  for (const std::size_t place : {0U, 1U, 17U, 30U, 39U}) {
+    fewer->packs.remove(all[place].row.first_index, all[place].row.last_index);
+  }
+  const auto store = one.store().packs();
+  EXPECT_THAT(packs_beyond(*store, one.state().needs()), IsEmpty());
+  EXPECT_THAT(packs_beyond(*store, {.first_index = {}, .shelf = fewer, .built_to = all[30].row.number}),
+              testing::ElementsAre(all[0].file, all[1].file, all[17].file, all[30].file));
 }
 
 TEST(Packs, AFullDiskIsEmptiedAlthoughAPackThatWasOrderedHasNoRoom) {

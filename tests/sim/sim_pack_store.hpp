@@ -91,11 +91,15 @@ class SimPackStore final : public storage::PackStore {
     is_retired_ = true;
   }
 
-  [[nodiscard]] std::vector<storage::PackFilePtr> files() const override {
-    std::vector<storage::PackFilePtr> all;
-    all.reserve(disk_->files.size());
-    for (const auto& [number, file] : disk_->files) { all.push_back(file); }
+  [[nodiscard]] storage::PackFileMap files() const override {
+    storage::PackFileMap all;
+    for (const auto& [number, file] : disk_->files) { all.put(number, file); }
     return all;
+  }
+  [[nodiscard]] std::uint64_t bytes() const override {
+    std::uint64_t bytes = 0;
+    for (const auto& [number, file] : disk_->files) { bytes += file->size(); }
+    return bytes;
   }
   [[nodiscard]] storage::PackFilePtr find(std::uint64_t number) const override {
     const auto found = disk_->files.find(number);

@@ -40,6 +40,7 @@ TYPED_TEST(PackContract, WhatWasPutComesBackInOrder) {
     const auto files = this->packs().files();
     ASSERT_EQ(files.size(), 3U);
     EXPECT_TRUE(std::ranges::is_sorted(files, {}, &PackFile::number));
+    EXPECT_EQ(this->packs().bytes(), files[0]->size() + files[1]->size() + files[2]->size());
     for (const PackFilePtr& file : files) {
       EXPECT_TRUE(bytes_of_pack(*file) == pack_bytes(file->number(), file->number() * 30'000));
       EXPECT_EQ(this->packs().find(file->number()), file);
@@ -72,6 +73,7 @@ TYPED_TEST(PackContract, ACopyThatIsHeldStaysReadable) {
   remove_pack(this->packs(), 7);
   remove_pack(this->packs(), 8);
   EXPECT_THAT(this->packs().files(), IsEmpty());
+  EXPECT_EQ(this->packs().bytes(), 0U);
   must_put(this->packs(), 7, 300, 2);
   EXPECT_EQ(bytes_of_pack(*replaced), pack_bytes(7));
   EXPECT_EQ(bytes_of_pack(*removed), pack_bytes(7, 300, 1));

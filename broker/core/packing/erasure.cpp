@@ -96,12 +96,10 @@ bool Erasure::has_replaced_packs() const {
 }
 
 void Erasure::drop_files(raft::Index last_delta, raft::Index log_from) {
-  const auto is_replaced = [this](const BuiltPack& pack) {
-    return std::ranges::binary_search(*round_->replaced, pack.row.number);
-  };
   const auto suffices = [&](raft::Index checkpoint, const StateNeeds& needs) {
+    const auto is_needed = [&needs](std::uint64_t number) { return needs.shelf->packs.find(number) != nullptr; };
     return checkpoint > last_delta && needs.first_index >= log_from && needs.built_to >= round_->entry.value &&
-           std::ranges::none_of(needs.shelf->packs, is_replaced);
+           std::ranges::none_of(*round_->replaced, is_needed);
   };
   if (!trimming_.advance_snapshot(suffices)) { checkpoints_.release_deltas_before(log_from); }
 }

@@ -84,7 +84,7 @@ void PackHealing::tend() {
     const BuiltPack* next = nullptr;
     std::uint64_t due_us = now_us + 1;
     for (const auto& [number, damage] : damaged_) {
-      const BuiltPack* const pack = damage.retry_at_us < due_us ? state_.shelf()->find(number) : nullptr;
+      const BuiltPack* const pack = damage.retry_at_us < due_us ? state_.shelf()->packs.find(number) : nullptr;
       if (pack == nullptr) { continue; }
       next = pack;
       due_us = damage.retry_at_us;
@@ -180,7 +180,7 @@ void PackHealing::receive(raft::NodeId peer, const wire::PackPiece& piece) {
 
 void PackHealing::store_copy() {
   // It may have been erased meanwhile, and must not come back.
-  if (state_.shelf()->find(round_->pack.row.number) == nullptr) {
+  if (state_.shelf()->packs.find(round_->pack.row.number) == nullptr) {
     round_.reset();
     return;
   }
@@ -226,7 +226,7 @@ void PackHealing::take_into_use(const storage::PackFilePtr& file) {
   round_.reset();
   damaged_.erase(file->number());
   state_.take_pack_file(file);
-  checkpoints_.follow_store();
+  checkpoints_.take_pack_file(file);
   trimming_.trim();  // the pack may have been replaced while it was written
 }
 
@@ -234,7 +234,7 @@ void PackHealing::take_into_use(const storage::PackFilePtr& file) {
 void PackHealing::round_failed(const storage::Error& error) {
   const Round round = *std::exchange(round_, std::nullopt);
   const std::uint64_t number = round.pack.row.number;
-  if (error.code == storage::Errc::gone || state_.shelf()->find(number) == nullptr) { return; }
+  if (error.code == storage::Errc::gone || state_.shelf()->packs.find(number) == nullptr) { return; }
   Damage& damage = damaged_.at(number);
   damage.retry_at_us = clock_.steady_us() + (kRoundPauseUs << std::min(damage.failed_rounds, kRoundPauseDoublings));
   if (++damage.failed_rounds < kRoundsOfPatience) { return; }

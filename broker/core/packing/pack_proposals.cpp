@@ -8,6 +8,8 @@ namespace {
 
 /// The leader orders no more packs of a kind while it has this many to build.
 constexpr std::ptrdiff_t kJobsAhead = 4;
+/// Members may apply these in one turn.
+constexpr std::size_t kChangesAtOnce = 8;
 /// The pause after a survey, for each row that it has read. Surveys then take about a fiftieth of a processor.
 constexpr std::uint64_t kPauseUsPerRow = 20;
 constexpr std::uint64_t kSurveyPauseUs = 1'000'000;
@@ -94,13 +96,13 @@ bool PackProposals::propose(wire::PackEntry entry) {
 }
 
 bool PackProposals::propose_change() {
-  bool has_proposed = false;
+  std::size_t proposed = 0;
   for (std::ptrdiff_t merges = jobs_from(state_, PackSource::packs); !changes_.empty(); changes_.pop_front()) {
     if (changes_.front().action == wire::PackAction::merge) { ++merges; }
-    if (merges > kJobsAhead || !propose(changes_.front())) { break; }
-    has_proposed = true;
+    if (proposed == kChangesAtOnce || merges > kJobsAhead || !propose(changes_.front())) { break; }
+    ++proposed;
   }
-  return has_proposed;
+  return proposed > 0;
 }
 
 std::uint64_t PackProposals::now_ms() const {
@@ -114,8 +116,10 @@ void PackProposals::begin_to_make_room() {
   // A pack for which there is no room may be smaller if it is ordered again, without what was removed since.
   const std::uint64_t removals = state_.topics().removal_count();
   if (!changes_.empty() || is_surveying_ || std::exchange(removals_at_room_, removals) == removals) { return; }
-  for (const PackRow& row : state_.packs().rows()) {
-    if (state_.local_packs().job(row.number) == nullptr) { continue; }
+  for (const PackJob& job : state_.local_packs().jobs()) {
+    const PackRow& row = job.row;
+    const PackRow* const in_table = state_.packs().rows().find(row.first_index.value);
+    if (in_table == nullptr || in_table->number != row.number) { continue; }
     static_cast<void>(propose({.action = wire::PackAction::merge, .first = row.first_index, .last = row.last_index}));
   }
 }
@@ -199,13 +203,12 @@ void PackProposals::survey(Rewrite rewrite) {
     PackProposals& proposals = **alive;
     const StateMachine& state = proposals.state_;
     if (!rules.go_on(state, looks)) { return false; }
-    const auto& all = state.packs().rows();
     // A row that is not built would look empty, and be dropped.
-    const auto is_built = [&state](const PackRow& row) {
-      return row.last_index <= state.shelf()->last_index && state.local_packs().job(row.number) == nullptr;
-    };
-    PackSurvey survey({all.begin(), std::ranges::find_if_not(all, is_built)}, state.shelf(), std::move(rules),
-                      proposals.limits_, rewrite);
+    std::size_t built = state.packs().rows().size();
+    for (const PackJob& job : state.local_packs().jobs()) {
+      built = std::min(built, state.packs().count_before(job.row.first_index));
+    }
+    PackSurvey survey(state.packs().rows(), built, state.shelf(), std::move(rules), proposals.limits_, rewrite);
     in_lane<SurveyResult>(
         proposals.disk_, Lane::building,
         [survey = std::move(survey)](const storage::LogStore&) mutable { return survey.step(); },

@@ -70,7 +70,7 @@ void PackServing::serve(raft::NodeId peer, const wire::PackRequest& request) {
   if (file == nullptr || request.offset >= file->size()) {
     const bool is_replaced = file == nullptr && state_.applied_index().value >= request.pack &&
                              state_.local_packs().job(request.pack) == nullptr &&
-                             state_.shelf()->find(request.pack) == nullptr;
+                             state_.shelf()->packs.find(request.pack) == nullptr;
     answer(peer,
            {.request = request, .answer = is_replaced ? wire::PackAnswer::replaced : wire::PackAnswer::unavailable});
   } else if (request.offset > 0) {

@@ -19,6 +19,15 @@ constexpr std::uint64_t kBuildPauseMaxUs = 4'000'000;
 constexpr std::uint64_t kFreedPerByte = 4;
 constexpr std::uint64_t kSmallPackBytes = std::uint64_t{16} << 10U;
 
+/// Whatever is in a later pack is in an earlier one too, unless it was cut since.
+[[nodiscard]] std::vector<BuiltPack> packs_of_both(const Shelf& earlier, const Shelf& later) {
+  std::vector<BuiltPack> packs(earlier.packs.begin(), earlier.packs.end());
+  for (const BuiltPack& pack : later.packs) {
+    if (pack.row.last_index > earlier.last_index) { packs.push_back(pack); }
+  }
+  return packs;
+}
+
 }  // namespace
 
 Packer::Packer(StateMachine& state, Checkpoints& checkpoints, Disk& disk, Turns& turns, const Clock& clock, Life& life,
@@ -137,7 +146,7 @@ PackResult<Packer::Built> Packer::build(const storage::LogStore& log, storage::P
   Built built{.number = job.row.number, .pack = *std::move(written), .runs = shelf.runs};
   // The keys of what was on the shelf are in the runs already.
   if (built.pack && job.row.last_index > shelf.last_index) {
-    std::vector<BuiltPack> packs = shelf.packs;
+    std::vector<BuiltPack> packs(shelf.packs.begin(), shelf.packs.end());
     std::erase_if(packs, [&job](const BuiltPack& pack) { return pack.row.first_index >= job.row.first_index; });
     packs.push_back(*built.pack);
     auto runs = index_packs(store, packs, storage::OldKeys::keep);
@@ -182,16 +191,11 @@ bool Packer::renew_runs() {
   if (saved == nullptr || checkpoints_.is_saving() || (!is_damaged && !saved->shelf->has_packs_of(*shelf))) {
     return false;
   }
-  // Whatever is in a later pack is in an earlier one too, unless it was cut since.
-  std::vector<BuiltPack> packs = saved->shelf->packs;
-  for (const BuiltPack& pack : shelf->packs) {
-    if (pack.row.last_index > saved->shelf->last_index) { packs.push_back(pack); }
-  }
   is_busy_ = true;
   in_lane<storage::IdRuns>(
       disk_, Lane::building,
-      [packs = std::move(packs), store = disk_.packs()](const storage::LogStore&) {
-        return index_packs(*store, packs, storage::OldKeys::renew);
+      [earlier = saved->shelf, shelf, store = disk_.packs()](const storage::LogStore&) {
+        return index_packs(*store, packs_of_both(*earlier, *shelf), storage::OldKeys::renew);
       },
       [self = std::weak_ptr(self_)](PackResult<storage::IdRuns> runs) {
         const auto alive = self.lock();

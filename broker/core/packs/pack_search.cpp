@@ -102,9 +102,8 @@ PackResult<std::optional<PackedPlace>> find_offset(const Shelf& shelf, std::stri
 
 PackResult<Position> find_time(const Shelf& shelf, std::uint64_t time_ms) {
   const Position behind = shelf.last_position.next();
-  const auto is_earlier = [time_ms](const BuiltPack& pack) { return pack.row.last_time_ms < time_ms; };
-  for (auto pack = std::ranges::partition_point(shelf.packs, is_earlier); pack != shelf.packs.end(); ++pack) {
-    auto open = OpenPack::open(*pack);
+  for (auto pack = shelf.packs.first_with(&PackRow::last_time_ms, time_ms); pack < shelf.packs.size(); ++pack) {
+    auto open = OpenPack::open(shelf.packs[pack]);
     if (!open) { return std::unexpected(std::move(open.error())); }
     const auto slices = open->all_slices();
     if (!slices) { return std::unexpected(slices.error()); }

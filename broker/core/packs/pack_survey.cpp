@@ -15,14 +15,15 @@ constexpr std::uint64_t kIdsWorthFreeing = 1024;
 /// Packs are joined if there are this many, and none is larger than the others together. So an event is copied at most
 /// once for each doubling of its pack.
 constexpr std::size_t kJoinedMin = 4;
-constexpr std::size_t kJoinedMax = 64;
+/// The most packs of one merge or drop, so that its entry is applied quickly.
+constexpr std::size_t kChangedMax = 64;
 
 }  // namespace
 
 std::optional<PackResult<SurveyResult>> PackSurvey::step() {
   if (copy_) { rules_ = std::make_unique<const PackRules>(*std::exchange(copy_, std::nullopt)); }
   const std::uint64_t read_before = result_.rows;
-  while (remains_.size() < rows_.size()) {
+  while (remains_.size() < count_) {
     if (result_.rows > read_before) { return std::nullopt; }
     const std::size_t pack = shelf_->holding(rows_[remains_.size()].first_index);
     const auto remains = pack < shelf_->packs.size() ? look_at(shelf_->packs[pack]) : Remains{};
@@ -95,7 +96,7 @@ std::size_t PackSurvey::merge_length(std::size_t first) const {
   std::uint64_t total = 0;
   std::uint64_t largest = 0;
   std::size_t packs = 0;
-  const std::size_t end = limits_.merges ? std::min(remains_.size(), first + kJoinedMax) : first;
+  const std::size_t end = limits_.merges ? std::min(remains_.size(), first + kChangedMax) : first;
   for (std::size_t last = first; last < end; ++last) {
     if (remains_[last].is_empty) { continue; }
     total += remains_[last].weight;
@@ -112,12 +113,14 @@ void PackSurvey::decide() {
     result_.changes.push_back(
         {.action = action, .first = rows_[first].first_index, .last = rows_[first + count - 1].last_index});
   };
-  for (std::size_t first = 0; first < rows_.size();) {
+  for (std::size_t first = 0; first < count_;) {
     const auto goes = [first](const Remains& remains) { return first == 0 ? remains.has_only_keys : remains.is_empty; };
     const auto from = remains_.begin() + static_cast<std::ptrdiff_t>(first);
     const auto dropped = static_cast<std::size_t>(std::find_if_not(from, remains_.end(), goes) - from);
     const std::size_t merged = dropped > 0 ? 0 : merge_length(first);
-    if (dropped > 0) { change(wire::PackAction::drop, first, dropped); }
+    for (std::size_t done = 0; done < dropped; done += kChangedMax) {
+      change(wire::PackAction::drop, first + done, std::min(dropped - done, kChangedMax));
+    }
     if (merged > 0) { change(wire::PackAction::merge, first, merged); }
     first += std::max<std::size_t>(dropped + merged, 1);
   }

@@ -28,9 +28,14 @@ struct SurveyResult {
 
 class PackSurvey {
  public:
-  /// `rows` are those of the table, from its first one on. All of them must be built, and are on `shelf` unless empty.
-  PackSurvey(std::vector<PackRow> rows, ShelfPtr shelf, RuleCopy rules, PackLimits limits, Rewrite rewrite)
-      : rows_(std::move(rows)), shelf_(std::move(shelf)), copy_(std::move(rules)), limits_(limits), rewrite_(rewrite) {}
+  /// Looks at the first `count` rows of the table. These must be built, and are on `shelf` unless empty.
+  PackSurvey(PackRows rows, std::size_t count, ShelfPtr shelf, RuleCopy rules, PackLimits limits, Rewrite rewrite)
+      : rows_(std::move(rows)),
+        count_(count),
+        shelf_(std::move(shelf)),
+        copy_(std::move(rules)),
+        limits_(limits),
+        rewrite_(rewrite) {}
 
   /// Looks at one pack. Empty: there are more.
   [[nodiscard]] std::optional<PackResult<SurveyResult>> step();
@@ -55,7 +60,8 @@ class PackSurvey {
   [[nodiscard]] std::size_t merge_length(std::size_t first) const;
   void decide();
 
-  std::vector<PackRow> rows_;
+  PackRows rows_;
+  std::size_t count_;
   ShelfPtr shelf_;
   std::optional<RuleCopy> copy_;
   std::unique_ptr<const PackRules> rules_;  ///< made of copy_ by the first step

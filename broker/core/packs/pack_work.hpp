@@ -45,4 +45,16 @@ void in_lane(Disk& disk, Lane lane, Step step, Done done) {
       });
 }
 
+/// Destroys something large off the core strand.
+template <class Value>
+void let_go(Disk& disk, Value value) {
+  disk.work(
+      Lane::reads,
+      [held = std::make_unique<Value>(std::move(value))](const storage::LogStore&) mutable {
+        held.reset();
+        return true;
+      },
+      [] {});
+}
+
 }  // namespace weir::broker

@@ -52,17 +52,17 @@ void put_erasure(std::string& content, const ErasureNote& note) {
   put_frame(content, bytes);
 }
 
-/// The same shelf, unless the store has another copy of one of its packs.
-[[nodiscard]] ShelfPtr with_current_files(const ShelfPtr& shelf, const Disk& disk) {
-  const auto store = disk.packs();
-  std::shared_ptr<Shelf> changed;
-  for (std::size_t place = 0; place < shelf->packs.size(); ++place) {
-    storage::PackFilePtr file = store->find(shelf->packs[place].row.number);
-    if (file == nullptr || file == shelf->packs[place].file) { continue; }
-    if (changed == nullptr) { changed = std::make_shared<Shelf>(*shelf); }
-    changed->packs[place].file = std::move(file);
-  }
-  return changed == nullptr ? shelf : changed;
+[[nodiscard]] PackResult<void> if_understood(const std::expected<void, std::string>& result) {
+  return result ? PackResult<void>() : failed_in(nullptr, not_understood(result.error()));
+}
+
+[[nodiscard]] PackResult<void> find_packs(StateMachine& state, storage::PackStore& store) {
+  if (auto found = state.find_pack_files(store); !found) { return failed_in(nullptr, std::move(found.error())); }
+  const BuiltPacks& packs = state.shelf()->packs;
+  auto runs = index_packs(store, std::vector(packs.begin(), packs.end()), storage::OldKeys::keep);
+  if (!runs) { return std::unexpected(std::move(runs.error())); }
+  state.take_pack_runs(*std::move(runs));
+  return {};
 }
 
 /// Implements storage::IdsOf.
@@ -108,6 +108,25 @@ void Checkpoints::in_turns(Turns::Step step) {
 
 // --- putting back
 
+template <class Change, class Next>
+void Checkpoints::change_loaded(const std::shared_ptr<Loading>& loading, Lane lane, Change change, Next next) {
+  in_lane<Loaded>(
+      disk_, lane,
+      [loaded = std::move(loading->loaded), change = std::move(change)](const storage::LogStore&) mutable {
+        const PackResult<void> changed = change(loaded);
+        return changed ? PackResult<Loaded>(std::move(loaded)) : std::unexpected(changed.error());
+      },
+      [this, self = std::weak_ptr(self_), loading, next = std::move(next)](PackResult<Loaded> loaded) {
+        if (self.expired()) { return; }
+        if (!loaded) {
+          end_loading(*loading, std::unexpected(std::move(loaded.error().error)));
+          return;
+        }
+        loading->loaded = *std::move(loaded);
+        next();
+      });
+}
+
 void Checkpoints::load(LoadDone done) {
   WEIR_CHECK(!saving_ && !moving_ids_);
   loading_ = true;
@@ -129,11 +148,10 @@ void Checkpoints::load(LoadDone done) {
     loaded.term = newest->term;
     loaded.config = newest->config;
     state_bytes_ = newest->state.size();
-    if (auto done = put_back_state(loaded, newest->state.view()); !done) {
-      end_loading(*loading, std::unexpected(not_understood(std::move(done.error()))));
-      return;
-    }
-    load_packs(loading);
+    change_loaded(
+        loading, Lane::lookups,
+        [bytes = newest->state](Loaded& empty) { return if_understood(put_back_state(empty, bytes.view())); },
+        [this, loading] { load_packs(loading); });
   });
 }
 
@@ -148,25 +166,9 @@ void Checkpoints::load_packs(const std::shared_ptr<Loading>& loading) {
     read_ahead(loading);
     return;
   }
-  const auto store = disk_.packs();
-  if (auto found = state.find_pack_files(*store); !found) {
-    end_loading(*loading, std::unexpected(std::move(found.error())));
-    return;
-  }
-  in_lane<storage::IdRuns>(
-      disk_, Lane::building,
-      [store, shelf = state.shelf()](const storage::LogStore&) {
-        return index_packs(*store, shelf->packs, storage::OldKeys::keep);
-      },
-      [this, self = std::weak_ptr(self_), loading](PackResult<storage::IdRuns> runs) {
-        if (self.expired()) { return; }
-        if (!runs) {
-          end_loading(*loading, std::unexpected(std::move(runs.error().error)));
-          return;
-        }
-        loading->loaded.state.take_pack_runs(*std::move(runs));
-        read_ahead(loading);
-      });
+  change_loaded(
+      loading, Lane::building, [store = disk_.packs()](Loaded& loaded) { return find_packs(loaded.state, *store); },
+      [this, loading] { read_ahead(loading); });
 }
 
 /// Reads a checkpoint and passes it to `done`, unless loading has ended by then.
@@ -186,7 +188,7 @@ void Checkpoints::read_ahead(const std::shared_ptr<Loading>& loading) {
 }
 
 void Checkpoints::add_next(const std::shared_ptr<Loading>& loading) {
-  loading->current.reset();
+  if (loading->current) { let_go(disk_, std::exchange(loading->current, std::nullopt)); }
   if (!loading->next) { return; }
   Read checkpoint = *std::exchange(loading->next, std::nullopt);
   if (!checkpoint) {
@@ -216,7 +218,7 @@ bool Checkpoints::add_delta(const std::shared_ptr<Loading>& loading) {
   const DedupIndex& ids = state.ids().index();
   if (loading->taken == loading->indexes.size()) {
     if (!state.index_restored_ids(kIdsPerTurn)) { return false; }
-    loaded(*loading);
+    finish_loading(loading);
   } else if (ids.memory_bytes() > limits_.ids_bytes && !ids.is_in_runs(loading->current->index)) {
     move_loaded_ids(loading);
   } else {
@@ -245,17 +247,18 @@ void Checkpoints::move_loaded_ids(const std::shared_ptr<Loading>& loading) {
                  });
 }
 
+void Checkpoints::finish_loading(const std::shared_ptr<Loading>& loading) {
+  let_go(disk_, std::exchange(loading->current, std::nullopt));
+  const auto finish = [](Loaded& loaded) {
+    const raft::Index index = loaded.state.applied_index();
+    if (index == loaded.index) { return if_understood(loaded.state.finish_restore()); }
+    return if_understood(std::unexpected("it holds the state as of entry " + std::to_string(index.value)));
+  };
+  change_loaded(loading, Lane::lookups, finish, [this, loading] { loaded(*loading); });
+}
+
 void Checkpoints::loaded(Loading& loading) {
   Loaded& loaded = loading.loaded;
-  if (loaded.state.applied_index() != loaded.index) {
-    end_loading(loading, std::unexpected(not_understood("it holds the state as of entry " +
-                                                        std::to_string(loaded.state.applied_index().value))));
-    return;
-  }
-  if (auto whole = loaded.state.finish_restore(); !whole) {
-    end_loading(loading, std::unexpected(not_understood(std::move(whole.error()))));
-    return;
-  }
   newest_ = loaded.index;
   taken_index_ = loaded.index;
   erasure_ = loaded.erasure;
@@ -358,7 +361,7 @@ void Checkpoints::take(StateMachine& state, const Digest& digest, const raft::En
   // The state machine has given these deltas away. They must be kept until the save has succeeded.
   do { pending_deltas_.push_back(raft::Bytes::own(state.take_delta())); } while (state.delta_bytes() > 0);
   applied_bytes_ = 0;
-  saving_ = true;
+  saving_ = Saving{};
   in_turns([this, &state, taking = std::move(taking)](std::size_t looks) { return go_on(state, taking, looks); });
 }
 
@@ -386,13 +389,12 @@ bool Checkpoints::go_on(StateMachine& state, const Taking& taking, std::size_t l
 void Checkpoints::remember_needs(raft::Index index, StateNeeds needs) {
   needs.first_index = std::min(needs.first_index, index.next());
   forget_old_needs();
-  // A pack may have been repaired while this one was saved.
-  needs.shelf = with_current_files(needs.shelf, disk_);
   needs_[index] = std::move(needs);
 }
 
-void Checkpoints::follow_store() {
-  for (auto& [index, needs] : needs_) { needs.shelf = with_current_files(needs.shelf, disk_); }
+void Checkpoints::take_pack_file(const storage::PackFilePtr& file) {
+  for (auto& [index, needs] : needs_) { needs.shelf = with_file(*needs.shelf, file); }
+  if (saving_) { saving_->repaired.push_back(file); }
 }
 
 void Checkpoints::forget_old_needs() {
@@ -405,10 +407,11 @@ const StateNeeds* Checkpoints::needs(raft::Index index) const {
 }
 
 void Checkpoints::saved(raft::Index index, const StateNeeds& needs, const std::expected<void, storage::Error>& result) {
-  saving_ = false;
+  const Saving saving = *std::exchange(saving_, std::nullopt);
   if (result) {
     newest_ = index;
     remember_needs(index, needs);
+    for (const storage::PackFilePtr& file : saving.repaired) { take_pack_file(file); }
     pending_deltas_.clear();
     hooks_.saved();
     move_ids();

@@ -79,7 +79,7 @@ class Checkpoints {
   [[nodiscard]] const ErasureNote& erasure() const { return erasure_; }
   /// A checkpoint is due, but the last one belongs to the entry that was applied last.
   [[nodiscard]] bool waits_for_entry() const { return (hastened_ || restated_) && applied_index_ <= taken_index_; }
-  [[nodiscard]] bool is_saving() const { return saving_; }
+  [[nodiscard]] bool is_saving() const { return saving_.has_value(); }
   /// The newest durable checkpoint; 0 = none.
   [[nodiscard]] raft::Index newest() const { return newest_; }
   /// What is needed for a start from the checkpoint of `index`, here or on a node that received it. Such a start also
@@ -87,7 +87,7 @@ class Checkpoints {
   /// the checkpoint is older than this process or than the one that can be sent.
   [[nodiscard]] const StateNeeds* needs(raft::Index index) const;
   /// The store has another copy of a pack. The needs refer to that one from now on.
-  void follow_store();
+  void take_pack_file(const storage::PackFilePtr& file);
 
   /// Lets go of the packs of checkpoints that can no longer be sent.
   void forget_old_needs();
@@ -123,6 +123,11 @@ class Checkpoints {
     std::string digest;
   };
 
+  /// From the first turn of a checkpoint until the disk has it.
+  struct Saving {
+    std::vector<storage::PackFilePtr> repaired;  ///< meanwhile; its needs have the copies before
+  };
+
   /// Runs the step until it returns true, or until this object is gone.
   void in_turns(Turns::Step step);
   void take(StateMachine& state, const Digest& digest, const raft::Entry& config, const raft::Bytes& founding_data);
@@ -141,11 +146,15 @@ class Checkpoints {
   void add_next(const std::shared_ptr<Loading>& loading);
   /// One turn's work on the current checkpoint. True: it needs no more turns.
   bool add_delta(const std::shared_ptr<Loading>& loading);
+  /// Calls `change(loaded)` off the core strand, because it walks along all topics or packs, and then `next()`.
+  template <class Change, class Next>
+  void change_loaded(const std::shared_ptr<Loading>& loading, Lane lane, Change change, Next next);
   /// Finds the packs of the restored state and their runs, and then goes on with the deltas.
   void load_packs(const std::shared_ptr<Loading>& loading);
   void move_loaded_ids(const std::shared_ptr<Loading>& loading);
   void move_ids();
   void mend_id_runs();
+  void finish_loading(const std::shared_ptr<Loading>& loading);
   void loaded(Loading& loading);
   void end_loading(Loading& loading, std::expected<std::optional<Loaded>, storage::Error> result);
   void saved(raft::Index index, const StateNeeds& needs, const std::expected<void, storage::Error>& result);
@@ -174,7 +183,7 @@ class Checkpoints {
   raft::Index forever_from_;
   std::size_t applied_since_restating_ = 0;  ///< in bytes of entries; restating must not write more than is applied
   std::vector<raft::Bytes> pending_deltas_;  ///< those that no durable checkpoint contains yet
-  bool saving_ = false;
+  std::optional<Saving> saving_;
   bool loading_ = false;
   bool moving_ids_ = false;
   int mends_ = 0;  ///< how often it was tried to rebuild damaged runs, in this life

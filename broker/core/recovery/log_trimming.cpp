@@ -1,6 +1,7 @@
 #include "broker/core/recovery/log_trimming.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <string>
 #include <utility>
 #include <vector>
@@ -25,16 +26,21 @@ constexpr std::uint64_t kBusyLogBytes = std::uint64_t{4} << 20U;
 
 }  // namespace
 
+/// The store has all packs of the shelf. So its files have, up to each number, as many more as are not needed, and a
+/// bisection finds the next of those.
 std::vector<storage::PackFilePtr> packs_beyond(const storage::PackStore& store, const StateNeeds& needs) {
-  std::vector<std::uint64_t> needed;
-  needed.reserve(needs.shelf->packs.size());
-  for (const BuiltPack& pack : needs.shelf->packs) { needed.push_back(pack.row.number); }
-  std::ranges::sort(needed);
-  std::vector<storage::PackFilePtr> files = store.files();
-  std::erase_if(files, [&](const storage::PackFilePtr& file) {
-    return file->number() > needs.built_to || std::ranges::binary_search(needed, file->number());
-  });
-  return files;
+  const BuiltPacks& needed = needs.shelf->packs;
+  const storage::PackFileMap files = store.files();
+  std::vector<storage::PackFilePtr> beyond;
+  for (std::size_t found = 0;; ++found) {
+    const auto is_passed = [&](std::size_t place) {
+      return place < found + needed.count_below(files[place]->number() + 1);
+    };
+    const auto places = std::views::iota(std::size_t{0}, files.size());
+    const auto place = std::ranges::partition_point(places, is_passed);
+    if (place == places.end() || files[*place]->number() > needs.built_to) { return beyond; }
+    if (needed.find(files[*place]->number()) == nullptr) { beyond.push_back(files[*place]); }
+  }
 }
 
 LogTrimming::LogTrimming(const Self& self, const StateMachine& state, Checkpoints& checkpoints, Replica& replica,
@@ -179,7 +185,7 @@ bool LogTrimming::advance_snapshot(const Suffices& suffices) {
 
 void LogTrimming::free_pack(std::uint64_t number) {
   const auto does_without = [number](raft::Index /*checkpoint*/, const StateNeeds& needs) {
-    return needs.built_to >= number && needs.shelf->find(number) == nullptr;
+    return needs.built_to >= number && needs.shelf->packs.find(number) == nullptr;
   };
   if (does_without({}, state_.needs()) && !advance_snapshot(does_without) && !checkpoints_.is_saving()) {
     checkpoints_.hasten();

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/core/consensus/configuration.hpp"
+#include "broker/core/packs/pack_work.hpp"
 
 namespace weir::broker {
 
@@ -120,7 +121,7 @@ void Recovery::restore() {
 }
 
 void Recovery::put_in_place(Checkpoints::Loaded loaded) {
-  state_ = std::move(loaded.state);
+  let_go(disk_, std::exchange(state_, std::move(loaded.state)));
   if (const auto restored = agreement_.restore(loaded.index, loaded.digest_data); !restored) {
     life_.fail("the checkpoint of entry " + std::to_string(loaded.index.value) + ": " + restored.error());
   }

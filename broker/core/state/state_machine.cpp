@@ -315,9 +315,7 @@ void StateMachine::follow_shelf() {
 }
 
 std::uint64_t StateMachine::id_count() const {
-  std::uint64_t count = ids_.index().size_with_runs();
-  for (const BuiltPack& pack : shelf()->packs) { count += pack.facts.ids; }
-  return count;
+  return ids_.index().size_with_runs() + shelf()->packs.ids();
 }
 
 StateNeeds StateMachine::needs() const {

@@ -24,6 +24,7 @@
 #include "broker/core/state/ids/known_ids.hpp"
 #include "broker/core/state/ids/leased_ids.hpp"
 #include "broker/core/state/packs/local_packs.hpp"
+#include "broker/core/state/packs/pack_saving.hpp"
 #include "broker/core/state/packs/pack_table.hpp"
 #include "broker/core/state/saving/state_delta.hpp"
 #include "broker/core/state/saving/state_image.hpp"
@@ -180,7 +181,7 @@ class StateMachine {
     ImageWriter image;
     std::string settled;  ///< ids and levels, already written out; they come between the groups and the tokens
     std::uint16_t version = kVersionOfFirstLevel;
-    std::string packs = {};  ///< already written out; they come last
+    std::optional<PackSaving> packs = {};  ///< they come last
     StateNeeds needs = {};
   };
 

@@ -9,19 +9,7 @@
 namespace weir::broker {
 namespace {
 
-constexpr std::size_t kBuiltPackBytes = PackRow::kSavedBytes + (8 * sizeof(std::uint64_t));
 constexpr std::size_t kPackJobBytes = PackRow::kSavedBytes + 1 + (3 * sizeof(std::uint64_t));
-
-[[nodiscard]] PackFacts restore_facts(ImageReader& image) {
-  return {.content_digest = image.u64(),
-          .weight = image.u64(),
-          .events = image.u64(),
-          .topics = image.u64(),
-          .ids = image.u64(),
-          .other_ids = image.u64(),
-          .first_claim_ms = image.u64(),
-          .last_claim_ms = image.u64()};
-}
 
 [[nodiscard]] PackJob restore_job(ImageReader& image) {
   return {
@@ -50,7 +38,8 @@ void LocalPacks::order(const PackJob& job) {
 
 void LocalPacks::drop(raft::Index first, raft::Index last, const PackTable& table) {
   Shelf shelf = *shelf_;
-  clear(shelf, first, last);
+  shelf.packs.remove(first, last);
+  std::erase_if(jobs_, [first, last](const PackJob& each) { return each.row.lies_in(first, last); });
   publish(std::move(shelf), table);
 }
 
@@ -61,16 +50,12 @@ void LocalPacks::finish(std::uint64_t number, const std::optional<BuiltPack>& bu
   const PackRow row = done->row;
   Shelf shelf = *shelf_;
   shelf.runs = std::move(runs);
-  std::erase_if(shelf.packs,
-                [&row](const BuiltPack& pack) { return pack.row.lies_in(row.first_index, row.last_index); });
+  shelf.packs.remove(row.first_index, row.last_index);
   // A later merge of the very same stretch has more to leave out, and stays.
   std::erase_if(jobs_, [&row](const PackJob& each) {
     return each.row.number <= row.number && each.row.lies_in(row.first_index, row.last_index);
   });
-  if (built) {
-    const auto is_before = [&row](const BuiltPack& pack) { return pack.row.last_index < row.first_index; };
-    shelf.packs.insert(std::ranges::partition_point(shelf.packs, is_before), *built);
-  }
+  if (built) { shelf.packs.add(*built); }
   publish(std::move(shelf), table);
 }
 
@@ -78,19 +63,6 @@ void LocalPacks::take_runs(storage::IdRuns runs) {
   auto shelf = std::make_shared<Shelf>(*shelf_);
   shelf->runs = std::move(runs);
   shelf_ = std::move(shelf);
-}
-
-void LocalPacks::take_file(const storage::PackFilePtr& file) {
-  auto shelf = std::make_shared<Shelf>(*shelf_);
-  for (BuiltPack& pack : shelf->packs) {
-    if (pack.row.number == file->number()) { pack.file = file; }
-  }
-  shelf_ = std::move(shelf);
-}
-
-void LocalPacks::clear(Shelf& shelf, raft::Index first, raft::Index last) {
-  std::erase_if(shelf.packs, [first, last](const BuiltPack& pack) { return pack.row.lies_in(first, last); });
-  std::erase_if(jobs_, [first, last](const PackJob& each) { return each.row.lies_in(first, last); });
 }
 
 /// The shelf ends where the oldest cut begins that is not built.
@@ -103,16 +75,7 @@ void LocalPacks::publish(Shelf shelf, const PackTable& table) {
 
 // --- checkpoints
 
-void LocalPacks::save(ImageWriter& image) const {
-  image.number(static_cast<std::uint32_t>(shelf_->packs.size()));
-  for (const BuiltPack& pack : shelf_->packs) {
-    pack.row.save(image);
-    const PackFacts& facts = pack.facts;
-    for (const std::uint64_t each : {facts.content_digest, facts.weight, facts.events, facts.topics, facts.ids,
-                                     facts.other_ids, facts.first_claim_ms, facts.last_claim_ms}) {
-      image.number(each);
-    }
-  }
+void LocalPacks::save_jobs(ImageWriter& image) const {
   image.number(static_cast<std::uint32_t>(jobs_.size()));
   for (const PackJob& each : jobs_) {
     each.row.save(image);
@@ -126,29 +89,29 @@ void LocalPacks::save(ImageWriter& image) const {
 
 bool LocalPacks::restore(ImageReader& image, const PackTable& table) {
   Shelf shelf;
-  for (std::uint32_t left = image.count(kBuiltPackBytes); left > 0; --left) {
-    shelf.packs.push_back({.row = PackRow::restore(image), .facts = restore_facts(image), .file = nullptr});
+  raft::Index reached;
+  for (std::uint32_t left = image.count(BuiltPack::kSavedBytes); left > 0; --left) {
+    const BuiltPack pack = BuiltPack::restore(image);
+    if (pack.row.first_index <= std::exchange(reached, pack.row.last_index)) { return false; }
+    shelf.packs.add(pack);
   }
   for (std::uint32_t left = image.count(kPackJobBytes); left > 0; --left) { jobs_.push_back(restore_job(image)); }
   publish(std::move(shelf), table);
-  const auto overlap = [](const BuiltPack& one, const BuiltPack& next) {
-    return one.row.last_index >= next.row.first_index;
-  };
   const auto is_known = [](const PackJob& each) {
     return each.source == PackSource::log || each.source == PackSource::packs;
   };
-  return std::ranges::adjacent_find(shelf_->packs, overlap) == shelf_->packs.end() &&
-         std::ranges::all_of(jobs_, is_known);
+  return std::ranges::all_of(jobs_, is_known);
 }
 
 std::expected<void, storage::Error> LocalPacks::find_files(const storage::PackStore& store) {
   auto shelf = std::make_shared<Shelf>(*shelf_);
-  for (BuiltPack& pack : shelf->packs) {
-    pack.file = store.find(pack.row.number);
-    if (pack.file == nullptr) {
+  for (const BuiltPack& pack : shelf_->packs) {
+    const storage::PackFilePtr file = store.find(pack.row.number);
+    if (file == nullptr) {
       return std::unexpected(storage::Error{storage::Errc::damaged,
                                             "the file of pack " + std::to_string(pack.row.number) + " is missing"});
     }
+    shelf->packs.take_file(file);
   }
   shelf_ = std::move(shelf);
   return {};

@@ -52,18 +52,17 @@ class LocalPacks {
               const PackTable& table);
   void take_runs(storage::IdRuns runs);
   /// Another copy of a pack on the shelf.
-  void take_file(const storage::PackFilePtr& file);
+  void take_file(const storage::PackFilePtr& file) { shelf_ = with_file(*shelf_, file); }
 
   // --- checkpoints
-  void save(ImageWriter& image) const;
+  /// They stand behind the shelf's packs.
+  void save_jobs(ImageWriter& image) const;
   /// Requires an empty object. False = what was saved makes no sense.
   [[nodiscard]] bool restore(ImageReader& image, const PackTable& table);
   /// Finds the files of the restored shelf. The error is `damaged` if one is missing.
   [[nodiscard]] std::expected<void, storage::Error> find_files(const storage::PackStore& store);
 
  private:
-  /// Removes the packs and jobs that lie in this stretch.
-  void clear(Shelf& shelf, raft::Index first, raft::Index last);
   void publish(Shelf shelf, const PackTable& table);
 
   ShelfPtr shelf_ = std::make_shared<const Shelf>();

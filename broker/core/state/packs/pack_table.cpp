@@ -31,8 +31,12 @@ PackRow PackRow::restore(ImageReader& image) {
 }
 
 const PackRow* PackTable::first_at(std::uint64_t time_ms) const {
-  const auto row = std::ranges::lower_bound(rows_, time_ms, {}, &PackRow::last_time_ms);
-  return row == rows_.end() ? nullptr : &*row;
+  const std::size_t place = rows_.partition_point([time_ms](const PackRow& row) { return row.last_time_ms < time_ms; });
+  return place == rows_.size() ? nullptr : &rows_[place];
+}
+
+std::size_t PackTable::count_before(raft::Index index) const {
+  return rows_.partition_point([index](const PackRow& row) { return row.last_index < index; });
 }
 
 std::uint64_t PackTable::digest() const {
@@ -44,14 +48,14 @@ void PackTable::cut(PackRow row) {
   last_position_ = std::max(last_position_, row.last_position);
   last_time_ms_ = std::max(last_time_ms_, row.last_time_ms);
   row.last_time_ms = last_time_ms_;
-  if (row.first_index <= row.last_index) { insert(rows_.end(), row); }
+  if (row.first_index <= row.last_index) { insert(row); }
 }
 
 std::optional<PackRow> PackTable::merge(std::uint64_t number, raft::Index first, raft::Index last) {
   auto merged = take_out(first, last);
   if (merged) {
     merged->number = number;
-    insert(place_of(first), *merged);
+    insert(*merged);
   }
   return merged;
 }
@@ -60,26 +64,24 @@ bool PackTable::drop(raft::Index first, raft::Index last) {
   return take_out(first, last).has_value();
 }
 
-PackTable::Place PackTable::place_of(raft::Index first) {
-  return std::ranges::lower_bound(rows_, first, {}, &PackRow::first_index);
-}
-
-void PackTable::insert(const Place& place, const PackRow& row) {
+void PackTable::insert(const PackRow& row) {
   totals_.add(saved_form(row));
-  rows_.insert(place, row);
+  rows_.put(row.first_index.value, row);
 }
 
 std::optional<PackRow> PackTable::take_out(raft::Index first, raft::Index last) {
-  const auto front = place_of(first);
-  const auto back = std::ranges::lower_bound(rows_, last, {}, &PackRow::last_index);
-  if (front == rows_.end() || back == rows_.end() || front->first_index != first || back->last_index != last) {
+  const std::size_t front = count_before(first);
+  const std::size_t back = count_before(last);
+  if (front > back || back == rows_.size() || rows_[front].first_index != first || rows_[back].last_index != last) {
     return std::nullopt;
   }
-  PackRow whole = *back;
+  PackRow whole = rows_[back];
   whole.first_index = first;
-  whole.after = front->after;
-  std::for_each(front, back + 1, [this](const PackRow& row) { totals_.take_out(saved_form(row)); });
-  rows_.erase(front, back + 1);
+  whole.after = rows_[front].after;
+  for (std::size_t left = back - front + 1; left > 0; --left) {
+    totals_.take_out(saved_form(rows_[front]));
+    rows_.erase(rows_[front].first_index.value);
+  }
   return whole;
 }
 
@@ -95,13 +97,12 @@ void PackTable::erase(raft::Index last, raft::Index index, std::uint64_t time_ms
   unerased_since_ms_ = last_removal_ > last ? time_ms : 0;
 }
 
-void PackTable::save(ImageWriter& image) const {
+void PackTable::save_head(ImageWriter& image) const {
   for (const std::uint64_t each : {packed_to_.value, last_position_.value, last_time_ms_, erase_to_.value,
                                    erase_entry_.value, last_removal_.value, unerased_since_ms_}) {
     image.number(each);
   }
   image.number(static_cast<std::uint32_t>(rows_.size()));
-  for (const PackRow& row : rows_) { row.save(image); }
 }
 
 bool PackTable::restore(ImageReader& image) {
@@ -117,7 +118,7 @@ bool PackTable::restore(ImageReader& image) {
     const PackRow row = PackRow::restore(image);
     if (row.first_index <= reached || row.last_index < row.first_index) { return false; }
     reached = row.last_index;
-    insert(rows_.end(), row);
+    insert(row);
   }
   return reached <= packed_to_;
 }

@@ -5,13 +5,13 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <optional>
 
 #include "broker/core/state/saving/row_totals.hpp"
 #include "broker/core/state/saving/state_image.hpp"
 #include "raft/entry.hpp"
 #include "values/number.hpp"
+#include "values/shared_map.hpp"
 
 namespace weir::broker {
 
@@ -32,16 +32,21 @@ struct PackRow {
   static constexpr std::size_t kSavedBytes = 6 * sizeof(std::uint64_t);
 };
 
+/// By the first index.
+using PackRows = values::SharedMap<PackRow>;
+
 class PackTable {
  public:
   /// In log order. Between them lie stretches of which nothing is retained.
-  [[nodiscard]] const std::deque<PackRow>& rows() const { return rows_; }
+  [[nodiscard]] const PackRows& rows() const { return rows_; }
   /// Entries up to this one have been cut; 0 = none.
   [[nodiscard]] raft::Index packed_to() const { return packed_to_; }
   /// The last position of those entries.
   [[nodiscard]] Position last_position() const { return last_position_; }
   /// The first pack whose stretch has an event at or after this log time; null if there is none.
   [[nodiscard]] const PackRow* first_at(std::uint64_t time_ms) const;
+  /// How many rows end before this entry.
+  [[nodiscard]] std::size_t count_before(raft::Index index) const;
   /// 0 until the first cut.
   [[nodiscard]] std::uint64_t digest() const;
 
@@ -65,18 +70,17 @@ class PackTable {
   void erase(raft::Index last, raft::Index index, std::uint64_t time_ms);
 
   // --- checkpoints
-  void save(ImageWriter& image) const;
+  /// What stands before the rows.
+  void save_head(ImageWriter& image) const;
   /// Requires an empty object. False = what was saved makes no sense.
   [[nodiscard]] bool restore(ImageReader& image);
 
  private:
-  using Place = std::deque<PackRow>::iterator;
-  void insert(const Place& place, const PackRow& row);
+  void insert(const PackRow& row);
   /// Removes the rows from `first` to `last`, and returns what they covered together.
   std::optional<PackRow> take_out(raft::Index first, raft::Index last);
-  [[nodiscard]] Place place_of(raft::Index first);
 
-  std::deque<PackRow> rows_;
+  PackRows rows_;
   RowTotals totals_;
   raft::Index packed_to_;
   Position last_position_;

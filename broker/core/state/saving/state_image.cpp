@@ -3,8 +3,6 @@
 #include <cstring>
 #include <utility>
 
-#include "values/checksum.hpp"
-
 namespace weir::broker {
 namespace {
 
@@ -12,11 +10,15 @@ constexpr std::size_t kMagicSize = 4;
 constexpr std::size_t kMagicPlace = 8;
 constexpr std::size_t kVersionPlace = 12;
 
+void name_image(std::span<char> image, std::string_view magic, std::uint16_t version) {
+  std::memcpy(image.data() + kMagicPlace, magic.data(), kMagicSize);
+  little_endian::store(image.data() + kVersionPlace, version);
+}
+
 }  // namespace
 
 void finish_image(std::span<char> image, std::string_view magic, std::uint16_t version) {
-  std::memcpy(image.data() + kMagicPlace, magic.data(), kMagicSize);
-  little_endian::store(image.data() + kVersionPlace, version);
+  name_image(image, magic, version);
   little_endian::store(image.data(), xxh3(std::string_view(image.data(), image.size()).substr(kMagicPlace)));
 }
 
@@ -67,8 +69,18 @@ std::uint32_t ImageReader::count(std::size_t size) {
   return count;
 }
 
+void ImageWriter::update_checksum(std::string_view magic, std::uint16_t version) {
+  if (checksum_ == nullptr) {
+    name_image(std::span(image_).subspan(begin_), magic, version);
+    checksum_ = std::make_unique<Xxh3>();
+    summed_ = begin_ + kMagicPlace;
+  }
+  checksum_->add(std::string_view(image_).substr(std::exchange(summed_, image_.size())));
+}
+
 std::string ImageWriter::finish(std::string_view magic, std::uint16_t version) {
-  finish_image(std::span(image_).subspan(begin_), magic, version);
+  update_checksum(magic, version);
+  little_endian::store(&image_[begin_], checksum_->value());
   return std::move(image_);
 }
 

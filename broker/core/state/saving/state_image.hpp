@@ -55,11 +55,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "values/checksum.hpp"
 #include "values/little_endian.hpp"
 
 namespace weir::broker {
@@ -122,12 +124,17 @@ class ImageWriter {
   void text(std::string_view text) { image_ += text; }
   /// What was written so far, without the head.
   [[nodiscard]] std::string_view content() const { return std::string_view(image_).substr(begin_ + kImageHeadBytes); }
+  /// Adds what was written since the last call to the checksum, so that finish() has little left to do. Both must be
+  /// given the same arguments.
+  void update_checksum(std::string_view magic, std::uint16_t version);
   /// Returns `before` and the image. Called once, at the end.
   [[nodiscard]] std::string finish(std::string_view magic, std::uint16_t version = kVersionOfFirstLevel);
 
  private:
   std::size_t begin_;
   std::string image_;
+  std::unique_ptr<Xxh3> checksum_;
+  std::size_t summed_ = 0;  ///< where in `image_` it has got to
 };
 
 }  // namespace weir::broker

@@ -30,7 +30,7 @@ std::string StateMachine::save() const {
     leased_ids_.save(image);
     senders_.save(image);
   }
-  image.text(saving.packs);
+  if (saving.packs) { static_cast<void>(saving.packs->go_on(SIZE_MAX, image)); }
   return image.finish(kStateMagic, saving.version);
 }
 
@@ -48,9 +48,11 @@ void StateMachine::begin_saving(std::string before) {
 }
 
 std::optional<StateMachine::Saved> StateMachine::go_on_saving(std::size_t looks) {
-  if (!go_on_saving_tables(looks)) { return std::nullopt; }
+  if (!go_on_saving_tables(looks)) {
+    saving_->image.update_checksum(kStateMagic, saving_->version);
+    return std::nullopt;
+  }
   Saving saving = *std::exchange(saving_, std::nullopt);
-  saving.image.text(saving.packs);
   return Saved{.bytes = saving.image.finish(kStateMagic, saving.version), .needs = std::move(saving.needs)};
 }
 
@@ -60,7 +62,8 @@ bool StateMachine::go_on_saving_tables(std::size_t looks) {
   if (!topics_.go_on_saving(looks, image) || !groups_.go_on_saving(looks, image)) { return false; }
   image.text(std::exchange(saving_->settled, {}));
   return tokens_.go_on_saving(looks, image) && groups_.go_on_saving_deliveries(looks, image) &&
-         leased_ids_.go_on_saving(looks, image) && senders_.go_on_saving(looks, image);
+         leased_ids_.go_on_saving(looks, image) && senders_.go_on_saving(looks, image) &&
+         (!saving_->packs || saving_->packs->go_on(looks, image));
 }
 
 /// Settles everything that is small, and the version.
@@ -69,12 +72,11 @@ StateMachine::Saving StateMachine::start_saving(std::string before) const {
   saving.needs = needs();
   if (level() >= wire::Level::packs) {
     saving.version = kVersionWithPacks;
-    ImageWriter packs;
-    packs.number(ids_.claims_before_ms());
-    packs_.save(packs);
-    local_packs_.save(packs);
-    topics_.save_history(packs);
-    saving.packs = packs.content();
+    std::string claims;
+    little_endian::append(claims, ids_.claims_before_ms());
+    ImageWriter history;
+    topics_.save_history(history);
+    saving.packs.emplace(std::move(claims), packs_, local_packs_, std::string(history.content()));
   } else if (groups_.has_deliveries() || !leased_ids_.empty() || !senders_.empty()) {
     saving.version = kVersionWithDeliveries;
   } else if (!tokens_.empty()) {
@@ -94,8 +96,8 @@ StateMachine::Saving StateMachine::start_saving(std::string before) const {
   saving.settled = settled.content();
   // Reserves everything at once: an image that grew would be copied.
   saving.image.reserve(topics_.saved_bytes_max() + groups_.saved_bytes() + saving.settled.size() +
-                       tokens_.saved_bytes() + leased_ids_.bytes() + senders_.saved_bytes() + saving.packs.size() +
-                       kRestBytes);
+                       tokens_.saved_bytes() + leased_ids_.bytes() + senders_.saved_bytes() +
+                       (saving.packs ? saving.packs->bytes() : 0) + kRestBytes);
   saving.image.number(applied_index_.value);
   saving.image.number(time_ms_);
   saving.image.number(last_position().value);

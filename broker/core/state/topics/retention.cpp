@@ -66,15 +66,17 @@ void RetentionWatch::changed(TopicId topic) {
 }
 
 RetentionWatch::Known& RetentionWatch::known(TopicId topic) {
-  if (topic.value >= known_.size()) { known_.resize(topic.value + 1); }
-  return known_[topic.value];
+  const std::size_t page = topic.value / kKnownPerPage;
+  if (page >= known_.size()) { known_.resize(page + 1); }
+  known_[page].resize(kKnownPerPage);
+  return known_[page][topic.value % kKnownPerPage];
 }
 
 void RetentionWatch::queue_old(std::uint64_t now_ms, std::size_t topics_max) {
   for (; topics_max > 0 && !by_age_.empty() && by_age_.begin()->first <= now_ms; --topics_max) {
     const TopicId topic = by_age_.begin()->second;
     by_age_.erase(by_age_.begin());
-    known_[topic.value].old_at_ms = kNever;
+    known(topic).old_at_ms = kNever;
     changed(topic);
   }
 }
@@ -84,7 +86,7 @@ std::optional<TopicId> RetentionWatch::next() {
   if (queue_.empty()) { return std::nullopt; }
   const TopicId topic = queue_.front();
   queue_.pop_front();
-  known_[topic.value].queued = false;
+  known(topic).queued = false;
   return topic;
 }
 
@@ -170,12 +172,8 @@ std::uint64_t RetentionWatch::packed_claims_due(std::uint64_t now_ms) const {
   if (limits_.age_ms == 0 || now_ms <= limits_.age_ms) { return 0; }
   const std::uint64_t before_ms = now_ms - limits_.age_ms;
   const std::uint64_t ended_ms = state_.ids().claims_before_ms();
-  const auto has_old_claims = [before_ms, ended_ms](const BuiltPack& pack) {
-    return pack.facts.last_claim_ms != 0 && pack.facts.last_claim_ms >= ended_ms &&
-           pack.facts.first_claim_ms < before_ms;
-  };
   const bool is_time = before_ms >= ended_ms + std::max(limits_.age_ms / kClaimSteps, kClaimStepMsMin);
-  return is_time && std::ranges::any_of(state_.shelf()->packs, has_old_claims) ? before_ms : 0;
+  return is_time && state_.shelf()->packs.has_claims(ended_ms, before_ms) ? before_ms : 0;
 }
 
 raft::Index RetentionWatch::claims_due(Position old) const {

@@ -77,6 +77,8 @@ class RetentionWatch {
     std::uint64_t oldest_ms = 0;
   };
   static constexpr std::uint64_t kNever = ~std::uint64_t{0};
+  /// Pages are filled when they are first used, so that one event of the millionth topic costs no long turn.
+  static constexpr std::size_t kKnownPerPage = 1024;
 
   void queue_old(std::uint64_t now_ms, std::size_t topics_max);
   [[nodiscard]] std::optional<TopicId> next();
@@ -92,7 +94,7 @@ class RetentionWatch {
   RetentionLimits limits_;
   const StateMachine& state_;
   std::deque<TopicId> queue_;                           ///< those that must be looked at
-  std::deque<Known> known_;                             ///< by TopicId
+  std::vector<std::vector<Known>> known_;               ///< by TopicId, in pages
   std::set<std::pair<std::uint64_t, TopicId>> by_age_;  ///< when the oldest event of each will be too old
   std::size_t next_of_all_ = 0;  ///< after begin_anew(): topics from here up to all_ must be looked at too
   std::size_t all_ = 0;
