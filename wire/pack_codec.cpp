@@ -55,6 +55,12 @@ EncodedFrame encode_pack_message(const PackPiece& piece) {
   return seal(FrameType::pack_piece, finished(builder), {piece.data});
 }
 
+EncodedFrame encode_pack_message(const PackDigest& digest) {
+  flatbuffers::FlatBufferBuilder builder;
+  builder.FinishSizePrefixed(fbs::CreatePackDigest(builder, digest.pack, digest.digest), kFrameIdentifier);
+  return seal(FrameType::pack_digest, finished(builder), {});
+}
+
 std::expected<PackReport, Error> decode_pack_report(const Payload& payload) {
   const auto* table = verified_prefixed<fbs::PackReport>(payload.table(), kFrameIdentifier, kPackMessageLimits);
   if (table == nullptr) { return malformed("PackReport: not a FlatBuffer of this schema"); }
@@ -103,6 +109,12 @@ std::expected<PackPiece, Error> decode_pack_piece(Payload& payload) {
   auto data = payload.take(table->piece_size());
   if (!data) { return std::unexpected(data.error()); }
   return PackPiece{.request = request, .answer = answer, .size = table->size(), .data = *std::move(data)};
+}
+
+std::expected<PackDigest, Error> decode_pack_digest(const Payload& payload) {
+  const auto* table = verified_prefixed<fbs::PackDigest>(payload.table(), kFrameIdentifier, kPackMessageLimits);
+  if (table == nullptr) { return malformed("PackDigest: not a FlatBuffer of this schema"); }
+  return PackDigest{.pack = table->pack(), .digest = table->digest()};
 }
 
 }  // namespace weir::wire

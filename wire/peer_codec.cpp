@@ -63,6 +63,7 @@ struct Encoder {
   EncodedFrame operator()(const PackPoll& poll) const { return encode_pack_message(poll); }
   EncodedFrame operator()(const PackRequest& request) const { return encode_pack_message(request); }
   EncodedFrame operator()(const PackPiece& piece) const { return encode_pack_message(piece); }
+  EncodedFrame operator()(const PackDigest& digest) const { return encode_pack_message(digest); }
 
  private:
   template <class Table>
@@ -202,6 +203,8 @@ std::expected<PeerMessage, Error> decode(const FrameHeader& header, raft::Bytes 
       return whole(decode_pack_request(*opened), *opened);
     case FrameType::pack_piece:
       return whole(decode_pack_piece(*opened), *opened);
+    case FrameType::pack_digest:
+      return whole(decode_pack_digest(*opened), *opened);
   }
   return std::unexpected(Error{Errc::unknown_type, "frame type " + std::to_string(static_cast<unsigned>(header.type))});
 }

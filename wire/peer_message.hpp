@@ -126,9 +126,15 @@ struct PackPiece {
   raft::Bytes data = {};
   friend bool operator==(const PackPiece&, const PackPiece&) = default;
 };
+/// A member has built a pack.
+struct PackDigest {
+  std::uint64_t pack = 0;
+  std::uint64_t digest = 0;  ///< of its content
+  friend bool operator==(const PackDigest&, const PackDigest&) = default;
+};
 
 using PeerMessage = std::variant<Hello, Welcome, FirstConfig, raft::Message, Forward, ForwardReply, PackReport,
-                                 PackPoll, PackRequest, PackPiece>;
+                                 PackPoll, PackRequest, PackPiece, PackDigest>;
 
 /// Numbers are on the wire: never re-used.
 enum class FrameType : std::uint8_t {
@@ -142,6 +148,7 @@ enum class FrameType : std::uint8_t {
   pack_poll = 8,
   pack_request = 9,
   pack_piece = 10,
+  pack_digest = 11,
 };
 
 struct FrameHeader {

@@ -128,6 +128,8 @@ Counters Node::counters() const {
   counters.snapshots_installed = parts_->recovery.snapshots_installed();
   counters.packs.damaged = parts_->packing.healing().damaged();
   counters.packs.repaired = parts_->packing.healing().healed();
+  counters.packs.compared = parts_->packing.comparison().compared();
+  counters.packs.differing = parts_->packing.comparison().differing();
   counters.digests_compared = parts_->agreement.comparisons();
   counters.digests_differing = parts_->agreement.differing();
   if (parts_->replica.has_begun()) {

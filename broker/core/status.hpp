@@ -112,8 +112,10 @@ struct PackCounters {
   std::uint64_t to_build = 0;
   std::uint64_t built = 0;  ///< since the start
   std::uint64_t bytes_written = 0;
-  std::uint64_t damaged = 0;             ///< packs that wait for a good copy
-  std::uint64_t repaired = 0;            ///< damaged packs that were replaced by another member's copy
+  std::uint64_t damaged = 0;   ///< packs that wait for a good copy
+  std::uint64_t repaired = 0;  ///< damaged packs that were replaced by another member's copy
+  std::uint64_t compared = 0;  ///< with the digest that another member has sent
+  std::uint64_t differing = 0;
   std::uint64_t unpacked_bytes = 0;      ///< of the log that this node still needs
   std::uint64_t unpacked_bytes_max = 0;  ///< beyond it, events are refused; 0 = no bound below wire::Level::packs
   std::uint64_t unerased_ms = 0;         ///< how long the oldest removal has waited for its erasure

@@ -46,6 +46,10 @@ groups:
         for: 5m
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} has a damaged pack that it cannot repair" }
+      - alert: WeirPacksDiffer
+        expr: weir_packs_differing_total > 0
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.instance }} and another member have built a pack with different content" }
       - alert: WeirMemberBehind
         expr: min_over_time(weir_member_lag_entries[5m]) > 1000
         labels: { severity: ticket }

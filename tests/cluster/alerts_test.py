@@ -26,6 +26,7 @@ STATES = {
     "WeirDiskFilling": ("weir_disk_free_bytes", lambda: 1),
     "WeirPackingBehind": ("weir_log_unpacked_bytes", lambda: 10**15),
     "WeirPackDamaged": ("weir_packs_damaged", lambda: 1),
+    "WeirPacksDiffer": ("weir_packs_differing_total", lambda: 1),
     "WeirErasureLate": ("weir_erasure_waiting_seconds", lambda: 10**9),
     "WeirMemoryShort": ("weir_memory_bytes", lambda: 10**15),
     "WeirCertificateEnds": ("weir_tls_certificate_expires_seconds", lambda: int(time.time()) + 86_400),

@@ -37,6 +37,23 @@ TEST(Packs, ADamagedOneIsFetchedAloneWhileApplyWaitsForIt) {
   EXPECT_EQ(script.world.history.coverage.snapshots_installed, snapshots);
 }
 
+TEST(Packs, MembersCompareWhatTheyHaveBuilt) {
+  Script script(3, pack_soon);
+  ASSERT_EQ(script.ask(script.leader(), "a", "a"), "stored 0");
+  const auto total = [&script](std::uint64_t broker::PackCounters::* counter) {
+    std::uint64_t sum = 0;
+    for (const auto& node : script.world.nodes) { sum += node->node().counters().packs.*counter; }
+    return sum;
+  };
+  ASSERT_TRUE(script.run_until([&] { return total(&broker::PackCounters::compared) >= 3; })) << "each pair";
+  EXPECT_EQ(total(&broker::PackCounters::differing), 0U);
+
+  broker::Node& leader = script.leader().node();
+  const broker::BuiltPack pack = leader.state().shelf()->packs[0];
+  leader.peer_message(script.follower().id(), {}, wire::PackDigest{pack.row.number, pack.facts.content_digest + 1});
+  EXPECT_EQ(total(&broker::PackCounters::differing), 1U);
+}
+
 TEST(Packs, AReadThatOutlastsASnapshotReportsWhatWasRemovedMeanwhile) {
   Script script(3, [](broker::NodeConfig& config) {
     pack_soon(config);

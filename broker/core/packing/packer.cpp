@@ -41,11 +41,12 @@ Packer::Packer(StateMachine& state, Checkpoints& checkpoints, Disk& disk, Turns&
       trouble_(std::move(trouble)),
       self_(std::make_shared<Packer*>(this)) {}
 
-void Packer::tick(Room room) {
-  if (built_) { take_into_use(*std::exchange(built_, std::nullopt)); }
+std::optional<BuiltPack> Packer::tick(Room room) {
+  auto shelved = built_ ? take_into_use(*std::exchange(built_, std::nullopt)) : std::nullopt;
   state_.free_packed();
-  if (is_busy_ || clock_.steady_us() < retry_at_us_ || renew_runs() || room == Room::being_freed) { return; }
+  if (is_busy_ || clock_.steady_us() < retry_at_us_ || renew_runs() || room == Room::being_freed) { return shelved; }
   if (const PackJob* const job = next_job()) { copy_rules(*job); }
+  return shelved;
 }
 
 void Packer::abandon() {
@@ -160,11 +161,11 @@ PackResult<Packer::Built> Packer::build(const storage::LogStore& log, storage::P
   return built;
 }
 
-void Packer::take_into_use(Built built) {
+std::optional<BuiltPack> Packer::take_into_use(Built built) {
   is_busy_ = false;
   if (state_.local_packs().job(built.number) == nullptr) {
     discard(built.number);
-    return;
+    return std::nullopt;
   }
   failed_job_ = 0;
   lacks_room_ = false;
@@ -174,6 +175,7 @@ void Packer::take_into_use(Built built) {
     bytes_written_ += built.pack->file->size();
   }
   state_.finish_pack(built.number, built.pack, std::move(built.runs));
+  return std::move(built.pack);
 }
 
 /// No shelf has had it. The checkpoint that made its job needless may have been the last for a long time.

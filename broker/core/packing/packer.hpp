@@ -22,8 +22,9 @@ class Packer {
 
   /// being_freed: the disk is nearly full, and what earlier packs have replaced must go before the next is written.
   enum class Room : std::uint8_t { usable = 1, being_freed = 2 };
-  /// Call this with every tick, unless an entry is being applied or a snapshot installed.
-  void tick(Room room);
+  /// Call this with every tick, unless an entry is being applied or a snapshot installed. Returns the pack
+  /// that it has put on the shelf.
+  std::optional<BuiltPack> tick(Room room);
   /// A snapshot is about to replace the state. What is under way is of no use any more.
   void abandon();
   /// Whether the last attempt has failed for want of disk space.
@@ -50,7 +51,7 @@ class Packer {
   [[nodiscard]] static PackResult<std::optional<BuiltPack>> write(const storage::LogStore& log,
                                                                   storage::PackStore& store, const PackRow& row,
                                                                   const Shelf& shelf, const PackRules& rules);
-  void take_into_use(Built built);
+  [[nodiscard]] std::optional<BuiltPack> take_into_use(Built built);
   /// Removes the file of a pack that was merged or dropped while it was being built.
   void discard(std::uint64_t number);
   /// True: it has begun to.

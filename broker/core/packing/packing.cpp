@@ -11,6 +11,7 @@ Packing::Packing(const Uses& uses)
                  uses.life, trouble()),
       backlog_(uses.self.config().packs),
       reports_(uses.state, uses.replica, proposals_, uses.network, uses.clock),
+      comparison_(uses.self, uses.members, uses.state, uses.network, uses.life),
       healing_(uses.self, uses.members, uses.roster, uses.state, uses.checkpoints, uses.trimming, uses.disk,
                uses.network, uses.clock, uses.life),
       serving_(uses.state, uses.disk, uses.network, uses.self.config().snapshot_piece_bytes, trouble()),
@@ -22,7 +23,9 @@ void Packing::tick(storage::DiskSpace room) {
   if (node_.recovery.is_installing()) { return; }
   if (!node_.state.is_applying()) {
     const bool must_wait = room != storage::DiskSpace::enough && node_.trimming.has_packed_to_free();
-    packer_.tick(must_wait ? Packer::Room::being_freed : Packer::Room::usable);
+    if (const auto built = packer_.tick(must_wait ? Packer::Room::being_freed : Packer::Room::usable)) {
+      comparison_.built(*built);
+    }
   }
   if (proposals_.is_cutting()) { proposals_.tend(); }
 }
@@ -51,6 +54,8 @@ void Packing::receive(raft::NodeId peer, const wire::PeerMessage& message, stora
     serving_.serve(peer, *request);
   } else if (const auto* piece = std::get_if<wire::PackPiece>(&message)) {
     healing_.receive(peer, *piece);
+  } else if (const auto* digest = std::get_if<wire::PackDigest>(&message); digest && !node_.recovery.is_installing()) {
+    comparison_.receive(peer, *digest);
   }
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "broker/core/packing/erasure.hpp"
+#include "broker/core/packing/pack_comparison.hpp"
 #include "broker/core/packing/pack_healing.hpp"
 #include "broker/core/packing/pack_proposals.hpp"
 #include "broker/core/packing/pack_reports.hpp"
@@ -59,6 +60,7 @@ class Packing {
 
   [[nodiscard]] const Packer& packer() const { return packer_; }
   [[nodiscard]] const PackBacklog& backlog() const { return backlog_; }
+  [[nodiscard]] const PackComparison& comparison() const { return comparison_; }
   [[nodiscard]] const PackHealing& healing() const { return healing_; }
   [[nodiscard]] const Erasure& erasure() const { return erasure_; }
 
@@ -72,6 +74,7 @@ class Packing {
   PackProposals proposals_;
   PackBacklog backlog_;
   PackReports reports_;
+  PackComparison comparison_;
   PackHealing healing_;
   PackServing serving_;
   Erasure erasure_;

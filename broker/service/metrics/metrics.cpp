@@ -107,6 +107,8 @@ void add_packs(MetricsText& out, const PackCounters& packs) {
   out.counter("weir_pack_written_bytes_total", "Size of the packs built.", packs.bytes_written);
   out.gauge("weir_packs_damaged", "Damaged packs on this disk that wait for a good copy.", packs.damaged);
   out.counter("weir_packs_repaired_total", "Damaged packs replaced by another member's copy.", packs.repaired);
+  out.counter("weir_packs_compared_total", "Packs whose content was compared with another member's.", packs.compared);
+  out.counter("weir_packs_differing_total", "Comparisons in which the contents differed.", packs.differing);
   out.gauge("weir_log_unpacked_bytes", "Size of the log that this node needs and has not packed.",
             packs.unpacked_bytes);
   out.gauge("weir_log_unpacked_bytes_max", "Beyond this size, publishes are refused. 0 below feature level 5.",
