@@ -21,6 +21,8 @@ target_link_libraries(weir_peers PRIVATE weir_options weir_peer_protocols fmt::f
 # Parts by themselves. They are in every build, so that `make bench` cannot break unnoticed.
 add_executable(storage_bench storage_bench.cpp)
 target_link_libraries(storage_bench PRIVATE weir_options weir_storage)
+add_executable(floor_bench floor_bench.cpp)
+target_link_libraries(floor_bench PRIVATE weir_options Threads::Threads)
 add_executable(ids_bench ids_bench.cpp)
 target_link_libraries(ids_bench PRIVATE weir_options weir_core)
 add_executable(retention_bench retention_bench.cpp)

@@ -34,6 +34,8 @@ constexpr std::size_t kFanoutReaders = 100;
 /// How the events for `sub` are published.
 constexpr std::size_t kFillBatch = 1000;
 constexpr double kFillSeconds = 600;
+/// Some payloads are a fifth larger, and an event has at most 1 MiB.
+constexpr std::size_t kJsonPayloadMax = 800'000;
 
 /// The options that CLI11 fills in. Lives as long as the parser.
 struct Command {
@@ -41,6 +43,7 @@ struct Command {
   cli::Invocation invocation;
   BenchOptions options;
   std::string protocol;
+  std::string data = "text";
   std::string repeats = "0%";
   bool no_ids = false;
   bool stored = false;
@@ -100,6 +103,12 @@ Result<void> complete(Command& command) {
   BenchOptions& options = command.options;
   options.protocol = protocol_of(command.protocol).value_or(Protocol::ws);
   options.ids = command.no_ids ? Ids::none : Ids::every_event;
+  options.data = command.data == "json" ? Data::json : Data::text;
+  if (options.data == Data::json &&
+      (options.payload_size < kJsonPayloadMin || options.payload_size > kJsonPayloadMax)) {
+    return failure(errc::bad_argument,
+                   fmt::format("--data json needs a --payload of {} to {}", kJsonPayloadMin, kJsonPayloadMax));
+  }
   auto repeats = share_of(command.repeats);
   if (!repeats) { return std::unexpected(std::move(repeats.error())); }
   options.repeats = *repeats;
@@ -181,7 +190,7 @@ Result<void> run(Command& command) {
 
 void add_numbers(CLI::App& verb, BenchOptions& options) {
   constexpr std::size_t kPayloadMax = std::size_t{1} << 20U;
-  verb.add_option("--payload", options.payload_size, "Bytes per event")
+  verb.add_option("--payload", options.payload_size, "Bytes per event; with --data json the average, 200 by default")
       ->check(CLI::Range(kStampSize, kPayloadMax))
       ->capture_default_str();
   verb.add_option("--seconds", options.seconds, "How long to measure; a maximum for `sub`")
@@ -224,6 +233,9 @@ void add_verb(CLI::App& bench, cli::ExitCode& exit_code, Work work, const std::s
   verb->add_option("--protocol", command->protocol, "http, ndjson, ws or bin")
       ->check(CLI::IsMember({"http", "ndjson", "ws", "bin"}))
       ->capture_default_str();
+  verb->add_option("--data", command->data, "text: letters, with numbered ids; json: varied objects, with random ids")
+      ->check(CLI::IsMember({"text", "json"}))
+      ->capture_default_str();
   add_numbers(*verb, options);
   if (work != Work::sub) {
     verb->add_option("--clients", options.clients, "Publishing connections")
@@ -247,7 +259,10 @@ void add_verb(CLI::App& bench, cli::ExitCode& exit_code, Work work, const std::s
         ->capture_default_str();
   }
   verb->add_flag("--json", command->json, "Print one JSON object instead of text");
-  verb->callback([command] {
+  verb->callback([command, verb] {
+    if (command->data == "json" && verb->count("--payload") == 0) {
+      command->options.payload_size = kJsonPayloadDefault;
+    }
     const auto done = run(*command);
     command->invocation.exit_code = done ? cli::ExitCode::ok : cli::report(done.error());
   });

@@ -1,19 +1,91 @@
 #include "bench/events.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <functional>
+#include <iterator>
+#include <random>
 
 namespace weir::bench {
 
+namespace {
+
+constexpr std::string_view kBeforeStamp = R"({"sent":")";
+constexpr std::string_view kBeforeOrder = R"(","order":")";
+constexpr std::size_t kOrderDigits = 8;
+/// Formatting each payload would cost more than the broker spends on it, so they are prepared, up to this many or this
+/// size. The stamp and the order's number still differ from event to event.
+constexpr std::size_t kVariantsMax = 4093;
+constexpr std::size_t kVariantBytesMax = std::size_t{8} << 20U;
+
+/// SplitMix64's finalizer: different numbers give different results.
+std::uint64_t scrambled(std::uint64_t value) {
+  value = (value ^ (value >> 30U)) * 0xbf58476d1ce4e5b9U;
+  value = (value ^ (value >> 27U)) * 0x94d049bb133111ebU;
+  return value ^ (value >> 31U);
+}
+
+void append_hex(std::string& out, std::uint64_t value, std::size_t digits) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  out.resize(out.size() + digits);
+  for (auto digit = out.rbegin(); digits > 0; ++digit, --digits, value >>= 4U) { *digit = kDigits[value & 0xfU]; }
+}
+
+/// Printable, so that every protocol carries it as it is; without repetitions, so that it does not compress well.
+std::string letters(std::size_t size) {
+  std::string text;
+  std::uint32_t state = 0x9e3779b9U;
+  while (text.size() < size) {
+    state = (state * 1'664'525U) + 1'013'904'223U;
+    text += static_cast<char>('a' + ((state >> 24U) % 26U));
+  }
+  return text;
+}
+
+/// What follows the number of an order, with `size` bytes if that is enough.
+std::string rest_of_order(std::size_t size, std::mt19937& dice) {
+  constexpr std::array kStates = {"new", "paid", "packed", "shipped", "returned"};
+  constexpr std::array kWords = {"please ", "leave ", "at ", "the ", "door ", "gift ", "call ", "before ", "noon "};
+  constexpr std::size_t kItemAndNoteBytes = 40;
+  std::string json =
+      fmt::format(R"(","customer":{},"state":"{}","total":{}.{:02},"express":{},"items":[)", dice() % 1'000'000,
+                  kStates.at(dice() % kStates.size()), dice() % 500, dice() % 100, dice() % 4 == 0);
+  while (json.size() + kItemAndNoteBytes < size) {
+    fmt::format_to(std::back_inserter(json), R"({}{{"sku":"{:05X}","n":{}}})", json.ends_with('[') ? "" : ",",
+                   dice() % 0x10'0000, 1 + (dice() % 9));
+  }
+  json += R"(],"note":")";
+  const std::size_t end = std::max(json.size(), size - 2);
+  while (json.size() < end) { json += kWords.at(dice() % kWords.size()); }
+  json.resize(end);
+  return json + "\"}";
+}
+
+/// Their sizes are spread evenly over a fifth more or less than `payload_size`.
+std::vector<std::string> order_variants(std::size_t payload_size, std::uint64_t seed) {
+  constexpr std::size_t kHeadBytes = kBeforeStamp.size() + kStampSize + kBeforeOrder.size() + kOrderDigits;
+  std::mt19937 dice(seed);
+  const std::size_t spread = payload_size / 5;
+  std::vector<std::string> variants(std::min(kVariantsMax, kVariantBytesMax / payload_size));
+  for (std::string& variant : variants) {
+    variant = rest_of_order(payload_size - spread + (dice() % ((2 * spread) + 1)) - kHeadBytes, dice);
+  }
+  return variants;
+}
+
+}  // namespace
+
 std::string stamp_text(std::uint64_t ns) {
-  std::array<char, kStampSize> digits{};
-  const auto end = std::to_chars(digits.data(), digits.data() + digits.size(), ns, 16).ptr;
-  const auto size = static_cast<std::size_t>(end - digits.data());
-  return std::string(kStampSize - size, '0').append(digits.data(), size);
+  std::string text;
+  append_hex(text, ns, kStampSize);
+  return text;
 }
 
 std::optional<std::uint64_t> stamp_of(std::string_view payload) {
+  if (payload.starts_with(kBeforeStamp)) { payload.remove_prefix(kBeforeStamp.size()); }
   if (payload.size() < kStampSize) { return std::nullopt; }
   std::uint64_t ns = 0;
   const char* const end = payload.data() + kStampSize;
@@ -22,38 +94,52 @@ std::optional<std::uint64_t> stamp_of(std::string_view payload) {
   return ns;
 }
 
-EventMaker::EventMaker(std::string run, std::size_t payload_size, Ids ids, double repeats)
-    : run_(std::move(run)), ids_(ids), repeats_(repeats), stamps_(kRemembered) {
-  // Printable, so that every protocol carries it as it is; without repetitions, so that it does not compress well.
-  std::uint32_t state = 0x9e3779b9U;
-  for (std::size_t i = kStampSize; i < payload_size; ++i) {
-    state = (state * 1'664'525U) + 1'013'904'223U;
-    filling_ += static_cast<char>('a' + ((state >> 24U) % 26U));
-  }
+void append_members(std::string& out, const BenchEvent& event) {
+  if (!event.id.empty()) { out.append(R"("id":")").append(event.id).append(R"(",)"); }
+  const std::string_view quote = event.is_json() ? "" : "\"";
+  out.append(R"("data":)").append(quote).append(event.body).append(quote);
 }
 
-void EventMaker::make_new(BenchEvent& event, std::uint64_t ns, std::string_view body) {
-  event.body = body;
+EventMaker::EventMaker(std::string run, std::size_t payload_size, Ids ids, double repeats, Data data)
+    : run_(std::move(run)),
+      ids_(ids),
+      repeats_(repeats),
+      data_(data),
+      seed_(std::hash<std::string>{}(run_)),
+      fillings_(data == Data::json ? order_variants(payload_size, seed_)
+                                   : std::vector{letters(payload_size - kStampSize)}),
+      stamps_(kRemembered) {}
+
+void EventMaker::fill(BenchEvent& event, std::uint64_t number, std::string_view stamp) const {
   event.id.clear();
-  if (ids_ == Ids::every_event) { event.id.append(run_).append("-").append(std::to_string(made_)); }
-  stamps_[made_ % kRemembered] = ns;
-  ++made_;
+  if (data_ == Data::text) {
+    event.body.assign(stamp).append(fillings_.front());
+    if (ids_ == Ids::every_event) { event.id.append(run_).append("-").append(std::to_string(number)); }
+    return;
+  }
+  const std::uint64_t random = scrambled(seed_ + number);
+  event.body.assign(kBeforeStamp).append(stamp).append(kBeforeOrder);
+  append_hex(event.body, random, kOrderDigits);
+  event.body += fillings_[number % fillings_.size()];
+  if (ids_ == Ids::none) { return; }
+  append_hex(event.id, random, 2 * sizeof(random));
+  append_hex(event.id, scrambled(random ^ seed_), 2 * sizeof(random));
 }
 
 std::span<const BenchEvent> EventMaker::make(std::size_t count, std::uint64_t ns) {
   batch_.resize(count);
-  const std::string body = stamp_text(ns) + filling_;
+  const std::string stamp = stamp_text(ns);
   for (BenchEvent& event : batch_) {
     // Computed from the count, not step by step, so that rounding errors do not add up.
     const auto due = static_cast<std::uint64_t>((repeats_ * static_cast<double>(made_ + repeated_ + 1)) + 1e-9);
     if (due <= repeated_ || made_ == 0) {
-      make_new(event, ns, body);
+      stamps_[made_ % kRemembered] = ns;
+      fill(event, made_++, stamp);
       continue;
     }
     const std::uint64_t back = 1 + ((repeated_ * 997) % std::min<std::uint64_t>(made_, kRemembered));
     const std::uint64_t number = made_ - back;
-    event.body.assign(stamp_text(stamps_[number % kRemembered])).append(filling_);
-    event.id.assign(run_).append("-").append(std::to_string(number));
+    fill(event, number, stamp_text(stamps_[number % kRemembered]));
     ++repeated_;
   }
   return batch_;

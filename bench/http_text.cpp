@@ -144,6 +144,12 @@ std::optional<std::string_view> text_after(std::string_view text, std::string_vi
 std::optional<std::string_view> payload_of(std::string_view event) {
   constexpr std::string_view kName = R"("data":")";
   constexpr std::string_view kEnd = "\"}";
+  if (event.ends_with("}}")) {
+    constexpr std::string_view kObjectName = R"("data":{)";
+    const auto* const name =
+        static_cast<const char*>(::memmem(event.data(), event.size(), kObjectName.data(), kObjectName.size()));
+    if (name != nullptr) { return std::string_view(name + kObjectName.size() - 1, &event.back()); }
+  }
   const std::string_view rest = event.substr(0, event.size() - std::min(event.size(), kEnd.size()));
   const auto* const quote = static_cast<const char*>(::memrchr(rest.data(), '"', rest.size()));
   const std::size_t begin = quote == nullptr ? 0 : static_cast<std::size_t>(quote - rest.data()) + 1;

@@ -36,12 +36,13 @@ struct BenchOptions {
   double rate = 0;                 ///< events per second, open loop; 0: closed loop
   double repeats = 0;              ///< share of events that are sent again
   Ids ids = Ids::every_event;
+  Data data = Data::text;
   double warm_up_s = 1;
   double seconds = 10;       ///< how long to measure; a maximum for `sub`
   std::uint64_t events = 0;  ///< stop after publishing this many; 0: when time is up. `sub`: events to read
   std::string topic;         ///< never empty here
   std::size_t topics = 1;    ///< if several: `topic`/0, `topic`/1 ... in turn, one per request
-  std::string run;           ///< 8 hex digits with which all ids begin
+  std::string run;           ///< 8 hex digits from which all ids derive
 };
 
 /// One member, as GET /v1/cluster names it.

@@ -25,7 +25,7 @@ class BinPublish final : public PublishProtocol {
     wire::PublishBuilder builder;
     const std::string topic = topics_->next();
     for (const BenchEvent& event : events) {
-      builder.add({.topic = topic, .id = event.id, .content_type = "text/plain", .body = event.body});
+      builder.add({.topic = topic, .id = event.id, .content_type = event.content_type(), .body = event.body});
     }
     sizes_[rid] = events.size();
     message_.clear();

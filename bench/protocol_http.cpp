@@ -70,7 +70,7 @@ class SinglePublish final : public HttpPublish {
   using HttpPublish::HttpPublish;
   void append(std::string& out, std::uint64_t rid, std::span<const BenchEvent> events) override {
     const BenchEvent& event = events.front();
-    append_request(out, rid, event.id.empty() ? std::string{} : "?id=" + event.id, "text/plain", event.body);
+    append_request(out, rid, event.id.empty() ? std::string{} : "?id=" + event.id, event.content_type(), event.body);
   }
 
  private:
@@ -88,8 +88,8 @@ class NdjsonPublish final : public HttpPublish {
     lines_.clear();
     for (const BenchEvent& event : events) {
       lines_ += '{';
-      if (!event.id.empty()) { lines_.append(R"("id":")").append(event.id).append(R"(",)"); }
-      lines_.append(R"("data":")").append(event.body).append("\"}\n");
+      append_members(lines_, event);
+      lines_ += "}\n";
     }
     append_request(out, rid, {}, "application/x-ndjson", lines_);
   }

@@ -25,9 +25,8 @@ class JsonPublish final : public PublishProtocol {
   void append(std::string& out, std::uint64_t rid, std::span<const BenchEvent> events) override {
     frame_.clear();
     fmt::format_to(std::back_inserter(frame_), R"({{"op":"pub","rid":{},"topic":"{}",)", rid, topics_->next());
-    const BenchEvent& event = events.front();
-    if (!event.id.empty()) { frame_.append(R"("id":")").append(event.id).append(R"(",)"); }
-    frame_.append(R"("data":")").append(event.body).append("\"}");
+    append_members(frame_, events.front());
+    frame_ += '}';
     append_frame(out, Opcode::text, frame_);
   }
   [[nodiscard]] Taken take(std::string_view in, std::vector<Answer>& answers, std::string& reply) override;

@@ -51,8 +51,8 @@ std::string loop_text(const BenchOptions& options) {
 
 std::string head_text(const BenchOptions& options, const Targets& targets, const Tally& tally) {
   const Target& leader = targets.leader();
-  std::string text = fmt::format("weir bench {}: {}, {} B", to_string(options.work), to_string(options.protocol),
-                                 options.payload_size);
+  std::string text = fmt::format("weir bench {}: {}, {} B{}", to_string(options.work), to_string(options.protocol),
+                                 options.payload_size, options.data == Data::json ? " of JSON" : "");
   if (options.work != Work::sub) {
     text += fmt::format(", {} per request, {}, {} publishing", options.batch,
                         options.ids == Ids::every_event ? "ids" : "no ids", options.clients);
@@ -165,6 +165,7 @@ std::string report_json(const BenchOptions& options, const Targets& targets, con
       R"({{"bench":"{}","protocol":"{}","payload":{},"batch":{},"clients":{},"readers":{},"in_flight":{},"rate":{},)",
       to_string(options.work), to_string(options.protocol), options.payload_size, options.batch, options.clients,
       options.readers, options.in_flight, options.rate);
+  text += options.data == Data::json ? R"("data":"json",)" : R"("data":"text",)";
   fmt::format_to(std::back_inserter(text),
                  R"("repeats":{},"ids":{},"topic":{},"topics":{},"leader":{},"durability":{},"seconds":{:.3f},)",
                  options.repeats, options.ids == Ids::every_event, client::json_quoted(options.topic), options.topics,

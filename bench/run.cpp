@@ -66,7 +66,7 @@ class Run {
         targets_(targets),
         peer_(peer),
         live_(live),
-        maker_(options.run, options.payload_size, options.ids, options.repeats) {}
+        maker_(options.run, options.payload_size, options.ids, options.repeats, options.data) {}
 
   std::expected<Tally, std::string> go();
 

@@ -17,7 +17,7 @@ from pathlib import Path
 from broker_client import Unreachable
 
 from . import chart, clients, compare, console, curves, history, memory, neighbours, overload, programs, rates, scale
-from . import start, tables
+from . import speed, start, tables
 from .packages import ROOT
 from .plan import Benchmark, Failed, Run, Step, Table, Trial, in_turn
 
@@ -25,6 +25,7 @@ BENCHMARKS = (
     rates.STANDARD,
     rates.RATES,
     rates.COSTS,
+    speed.SPEED,
     curves.CURVES,
     compare.COMPARE,
     clients.CLIENTS,
@@ -118,7 +119,7 @@ class Session:
     def measure_round(self, number: int) -> None:
         for table in self.plan:
             for step in in_turn(table.steps, number):
-                for side in in_turn(range(len(self.binaries)), number):
+                for side in in_turn(range(1 if table.first_binary_only else len(self.binaries)), number):
                     self.measure(table, step, side, number)
         self.loads.append(os.getloadavg()[0])
 
@@ -143,8 +144,10 @@ class Session:
         ]
         for table in self.plan:
             ours, *theirs = (samples[table.name] for samples in self.samples)
-            if ours:
-                parts.append(tables.side_by_side(table, ours, theirs[0]) if theirs else tables.text(table, ours))
+            if ours and theirs and not table.first_binary_only:
+                parts.append(tables.side_by_side(table, ours, theirs[0]))
+            elif ours:
+                parts.append(tables.text(table, ours))
         parts += [f"Failed, and not among these figures: {failure.splitlines()[0]}" for failure in self.failures]
         return "\n\n".join(parts) + "\n"
 

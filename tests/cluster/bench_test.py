@@ -61,6 +61,24 @@ class Bench(unittest.TestCase):
                 self.check_stored(topic, totals["stored"])
                 self.check_costs(figures)
 
+    def test_json_is_varied_and_has_random_ids_over_every_protocol(self):
+        for protocol, batch in PROTOCOLS:
+            with self.subTest(protocol):
+                topic = f"bench/json-{protocol}"
+                totals = bench_json(
+                    self, self.cluster, "e2e", "--protocol", protocol, "--batch", str(batch), "--topic", topic,
+                    "--events", "500", "--warm-up", "0", "--rate", "0", "--clients", "4", "--dup", "10%",
+                    "--data", "json", "--seconds", "30",
+                )["totals"]  # fmt: skip
+                self.assertEqual([totals[name] for name in ("stored", "duplicates", "delivered")], [450, 50, 450])
+                self.check_stored(topic, 450)
+                events = self.leader.client.events(topic)
+                sizes = [len(json.dumps(event["data"], separators=(",", ":"))) for event in events]
+                self.assertAlmostEqual(sum(sizes) / len(sizes), 200, delta=10)
+                self.assertGreater(len(set(sizes)), 40)
+                self.assertGreater(len({event["data"]["customer"] for event in events}), 400)
+                self.assertGreater(len({event["id"][:4] for event in events}), 400)
+
     def check_costs(self, figures):
         self.assertEqual(figures["durability"], "quorum-disk")
         self.assertEqual([node["leads"] for node in figures["nodes"]].count(True), 1)
@@ -131,6 +149,7 @@ class Bench(unittest.TestCase):
             ["pub", "--dup", "100%"],
             ["pub", "--dup", "10%", "--no-ids"],
             ["pub", "--payload", "3"],
+            ["pub", "--payload", "100", "--data", "json"],
             ["pub", "--dup", "10%", "--topics", "2"],
             ["sub", "--stored"],
         ):

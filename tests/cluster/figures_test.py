@@ -112,6 +112,14 @@ class Figures(unittest.TestCase):
         self.assertEqual(list(tables["TLS, one outstanding"]), ["plain", "TLS and a token"])
         self.assertGreater(tables["old events, open loop"]["beside a reader of old events"][0]["old events read/s"], 0)
 
+    def test_speed_beside_another_binary_the_floor_and_an_empty_broker(self):
+        only = ["--only", "HTTP", "--only", "floor", "--only", "remembered"]
+        printed, tables = self.take("speed", *only, "--against", binary(), "--ids", "1000", "--seconds", "0.3")
+        self.assertRegex(printed, r"\| HTTP, 64 clients +\| events/s +(\| [\d,.]+ +){3}\|")
+        self.assertEqual([list(rows) for rows in self.result["samples"]["against"].values()][1:], [[], []])
+        self.assertGreater(tables["floor"]["only the flushes and hops"][0]["p50 ms"], 0)
+        self.assertEqual(list(tables["remembered"]), ["none", "1,000"])
+
     def test_neighbours(self):
         # Measured once, however often the machine stands still.
         _, tables = self.take("neighbours", "--topics", "50", "--still", "1e9", "--rate", "50")
