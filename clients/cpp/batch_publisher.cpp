@@ -1,6 +1,7 @@
 #include "clients/cpp/batch_publisher.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -22,53 +23,23 @@ using std::chrono::milliseconds;
 constexpr std::string_view kSubprotocol = "weir.bin.v1";
 /// The pause between two tries while no member can take a batch.
 constexpr milliseconds kPause{50};
+/// Batches share a request up to this size, which is that of a log entry.
+constexpr std::size_t kRequestBytesTarget = std::size_t{1} << 20U;
 
-enum class Repeat : std::uint8_t { always_safe = 1, before_handover = 2 };
-
-}  // namespace
-
-struct BatchPublisher::Batch {
-  wire::PublishView request;
-  std::string topic;
-  Deadline deadline;
-  Repeat repeat = Repeat::before_handover;
-  bool sent = false;          // on the current connection, and not refused since
-  bool maybe_stored = false;  // an earlier answer was lost
-};
-
-BatchPublisher::BatchPublisher(ClientOptions options)
-    : options_(std::move(options)),
-      members_(options_.servers),
-      trust_(options_.ca_file),
-      tokens_(options_.token, options_.token_file, options_.token_callback) {}
-BatchPublisher::~BatchPublisher() = default;
-
-void BatchPublisher::leave_parents_batches() {
-  if (!creator_.is_another_process()) { return; }
-  creator_ = {};
-  socket_.reset();
-  waiting_.clear();
-  pending_.clear();
-  ready_.clear();
+Result<wire::PublishView> finished(wire::PublishBuilder& builder) {
+  auto bytes = builder.finish();
+  if (!bytes) { return failure(errc::bad_argument, bytes.error().text); }
+  auto request = wire::PublishView::verify(*std::move(bytes));
+  if (!request) { return failure(errc::bad_argument, request.error().text); }
+  return *std::move(request);
 }
 
-Result<std::uint64_t> BatchPublisher::publish(std::string_view topic, std::span<const OutgoingEvent> events) {
-  leave_parents_batches();
-  if (under_way() >= kUnderWayMax) {
-    return failure(errc::bad_argument, "too many batches are under way; take outcomes");
-  }
-  if (events.empty()) {
-    ready_.push_back({next_number_, BatchPublished{}});
-    return next_number_++;
-  }
+Result<wire::PublishView> encode_batch(std::string_view topic, std::span<const OutgoingEvent> events) {
   if (auto fits = check_sizes(events); !fits) {
     fits.error().code = errc::bad_argument;
     return std::unexpected(std::move(fits.error()));
   }
-  // A connection ends with its token. While nothing is in flight, no outcome is lost by replacing it.
-  if (socket_ && waiting_.empty() && tokens_.current().value_or(token_) != token_) { socket_.reset(); }
   wire::PublishBuilder builder;
-  bool every_id = true;
   for (const OutgoingEvent& event : events) {
     wire::EventView view{.topic = topic,
                          .id = event.id,
@@ -82,28 +53,88 @@ Result<std::uint64_t> BatchPublisher::publish(std::string_view topic, std::span<
     }
     for (const auto& [name, value] : event.headers) { view.headers.push_back({name, value}); }
     builder.add(view);
-    every_id = every_id && !event.id.empty();
   }
-  auto bytes = builder.finish();
-  if (!bytes) { return failure(errc::bad_argument, bytes.error().text); }
-  auto request = wire::PublishView::verify(*std::move(bytes));
-  if (!request) { return failure(errc::bad_argument, request.error().text); }
-  const std::uint64_t number = next_number_++;
-  waiting_.emplace(number, Batch{.request = *std::move(request),
-                                 .topic = std::string(topic),
-                                 .deadline = Clock::now() + options_.deadline,
-                                 .repeat = every_id ? Repeat::always_safe : Repeat::before_handover});
-  pending_.push_back(number);
-  if (socket_ && !pause_until_) { send_pending(); }
-  return number;
+  return finished(builder);
+}
+
+BatchPublished published_of(const wire::PublishView& batch, std::span<const wire::EventResult> results) {
+  BatchPublished published;
+  published.results.reserve(batch.event_count());
+  for (std::uint32_t n = 0; n < batch.event_count(); ++n) {
+    const bool duplicate = results[n].storing == wire::Storing::duplicate;
+    published.results.push_back({.topic = std::string(batch.topics().front()),
+                                 .offset = results[n].offset.value,
+                                 .position = results[n].position.value,
+                                 .cursor = {},
+                                 .id = std::string(batch.id(n)),
+                                 .time = {},
+                                 .duplicate = duplicate});
+    (duplicate ? published.duplicates : published.stored) += 1;
+  }
+  return published;
+}
+
+}  // namespace
+
+struct BatchPublisher::Batch {
+  std::uint64_t number = 0;
+  wire::PublishView events;
+  Clock::time_point queued_at;
+  bool maybe_stored = false;  // an earlier response was lost
+};
+
+struct BatchPublisher::InFlight {
+  std::uint64_t rid = 0;
+  wire::PublishView request;
+  std::size_t batch_count = 0;
+  Deadline response_due;
+};
+
+BatchPublisher::BatchPublisher(ClientOptions options)
+    : options_(std::move(options)),
+      members_(options_.servers),
+      trust_(options_.ca_file),
+      tokens_(options_.token, options_.token_file, options_.token_callback) {}
+BatchPublisher::~BatchPublisher() = default;
+
+std::size_t BatchPublisher::under_way() const {
+  return creator_.is_another_process() ? 0 : queue_.size() + ready_.size();
+}
+
+void BatchPublisher::leave_parents_batches() {
+  if (!creator_.is_another_process()) { return; }
+  creator_ = {};
+  socket_.reset();
+  in_flight_.reset();
+  queue_.clear();
+  queued_bytes_ = 0;
+  ready_.clear();
+}
+
+Result<std::uint64_t> BatchPublisher::publish(std::string_view topic, std::span<const OutgoingEvent> events) {
+  leave_parents_batches();
+  if (under_way() >= kUnderWayMax) {
+    return failure(errc::bad_argument, "too many batches are under way; take outcomes");
+  }
+  if (events.empty()) {
+    ready_.push_back({next_number_, BatchPublished{}});
+    return next_number_++;
+  }
+  auto encoded = encode_batch(topic, events);
+  if (!encoded) { return std::unexpected(std::move(encoded.error())); }
+  const std::size_t bytes = encoded->bytes().size();
+  while (queued_bytes_ + bytes > kQueuedBytesMax) { step(Deadline::max()); }
+  queued_bytes_ += bytes;
+  queue_.push_back({.number = next_number_, .events = *std::move(encoded), .queued_at = Clock::now()});
+  if (socket_) { step(Clock::now()); }
+  return next_number_++;
 }
 
 std::optional<BatchOutcome> BatchPublisher::next(milliseconds timeout) {
   leave_parents_batches();
   const auto deadline = Clock::now() + timeout;
-  while (ready_.empty() && !waiting_.empty()) {
-    receive(deadline);
-    give_up_late();
+  while (ready_.empty() && !queue_.empty()) {
+    step(deadline);
     if (Clock::now() >= deadline) { break; }
   }
   if (ready_.empty()) { return std::nullopt; }
@@ -112,22 +143,23 @@ std::optional<BatchOutcome> BatchPublisher::next(milliseconds timeout) {
   return outcome;
 }
 
-/// Does one step, at most until the deadline: connects, sends, or receives one message.
-void BatchPublisher::receive(Deadline deadline) {
-  for (const auto& [number, batch] : waiting_) { deadline = std::min(deadline, batch.deadline); }
-  if (!socket_) {
-    connect(deadline);
-    if (!socket_) { return; }
+/// Connects, or sends and receives one message, at most until the deadline. Requires a batch in the queue.
+void BatchPublisher::step(Deadline deadline) {
+  deadline = std::min(deadline, deadline_of(queue_.front()));
+  if (!socket_) { connect(deadline); }
+  send_request();
+  if (socket_ && !queue_.empty()) {
+    const auto message = socket_->receive(std::min(deadline, in_flight_ ? in_flight_->response_due : *pause_until_));
+    if (!message) {
+      lost(message.error());
+    } else if (*message) {
+      handle(**message, socket_->last_kind());
+    } else if (in_flight_ && Clock::now() >= in_flight_->response_due) {
+      lost("no answer in time");
+    }
   }
-  if (pause_until_ && Clock::now() >= *pause_until_) { pause_until_.reset(); }
-  if (!pause_until_) { send_pending(); }
-  if (!socket_) { return; }
-  const auto message = socket_->receive(std::min(deadline, pause_until_.value_or(deadline)));
-  if (!message) {
-    lost(message.error());
-  } else if (*message) {
-    handle(**message, socket_->last_kind());
-  }
+  give_up_late();
+  send_request();  // the broker works while the caller takes the outcomes
 }
 
 void BatchPublisher::connect(Deadline deadline) {
@@ -164,55 +196,72 @@ void BatchPublisher::connect(Deadline deadline) {
   if (const auto cluster = decode_cluster(answer->body)) { members_.learn(cluster->endpoints()); }
 }
 
-void BatchPublisher::send_pending() {
-  while (socket_ && !pending_.empty()) {
-    const std::uint64_t number = pending_.front();
-    const auto found = waiting_.find(number);
-    if (found == waiting_.end()) {
-      pending_.pop_front();
-      continue;
-    }
-    std::string message;
-    wire::append_publish(message, number, 0, found->second.request.bytes());
-    // From here on, the batch may have reached the broker.
-    found->second.sent = true;
-    pending_.pop_front();
-    const auto sent = socket_->send(message, Clock::now() + options_.answer_timeout, MessageKind::binary);
-    if (!sent) { lost(sent.error()); }
+/// Sends the first batches, unless a request is in flight or has to wait.
+void BatchPublisher::send_request() {
+  if (!socket_ || in_flight_ || queue_.empty() || (pause_until_ && Clock::now() < *pause_until_)) { return; }
+  pause_until_.reset();
+  // A connection ends with its token. While nothing is in flight, no outcome is lost by replacing it.
+  if (tokens_.current().value_or(token_) != token_) {
+    socket_.reset();
+    return;
   }
+  InFlight flight{.rid = queue_.front().number,
+                  .request = queue_.front().events,
+                  .batch_count = 1,
+                  .response_due = Clock::now() + options_.answer_timeout};
+  std::size_t bytes = flight.request.bytes().size();
+  std::size_t count = flight.request.event_count();
+  auto end = std::next(queue_.begin());
+  for (; end != queue_.end() && flight.batch_count < window_; ++end, ++flight.batch_count) {
+    bytes += end->events.bytes().size();
+    count += end->events.event_count();
+    if (bytes > kRequestBytesTarget || count > kBatchCountMax) { break; }
+  }
+  if (flight.batch_count > 1) {
+    wire::PublishBuilder builder;
+    for (auto batch = queue_.begin(); batch != end; ++batch) {
+      for (std::uint32_t n = 0; n < batch->events.event_count(); ++n) { builder.add(batch->events.event(n)); }
+    }
+    flight.request = finished(builder).value();  // valid events, far below the size limit
+  }
+  std::string message;
+  wire::append_publish(message, flight.rid, 0, flight.request.bytes());
+  // From here on, the request may have reached the broker.
+  in_flight_ = std::make_unique<InFlight>(std::move(flight));
+  const auto sent = socket_->send(message, in_flight_->response_due, MessageKind::binary);
+  if (!sent) { lost(sent.error()); }
 }
 
 void BatchPublisher::lost(const std::string& why) {
   why_lost_ = members_.current().text() + ": " + why;
   socket_.reset();
   members_.move_on();
-  pending_.clear();
-  std::vector<std::uint64_t> unknown;
-  for (auto& [number, batch] : waiting_) {
-    if (batch.sent && batch.repeat == Repeat::before_handover) {
-      unknown.push_back(number);
+  if (in_flight_) {
+    on_unknown_outcome(failure(errc::outcome_unknown, why_lost_ + "; the batch may or may not be stored").error());
+  }
+}
+
+/// Of the batches in flight, those that are safe to send again stay in the queue. The others fail with `why`.
+void BatchPublisher::on_unknown_outcome(const Error& why) {
+  std::list<Batch> retried;
+  for (std::size_t left = std::exchange(in_flight_, nullptr)->batch_count; left > 0; --left) {
+    if (queue_.front().events.every_event_has_id()) {
+      queue_.front().maybe_stored = true;
+      retried.splice(retried.end(), queue_, queue_.begin());
     } else {
-      batch.maybe_stored = batch.maybe_stored || batch.sent;
-      batch.sent = false;
-      pending_.push_back(number);
+      finish_first(std::unexpected(why));
     }
   }
-  for (const std::uint64_t number : unknown) {
-    finish(number, failure(errc::outcome_unknown, why_lost_ + "; the batch may or may not be stored"));
-  }
+  queue_.splice(queue_.begin(), retried);
 }
 
 /// Ends all batches, because the other members would refuse them too.
 void BatchPublisher::refuse_all(const Error& why) {
-  std::vector<std::uint64_t> numbers;
-  numbers.reserve(waiting_.size());
-  for (const auto& [number, batch] : waiting_) { numbers.push_back(number); }
-  for (const std::uint64_t number : numbers) {
+  while (!queue_.empty()) {
     Error error = why;
-    if (waiting_.at(number).maybe_stored) { error.code = errc::outcome_unknown; }
-    finish(number, std::unexpected(std::move(error)));
+    if (queue_.front().maybe_stored) { error.code = errc::outcome_unknown; }
+    finish_first(std::unexpected(std::move(error)));
   }
-  pending_.clear();
 }
 
 void BatchPublisher::handle(const std::string& message, MessageKind kind) {
@@ -224,84 +273,80 @@ void BatchPublisher::handle(const std::string& message, MessageKind kind) {
   if (json_member(message, "op") == R"("error")") { on_error(message); }
 }
 
-/// docs/api.md: after 429 and 503 nothing was appended; after 504 the batch may have been. A 429 that names no time is
-/// a limit that does not pass.
+/// docs/api.md: after 429 and 503 nothing was appended; after 504 the request may have been. A 429 that names no time
+/// is a limit that does not pass.
 void BatchPublisher::on_error(std::string_view frame) {
   const auto members = json_object(frame);
-  const auto number = members ? json_u64(*members, "rid") : std::nullopt;
-  const auto found = number ? waiting_.find(*number) : waiting_.end();
-  if (found == waiting_.end()) {
+  if (!in_flight_ || !members || json_u64(*members, "rid") != in_flight_->rid) {
     lost(std::string(frame.substr(0, 200)));
     return;
   }
   const auto body = json_member(frame, "problem").value_or("{}");
   const auto parsed = json_object(body);
   const auto status = parsed ? json_u64(*parsed, "status").value_or(0) : 0;
-  Error error = refusal(found->second.topic, decode_problem(static_cast<unsigned>(status), "", body));
-  if (error.needs_token() && tokens_.replace(token_)) {
-    found->second.sent = false;
+  Error error =
+      refusal(queue_.front().events.topics().front(), decode_problem(static_cast<unsigned>(status), "", body));
+  if (status == 504) {
+    error.code = errc::outcome_unknown;
+    on_unknown_outcome(error);
+  }
+  const auto flight = std::exchange(in_flight_, nullptr);
+  if (status == 503 || status == 504 || (status == 429 && error.problem && error.problem->retry_after)) {
+    why_lost_ = std::move(error.text);
+    pause_until_ = Clock::now() + kPause;
+  } else if (error.needs_token() && tokens_.replace(token_)) {
     lost(error.text);
-    return;
+  } else if (flight->batch_count > 1) {
+    window_ = flight->batch_count / 2;  // the refusal does not say which of them it is for
+  } else {
+    decided_at_ = Clock::now();
+    error.is_after_lost_answer = queue_.front().maybe_stored;
+    finish_first(std::unexpected(std::move(error)));
   }
-  const bool is_early = status == 503 || (status == 429 && error.problem && error.problem->retry_after);
-  const bool again = is_early || (status == 504 && found->second.repeat == Repeat::always_safe);
-  if (!again) {
-    if (status == 504) { error.code = errc::outcome_unknown; }
-    finish(*number, std::unexpected(std::move(error)));
-    return;
-  }
-  if (status == 504) { found->second.maybe_stored = true; }
-  found->second.sent = false;
-  why_lost_ = std::move(error.text);
-  pending_.push_back(*number);
-  pause_until_ = Clock::now() + kPause;
 }
 
 void BatchPublisher::on_ack(const std::string& message) {
   const auto decoded = wire::decode_client(raft::Bytes::copy_of(message));
   const auto* const ack = decoded ? std::get_if<wire::AckMessage>(&*decoded) : nullptr;
-  if (ack == nullptr || !waiting_.contains(ack->rid)) {
+  if (ack == nullptr || !in_flight_ || ack->rid != in_flight_->rid) {
     lost("an answer that cannot be decoded");
     return;
   }
-  const auto found = waiting_.find(ack->rid);
-  const auto results = wire::results_of(*ack, found->second.request);
-  if (!results) {
-    finish(ack->rid, failure(errc::bad_answer, results.error().text));
-    return;
+  const auto flight = std::exchange(in_flight_, nullptr);
+  const auto results = wire::results_of(*ack, flight->request);
+  std::size_t first = 0;
+  for (std::size_t left = flight->batch_count; left > 0; --left) {
+    const wire::PublishView batch = queue_.front().events;
+    if (results) {
+      finish_first(published_of(batch, std::span(*results).subspan(first)));
+    } else {
+      finish_first(failure(errc::bad_answer, results.error().text));
+    }
+    first += batch.event_count();
   }
-  BatchPublished published;
-  for (std::uint32_t n = 0; n < results->size(); ++n) {
-    const wire::EventResult& result = (*results)[n];
-    const bool duplicate = result.storing == wire::Storing::duplicate;
-    published.results.push_back({.topic = found->second.topic,
-                                 .offset = result.offset.value,
-                                 .position = result.position.value,
-                                 .cursor = {},
-                                 .id = std::string(found->second.request.id(n)),
-                                 .time = {},
-                                 .duplicate = duplicate});
-    (duplicate ? published.duplicates : published.stored) += 1;
-  }
-  finish(ack->rid, std::move(published));
+  decided_at_ = Clock::now();
+  window_ = std::min(2 * window_, kUnderWayMax);
 }
 
-void BatchPublisher::finish(std::uint64_t number, Result<BatchPublished> result) {
-  waiting_.erase(number);
-  ready_.push_back({number, std::move(result)});
+void BatchPublisher::finish_first(Result<BatchPublished> result) {
+  queued_bytes_ -= queue_.front().events.bytes().size();
+  ready_.push_back({queue_.front().number, std::move(result)});
+  queue_.pop_front();
+}
+
+/// Waiting behind batches that are being stored is no reason to give one up.
+Deadline BatchPublisher::deadline_of(const Batch& batch) const {
+  return std::max(batch.queued_at, decided_at_) + options_.deadline;
 }
 
 void BatchPublisher::give_up_late() {
-  std::vector<std::uint64_t> late;
-  const auto now = Clock::now();
-  for (const auto& [number, batch] : waiting_) {
-    if (batch.deadline <= now) { late.push_back(number); }
-  }
-  for (const std::uint64_t number : late) {
-    const Batch& batch = waiting_.at(number);
-    const bool maybe = batch.sent || batch.maybe_stored;
-    finish(number, failure(maybe ? errc::outcome_unknown : errc::unreachable,
-                           why_lost_.empty() ? "no answer in time" : why_lost_));
+  while (!queue_.empty() && deadline_of(queue_.front()) <= Clock::now()) {
+    if (in_flight_) {
+      lost("no answer in time");
+      continue;
+    }
+    finish_first(failure(queue_.front().maybe_stored ? errc::outcome_unknown : errc::unreachable,
+                         why_lost_.empty() ? "no answer in time" : why_lost_));
   }
 }
 

@@ -4,7 +4,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <map>
+#include <list>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -22,54 +23,61 @@ struct BatchOutcome {
   Result<BatchPublished> published;
 };
 
-/// Publishes batches over weir.bin.v1, many under way at once: the fastest way to publish. One thread at a time; calls
+/// Publishes batches over weir.bin.v1 without waiting for each: the fastest way to publish. One thread at a time; calls
 /// block, up to their deadline. No batch is lost silently: `next` returns each one that `publish` took, once.
 ///
-/// When the connection is lost, or a broker cannot take a batch at the moment, the batch goes to the next member, until
-/// ClientOptions::deadline has passed since `publish`. A batch whose answer was lost is sent again only if every event
-/// of it has an id, because the broker then recognises it; otherwise its outcome is errc::outcome_unknown. Batches that
-/// are sent again may be stored after later ones.
+/// Batches are stored in the order of the calls, also through retries and a change of leader. For that, one request is
+/// in flight, and the batches that queue up behind it leave together as the next. A refused batch fails alone. There is
+/// no background thread: the queue moves during `publish` and `next`.
+///
+/// When the connection is lost, or a broker cannot take a request at the moment, it is retried. A batch is given up
+/// when ClientOptions::deadline has passed since `publish` and since a broker last decided one. A batch whose response
+/// was lost is sent again only if every event of it has an id, because the broker then recognises it; otherwise its
+/// outcome is errc::outcome_unknown. Only a batch with that outcome may be stored after later ones.
 ///
 /// After fork(), the batches under way stay the parent's: the child starts with none, on a connection of its own.
 class BatchPublisher {
  public:
-  /// Batches under way: enough to keep the connection busy, few enough that a lost connection repeats little.
-  static constexpr std::size_t kUnderWayMax = 1024;
+  /// Batches whose outcome `next` has not returned yet: enough to fill requests with batches of one event.
+  static constexpr std::size_t kUnderWayMax = 16'384;
+  /// The encoded size of the batches without an outcome. Several of the largest fit.
+  static constexpr std::size_t kQueuedBytesMax = std::size_t{64} << 20U;
 
-  /// Connects at the first call of `next`.
+  /// Connects at the first call of `next`, or when `publish` has to wait.
   explicit BatchPublisher(ClientOptions options);
   ~BatchPublisher();
   BatchPublisher(BatchPublisher&&) = delete;
   BatchPublisher& operator=(BatchPublisher&&) = delete;
 
-  /// Sends one atomic batch of up to 65,536 events and returns its number without waiting for the answer. Fails with
-  /// errc::bad_argument if the batch cannot be built, with the problem `too-large` if that is why, or if kUnderWayMax
-  /// are under way. The events are encoded before it returns. An empty batch is not sent, and has an empty outcome. An
-  /// event without a content type is text/plain if its data is UTF-8, else application/octet-stream.
+  /// Queues one atomic batch of up to 65,536 events and returns its number. Waits only while kQueuedBytesMax is
+  /// reached. Fails with errc::bad_argument if the batch cannot be built, with the problem `too-large` if that is why,
+  /// or if kUnderWayMax are under way. The events are encoded before it returns. An empty batch is not sent, and has an
+  /// empty outcome. An event without a content type is text/plain if its data is UTF-8, else application/octet-stream.
   [[nodiscard]] Result<std::uint64_t> publish(std::string_view topic, std::span<const OutgoingEvent> events);
 
   /// Returns the next outcome, in order of arrival, or nothing if none arrived within `timeout`.
   [[nodiscard]] std::optional<BatchOutcome> next(std::chrono::milliseconds timeout);
 
   /// The number of batches whose outcome `next` has not returned yet.
-  [[nodiscard]] std::size_t under_way() const {
-    return creator_.is_another_process() ? 0 : waiting_.size() + ready_.size();
-  }
+  [[nodiscard]] std::size_t under_way() const;
 
  private:
   struct Batch;
+  struct InFlight;
 
   void leave_parents_batches();
-  void receive(Deadline deadline);
+  void step(Deadline deadline);
+  void connect(Deadline deadline);
+  void send_request();
   void handle(const std::string& message, MessageKind kind);
   void on_ack(const std::string& message);
   void on_error(std::string_view frame);
-  void give_up_late();
-  void connect(Deadline deadline);
-  void send_pending();
+  void on_unknown_outcome(const Error& why);
   void lost(const std::string& why);
   void refuse_all(const Error& why);
-  void finish(std::uint64_t number, Result<BatchPublished> result);
+  void give_up_late();
+  [[nodiscard]] Deadline deadline_of(const Batch& batch) const;
+  void finish_first(Result<BatchPublished> result);
 
   ClientOptions options_;
   Members members_;
@@ -81,9 +89,12 @@ class BatchPublisher {
   std::optional<WebSocket> socket_;
   std::string why_lost_;
   std::uint64_t next_number_ = 1;
-  std::map<std::uint64_t, Batch> waiting_;  // at most kUnderWayMax with ready_
-  std::deque<std::uint64_t> pending_;       // numbers in waiting_ to be sent, or sent again
-  std::optional<Deadline> pause_until_;     // after a temporary refusal
+  std::list<Batch> queue_;  // in the order of the calls; at most kUnderWayMax with ready_
+  std::size_t queued_bytes_ = 0;
+  std::unique_ptr<InFlight> in_flight_;  // of the first batches in queue_
+  std::size_t window_ = kUnderWayMax;    // the most batches in a request; shrinks to isolate a refused one
+  Clock::time_point decided_at_;         // when a broker last stored or refused a batch
+  std::optional<Deadline> pause_until_;  // after a temporary refusal
   std::deque<BatchOutcome> ready_;
 };
 

@@ -84,21 +84,23 @@ TEST(BatchPublisher, RefusalsNameTheirBatch) {
 }
 
 TEST(BatchPublisher, GoesToTheNextMemberAndRepeatsOnlyWhatIsSafe) {
-  const TestBroker second;
-  auto first = std::make_unique<TestBroker>();
-  BatchPublisher publisher(options_for({first->port(), second.port()}));
-  ASSERT_TRUE(publisher.publish("orders", events(0, 2)));
-  ASSERT_TRUE(publisher.next(kBound)->published);
-  first->on_core([&first] { first->disk().hold(); });
-  const auto with_ids = publisher.publish("orders", events(2, 2));
   const std::vector<client::OutgoingEvent> plain = {{.data = "without an id"}};
-  const auto without = publisher.publish("orders", plain);
-  ASSERT_TRUE(with_ids && without);
-  first->stop({}, 1);
-  const auto outcomes = all_outcomes(publisher);
-  ASSERT_TRUE(outcomes.at(*with_ids)) << outcomes.at(*with_ids).error().text;
-  EXPECT_EQ(outcomes.at(*without).error().code, errc::outcome_unknown);
-  EXPECT_TRUE(ask(second, "HEAD /v1/events/orders").head.contains("Weir-Next: 2"));
+  for (const bool has_ids : {true, false}) {
+    const TestBroker second;
+    auto first = std::make_unique<TestBroker>();
+    BatchPublisher publisher(options_for({first->port(), second.port()}));
+    ASSERT_TRUE(publisher.publish("orders", events(0, 2)));
+    ASSERT_TRUE(publisher.next(kBound)->published);
+    first->on_core([&first] { first->disk().hold(); });
+    const auto in_flight = publisher.publish("orders", has_ids ? events(2, 2) : plain);
+    const auto queued = publisher.publish("orders", plain);
+    ASSERT_TRUE(in_flight && queued);
+    first->stop({}, 1);
+    const auto outcomes = all_outcomes(publisher);
+    ASSERT_EQ(outcomes.at(*in_flight).has_value(), has_ids);
+    if (!has_ids) { EXPECT_EQ(outcomes.at(*in_flight).error().code, errc::outcome_unknown); }
+    EXPECT_EQ(outcomes.at(*queued).value().results.at(0).offset, has_ids ? 2U : 0U);
+  }
 }
 
 // One that may have been stored by a broker that is gone is never said to be stored nowhere.

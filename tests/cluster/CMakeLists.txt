@@ -10,6 +10,11 @@ add_executable(driver_in_cpp driver_in_cpp.cpp)
 target_compile_options(driver_in_cpp PRIVATE -O0 -g0)
 target_link_libraries(driver_in_cpp PRIVATE weir_options weir_client Boost::json)
 
+# cpp_publisher_test.py runs it.
+add_executable(numbered_publisher numbered_publisher.cpp)
+target_compile_options(numbered_publisher PRIVATE -O0 -g0)
+target_link_libraries(numbered_publisher PRIVATE weir_options weir_client)
+
 # tests/README.md says how it is made.
 set(WEIR_RELEASED_BINARY "" CACHE FILEPATH "weir of the last release: a cluster of it is upgraded (upgrade_test.py)")
 file(GLOB tests CONFIGURE_DEPENDS *_test.py)
