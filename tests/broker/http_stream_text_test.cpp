@@ -253,10 +253,10 @@ TEST(WsMessage, SubscriptionsAreReadWithTheirChoices) {
 
 TEST(WsMessage, PublishesKeepTheirPayload) {
   const auto pub = operation<WsPublish>(R"({"op":"pub","rid":9,"topic":"orders/new","id":"o","data":{ "n" : 1 }})");
-  EXPECT_EQ(pub.rid, 9U);
-  EXPECT_EQ(pub.publish.topic, "orders/new");
-  EXPECT_EQ(pub.publish.ids, std::vector<std::string>{"o"});
-  EXPECT_EQ(wire::PublishView::verify(pub.publish.bytes)->event(0).body, "{ \"n\" : 1 }");
+  EXPECT_EQ(pub.receipt.rid, 9U);
+  EXPECT_EQ(pub.event.topic, "orders/new");
+  EXPECT_EQ(pub.event.id, "o");
+  EXPECT_EQ(pub.event.view().body, "{ \"n\" : 1 }");
 }
 
 TEST(WsMessage, Fault95BadFramesAreAnsweredWithTheirNumbers) {
@@ -298,7 +298,7 @@ TEST(WsMessage, FramesAreThoseOfTheContract) {
   EXPECT_EQ(control_frame("caught-up", 1, caught_up_members("e7.1")), R"({"op":"caught-up","sid":1,"cursor":"e7.1"})");
   const auto pub = operation<WsPublish>(R"({"op":"pub","rid":9,"topic":"a","data":1})");
   const wire::EventResult stored{Offset{43}, Position{90215}, 1, wire::Storing::stored};
-  EXPECT_EQ(ack_frame(pub, wire::Published{{stored}}, "e7"),
+  EXPECT_EQ(ack_frame(pub.receipt, wire::Published{{stored}}, "e7"),
             R"({"op":"ack","rid":9,"offset":43,"position":90215,"cursor":"e7.90215","duplicate":false})");
 }
 

@@ -1,7 +1,10 @@
 #!/usr/bin/env python3
 """WebSocket frames that break RFC 6455, and messages that break the API (FAULTS 96, 99, 115)."""
 
+import json
+import random
 import unittest
+import zlib
 
 from broker_client import send_raw, status_of
 from cluster import Cluster
@@ -22,14 +25,16 @@ class BadWebSocket(unittest.TestCase):
         self.assertEqual(self.broker.status()["position"], 0, "something was stored")
 
     def check_closed(self, data, *codes):
-        """The server ends the connection; if it sends a close code, it is one of these."""
-        with WebSocket(self.port) as ws:
-            self.assertEqual(ws.status, 101, ws.head)
-            try:
-                ws.send_bytes(data)
-            except ConnectionError:
-                pass
-            self.assertIn(ws.close_code(), (None, *codes), f"{data[:40]!r}")
+        """The server ends the connection; if it sends a close code, it is one of these. A frame that waits behind
+        another is read in another way, so both are tried."""
+        for before in (b"", frame(TEXT, b"{}")):
+            with WebSocket(self.port) as ws:
+                self.assertEqual(ws.status, 101, ws.head)
+                try:
+                    ws.send_bytes(before + data + frame(TEXT, PUBLISH))
+                except ConnectionError:
+                    pass
+                self.assertIn(ws.close_code(), (None, *codes), f"{data[:40]!r}")
 
     def test_frames_that_break_the_protocol(self):
         for data in (
@@ -40,6 +45,7 @@ class BadWebSocket(unittest.TestCase):
             frame(PING, b"x", fin=False),
             frame(CLOSE, b"\x03\xe8", fin=False),
             frame(PING, b"x" * 126),
+            b"\x81\xfe" + len(PUBLISH).to_bytes(2, "big") + bytes(4) + PUBLISH,  # a short length in the longer form
             frame(CONTINUATION, PUBLISH),
             frame(TEXT, PUBLISH[:9], fin=False) + frame(TEXT, PUBLISH[9:]),
             frame(CLOSE, b"\x03"),
@@ -152,6 +158,37 @@ class BadWebSocket(unittest.TestCase):
         for cut in range(1, len(whole)):
             with WebSocket(self.port) as ws:
                 ws.send_bytes(whole[:cut])
+
+
+class Pipelining(unittest.TestCase):
+    def test_messages_of_every_form_arrive_in_order_however_they_are_cut(self):
+        dice = random.Random(6455)
+        payloads = ["é" * dice.choice([0, 20, 36, 37, 38, 100, 700, 4100, 9000, 40_000]) for _ in range(150)]
+        payloads += ["x" * dice.randrange(200) for _ in range(3000)]
+        dice.shuffle(payloads)
+        data = bytearray()
+        for rid, payload in enumerate(payloads):
+            message = json.dumps({"op": "pub", "rid": rid, "topic": "t", "data": payload}, ensure_ascii=False).encode()
+            form = dice.randrange(20)
+            if form == 0:
+                cut = dice.randrange(len(message))
+                data += frame(TEXT, message[:cut], fin=False) + frame(PONG) + frame(CONTINUATION, message[cut:])
+            elif form == 1:
+                data += frame(TEXT, zlib.compress(message, wbits=-15), rsv=4)
+            else:
+                data += frame(TEXT, message)
+        cluster = Cluster(1, start=False)
+        cluster.brokers[0].extra = ["--websocket-deflate=true"]
+        cluster.start_now = True
+        offer = {"Sec-WebSocket-Extensions": "permessage-deflate; server_max_window_bits=8"}  # responses stay plain
+        with cluster, WebSocket(cluster.brokers[0].http_port, headers=offer) as ws:
+            while data:
+                count = dice.choice([1, 3, 100, 1536, 20_000, 100_000])
+                ws.send_bytes(data[:count])
+                del data[:count]
+            acks = [ws.next_op("ack") for _ in payloads]
+            self.assertEqual(sorted((ack["rid"], ack["offset"]) for ack in acks), [(n, n) for n in range(len(acks))])
+            self.assertTrue([event["data"] for event in cluster.brokers[0].client.events("t")] == payloads)
 
 
 if __name__ == "__main__":

@@ -34,6 +34,14 @@ void promise_storable(const http::PublishRequest& request) {
   promise(view->event_count() + request.invalid.size() == request.ids.size(), "one id, or none, an event");
 }
 
+void promise_storable(const http::WsPublish& publish) {
+  wire::PublishBuilder builder;
+  builder.add(publish.event.view());
+  if (publish.expected) { builder.expect(publish.event.topic, *publish.expected); }
+  const auto bytes = builder.finish();
+  promise(bytes && wire::PublishView::verify(*bytes), "an event that was parsed can be encoded");
+}
+
 /// `change`: as it would be proposed. Nothing stops a cluster like an entry that its members cannot read.
 void promise_readable(const std::expected<wire::GroupChange, broker::Failure>& change) {
   if (!change) { return; }
@@ -195,7 +203,7 @@ std::vector<std::string> chunked_seeds() {
 void run_ws_frame(std::string_view bytes) {
   const broker::HttpLimits limits;
   const auto operation = http::parse_operation(bytes, limits, kNowMs, kEpoch);
-  if (const auto* publish = std::get_if<http::WsPublish>(&operation)) { promise_storable(publish->publish); }
+  if (const auto* publish = std::get_if<http::WsPublish>(&operation)) { promise_storable(*publish); }
   if (const auto* subscribe = std::get_if<http::WsSubscribe>(&operation)) {
     promise(subscribe->plan.selector != nullptr, "a subscription selects something");
   }
@@ -219,7 +227,7 @@ void run_cloud_event(std::string_view bytes) {
   const broker::HttpLimits limits;
   http::CloudMessages messages(http::Request{}, "a/b");
   const auto operation = messages.parse(bytes, limits);
-  if (const auto* publish = std::get_if<http::WsPublish>(&operation)) { promise_storable(publish->publish); }
+  if (const auto* publish = std::get_if<http::WsPublish>(&operation)) { promise_storable(*publish); }
 }
 
 std::vector<std::string> cloud_event_seeds() {

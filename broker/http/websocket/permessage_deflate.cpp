@@ -131,15 +131,8 @@ std::optional<DeflateAgreement> negotiate_deflate(std::string_view offers) {
 
 void CompressedFrames::relabel(std::span<char> bytes) {
   while (!bytes.empty()) {
-    if (frame_bytes_left_ > 0) {
-      const std::size_t skipped = std::min<std::uint64_t>(frame_bytes_left_, bytes.size());
-      frame_bytes_left_ -= skipped;
-      bytes = bytes.subspan(skipped);
-      continue;
-    }
-    if (header_size_ == 0) { begin_frame(bytes.front()); }
-    add_to_header(bytes.front());
-    bytes = bytes.subspan(1);
+    if (bounds_.is_between_frames()) { begin_frame(bytes.front()); }
+    bytes = bytes.subspan(bounds_.advance({bytes.data(), bytes.size()}));
   }
 }
 
@@ -155,21 +148,6 @@ void CompressedFrames::begin_frame(char& first_byte) {
   if ((bits & kCompressedBit) == 0) { return; }
   messages_.back() = opcode == kTextOpcode ? FrameKind::text : FrameKind::binary;
   first_byte = static_cast<char>((bits & ~(kCompressedBit | kOpcodeBits)) | kBinaryOpcode);
-}
-
-/// RFC 6455 §5.2.
-void CompressedFrames::add_to_header(char byte) {
-  constexpr unsigned kMaskedBit = 0x80;
-  constexpr std::size_t kMaskBytes = 4;
-  header_.at(header_size_++) = static_cast<std::uint8_t>(byte);
-  if (header_size_ < 2) { return; }
-  const unsigned short_length = header_[1] & ~kMaskedBit;
-  const std::size_t length_bytes = short_length == 127 ? 8 : short_length == 126 ? 2 : 0;
-  if (header_size_ < 2 + length_bytes) { return; }
-  std::uint64_t length = length_bytes == 0 ? short_length : 0;
-  for (std::size_t i = 0; i < length_bytes; ++i) { length = length << 8U | header_.at(2 + i); }
-  frame_bytes_left_ = length + ((header_[1] & kMaskedBit) != 0 ? kMaskBytes : 0);
-  header_size_ = 0;
 }
 
 std::optional<FrameKind> CompressedFrames::take_message() {

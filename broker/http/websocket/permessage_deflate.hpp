@@ -4,7 +4,6 @@
 // with 9. Neither side takes context over, so an idle connection holds no memory for compression. No thread rule.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -15,6 +14,7 @@
 #include <string_view>
 
 #include "broker/http/websocket/ws_frame.hpp"
+#include "broker/http/websocket/ws_input.hpp"
 #include "values/compression/decompressor.hpp"
 
 namespace weir::broker::http {
@@ -39,11 +39,8 @@ class CompressedFrames {
 
  private:
   void begin_frame(char& first_byte);
-  void add_to_header(char byte);
 
-  std::array<std::uint8_t, 10> header_{};  ///< up to the end of the longest length
-  std::size_t header_size_ = 0;
-  std::uint64_t frame_bytes_left_ = 0;             ///< of the mask and the payload
+  FrameBounds bounds_;
   std::deque<std::optional<FrameKind>> messages_;  ///< as many as fit into what the parser reads ahead
 };
 

@@ -25,6 +25,8 @@ constexpr std::size_t kAnswerBytesMax = std::size_t{1} << 20U;
 constexpr std::size_t kReadStep = std::size_t{256} << 10U;
 /// The buffer that a connection may have, and keep, outside the memory budget. Nearly all messages are smaller.
 constexpr std::size_t kSmallMessage = std::size_t{16} << 10U;
+/// So many publishes take a net thread about half a millisecond.
+constexpr std::size_t kMessagesPerTurn = 64;
 /// Close codes from here on are undefined (RFC 6455 §7.4.2), but Beast 1.81 accepts them.
 constexpr std::uint16_t kCloseCodeEnd = 5000;
 /// How long a client may take to end a connection that this side has closed.
@@ -120,6 +122,7 @@ asio::awaitable<void> WebSocket::read_frames(Self self) {
       const auto status = co_await thread_->status();
       epoch_ = status->epoch;
     }
+    if (!handle_waiting_messages()) { continue; }
     const bool read = co_await read_message(self, buffer);
     if (!read) { co_return; }
     const FrameKind kind = decompress(buffer);
@@ -134,17 +137,31 @@ asio::awaitable<void> WebSocket::read_frames(Self self) {
       };
       WsOperation operation = co_await offload<WsOperation>(*thread_, std::move(parse));
       if (!ended_) { perform(std::move(operation)); }
-    } else if (kind == FrameKind::text) {
-      handle_text(message);
-    } else if (subprotocol_ == Subprotocol::bin) {
-      handle_binary(raft::Bytes::copy_of(message));
     } else {
-      close(ws::close_code::unknown_data);
+      handle_message(message, kind);
     }
     buffer.clear();
     if (buffer.capacity() > kSmallMessage) { buffer.shrink_to_fit(); }
     message_share_.release();
   }
+}
+
+/// Handles the simple messages that have arrived, without leaving this turn. False: reading has to pause.
+bool WebSocket::handle_waiting_messages() {
+  for (std::size_t count = 0; count < kMessagesPerTurn; ++count) {
+    // Beast reads by itself while it closes.
+    if (discarding_ || close_code_ || !visitor().is_admitted()) { break; }
+    const auto message = stream_.next_layer().take_message();
+    if (!message) { break; }
+    if (message->kind == FrameKind::text && !values::is_utf8(message->payload)) {
+      discarding_ = true;
+      close(ws::close_code::bad_payload);
+      break;
+    }
+    handle_message(message->payload, message->kind);
+    if (reading_pauses() || ended_) { return false; }
+  }
+  return true;
 }
 
 /// Reads one message, which may grow only as far as the memory budget allows. Returns false if the connection ends.
@@ -308,9 +325,16 @@ bool WebSocket::reading_pauses() const {
          refused_;
 }
 
-void WebSocket::handle_text(std::string_view frame) {
-  perform(cloud_ ? cloud_->parse(frame, thread_->limits())
-                 : parse_operation(frame, thread_->limits(), wall_clock_ms(), epoch_));
+void WebSocket::handle_message(std::string_view message, FrameKind kind) {
+  if (kind == FrameKind::text) {
+    perform(cloud_ ? cloud_->parse(message, thread_->limits())
+                   : parse_operation(message, thread_->limits(), wall_clock_ms(), epoch_));
+  } else if (subprotocol_ == Subprotocol::bin) {
+    handle_binary(raft::Bytes::copy_of(message));
+  } else {
+    discarding_ = true;
+    close(ws::close_code::unknown_data);
+  }
 }
 
 void WebSocket::handle_binary(raft::Bytes message) {
@@ -329,8 +353,8 @@ void WebSocket::handle(const WsRefused& operation) {
 }
 
 template <class Operation>
-void WebSocket::write(Operation operation, WriteContent content, std::uint32_t timeout_ms) {
-  auto done = [self = shared_from_this(), operation = std::move(operation)](const Written& written) {
+ClientSession::Done WebSocket::responder(Operation operation) {
+  return [self = shared_from_this(), operation = std::move(operation)](const Written& written) {
     self->refused_ = !written && written.error().retry_after_ms;
     if (written) {
       self->acknowledge(operation, *written);
@@ -342,7 +366,6 @@ void WebSocket::write(Operation operation, WriteContent content, std::uint32_t t
     self->leave_if_answered();
     if (!self->reading_pauses()) { self->may_read_.notify(); }
   };
-  session_->write(std::move(content), {.timeout_ms = timeout_ms}, std::move(done));
 }
 
 void WebSocket::acknowledge(const wire::PublishMessage& message, const wire::Outcome& outcome) {
@@ -354,24 +377,23 @@ void WebSocket::acknowledge(const wire::PublishMessage& message, const wire::Out
   }
 }
 
-void WebSocket::handle(WsPublish operation) {
-  raft::Bytes bytes = std::move(operation.publish.bytes);
-  const std::uint32_t timeout_ms = operation.publish.timeout_ms;
-  write(std::move(operation), std::move(bytes), timeout_ms);
+void WebSocket::handle(const WsPublish& operation) {
+  session_->publish(operation.event.view(), operation.expected, {.timeout_ms = thread_->limits().publish_timeout_ms},
+                    responder(operation.receipt));
 }
 
 void WebSocket::handle(const WsCommit& operation) {
-  write(operation, operation.change, operation.timeout_ms);
+  session_->write(operation.change, {.timeout_ms = operation.timeout_ms}, responder(operation));
 }
 
 void WebSocket::handle(WsBatch operation) {
   WriteContent content = operation.batch.take_content();
-  const std::uint32_t timeout_ms = operation.batch.timeout_ms;
-  write(std::move(operation), std::move(content), timeout_ms);
+  const WriteOptions options{.timeout_ms = operation.batch.timeout_ms};
+  session_->write(std::move(content), options, responder(std::move(operation)));
 }
 
 void WebSocket::handle(const wire::PublishMessage& message) {
-  write(message, message.request, message.timeout_ms);
+  session_->write(message.request, {.timeout_ms = message.timeout_ms}, responder(message));
 }
 
 void WebSocket::tick(Clock::time_point now) {

@@ -127,6 +127,7 @@ class WebSocket : public Client, public std::enable_shared_from_this<WebSocket> 
   /// Returns its kind.
   FrameKind decompress(beast::flat_buffer& buffer);
   asio::awaitable<void> read_frames(Self self);
+  [[nodiscard]] bool handle_waiting_messages();
   asio::awaitable<bool> read_message(Self self, beast::flat_buffer& buffer);
   asio::awaitable<void> write_frames(Self self);
   asio::awaitable<bool> write_queue(Self self);
@@ -150,12 +151,12 @@ class WebSocket : public Client, public std::enable_shared_from_this<WebSocket> 
 
   void handle(WsSubscribe operation);
   void handle(const WsCredit& operation);
-  void handle(WsPublish operation);
+  void handle(const WsPublish& operation);
   void handle(const WsCommit& operation);
   void handle(WsBatch operation);
   void handle(const WsUnsubscribe& operation);
   void handle(const WsRefused& operation);
-  void handle_text(std::string_view frame);
+  void handle_message(std::string_view message, FrameKind kind);
   void handle_binary(raft::Bytes message);
   void handle(const wire::PublishMessage& message);
 
@@ -194,9 +195,9 @@ class WebSocket : public Client, public std::enable_shared_from_this<WebSocket> 
   void push_control(const std::shared_ptr<Feed>& feed, std::string_view message);
   /// Names the cursor from which each subscription continues on another node.
   [[nodiscard]] std::string goaway_frame() const;
-  /// Passes a write to the service, and answers `operation` with its outcome.
+  /// Returns what answers `operation` with the outcome of its write.
   template <class Operation>
-  void write(Operation operation, WriteContent content, std::uint32_t timeout_ms);
+  [[nodiscard]] ClientSession::Done responder(Operation operation);
   void acknowledge(const auto& operation, const wire::Outcome& outcome) {
     answer(ack_frame(operation, outcome, epoch_));
   }

@@ -28,7 +28,7 @@ WsOperation CloudMessages::parse(std::string_view text, const HttpLimits& limits
                      .sid = {},
                      .failure = bad_request("name the event's topic in the URL, or in its attribute 'weirtopic'")};
   }
-  return publish_of(*std::move(event), rid, std::nullopt, limits);
+  return publish_of(*std::move(event), rid, std::nullopt);
 }
 
 void CloudMessages::append(std::string& out, std::string_view message) {

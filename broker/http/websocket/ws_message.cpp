@@ -24,6 +24,8 @@ namespace {
 
 /// The levels above a payload in a batch: the frame, `publish` and the event.
 constexpr std::size_t kLevelsAboveData = 3;
+/// Enough for the acknowledgement of a publish, so that its text is allocated once.
+constexpr std::size_t kAckBytes = 160;
 
 /// The members of a frame, and the numbers that its answer repeats.
 struct Frame {
@@ -145,7 +147,7 @@ WsOperation parse_pub(const Frame& frame, const HttpLimits& limits) {
     if (!next) { return frame.refuse(bad_request("'expect' must be an offset")); }
     expected = Offset{*next};
   }
-  return publish_of(std::move(parsed->event), frame.rid, expected, limits);
+  return publish_of(std::move(parsed->event), frame.rid, expected);
 }
 
 WsOperation parse_commit(const Frame& frame, std::string_view epoch, const HttpLimits& limits) {
@@ -246,22 +248,12 @@ std::string other_answer(std::optional<std::uint64_t> rid) {
 
 }  // namespace
 
-WsOperation publish_of(EventInput event, std::optional<std::uint64_t> rid, std::optional<Offset> expected,
-                       const HttpLimits& limits) {
+WsOperation publish_of(EventInput event, std::optional<std::uint64_t> rid, std::optional<Offset> expected) {
   if (auto checked = check_topic(event.topic); !checked) {
     return WsRefused{rid, {}, bad_request(std::move(checked.error()))};
   }
-  wire::PublishBuilder builder;
-  builder.add(event.view());
-  if (expected) { builder.expect(event.topic, *expected); }
-  auto bytes = builder.finish();
-  if (!bytes) { return WsRefused{rid, {}, too_large(std::move(bytes.error().text))}; }
-  WsPublish operation{rid, {}};
-  operation.publish.bytes = std::move(*bytes);
-  operation.publish.topic = std::move(event.topic);
-  operation.publish.ids.push_back(std::move(event.id));
-  operation.publish.timeout_ms = limits.publish_timeout_ms;
-  return operation;
+  const Retry retry = event.id.empty() ? Retry::unsafe : Retry::safe;
+  return WsPublish{.receipt = {.rid = rid, .retry = retry}, .event = std::move(event), .expected = expected};
 }
 
 ReadQuery websocket_plan(const HttpLimits& limits) {
@@ -329,15 +321,15 @@ std::string control_frame(std::string_view op, std::optional<std::uint64_t> sid,
   return text;
 }
 
-std::string ack_frame(const WsPublish& operation, const wire::Outcome& outcome, std::string_view epoch) {
-  const Retry retry = operation.publish.every_event_has_id() ? Retry::safe : Retry::unsafe;
+std::string ack_frame(const WsReceipt& operation, const wire::Outcome& outcome, std::string_view epoch) {
   if (const auto* refused = std::get_if<wire::Refused>(&outcome)) {
-    return error_frame(operation.rid, std::nullopt, failure_of(*refused, retry));
+    return error_frame(operation.rid, std::nullopt, failure_of(*refused, operation.retry));
   }
   const auto* published = std::get_if<wire::Published>(&outcome);
   if (published == nullptr || published->results.size() != 1) { return other_answer(operation.rid); }
   const wire::EventResult& result = published->results.front();
   std::string text;
+  text.reserve(kAckBytes);
   JsonObject object(text);
   object.raw("op", R"("ack")");
   append_number(object, "rid", operation.rid);

@@ -28,9 +28,15 @@ struct WsCredit {
   std::uint64_t sid = 0;
   std::uint64_t count = 0;
 };
-struct WsPublish {
+/// What the response to a publish needs to know of it.
+struct WsReceipt {
   std::optional<std::uint64_t> rid;
-  PublishRequest publish;
+  Retry retry = Retry::unsafe;
+};
+struct WsPublish {
+  WsReceipt receipt;
+  EventInput event;  ///< points into the message
+  std::optional<Offset> expected;
 };
 /// A commit, a renewal or a nack: what `change` says.
 struct WsCommit {
@@ -64,8 +70,8 @@ using WsOperation = std::variant<WsSubscribe, WsCredit, WsPublish, WsCommit, WsB
 [[nodiscard]] WsOperation parse_operation(std::string_view frame, const HttpLimits& limits, std::uint64_t now_ms,
                                           std::string_view epoch = {});
 /// Publishes this event, whose topic is not checked yet. `expected`: the topic's next offset, if that matters.
-[[nodiscard]] WsOperation publish_of(EventInput event, std::optional<std::uint64_t> rid, std::optional<Offset> expected,
-                                     const HttpLimits& limits);
+[[nodiscard]] WsOperation publish_of(EventInput event, std::optional<std::uint64_t> rid,
+                                     std::optional<Offset> expected);
 /// The defaults of a subscription.
 [[nodiscard]] ReadQuery websocket_plan(const HttpLimits& limits);
 
@@ -76,7 +82,7 @@ void append_event_frame(std::string& out, std::uint64_t sid, std::string_view ev
 /// `members`: from caught_up_members() or a similar function.
 [[nodiscard]] std::string control_frame(std::string_view op, std::optional<std::uint64_t> sid,
                                         std::string_view members);
-[[nodiscard]] std::string ack_frame(const WsPublish& operation, const wire::Outcome& outcome, std::string_view epoch);
+[[nodiscard]] std::string ack_frame(const WsReceipt& operation, const wire::Outcome& outcome, std::string_view epoch);
 [[nodiscard]] std::string ack_frame(const WsCommit& operation, const wire::Outcome& outcome, std::string_view epoch);
 [[nodiscard]] std::string ack_frame(const WsBatch& operation, const wire::Outcome& outcome, std::string_view epoch);
 [[nodiscard]] std::string ack_frame(const WsAuth& operation);

@@ -96,7 +96,14 @@ void WsWire::State::sent_some(Code ec, std::size_t count) {
   if (on_sent) { on_sent(); }
 }
 
-void WsWire::State::received(std::size_t count) {
+void WsWire::State::relabel(std::span<char> bytes) const {
+  if (!compressed) { return; }
+  compressed->relabel(bytes);
+  if (client_done) { compressed->forget_messages(); }
+}
+
+void WsWire::State::received(std::size_t count, std::size_t capacity) {
+  may_have_more = count == capacity;
   if (count > 0) { last_received = Clock::now(); }
   metrics.bytes_received.fetch_add(count, std::memory_order_relaxed);
 }
@@ -118,6 +125,18 @@ void WsWire::State::begin_draining() {
 bool WsWire::State::drained(Code ec, std::size_t count) {
   drained_bytes += count;
   return !ec && drained_bytes < kDrainedBytesMax;
+}
+
+std::optional<SimpleMessage> WsWire::take_message() {
+  auto message = state_->input.take_message();
+  if (message || !state_->may_have_more) { return message; }
+  state_->input.read_ahead([this](std::span<char> room) {
+    Code later;  // the end of the stream shows again when Beast reads
+    const std::size_t count = state_->stream.read_now(asio::buffer(room.data(), room.size()), later);
+    state_->received(count, room.size());
+    return count;
+  });
+  return state_->input.take_message();
 }
 
 void WsWire::send(std::string_view frames) {

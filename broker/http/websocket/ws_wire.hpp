@@ -7,6 +7,7 @@
 #include <boost/asio/compose.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <boost/beast/core/buffers_prefix.hpp>
 #include <boost/beast/core/role.hpp>
 #include <boost/beast/core/stream_traits.hpp>
 #include <chrono>
@@ -14,11 +15,13 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 
 #include "broker/http/connection/http_thread.hpp"
 #include "broker/http/websocket/permessage_deflate.hpp"
+#include "broker/http/websocket/ws_input.hpp"
 #include "broker/service/metrics/metrics.hpp"
 #include "broker/service/quota/memory_budget.hpp"
 #include "broker/service/thread/net_thread.hpp"
@@ -39,9 +42,13 @@ class WsWire {
 
   template <class Buffers, class Token>
   auto async_read_some(const Buffers& buffers, Token&& token) {
-    return boost::asio::async_compose<Token, void(Code, std::size_t)>(ReadOperation<Buffers>{state_, buffers}, token,
-                                                                      state_->stream);
+    const boost::asio::mutable_buffer first = boost::beast::buffers_front(buffers);
+    ReadOperation operation{.state = state_, .buffer = {static_cast<char*>(first.data()), first.size()}};
+    return boost::asio::async_compose<Token, void(Code, std::size_t)>(std::move(operation), token, state_->stream);
   }
+  /// The next message, if it has arrived and Beast is not needed for it. Call it only between two messages, while Beast
+  /// does not read. Valid until the next read.
+  [[nodiscard]] std::optional<SimpleMessage> take_message();
   template <class Buffers, class Token>
   auto async_write_some(const Buffers& buffers, Token&& token) {
     return boost::asio::async_compose<Token, void(Code, std::size_t)>(WriteOperation<Buffers>{state_, buffers}, token,
@@ -103,14 +110,18 @@ class WsWire {
     void begin_writing();
     void write_some();
     void sent_some(Code ec, std::size_t count);
-    void received(std::size_t count);
+    /// A read from the socket has put `count` bytes into a buffer of this `capacity`.
+    void received(std::size_t count, std::size_t capacity);
+    /// These bytes go to Beast.
+    void relabel(std::span<char> bytes) const;
     void finish_sending();
     void begin_draining();
     /// Returns false if the client has closed, or has sent too much.
     bool drained(Code ec, std::size_t count);
 
     tls::Stream stream;
-    std::string input;
+    WsInput input;
+    bool may_have_more = false;                  ///< the last read from the socket filled its buffer
     const std::shared_ptr<ServiceState> server;  ///< what is still being sent may outlive the connection's thread
     ServiceMetrics& metrics;
     QueueShare queued;
@@ -131,10 +142,9 @@ class WsWire {
     Clock::time_point last_received;
   };
 
-  template <class Buffers>
   struct ReadOperation {
     std::shared_ptr<State> state;
-    Buffers buffers;
+    std::span<char> buffer;
     enum class Stage : std::uint8_t { start, stashed, reading } stage = Stage::start;
     std::size_t count = 0;
 
@@ -144,31 +154,23 @@ class WsWire {
         const auto kept = state;  // moving `self` empties this object
         if (kept->input.empty()) {
           stage = Stage::reading;
-          const Buffers target = buffers;
+          kept->input.release();
+          const boost::asio::mutable_buffer target(buffer.data(), buffer.size());
           kept->stream.async_read_some(target, std::move(self));
           return;
         }
         stage = Stage::stashed;
-        count = boost::asio::buffer_copy(buffers, boost::asio::buffer(kept->input));
-        kept->input.erase(0, count);
+        count = kept->input.give(buffer);
         boost::asio::post(kept->stream.get_executor(), std::move(self));
         return;
       }
-      if (stage == Stage::reading) { count = transferred; }
-      state->received(count);
-      if (state->compressed) { relabel(); }
+      if (stage == Stage::reading) {
+        state->received(transferred, buffer.size());
+        count = state->input.keep_excess({buffer.data(), transferred});
+      }
+      state->relabel(buffer.first(count));
       const std::size_t result = count;
       self.complete(ec, result);
-    }
-
-    void relabel() const {
-      std::size_t left = count;
-      for (auto it = boost::asio::buffer_sequence_begin(buffers); left > 0; ++it) {
-        const auto part = boost::asio::buffer(boost::asio::mutable_buffer(*it), left);
-        state->compressed->relabel({static_cast<char*>(part.data()), part.size()});
-        left -= part.size();
-      }
-      if (state->client_done) { state->compressed->forget_messages(); }
     }
   };
 

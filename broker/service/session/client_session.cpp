@@ -7,6 +7,7 @@
 #include "broker/runtime/hop.hpp"
 #include "broker/service/access/authorize.hpp"
 #include "broker/service/session/authentication.hpp"
+#include "broker/service/write/event_merger.hpp"
 
 namespace weir::broker {
 
@@ -44,12 +45,43 @@ void ClientSession::write(WriteContent content, WriteOptions options, Done done)
     content = *std::move(events);
   }
   auto& request = std::get<WriteRequest>(content);
-  // A node that has just started may not know all tokens yet, so it must not take their absence for permission.
-  if (!deferred_.empty() || (!caller() && !thread_->credentials().are_complete())) {
+  if (must_defer()) {
     defer({std::move(request), options, std::move(done)});
   } else {
     submit(std::move(request), options, std::move(done));
   }
+}
+
+void ClientSession::publish(const wire::EventView& event, std::optional<Offset> expected, WriteOptions options,
+                            Done done) {
+  if (expected || !merges(event)) {
+    wire::PublishBuilder builder;
+    builder.add(event);
+    if (expected) { builder.expect(event.topic, *expected); }
+    write(builder.finish().value_or(raft::Bytes{}), options, std::move(done));
+    return;
+  }
+  ++in_flight_;
+  if (auto admitted = admit(event); !admitted) {
+    fail(std::move(admitted.error()), std::move(done));
+    return;
+  }
+  merger_->publish(event, options, holding_quota(std::max(unencoded_bytes(event), kWriteBytesMin), std::move(done)));
+}
+
+bool ClientSession::merges(const wire::EventView& event) {
+  if (!merger_ && in_flight_ >= EventMerger::kInFlightMin) {
+    auto to_lane = [thread = thread_](WriteRequest request, WriteOptions options, PublishLane::Done done) {
+      thread->lane().write(std::move(request), options, std::move(done));
+    };
+    merger_ = std::make_shared<EventMerger>(thread_->executor(), std::move(to_lane));
+  }
+  return merger_ && !must_defer() && merger_->wants(event, in_flight_);
+}
+
+/// A node that has just started may not know all tokens yet, so it must not take their absence for permission.
+bool ClientSession::must_defer() const {
+  return !deferred_.empty() || (!caller() && !thread_->credentials().are_complete());
 }
 
 void ClientSession::defer(Deferred write) {
@@ -83,23 +115,36 @@ Decision ClientSession::admit(const WriteRequest& request) {
   return needs_quota ? fair_.admit_write() : Decision{};
 }
 
+Decision ClientSession::admit(const wire::EventView& event) {
+  if (!visitor_.is_admitted()) { return std::unexpected(visitor_.refusal()); }
+  if (auto allowed = authorize(caller(), wire::Verb::publish, event.topic); !allowed) { return allowed; }
+  return fair_.admit_write();
+}
+
 void ClientSession::submit(WriteRequest request, WriteOptions options, Done done) {
   if (auto admitted = admit(request); !admitted) {
     fail(std::move(admitted.error()), std::move(done));
     return;
   }
-  const std::size_t bytes = reserved_bytes_ == 0 ? quota_bytes(request) : 0;
+  auto counted = holding_quota(reserved_bytes_ == 0 ? quota_bytes(request) : 0, std::move(done));
+  if (merger_) {
+    merger_->write(std::move(request), options, std::move(counted));
+  } else {
+    thread_->lane().write(std::move(request), options, std::move(counted));
+  }
+}
+
+PublishLane::Done ClientSession::holding_quota(std::size_t bytes, Done done) {
   in_flight_bytes_ += bytes;
   fair_.begin_write(bytes);
-  thread_->lane().write(std::move(request), options,
-                        [weak = weak_from_this(), bytes, done = std::move(done)](wire::Outcome outcome) mutable {
-                          if (const auto self = weak.lock()) {
-                            --self->in_flight_;
-                            self->in_flight_bytes_ -= bytes;
-                            self->fair_.end_write(bytes);
-                          }
-                          done(std::move(outcome));
-                        });
+  return [weak = weak_from_this(), bytes, done = std::move(done)](wire::Outcome outcome) mutable {
+    if (const auto self = weak.lock()) {
+      --self->in_flight_;
+      self->in_flight_bytes_ -= bytes;
+      self->fair_.end_write(bytes);
+    }
+    done(std::move(outcome));
+  };
 }
 
 void ClientSession::fail(Failure failure, Done done) {

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "broker/service/access/visitor.hpp"
@@ -17,6 +18,8 @@
 #include "broker/service/write/write_content.hpp"
 
 namespace weir::broker {
+
+class EventMerger;
 
 class ClientSession : public std::enable_shared_from_this<ClientSession> {
  public:
@@ -37,6 +40,9 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   /// Authenticates the principal, authorizes the write, takes its quota, and hands it to the lane. Writes reach the log
   /// in the order of the calls. `done` runs later, and need not keep this object alive.
   void write(WriteContent content, WriteOptions options, Done done);
+  /// The same for one valid event, which is copied. If the client pipelines many, they share requests. `expected`: the
+  /// topic's next offset, if that matters.
+  void publish(const wire::EventView& event, std::optional<Offset> expected, WriteOptions options, Done done);
 
   /// Takes the quota ahead of write(), for a request that is expensive to decode: an overloaded node then refuses it
   /// cheaply. Until release(), writes take no quota of their own.
@@ -61,6 +67,11 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   void defer(Deferred write);
   void submit(WriteRequest request, WriteOptions options, Done done);
   [[nodiscard]] Decision admit(const WriteRequest& request);
+  [[nodiscard]] Decision admit(const wire::EventView& event);
+  [[nodiscard]] bool must_defer() const;
+  [[nodiscard]] bool merges(const wire::EventView& event);
+  /// Takes the quota of a write, and returns what gives it back before it calls `done`.
+  [[nodiscard]] PublishLane::Done holding_quota(std::size_t bytes, Done done);
   void fail(Failure failure, Done done);
 
   std::shared_ptr<NetThread> thread_;
@@ -70,6 +81,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   std::size_t in_flight_ = 0;
   std::size_t in_flight_bytes_ = 0;  ///< of those that took quota of their own
   std::vector<Deferred> deferred_;
+  std::shared_ptr<EventMerger> merger_;  ///< null until the client pipelines many events; then all writes pass it
 };
 
 }  // namespace weir::broker

@@ -220,7 +220,7 @@ EventOutcomes in_request_order(EventOutcomes valid, InvalidEvents invalid) {
 
 boost::asio::awaitable<std::expected<EventOutcomes, Failure>> publish_each(std::shared_ptr<ClientSession> session,
                                                                            EachPublish publish) {
-  if (publish.valid.size() == 0) { co_return in_request_order({}, std::move(publish.invalid)); }
+  if (publish.valid.empty()) { co_return in_request_order({}, std::move(publish.invalid)); }
   // A principal that is no longer admitted must not pass for one that lacks some rights.
   if (!session->visitor().is_admitted()) { co_return std::unexpected(session->visitor().refusal()); }
   auto request = to_write_request(std::move(publish.valid));
