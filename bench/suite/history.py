@@ -4,17 +4,18 @@ import json
 import time
 from argparse import ArgumentParser, Namespace
 from functools import partial
+from statistics import median
 
 from cluster import Broker, wait_until
 
-from .plan import Benchmark, Failed, Figures, Rows, Step, Table, Trial, single
+from .plan import Benchmark, Failed, Figures, Rows, Run, Step, Table, Trial, single
 from .start import timed_restart
-from .testbed import MIB, NO_PACKS, P99, RATE, Testbed, ask, memory_bytes
+from .testbed import MIB, NO_PACKS, P99, RATE, Testbed, ask, meanwhile, memory_bytes
 
 BATCHES = "--protocol bin --batch 100 --in-flight 64000"
 SINGLES = "--protocol ws --in-flight 1"
 PACK_SOON = NO_PACKS | {"WEIR_PACK_AFTER": "1s"}
-QUIET_S, BOUND_S, STARTS = 3, 600, 5
+QUIET_S, BOUND_S, STARTS, READS = 3, 600, 15, 5
 RARE, DENSE, ALL = "one event in each MiB", "one dense topic", "`**`, 1,000 topics"
 WITHOUT, WITH = "not packing", "packing"
 # A short log, so that the packer soon sets the pace.
@@ -48,18 +49,20 @@ def with_history(events: int, load: str, trial: Trial) -> Figures:
         if events:
             bed.fill(events, f"{load} --topic history --payload 16")
         wait_until_packed(node, events)
-        seconds = sorted(restart(bed, NO_PACKS, cold=True) for _ in range(STARTS))[STARTS // 2]
+        seconds = median(restart(bed, NO_PACKS, cold=True) for _ in range(STARTS))
         figures = {"cold start, s": seconds, "memory, MiB": memory_bytes(node) / MIB}
         figures["packs"] = int(node.metrics()["weir_packs"])
         return figures | {RATE: bed.measure(f"pub {BATCHES} --topic history --payload 16")[RATE]}
 
 
-def read_rate(node: Broker, pattern: str, events: int) -> Figures:
+def read_rate(bed: Testbed, pattern: str, events: int) -> float:
+    (node,) = bed
+    restart(bed, NO_PACKS)
     began = time.monotonic()
     count = ask(node.client, "GET", f"/v1/events/{pattern}").body.count(b"\n")
     if count < events:
         raise Failed(f"{pattern} has {count} events instead of {events}")
-    return {RATE: count / (time.monotonic() - began)}
+    return count / (time.monotonic() - began)
 
 
 def reading(trial: Trial) -> Rows:
@@ -76,14 +79,23 @@ def reading(trial: Trial) -> Rows:
                 ask(node.client, "POST", f"/v1/events/rare?id={number}", number)
         else:
             bed.fill(events, f"{BATCHES} --topic dense" + (" --topics 1000" if row == ALL else ""))
-        restart(bed, NO_PACKS)
-        from_log = read_rate(node, pattern, events)[RATE]
+        from_log = median(read_rate(bed, pattern, events) for _ in range(READS))
         restart(bed, PACK_SOON)
         wait_until_packed(node, stored)
         ask(node.client, "DELETE", "/v1/topics/tick")
-        restart(bed, NO_PACKS)
-        from_packs = read_rate(node, pattern, events)[RATE]
+        from_packs = median(read_rate(bed, pattern, events) for _ in range(READS))
         yield row, {"from the log, events/s": from_log, "from packs": from_packs, "ratio": from_packs / from_log}
+
+
+def watching_backlog(bed: Testbed, load: str) -> tuple[Run, list[float]]:
+    """Also returns the largest unpacked log of any node, in MiB, four times a second."""
+    backlogs: list[float] = []
+
+    def look() -> None:
+        backlogs.append(max(node.metrics()["weir_log_unpacked_bytes"] for node in bed) / MIB)
+
+    with meanwhile(look, every_s=0.25):
+        return bed.run(load), backlogs
 
 
 def beside_packer(trial: Trial) -> Rows:
@@ -94,14 +106,15 @@ def beside_packer(trial: Trial) -> Rows:
         third = third or int(peak["events_per_s"] / 3)
         with Testbed(trial, 3, env) as bed:
             term = bed.term()
-            run = bed.run(f"pub {BATCHES} --rate {third}")
-            backlog = max(node.metrics()["weir_log_unpacked_bytes"] for node in bed) / MIB
+            run, backlogs = watching_backlog(bed, f"pub {BATCHES} --rate {third}")
+            part = len(backlogs) // 3
             yield row, {
                 "peak events/s": peak["events_per_s"],
                 "a third of the first": run["events_per_s"],
                 "refused": run["totals"]["refused"],
                 P99: run["publish_us"]["p99"] / 1000,
-                "unpacked at its end, MiB": backlog,
+                "unpacked in the second third, MiB": median(backlogs[part:-part]),
+                "in the last": median(backlogs[-part:]),
                 "elections": bed.term() - term,
             }
 
