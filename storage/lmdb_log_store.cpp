@@ -222,7 +222,7 @@ std::expected<Checkpoint, Error> LmdbLogStore::checkpoint(raft::Index index) con
 }
 
 IdRuns LmdbLogStore::id_runs() const {
-  return files_.id_runs()->runs();
+  return SegmentFiles::closed_by(files_.segment_files(), files_.id_runs()->runs());
 }
 
 std::expected<IdRuns, Error> LmdbLogStore::move_ids(raft::Index up_to, const IdsOf& ids_of) {
@@ -230,7 +230,7 @@ std::expected<IdRuns, Error> LmdbLogStore::move_ids(raft::Index up_to, const Ids
   if (auto moved = runs->take_ids(*files_.checkpoints(), up_to, ids_of, first_index()); !moved) {
     return std::unexpected(std::move(moved.error()));
   }
-  return runs->runs();
+  return SegmentFiles::closed_by(files_.segment_files(), runs->runs());
 }
 
 raft::Index LmdbLogStore::snapshot_index() const {

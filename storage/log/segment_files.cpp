@@ -80,6 +80,26 @@ void SegmentFiles::remove_announced(const std::string& path) {
   --announced_;
 }
 
+IdRuns SegmentFiles::closed_by(const std::weak_ptr<SegmentFiles>& files, IdRuns runs) {
+  for (auto& run : runs) {
+    const IdRun* const same = run.get();
+    run = {same, [files, held = std::move(run)](const IdRun* /*same*/) mutable {
+             const auto closer = files.lock();
+             closer ? closer->close(std::move(held)) : held.reset();
+           }};
+  }
+  return runs;
+}
+
+void SegmentFiles::close(std::shared_ptr<const IdRun> run) {
+  {
+    const std::scoped_lock lock(mutex_);
+    to_close_.push_back(std::move(run));
+    start();
+  }
+  changed_.notify_all();
+}
+
 bool SegmentFiles::has_removals() {
   const std::scoped_lock lock(mutex_);
   if (to_remove_.empty() && !not_removed_.empty()) {
@@ -91,7 +111,7 @@ bool SegmentFiles::has_removals() {
 
 void SegmentFiles::wait_until_idle() {
   std::unique_lock lock(mutex_);
-  changed_.wait(lock, [this] { return !wanted_ && !removing_ && to_remove_.empty(); });
+  changed_.wait(lock, [this] { return !wanted_ && !removing_ && to_remove_.empty() && to_close_.empty(); });
 }
 
 // --- room
@@ -161,8 +181,8 @@ std::uint64_t SegmentFiles::reserve_bytes() const {
 void SegmentFiles::run(const std::stop_token& stop) {
   begin_thread("weir-segments");
   std::unique_lock lock(mutex_);
-  const auto has_work = [this] { return !to_remove_.empty() || (wanted_ && reserve_uses_ == 0); };
-  const auto can_remove = [this] { return !to_remove_.empty(); };
+  const auto can_remove = [this] { return !to_remove_.empty() || !to_close_.empty(); };
+  const auto has_work = [&] { return can_remove() || (wanted_ && reserve_uses_ == 0); };
   while (!stop.stop_requested()) {
     // The disk is looked at even without work. A removed file frees its space only when its last reader closes it, and
     // others use the disk too. While events are refused, no write would look.
@@ -179,8 +199,10 @@ void SegmentFiles::run(const std::stop_token& stop) {
 
 void SegmentFiles::remove_files(std::unique_lock<std::mutex>& lock) {
   std::vector<std::string> paths = std::exchange(to_remove_, {});
+  IdRuns runs = std::exchange(to_close_, {});
   removing_ = true;
   lock.unlock();
+  runs.clear();
   std::erase_if(paths, [](const std::string& path) {
     std::error_code code;
     std::filesystem::remove_all(path, code);

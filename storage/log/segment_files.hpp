@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "storage/error.hpp"
+#include "storage/ids/id_run.hpp"
 #include "storage/log_store.hpp"
 
 namespace weir::storage {
@@ -56,6 +57,9 @@ class SegmentFiles {
   /// A file is dropped, but somebody still holds it. remove_announced() follows when they let go (SharedFile).
   void announce_removal();
   void remove_announced(const std::string& path);
+  /// The same runs, but it is this thread that lets go of them in the end. A run keeps its file open, and whoever
+  /// closes a removed file waits until the file system has freed it.
+  [[nodiscard]] static IdRuns closed_by(const std::weak_ptr<SegmentFiles>& files, IdRuns runs);
   /// Whether a removal is announced, waiting or in flight. Those that have failed are tried again.
   [[nodiscard]] bool has_removals();
 
@@ -96,6 +100,7 @@ class SegmentFiles {
   using Done = std::expected<void, Error>;
   void start();
   void run(const std::stop_token& stop);
+  void close(std::shared_ptr<const IdRun> run);
   void remove_files(std::unique_lock<std::mutex>& lock);
   /// False: there was not enough room.
   bool make_files(std::unique_lock<std::mutex>& lock);
@@ -120,6 +125,7 @@ class SegmentFiles {
   std::chrono::steady_clock::time_point reserve_used_at_;  ///< when the first began, or one went on
   std::vector<std::string> to_remove_;
   std::vector<std::string> not_removed_;
+  IdRuns to_close_;
   std::size_t announced_ = 0;  ///< removals
 
   std::jthread thread_;  // started by the first job, or when the disk has little room

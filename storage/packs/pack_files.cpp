@@ -253,7 +253,7 @@ std::expected<IdRuns, Error> PackFiles::index(std::span<const IndexedPack> packs
   });
   if (!generation()) { return replaced_by_snapshot(); }
   if (!updated) { return std::unexpected(std::move(updated.error())); }
-  return runs_->runs();
+  return SegmentFiles::closed_by(segment_files_, runs_->runs());
 }
 
 void PackFiles::suspect(std::uint64_t number) {

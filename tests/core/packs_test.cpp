@@ -205,6 +205,18 @@ TEST(Packs, ManyOfThemAreSavedInStepsAsTheyWereAtTheBeginning) {
   EXPECT_TRUE(image.content() == whole.content());
 }
 
+TEST(Packs, CheckpointsHoldNoRunThatWasMergedAway) {
+  PackedNode one(make_tiny_packs);
+  std::vector<std::weak_ptr<const storage::IdRun>> runs;
+  for (int i = 0; i < 20; ++i) {
+    one.publish(with_ids("t", i, 1));
+    one.pack_all();
+    runs.push_back(one.shelf().runs.back());
+  }
+  ASSERT_GE(one.store().checkpoints().size(), 20U);
+  EXPECT_LE(std::ranges::count(runs, false, &std::weak_ptr<const storage::IdRun>::expired), 3);
+}
+
 TEST(Packs, TheyAreDroppedAFewAtATime) {
   PackedNode one(make_tiny_packs);
   for (int i = 0; i < 700; ++i) { one.publish(with_ids(i < 650 || i % 3 == 0 ? "goes" : "stays", i, 1, "b")); }

@@ -7,9 +7,12 @@
 #include <atomic>
 #include <mutex>
 #include <set>
+#include <thread>
 
 #include "storage/inspect.hpp"
+#include "storage/log/segment_files.hpp"
 #include "storage/scrub.hpp"
+#include "tests/sim/memory_id_run.hpp"
 #include "tests/storage/file_size_limit.hpp"
 #include "tests/storage/flush_hook.hpp"
 #include "tests/storage/sample_packs.hpp"
@@ -76,6 +79,23 @@ class LmdbPacks : public testing::Test {
   std::mutex mutex_;
   std::set<std::uint64_t> reported_;
 };
+
+TEST(ClosedRuns, AreNotDestroyedByWhoeverHeldThemLast) {
+  const TempFolder folder(Medium::memory);
+  const auto files = std::make_shared<SegmentFiles>(SegmentFiles::Options{.folder = folder / "."});
+  std::optional<std::thread::id> destroyer;
+  const auto destroy = [&destroyer](const IdRun* run) {
+    destroyer = std::this_thread::get_id();
+    delete run;
+  };
+  IdRuns runs{{new sim::MemoryIdRun(raft::Index{1}, raft::Index{2}, {}), destroy}};
+  runs = SegmentFiles::closed_by(files, std::move(runs));
+  EXPECT_EQ(runs.front()->last_index(), raft::Index{2});
+  runs.clear();
+  files->wait_until_idle();
+  ASSERT_TRUE(destroyer.has_value());
+  EXPECT_NE(*destroyer, std::this_thread::get_id());
+}
 
 TEST_F(LmdbPacks, FAULTS46_AStartKeepsTheHighestCopyAndReadsNone) {
   std::vector<PackFilePtr> held(11);

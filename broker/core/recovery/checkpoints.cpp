@@ -389,6 +389,10 @@ bool Checkpoints::go_on(StateMachine& state, const Taking& taking, std::size_t l
 void Checkpoints::remember_needs(raft::Index index, StateNeeds needs) {
   needs.first_index = std::min(needs.first_index, index.next());
   forget_old_needs();
+  // No start needs the runs. Each holds a descriptor and a filter, also after it was merged into another.
+  const auto shelf = std::make_shared<Shelf>(*needs.shelf);
+  shelf->runs.clear();
+  needs.shelf = shelf;
   needs_[index] = std::move(needs);
 }
 
