@@ -1,4 +1,4 @@
-"""A node with very many topics or packs and few descriptors: its start, a backup, a new member, and its longest turn."""
+"""A node with very many topics or packs and few descriptors: its start, a backup, a new member, its longest turn."""
 
 import subprocess
 import time

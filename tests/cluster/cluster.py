@@ -294,7 +294,7 @@ class Cluster:
         for broker in self.brokers:
             broker.peers = peers
 
-    def new_broker(self, name):
+    def new_broker(self, name: str) -> Broker:
         """Returns another broker that knows the others. It is not started; the caller adds it to `brokers` if
         needed."""
         broker = Broker(name, self.folder, weir=self.weir)
@@ -348,7 +348,7 @@ class Cluster:
 
         wait_until(leads, 20, f"{broker.name} leads")
 
-    def wait_for_position(self, position, among=None, bound_s=60):
+    def wait_for_position(self, position: int, among: list[Broker] | None = None, bound_s: float = 60) -> None:
         """Waits until all of `among` have applied `position`."""
 
         def reached():
