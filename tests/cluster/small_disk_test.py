@@ -151,7 +151,8 @@ class SmallDisks(unittest.TestCase):
         kept = range(10, 10 + batch + 1)
         wait_until(lambda: broker.client.get("/v1/topics/a").json()["events"] in kept, 30, f"{kept} events are left")
         self.assertIn(len(broker.client.events("a")), kept)
-        self.assertNotIn("disk", broker.client.get("/readyz").json())
+        # What is left may still be copied into a smaller pack, which takes room at first.
+        wait_until(lambda: "disk" not in broker.client.get("/readyz").json(), 30, "the disk has room")
         self.fill(broker, "b", batch)
         self.assertIn(broker.client.request("DELETE", "/v1/topics/b").status, (200, 204))
         self.wait_until_it_takes_events(broker, "a")

@@ -207,6 +207,7 @@ TEST(Packs, ManyOfThemAreSavedInStepsAsTheyWereAtTheBeginning) {
 
 TEST(Packs, CheckpointsHoldNoRunThatWasMergedAway) {
   PackedNode one(make_tiny_packs);
+  one.image.set_entries_in_use(1'000);  // one log file, so that all checkpoints stay
   std::vector<std::weak_ptr<const storage::IdRun>> runs;
   for (int i = 0; i < 20; ++i) {
     one.publish(with_ids("t", i, 1));
