@@ -227,6 +227,11 @@ void IdRunFiles::try_forget_before(raft::Index index) {
   if (const std::unique_lock lock(taking_mutex_, std::try_to_lock); lock) { forget_before(index); }
 }
 
+void IdRunFiles::forget_behind(raft::Index index) {
+  const IdRuns all = runs();
+  keep({all.begin(), std::ranges::find_if(all, [index](const auto& run) { return run->last_index() > index; })});
+}
+
 void IdRunFiles::forget_damaged() {
   const IdRuns all = runs();
   keep({all.begin(), std::ranges::find_if(all, [](const auto& run) { return run->is_damaged(); })});

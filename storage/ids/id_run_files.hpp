@@ -58,6 +58,8 @@ class IdRunFiles {
   void forget_before(raft::Index index);
   /// The same, unless take_ids() is running.
   void try_forget_before(raft::Index index);
+  /// Removes runs that have an entry behind `index`.
+  void forget_behind(raft::Index index);
   /// Removes a run that was found damaged and all after it, because each run must begin where the one before ends.
   void forget_damaged();
   /// Removes all runs, durably.

@@ -256,6 +256,10 @@ std::expected<IdRuns, Error> PackFiles::index(std::span<const IndexedPack> packs
   return SegmentFiles::closed_by(segment_files_, runs_->runs());
 }
 
+void PackFiles::forget_runs_behind(raft::Index index) {
+  if (const auto folder = generation()) { runs_->forget_behind(index); }
+}
+
 void PackFiles::suspect(std::uint64_t number) {
   const std::scoped_lock lock(mutex_);
   suspects_.insert(number);

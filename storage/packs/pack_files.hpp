@@ -76,6 +76,7 @@ class PackFiles final : public PackStore {
   void remove(std::span<const std::uint64_t> numbers) override;
   [[nodiscard]] std::expected<IdRuns, Error> index(std::span<const IndexedPack> packs, const KeysOf& keys_of,
                                                    OldKeys old_keys) override;
+  void forget_runs_behind(raft::Index index) override;
 
   /// As files().
   [[nodiscard]] std::vector<DiskPackPtr> disk_packs() const;

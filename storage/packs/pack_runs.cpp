@@ -56,6 +56,11 @@ std::expected<void, Error> PackRuns::update(std::span<const IndexedPack> packs, 
   return rebuild(interim_, packs, keys_of);
 }
 
+void PackRuns::forget_behind(raft::Index index) {
+  durable_->forget_behind(index);
+  interim_.forget_behind(index);
+}
+
 // The old runs go first: the new one may end earlier, and needs their space. Look-ups in flight keep them open.
 PackRuns::Done PackRuns::rebuild(IdRunFiles& chain, std::span<const IndexedPack> packs, const KeysOf& keys_of) {
   has_rebuild_failed_ = true;

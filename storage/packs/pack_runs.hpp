@@ -1,7 +1,7 @@
 // The runs that say which pack holds an id or a topic (PackStore::index; storage/README.md#runs-of-packs). They are a
 // chain like that of the log's ids, but derived from packs.
 //
-// Thread rule: runs() from any thread; update() one call at a time.
+// Thread rule: runs() from any thread; all else one call at a time.
 #pragma once
 
 #include <atomic>
@@ -33,6 +33,8 @@ class PackRuns {
   /// See PackStore::index.
   [[nodiscard]] std::expected<void, Error> update(std::span<const IndexedPack> packs, const KeysOf& keys_of,
                                                   OldKeys old_keys);
+  /// See PackStore::forget_runs_behind.
+  void forget_behind(raft::Index index);
 
  private:
   using Done = std::expected<void, Error>;

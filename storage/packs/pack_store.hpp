@@ -1,7 +1,7 @@
 // Where a node keeps its packs, and the runs that say which pack holds an id or a topic. The store does not know which
 // packs count: the saved state lists them, and the core removes the others (docs/design/packs.md).
 //
-// Thread rule: any thread, but only one call of put() or index() at a time.
+// Thread rule: any thread, but only one call of put(), index() or forget_runs_behind() at a time.
 #pragma once
 
 #include <cstdint>
@@ -88,6 +88,9 @@ class PackStore {
   /// error, those that were returned before can still be used. It is `gone` if a snapshot has replaced this store.
   [[nodiscard]] virtual std::expected<IdRuns, Error> index(std::span<const IndexedPack> packs, const KeysOf& keys_of,
                                                            OldKeys old_keys) = 0;
+  /// Removes the runs that end behind `index`, so that the next index() reads their packs. Runs that were returned
+  /// before can still be used.
+  virtual void forget_runs_behind(raft::Index index) = 0;
 };
 
 }  // namespace weir::storage

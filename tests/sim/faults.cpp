@@ -16,6 +16,8 @@ constexpr std::array<std::uint32_t, 4> kPausesMaxMs{600, 1'200, 2'400, 4'800};
 constexpr std::array<std::uint32_t, 4> kShortReigns{0, 0, 2, 6};
 /// What was read from a damaged pack has reached the core strand after this time, even that of a paused node.
 constexpr std::uint64_t kDamageEchoUs = 6 * kSecond;
+/// The same for an error while a snapshot is loaded.
+constexpr std::uint64_t kLateFaultUs = 6 * kSecond;
 
 }  // namespace
 
@@ -137,6 +139,13 @@ void Faults::crash_in_build(SimNode& node) {
     world_.timeline.after(dice_.chance(1, 2) ? 0 : dice_.between(0, 400'000), [this, &node, boot] {
       if (!healed_ && node.boot() == boot) { crash(node); }
     });
+  });
+}
+
+void Faults::cuts_overtaken(SimNode& node) {
+  if (healed_ || !dice_.chance(1, 2)) { return; }
+  world_.timeline.after(0, [this, &node, boot = node.boot()] {
+    if (!healed_ && node.boot() == boot) { crash(node); }
   });
 }
 
@@ -347,6 +356,10 @@ void Faults::heal() {
     if (!node->running()) { node->start(); }
     node->resume();
     node->disk().calm_down();
+    // A fault of the disk that struck before may stop the node only now. Its supervisor restarts it.
+    world_.timeline.after(kLateFaultUs, [this, &node] {
+      if (node->running() && node->node().status().why.ends_with(kFaultOnRequest)) { crash(*node); }
+    });
   }
 }
 

@@ -21,6 +21,8 @@ class Faults {
   }
   /// Called for a new leader. Removes some before they have replicated anything to a majority, as in Figure 8.
   void elected(SimNode& node);
+  /// Crashes some before a checkpoint has the merged pack, so that they go on to build the cuts.
+  void cuts_overtaken(SimNode& node);
   /// Ends the first phase: every node runs, every cut is healed, every flush returns, and no more faults happen.
   void heal();
 

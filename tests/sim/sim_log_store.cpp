@@ -129,7 +129,7 @@ std::optional<Error> SimLogStore::fault_before_writing() {
   const auto code = std::exchange(disk_.fail_next_, std::nullopt);
   if (!code) { return std::nullopt; }
   if (*code != Errc::disk_full) { failed_ = "the disk failed"; }
-  return Error{*code, "as asked for"};
+  return Error{*code, kFaultOnRequest};
 }
 
 bool SimLogStore::step() {
@@ -232,7 +232,7 @@ std::expected<void, Error> SimLogStore::save(const storage::Checkpoint& checkpoi
              disk_.covered(), disk_.last_index());
   WEIR_CHECK(checkpoint.term == disk_.term_at(checkpoint.index), checkpoint.term);
   if (const auto code = std::exchange(disk_.fail_next_save_, std::nullopt)) {
-    return std::unexpected(Error{*code, "as asked for"});
+    return std::unexpected(Error{*code, kFaultOnRequest});
   }
   if (!failed_.empty()) { return std::unexpected(Error{Errc::io, failed_}); }
   steps_left_ = std::exchange(disk_.tear_next_, std::nullopt);

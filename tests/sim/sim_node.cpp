@@ -242,8 +242,14 @@ void SimNode::later(std::uint64_t delay_us, Timeline::Task task) {
 }
 
 void SimNode::run(Timeline::Task task) {
+  const broker::ShelfPtr before = running() ? node().state().shelf() : nullptr;
   task();
   world_.checkers->after(*this);
+  if (before == nullptr || !running() || node().state().shelf() == before) { return; }
+  const auto overtakes = [end = before->last_index](const broker::BuiltPack& pack) {
+    return pack.row.first_index <= end && pack.row.last_index > end;
+  };
+  if (std::ranges::any_of(node().state().shelf()->packs, overtakes)) { world_.on_cuts_overtaken(*this); }
 }
 
 void SimNode::tick() {

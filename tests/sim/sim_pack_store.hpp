@@ -23,6 +23,9 @@
 
 namespace weir::sim {
 
+/// The text of every error that a test has requested.
+inline constexpr const char* kFaultOnRequest = "as asked for";
+
 class MemoryPackFile final : public storage::PackFile {
  public:
   MemoryPackFile(std::uint64_t number, std::string bytes) : number_(number), bytes_(std::move(bytes)) {}
@@ -146,13 +149,16 @@ class SimPackStore final : public storage::PackStore {
     disk_->runs = runs;
     return runs;
   }
+  void forget_runs_behind(raft::Index index) override {
+    std::erase_if(disk_->runs, [index](const auto& run) { return run->last_index() > index; });
+  }
 
  private:
   [[nodiscard]] static std::unexpected<storage::Error> replaced() {
     return std::unexpected(storage::Error{storage::Errc::gone, "a snapshot has replaced these packs"});
   }
   [[nodiscard]] static std::unexpected<storage::Error> as_asked(storage::Errc code) {
-    return std::unexpected(storage::Error{code, "as asked for"});
+    return std::unexpected(storage::Error{code, kFaultOnRequest});
   }
 
   std::shared_ptr<PackDisk> disk_;

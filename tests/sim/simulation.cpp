@@ -87,6 +87,7 @@ Simulation::Simulation(const Settings& settings)
     faults_.elected(node);
     operator_.elected(node);
   };
+  world_.on_cuts_overtaken = [this](SimNode& node) { faults_.cuts_overtaken(node); };
   draw_clients();
 }
 
@@ -325,7 +326,9 @@ void Simulation::read_on(SimNode& node, broker::ReadState from) {
   broker::ReadLimits limits;
   limits.events_max = 1 + dice_.below(200);
   const auto everything = selector_of({"**"});
-  node.node().read(everything, from, limits, [this, &node, everything, from](auto batch) {
+  // A dead letter may still be stored meanwhile.
+  const std::uint64_t stored = world_.checkers->model.position_before(node.node().status().applied_index.next());
+  node.node().read(everything, from, limits, [this, &node, everything, from, stored](auto batch) {
     if (!batch) {
       world_.checkers->verdict.fail(node.name() + " cannot be read after the healing");
       return;
@@ -335,7 +338,7 @@ void Simulation::read_on(SimNode& node, broker::ReadState from) {
     if (!batch->up_to_date) {
       return node.later(0, [this, &node, next = batch->next] { read_on(node, next); });
     }
-    if (batch->next.after.value != world_.checkers->model.events().size()) {
+    if (batch->next.after.value < stored) {
       world_.checkers->verdict.fail(node.name() + " ends at position " + std::to_string(batch->next.after.value));
     }
     --open_reads_;

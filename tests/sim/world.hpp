@@ -33,6 +33,8 @@ struct World {
   std::vector<std::unique_ptr<SimNode>> nodes;
   /// Called when a node is elected.
   std::function<void(SimNode&)> on_leader = [](SimNode&) {};
+  /// Called when a node has put a merged pack on its shelf in place of cuts that it had not built.
+  std::function<void(SimNode&)> on_cuts_overtaken = [](SimNode&) {};
   /// Whether a member that lost its disk is readmitted automatically or by hand.
   broker::Readmission readmission = broker::Readmission::by_hand;
   /// How long events are kept.

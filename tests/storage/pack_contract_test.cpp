@@ -111,6 +111,22 @@ TYPED_TEST(PackContract, KeysGoOnlyWhenTheyMayAndMostAreUnused) {
   EXPECT_THAT(this->index({}, OldKeys::keep), IsEmpty());
 }
 
+TYPED_TEST(PackContract, ThePacksOfAForgottenRunAreReadAgain) {
+  const auto all = this->keys_.packs(4);
+  this->index(std::span(all).first(1), OldKeys::keep);
+  const IdRuns before = this->index(all, OldKeys::keep);
+
+  this->packs().forget_runs_behind(all[1].last_index);
+
+  EXPECT_TRUE(this->keys_.are_in(before, all));
+  this->reopen();
+  this->index(std::span(all).first(3), OldKeys::keep);
+  EXPECT_THAT(this->keys_.read, ElementsAre(2, 3));
+  this->packs().forget_runs_behind(all[2].last_index);
+  this->index(all, OldKeys::keep);
+  EXPECT_THAT(this->keys_.read, ElementsAre(4));
+}
+
 TYPED_TEST(PackContract, APackThatCannotBeReadLeavesNoRunThatClaimsIt) {
   const auto all = this->keys_.packs(4);
   const IdRuns before = this->index(std::span(all).first(1), OldKeys::keep);

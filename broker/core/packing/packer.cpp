@@ -150,7 +150,7 @@ PackResult<Packer::Built> Packer::build(const storage::LogStore& log, storage::P
     std::vector<BuiltPack> packs(shelf.packs.begin(), shelf.packs.end());
     std::erase_if(packs, [&job](const BuiltPack& pack) { return pack.row.first_index >= job.row.first_index; });
     packs.push_back(*built.pack);
-    auto runs = index_packs(store, packs, storage::OldKeys::keep);
+    auto runs = index_packs(store, packs, shelf.last_index, storage::OldKeys::keep);
     if (!runs) {
       // Runs are derived, so their damage is not that of the node.
       if (runs.error().file == nullptr) { runs.error().error.code = storage::Errc::io; }
@@ -197,7 +197,7 @@ bool Packer::renew_runs() {
   in_lane<storage::IdRuns>(
       disk_, Lane::building,
       [earlier = saved->shelf, shelf, store = disk_.packs()](const storage::LogStore&) {
-        return index_packs(*store, packs_of_both(*earlier, *shelf), storage::OldKeys::renew);
+        return index_packs(*store, packs_of_both(*earlier, *shelf), shelf->last_index, storage::OldKeys::renew);
       },
       [self = std::weak_ptr(self_)](PackResult<storage::IdRuns> runs) {
         const auto alive = self.lock();

@@ -105,7 +105,8 @@ using SortedNames = std::multimap<std::string, const PackedName*>;
 }  // namespace
 
 PackResult<storage::IdRuns> index_packs(storage::PackStore& store, std::span<const BuiltPack> packs,
-                                        storage::OldKeys old_keys) {
+                                        raft::Index shelf_end, storage::OldKeys old_keys) {
+  store.forget_runs_behind(shelf_end);
   std::vector<storage::IndexedPack> indexed;
   indexed.reserve(packs.size());
   for (const BuiltPack& pack : packs) {

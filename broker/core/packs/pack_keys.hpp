@@ -13,9 +13,10 @@
 
 namespace weir::broker {
 
-/// Brings the runs up to date with these packs (storage::PackStore::index).
+/// Brings the runs up to date with these packs (storage::PackStore::index). A run that ends behind `shelf_end` is made
+/// anew: it may be that of a merged pack, whose keys lead to none of the cuts that are built in its place.
 [[nodiscard]] PackResult<storage::IdRuns> index_packs(storage::PackStore& store, std::span<const BuiltPack> packs,
-                                                      storage::OldKeys old_keys);
+                                                      raft::Index shelf_end, storage::OldKeys old_keys);
 
 /// The numbers in Shelf::packs of the packs that may hold events of this topic, ascending.
 [[nodiscard]] PackResult<std::vector<std::size_t>> packs_with_topic(const Shelf& shelf, std::string_view topic);

@@ -59,7 +59,8 @@ void put_erasure(std::string& content, const ErasureNote& note) {
 [[nodiscard]] PackResult<void> find_packs(StateMachine& state, storage::PackStore& store) {
   if (auto found = state.find_pack_files(store); !found) { return failed_in(nullptr, std::move(found.error())); }
   const BuiltPacks& packs = state.shelf()->packs;
-  auto runs = index_packs(store, std::vector(packs.begin(), packs.end()), storage::OldKeys::keep);
+  auto runs =
+      index_packs(store, std::vector(packs.begin(), packs.end()), state.shelf()->last_index, storage::OldKeys::keep);
   if (!runs) { return std::unexpected(std::move(runs.error())); }
   state.take_pack_runs(*std::move(runs));
   return {};

@@ -111,7 +111,10 @@ bool IdModel::apply(const wire::IdClaim& claim, std::uint64_t entry_ms) {
 }
 
 bool IdModel::claim_for_good(const Id& id, const wire::IdClaim& claim, std::uint64_t entry_ms) {
-  const auto is_remembered = [](const KnownId& release) { return !release.to; };
+  // Below Level::packs, releases still count after their topic was removed.
+  const auto is_remembered = [this](const KnownId& release) {
+    return !release.to || (level_ < wire::Level::packs && release.since >= claims_before_);
+  };
   if (!claim.owner.empty() && std::ranges::count_if(releases_[id], is_remembered) >= kReleasesAllowed) {
     refused_[id] = index_;
     return false;
@@ -153,6 +156,7 @@ void IdModel::end_claims(raft::Index before, std::uint64_t before_ms) {
   for (; !claims_.empty() && claims_.front().known->since < before; claims_.pop_front()) {
     part(*claims_.front().topic, *claims_.front().known);
   }
+  claims_before_ = std::max(claims_before_, before);
   claims_before_ms_ = std::max(claims_before_ms_, before_ms);
   end_old_claims();
 }

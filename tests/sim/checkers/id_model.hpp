@@ -43,6 +43,7 @@ class IdModel {
   void remove_event(const std::string& topic, KnownId& known);
   /// A claim is as old as its entry says. Returns true if something was noted that lasts for good.
   bool apply(const wire::IdClaim& claim, std::uint64_t entry_ms);
+  void raise(wire::Level level) { level_ = level; }
   void end_claims(raft::Index before, std::uint64_t before_ms);
   void set_dedup(const std::string& topic, wire::Setting dedup);
   /// Requires that its events were removed.
@@ -94,7 +95,9 @@ class IdModel {
   std::map<std::string, Topic> topics_;
   std::deque<Claim> claims_;  ///< for good, and releases; ascending
   std::multimap<std::uint64_t, Claim> claims_by_time_;
+  raft::Index claims_before_;
   std::uint64_t claims_before_ms_ = 0;
+  wire::Level level_ = wire::Level::first;
 };
 
 }  // namespace weir::sim

@@ -40,6 +40,7 @@ void Model::apply_content(const raft::Entry& entry) {
       pass(level->time_ms);
       level_ = std::max(level_, level->level);
       groups_.raise(level_);
+      ids_.raise(level_);
     }
   }
 }

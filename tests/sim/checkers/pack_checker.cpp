@@ -25,6 +25,7 @@ void PackChecker::after(SimNode& node) {
   check_keys(node);
   if (std::exchange(shelves_[node.place()], state.shelf()) == state.shelf()) { return; }
   for (const broker::BuiltPack& pack : state.shelf()->packs) { check_pack(node, pack); }
+  check_topics(node.name() + " does", *state.shelf(), state.shelf()->last_index, state.applied_index());
   check_gaps(node, state);
   const auto& jobs = state.local_packs().jobs();
   const auto overtakes_cut = [&state](const broker::PackJob& job) {
@@ -72,17 +73,24 @@ void PackChecker::check_keys(const SimNode& node) {
   broker::StateMachine saved;
   if (!saved.restore(*broker::take_frame(frames))) { return verdict_.fail("a checkpoint cannot be restored"); }
   broker::Shelf shelf = *saved.shelf();
+  // A start forgets the runs that end behind its shelf, and adds the keys of packs behind the others.
   shelf.runs = runs;
-  // A start adds the keys of packs behind the runs.
-  for (std::size_t i = 0; i < shelf.packs.size() && shelf.packs[i].row.last_index <= runs.back()->last_index(); ++i) {
+  std::erase_if(shelf.runs, [&shelf](const auto& run) { return run->last_index() > shelf.last_index; });
+  if (shelf.runs.empty()) { return; }
+  check_topics("after a start, " + node.name() + " would", shelf, shelf.runs.back()->last_index(),
+               saved.applied_index());
+}
+
+void PackChecker::check_topics(const std::string& who, const broker::Shelf& shelf, raft::Index up_to,
+                               raft::Index as_of) {
+  for (std::size_t i = 0; i < shelf.packs.size() && shelf.packs[i].row.last_index <= up_to; ++i) {
     const broker::PackRow& row = shelf.packs[i].row;
     std::set<std::string_view> topics;
     for (const ModelEvent& event : model_.events_in(row.first_index, row.last_index)) {
-      if (event.is_gone(saved.applied_index()) || !topics.insert(event.topic).second) { continue; }
+      if (event.is_gone(as_of) || !topics.insert(event.topic).second) { continue; }
       const auto found = broker::packs_with_topic(shelf, event.topic);
       if (!found || std::ranges::find(*found, i) == found->end()) {
-        return verdict_.fail("after a start, " + node.name() + " would not find topic " + event.topic + " in pack " +
-                             std::to_string(row.number));
+        return verdict_.fail(who + " not find topic " + event.topic + " in pack " + std::to_string(row.number));
       }
     }
   }

@@ -30,6 +30,8 @@ class PackChecker {
   void check_pack(const SimNode& node, const broker::BuiltPack& pack);
   void check_gaps(const SimNode& node, const broker::StateMachine& state);
   void check_keys(const SimNode& node);
+  /// The runs must lead to each pack up to `up_to` from every topic that it retains as of `as_of`.
+  void check_topics(const std::string& who, const broker::Shelf& shelf, raft::Index up_to, raft::Index as_of);
   void check_files(const SimNode& node, const broker::StateMachine& state);
 
   Verdict& verdict_;
