@@ -13,6 +13,8 @@ from .plan import Benchmark, Failed, Figures, Step, Table, Trial, single
 from .testbed import RATE, Testbed, generate
 
 AT_ONCE = 64
+# A program that publishes through the producer does not wait for each event.
+PYTHON_AT_ONCE = {"asyncio": AT_ONCE, "producer": 10_000}
 CLIENT_CPU = "client cpu s/M"
 NATS_PACKAGE = "nats@2.29.3"
 NATS_ROW = "npm nats, JetStream R3, default flushing"
@@ -46,7 +48,7 @@ def through_javascript(checkout: Path, at_once: int, trial: Trial) -> Figures:
 
 def through_python(checkout: Path, mode: str, trial: Trial) -> Figures:
     command = [sys.executable, "-B", PROGRAMS / "publish.py", "--client", checkout / "clients" / "python"]
-    return to_weir(trial, [*command, "--mode", mode], AT_ONCE)
+    return to_weir(trial, [*command, "--mode", mode], PYTHON_AT_ONCE[mode])
 
 
 def install_nats() -> Path:
@@ -85,7 +87,7 @@ def tables(options: Namespace) -> list[Table]:
     return [
         javascript("js_concurrent", f"JavaScript, {AT_ONCE} publishes at a time", AT_ONCE),
         javascript("js_sequential", "JavaScript, one publish at a time", 1),
-        Table("python", f"Python, {AT_ONCE} publishes at a time", steps, (RATE,)),
+        Table("python", f"Python, asyncio with {AT_ONCE} publishes at a time", steps, (RATE,)),
     ]
 
 
