@@ -120,6 +120,7 @@ class WithTokens(unittest.TestCase):
         self.browser.open(f"http://{self.broker.http_address}/ui/")
         self.browser.wait_for_text("#rights", "^reader: ")
         self.browser.press("#logout", "Log out")
+        self.browser.wait_for_text("main", "asks for a token")
         self.browser.close_tab(first)
         self.browser.wait_for_text("main", "asks for a token")
 

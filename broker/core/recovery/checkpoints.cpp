@@ -157,7 +157,7 @@ void Checkpoints::load(LoadDone done) {
 }
 
 void Checkpoints::load_packs(const std::shared_ptr<Loading>& loading) {
-  StateMachine& state = loading->loaded.state;
+  const StateMachine& state = loading->loaded.state;
   if (state.shelf()->last_index != raft::Index{} && state.ids().is_whole()) {
     // These stay on disk as long as their log file. Unless ids outlive their events, nothing in them is needed.
     std::vector<raft::Index>& indexes = loading->indexes;
