@@ -1,5 +1,6 @@
 """What a program gets through the JavaScript and Python clients. bench/clients/ has the programs."""
 
+import shutil
 import subprocess
 import sys
 from argparse import ArgumentParser, Namespace
@@ -20,6 +21,8 @@ NATS_PACKAGE = "nats@2.29.3"
 NATS_ROW = "npm nats, JetStream R3, default flushing"
 PEERS = ROOT / "build" / "peers"
 PROGRAMS = ROOT / "bench" / "clients"
+# Debian's, which has the aiohttp that `make test` installs.
+PYTHON = shutil.which("python3", path="/usr/bin") or sys.executable
 
 
 def figures(trial: Trial, command: Sequence[object], servers: str, at_once: int) -> Figures:
@@ -47,7 +50,7 @@ def through_javascript(checkout: Path, at_once: int, trial: Trial) -> Figures:
 
 
 def through_python(checkout: Path, mode: str, trial: Trial) -> Figures:
-    command = [sys.executable, "-B", PROGRAMS / "publish.py", "--client", checkout / "clients" / "python"]
+    command = [PYTHON, "-B", PROGRAMS / "publish.py", "--client", checkout / "clients" / "python"]
     return to_weir(trial, [*command, "--mode", mode], PYTHON_AT_ONCE[mode])
 
 
