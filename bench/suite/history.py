@@ -15,7 +15,7 @@ from .testbed import MIB, NO_PACKS, P99, RATE, Testbed, ask, meanwhile, memory_b
 BATCHES = "--protocol bin --batch 100 --in-flight 64000"
 SINGLES = "--protocol ws --in-flight 1"
 PACK_SOON = NO_PACKS | {"WEIR_PACK_AFTER": "1s"}
-QUIET_S, BOUND_S, STARTS, READS = 3, 600, 15, 5
+QUIET_S, BOUND_S, STARTS, READS = 5, 600, 15, 5
 RARE, DENSE, ALL = "one event in each MiB", "one dense topic", "`**`, 1,000 topics"
 WITHOUT, WITH = "not packing", "packing"
 # A short log, so that the packer soon sets the pace.
@@ -30,13 +30,16 @@ def restart(bed: Testbed, env: dict[str, str], cold: bool = False) -> float:
 
 
 def wait_until_packed(node: Broker, events: int) -> None:
-    """Until packs have the events, and the log keeps its size. An event a second keeps log time going."""
+    """Until packs have the events, and the log then keeps its size. An event a second keeps log time going."""
     first_seen: dict[int, float] = {}
 
     def is_quiet() -> bool:
         ask(node.client, "POST", "/v1/events/tick", 1)
-        since = first_seen.setdefault(int(node.metrics()["weir_disk_log_bytes"]) // (4 * MIB), time.monotonic())
-        return node.metrics()["weir_packed_events"] >= events and time.monotonic() - since >= QUIET_S
+        metrics = node.metrics()
+        if metrics["weir_packed_events"] < events:
+            return False
+        since = first_seen.setdefault(int(metrics["weir_disk_log_bytes"]) // (4 * MIB), time.monotonic())
+        return time.monotonic() - since >= QUIET_S
 
     wait_until(is_quiet, BOUND_S, "all events are packed", every_s=1)
 
