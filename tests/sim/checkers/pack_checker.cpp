@@ -1,8 +1,9 @@
 #include "tests/sim/checkers/pack_checker.hpp"
 
 #include <algorithm>
-#include <set>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "broker/core/packs/pack_keys.hpp"
 #include "broker/core/state/saving/checkpoint_frames.hpp"
@@ -83,16 +84,19 @@ void PackChecker::check_keys(const SimNode& node) {
 
 void PackChecker::check_topics(const std::string& who, const broker::Shelf& shelf, raft::Index up_to,
                                raft::Index as_of) {
-  for (std::size_t i = 0; i < shelf.packs.size() && shelf.packs[i].row.last_index <= up_to; ++i) {
-    const broker::PackRow& row = shelf.packs[i].row;
-    std::set<std::string_view> topics;
-    for (const ModelEvent& event : model_.events_in(row.first_index, row.last_index)) {
-      if (event.is_gone(as_of) || !topics.insert(event.topic).second) { continue; }
-      const auto found = broker::packs_with_topic(shelf, event.topic);
-      if (!found || std::ranges::find(*found, i) == found->end()) {
-        return verdict_.fail(who + " not find topic " + event.topic + " in pack " + std::to_string(row.number));
+  std::map<std::string_view, std::vector<std::size_t>> packs_of_topic;
+  std::size_t number = 0;
+  for (const broker::BuiltPack& pack : shelf.packs) {
+    if (pack.row.last_index > up_to) { return; }
+    for (const ModelEvent& event : model_.events_in(pack.row.first_index, pack.row.last_index)) {
+      if (event.is_gone(as_of)) { continue; }
+      const auto [found, is_new] = packs_of_topic.try_emplace(event.topic);
+      if (is_new) { found->second = broker::packs_with_topic(shelf, event.topic).value_or(std::vector<std::size_t>()); }
+      if (!std::ranges::binary_search(found->second, number)) {
+        return verdict_.fail(who + " not find topic " + event.topic + " in pack " + std::to_string(pack.row.number));
       }
     }
+    ++number;
   }
 }
 
