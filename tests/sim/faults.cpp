@@ -346,6 +346,7 @@ void Faults::heal() {
   healed_ = true;
   world_.network->heal_all();
   world_.network->calm_down();
+  world_.calm_disks = true;
   for (const auto& node : world_.nodes) {
     const auto phase = node->running() ? node->node().status().phase : broker::Phase::failed;
     const bool is_old = node->level() != wire::kLevelKnown;
