@@ -2,14 +2,14 @@
 NATS. The events are varied JSON with random ids."""
 
 import tempfile
-import time
 from argparse import ArgumentParser, Namespace
 from dataclasses import replace
 from functools import partial
 
 from . import clients
 from .plan import Benchmark, Figures, Table, Trial, single
-from .rates import BATCHES, ONE, SETTLE_S_PER_EVENT
+from .rates import BATCHES, ONE
+from .start import wait_until_quiet
 from .testbed import CPU, NO_PACKS, P50, P99, RATE, Testbed, generate
 
 LOADS = {
@@ -50,7 +50,8 @@ def with_ids(trial: Trial) -> Figures:
     count = trial.options.ids
     with SameLoad(trial) as bed:
         bed.fill(count, f"--protocol bin --batch 1000 --in-flight 64000 --payload 16 {ONE_TOPIC}")
-        time.sleep(count * SETTLE_S_PER_EVENT / 5)
+        for broker in bed:
+            wait_until_quiet(broker)
         return bed.measure(f"{BATCHES} --data json {ONE_TOPIC}")
 
 
