@@ -27,6 +27,8 @@ from workload import Subscriber
 
 TOPIC = "soak/log"
 BACK_S = 60  # until the cluster has a leader again and its clients continue
+# So that the faults also hit cuts, merges and snapshots with packs.
+PACKING = {"WEIR_PACK_AFTER": "2s"}
 
 
 class Soak:
@@ -38,7 +40,12 @@ class Soak:
         self.names = 3
 
     def run(self, seconds, kills):
-        with Cluster(3) as self.cluster:
+        with Cluster(3, start=False) as self.cluster:
+            for broker in self.cluster:
+                broker.env.update(PACKING)
+            self.cluster.start_all()
+            self.cluster.wait_for_leader()
+            self.cluster.wait_for_level()
             self.ports = [broker.http_port for broker in self.cluster]  # shared with the clients: members come and go
             self.writers = [Writer(self.ports, self.history, TOPIC, prefix) for prefix in "abc"]
             self.reader = Reader(self.ports, self.history, TOPIC)
@@ -142,7 +149,9 @@ class Soak:
 
     def grow(self):
         self.names += 1
-        broker = self.cluster.new_broker(f"n{self.names}").start()
+        broker = self.cluster.new_broker(f"n{self.names}")
+        broker.env.update(PACKING)
+        broker.start()
         wait_until(broker.status, BACK_S, f"{broker.name} serves")
         body = json.dumps({"node": broker.name})
         wait_until(
