@@ -245,11 +245,20 @@ void SimNode::run(Timeline::Task task) {
   const broker::ShelfPtr before = running() ? node().state().shelf() : nullptr;
   task();
   world_.checkers->after(*this);
+  count_task();
   if (before == nullptr || !running() || node().state().shelf() == before) { return; }
   const auto overtakes = [end = before->last_index](const broker::BuiltPack& pack) {
     return pack.row.first_index <= end && pack.row.last_index > end;
   };
   if (std::ranges::any_of(node().state().shelf()->packs, overtakes)) { world_.on_cuts_overtaken(*this); }
+}
+
+/// Members that answer each other's messages with ever more of them would keep time from passing.
+void SimNode::count_task() {
+  constexpr std::uint64_t kTasksInSecondMax = 20'000;
+  const std::uint64_t second = world_.timeline.now_us() / kSecond;
+  if (std::exchange(counted_second_, second) != second) { tasks_in_second_ = 0; }
+  if (++tasks_in_second_ > kTasksInSecondMax) { world_.checkers->verdict.fail(name_ + " is in a storm of tasks"); }
 }
 
 void SimNode::tick() {

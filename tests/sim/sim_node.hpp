@@ -78,6 +78,7 @@ class SimNode {
   void beware_of(const std::string& text);
   void raise_alarm(const std::string& text);
   void run(Timeline::Task task);
+  void count_task();
   void tick();
   [[nodiscard]] broker::NodeConfig config();
   [[nodiscard]] broker::NodeEvents events();
@@ -89,6 +90,8 @@ class SimNode {
   raft::NodeId id_;
   std::vector<std::string> peers_;  ///< sorted
   wire::Level level_ = wire::kLevelKnown;
+  std::uint64_t counted_second_ = 0;
+  std::uint64_t tasks_in_second_ = 0;
   Dice dice_;
   SimClock clock_;
   SimPort port_;

@@ -263,6 +263,7 @@ std::string Simulation::missing_of_members() const {
   if (!operator_.idle()) { return "the operator has something to mend"; }
   for (const auto& node : world_.nodes) {
     if (!is_member(*node)) { continue; }
+    if (!node->running()) { return node->name() + " does not run"; }
     const broker::NodeStatus status = node->node().status();
     const bool even = status.applied_index == committed && status.last_index == committed;
     if (status.phase != broker::Phase::running || !even) {
