@@ -56,9 +56,12 @@ void Subscriber::open() {
 void Subscriber::opened(const std::expected<broker::ReadStart, broker::StartError>& started) {
   if (!started) {
     // This node is behind the one that issued the cursor. As the HTTP edge does, wait for everything committed.
-    return world_.nodes[place_]->node().barrier(1'000, while_here([this](bool confirmed) {
-                                                  confirmed ? open() : move(dice_.between(10, 200) * kMillisecond);
-                                                }));
+    const auto retry = [this](bool confirmed) {
+      if (!confirmed) { return move(dice_.between(10, 200) * kMillisecond); }
+      // Time must pass, or a node that wrongly confirms at once would be asked for ever.
+      world_.nodes[place_]->later(kMillisecond, while_here([this] { open(); }));
+    };
+    return world_.nodes[place_]->node().barrier(1'000, while_here(retry));
   }
   if (started->state.after != state_.after) {
     world_.checkers->verdict.fail("reader " + name_ + " starts at " + std::to_string(started->state.after.value) +
