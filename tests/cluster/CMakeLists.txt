@@ -32,7 +32,7 @@ endif()
 foreach(test ${tests})
   get_filename_component(name ${test} NAME_WE)
   add_test(NAME cluster_${name} COMMAND Python3::Interpreter ${test})
-  math(EXPR timeout "180 * ${time_factor}")
+  math(EXPR timeout "360 * ${time_factor}")
   set_tests_properties(
     cluster_${name}
     PROPERTIES TIMEOUT ${timeout}

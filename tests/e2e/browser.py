@@ -50,11 +50,21 @@ class Browser:
         self.prefs = prefs or {}
         self.flags = flags
 
-    def __enter__(self):
+    def start_driver(self):
+        """Returns its port. It needs the same one for IPv4 and IPv6, and exits if only one of them is free."""
         line = ["chromedriver", "--port=0", f"--log-path={self.folder}/chromedriver.log"]
-        self.driver = subprocess.Popen(line, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        said = iter(self.driver.stdout.readline, "")
-        self.port = next(int(started[1]) for started in map(STARTED.search, said) if started)
+        said = []
+        for _ in range(3):
+            self.driver = subprocess.Popen(line, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+            for text in iter(self.driver.stdout.readline, ""):
+                if started := STARTED.search(text):
+                    return int(started[1])
+                said.append(text)
+            self.driver.communicate()
+        raise AssertionError(f"chromedriver does not start: {''.join(said)}")
+
+    def __enter__(self):
+        self.port = self.start_driver()
         options = {"binary": "/usr/bin/chromium", "args": [*HERE, *QUIET, f"--user-data-dir={self.folder}/profile"]}
         options["args"] += self.flags
         options["prefs"] = self.prefs
