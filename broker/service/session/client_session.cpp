@@ -19,6 +19,11 @@ constexpr std::size_t kInFlightBytesMax = std::size_t{16} << 20U;
 /// Deferred writes take no quota yet. At this many the session is saturated, and further ones fail as overloaded.
 constexpr std::size_t kDeferredMax = 2;
 
+/// A deleter that only empties its container.
+struct ClearContainer {
+  void operator()(auto* container) const { container->clear(); }
+};
+
 /// What a write counts for in its client's quota.
 std::size_t quota_bytes(const WriteRequest& request) {
   const auto* events = std::get_if<wire::PublishView>(&request);
@@ -96,8 +101,10 @@ void ClientSession::defer(Deferred write) {
 }
 
 boost::asio::awaitable<void> ClientSession::resume(std::shared_ptr<ClientSession> self, std::uint32_t timeout_ms) {
+  // Their callbacks own the connection, which owns this session. If the thread stops first, this breaks the cycle.
+  std::unique_ptr<std::vector<Deferred>, ClearContainer> waiting(&self->deferred_);
   const Decision learnt = co_await learn_tokens(self->thread_, timeout_ms);
-  std::vector<Deferred> writes = std::exchange(self->deferred_, {});
+  std::vector<Deferred> writes = std::exchange(*waiting.release(), {});
   for (Deferred& write : writes) {
     if (learnt) {
       self->submit(std::move(write.request), write.options, std::move(write.done));
