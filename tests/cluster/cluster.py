@@ -250,6 +250,7 @@ class Cluster:
             if broker.process is not None:
                 if broker.running():
                     broker.thaw()
+                if broker.running():  # sending a signal reaps a process that has just ended
                     shown.update(broker.shown())
                 broker.kill()
         logs = {broker.name: broker.log_text() for broker in self.brokers}
