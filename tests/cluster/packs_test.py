@@ -272,6 +272,14 @@ class Operators(PackedBroker):
         wait_until(lambda: self.fill_log(64 * KIB).status == 201, 60, "events are taken again", every_s=0.05)
         self.assertEqual(self.offsets("a"), [*stored, len(stored)])
 
+    def test_one_write_beyond_the_bound_of_the_log_is_packed_without_another(self):
+        self.start("--pack-log-bytes", str(SEGMENT_BYTES))
+        wait_until(lambda: self.broker.metric("weir_log_unpacked_bytes_max") == 5 * SEGMENT_BYTES, 20, "the bound")
+        events = [{"data": "x" * SEGMENT_BYTES}] * 8
+        self.assertEqual(self.client.publish_lines("a", events).status, 201)
+        wait_until(lambda: self.broker.metric("weir_packed_events") == len(events), 20, "they are packed")
+        wait_until(lambda: self.client.publish("a", "x").status == 201, 20, "events are taken", every_s=0.05)
+
     def test_a_long_log_from_below_the_level_of_packs_does_not_stop_publishers(self):
         self.start("--pack-log-bytes", str(SEGMENT_BYTES), "--hold-level", "4")
         self.assertEqual(self.fill_log(8 * SEGMENT_BYTES).status, 201)

@@ -140,12 +140,16 @@ std::optional<CutLimits> PackProposals::cut_due() const {
     return cut;
   }
   // The file in use counts too, but only entries before it free anything, or make this number fall.
-  const auto files = disk_.log_files();
-  if (files.empty() || files.back().end <= first || unpacked_bytes(disk_, first.prev()) <= limits_.log_bytes) {
-    return std::nullopt;
+  const std::uint64_t unpacked = unpacked_bytes(disk_, first.prev());
+  if (unpacked <= limits_.log_bytes) { return std::nullopt; }
+  if (const auto files = disk_.log_files(); !files.empty() && files.back().end > first) {
+    cut.last = std::min(cut.last, files.back().end.prev());
+    return cut;
   }
-  cut.last = std::min(cut.last, files.back().end.prev());
-  return cut;
+  // A large write has overfilled the file in use. Only the next entry closes that file, and backpressure may be keeping
+  // publishers from writing one. The cut is such an entry.
+  const bool is_overfilled = oldest_ms && unpacked > limits_.log_bytes + limits_.segment_bytes;
+  return is_overfilled ? std::optional(cut) : std::nullopt;
 }
 
 /// Entries with neither events nor claims wait for those that have some. Otherwise each cut would lead to the next.
