@@ -65,8 +65,14 @@ class BehindNginx(unittest.TestCase):
         self.assertIn(stranger.get("/news?topic=orders/new&limit=1").status, (400, 403))
 
     def test_the_largest_batch_passes(self):
-        event = {"data_base64": base64.b64encode(os.urandom(1 << 20)).decode()}
-        self.assertEqual(self.admin.publish_lines("large", [event] * 8).status, 201)
+        data = base64.b64encode(os.urandom(1 << 20)).decode()
+        events = [{"id": str(number), "data_base64": data} for number in range(8)]
+
+        def publish():  # a sanitized leader may lose an election over this much
+            response = self.admin.publish_lines("large", events)
+            return response.status not in (503, 504) and response
+
+        self.assertIn(wait_until(publish, 30, "the outcome is known").status, (200, 201))
 
     def test_headers_of_events_pass(self):
         self.admin.request("POST", "/v1/events/headers", "1", {"Weir-H-Trace_Id": "7"})
