@@ -75,7 +75,7 @@ def timed_restart(bed: Testbed, node: Broker, cold: bool) -> float:
         drop_from_page_cache(node.data)
     began = time.monotonic()
     node.start()
-    wait_until(is_ready, START_BOUND_S, "/readyz is 200")
+    wait_until(is_ready, START_BOUND_S, "/readyz is 200", every_s=0.001)  # a start from packs takes some 40 ms
     return time.monotonic() - began
 
 
