@@ -69,7 +69,7 @@ class Ids(unittest.TestCase):
                 answers = self.at_once(ports, f"twin-{number}")
                 self.assertEqual(sorted(answer.status for answer in answers), [200, 200, 201])
                 self.assertEqual(len({answer.json()["offset"] for answer in answers}), 1)
-            self.assertEqual(len(cluster.brokers[0].client.events(TOPIC)), SAME_TIME_TRIES)
+            self.assertEqual(len(cluster.brokers[0].client.events(TOPIC, consistency="linear")), SAME_TIME_TRIES)
 
     def at_once(self, ports, event_id):
         barrier = threading.Barrier(len(ports))
