@@ -20,6 +20,8 @@ JSON = {"Content-Type": "application/json"}
 PUBLIC_PAGE = "A web page with live events"
 # Browsers open six connections to a host.
 STREAMS = 8
+# A sanitized leader needs longer for the largest batch than followers wait by default.
+SLOW_ELECTIONS = ("--election-timeout-min-ms", "1500", "--election-timeout-max-ms", "3000")
 
 
 class BehindNginx(unittest.TestCase):
@@ -29,7 +31,7 @@ class BehindNginx(unittest.TestCase):
         cls.app = f"http://app.example:{cls.enterClassContext(serving(cls.pages)).server_port}"
         command = replaced(manual.blocks("recipes.md", PUBLIC_PAGE)[0], "https://app.example", cls.app)
         (serve, _, create) = (line.split() for line in command.splitlines())
-        cls.cluster = cls.enterClassContext(ProxiedCluster(*serve[serve.index("--http-origins") :]))
+        cls.cluster = cls.enterClassContext(ProxiedCluster(*serve[serve.index("--http-origins") :], *SLOW_ELECTIONS))
         cls.cluster.create_token("ops", "admin")
         cls.page_token = cls.cluster.create_token("page", create[-1].strip("'"))
         location = manual.blocks("recipes.md", PUBLIC_PAGE, "nginx")[0]
@@ -65,14 +67,8 @@ class BehindNginx(unittest.TestCase):
         self.assertIn(stranger.get("/news?topic=orders/new&limit=1").status, (400, 403))
 
     def test_the_largest_batch_passes(self):
-        data = base64.b64encode(os.urandom(1 << 20)).decode()
-        events = [{"id": str(number), "data_base64": data} for number in range(8)]
-
-        def publish():  # a sanitized leader may lose an election over this much
-            response = self.admin.publish_lines("large", events)
-            return response.status not in (503, 504) and response
-
-        self.assertIn(wait_until(publish, 30, "the outcome is known").status, (200, 201))
+        event = {"data_base64": base64.b64encode(os.urandom(1 << 20)).decode()}
+        self.assertEqual(self.admin.publish_lines("large", [event] * 8).status, 201)
 
     def test_headers_of_events_pass(self):
         self.admin.request("POST", "/v1/events/headers", "1", {"Weir-H-Trace_Id": "7"})
