@@ -50,6 +50,12 @@ groups:
         expr: weir_packs_differing_total > 0
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} and another member have built a pack with different content" }
+      # The oldest unfinished event stays the same, and the group is not just working through a burst.
+      - alert: WeirGroupStuck
+        expr: max by (group) (deriv(weir_group_oldest_unfinished_seconds[5m]) > 0.9 and delta(weir_group_lag[5m]) >= 0)
+        for: 10m
+        labels: { severity: ticket }
+        annotations: { summary: "The group {{ $labels.group }} does not get past its oldest unfinished event" }
       - alert: WeirMemberBehind
         expr: min_over_time(weir_member_lag_entries[5m]) > 1000
         labels: { severity: ticket }

@@ -15,6 +15,8 @@ from cluster import LOOPBACK, Cluster, free_ports, wait_until
 from prometheus import DOCKER, Prometheus
 
 CONNECTIONS = 20
+# More events than a group finishes while the test waits for an alert.
+BURST = 250
 # The machine that runs this test may really have such a disk. By these metrics, the alerts know it.
 OF_THE_MACHINE = {"WeirDiskSlow": "weir_disk_flush_seconds_bucket", "WeirDiskFilling": "weir_disk_free_bytes"}
 SLOW_FLUSH = re.compile(r'(weir_disk_flush_seconds_bucket\{le="(?:0\.5|1\.0|5\.0|\+Inf).*) (\d+)')
@@ -86,6 +88,12 @@ def rules():
     return set(re.findall(r"- alert: (\w+)", (DOCKER / "prometheus/alerts.yml").read_text()))
 
 
+def expression_of(alert):
+    """With seconds for minutes, like the rules of the test's Prometheus."""
+    expression = re.search(rf"- alert: {alert}\n +expr: (.*)", (DOCKER / "prometheus/alerts.yml").read_text())[1]
+    return re.sub(r"\[(\d+)m\]", r"[\1s]", expression)
+
+
 def questions():
     """The queries of the dashboard, by the titles of their panels."""
     dashboard = json.loads((DOCKER / "grafana/weir.json").read_text())
@@ -139,6 +147,7 @@ class Alerts(unittest.TestCase):
         self.wait_for_alerts(*self.double.states)
         self.double.states = set()
         self.wait_for_silence()
+        self.hold_up_a_group()
         self.refuse_connections()
         self.wait_for_silence()
         self.change_leaders()
@@ -171,6 +180,29 @@ class Alerts(unittest.TestCase):
             return self.prometheus.query(query)
 
         wait_until(is_answered, 20, f"{title} {query}", every_s=0.05)
+
+    def hold_up_a_group(self):
+        """One group waits for an event that has failed. Meanwhile another works through the same burst, and is fine."""
+        client = self.cluster.wait_for_leader().client
+        for _ in range(BURST):
+            self.assertEqual(client.publish("jobs", "x").status, 201)
+
+        def settle_one(group, verb, **members):
+            claim = client.request("POST", f"/v1/groups/{group}/claim?topic=jobs&max=1").json()
+            body = json.dumps({"lease": claim["lease"], **(members or {"cursor": claim["cursor"]})})
+            self.assertEqual(client.request("POST", f"/v1/groups/{group}/{verb}", body).status, 200)
+
+        def stuck_groups():
+            settle_one("busy", "commit")
+            return {labels["group"] for labels, _ in self.prometheus.query(expression_of("WeirGroupStuck"))}
+
+        settle_one("busy", "commit")
+        settle_one("stuck", "nack", delay="1h")
+        wait_until(lambda: stuck_groups() == {"stuck"}, 40, "only one group is stuck", every_s=0.2)
+        client.request("DELETE", "/v1/groups/busy")
+        self.wait_for_alerts("WeirGroupStuck")
+        self.assertEqual(client.request("PUT", "/v1/groups/stuck", '{"cursor":"latest"}').status, 200)
+        self.wait_for_silence()
 
     def refuse_connections(self):
         broker = self.cluster["n2"]
