@@ -15,6 +15,7 @@
 #include "clients/cli/health.hpp"
 #include "clients/cli/invocation.hpp"
 #include "clients/cli/members.hpp"
+#include "clients/cli/mirror.hpp"
 #include "clients/cli/pub.hpp"
 #include "clients/cli/raft.hpp"
 #include "clients/cli/read.hpp"
@@ -52,6 +53,7 @@ struct Command {
   RaftWatchOptions raft_watch;
   MemberOptions members;
   BackupOptions backup;
+  MirrorOptions mirror;
   DoctorOptions doctor;
 };
 
@@ -70,6 +72,7 @@ void add_verbs(CLI::App& root, Command& command, const ServerCommands& server) {
   add_raft_watch(parents, command.invocation, command.raft_watch);
   add_members(parents, command.invocation, command.members);
   add_backup(root, command.invocation, command.backup);
+  add_mirror(root, command.invocation, command.mirror);
   add_purge(root, command.invocation, command.members);
   add_tokens(add_parent(root, "token", "Tokens: who may do what"), command.invocation, command.tokens);
   add_secrets(add_parent(root, "secret", "The secret that members share"), command.exit_code);

@@ -128,8 +128,6 @@ void say(std::string_view words) {
   static_cast<void>(std::fwrite(line.data(), 1, line.size(), stderr));
 }
 
-namespace {
-
 ExitCode exit_code_of(client::errc code) {
   switch (code) {
     case client::errc::refused:
@@ -144,8 +142,6 @@ ExitCode exit_code_of(client::errc code) {
   }
   return ExitCode::refused;
 }
-
-}  // namespace
 
 ExitCode report(const client::Error& error) {
   std::string line = "weir: " + escape(error.text);

@@ -58,6 +58,7 @@ void print_data(std::string_view data);
 /// Writes one line of text to stderr.
 void say(std::string_view words);
 
+[[nodiscard]] ExitCode exit_code_of(client::errc code);
 /// Prints what went wrong and returns the matching exit code.
 ExitCode report(const client::Error& error);
 /// Prints why a command does nothing, and returns `refused`.

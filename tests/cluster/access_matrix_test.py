@@ -187,6 +187,8 @@ bench fanout --events 1 --warm-up 0 --readers 1   401     401    401      403   
 # These ask no broker, need no token (health), or say themselves what a token lacks (doctor).
 LOCAL_COMMANDS = {"serve", "restore", "recover", "storage check", "storage dump", "config show", "config reference"}
 LOCAL_COMMANDS |= {"secret create", "certificate create", "dev kill", "version", "doctor", "health", "completion"}
+# It needs two clusters, with a token for each: mirror_test.py checks its rights.
+TESTED_ELSEWHERE = {"mirror"}
 
 
 # Paths that look open, or like none, and mean /v1/tokens to whoever cleans them up (FAULTS 105).
@@ -336,7 +338,7 @@ class AccessMatrix(unittest.TestCase):
                 self.assertTrue(any(re.fullmatch(f"{method} {pattern}", row) for row in asked), f"{method} {path}")
         self.assertEqual({op for op, _ in rows(FRAMES)}, known_frames())
         commands = [f"{asked} " for asked, _ in rows(COMMANDS)]
-        for command in known_commands() - LOCAL_COMMANDS:
+        for command in known_commands() - LOCAL_COMMANDS - TESTED_ELSEWHERE:
             self.assertTrue(any(row.startswith(f"{command} ") for row in commands), f"weir {command}")
 
     def test_what_is_almost_a_token_is_none(self):  # FAULTS 104

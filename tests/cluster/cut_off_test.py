@@ -5,6 +5,7 @@ import unittest
 
 from broker_client import BrokerClient, Stream
 from cluster import Cluster
+from mirroring import Mirror, check_equal, stored
 from network import Island, enter_network, is_inside
 
 TOPIC = "orders/new"
@@ -48,6 +49,20 @@ class CutOff(unittest.TestCase):
                 cluster.wait_for_leader()
                 self.assertEqual(n1.client.publish(TOPIC, "again", "3").status, 201)
                 self.assertEqual(stream.next_event()["data"], "again")
+
+    def test_a_mirror_leaves_it_for_a_member_that_has_the_new_events(self):
+        with Island() as island, self.cluster_around(island) as cluster, Cluster(1) as target:
+            cluster.start_all()
+            n1, n2, n3 = cluster.brokers
+            cluster.make_leader(n2)
+            self.assertEqual(n2.client.publish(TOPIC, "both").status, 201)
+            mirror = Mirror(self, target.folder, TOPIC, n1.http_address, target)
+            mirror.wait_until_copied(1)
+            island.cut()
+            self.assertEqual(cluster.wait_for_leader([n2, n3]).client.publish(TOPIC, "mainland").status, 201)
+            mirror.wait_until_copied(2)
+            island.mend()
+            check_equal(stored(cluster), stored(target))
 
 
 if __name__ == "__main__":

@@ -16,7 +16,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
 import npm  # noqa: E402  (the path comes first)
-from cluster import Cluster, wait_until  # noqa: E402
+from cluster import Cluster, binary, wait_until  # noqa: E402
 
 PAGE = (Path(__file__).resolve().parents[2] / "docs/recipes.md").read_text()
 ADDRESS = "localhost:7400"
@@ -193,9 +193,11 @@ class Recipes(unittest.TestCase):
 
     def test_a_copy_of_a_topic_in_another_cluster(self):
         (command,) = blocks("A copy of a topic in another cluster", "sh")
-        events = [{"id": f"o-{n}", "key": "k", "headers": {"region": "eu"}, "data": n} for n in range(2500)]
+        command = command.replace("weir ", f"{binary()} ")
+        events = [{"id": f"o-{n}", "key": "k", "data": "x" * 10_000} for n in range(1000)]
         with Cluster(1) as old, Cluster(1) as new:
-            old.brokers[0].client.publish_lines("orders/new", events)
+            for half in (events[:500], events[500:]):
+                old.brokers[0].client.publish_lines("orders/new", half)
             for place, cluster in {"old": old, "new": new}.items():
                 command = command.replace(f"{place}.example:7400", cluster.brokers[0].http_address)
             for _ in range(2):

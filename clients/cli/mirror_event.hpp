@@ -1,0 +1,20 @@
+// Turns an event of one cluster into the event that a mirror publishes to another. Pure: no thread rule.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "clients/cpp/event.hpp"
+
+namespace weir::cli {
+
+/// The part of a cursor that identifies its cluster.
+[[nodiscard]] std::string_view epoch_of_cursor(std::string_view cursor);
+
+/// Returns the copy as an element of a batch, with the headers `created` and `weir-mirrored-from`. Returns nothing if
+/// the event has been in the cluster of `target_epoch` before, as copying it would close a loop.
+[[nodiscard]] std::optional<std::string> mirrored_event(const client::ReceivedEvent& event,
+                                                        std::string_view target_epoch);
+
+}  // namespace weir::cli

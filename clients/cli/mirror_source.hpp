@@ -1,0 +1,73 @@
+// The cluster that a mirror reads from: a subscription, cut into batches. One thread at a time.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "clients/cpp/subscription.hpp"
+
+namespace weir::cli {
+
+/// What a mirror copies, and how it behaves.
+struct MirrorRules {
+  std::string pattern;
+  std::string name = "default";
+  std::string start = "earliest";  ///< where a mirror without a checkpoint begins
+  bool skips_gaps = false;
+  bool runs_once = false;  ///< it ends when it has copied what the source had at its start
+};
+
+struct MirrorBatch {
+  /// An event, or other progress of the source's cursor.
+  struct Step {
+    std::string cursor = {};
+    std::string copy = {};  ///< the event for the target; empty: there is nothing to publish
+    std::string topic = {};
+    std::uint64_t offset = 0;
+    std::optional<std::uint64_t> time_ms = {};
+  };
+  std::vector<Step> steps;
+  std::size_t bytes = 0;
+  /// False if it has only passed other mirrors' checkpoints. Recording that with a checkpoint would keep two mirrors of
+  /// opposite directions busy for ever.
+  bool needs_checkpoint = false;
+  /// It is empty, and a linearizable read has confirmed that nothing is left to copy.
+  bool is_idle = false;
+  /// With MirrorRules::runs_once: nothing follows.
+  bool is_last = false;
+  /// Why the mirror must stop after these steps.
+  std::optional<client::Error> stop;
+};
+
+class MirrorSource {
+ public:
+  MirrorSource(client::ClientOptions options, MirrorRules rules);
+
+  /// Asks for the end of the log, linearizably, and returns the cluster's epoch. Call it first.
+  [[nodiscard]] client::Result<std::string> open();
+  /// Reads from here on; `from` is as in docs/api.md.
+  void seek(std::string from);
+  /// Returns what has arrived, after waiting up to a second for the first event. Requires seek().
+  [[nodiscard]] MirrorBatch next(std::string_view target_epoch);
+
+ private:
+  [[nodiscard]] client::Result<client::HttpResponse> read_linearizably(std::string_view from);
+  void confirm_idle(MirrorBatch& batch);
+  void add_event(const client::ReceivedEvent& event, std::string_view target_epoch, MirrorBatch& batch) const;
+  void add_gap(const client::Gap& gap, MirrorBatch& batch) const;
+  void add_step(MirrorBatch::Step step, MirrorBatch& batch) const;
+
+  client::Client client_;
+  MirrorRules rules_;
+  std::string from_;
+  std::optional<client::Subscription> subscription_;
+  std::uint64_t end_position_ = 0;  // as of open()
+  bool is_caught_up_ = false;
+};
+
+}  // namespace weir::cli

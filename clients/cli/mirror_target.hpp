@@ -1,0 +1,51 @@
+// The cluster that a mirror writes to. Each atomic batch ends with a checkpoint, an event in the mirror's own topic,
+// and expects that topic's next offset. So events and progress are stored together, and a retry or a second mirror
+// stores nothing. One thread at a time.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "clients/cpp/client.hpp"
+
+namespace weir::cli {
+
+/// Followed by a mirror's name, this is the topic of its checkpoints.
+inline constexpr std::string_view kCheckpointPrefix = "weir/mirrors/";
+
+struct MirrorCheckpoint {
+  std::string pattern = {};
+  std::string cursor = {};   ///< of the source: everything up to here is copied
+  std::uint64_t copied = 0;  ///< events, since the mirror's first start
+  std::string writer = {};   ///< a random name of the process that wrote it
+};
+
+class MirrorTarget {
+ public:
+  MirrorTarget(client::ClientOptions options, std::string_view name);
+
+  /// Reads the last checkpoint, linearizably. Changes nothing in the cluster.
+  [[nodiscard]] client::Result<void> load();
+  /// Stores the events, which are JSON objects, and `next`. Returns how many of them were duplicates. Refused with
+  /// "expectation-failed" if checkpoint() is not the last one. Requires load().
+  [[nodiscard]] client::Result<std::uint64_t> store(std::span<const std::string_view> events, MirrorCheckpoint next);
+
+  /// The last one that was loaded or stored; nothing for a new mirror.
+  [[nodiscard]] const std::optional<MirrorCheckpoint>& checkpoint() const { return checkpoint_; }
+  [[nodiscard]] const std::string& epoch() const { return epoch_; }
+  [[nodiscard]] const std::string& topic() const { return topic_; }
+
+ private:
+  [[nodiscard]] client::Result<void> create_topic();
+
+  client::Client client_;
+  std::string topic_;
+  std::string epoch_;
+  std::optional<MirrorCheckpoint> checkpoint_;
+  std::optional<std::uint64_t> next_offset_;  // of topic_; nothing until it is known to exist
+};
+
+}  // namespace weir::cli
