@@ -194,7 +194,7 @@ class Recipes(unittest.TestCase):
     def test_a_copy_of_a_topic_in_another_cluster(self):
         (command,) = blocks("A copy of a topic in another cluster", "sh")
         command = command.replace("weir ", f"{binary()} ")
-        events = [{"id": f"o-{n}", "key": "k", "data": "x" * 10_000} for n in range(1000)]
+        events = [{"id": f"o-{n}", "key": "k", "headers": {"region": "eu"}, "data": "x" * 10_000} for n in range(1000)]
         with Cluster(1) as old, Cluster(1) as new:
             for half in (events[:500], events[500:]):
                 old.brokers[0].client.publish_lines("orders/new", half)
@@ -204,6 +204,8 @@ class Recipes(unittest.TestCase):
                 done = subprocess.run(["bash", "-e", "-o", "pipefail", "-c", command], capture_output=True, check=False)
                 self.assertEqual(done.returncode, 0, done.stderr)
             copied = new.brokers[0].client.events("orders/new")
+        for event in copied:
+            del event["headers"]["created"], event["headers"]["weir-mirrored-from"]
         self.assertEqual([{name: event[name] for name in events[0]} for event in copied], events)
 
     def test_sensors_as_with_mqtt(self):
