@@ -88,12 +88,6 @@ def rules():
     return set(re.findall(r"- alert: (\w+)", (DOCKER / "prometheus/alerts.yml").read_text()))
 
 
-def expression_of(alert):
-    """With seconds for minutes, like the rules of the test's Prometheus."""
-    expression = re.search(rf"- alert: {alert}\n +expr: (.*)", (DOCKER / "prometheus/alerts.yml").read_text())[1]
-    return re.sub(r"\[(\d+)m\]", r"[\1s]", expression)
-
-
 def questions():
     """The queries of the dashboard, by the titles of their panels."""
     dashboard = json.loads((DOCKER / "grafana/weir.json").read_text())
@@ -186,6 +180,8 @@ class Alerts(unittest.TestCase):
         client = self.cluster.wait_for_leader().client
         for _ in range(BURST):
             self.assertEqual(client.publish("jobs", "x").status, 201)
+        loaded = (self.prometheus.folder / "alerts.yml").read_text()
+        expression = re.search(r"- alert: WeirGroupStuck\n +expr: (.*)", loaded)[1]
 
         def settle_one(group, verb, **members):
             claim = client.request("POST", f"/v1/groups/{group}/claim?topic=jobs&max=1").json()
@@ -194,7 +190,7 @@ class Alerts(unittest.TestCase):
 
         def stuck_groups():
             settle_one("busy", "commit")
-            return {labels["group"] for labels, _ in self.prometheus.query(expression_of("WeirGroupStuck"))}
+            return {labels["group"] for labels, _ in self.prometheus.query(expression)}
 
         settle_one("busy", "commit")
         settle_one("stuck", "nack", delay="1h")
