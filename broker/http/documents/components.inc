@@ -3,7 +3,7 @@ R"json({
 "responses": {
   "problem": {"description": "An error (RFC 9457).", "headers": {"Weir-Request-Id": {"$ref": "#/components/headers/Weir-Request-Id"}, "Weir-Node": {"$ref": "#/components/headers/Weir-Node"}, "Retry-After": {"$ref": "#/components/headers/Retry-After"}}, "content": {"application/problem+json": {"schema": {"$ref": "#/components/schemas/Problem"}}}},
   "unauthenticated": {"description": "The request has no valid token.", "headers": {"Weir-Request-Id": {"$ref": "#/components/headers/Weir-Request-Id"}, "Weir-Node": {"$ref": "#/components/headers/Weir-Node"}, "WWW-Authenticate": {"$ref": "#/components/headers/WWW-Authenticate"}}, "content": {"application/problem+json": {"schema": {"$ref": "#/components/schemas/Problem"}}}},
-  "quota": {"description": "With `Retry-After`: this client has more in flight than its quota, and nothing was stored. Without it: there are too many groups, leases, tokens or the like.", "headers": {"Weir-Request-Id": {"$ref": "#/components/headers/Weir-Request-Id"}, "Weir-Node": {"$ref": "#/components/headers/Weir-Node"}, "Retry-After": {"$ref": "#/components/headers/Retry-After"}}, "content": {"application/problem+json": {"schema": {"$ref": "#/components/schemas/Problem"}}}},
+  "quota": {"description": "With `Retry-After`: this client has more in flight than its quota, and nothing was stored. Without it: there are too many groups, leases, waiting events, scheduled events, tokens or the like.", "headers": {"Weir-Request-Id": {"$ref": "#/components/headers/Weir-Request-Id"}, "Weir-Node": {"$ref": "#/components/headers/Weir-Node"}, "Retry-After": {"$ref": "#/components/headers/Retry-After"}}, "content": {"application/problem+json": {"schema": {"$ref": "#/components/schemas/Problem"}}}},
   "redirect": {"description": "With `Prefer: redirect`, on a follower: the leader's address.", "headers": {"Weir-Request-Id": {"$ref": "#/components/headers/Weir-Request-Id"}, "Weir-Node": {"$ref": "#/components/headers/Weir-Node"}, "Location": {"$ref": "#/components/headers/Location"}}}
 },
 "headers": {
@@ -41,7 +41,7 @@ R"json({
   "new_id": {"name": "id", "in": "query", "required": true, "schema": {"type": "string"}, "example": "o-4"},
   "free_id": {"name": "id", "in": "query", "required": true, "schema": {"type": "string"}, "example": "o-5"},
   "owner": {"name": "owner", "in": "query", "description": "Who claims the id. Only this owner can renew the claim or release it.", "schema": {"type": "string"}, "example": "worker-1"},
-  "same_owner": {"name": "owner", "in": "query", "required": true, "description": "Who claimed the id.", "schema": {"type": "string"}, "example": "worker-1"},
+  "same_owner": {"name": "owner", "in": "query", "description": "Who claimed the id. Without it, the request cancels a delayed event.", "schema": {"type": "string"}, "example": "worker-1"},
   "claim_lease": {"name": "lease", "in": "query", "description": "How long the claim lasts. Without it, the claim is for good.", "schema": {"type": "string"}, "example": "30s"},
   "idempotency_key": {"name": "Idempotency-Key", "in": "header", "description": "The same as `id`; for a batch, an id of the whole request.", "schema": {"type": "string"}, "example": "\"k-1\""},
   "request_id": {"name": "Weir-Request-Id", "in": "header", "description": "1 to 64 visible ASCII characters, which the response repeats.", "schema": {"type": "string"}, "example": "r-1"},
@@ -65,6 +65,8 @@ R"json({
   "key": {"name": "key", "in": "query", "description": "The event's key.", "schema": {"type": "string"}, "example": "A1"},
   "only_key": {"name": "key", "in": "query", "description": "Return only events with this key.", "schema": {"type": "string"}, "example": "A7"},
   "expect": {"name": "expect", "in": "query", "description": "Store the event only if this is the topic's next offset.", "schema": {"type": "integer"}, "example": 0},
+  "delay": {"name": "delay", "in": "query", "description": "Deliver after this long, at most 366 days. An event's own `delay` or `deliver_at` overrides it.", "schema": {"type": "string"}, "example": "10m"},
+  "deliver_at": {"name": "deliver_at", "in": "query", "description": "Instead of `delay`: deliver at this time, or at once if it is past.", "schema": {"type": "string", "format": "date-time"}, "example": "2025-01-01T09:00:00Z"},
   "ack": {"name": "ack", "in": "query", "description": "`none`: do not wait for the outcome.", "schema": {"enum": ["quorum", "none"]}, "example": "none"},
   "timeout": {"name": "timeout", "in": "query", "description": "How long to wait for a leader and the outcome.", "schema": {"type": "string"}, "example": "5s"},
   "trace": {"name": "trace", "in": "query", "description": "Let those who watch the consensus follow this event.", "schema": {"enum": ["1"]}, "example": "1"},
@@ -91,6 +93,17 @@ R"json({
   "claim_topic": {"name": "topic", "in": "query", "description": "Creates the group with these topics and patterns if it does not exist.", "schema": {"type": "array", "items": {"type": "string"}}, "example": ["orders/**"]},
   "max": {"name": "max", "in": "query", "schema": {"type": "integer", "minimum": 1, "maximum": 1000}, "example": 10},
   "lease": {"name": "lease", "in": "query", "description": "How long the events are this worker's.", "schema": {"type": "string"}, "example": "30s"},
+  "order": {"name": "order", "in": "query", "description": "With `topic`: the order of the group. A group that exists with another order is a conflict.", "schema": {"enum": ["key", "topic"]}, "example": "key"},
+  "lanes": {"name": "lanes", "in": "query", "description": "With `order`: the number of lanes, each of which has at most one lease.", "schema": {"type": "integer", "minimum": 1, "maximum": 1024}, "example": 256},
+  "claim_id": {"name": "claim_id", "in": "query", "description": "Makes the claim idempotent: while its lease is held, a retry returns the same lease. 1 to 128 bytes, unique in the group.", "schema": {"type": "string"}, "example": "c-1"},
+  "next": {"name": "next", "in": "query", "description": "After the commit, claim up to this many events without waiting.", "schema": {"type": "integer", "minimum": 1, "maximum": 1000}, "example": 10},
+  "next_lease": {"name": "next_lease", "in": "query", "description": "With `next`: how long that lease lasts; `30s` by default.", "schema": {"type": "string"}, "example": "30s"},
+  "replay_from": {"name": "from", "in": "query", "description": "The offset in the dead-letter topic at which to begin.", "schema": {"type": "integer", "minimum": 0}, "example": 0},
+  "replay_until": {"name": "until", "in": "query", "description": "The offset in the dead-letter topic before which to stop.", "schema": {"type": "integer", "minimum": 0}, "example": 100},
+  "replay_topic": {"name": "topic", "in": "query", "description": "Only events whose original topic matches this pattern.", "schema": {"type": "string"}, "example": "orders/**"},
+  "replay_key": {"name": "key", "in": "query", "description": "Only events with this key.", "schema": {"type": "string"}, "example": "A1"},
+  "replay_reason": {"name": "reason", "in": "query", "description": "Only events whose reason contains this text.", "schema": {"type": "string"}, "example": "out of stock"},
+  "dry_run": {"name": "dry_run", "in": "query", "description": "Count the matching dead letters and replay none.", "schema": {"type": "boolean", "default": false}, "example": true},
   "purge_timeout": {"name": "timeout", "in": "query", "description": "How long to wait for the members: at most `60s`, which is the default.", "schema": {"type": "string"}, "example": "5s"},
   "purge_index": {"name": "index", "in": "query", "description": "Keep waiting for the purge that returned this index.", "schema": {"type": "integer", "minimum": 0}, "example": 1},
   "log_from": {"name": "from", "in": "query", "description": "A log index.", "schema": {"type": "integer"}, "example": 1},
@@ -131,6 +144,7 @@ R"json({
     "id": {"type": ["string", "null"]}, "source": {"type": ["string", "null"]}, "key": {"type": ["string", "null"]},
     "headers": {"type": ["object", "null"], "additionalProperties": {"type": "string"}},
     "content_type": {"type": ["string", "null"]}, "data": {}, "data_base64": {"type": "string"},
+    "delay": {"type": "string", "description": "Deliver after this long, at most 366 days."}, "deliver_at": {"type": "string", "description": "Instead of `delay`: deliver at this time (RFC 3339)."},
     "topic": {"type": "string", "description": "Ignored where the URL names the topic."},
     "offset": {"description": "Ignored, like the next three: a read's output is valid input."}, "position": {}, "cursor": {}, "time": {}
   }},
@@ -150,23 +164,30 @@ R"json({
     "dataschema": {"type": "string"}, "partitionkey": {"type": ["string", "integer", "boolean"]}, "data": {}, "data_base64": {"type": "string"},
     "weirtopic": {"type": "string"}, "weiroffset": {"type": "string"}, "weircursor": {"type": "string"}
   }},
-  "Published": {"oneOf": [{"$ref": "#/components/schemas/PublishedEvent"}, {"$ref": "#/components/schemas/PublishedBatch"}]},
+  "Published": {"oneOf": [{"$ref": "#/components/schemas/PublishedEvent"}, {"$ref": "#/components/schemas/Scheduled"}, {"$ref": "#/components/schemas/PublishedBatch"}]},
   "PublishedEvent": {"type": "object", "required": ["topic", "offset", "position", "cursor", "id", "time", "duplicate"], "properties": {
     "topic": {"type": "string"}, "offset": {"type": ["integer", "null"]}, "position": {"type": ["integer", "null"]}, "cursor": {"type": ["string", "null"]},
     "id": {"type": ["string", "null"]}, "time": {"type": ["string", "null"]}, "duplicate": {"type": "boolean"}
+  }},
+  "Scheduled": {"type": "object", "description": "A delayed event that waits for its time. It has no offset yet.", "required": ["topic", "state", "deliver_at", "id", "duplicate"], "properties": {
+    "topic": {"type": "string"}, "state": {"const": "scheduled"}, "deliver_at": {"type": "string", "format": "date-time"}, "id": {"type": ["string", "null"]}, "duplicate": {"type": "boolean"}
   }},
   "PublishedBatch": {"type": "object", "required": ["topic", "results", "stored", "duplicates", "cursor"], "properties": {
     "topic": {"type": "string"},
     "results": {"type": "array", "items": {"oneOf": [{"type": "object", "required": ["offset", "position", "id", "duplicate"], "properties": {
       "offset": {"type": "integer"}, "position": {"type": "integer"}, "id": {"type": ["string", "null"]}, "duplicate": {"type": "boolean"}
+    }}, {"type": "object", "required": ["state", "deliver_at", "id", "duplicate"], "properties": {
+      "state": {"const": "scheduled"}, "deliver_at": {"type": "string", "format": "date-time"}, "id": {"type": ["string", "null"]}, "duplicate": {"type": "boolean"}
     }}, {"$ref": "#/components/schemas/RefusedEvent"}]}},
+    "scheduled": {"type": "integer", "description": "New delayed events, if any. They are not counted in `stored`."},
     "stored": {"type": "integer"}, "duplicates": {"type": "integer"}, "refused": {"type": "integer"}, "cursor": {"type": ["string", "null"]}
   }},
   "RefusedEvent": {"type": "object", "description": "Only with `atomic=false`.", "required": ["problem"], "properties": {"problem": {"$ref": "#/components/schemas/Problem"}}},
-  "FoundId": {"type": "object", "required": ["topic", "state", "id", "time"], "properties": {
-    "topic": {"type": "string"}, "state": {"enum": ["published", "claimed", "released"]}, "id": {"type": "string"}, "source": {"type": "string"},
+  "FoundId": {"type": "object", "required": ["topic", "state", "id"], "properties": {
+    "topic": {"type": "string"}, "state": {"enum": ["published", "claimed", "released", "scheduled", "cancelled"]}, "id": {"type": "string"}, "source": {"type": "string"},
     "offset": {"type": "integer"}, "position": {"type": "integer"}, "cursor": {"type": "string"}, "time": {"type": "string"},
-    "owner": {"type": "string"}, "expires": {"type": "string", "description": "When the claim ends."}
+    "owner": {"type": "string"}, "expires": {"type": "string", "description": "When the claim ends."},
+    "deliver_at": {"type": "string", "description": "Instead of `time`, for an event that is scheduled or cancelled."}
   }},
   "BatchEvents": {"type": "array", "items": {"allOf": [{"$ref": "#/components/schemas/NewEvent"}, {"type": "object", "required": ["topic"]}]}},
   "BatchCommit": {"type": "object", "required": ["group", "cursor"], "properties": {"group": {"type": "string"}, "lease": {"type": "string"}, "cursor": {"type": "string"}}},
@@ -176,7 +197,8 @@ R"json({
     "publish": {"$ref": "#/components/schemas/BatchEvents"}, "commit": {"$ref": "#/components/schemas/BatchCommits"}, "expect": {"$ref": "#/components/schemas/BatchExpectations"}
   }},
   "BatchResult": {"type": "object", "required": ["results", "stored", "duplicates"], "properties": {
-    "results": {"type": "array", "items": {"oneOf": [{"$ref": "#/components/schemas/PublishedEvent"}, {"$ref": "#/components/schemas/RefusedEvent"}]}},
+    "results": {"type": "array", "items": {"oneOf": [{"$ref": "#/components/schemas/PublishedEvent"}, {"$ref": "#/components/schemas/Scheduled"}, {"$ref": "#/components/schemas/RefusedEvent"}]}},
+    "scheduled": {"type": "integer", "description": "New delayed events, if any. They are not counted in `stored`."}, "next": {"$ref": "#/components/schemas/NextClaim"},
     "stored": {"type": "integer"}, "duplicates": {"type": "integer"}, "refused": {"type": "integer"}, "cursor": {"type": ["string", "null"]}, "committed": {"type": ["string", "array"]}
   }},
   "TopicSettings": {"type": "object", "properties": {
@@ -201,22 +223,44 @@ R"json({
     "offset": {"type": "integer", "description": "The event at which to continue. It cancels all leases."},
     "topic": {"type": "string", "description": "The topic of `offset`, if the group has several."},
     "max_deliveries": {"type": ["integer", "null"], "description": "After so many redeliveries, an event becomes a dead letter. Needs `dead_letter`."},
-    "dead_letter": {"type": ["string", "null"], "description": "The dead-letter topic. `null` in both members removes the limit."}
+    "dead_letter": {"type": ["string", "null"], "description": "The dead-letter topic. `null` in both members removes the limit."},
+    "order": {"enum": ["key", "topic", null], "description": "Events with the same topic and key, or with the same topic, go to one worker at a time, in order."},
+    "lanes": {"type": "integer", "minimum": 1, "maximum": 1024, "description": "With `order`: how many leases there can be at a time; 256 by default."}
   }},
   "Group": {"type": "object", "required": ["group", "patterns", "cursor", "generation", "lag", "leases"], "properties": {
     "group": {"type": "string"}, "patterns": {"type": "array", "items": {"type": "string"}}, "cursor": {"type": "string"},
-    "generation": {"type": "integer"}, "lag": {"type": "integer"},
+    "generation": {"type": "integer"}, "lag": {"type": "integer", "description": "The events after `cursor`, finished or not."},
+    "order": {"enum": ["key", "topic", null]}, "lanes": {"type": ["integer", "null"]},
+    "unfinished": {"type": "integer", "description": "The events that are left to do."},
+    "waiting": {"type": "integer", "description": "Events that were given back or whose lease expired, without `dead`."},
+    "blocked": {"type": "integer", "description": "Events that are queued in lanes behind a waiting or dead event."},
+    "last_commit": {"type": ["string", "null"]},
+    "oldest_waiting": {"type": "array", "maxItems": 10, "items": {"$ref": "#/components/schemas/WaitingEvents"}},
     "oldest": {"type": ["string", "null"], "description": "The time of the first event after `cursor`."},
     "max_deliveries": {"type": ["integer", "null"]}, "dead_letter": {"type": ["string", "null"]},
     "dead": {"type": "integer", "description": "How many events wait to be written to the dead-letter topic."},
     "leases": {"type": "array", "items": {"type": "object", "required": ["lease", "from", "to", "expires", "deliveries"], "properties": {
-      "lease": {"type": "string"}, "from": {"type": "string"}, "to": {"type": "string"}, "expires": {"type": "string"}, "deliveries": {"type": "integer"}
+      "lease": {"type": "string"}, "from": {"type": "string"}, "to": {"type": "string"}, "expires": {"type": "string"}, "deliveries": {"type": "integer"}, "events": {"type": "integer"}
     }}}
+  }},
+  "WaitingEvents": {"type": "object", "description": "A range of events that wait for redelivery.", "required": ["cursor", "events", "deliveries", "reason", "due", "lane", "blocked"], "properties": {
+    "cursor": {"type": "string", "description": "Of the last event."}, "events": {"type": "integer"}, "deliveries": {"type": "integer"},
+    "reason": {"type": "string", "description": "`lease expired`, `given back` or the reason of the nack."},
+    "due": {"type": ["string", "null"], "description": "`null`: on its way to the dead-letter topic."},
+    "lane": {"type": ["integer", "null"]}, "blocked": {"type": "integer"},
+    "topic": {"type": "string", "description": "Of the first event, like the next four. They are left out in the list of groups, and if the event is gone."},
+    "offset": {"type": "integer"}, "id": {"type": ["string", "null"]}, "key": {"type": ["string", "null"]}, "time": {"type": "string"}
+  }},
+  "Replayed": {"type": "object", "required": ["group", "dead_letter", "matched", "replayed", "duplicates", "next", "until"], "properties": {
+    "group": {"type": "string"}, "dead_letter": {"type": "string"}, "matched": {"type": "integer"}, "replayed": {"type": "integer"},
+    "duplicates": {"type": "integer", "description": "Dead letters that were replayed before."},
+    "next": {"type": ["integer", "null"], "description": "Unless it is `null`, repeat the request with this `from` and the same `until`."}, "until": {"type": "integer"}
   }},
   "GroupChanged": {"type": "object", "required": ["group", "cursor", "generation"], "properties": {
     "group": {"type": "string"}, "committed": {"type": "string"}, "cursor": {"type": "string"}, "generation": {"type": "integer"}, "removed": {"type": "boolean"},
-    "lease": {"type": "string"}, "expires": {"type": "string"}
+    "lease": {"type": "string"}, "expires": {"type": "string"}, "next": {"$ref": "#/components/schemas/NextClaim"}
   }},
+  "NextClaim": {"description": "With `next`: the claim after the commit. `null` if there is nothing to hand out, or if the claim failed.", "oneOf": [{"$ref": "#/components/schemas/Claim"}, {"type": "null"}]},
   "Claim": {"type": "object", "required": ["group", "lease", "generation", "expires", "deliveries", "events", "cursor"], "properties": {
     "group": {"type": "string"}, "lease": {"type": "string"}, "generation": {"type": "integer"}, "expires": {"type": "string"},
     "deliveries": {"type": "integer", "description": "How often these events were redelivered: 0 on the first delivery."},

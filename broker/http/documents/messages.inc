@@ -11,14 +11,24 @@ R"json({
   "pub": {"summary": "Publish an event", "payload": {"type": "object", "required": ["op", "topic"], "properties": {
     "op": {"const": "pub"}, "rid": {"type": "integer", "description": "A number of your choice, which the answer repeats."}, "topic": {"type": "string"},
     "id": {"type": "string"}, "source": {"type": "string"}, "key": {"type": "string"}, "headers": {"type": "object"}, "content_type": {"type": "string"},
-    "data": {}, "data_base64": {"type": "string"}, "expect": {"type": "integer"}
+    "data": {}, "data_base64": {"type": "string"}, "expect": {"type": "integer"}, "delay": {"type": "string"}, "deliver_at": {"type": "string"}
   }}, "examples": [{"payload": {"op": "pub", "rid": 9, "topic": "orders/new", "id": "w-1", "data": {"n": 1}}}]},
   "batch": {"summary": "Store events of several topics and commit groups, all or nothing", "payload": {"type": "object", "required": ["op"], "properties": {
     "op": {"const": "batch"}, "rid": {"type": "integer"}, "publish": {"$ref": "#/components/schemas/BatchEvents"},
-    "commit": {"$ref": "#/components/schemas/BatchCommits"}, "expect": {"$ref": "#/components/schemas/BatchExpectations"}, "idempotency_key": {"type": "string"}
+    "commit": {"$ref": "#/components/schemas/BatchCommits"}, "expect": {"$ref": "#/components/schemas/BatchExpectations"}, "idempotency_key": {"type": "string"},
+    "next": {"type": "integer", "description": "After the commit, claim up to this many events. The other four members belong to that claim."},
+    "next_lease": {"type": "string"}, "claim_id": {"type": "string"}, "max_bytes": {"type": "integer"}, "data": {"const": "base64"}
   }}, "examples": [{"payload": {"op": "batch", "rid": 10, "publish": [{"topic": "invoices", "data": {"n": 1}}], "idempotency_key": "k"}}]},
+  "claim": {"summary": "Claim events of a group", "payload": {"type": "object", "required": ["op", "group"], "properties": {
+    "op": {"const": "claim"}, "rid": {"type": "integer"}, "group": {"type": "string"},
+    "topic": {"type": ["string", "array"], "description": "Creates the group if it does not exist, with the next three members."},
+    "from": {"type": ["string", "integer"]}, "order": {"enum": ["key", "topic"]}, "lanes": {"type": "integer"},
+    "max": {"type": "integer"}, "max_bytes": {"type": "integer"}, "lease": {"type": "string"}, "wait": {"type": "string"}, "claim_id": {"type": "string"}, "data": {"const": "base64"}
+  }}, "examples": [{"payload": {"op": "claim", "rid": 15, "group": "shipping", "topic": "orders/**", "order": "key", "max": 10, "claim_id": "c-2"}}]},
   "commit": {"summary": "Commit for a group", "payload": {"type": "object", "required": ["op", "group", "cursor"], "properties": {
-    "op": {"const": "commit"}, "rid": {"type": "integer"}, "group": {"type": "string"}, "lease": {"type": "string"}, "cursor": {"type": "string"}
+    "op": {"const": "commit"}, "rid": {"type": "integer"}, "group": {"type": "string"}, "lease": {"type": "string"}, "cursor": {"type": "string"},
+    "next": {"type": "integer", "description": "After the commit, claim up to this many events. The other four members belong to that claim."},
+    "next_lease": {"type": "string"}, "claim_id": {"type": "string"}, "max_bytes": {"type": "integer"}, "data": {"const": "base64"}
   }}, "examples": [{"payload": {"op": "commit", "rid": 11, "group": "billing", "cursor": "e22qpnbaw.1"}}]},
   "renew": {"summary": "Keep a group's lease alive", "payload": {"type": "object", "required": ["op", "group", "lease"], "properties": {
     "op": {"const": "renew"}, "rid": {"type": "integer"}, "group": {"type": "string"}, "lease": {"type": "string"}, "for": {"type": "string"}
@@ -57,8 +67,11 @@ R"json({
     "op": {"const": "goaway"}, "to": {"type": ["string", "null"]}, "cursors": {"type": "object", "description": "Where each subscription resumes, by `sid`.", "additionalProperties": {"type": ["string", "null"]}}
   }}},
   "ack": {"summary": "A request was carried out", "payload": {"type": "object", "required": ["op"], "properties": {
-    "op": {"const": "ack"}, "rid": {"type": "integer"}, "offset": {"type": "integer"}, "position": {"type": "integer"}, "cursor": {"type": "string"}, "duplicate": {"type": "boolean"},
-    "results": {"type": "array", "description": "Of a batch, like the next two.", "items": {"$ref": "#/components/schemas/PublishedEvent"}}, "stored": {"type": "integer"}, "duplicates": {"type": "integer"},
+    "op": {"const": "ack"}, "rid": {"type": "integer"}, "offset": {"type": "integer"}, "position": {"type": "integer"}, "cursor": {"type": ["string", "null"]}, "duplicate": {"type": "boolean"},
+    "state": {"const": "scheduled", "description": "Of a delayed event, like the next one."}, "deliver_at": {"type": "string"},
+    "results": {"type": "array", "description": "Of a batch, like the next three.", "items": {"oneOf": [{"$ref": "#/components/schemas/PublishedEvent"}, {"$ref": "#/components/schemas/Scheduled"}]}},
+    "stored": {"type": "integer"}, "duplicates": {"type": "integer"}, "scheduled": {"type": "integer"},
+    "claim": {"description": "Of a claim. `null` if there is nothing to hand out.", "oneOf": [{"$ref": "#/components/schemas/Claim"}, {"type": "null"}]}, "next": {"$ref": "#/components/schemas/NextClaim"},
     "committed": {"type": ["string", "array"]}, "expires": {"type": "string", "description": "Of a renewed lease."}
   }}},
   "error": {"summary": "A request or a subscription failed", "payload": {"type": "object", "required": ["op", "problem"], "properties": {
