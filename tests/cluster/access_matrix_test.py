@@ -42,6 +42,7 @@ CALLERS = {
 ROUTES = """
                                                nobody  wrong  removed  elsewhere  reader  worker  admin
 POST   /v1/events/orders/there                 401     401    401      403        403     403     201
+POST   /v1/events/orders/there?delay=1h        401     401    401      403        403     403     202
 GET    /v1/events/orders/there?limit=1         401     401    401      403        200     403     200
 HEAD   /v1/events/orders/there                 401     401    401      403        200     403     200
 GET    /v1/events?topic=orders/there&limit=1   401     401    401      403        200     403     200
@@ -49,7 +50,9 @@ HEAD   /v1/events?topic=orders/there           401     401    401      403      
 GET    /v1/ids/orders/there?id=first           401     401    401      403        200     403     200
 PUT    /v1/ids/orders/there?id=claimed         401     401    401      403        403     403     201
 DELETE /v1/ids/orders/there?id=free&owner=w    401     401    401      403        403     403     200
+DELETE /v1/ids/orders/there?id=free            401     401    401      403        403     403     200
 POST   /v1/batch                               401     401    401      403        403     403     201
+POST   /v1/batch?delay=1h                      401     401    401      403        403     403     202
 POST   /v1/batch?atomic=false                  401     401    401      200        200     200     200
 POST   /v1/events/orders/there?atomic=false    401     401    401      403        403     403     201
 GET    /v1/topics                              401     401    401      200        200     200     200
@@ -68,6 +71,7 @@ POST   /v1/groups/billing-there/claim          401     401    401      403      
 POST   /v1/groups/billing-there/commit         401     401    401      403        403     200     200
 POST   /v1/groups/billing-there/renew          401     401    401      403        403     409     409
 POST   /v1/groups/billing-there/nack           401     401    401      403        403     409     409
+POST   /v1/groups/billing-there/replay         401     401    401      403        403     409     409
 DELETE /v1/groups/billing-there                401     401    401      403        403     200     200
 GET    /v1/cluster                             401     401    401      200        200     200     200
 HEAD   /v1/cluster                             401     401    401      200        200     200     200
@@ -111,7 +115,9 @@ HEAD   /ui/playground.json                     401     401    401      200      
 """
 BODIES = {
     "POST /v1/events/orders/there": MARK,
+    "POST /v1/events/orders/there?delay=1h": MARK,
     "POST /v1/batch": '{"publish":[{"topic":"orders/there","data":1}]}',
+    "POST /v1/batch?delay=1h": '{"publish":[{"topic":"orders/there","data":1}]}',
     "POST /v1/batch?atomic=false": '{"publish":[{"topic":"orders/there","data":1}]}',
     "PATCH /v1/topics/orders/there": '{"dedup":"retained"}',
     "PUT /v1/groups/billing-there": '{"pattern":"orders/there"}',
@@ -131,6 +137,7 @@ credit   1008    401    401      404        404     404     404
 unsub    1008    401    401      404        404     404     404
 pub      1008    401    401      403        403     403     ok
 batch    1008    401    401      403        403     403     ok
+claim    1008    401    401      403        403     ok      ok
 commit   1008    401    401      403        403     ok      ok
 renew    1008    401    401      403        403     409     409
 nack     1008    401    401      403        403     409     409
@@ -142,6 +149,7 @@ MESSAGES = {
     "unsub": {"sid": 1},
     "pub": {"rid": 1, "topic": "orders/there", "data": MARK},
     "batch": {"rid": 1, "publish": [{"topic": "orders/there", "data": MARK}]},
+    "claim": {"rid": 1, "group": "billing-there"},
     "commit": {"rid": 1, "group": "billing-there", "cursor": "CURSOR"},
     "renew": {"rid": 1, "group": "billing-there", "lease": "L9999"},
     "nack": {"rid": 1, "group": "billing-there", "lease": "L9999"},
@@ -199,7 +207,7 @@ AROUND = r"""
 """
 
 # After these, something is no longer there, or no longer free.
-TAKING = re.compile(r"DELETE|POST .*/claim|\w+ rm ")
+TAKING = re.compile(r"DELETE|POST .*/claim|claim$|\w+ rm ")
 
 
 def rows(table):
@@ -291,6 +299,30 @@ class AccessMatrix(unittest.TestCase):
         self.assertEqual((there["problem"]["status"], allowed["offset"]), (403, 0))
         self.assertEqual(str(ghost).replace("ghost", "there"), str(there))
         self.assertEqual(self.clients["admin"].get("/v1/topics/orders/ghost").status, 404)
+
+    def test_a_delayed_event_needs_the_right_to_publish_to_be_scheduled_or_cancelled(self):  # FAULTS 107
+        mine, theirs = "elsewhere/later", "orders/there"
+        client = self.clients["elsewhere"]
+        self.assertEqual(self.clients["admin"].publish(theirs, "x", "later", delay="1h").status, 202)
+        events = [{"topic": topic, "id": "later", "data": 1, "delay": "1h"} for topic in (mine, theirs)]
+        body = json.dumps({"publish": events})
+        self.assertEqual(client.request("POST", "/v1/batch", body).status, 403)
+        allowed, refused = client.request("POST", "/v1/batch?atomic=false", body).json()["results"]
+        self.assertEqual((allowed["state"], allowed["duplicate"]), ("scheduled", False))
+        self.assertEqual(refused["problem"]["status"], 403)
+        with WebSocket(self.broker.http_port, headers=bearer(self.tokens["elsewhere"])) as socket:
+            socket.send_json({"op": "pub", "rid": 1, **events[1]})
+            self.assertEqual(socket.next_json()["problem"]["status"], 403)
+        for caller in ("elsewhere", "reader", "worker"):
+            self.assertEqual(self.clients[caller].request("DELETE", f"/v1/ids/{theirs}?id=later").status, 403)
+        self.assertEqual(self.clients["reader"].find_id(theirs, "later").json()["state"], "scheduled")
+        self.assertEqual(client.request("DELETE", f"/v1/ids/{mine}?id=later").json()["state"], "cancelled")
+
+    def test_a_claim_frame_that_names_topics_needs_the_right_to_read_them(self):  # FAULTS 107
+        with WebSocket(self.broker.http_port, headers=bearer(self.tokens["worker"])) as socket:
+            socket.send_json({"op": "claim", "rid": 1, "group": "billing-new", "topic": "orders/there"})
+            self.assertEqual(socket.next_json()["problem"]["status"], 403)
+        self.assertEqual(self.clients["admin"].get("/v1/groups/billing-new").status, 404)
 
     def test_frames(self):  # FAULTS 106, 107
         def ask(caller, op, name):
