@@ -1,9 +1,10 @@
 // What connect() returns. The types and their documentation are in weir.d.ts.
 
 import {EncodedEvents} from "./encoding.js";
+import {olderMembers} from "./error.js";
 import {Group} from "./groups.js";
 import {PublishQueue} from "./publish_queue.js";
-import {batchWrite, checkTopic, topicWrite} from "./publishing.js";
+import {batchWrite, cancelWrite, checkTopic, topicWrite} from "./publishing.js";
 import {Requests} from "./requests.js";
 import {Subscription} from "./subscription.js";
 
@@ -16,6 +17,7 @@ import {Subscription} from "./subscription.js";
 class Client {
   #requests;
   #queue;
+  #brokerAge = {olderUntil: -Infinity};
 
   /** @param {import("./weir.js").ConnectOptions} options */
   constructor(options) {
@@ -23,7 +25,12 @@ class Client {
     this.#queue = new PublishQueue(this.#requests, options);
   }
 
-  /** @param {string} topic @param {any} data @param {import("./weir.js").EventOptions & PublishOptions} options */
+  /**
+   * @param {string} topic
+   * @param {any} data
+   * @param {import("./weir.js").EventOptions & PublishOptions} options
+   * @returns {Promise<any>}
+   */
   async publish(topic, data, options = {}) {
     const {expect, deadline, signal} = options;
     // A spread would take twice as long.
@@ -31,22 +38,40 @@ class Client {
     checkTopic(topic);
     const write = expect === undefined ? undefined : topicWrite(topic, events, expect);
     const {results, cursor} = await this.#queue.add({topic, events, write}, deadline, signal);
-    const [{offset, position, id, duplicate}] = results;
+    const [{offset, position, id, duplicate, state, deliverAt}] = results;
+    if (state === "scheduled") return {topic, state, deliverAt, id, duplicate};
     return {topic, cursor, offset, position, id, duplicate};
   }
 
   /** @param {string} topic @param {Iterable<import("./weir.js").NewEvent>} events @param {PublishOptions} options */
-  async publishAll(topic, events, {expect, deadline, signal} = {}) {
-    const encoded = new EncodedEvents().addAll(events, "events", () => undefined);
+  async publishAll(topic, events, {expect, deadline, signal, delay, deliverAt} = {}) {
+    const encoded = new EncodedEvents({delay, deliverAt}).addAll(events, "events", () => undefined);
     checkTopic(topic);
     if (encoded.lines.length === 0) return {topic, results: [], stored: 0, duplicates: 0, cursor: ""};
-    return this.#queue.add({topic, events: encoded, write: topicWrite(topic, encoded, expect)}, deadline, signal);
+    const write = topicWrite(topic, encoded, expect);
+    const result = await this.#queue.add({topic, events: encoded, write}, deadline, signal);
+    result.cursor ??= "";
+    return result;
   }
 
   /** @param {import("./weir.js").Batch} batch @param {import("./weir.js").CallOptions} options */
   async batch({publish = [], ...conditions}, {deadline, signal} = {}) {
     const events = new EncodedEvents().addAll(publish, "publish");
     return this.#queue.add({topic: "", events, write: batchWrite(events, conditions)}, deadline, signal);
+  }
+
+  /** @param {string} topic @param {string | number} id @param {import("./weir.js").CancelOptions} options */
+  async cancel(topic, id, {source, deadline, signal} = {}) {
+    checkTopic(topic);
+    const write = cancelWrite(topic, id, source);
+    try {
+      // In the queue, so that it neither overtakes the publish nor meets a later one with the same id.
+      return await this.#queue.add({topic, events: write.events, write}, deadline, signal);
+    } catch (error) {
+      // It has been delivered.
+      if (/** @type {any} */ (error)?.code === "conflict") return false;
+      throw olderMembers(error) ?? error;
+    }
   }
 
   ready() {
@@ -60,7 +85,7 @@ class Client {
 
   /** @param {string} name */
   group(name) {
-    return new Group(this.#requests, name);
+    return new Group(this.#requests, name, this.#brokerAge);
   }
 
   /** @param {string} method @param {string} path @param {import("./weir.js").RequestOptions} options */

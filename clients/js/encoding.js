@@ -8,6 +8,7 @@ import {encodeJson, entriesOf} from "./json.js";
 const kEventBytesMax = 2 ** 20;
 export const kBatchBytesMax = 8 * 2 ** 20;
 const kBatchEventsMax = 65_536;
+const kDelayMaxMs = 366 * 24 * 3_600_000;
 // Arguments of one call are bounded; this many are safe everywhere.
 const kBytesAtOnce = 8_192;
 const kEncoder = new TextEncoder();
@@ -25,7 +26,8 @@ let randomUsed = kRandom.length;
 /** @param {number} value below 2^16 */
 const digits = (value) => kHex[value >> 8] + kHex[value & 0xff];
 
-function random() {
+/** 16 random bits. */
+export function random() {
   if (randomUsed === kRandom.length) {
     crypto.getRandomValues(kRandom);
     randomUsed = 0;
@@ -70,6 +72,30 @@ export function textOf(given, name) {
   if (typeof value !== "string") throw badArgument(`${name} must be a string, a number below 2^53 or a valid Date`);
   if (/\p{Surrogate}/u.test(value)) throw badArgument(`${name} has a lone surrogate, which UTF-8 cannot hold`);
   return value;
+}
+
+/** @param {number | undefined} time */
+export const inMs = (time) => (time ? `${Math.ceil(time)}ms` : undefined);
+
+/**
+ * The members of a delayed event; undefined for another.
+ * @param {import("./weir.js").DelayOptions} options
+ * @param {string} path what errors put before the name of a member
+ */
+function dueOf({delay, deliverAt}, path) {
+  const hasTime = deliverAt !== undefined && deliverAt !== null;
+  if (delay === undefined || delay === null) {
+    if (!hasTime) return undefined;
+    const time = typeof deliverAt === "string" || deliverAt instanceof Date ? deliverAt : "";
+    if (time === "" || (typeof time !== "string" && Number.isNaN(time.getTime()))) {
+      throw badArgument(`${path}deliverAt must be a valid Date or a time such as "2030-01-31T09:00:00Z"`);
+    }
+    return {deliver_at: textOf(time, `${path}deliverAt`)};
+  }
+  if (hasTime) throw badArgument(`pass either ${path}delay or ${path}deliverAt`);
+  const isValid = typeof delay === "number" && delay >= 0 && delay <= kDelayMaxMs;
+  if (!isValid) throw badArgument(`${path}delay must be a number of milliseconds from 0 to 366 days`);
+  return {delay: inMs(delay) ?? "0s"};
 }
 
 /** @param {Uint8Array} bytes @returns {Payload} */
@@ -137,7 +163,14 @@ export class EncodedEvents {
   lines = [];
   /** @type {{topic: string | undefined, id: string, isOwnId: boolean}[]} */
   names = [];
+  hasDelayed = false;
   #size = 0;
+  #due;
+
+  /** @param {import("./weir.js").DelayOptions} [options] for the events that have no delay of their own */
+  constructor(options) {
+    this.#due = options && dueOf(options, "");
+  }
 
   /**
    * Encodes an event. If it throws, nothing was added.
@@ -155,11 +188,14 @@ export class EncodedEvents {
       headers: headersOf(event.headers, `${path}headers`),
       content_type: textOf(event.contentType, `${path}contentType`),
     };
+    const due = dueOf(event, path) ?? this.#due;
+    if (due) Object.assign(about, due);
     const {member, size} = payloadOf(event, about.content_type, `${path}data`);
     if (size > kEventBytesMax) throw tooLarge(`${path}data has ${size} bytes, and an event holds at most 1 MiB`);
     if (this.#size + size > kBatchBytesMax) throw tooLarge("a batch holds at most 8 MiB of payload");
     if (this.lines.length === kBatchEventsMax) throw tooLarge(`a batch holds at most ${kBatchEventsMax} events`);
     this.#size += size;
+    this.hasDelayed ||= due !== undefined;
     this.lines.push(`${JSON.stringify(about).slice(0, -1)},${member}}`);
     this.names.push({topic: about.topic, id: about.id, isOwnId: ownId !== undefined});
     return this;

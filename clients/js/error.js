@@ -6,6 +6,11 @@ const kComeAgain = new Set([408, 429, 503]);
 const kOutcomeUnknown = new Set([502, 504]);
 // What older brokers answer to requests that came later: a route, its method, or a member of the body.
 const kUnknownToOlder = /^(there is no route |this route does not know |the body has a member .* that has no place)/;
+// The same for the order of a group, and for a delayed event and its cancellation.
+const kNoOrder = /^(unknown parameter|the body has an unknown member) '(order|lanes)'/;
+const kNoDelay = /'(delay|deliver_at)' is not a member of an event|^DELETE takes no lease=, and needs the owner=/;
+// After a broker has refused the newer form of a request, the client asks again this much later.
+export const kAskAgainMs = 60_000;
 export const kUnknownTitle = "It is not known whether this was carried out";
 
 /** @typedef {import("./weir.js").WeirError} Promised */
@@ -134,7 +139,8 @@ export function unknownAnswer(context, text) {
  * @param {any} error
  */
 export function olderMembers(error) {
-  if (!(error instanceof WeirError) || !kUnknownToOlder.test(error.detail)) return null;
+  if (!(error instanceof WeirError)) return null;
+  if (![kUnknownToOlder, kNoOrder, kNoDelay].some((words) => words.test(error.detail))) return null;
   const detail = `a broker is too old for this, so finish the upgrade; it said: ${error.detail}`;
   return new WeirError("older-members", detail, {status: error.status, safeToRetry: true, problem: error.problem});
 }

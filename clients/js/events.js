@@ -5,7 +5,7 @@ const kTextType = /^\s*text\//i;
 const kDecoder = new TextDecoder("utf-8", {fatal: true, ignoreBOM: true});
 
 /** @param {string} contentType */
-export const isJsonType = (contentType) => kJsonType.test(contentType);
+export const isJsonType = (contentType) => contentType === "application/json" || kJsonType.test(contentType);
 
 /**
  * Whether UTF-8 gives the text the same bytes as the charset that its type names.
@@ -49,7 +49,8 @@ export class WeirEvent {
   #text;
 
   /** @param {Record<string, any>} event as a broker writes it */
-  constructor({data: inline, data_base64: base64, content_type: contentType, ...event}) {
+  constructor(event) {
+    const {data: inline, data_base64: base64, content_type: contentType} = event;
     this.topic = event.topic;
     this.offset = event.offset;
     this.position = event.position;

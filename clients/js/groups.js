@@ -1,159 +1,67 @@
-// Consumer groups: events that no other worker has, and a commit that stores the results with it or not at all.
+// Consumer groups: events that no other worker has, the settings of a group, and the replay of its dead letters.
 
-import {EncodedEvents, textOf} from "./encoding.js";
-import {WeirError, gapError, olderMembers, unknownAnswer} from "./error.js";
-import {WeirEvent} from "./events.js";
-import {batchWrite, store} from "./publishing.js";
-import {Worker, kLeaseMs} from "./worker.js";
+import {Claims, change} from "./claims.js";
+import {textOf} from "./encoding.js";
+import {badArgument, unknownAnswer} from "./error.js";
+import {Worker} from "./worker.js";
 
 // A claim waits in steps, so that one that lost its broker has time left for another.
 const kClaimStepMs = 5_000;
-// Brokers keep less of it.
-const kReasonMax = 500;
+const kLanesMax = 1_024;
 
 /**
+ * @typedef {import("./claims.js").Creation} Creation
  * @typedef {import("./requests.js").Requests} Requests
- * @typedef {import("./requests.js").Wishes} Wishes
  * @typedef {import("./weir.js").CallOptions} CallOptions
- * @typedef {import("./weir.js").CommitOptions} CommitOptions
  * @typedef {import("./weir.js").Group} PromisedGroup
- * @typedef {import("./weir.js").Claim} PromisedClaim
  */
 
-/**
- * Describes whatever a handler threw, in the one line that a dead letter keeps.
- * @param {any} thrown
- */
-function reasonOf(thrown) {
-  const isPlain = typeof thrown === "object" &&
-      (Array.isArray(thrown) || [undefined, Object.prototype.toString].includes(thrown.toString));
-  const seen = new Set();
-  /** @param {string} _ @param {any} value */
-  const readable = (_, value) => {
-    if (typeof value === "bigint" || value instanceof Error) return String(value);
-    if (typeof value !== "object" || value === null) return value;
-    return seen.has(value) ? "…" : (seen.add(value), value);
-  };
-  let text;
-  try {
-    text = String(isPlain ? JSON.stringify(thrown, readable) : thrown);
-  } catch {
-    text = "a value that cannot be printed";
-  }
-  // Half of a character that two code units make is no text to a broker.
-  return text.slice(0, kReasonMax).replace(/\p{Surrogate}/gu, "\ufffd");
+/** @param {string[]} topics */
+const keyOf = (topics) => JSON.stringify([...topics].sort());
+
+/** @param {unknown} order @param {number | undefined} lanes */
+function checkOrder(order, lanes) {
+  if (order !== undefined && order !== "key" && order !== "topic") throw badArgument('order must be "key" or "topic"');
+  if (lanes === undefined) return;
+  if (!order) throw badArgument("lanes goes with an order");
+  const isValid = Number.isInteger(lanes) && lanes >= 1 && lanes <= kLanesMax;
+  if (!isValid) throw badArgument(`lanes must be a whole number from 1 to ${kLanesMax}`);
 }
 
-/** @param {string | string[]} topics */
-const keyOf = (topics) => JSON.stringify([topics].flat().sort());
-
-/** @param {number | undefined} time */
-const inMs = (time) => (time ? `${Math.ceil(time)}ms` : undefined);
-
 /**
- * Changes a group or one of its leases. Returns the broker's answer.
- * @param {Requests} requests
- * @param {string} method
- * @param {string} path behind `/v1/groups/`
- * @param {Wishes} options
+ * What a group is created with; nothing without topics.
+ * @param {string | string[] | null} topics
+ * @param {import("./weir.js").GroupOptions} options
+ * @returns {Creation | undefined}
  */
-async function change(requests, method, path, options) {
-  try {
-    return (await requests.send(method, `/v1/groups/${path}`, options)).body;
-  } catch (error) {
-    throw olderMembers(error) ?? error;
-  }
-}
-
-/** @implements {PromisedClaim} */
-export class Claim {
-  #requests;
-  #group;
-
-  /** @param {Requests} requests @param {string} group @param {Record<string, any>} response */
-  constructor(requests, group, {lease, generation, expires, deliveries, cursor, gap, events = []}) {
-    this.#requests = requests;
-    this.#group = group;
-    this.lease = /** @type {string} */ (lease);
-    this.generation = /** @type {number} */ (generation);
-    this.expires = /** @type {string} */ (expires);
-    this.deliveries = /** @type {number} */ (deliveries ?? 0);
-    this.cursor = /** @type {string} */ (cursor);
-    this.gap = gap ?? null;
-    this.events = /** @type {object[]} */ (events).map((event) => new WeirEvent(event));
-  }
-
-  /** @param {(import("./weir.js").NewEvent & {topic: string})[]} [publish] @param {CommitOptions} [options] */
-  async commit(publish = [], options) {
-    return this.commitEncoded(new EncodedEvents().addAll(publish, "publish"), options);
-  }
-
-  /** @param {EncodedEvents} results @param {CommitOptions} options */
-  async commitEncoded(results, {through = this.cursor, expect, ...options} = {}) {
-    const commit = {group: this.#group, lease: this.lease, cursor: through};
-    // Not behind the client's publishes: a long queue would cost the lease.
-    return store(this.#requests, batchWrite(results, {commit, expect}), options);
-  }
-
-  /** @param {number} [span] @param {CallOptions} [options] */
-  async renew(span = kLeaseMs, options) {
-    this.expires = (await this.#change("renew", {for: inMs(span)}, options)).expires;
-  }
-
-  /** @param {import("./weir.js").NackOptions} options */
-  async nack({delay, reason, count = true, ...options} = {}) {
-    const about = {delay: inMs(delay), reason: reason === undefined || reason === null ? undefined : reasonOf(reason)};
-    if (!count) {
-      try {
-        await this.#change("nack", {...about, count: "false"}, {...options, giveUpOn: "older-members"});
-        return;
-      } catch (error) {
-        // A cluster that cannot release without counting still takes the events back.
-        if (!(error instanceof WeirError && ["bad-request", "older-members"].includes(error.code))) throw error;
-      }
-    }
-    await this.#change("nack", about, options);
-  }
-
-  /** @param {string} verb @param {Record<string, string | undefined>} about @param {Wishes} [options] */
-  #change(verb, about, options) {
-    const path = `${encodeURIComponent(this.#group)}/${verb}`;
-    return change(this.#requests, "POST", path, {...options, body: {lease: this.lease, ...about}, repeat: true});
-  }
+function creationOf(topics, {from, order, lanes}) {
+  checkOrder(order, lanes);
+  if (topics) return {topic: [topics].flat(), from: textOf(from, "from"), order, lanes};
+  if (order) throw badArgument("order goes with the topics of the group; setOrder() changes that of an existing one");
+  return undefined;
 }
 
 /** @implements {PromisedGroup} */
 export class Group {
   #requests;
+  #claims;
   /**
-   * The topics with which the group is known to have existed. A claim that named them would recreate a removed group.
-   * @type {string | undefined}
+   * What the group is known to have existed with. A claim that named it would recreate a removed group.
+   * @type {Creation | undefined}
    */
   #createdWith;
 
-  /** @param {Requests} requests @param {string} name */
-  constructor(requests, name) {
+  /** @param {Requests} requests @param {string} name @param {import("./claims.js").BrokerAge} age */
+  constructor(requests, name, age) {
     this.#requests = requests;
+    this.#claims = new Claims(requests, name, age);
     this.name = name;
   }
 
   /** @param {string | string[] | null} topics @param {import("./weir.js").ClaimOptions} options */
-  async claim(topics, {max, lease, wait = 0, from, onGap = console.warn, deadline, signal} = {}) {
-    const path = `/v1/groups/${encodeURIComponent(this.name)}/claim`;
-    for (let left = wait, step; ; left -= step) {
-      const toCreate = topics && keyOf(topics) !== this.#createdWith ? topics : null;
-      // A claim that may create the group does not wait: the group could be removed meanwhile.
-      step = toCreate ? 0 : Math.min(left, kClaimStepMs);
-      const creation = toCreate && {topic: toCreate, from};
-      const query = {...creation, max, lease: inMs(lease), wait: inMs(step), data: "base64"};
-      // If the response is lost, the events of that lease come again when it expires.
-      const wishes = {query, repeat: true, wait: step, deadline, signal};
-      const {response, text} = await this.#requests.send("POST", path, wishes);
-      const claim = response.status === 204 ? null : this.#claimed(path, text);
-      if (toCreate) this.#createdWith = keyOf(toCreate);
-      if (claim?.gap) onGap(gapError(`group ${this.name}`, {missing: claim.gap}));
-      if (claim || !(left > step)) return claim;
-    }
+  async claim(topics, options = {}) {
+    const creation = creationOf(topics, options);
+    return this.#claims.withTerms(options, (terms) => this.#claim(creation, terms, options));
   }
 
   /**
@@ -162,15 +70,31 @@ export class Group {
    * @param {import("./weir.js").RunOptions} options
    */
   async run(topics, handler, options = {}) {
-    await new Worker(this, topics, handler, options).run();
+    const creation = creationOf(topics, options);
+    await new Worker((terms, wishes) => this.#claim(creation, terms, wishes), handler, options).run();
   }
 
   /** @param {string | string[]} topics @param {import("./weir.js").CreateOptions} options */
-  async create(topics, {from, ...options} = {}) {
+  async create(topics, {deadline, signal, ...options} = {}) {
+    const creation = creationOf(topics, options);
+    if (!creation) throw badArgument("create() needs the topics of the group");
+    const {topic: patterns, from: cursor, order, lanes} = creation;
     const headers = {"If-None-Match": "*"};
-    const patterns = [topics].flat();
-    await this.#put({patterns, cursor: textOf(from, "from")}, {...options, headers, repeat: true});
-    this.#createdWith = keyOf(patterns);
+    await this.#put({patterns, cursor, order, lanes}, {deadline, signal, headers, repeat: true});
+    this.#createdWith = creation;
+  }
+
+  /** @param {CallOptions} options */
+  async info({deadline, signal} = {}) {
+    return (await this.#requests.send("GET", `/v1/groups/${encodeURIComponent(this.name)}`, {deadline, signal})).body;
+  }
+
+  /** @param {import("./weir.js").Order | null} order @param {CallOptions & {lanes?: number}} options */
+  async setOrder(order, {lanes, deadline, signal} = {}) {
+    if (order === undefined) throw badArgument('setOrder() needs "key", "topic" or null');
+    checkOrder(order ?? undefined, lanes);
+    await this.#put({order, lanes}, {deadline, signal, repeat: true});
+    this.#createdWith &&= {...this.#createdWith, order: order ?? undefined, lanes};
   }
 
   /** @param {string | Date} cursor @param {CallOptions} [options] */
@@ -190,15 +114,45 @@ export class Group {
     await this.#put(body, {...options, repeat: true});
   }
 
-  /** @param {string} path @param {string} text */
-  #claimed(path, text) {
-    try {
-      const response = JSON.parse(text);
-      if (!response.lease || (response.group ?? this.name) !== this.name) throw new Error("no claim of this group");
-      return new Claim(this.#requests, this.name, response);
-    } catch {
-      throw unknownAnswer(`POST ${path}`, text);
+  /** @param {import("./weir.js").ReplayOptions} options */
+  async replay({from, until, topic, key, reason, dryRun, deadline, signal} = {}) {
+    const path = `${encodeURIComponent(this.name)}/replay`;
+    const totals = {matched: 0, replayed: 0, duplicates: 0};
+    while (true) {
+      const query = {from, until, topic, key, reason, dry_run: dryRun ? true : undefined};
+      const page = await change(this.#requests, "POST", path, {query, repeat: true, deadline, signal});
+      const advances = page?.next === null || page?.next > (from ?? 0);
+      if (!advances) throw unknownAnswer(`POST /v1/groups/${path}`, JSON.stringify(page));
+      totals.matched += page.matched;
+      totals.replayed += page.replayed;
+      totals.duplicates += page.duplicates;
+      if (page.next === null) return totals;
+      // The end stays where it was: events that die again meanwhile would be replayed without end.
+      ({next: from, until} = page);
     }
+  }
+
+  /**
+   * @param {Creation | undefined} creation
+   * @param {import("./claims.js").Terms} terms
+   * @param {CallOptions & {wait?: number}} options
+   */
+  async #claim(creation, terms, {wait = 0, deadline, signal}) {
+    for (let left = wait, step; ; left -= step) {
+      const toCreate = creation && !this.#isCreated(creation) ? creation : undefined;
+      // A claim that may create the group does not wait: the group could be removed meanwhile.
+      step = toCreate ? 0 : Math.min(left, kClaimStepMs);
+      const claim = await this.#claims.claim(terms, toCreate, {wait: step, deadline, signal});
+      if (toCreate) this.#createdWith = toCreate;
+      if (claim || !(left > step)) return claim;
+    }
+  }
+
+  /** @param {Creation} creation */
+  #isCreated({topic, order, lanes}) {
+    const known = this.#createdWith;
+    if (!known || keyOf(topic) !== keyOf(known.topic)) return false;
+    return (!order || order === known.order) && (!lanes || lanes === known.lanes);
   }
 
   /** @param {object} body @param {import("./weir.js").RequestOptions} [options] @returns {Promise<string>} */

@@ -1,8 +1,8 @@
 // A client's publishes, in the order of the calls. One request is in flight, because a second could overtake a first
 // that is retried. It carries as many of the oldest calls as can share it.
 
-import {WeirError, badArgument, copyOf, fromProblem, unknownAnswer} from "./error.js";
-import {explain, pathOf, resultOf, topicWrite} from "./publishing.js";
+import {WeirError, badArgument, copyOf, fromProblem, kAskAgainMs, unknownAnswer} from "./error.js";
+import {explain, pathOf, renameDueTime, resultOf, topicWrite} from "./publishing.js";
 import {requestOf} from "./requests.js";
 import {kTimerMax, onAbort} from "./span.js";
 import {Tries} from "./tries.js";
@@ -14,8 +14,6 @@ const kSharedCallsMax = 4_096;
 const kCallBytes = 700;
 // A call whose time is up waits for a request that ends this soon after: the request knows more about the failure.
 const kSlackMs = 20;
-// After a broker has refused `atomic=false`, the client asks again this much later.
-const kAskAgainMs = 60_000;
 
 /**
  * @typedef {object} Work
@@ -60,6 +58,8 @@ function isResultOf(result, {topic, events: {names: [{id}]}}) {
  * @returns {error is WeirError}
  */
 function isRefusal(error) {
+  // Only the delayed events of a request need the whole cluster to be upgraded.
+  if (error instanceof WeirError && error.code === "older-members") return true;
   if (!(error instanceof WeirError) || error.safeToRetry || error.code === "outcome-unknown") return false;
   return error.status !== null && error.status >= 400 && error.status < 500 && error.status !== 401;
 }
@@ -218,7 +218,8 @@ export class PublishQueue {
   /** @param {Call} call */
   async #sendAlone(call) {
     const write = call.write ?? topicWrite(call.topic, call.events, undefined);
-    const result = resultOf(write, await this.#fly(write.request, [call]));
+    const response = await this.#fly(write.request, [call]);
+    const result = write.read ? write.read(response, call.tries) : resultOf(write, response);
     if (this.#leave(call)) call.resolve(result);
   }
 
@@ -231,15 +232,18 @@ export class PublishQueue {
       return `{"publish":[${sent.map(memberOf).join()}]}`;
     };
     const path = performance.now() < this.#atomicUntil ? "/v1/batch" : "/v1/batch?atomic=false";
-    const request = requestOf("POST", path, {headers: {"Content-Type": "application/json"}, compose, repeat: true});
+    const headers = {"Content-Type": "application/json"};
+    const giveUpOn = calls.some(({events}) => events.hasDelayed) ? "older-members" : undefined;
+    const request = requestOf("POST", path, {headers, compose, repeat: true, giveUpOn});
     const {text, body} = await this.#fly(request, calls);
     const results = body?.results;
     const isOurs = results?.length === sent.length && sent.every((call, n) => isResultOf(results[n], call));
     if (!isOurs) throw unknownAnswer(request.context, text);
     sent.forEach((call, n) => {
-      const {problem, offset, position, id, duplicate, cursor} = results[n];
+      const {problem, cursor} = results[n];
+      renameDueTime(results[n]);
       if (problem) this.#fail(call, fromProblem(request.context, problem));
-      else if (this.#leave(call)) call.resolve({results: [{offset, position, id, duplicate}], cursor});
+      else if (this.#leave(call)) call.resolve({results: [results[n]], cursor});
     });
   }
 

@@ -1,13 +1,18 @@
-// The two requests that store events: to one topic, and as an atomic batch.
+// The two requests that store events, to one topic and as an atomic batch, and the one that cancels a delayed event.
 
 import {EncodedEvents, kBatchBytesMax, makeId, textOf, utf8Size} from "./encoding.js";
-import {WeirError, badArgument, unknownAnswer} from "./error.js";
+import {WeirError, badArgument, olderMembers, unknownAnswer} from "./error.js";
 import {encodeJson, entriesOf} from "./json.js";
 import {requestOf} from "./requests.js";
 
 /**
- * @typedef {{request: import("./requests.js").Request, events: EncodedEvents, topic?: string}} Write `topic`: that the
- *     response must name
+ * @typedef {object} Write
+ * @property {import("./requests.js").Request} request
+ * @property {EncodedEvents} events
+ * @property {string} [topic] that the response must name
+ * @property {string} [key] its idempotency key
+ * @property {(response: {text: string, body: any}, tries?: import("./tries.js").Tries) => unknown} [read] returns the
+ *     result of a request that stores no events
  */
 
 /**
@@ -26,9 +31,9 @@ function areResultsOf(results, {names}) {
  * @param {EncodedEvents} events
  * @param {unknown} [body] of the request
  */
-export function explain(thrown, {names}, body) {
+export function explain(thrown, {names, hasDelayed}, body) {
   if (!(thrown instanceof WeirError)) return thrown;
-  let error = thrown;
+  let error = (hasDelayed && olderMembers(thrown)) || thrown;
   const {code, status, problem} = error;
   if (code === "too-large" && typeof body === "string" && utf8Size(body) > kBatchBytesMax) {
     const size = `with ids, headers and base64 for bytes, the request has ${utf8Size(body)} bytes`;
@@ -48,11 +53,25 @@ export function explain(thrown, {names}, body) {
 export function resultOf({request, events, topic}, {text, body}) {
   const isOurs = areResultsOf(body?.results, events) && (body.topic ?? topic) === topic;
   if (!isOurs) throw unknownAnswer(request.context, text);
+  for (const result of body.results) renameDueTime(result);
   return body;
 }
 
+/**
+ * Gives the time of a scheduled event the name of the option.
+ * @param {Record<string, any>} result
+ */
+export function renameDueTime(result) {
+  if (result?.state !== "scheduled") return;
+  result.deliverAt = result.deliver_at;
+  delete result.deliver_at;
+}
+
 /** @param {string} topic */
-export const pathOf = (topic) => `/v1/events/${topic.split("/").map(encodeURIComponent).join("/")}`;
+const escaped = (topic) => topic.split("/").map(encodeURIComponent).join("/");
+
+/** @param {string} topic */
+export const pathOf = (topic) => `/v1/events/${escaped(topic)}`;
 
 /**
  * Refuses what cannot be part of a path, whether or not the event will travel with its topic there.
@@ -89,22 +108,57 @@ export function batchWrite(events, {commit, expect}) {
   const members = [`"publish":[${events.lines.join()}]`];
   if (commit) members.push(`"commit":${encodeJson(commit, "commit")}`);
   if (next.length > 0) members.push(`"expect":${encodeJson(Object.fromEntries(next), "expect")}`);
-  // The key makes a retry known even to topics that ignore ids.
-  const headers = {"Content-Type": "application/json", "Idempotency-Key": `"${makeId()}"`};
-  return {request: requestOf("POST", "/v1/batch", {body: `{${members.join()}}`, headers, repeat: true}), events};
+  // The key makes a retry known even to topics that ignore ids. A commit alone is known by its lease.
+  const key = events.lines.length > 0 ? makeId() : undefined;
+  /** @type {Record<string, string>} */
+  const headers = {"Content-Type": "application/json"};
+  if (key) headers["Idempotency-Key"] = `"${key}"`;
+  return {request: requestOf("POST", "/v1/batch", {body: `{${members.join()}}`, headers, repeat: true}), events, key};
+}
+
+/**
+ * The same batch as a WebSocket message.
+ * @param {Write} write
+ * @param {object} query its parameters, of which there is at least one
+ */
+export function batchFrame({request, key}, query) {
+  const head = key ? `{"op":"batch","idempotency_key":"${key}"` : '{"op":"batch"';
+  return `${head},${JSON.stringify(query).slice(1, -1)},${String(request.wishes.body).slice(1)}`;
+}
+
+/**
+ * Cancels a delayed event. The result is whether there was one.
+ * @param {string} topic
+ * @param {unknown} id
+ * @param {unknown} source
+ * @returns {Write}
+ */
+export function cancelWrite(topic, id, source) {
+  const query = {id: textOf(id, "id"), source: textOf(source, "source")};
+  if (!query.id) throw badArgument("cancel() needs the id of the event");
+  const request = requestOf("DELETE", `/v1/ids/${escaped(topic)}`, {query, repeat: true});
+  /** @type {Write["read"]} */
+  const read = ({text, body}, tries) => {
+    if (body?.state !== "cancelled" && body?.state !== "released") throw unknownAnswer(request.context, text);
+    // A retry finds nothing if the try whose response was lost has cancelled the event.
+    return body.state === "cancelled" || tries?.isMaybeDone;
+  };
+  return {request, events: new EncodedEvents(), read};
 }
 
 /**
  * Sends a write that need not wait for the client's publishes.
  * @param {import("./requests.js").Requests} requests
  * @param {Write} write
- * @param {import("./weir.js").CallOptions} options
+ * @param {import("./requests.js").Wishes} options
  */
-export async function store(requests, write, {deadline, signal}) {
+export async function store(requests, write, {query, frame, deadline, signal}) {
   const {method, path, wishes} = write.request;
+  const {headers, body} = wishes;
   try {
-    return resultOf(write, await requests.send(method, path, {...wishes, deadline, signal}));
+    const all = {headers, body, query, frame, repeat: true, deadline, signal};
+    return resultOf(write, await requests.send(method, path, all));
   } catch (error) {
-    throw explain(error, write.events, wishes.body);
+    throw explain(error, write.events, body);
   }
 }

@@ -32,6 +32,7 @@ const kSendsRequestId = "process" in globalThis && !kIsBrowser;
  * @property {boolean} [isStream]
  * @property {boolean} [isRaw] The user has written the request, and gets the headers of the response.
  * @property {string} [giveUpOn] an error code that is not retried
+ * @property {string} [frame] the same request as a WebSocket message without `rid`, which is sent if a socket is open
  * @property {() => string} [compose] returns the body of each try
  * @typedef {import("./weir.js").RequestOptions & OwnWishes} Wishes
  * @typedef {Omit<Wishes, "headers" | "body"> & {headers?: Record<string, string>, body?: string | Uint8Array}} Encoded
@@ -62,6 +63,8 @@ function withQuery(path, values) {
  * @param {string} path
  */
 function checkPath(path) {
+  // Most paths are plain enough to need no parser.
+  if (/^(\/[\w-]+)+(\?|$)/.test(path)) return;
   const route = path.split("?")[0];
   if (path.startsWith("/") && new URL(`http://weir${path}`).pathname === route) return;
   throw badArgument(`'${route}' is no path of a broker: begin with /, escape characters, and have no . or .. level`);
@@ -102,12 +105,15 @@ export function requestOf(method, path, wishes) {
   checkPath(path);
   const {repeat = method === "GET" || method === "HEAD", query} = wishes;
   const context = `${method} ${path.split("?")[0]}`;
-  return {method, path: withQuery(path, query), context, repeat, wishes: {...wishes, ...encodeWishes(wishes)}};
+  // Spreads would take several times as long.
+  const encoded = Object.assign({}, wishes, encodeWishes(wishes));
+  return {method, path: withQuery(path, query), context, repeat, wishes: encoded};
 }
 
 /** @param {Reply} response */
 async function contentOf(response) {
   const text = await response.text();
+  if (response.ack) return {text, body: response.ack};
   const isJson = response.ok && text !== "" && kJson.test(response.headers.get("Content-Type") ?? "");
   return {text, body: isJson ? JSON.parse(text) : text || null};
 }
@@ -338,20 +344,21 @@ export class Requests {
    * @returns {Promise<Exchange>}
    */
   async #exchange(member, {method, path, wishes}, token, left) {
-    const headers = {...wishes.headers};
+    const headers = Object.assign({}, wishes.headers);
     if (token) headers.authorization = `Bearer ${token}`;
     const id = kSendsRequestId ? makeId() : undefined;
     if (id) headers["weir-request-id"] = id;
     const span = new Span(Math.min(this.#answerTimeout + (wishes.wait ?? 0), left), wishes.signal);
     try {
       const transport = this.#transports[wishes.isStream ? "stream" : wishes.isRaw ? "raw" : "call"];
-      const response = await transport(member, {method, path, headers, body: wishes.compose?.() ?? wishes.body}, span);
+      const body = wishes.compose?.() ?? wishes.body;
+      const response = await transport(member, {method, path, headers, body, frame: wishes.frame}, span);
       const echo = response.headers.get("Weir-Request-Id") ?? id;
       if (id && echo !== id) throw new Error("the response belongs to another request");
       if (response.ok && wishes.isStream) return {member, response, text: "", body: null, span, token};
       const content = await contentOf(response);
       span.close();
-      return {member, response, ...content, span, token};
+      return {member, response, text: content.text, body: content.body, span, token};
     } catch (error) {
       span.abort();
       throw error;

@@ -1,14 +1,17 @@
-// How a request reaches a member: by fetch(), by node:http, or as a subscription on a shared WebSocket.
+// How a request reaches a member: by fetch(), by node:http, or on a shared WebSocket.
 
 import {canReplaceFetch, nodeTransport} from "./node_http.js";
+import {openNodeSocket} from "./node_socket.js";
+import {callTransport, openWebSocket} from "./socket_calls.js";
 import {socketTransport} from "./sockets.js";
 
 export const kIsBrowser = "document" in globalThis || "importScripts" in globalThis;
 
 /**
- * @typedef {{method: string, path: string, headers: Record<string, string>, body?: string | Uint8Array}} Message
+ * @typedef {{method: string, path: string, headers: Record<string, string>, body?: string | Uint8Array,
+ *     frame?: string}} Message
  * @typedef {Pick<Response, "status" | "ok" | "text"> & Partial<Pick<Response, "type" | "body">> &
- *     {headers: Pick<Headers, "get">}} Reply
+ *     {headers: Pick<Headers, "get">, ack?: Record<string, any>}} Reply `ack`: the response on a WebSocket, parsed
  * @typedef {(member: import("./members.js").Member, message: Message, span: import("./span.js").Span) =>
  *     Promise<Reply>} Transport Follows no redirect, and gives up when the span ends.
  */
@@ -29,9 +32,8 @@ function fetchTransport(fetch) {
  */
 export function chooseTransports(fetch, silenceTimeout) {
   const raw = fetchTransport(fetch ?? globalThis.fetch);
-  return {
-    call: !fetch && canReplaceFetch() ? nodeTransport() : raw,
-    stream: !fetch && kIsBrowser && "WebSocket" in globalThis ? socketTransport(raw, silenceTimeout) : raw,
-    raw,
-  };
+  const hasWebSocket = !fetch && kIsBrowser && "WebSocket" in globalThis;
+  const stream = hasWebSocket ? socketTransport(raw, silenceTimeout) : raw;
+  if (!fetch && canReplaceFetch()) return {call: callTransport(nodeTransport(), openNodeSocket), stream, raw};
+  return {call: hasWebSocket ? callTransport(raw, openWebSocket) : raw, stream, raw};
 }

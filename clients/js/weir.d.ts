@@ -26,7 +26,7 @@ export interface ConnectOptions {
    * rejected with `overloaded`. Default: 64 MiB.
    */
   queueBytes?: number;
-  /** Gets every request, in place of the global `fetch`, of `node:http` and of a browser's WebSocket. */
+  /** Gets every request, in place of the global `fetch`, of `node:http` and of WebSockets. */
   fetch?: typeof fetch;
 }
 
@@ -54,21 +54,37 @@ export interface Weir {
    * Events are stored in the order of the calls, also those of `publishAll` and `batch`. Concurrent calls share a
    * request, and an event that is refused fails only its own call.
    *
+   * With `delay` or `deliverAt`, the result is `Scheduled`. So is that of any duplicate of an event that still waits.
+   *
    * @example const {offset} = await weir.publish("orders/new", {sku: "A1"}, {id: "o-1001"});
    */
-  publish(topic: string, data: unknown, options?: EventOptions & PublishOptions): Promise<Published>;
+  publish(topic: string, data: unknown, options?: EventOptions & PublishOptions & Undelayed): Promise<Published>;
+  publish(topic: string, data: unknown, options?: EventOptions & PublishOptions): Promise<Published | Scheduled>;
   /**
    * Stores all events in order, or none: up to 65,536, and 8 MiB of payload. Without events, nothing is sent.
+   * `delay` or `deliverAt` in `options` holds for the events that have neither.
    *
    * @example await weir.publishAll("readings", [{data: 21.4, key: "kitchen"}, {data: 19.0, key: "hall"}]);
    */
-  publishAll(topic: string, events: Iterable<NewEvent>, options?: PublishOptions): Promise<PublishedAll>;
+  publishAll(topic: string, events: Iterable<NewEvent & Undelayed>, options?: PublishOptions & Undelayed):
+      Promise<PublishedAll>;
+  publishAll(topic: string, events: Iterable<NewEvent>, options?: PublishOptions):
+      Promise<PublishedAll<Stored | Omit<Scheduled, "topic">>>;
   /**
    * Stores events of several topics and commits a group, atomically.
    *
    * @example await weir.batch({publish: [{topic: "debits", data: 5}, {topic: "credits", data: 5}]});
    */
-  batch(batch: Batch, options?: CallOptions): Promise<BatchStored>;
+  batch(batch: Batch<Undelayed>, options?: CallOptions): Promise<BatchStored>;
+  batch(batch: Batch<DelayOptions>, options?: CallOptions): Promise<BatchStored<Scheduled>>;
+  /**
+   * Cancels a delayed event, which frees its id. False: no event waits with this id; it was delivered, cancelled before
+   * or never scheduled. If a response is lost and the retry finds the id free, the result is true. It takes effect in
+   * the order of the calls, with publishes.
+   *
+   * @example await weir.cancel("reminders", "cart-7");
+   */
+  cancel(topic: string, id: string | number, options?: CancelOptions): Promise<boolean>;
   /**
    * Backpressure for a loop that does not await each publish: resolves when less than `queueBytes` are queued.
    *
@@ -96,8 +112,27 @@ export interface Weir {
   request(method: string, path: string, options?: RequestOptions): Promise<Answer>;
 }
 
+/** When an event becomes part of its topic, up to 366 days ahead. At most one of the two. Default: at once. */
+export interface DelayOptions {
+  /** After this time, counted from when the broker receives it. */
+  delay?: number;
+  /** At this time: a Date or RFC 3339 text. A time in the past is due at once. */
+  deliverAt?: Date | string;
+}
+
+/** Selects the result types that have an offset. */
+export interface Undelayed {
+  delay?: undefined;
+  deliverAt?: undefined;
+}
+
+export interface CancelOptions extends CallOptions {
+  /** The `source` with which the event was published. */
+  source?: string;
+}
+
 /** What is stored with the data. */
-export interface EventOptions {
+export interface EventOptions extends DelayOptions {
   /** Stands for this event: publishing it again stores nothing. Default: one that is made for it. */
   id?: string | number | null;
   /** Part of the id's identity. */
@@ -118,7 +153,7 @@ export interface NewEvent extends EventOptions {
   data: unknown;
 }
 
-export interface PublishOptions extends CallOptions {
+export interface PublishOptions extends CallOptions, DelayOptions {
   /** Store only if this is the topic's next offset; otherwise the error is `expectation-failed`. */
   expect?: number;
 }
@@ -130,6 +165,17 @@ export interface Stored {
   id: string | null;
   /** Whether it was stored before; then offset and position are those of the first time. */
   duplicate: boolean;
+  state?: undefined;
+}
+
+/** A delayed event that is on disk on a majority of the members. It gets its offset when it is due. */
+export interface Scheduled {
+  topic: string;
+  state: "scheduled";
+  deliverAt: string;
+  id: string | null;
+  /** Whether it was scheduled before; then `deliverAt` is that of the first time. */
+  duplicate: boolean;
 }
 
 export interface Published extends Stored {
@@ -137,25 +183,29 @@ export interface Published extends Stored {
   cursor: string;
 }
 
-export interface PublishedAll {
+export interface PublishedAll<Result = Stored> {
   topic: string;
-  results: Stored[];
+  results: Result[];
   stored: number;
+  /** How many delayed events are new, if any are. `stored` does not count them. */
+  scheduled?: number;
   duplicates: number;
-  /** Empty if there were no events. */
+  /** Empty if no event has an offset. */
   cursor: string;
 }
 
-export interface Batch {
-  publish?: (NewEvent & {topic: string})[];
+export interface Batch<Delay = DelayOptions> {
+  publish?: (NewEvent & Delay & {topic: string})[];
   commit?: {group: string; cursor: string; lease?: string};
   /** Next offsets of topics; if one differs, nothing is stored. */
   expect?: Named<number>;
 }
 
-export interface BatchStored {
-  results: (Published & {time: string})[];
+export interface BatchStored<Delayed = never> {
+  results: ((Published & {time: string}) | Delayed)[];
   stored: number;
+  /** How many delayed events are new, if any are. `stored` does not count them. */
+  scheduled?: number;
   duplicates: number;
   cursor: string | null;
   /** Up to where the group has finished. */
@@ -215,14 +265,19 @@ export interface Group {
   claim(topics: string | string[] | null, options?: ClaimOptions): Promise<Claim | null>;
   /**
    * Claims events, passes them to `handler`, and stores what it published together with the commit. Events whose
-   * handler throws are redelivered one at a time. Rejects if it cannot continue, as when the group was removed.
+   * handler throws are redelivered one at a time. Rejects if it cannot continue, as when the group was removed, once
+   * the handlers that are running have ended.
    *
    * Aborting `signal` stops it gracefully: a handler that returns is committed, the events of one that throws are given
    * back without counting a delivery, and then the promise resolves.
    */
   run(topics: string | string[] | null, handler: Handler, options?: RunOptions): Promise<void>;
-  /** Creates the group if it does not exist. If it exists with other topics, the error is `conflict`. */
+  /** Creates the group if it does not exist. If it exists with other topics or another order: `conflict`. */
   create(topics: string | string[], options?: CreateOptions): Promise<void>;
+  /** The group's settings and progress, and what holds it up. */
+  info(options?: CallOptions): Promise<GroupInfo>;
+  /** Changes the order; `null` turns it off. While events are leased or waiting, the error is `conflict`. */
+  setOrder(order: Order | null, options?: CallOptions & {lanes?: number}): Promise<void>;
   /**
    * Moves the group to a cursor, `earliest`, `latest` or a time, which cancels its leases. Returns the cursor after
    * which it continues.
@@ -232,6 +287,94 @@ export interface Group {
   seekTo(offset: number, topic?: string, options?: CallOptions): Promise<string>;
   /** Events that were lost or given back `maxDeliveries` times go to `topic`. `0` and `""` turn that off. */
   setDeadLetters(maxDeliveries: number, topic: string, options?: CallOptions): Promise<void>;
+  /**
+   * Hands the group's dead letters to its workers again, and to no other reader. Each is replayed once, so the call is
+   * safe to retry. `deadline` holds for each page of 1,000 letters.
+   *
+   * @example const {replayed} = await group.replay({reason: "timeout"});
+   */
+  replay(options?: ReplayOptions): Promise<Replayed>;
+}
+
+/** `key`: the events of one topic and key are handled in order. `topic`: all events of one topic are. */
+export type Order = "key" | "topic";
+
+/** For a group that is created. If it exists with another `order` or other `lanes`, the error is `conflict`. */
+export interface GroupOptions {
+  /** Where the group begins: `earliest` (default), `latest`, a cursor or a time. */
+  from?: string | Date;
+  /** Default: none for a new group, and what an existing one has. */
+  order?: Order;
+  /** With `order`: 1 to 1,024. Keys are hashed to lanes, and a failing event holds up its lane. Default: 256. */
+  lanes?: number;
+}
+
+/** The response of `GET /v1/groups/{group}`. Older brokers lack the optional members. */
+export interface GroupInfo {
+  group: string;
+  patterns: string[];
+  /** Everything up to here is finished. */
+  cursor: string;
+  generation: number;
+  /** Events after `cursor`, finished or not. */
+  lag: number;
+  /** The time of the first of them. */
+  oldest: string | null;
+  max_deliveries: number | null;
+  dead_letter: string | null;
+  /** Events on their way to the dead-letter topic. */
+  dead: number;
+  leases: {lease: string; from: string; to: string; expires: string; deliveries: number; events?: number}[];
+  order?: Order | null;
+  lanes?: number | null;
+  /** Events that are left to do. */
+  unfinished?: number;
+  /** Events that were given back or whose lease expired. */
+  waiting?: number;
+  /** Events in lanes behind a waiting or dead one. */
+  blocked?: number;
+  last_commit?: string | null;
+  /** Up to 10. */
+  oldest_waiting?: Waiting[];
+}
+
+/** A range of events that wait for their redelivery. The optional members describe the first, unless it is gone. */
+export interface Waiting {
+  cursor: string;
+  events: number;
+  deliveries: number;
+  reason: string;
+  /** When they are redelivered; null if they are dead. */
+  due: string | null;
+  lane: number | null;
+  blocked: number;
+  topic?: string;
+  offset?: number;
+  id?: string | null;
+  key?: string | null;
+  time?: string;
+}
+
+/** Selects dead letters. Default: all of the group. */
+export interface ReplayOptions extends CallOptions {
+  /** The offset of the first, in the dead-letter topic. */
+  from?: number;
+  /** The offset behind the last. Default: the end of that topic when the call begins. */
+  until?: number;
+  /** A pattern for the topic of the original event. */
+  topic?: string;
+  key?: string | number;
+  /** A part of the reason. */
+  reason?: string;
+  /** Only counts `matched`. */
+  dryRun?: boolean;
+}
+
+export interface Replayed {
+  matched: number;
+  replayed: number;
+  /** Letters that were replayed before, be it by a request of this call whose response was lost. */
+  duplicates: number;
 }
 
 export type Handler = (events: WeirEvent[], tx: Transaction) => unknown;
@@ -239,25 +382,25 @@ export type Handler = (events: WeirEvent[], tx: Transaction) => unknown;
 export interface Transaction {
   /** Encodes the event now. It is stored when the handler returns, atomically with the commit. */
   publish(topic: string, data: unknown, options?: EventOptions): void;
+  /**
+   * Aborts with `lease-lost` when the lease has ended, or may have because no renewal succeeded in time. Another worker
+   * may then have these events and their successors, so stop all side effects. Nothing is committed after that.
+   */
+  readonly signal: AbortSignal;
 }
 
-export interface ClaimOptions extends CallOptions {
+export interface ClaimOptions extends CallOptions, GroupOptions {
   /** Default: 10 events. */
   max?: number;
   /** How long no other worker gets them. Default: 30 seconds. */
   lease?: number;
   /** How long to wait for an event. Default: not at all. */
   wait?: number;
-  /** Where a group begins that is created. Default: `earliest`. */
-  from?: string | Date;
   /** Receives the error `gap` if events were removed before the group got them. Default: `console.warn`. */
   onGap?: (error: WeirError) => void;
 }
 
-export interface CreateOptions extends CallOptions {
-  /** Where the group begins: `earliest` (default), `latest`, a cursor or a time. */
-  from?: string | Date;
-}
+export interface CreateOptions extends CallOptions, GroupOptions {}
 
 export interface Claim {
   lease: string;
@@ -271,7 +414,8 @@ export interface Claim {
   /** Events before these that were removed, by retention or with their topic. */
   gap: Missing | null;
   /** Marks the events as finished and stores results, or neither. After the lease has ended: `lease-lost`. */
-  commit(publish?: (NewEvent & {topic: string})[], options?: CommitOptions): Promise<BatchStored>;
+  commit(publish?: Batch<Undelayed>["publish"], options?: CommitOptions): Promise<Committed>;
+  commit(publish?: Batch["publish"], options?: CommitOptions): Promise<Committed<Scheduled>>;
   /** Makes the lease last `span` from now on, 30 seconds by default. After the lease has ended: `lease-lost`. */
   renew(span?: number, options?: CallOptions): Promise<void>;
   /** Gives back what the lease still holds. The events come again one at a time. */
@@ -295,9 +439,22 @@ export interface CommitOptions extends CallOptions {
   through?: string;
   /** Next offsets of topics; if one differs, nothing is stored. */
   expect?: Named<number>;
+  /** After the commit, claims up to this many events (1 to 1,000) in the same round trip, without waiting. */
+  next?: number;
+  /** The lease of that claim. Default: 30 seconds. */
+  nextLease?: number;
+  /** As for `claim`. */
+  onGap?: (error: WeirError) => void;
 }
 
-export interface RunOptions {
+export interface Committed<Delayed = never> extends BatchStored<Delayed> {
+  /** With the option `next`: the next claim, or null if there are no events now or the claim has failed. */
+  next?: Claim | null;
+}
+
+export interface RunOptions extends GroupOptions {
+  /** How many claims are handled at the same time, each with its own lease: 1 (default) to 1,024. */
+  concurrency?: number;
   /** Events for each call of the handler, at most. Default: 10. */
   max?: number;
   /** If this worker dies, its events go to another within this time. Default: 30 seconds. */
@@ -306,8 +463,6 @@ export interface RunOptions {
   renewFor?: number;
   /** How long an event that fails stays away; twice as long each time, up to a minute. Default: 1 second. */
   delay?: number;
-  /** Where a group begins that is created. Default: `earliest`. */
-  from?: string | Date;
   /** Stops the worker gracefully. Any number of workers can share it. */
   signal?: AbortSignal;
   /**

@@ -1,14 +1,15 @@
-// The loop of Group.run(): claim, handle, commit. What cannot be finished is given back.
+// The loops of Group.run(): claim, handle, commit and take the next claim. What cannot be finished is given back.
 
+import {ClaimId, kClaimEvents, kLeaseMs} from "./claims.js";
 import {EncodedEvents} from "./encoding.js";
 import {badArgument} from "./error.js";
 import {pauseAfter} from "./members.js";
-import {Span, onAbort, pause} from "./span.js";
+import {Renewals} from "./renewals.js";
+import {Span} from "./span.js";
 
-export const kLeaseMs = 30_000;
 const kRenewForMs = 600_000;
-// While a handler works, its lease is renewed when a third of it has passed, so that one renewal may fail.
-const kRenewals = 3;
+// No group has more leases.
+const kConcurrencyMax = 1_024;
 const kDelayMs = 1_000;
 // An event that fails stays away for twice as long each time, up to this.
 const kDelayMaxMs = 60_000;
@@ -21,9 +22,16 @@ const kClaimWaitMs = 1_000;
 const kStopGraceMs = 3 * kClaimWaitMs;
 
 /**
- * @typedef {import("./groups.js").Claim} Claim
+ * @typedef {import("./claims.js").Claim} Claim
+ * @typedef {import("./claims.js").Terms} Terms
  * @typedef {import("./weir.js").WeirEvent} WeirEvent
  * @typedef {import("./weir.js").Transaction} PromisedTransaction
+ * @typedef {(terms: Terms, options: import("./weir.js").CallOptions & {wait?: number}) => Promise<Claim | null>} Take
+ *
+ * @typedef {object} Slot One of the `concurrency` loops.
+ * @property {Terms} terms
+ * @property {Claim | null} next what the last commit has claimed
+ * @property {boolean} mayHoldLease whether a commit that failed may have claimed events all the same
  */
 
 /**
@@ -33,6 +41,16 @@ const kStopGraceMs = 3 * kClaimWaitMs;
 class Transaction {
   #events = new EncodedEvents();
   #isOver = false;
+  #renewals;
+
+  /** @param {Renewals} renewals */
+  constructor(renewals) {
+    this.#renewals = renewals;
+  }
+
+  get signal() {
+    return this.#renewals.signal;
+  }
 
   /** @param {string} topic @param {unknown} data @param {import("./weir.js").EventOptions} about */
   publish(topic, data, about = {}) {
@@ -46,103 +64,149 @@ class Transaction {
   }
 }
 
+/** Whether a worker claims again after this error. 429: too many leases or waiting events, which passes. */
+const isTransient = (/** @type {any} */ {safeToRetry, status, code}) =>
+  (safeToRetry || status === 429) && code !== "older-members";
+
 export class Worker {
-  #group;
-  #topics;
+  #take;
   #handler;
   #options;
+  /** Ends with the caller's signal, or when a loop has failed. */
+  #running;
+  /** Cuts off the claims of a worker that stops. */
+  #grace = new Span(Infinity, undefined);
 
   /**
-   * @param {import("./groups.js").Group} group
-   * @param {string | string[] | null} topics
+   * @param {Take} take
    * @param {import("./weir.js").Handler} handler
    * @param {import("./weir.js").RunOptions} options
    */
-  constructor(group, topics, handler, options) {
+  constructor(take, handler, options) {
     if (typeof handler !== "function") throw badArgument("run() needs a function that is given the events");
-    const {max = 10, lease = kLeaseMs, renewFor = kRenewForMs, delay = kDelayMs, from, signal, onError} = options;
-    this.#group = group;
-    this.#topics = Array.isArray(topics) ? [...topics] : topics;
+    const {max = kClaimEvents, concurrency = 1, renewFor = kRenewForMs, delay = kDelayMs, signal, onError} = options;
+    if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > kConcurrencyMax) {
+      throw badArgument(`concurrency must be a whole number from 1 to ${kConcurrencyMax}`);
+    }
+    this.#take = take;
     this.#handler = handler;
-    this.#options = {max, lease, renewFor, delay, from, signal, onError};
+    this.#options = {max, concurrency, lease: options.lease || kLeaseMs, renewFor, delay, signal, onError};
+    this.#running = new Span(Infinity, signal);
   }
 
+  /** Settles when every loop has ended, with the first error that one could not go on after. */
   async run() {
-    const {signal} = this.#options;
+    /** @type {unknown[]} */
+    const errors = [];
+    const fail = (/** @type {unknown} */ error) => {
+      errors.push(error);
+      this.#running.abort();
+    };
+    this.#running.onEnd(() => this.#grace.restart(kStopGraceMs));
+    await Promise.all(Array.from({length: this.#options.concurrency}, () => this.#loop().catch(fail)));
+    this.#running.close();
+    this.#grace.close();
+    if (errors.length > 0) throw errors[0];
+  }
+
+  async #loop() {
+    const {max, lease} = this.#options;
+    const running = this.#running;
+    const onGap = (/** @type {unknown} */ error) => this.#report(error, []);
+    /** @type {Slot} */
+    const slot = {terms: {max, lease, onGap, id: new ClaimId(), prefersSocket: true}, next: null, mayHoldLease: false};
     let failures = 0;
-    while (!signal?.aborted) {
+    while (!running.isOver) {
       try {
-        const claim = await this.#claim();
-        if (claim && signal?.aborted) return await this.#giveBack(claim, {count: false});
-        if (claim === null || (await this.#work(claim))) {
+        if (slot.next === null) {
+          slot.next = await this.#take(slot.terms, {wait: kClaimWaitMs, signal: this.#grace.signal});
+          slot.mayHoldLease = false;
+          if (slot.next === null) failures = 0;
+          continue;
+        }
+        if (await this.#work(slot, slot.next)) {
           failures = 0;
           continue;
         }
       } catch (error) {
-        if (signal?.aborted) return;
-        const {safeToRetry, status} = /** @type {any} */ (error);
-        // 429: too many leases, which expire.
-        if (!safeToRetry && status !== 429) throw error;
+        if (running.isOver) break;
+        if (!isTransient(error)) throw error;
         this.#report(error, []);
       }
-      await pause(pauseAfter(failures++), signal);
+      await running.pause(pauseAfter(failures++));
     }
-  }
-
-  async #claim() {
-    const {max, lease, from, signal} = this.#options;
-    const grace = new Span(Infinity, undefined);
-    const unwatch = onAbort(signal, () => grace.restart(kStopGraceMs));
-    const onGap = (/** @type {unknown} */ error) => this.#report(error, []);
-    try {
-      return await this.#group.claim(this.#topics, {max, lease, from, onGap, wait: kClaimWaitMs, signal: grace.signal});
-    } finally {
-      unwatch();
-      grace.close();
-    }
+    // If this fails, the lease expires.
+    if (slot.mayHoldLease) slot.next = await this.#take(slot.terms, {deadline: kGiveBackMs}).catch(() => null);
+    if (slot.next) await this.#giveBack(slot.next, {count: false});
   }
 
   /**
    * Returns whether the events of the claim are finished.
+   * @param {Slot} slot
    * @param {Claim} claim
    */
-  async #work(claim) {
-    const {events} = claim;
-    const handler = this.#handler;
-    const tx = new Transaction();
-    const renewals = new AbortController();
-    this.#renew(claim, renewals.signal);
-    let isHandled = false;
+  async #work(slot, claim) {
+    slot.next = null;
+    const renewals = new Renewals(claim, slot.terms.id.leasedAt, this.#options);
     try {
-      if (events.length > 0) await handler(events, tx);
-      isHandled = true;
-      await claim.commitEncoded(tx.end());
-      return true;
-    } catch (error) {
-      tx.end();
-      if (!isHandled && this.#options.signal?.aborted) await this.#interrupted(claim, error);
-      else await this.#failed(claim, error);
-      return false;
+      if (renewals.isLate && !(await this.#confirm(claim, renewals))) return false;
+      renewals.start();
+      const results = await this.#handle(claim, renewals);
+      return results !== null && await this.#commit(slot, claim, results);
     } finally {
-      renewals.abort();
+      renewals.stop();
     }
   }
 
   /**
-   * Renews the lease until `signal` says that the handler is done. If a renewal fails, the commit says what is wrong.
+   * Returns whether a claim that was long on its way still has its lease. If not, another worker may be past its
+   * events, and to handle them now would break their order.
    * @param {Claim} claim
-   * @param {AbortSignal} signal
+   * @param {Renewals} renewals
    */
-  async #renew(claim, signal) {
-    const {lease, renewFor} = this.#options;
-    const every = lease / kRenewals;
-    let began = performance.now();
-    for (const end = began + renewFor; began + every < end;) {
-      // A renewal that fails may have taken all the time until the next.
-      await pause(Math.max(0, began + every - performance.now()), signal);
-      if (signal.aborted) return;
-      began = performance.now();
-      await claim.renew(lease, {signal, deadline: every}).catch(() => {});
+  async #confirm(claim, renewals) {
+    try {
+      await renewals.renew({signal: this.#grace.signal});
+    } catch (error) {
+      // Brokers of the first release cannot renew.
+      if (/** @type {any} */ (error)?.code === "older-members") return true;
+      if (!this.#running.isOver) this.#report(error, claim.events);
+      await this.#giveBack(claim, {count: false});
+      return false;
+    }
+    return true;
+  }
+
+  /**
+   * Returns what the handler has published, or null if it has failed.
+   * @param {Claim} claim
+   * @param {Renewals} renewals
+   */
+  async #handle(claim, renewals) {
+    const handler = this.#handler;
+    const tx = new Transaction(renewals);
+    try {
+      if (claim.events.length > 0) await handler(claim.events, tx);
+      // A handler that saw the signal may have returned half-way, while the broker would still accept the commit.
+      renewals.throwIfSignalled();
+      return tx.end();
+    } catch (error) {
+      tx.end();
+      await (this.#options.signal?.aborted ? this.#interrupted(claim, error) : this.#failed(claim, error));
+      return null;
+    }
+  }
+
+  /** @param {Slot} slot @param {Claim} claim @param {EncodedEvents} results */
+  async #commit(slot, claim, results) {
+    const terms = this.#running.isOver ? undefined : slot.terms;
+    try {
+      slot.next = (await claim.commitEncoded(results, terms)).next ?? null;
+      return true;
+    } catch (error) {
+      slot.mayHoldLease = !!terms && ["lease-lost", "outcome-unknown"].includes(/** @type {any} */ (error)?.code);
+      await this.#failed(claim, error);
+      return false;
     }
   }
 

@@ -99,7 +99,8 @@ test("a broker's groups, gaps and tokens", async (t) => {
       slow.abort();
       other = await waitUntil(() => group.claim(null), "another worker gets the event");
     }, {...giving, lease: 200, renewFor: 0, signal: slow.signal});
-    assert.deepEqual([other.events[0].data, errors], [2, ["lease-lost"]]);
+    // On a busy machine, so short a lease can also end before its handler begins.
+    assert.deepEqual([other.events[0].data, [...new Set(errors)]], [2, ["lease-lost"]]);
     await other.commit();
   });
 

@@ -25,6 +25,15 @@ export async function main(signal: AbortSignal): Promise<void> {
   await weir.publish("a", 1, {id: 0, headers: new Map([["a", "b"]])});
   await weir.publish("a", 1, {headers: new Headers()});
   connect({servers: "localhost:7400", token: async ({rejected}) => (rejected ? "new" : "old")});
+  const reminder = await weir.publish("reminders", 1, {id: "r-1", delay: 60_000});
+  console.log(reminder.state === "scheduled" ? reminder.deliverAt : reminder.offset, await weir.cancel("reminders", 1));
+  // @ts-expect-error: a delayed event may have no offset
+  console.log((await weir.batch({publish: [{topic: "a", data: 1, deliverAt: new Date()}]})).results[0].offset);
+  console.log((await weir.publishAll("a", [{data: 1}])).results[0].offset + 1);
+  const group = weir.group("billing");
+  await group.run("a", (_, tx) => tx.signal.throwIfAborted(), {order: "key", lanes: 64, concurrency: 16});
+  const following = (await (await group.claim("a"))?.commit([], {next: 10}))?.next;
+  console.log(following?.events, (await group.info()).oldest_waiting?.[0].reason, (await group.replay()).replayed);
   // @ts-expect-error: an event needs data
   await weir.publishAll("orders/new", [{id: "o-2"}]);
   try {

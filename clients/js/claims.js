@@ -1,0 +1,270 @@
+// Claims: how a lease is taken, and a commit that stores results with it and takes the next in the same round trip.
+
+import {EncodedEvents, inMs, makeId} from "./encoding.js";
+import {WeirError, gapError, kAskAgainMs, olderMembers, unknownAnswer} from "./error.js";
+import {WeirEvent} from "./events.js";
+import {batchFrame, batchWrite, store} from "./publishing.js";
+
+export const kLeaseMs = 30_000;
+export const kClaimEvents = 10;
+// Brokers keep less of it.
+const kReasonMax = 500;
+// Of calls that failed at the same time. Beyond this, the lease of a lost response is left to expire.
+const kSpareIdsMax = 64;
+// How a broker without claim ids and `next` refuses them, over HTTP and on a WebSocket.
+const kUnknownToOlder = /^unknown (op;|(parameter|member) '(claim_id|next)')/;
+
+/**
+ * @typedef {import("./requests.js").Requests} Requests
+ * @typedef {import("./requests.js").Wishes} Wishes
+ * @typedef {import("./weir.js").CallOptions} CallOptions
+ * @typedef {import("./weir.js").CommitOptions} CommitOptions
+ * @typedef {import("./weir.js").Claim} PromisedClaim
+ *
+ * @typedef {object} Terms What a caller claims.
+ * @property {number} max
+ * @property {number} lease
+ * @property {ClaimId} id
+ * @property {(error: WeirError) => void} onGap
+ * @property {boolean} [prefersSocket] The caller makes enough requests to be worth a WebSocket.
+ *
+ * @typedef {{topic: string[], from?: string, order?: string, lanes?: number}} Creation
+ * @typedef {{olderUntil: number}} BrokerAge Until when, by performance.now(), a client sends no claim ids or `next`.
+ */
+
+/**
+ * Describes whatever a handler threw, in the one line that a dead letter keeps.
+ * @param {any} thrown
+ */
+function reasonOf(thrown) {
+  const isPlain = typeof thrown === "object" &&
+      (Array.isArray(thrown) || [undefined, Object.prototype.toString].includes(thrown.toString));
+  const seen = new Set();
+  /** @param {string} _ @param {any} value */
+  const readable = (_, value) => {
+    if (typeof value === "bigint" || value instanceof Error) return String(value);
+    if (typeof value !== "object" || value === null) return value;
+    return seen.has(value) ? "…" : (seen.add(value), value);
+  };
+  let text;
+  try {
+    text = String(isPlain ? JSON.stringify(thrown, readable) : thrown);
+  } catch {
+    text = "a value that cannot be printed";
+  }
+  // Half of a character that two code units make is no text to a broker.
+  return text.slice(0, kReasonMax).replace(/\p{Surrogate}/gu, "\ufffd");
+}
+
+/**
+ * Changes a group or one of its leases. Returns the broker's answer.
+ * @param {Requests} requests
+ * @param {string} method
+ * @param {string} path behind `/v1/groups/`
+ * @param {Wishes} options
+ */
+export async function change(requests, method, path, options) {
+  try {
+    return (await requests.send(method, `/v1/groups/${path}`, options)).body;
+  } catch (error) {
+    throw olderMembers(error) ?? error;
+  }
+}
+
+/** The `claim_id` of one caller. It changes only when a response has brought a lease, so a lost response costs none. */
+export class ClaimId {
+  #text = makeId();
+  /** @type {number | undefined} */
+  #firstSentAt;
+  /** The last lease began no earlier than this, by performance.now(). */
+  leasedAt = 0;
+
+  /** Returns the id for a request that is about to be sent. */
+  use() {
+    this.#firstSentAt ??= performance.now();
+    return this.#text;
+  }
+
+  /** A broker has said that no lease has this id. */
+  noteEmpty() {
+    this.#firstSentAt = undefined;
+  }
+
+  noteLease() {
+    this.leasedAt = this.#firstSentAt ?? performance.now();
+    this.#firstSentAt = undefined;
+    this.#text = makeId();
+  }
+}
+
+/** The requests that take the leases of one group. */
+export class Claims {
+  #age;
+  /**
+   * The ids of calls that may have left a lease behind.
+   * @type {Terms[]}
+   */
+  #spare = [];
+
+  /** @param {Requests} requests @param {string} group @param {BrokerAge} age shared by the groups of a client */
+  constructor(requests, group, age) {
+    this.requests = requests;
+    this.group = group;
+    this.#age = age;
+  }
+
+  /**
+   * Lends an id to a caller that has none: that of an earlier call which asked for the same and got no lease.
+   * @template T
+   * @param {{max?: number, lease?: number, onGap?: Terms["onGap"]}} options
+   * @param {(terms: Terms) => Promise<T>} call
+   */
+  async withTerms({max = kClaimEvents, lease, onGap = console.warn}, call) {
+    lease ||= kLeaseMs;
+    const at = this.#spare.findIndex((spare) => spare.max === max && spare.lease === lease);
+    const terms = {max, lease, onGap, id: at < 0 ? new ClaimId() : this.#spare.splice(at, 1)[0].id};
+    const {leasedAt} = terms.id;
+    try {
+      return await call(terms);
+    } finally {
+      if (terms.id.leasedAt === leasedAt && this.#spare.unshift(terms) > kSpareIdsMax) this.#spare.pop();
+    }
+  }
+
+  /**
+   * Sends one claim.
+   * @param {Terms} terms
+   * @param {Creation | undefined} creation
+   * @param {CallOptions & {wait?: number}} options
+   */
+  async claim(terms, creation, {wait = 0, deadline, signal}) {
+    const path = `/v1/groups/${encodeURIComponent(this.group)}/claim`;
+    const plain = {...creation, max: terms.max, lease: inMs(terms.lease), wait: inMs(wait), data: "base64"};
+    const query = {...plain, claim_id: terms.id.use()};
+    const frame = terms.prefersSocket ? JSON.stringify({op: "claim", group: this.group, ...query}) : undefined;
+    const send = (/** @type {Wishes} */ form) =>
+      this.requests.send("POST", path, {...form, repeat: true, wait, deadline, signal});
+    const {response, text, body} = await this.#newOrOld(send, {query, frame}, {query: plain}).catch((error) => {
+      throw olderMembers(error) ?? error;
+    });
+    if (response.status === 204 || response.ack?.claim === null) {
+      terms.id.noteEmpty();
+      return null;
+    }
+    return this.#claimed(response.ack?.claim ?? body, terms, `POST ${path}`, text);
+  }
+
+  /**
+   * Sends a commit, and with `terms` takes the next claim. An older broker returns no `next`.
+   * @param {import("./publishing.js").Write} write
+   * @param {Terms | undefined} terms
+   * @param {CallOptions} options
+   */
+  async commit(write, terms, {deadline, signal}) {
+    // Not behind the client's publishes: a long queue would cost the lease.
+    const send = (/** @type {Wishes} */ wishes) => store(this.requests, write, wishes);
+    if (!terms) return send({deadline, signal});
+    const query = {next: terms.max, next_lease: inMs(terms.lease), claim_id: terms.id.use(), data: "base64"};
+    const frame = terms.prefersSocket ? batchFrame(write, query) : undefined;
+    const result = await this.#newOrOld(send, {query, frame, deadline, signal}, {deadline, signal});
+    // The id stays after null, which may stand for a claim whose outcome the broker does not know.
+    if (result.next) result.next = this.#claimed(result.next, terms, write.request.context);
+    return result;
+  }
+
+  /**
+   * Sends the new form of a request, or the old one if a broker has refused a new one lately.
+   * @template T
+   * @param {(wishes: Wishes) => Promise<T>} send
+   * @param {Wishes} newer
+   * @param {Wishes} older
+   */
+  async #newOrOld(send, newer, older) {
+    if (performance.now() < this.#age.olderUntil) return send(older);
+    try {
+      return await send(newer);
+    } catch (error) {
+      if (!(error instanceof WeirError && kUnknownToOlder.test(error.detail))) throw error;
+      this.#age.olderUntil = performance.now() + kAskAgainMs;
+      return send(older);
+    }
+  }
+
+  /** @param {any} body @param {Terms} terms @param {string} context @param {string} [text] of the response */
+  #claimed(body, {id, onGap}, context, text) {
+    let claim;
+    try {
+      const response = typeof body === "string" ? JSON.parse(body) : body;
+      if (!response.lease || (response.group ?? this.group) !== this.group) throw new Error("no claim of this group");
+      claim = new Claim(this, response);
+    } catch {
+      throw unknownAnswer(context, text ?? JSON.stringify(body));
+    }
+    id.noteLease();
+    if (claim.gap) onGap(gapError(`group ${this.group}`, {missing: claim.gap}));
+    return claim;
+  }
+}
+
+/** @implements {PromisedClaim} */
+export class Claim {
+  #claims;
+
+  /** @param {Claims} claims @param {Record<string, any>} response */
+  constructor(claims, {lease, generation, expires, deliveries, cursor, gap, events = []}) {
+    this.#claims = claims;
+    this.lease = /** @type {string} */ (lease);
+    this.generation = /** @type {number} */ (generation);
+    this.expires = /** @type {string} */ (expires);
+    this.deliveries = /** @type {number} */ (deliveries ?? 0);
+    this.cursor = /** @type {string} */ (cursor);
+    this.gap = gap ?? null;
+    this.events = /** @type {object[]} */ (events).map((event) => new WeirEvent(event));
+  }
+
+  /** @param {(import("./weir.js").NewEvent & {topic: string})[]} [publish] @param {CommitOptions} [options] */
+  async commit(publish = [], options = {}) {
+    const results = new EncodedEvents().addAll(publish, "publish");
+    const {next: max, nextLease: lease, onGap, deadline, signal} = options;
+    if (max === undefined) return this.commitEncoded(results, undefined, options);
+    return this.#claims.withTerms({max, lease, onGap}, async (terms) => {
+      const result = await this.commitEncoded(results, terms, options);
+      if (result.next !== undefined) return result;
+      // As with a broker that knows `next`, a claim that fails does not fail the commit.
+      return {...result, next: await this.#claims.claim(terms, undefined, {deadline, signal}).catch(() => null)};
+    });
+  }
+
+  /** @param {EncodedEvents} results @param {Terms | undefined} next @param {CommitOptions} options */
+  commitEncoded(results, next, options = {}) {
+    const {through = this.cursor, expect} = options;
+    const commit = {group: this.#claims.group, lease: this.lease, cursor: through};
+    return this.#claims.commit(batchWrite(results, {commit, expect}), next, options);
+  }
+
+  /** @param {number} [span] @param {CallOptions} [options] */
+  async renew(span = kLeaseMs, options) {
+    this.expires = (await this.#change("renew", {for: inMs(span)}, options)).expires;
+  }
+
+  /** @param {import("./weir.js").NackOptions} options */
+  async nack({delay, reason, count = true, ...options} = {}) {
+    const about = {delay: inMs(delay), reason: reason === undefined || reason === null ? undefined : reasonOf(reason)};
+    if (!count) {
+      try {
+        await this.#change("nack", {...about, count: "false"}, {...options, giveUpOn: "older-members"});
+        return;
+      } catch (error) {
+        // A cluster that cannot release without counting still takes the events back.
+        if (!(error instanceof WeirError && ["bad-request", "older-members"].includes(error.code))) throw error;
+      }
+    }
+    await this.#change("nack", about, options);
+  }
+
+  /** @param {string} verb @param {Record<string, string | undefined>} about @param {Wishes} [options] */
+  #change(verb, about, options) {
+    const path = `${encodeURIComponent(this.#claims.group)}/${verb}`;
+    return change(this.#claims.requests, "POST", path, {...options, body: {lease: this.lease, ...about}, repeat: true});
+  }
+}
