@@ -17,6 +17,7 @@
 #include "clients/cli/members.hpp"
 #include "clients/cli/mirror.hpp"
 #include "clients/cli/pub.hpp"
+#include "clients/cli/push.hpp"
 #include "clients/cli/raft.hpp"
 #include "clients/cli/read.hpp"
 #include "clients/cli/secret.hpp"
@@ -45,6 +46,7 @@ struct Command {
   Invocation invocation{exit_code};
   PubOptions pub;
   SubOptions sub;
+  PushOptions push;
   ReadOptions read;
   TopicOptions topics;
   GroupOptions groups;
@@ -61,6 +63,7 @@ void add_verbs(CLI::App& root, Command& command, const ServerCommands& server) {
   if (server.add) { server.add(root, command.exit_code); }
   add_pub(root, command.invocation, command.pub);
   add_sub(root, command.invocation, command.sub);
+  add_push(root, command.invocation, command.push);
   const Parents parents{.topic = add_parent(root, "topic", "Topics"),
                         .group = add_parent(root, "group", "Consumer groups"),
                         .cluster = add_parent(root, "cluster", "The cluster and its members"),

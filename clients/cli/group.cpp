@@ -9,8 +9,11 @@
 #include <string_view>
 #include <system_error>
 
+#include "clients/cli/group_text.hpp"
 #include "clients/cli/text_format.hpp"
 #include "clients/cpp/groups.hpp"
+#include "clients/cpp/text.hpp"
+#include "values/typed.hpp"
 
 namespace weir::cli {
 namespace {
@@ -19,43 +22,6 @@ using client::Client;
 using client::GroupAnswer;
 using client::GroupView;
 using client::Result;
-
-std::string joined(const std::vector<std::string>& patterns) {
-  std::string text;
-  for (const auto& pattern : patterns) { text += (text.empty() ? "" : " ") + escape(pattern); }
-  return text;
-}
-
-std::string groups_table(const std::vector<GroupView>& groups) {
-  using enum Table::Align;
-  Table table({{"GROUP", left}, {"CURSOR", left}, {"LAG", right}, {"LEASES", right}, {"READS", left}});
-  for (const auto& group : groups) {
-    table.add({escape(group.group), escape(group.cursor), std::to_string(group.lag),
-               std::to_string(group.leases.size()), joined(group.patterns)});
-  }
-  return table.text();
-}
-
-std::string dead_letters(const GroupView& group) {
-  if (group.dead_letter.empty()) { return "events that fail are tried again for ever\n"; }
-  std::string text =
-      "events that fail " + std::to_string(group.max_deliveries) + " times go to " + escape(group.dead_letter) + "\n";
-  if (group.dead > 0) {
-    text += std::to_string(group.dead) + " of them wait to be stored there; see the leader's log\n";
-  }
-  return text;
-}
-
-std::string shown(const GroupView& group) {
-  using enum Table::Align;
-  std::string text = groups_table({group}) + dead_letters(group);
-  if (group.leases.empty()) { return text; }
-  Table leases({{"LEASE", left}, {"AFTER", left}, {"UP TO", left}, {"EXPIRES", left}});
-  for (const auto& lease : group.leases) {
-    leases.add({escape(lease.lease), escape(lease.from), escape(lease.to), escape(lease.expires)});
-  }
-  return text + leases.text();
-}
 
 std::string moved(const GroupView& group) {
   return escape(group.group) + " continues after " + escape(group.cursor) + "; its leases are cancelled\n";
@@ -95,7 +61,8 @@ ExitCode run_ls(const Invocation& invocation) {
 }
 
 ExitCode run_info(const GroupOptions& options, const Invocation& invocation) {
-  return print(invocation, [&options](Client& broker) { return client::group_info(broker, options.group); }, shown);
+  return print(
+      invocation, [&options](Client& broker) { return client::group_info(broker, options.group); }, group_details);
 }
 
 /// A whole number is an offset. No cursor or time is written like that.
@@ -120,18 +87,57 @@ ExitCode run_seek(const GroupOptions& options, const Invocation& invocation) {
 }
 
 ExitCode run_set(const GroupOptions& options, const Invocation& invocation) {
-  const bool is_whole = options.max_deliveries != 0 && !options.dead_letter.empty();
-  if (options.no_dead_letter == is_whole) {
+  auto change = options.settings.change();
+  if (!change) { return report(change.error()); }
+  if (options.no_dead_letter) { change->dead_letters = client::GroupChange::DeadLetters(); }
+  if (!change->dead_letters && !change->order) {
     return report(client::Error{.code = client::errc::bad_argument,
-                                .text = "set --max-deliveries and --dead-letter, or --no-dead-letter alone",
+                                .text = "set --order, --max-deliveries and --dead-letter, or --no-dead-letter",
                                 .problem = std::nullopt});
   }
-  const auto change = [&options](Client& broker) {
-    return options.no_dead_letter
-               ? client::set_dead_letters(broker, options.group, 0, {})
-               : client::set_dead_letters(broker, options.group, options.max_deliveries, options.dead_letter);
-  };
-  return print(invocation, change, set);
+  return print(invocation, [&](Client& broker) { return client::change_group(broker, options.group, *change); }, set);
+}
+
+std::string replayed_json(const std::string& group, const client::Replayed& done) {
+  return R"({"group":)" + client::json_quoted(group) + R"(,"dead_letter":)" + client::json_quoted(done.dead_letter) +
+         R"(,"matched":)" + std::to_string(done.matched) + R"(,"replayed":)" + std::to_string(done.replayed) +
+         R"(,"duplicates":)" + std::to_string(done.duplicates) + "}\n";
+}
+
+ExitCode run_replay(const GroupOptions& options, const Invocation& invocation) {
+  auto settings = client_options(invocation);
+  if (!settings) { return report(settings.error()); }
+  Client broker(std::move(*settings));
+  const auto done = client::replay_group(broker, options.group, options.replay);
+  if (!done && done.error().code == client::errc::outcome_unknown) {
+    say("weir: " + escape(done.error().text) + "; repeat the command: no dead letter is replayed twice");
+    return ExitCode::outcome_unknown;
+  }
+  if (!done) { return report(done.error()); }
+  if (invocation.output() != Format::table) {
+    print_data(replayed_json(options.group, *done));
+    return ExitCode::ok;
+  }
+  const std::string outcome = options.replay.dry_run ? "dry run, none replayed"
+                                                     : std::to_string(done->replayed) + " replayed, " +
+                                                           std::to_string(done->duplicates) + " replayed before";
+  print_data(escape(options.group) + ": " + std::to_string(done->matched) + " matched in " + escape(done->dead_letter) +
+             "; " + outcome + "\n");
+  return ExitCode::ok;
+}
+
+void add_replay_options(CLI::App& verb, client::ReplayOptions& options) {
+  verb.add_option("--from", options.from, "The first dead letter, by its offset in the dead-letter topic")
+      ->transform(CLI::Validator(read_whole_number, ""));
+  verb.add_option("--until", options.until, "Stop before this offset of the dead-letter topic")
+      ->transform(CLI::Validator(read_whole_number, ""));
+  verb.add_option("--topic", options.topic, "Only events of this topic or pattern")->check(check_not_empty, "", "");
+  verb.add_option("--key", options.key, "Only events with this key")->check(check_not_empty, "", "");
+  verb.add_option("--reason", options.reason, "Only dead letters whose reason contains this text")
+      ->check(check_not_empty, "", "");
+  verb.add_flag("--dry-run", options.dry_run, "Only count the dead letters that match");
+  verb.footer(
+      "Only this group gets the events again. Each dead letter is replayed once, so it is safe to repeat this.");
 }
 
 ExitCode run_rm(const GroupOptions& options, const Invocation& invocation) {
@@ -139,6 +145,37 @@ ExitCode run_rm(const GroupOptions& options, const Invocation& invocation) {
 }
 
 }  // namespace
+
+void add_group_settings(CLI::App& verb, GroupSettings& settings) {
+  constexpr std::uint64_t kLanesMax = 1024;  // docs/api.md
+  auto* order =
+      verb.add_option("--order", settings.order, "Hand out events of the same key, or of the same topic, only in order")
+          ->transform(values::word, "", "")
+          ->check(CLI::IsMember({"key", "topic", "none"}));
+  verb.add_option("--lanes", settings.lanes, "With --order: how many lanes the keys are hashed to; default: 256")
+      ->transform(CLI::Validator(read_whole_number, ""))
+      ->check(CLI::Range(std::uint64_t{1}, kLanesMax))
+      ->needs(order);
+  auto* deliveries =
+      verb.add_option("--max-deliveries", settings.max_deliveries,
+                      "How often an event may be lost or given back before it goes to the dead-letter topic")
+          ->transform(CLI::Validator(read_whole_number, ""));
+  auto* topic = verb.add_option("--dead-letter", settings.dead_letter, "The topic for such events")
+                    ->check(check_not_empty, "", "");
+  deliveries->needs(topic);
+  topic->needs(deliveries);
+}
+
+client::Result<client::GroupChange> GroupSettings::change() const {
+  client::GroupChange change{.lanes = lanes};
+  if (!order.empty()) { change.order = client::order_named(order); }
+  if (dead_letter.empty()) { return change; }
+  if (max_deliveries == 0) {
+    return client::failure(client::errc::bad_argument, "--max-deliveries must be at least 1");
+  }
+  change.dead_letters = client::GroupChange::DeadLetters{max_deliveries, dead_letter};
+  return change;
+}
 
 void add_groups(const Parents& parents, Invocation& invocation, GroupOptions& options) {
   auto* ls = parents.group.add_subcommand("ls", "List the consumer groups");
@@ -151,19 +188,18 @@ void add_groups(const Parents& parents, Invocation& invocation, GroupOptions& op
     verb->callback([&options, &invocation, run] { invocation.exit_code = run(options, invocation); });
     return *verb;
   };
-  add("info", "Show a group's cursor, lag and leases", run_info);
+  add("info", "Show a group's progress and leases, and what holds it up", run_info);
   CLI::App& seek = add("seek", "Move a group's cursor, which cancels its leases", run_seek);
   seek.add_option("CURSOR", options.cursor,
                   "A cursor, 'earliest', 'latest', a time, how long ago, such as 1h, or an event's offset")
       ->required();
   seek.add_option("--topic", options.topic, "The topic of the offset, if the group reads several")
       ->check(check_not_empty, "", "");
-  CLI::App& set = add("set", "Say what becomes of events that no worker can process", run_set);
-  set.add_option("--max-deliveries", options.max_deliveries,
-                 "How often an event may be lost or given back before it goes to the dead-letter topic")
-      ->transform(CLI::Validator(read_whole_number, ""));
-  set.add_option("--dead-letter", options.dead_letter, "The topic for such events")->check(check_not_empty, "", "");
-  set.add_flag("--no-dead-letter", options.no_dead_letter, "Try such events again for ever");
+  CLI::App& set = add("set", "Set a group's order, and what becomes of events that no worker can process", run_set);
+  add_group_settings(set, options.settings);
+  set.add_flag("--no-dead-letter", options.no_dead_letter, "Try such events again for ever")->excludes("--dead-letter");
+  set.footer("The order and the lanes can change only while no event is leased or waiting.");
+  add_replay_options(add("replay", "Hand a group's dead letters to that group again", run_replay), options.replay);
   add("rm", "Remove a group", run_rm);
 }
 

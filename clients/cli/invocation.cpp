@@ -52,6 +52,10 @@ void add_time_option(CLI::App& verb, const std::string& name, double& seconds, c
       ->capture_default_str();
 }
 
+std::chrono::milliseconds as_milliseconds(double seconds) {
+  return std::chrono::round<std::chrono::milliseconds>(std::chrono::duration<double>(seconds));
+}
+
 void add_shared_options(CLI::App& verb, Invocation& invocation) {
   add_broker_options(verb, invocation);
   add_time_option(verb, "--timeout", invocation.timeout_s, "How long to keep trying");

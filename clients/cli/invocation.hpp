@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <string>
 #include <string_view>
 
@@ -35,6 +36,8 @@ void add_shared_options(CLI::App& verb, Invocation& invocation);
 void add_broker_options(CLI::App& verb, Invocation& invocation);
 /// Adds an option for a time from a millisecond to a day.
 void add_time_option(CLI::App& verb, const std::string& name, double& seconds, const std::string& help);
+/// The value of such an option.
+[[nodiscard]] std::chrono::milliseconds as_milliseconds(double seconds);
 
 /// For CLI11's check(): refuses an empty value, which scripts pass when a variable is not set. Leaving the option out
 /// would mean something else: no id, no group, or the broker's default.

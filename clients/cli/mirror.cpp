@@ -17,10 +17,6 @@
 namespace weir::cli {
 namespace {
 
-std::chrono::milliseconds as_milliseconds(double seconds) {
-  return std::chrono::round<std::chrono::milliseconds>(std::chrono::duration<double>(seconds));
-}
-
 /// The name is a level of a topic.
 std::string check_mirror_name(const std::string& name) {
   constexpr std::size_t kNameBytesMax = 64;

@@ -11,6 +11,8 @@
 
 #include "clients/cli/text_format.hpp"
 #include "clients/cpp/json_slices.hpp"
+#include "values/quantity.hpp"
+#include "values/time.hpp"
 #include "values/typed.hpp"
 
 namespace weir::cli {
@@ -109,6 +111,24 @@ Result<client::OutgoingEvent> shared_parts(const PubOptions& options) {
   return event;
 }
 
+Result<void> take_schedule(client::OutgoingEvent& event, const PubOptions& options) {
+  constexpr std::uint64_t kDelayMaxMs = std::uint64_t{366} * 24 * 60 * 60 * 1000;  // docs/api.md
+  if (!options.delay.empty()) {
+    const auto delay_ms = values::parse_span_ms(options.delay);
+    if (!delay_ms || *delay_ms > kDelayMaxMs) {
+      return failure(errc::bad_argument, "--delay must be a duration of up to 366 days, such as 30s, 10m or 7d, not " +
+                                             values::quoted(options.delay));
+    }
+    event.delay = std::chrono::milliseconds(static_cast<std::int64_t>(*delay_ms));
+  }
+  event.deliver_at = values::bare(options.deliver_at);
+  if (!options.deliver_at.empty() && !values::parse_time(event.deliver_at)) {
+    return failure(errc::bad_argument,
+                   "--at must be a time such as 2027-01-31T09:00:00Z, not " + values::quoted_time(options.deliver_at));
+  }
+  return {};
+}
+
 /// Takes the type from the file's name if nothing else gives it. A damaged .json file is then refused; without a type
 /// the broker would store it as text.
 void take_type_from_name(client::OutgoingEvent& event, const PubOptions& options) {
@@ -166,6 +186,7 @@ ExitCode run_pub(const PubOptions& options, const Invocation& invocation) {
   if (auto checked = check(options); !checked) { return report(checked.error()); }
   auto event = shared_parts(options);
   if (!event) { return report(event.error()); }
+  if (auto taken = take_schedule(*event, options); !taken) { return report(taken.error()); }
   take_type_from_name(*event, options);
   if (options.data && options.data != "-") {
     event->data = *options.data;
@@ -197,6 +218,12 @@ void add_pub(CLI::App& root, Invocation& invocation, PubOptions& options) {
   verb->add_option("--id", options.id, "The event's id; repeats with the same id are stored once")
       ->check(check_not_empty, "", "");
   verb->add_option("--key", options.key, "The event's key");
+  auto* delay = verb->add_option("--delay", options.delay,
+                                 "Deliver it after this time, such as 10m; 'weir id --cancel' cancels it")
+                    ->check(check_not_empty, "", "");
+  verb->add_option("--at", options.deliver_at, "Deliver it at this time, such as 2027-01-31T09:00:00Z")
+      ->check(check_not_empty, "", "")
+      ->excludes(delay);
   verb->add_option("-H,--header", options.headers, "'Name: value', kept with the event; may be repeated")
       ->allow_extra_args(false);
   verb->add_option("--content-type", options.content_type,

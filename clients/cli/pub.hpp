@@ -18,6 +18,8 @@ struct PubOptions {
   std::string content_type;
   std::vector<std::string> headers;  ///< "Name: value"
   std::string from_file;
+  std::string delay;
+  std::string deliver_at;
   bool lines = false;
   bool quiet = false;
   double rate = 0;  ///< events per second; 0: no limit

@@ -246,7 +246,9 @@ class LinePublisher {
     const auto start = Clock::now();
     if (lines_ != Lines::events && !ids_) { batch.ids = client::Client::Ids::not_on_every_line; }
     const std::size_t count = batch.numbers.size();
-    auto published = broker_.publish_lines(options_.topic, std::move(batch.lines), count, batch.ids);
+    // Whole events are passed on as they are, so the request names the time.
+    const std::string schedule = lines_ == Lines::events ? client::schedule_query(pattern_).value_or("") : "";
+    auto published = broker_.publish_lines(options_.topic, std::move(batch.lines), count, batch.ids, schedule);
     if (!published) {
       published.error().text = batch.describe(published.error());
       return report(published.error());
@@ -254,6 +256,7 @@ class LinePublisher {
     const auto took = Clock::now() - start;
     pacer_.used(count);
     stored_ += published->stored;
+    scheduled_ += published->scheduled;
     duplicates_ += published->duplicates;
     if (options_.quiet) { return ExitCode::ok; }
     for (const auto& one : published->results) { print_published(one, took, format_); }
@@ -266,16 +269,19 @@ class LinePublisher {
       return;
     }
     next_progress_ = now + std::chrono::seconds(1);
-    say("line " + std::to_string(line_number_) + ": " + std::to_string(stored_) + " stored, " +
-        std::to_string(duplicates_) + " duplicates");
+    say("line " + std::to_string(line_number_) + ": " + counts());
+  }
+
+  [[nodiscard]] std::string counts() const {
+    return std::to_string(stored_) + " stored, " + (scheduled_ > 0 ? std::to_string(scheduled_) + " scheduled, " : "") +
+           std::to_string(duplicates_) + " duplicates";
   }
 
   void summary(Clock::duration took) const {
-    const auto total = stored_ + duplicates_;
+    const auto total = stored_ + scheduled_ + duplicates_;
     if (total <= kSummaryAbove) { return; }
     const double seconds = std::max(1e-6, std::chrono::duration<double>(took).count());
-    say(std::to_string(stored_) + " stored, " + std::to_string(duplicates_) + " duplicates, " +
-        std::to_string(std::llround(static_cast<double>(total) / seconds)) + " events/s");
+    say(counts() + ", " + std::to_string(std::llround(static_cast<double>(total) / seconds)) + " events/s");
   }
 
   values::LineSyntax syntax_;
@@ -293,6 +299,7 @@ class LinePublisher {
   bool told_of_cr_ = false;
   bool told_of_quote_ = false;
   std::uint64_t stored_ = 0;
+  std::uint64_t scheduled_ = 0;
   std::uint64_t duplicates_ = 0;
 };
 

@@ -6,6 +6,7 @@
 
 #include "clients/cli/text_format.hpp"
 #include "clients/cpp/event_json.hpp"
+#include "clients/cpp/ids.hpp"
 #include "clients/cpp/json_slices.hpp"
 #include "clients/cpp/text.hpp"
 
@@ -59,7 +60,32 @@ ExitCode run_get(const ReadOptions& options, const Invocation& invocation) {
   return ExitCode::ok;
 }
 
+std::string delayed_line(const ReadOptions& options, const client::IdView& id) {
+  return escape(options.topic) + " - " + escape(id.state) + " " + escape(options.id) + " for " + escape(id.deliver_at) +
+         "\n";
+}
+
+ExitCode run_cancel(const ReadOptions& options, const Invocation& invocation) {
+  auto settings = client_options(invocation);
+  if (!settings) { return report(settings.error()); }
+  client::Client broker(std::move(*settings));
+  const auto answer = client::cancel_event(broker, options.topic, options.id, options.source);
+  if (!answer) { return report(answer.error()); }
+  // A mistyped id must not look like a success: its event would still be delivered.
+  if (answer->id.state != "cancelled") {
+    return refuse(options.topic + " has no scheduled event with the id '" + options.id +
+                  "'; it may be cancelled already");
+  }
+  if (invocation.output() == Format::table) {
+    print_data(delayed_line(options, answer->id));
+  } else {
+    print_data(answer->json + (answer->json.ends_with('\n') ? "" : "\n"));
+  }
+  return ExitCode::ok;
+}
+
 ExitCode run_id(const ReadOptions& options, const Invocation& invocation) {
+  if (options.cancels) { return run_cancel(options, invocation); }
   std::string target =
       "/v1/ids/" + percent_encode(options.topic, Slash::keep) + "?id=" + percent_encode(options.id, Slash::escape);
   if (!options.source.empty()) { target += "&source=" + percent_encode(options.source, Slash::escape); }
@@ -75,6 +101,8 @@ ExitCode run_id(const ReadOptions& options, const Invocation& invocation) {
   const auto time = escape(id->time);
   if (id->offset) {
     print_data(escape(options.topic) + " " + std::to_string(*id->offset) + " stored " + name + " " + time + "\n");
+  } else if (id->state == "scheduled") {
+    print_data(delayed_line(options, *id));
   } else {
     std::string line = escape(options.topic) + " - claimed " + name + " " + time;
     if (!id->owner.empty()) { line += " by " + escape(id->owner); }
@@ -124,10 +152,11 @@ void add_reading(CLI::App& root, const Parents& parents, Invocation& invocation,
   get->footer("A line is TOPIC OFFSET ID DATA; -o raw writes exactly the published bytes.");
   get->callback([&] { invocation.exit_code = run_get(options, invocation); });
 
-  auto* id = root.add_subcommand("id", "Show where and when an id was stored (UTC)");
+  auto* id = root.add_subcommand("id", "Show where and when an id was stored (UTC), or cancel its delayed event");
   id->add_option("TOPIC", options.topic)->required();
   id->add_option("ID", options.id)->required();
   id->add_option("--source", options.source, "The CloudEvents source the id belongs to");
+  id->add_flag("--cancel", options.cancels, "Cancel the delayed event with this id, which frees the id");
   add_shared_options(*id, invocation);
   id->callback([&] { invocation.exit_code = run_id(options, invocation); });
 

@@ -13,6 +13,7 @@ struct ReadOptions {
   std::uint64_t offset = 0;
   std::string id;
   std::string source;
+  bool cancels = false;
 };
 
 struct RaftLogOptions {

@@ -50,6 +50,8 @@ void say_notice(const client::WorkerNotice& notice) {
     case client::WorkerNotice::Kind::lease_lost:
       return say("weir: the lease of " + std::to_string(kLease.count()) +
                  " s ended before the commit; another member may print these events again");
+    case client::WorkerNotice::Kind::held_up:
+      return say("weir: " + escape(notice.detail));
     case client::WorkerNotice::Kind::handler_failed:
       break;  // printing fails only while the worker stops
   }

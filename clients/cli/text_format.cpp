@@ -89,6 +89,10 @@ std::string time_of_day(std::string_view rfc3339) {
 }
 
 std::string published_line(const client::Published& published, std::chrono::nanoseconds took) {
+  if (published.is_scheduled()) {
+    return escape(published.topic) + (published.duplicate ? " - duplicate " : " - scheduled ") + or_dash(published.id) +
+           " for " + escape(published.deliver_at) + "\n";
+  }
   std::string line = escape(published.topic) + " " + std::to_string(published.offset);
   if (published.duplicate) {
     line += " duplicate";
@@ -101,6 +105,11 @@ std::string published_line(const client::Published& published, std::chrono::nano
 std::string published_json(const client::Published& published) {
   using client::json_quoted;
   const auto optional = [](const std::string& text) { return text.empty() ? "null" : json_quoted(text); };
+  if (published.is_scheduled()) {
+    return R"({"topic":)" + json_quoted(published.topic) + R"(,"state":"scheduled","deliver_at":)" +
+           json_quoted(published.deliver_at) + R"(,"id":)" + optional(published.id) + R"(,"duplicate":)" +
+           (published.duplicate ? "true" : "false") + "}\n";
+  }
   return "{\"topic\":" + json_quoted(published.topic) + ",\"offset\":" + std::to_string(published.offset) +
          ",\"position\":" + std::to_string(published.position) + ",\"cursor\":" + optional(published.cursor) +
          ",\"id\":" + optional(published.id) + ",\"time\":" + optional(published.time) +

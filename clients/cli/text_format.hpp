@@ -30,6 +30,7 @@ namespace weir::cli {
 [[nodiscard]] std::string time_of_day(std::string_view rfc3339);
 
 /// "orders/new 42 stored o-1001 0.9 ms" or "orders/new 42 duplicate of 22:50:01 o-1001".
+/// A delayed event is "orders/new - scheduled o-1001 for TIME".
 [[nodiscard]] std::string published_line(const client::Published& published, std::chrono::nanoseconds took);
 
 /// The same result as one JSON object, for -o json.

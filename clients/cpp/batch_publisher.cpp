@@ -41,6 +41,9 @@ Result<wire::PublishView> encode_batch(std::string_view topic, std::span<const O
   }
   wire::PublishBuilder builder;
   for (const OutgoingEvent& event : events) {
+    if (event.delay || !event.deliver_at.empty()) {
+      return failure(errc::bad_argument, "a BatchPublisher cannot delay events; use Client::publish_batch");
+    }
     wire::EventView view{.topic = topic,
                          .id = event.id,
                          .source = event.source,

@@ -74,16 +74,13 @@ Result<HttpRequest> publish_request(std::string_view topic, const OutgoingEvent&
   if (event.id.size() > kIdBytesMax) { return failure(errc::bad_argument, "the id is longer than 256 bytes"); }
   if (!is_utf8(event.id)) { return failure(errc::bad_argument, "the id is not UTF-8"); }
   HttpRequest request{.method = "POST", .target = events_target(topic), .headers = {}, .body = event.data};
-  char separator = '?';
+  const auto schedule = schedule_query(event);
+  if (!schedule) { return std::unexpected(schedule.error()); }
+  if (!schedule->empty()) { request.target += '?' + *schedule; }
   // In the URL, because a header could not carry every id.
-  const auto add = [&](std::string_view name, const std::string& value) {
-    if (value.empty()) { return; }
-    request.target.append(1, separator).append(name).append("=").append(percent_encode(value, Slash::escape));
-    separator = '&';
-  };
-  add("id", event.id);
-  add("source", event.source);
-  add("key", event.key);
+  add_parameter(request.target, "id", event.id);
+  add_parameter(request.target, "source", event.source);
+  add_parameter(request.target, "key", event.key);
   if (!is_header_safe(event.content_type)) { return failure(errc::bad_argument, "the content type has a line break"); }
   if (!event.content_type.empty()) { request.headers.emplace_back("Content-Type", event.content_type); }
   for (const auto& [name, value] : event.headers) {
@@ -176,9 +173,9 @@ Result<BatchPublished> Client::publish_body(std::string_view topic, const Outgoi
   if (auto batch = decode_batch(response->body, topic)) { return batch; }
   auto one = taken(decode_published(response->body));
   if (!one) { return std::unexpected(std::move(one.error())); }
-  const bool duplicate = one->duplicate;
-  return BatchPublished{
-      .results = {std::move(*one)}, .stored = duplicate ? 0U : 1U, .duplicates = duplicate ? 1U : 0U, .cursor = {}};
+  BatchPublished batch;
+  batch.add(*std::move(one));
+  return batch;
 }
 
 Result<BatchPublished> Client::publish_batch(std::string_view topic, std::span<const OutgoingEvent> events) {
@@ -193,10 +190,11 @@ Result<BatchPublished> Client::publish_batch(std::string_view topic, std::span<c
   return publish_lines(topic, std::move(lines), events.size(), all ? Ids::on_every_line : Ids::not_on_every_line);
 }
 
-Result<BatchPublished> Client::publish_lines(std::string_view topic, std::string lines, std::size_t count, Ids ids) {
+Result<BatchPublished> Client::publish_lines(std::string_view topic, std::string lines, std::size_t count, Ids ids,
+                                             std::string_view schedule) {
   if (lines.empty() && count == 0) { return BatchPublished{}; }
   const HttpRequest request{.method = "POST",
-                            .target = events_target(topic),
+                            .target = events_target(topic) + (schedule.empty() ? "" : "?") + std::string(schedule),
                             .headers = {{"Content-Type", "application/x-ndjson"}},
                             .body = std::move(lines)};
   const auto response = send(request, ids == Ids::on_every_line ? Repeat::always_safe : Repeat::before_handover, topic);

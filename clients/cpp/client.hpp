@@ -2,7 +2,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -12,6 +11,7 @@
 #include "clients/cpp/bindings.hpp"
 #include "clients/cpp/error.hpp"
 #include "clients/cpp/event.hpp"
+#include "clients/cpp/group_memory.hpp"
 #include "clients/cpp/http.hpp"
 #include "clients/cpp/members.hpp"
 #include "clients/cpp/token_source.hpp"
@@ -79,9 +79,10 @@ class Client {
 
   /// Whether lines may be retried after a lost response.
   enum class Ids { on_every_line, not_on_every_line };
-  /// Like publish_batch, for `count` lines that are already encoded (encode_line).
+  /// Like publish_batch, for `count` lines that are already encoded (encode_line). `schedule` (schedule_query) delays
+  /// those that name no time themselves.
   [[nodiscard]] Result<BatchPublished> publish_lines(std::string_view topic, std::string lines, std::size_t count,
-                                                     Ids ids);
+                                                     Ids ids, std::string_view schedule = {});
 
   /// Sends a GET and returns its answer if that is a 2xx; `accept` may be empty.
   [[nodiscard]] Result<HttpResponse> get(std::string_view target, std::string_view accept);
@@ -111,10 +112,8 @@ class Client {
   /// Where the token comes from: for other connections of the same program.
   [[nodiscard]] TokenSource& tokens() { return tokens_; }
 
-  /// The patterns of groups, by name.
-  using GroupPatterns = std::map<std::string, std::vector<std::string>, std::less<>>;
-  /// The groups that this client has created or claimed from. `claim` does not create them again.
-  [[nodiscard]] GroupPatterns& joined_groups() { return joined_groups_; }
+  /// What `claim` keeps from one call to the next.
+  [[nodiscard]] GroupMemory& group_memory() { return groups_; }
 
  private:
   enum class Repeat { always_safe, before_handover };
@@ -134,7 +133,7 @@ class Client {
   Members members_;
   Trust trust_;
   TokenSource tokens_;
-  GroupPatterns joined_groups_;
+  GroupMemory groups_;
   std::optional<HttpConnection> connection_;  // replaced when its endpoint is not members_.current()
   bool learned_ = false;                      // members were learned since the last change of member
 };

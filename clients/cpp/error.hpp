@@ -44,6 +44,8 @@ struct Error {
   [[nodiscard]] bool needs_token() const { return problem && problem->status == 401; }
   /// 403: the token is valid but does not allow this. Use one that does; an admin can create it.
   [[nodiscard]] bool is_forbidden() const { return problem && problem->status == 403; }
+  /// 400: the broker does not know this query parameter, because it is older than the client.
+  [[nodiscard]] bool is_unknown_parameter(std::string_view name) const;
 };
 
 template <class T>

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -7,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "clients/cpp/bindings.hpp"
 #include "clients/cpp/error.hpp"
 
 /// What is published and what is read, as values.
@@ -22,8 +24,15 @@ struct OutgoingEvent {
   std::string key = {};           ///< UTF-8
   std::string content_type = {};  ///< empty: JSON if it parses, else text if it is UTF-8, else bytes
   Headers headers = {};           ///< stored with the event; names without "Weir-H-"
+  /// Either of these schedules the event, up to 366 days ahead: readers get it when it is due.
+  std::optional<std::chrono::milliseconds> delay = {};
+  std::string deliver_at = {};  ///< RFC 3339
 };
 // NOLINTEND(readability-redundant-member-init)
+template <>
+inline constexpr auto kBound<OutgoingEvent> =
+    std::tuple(&OutgoingEvent::data, &OutgoingEvent::id, &OutgoingEvent::source, &OutgoingEvent::key,
+               &OutgoingEvent::content_type, &OutgoingEvent::headers);
 
 /// Where one event is stored.
 struct Published {
@@ -34,14 +43,32 @@ struct Published {
   std::string id;
   std::string time;  ///< RFC 3339; the original's time if `duplicate`; empty if the answer has none
   bool duplicate = false;
+  std::string deliver_at = {};  ///< when a scheduled event is due; empty for others
+
+  /// True if the event waits for its time. It has no offset, position, cursor or time until then.
+  [[nodiscard]] bool is_scheduled() const { return !deliver_at.empty(); }
 };
+template <>
+inline constexpr auto kBound<Published> =
+    std::tuple(&Published::topic, &Published::offset, &Published::position, &Published::cursor, &Published::id,
+               &Published::time, &Published::duplicate);
 
 struct BatchPublished {
   std::vector<Published> results;  ///< one per event, in order
   std::uint64_t stored = 0;
   std::uint64_t duplicates = 0;
   std::string cursor;
+  std::uint64_t scheduled = 0;  ///< new delayed events; they do not count as stored
+
+  /// Appends a result, and counts it.
+  void add(Published result) {
+    ++(result.duplicate ? duplicates : result.is_scheduled() ? scheduled : stored);
+    results.push_back(std::move(result));
+  }
 };
+template <>
+inline constexpr auto kBound<BatchPublished> =
+    std::tuple(&BatchPublished::results, &BatchPublished::stored, &BatchPublished::duplicates, &BatchPublished::cursor);
 
 /// How payloads travel to a reader.
 enum class Payload {

@@ -71,14 +71,29 @@ void add_data(std::string& line, std::string_view data, std::string_view content
 std::optional<Published> published_from(const boost::json::object& object) {
   const auto offset = json_u64(object, "offset");
   const auto duplicate = json_bool(object, "duplicate");
-  if (!offset || !duplicate) { return std::nullopt; }
+  std::string deliver_at = json_text(object, "state") == "scheduled" ? text_or(object, "deliver_at") : "";
+  if ((!offset && deliver_at.empty()) || !duplicate) { return std::nullopt; }
   return Published{.topic = json_text(object, "topic").value_or(""),
-                   .offset = *offset,
+                   .offset = offset.value_or(0),
                    .position = json_u64(object, "position").value_or(0),
                    .cursor = json_text(object, "cursor").value_or(""),
                    .id = json_text(object, "id").value_or(""),
                    .time = json_text(object, "time").value_or(""),
-                   .duplicate = *duplicate};
+                   .duplicate = *duplicate,
+                   .deliver_at = std::move(deliver_at)};
+}
+
+Result<void> check_schedule(const OutgoingEvent& event) {
+  if (event.delay && !event.deliver_at.empty()) {
+    return failure(errc::bad_argument, "an event has a delay or a time of delivery, not both");
+  }
+  if (event.delay && event.delay->count() < 0) { return failure(errc::bad_argument, "the delay is negative"); }
+  if (!is_utf8(event.deliver_at)) { return not_utf8("the time of delivery"); }
+  return {};
+}
+
+std::string delay_text(const OutgoingEvent& event) {
+  return event.delay ? std::to_string(event.delay->count()) + "ms" : "";
 }
 
 }  // namespace
@@ -97,10 +112,13 @@ Result<std::string> encode_line(const OutgoingEvent& event) {
   if (!is_utf8(event.id)) { return not_utf8("the id"); }
   if (!is_utf8(event.source)) { return not_utf8("the source"); }
   if (!is_utf8(event.key)) { return not_utf8("the key"); }
+  if (auto valid = check_schedule(event); !valid) { return std::unexpected(std::move(valid.error())); }
   std::string line = "{";
   add_member(line, "id", event.id);
   add_member(line, "source", event.source);
   add_member(line, "key", event.key);
+  add_member(line, "delay", delay_text(event));
+  add_member(line, "deliver_at", event.deliver_at);
   const auto content_type = type_of(event);
   add_member(line, "content_type", content_type);
   if (!event.headers.empty()) {
@@ -114,6 +132,12 @@ Result<std::string> encode_line(const OutgoingEvent& event) {
   }
   add_data(line, event.data, content_type);
   return line + "}\n";
+}
+
+Result<std::string> schedule_query(const OutgoingEvent& event) {
+  if (auto valid = check_schedule(event); !valid) { return std::unexpected(std::move(valid.error())); }
+  if (event.delay) { return "delay=" + delay_text(event); }
+  return event.deliver_at.empty() ? "" : "deliver_at=" + percent_encode(event.deliver_at, Slash::escape);
 }
 
 Result<Published> decode_published(std::string_view body) {
@@ -144,8 +168,7 @@ Result<BatchPublished> decode_batch(std::string_view body, std::string_view topi
     auto published = one.is_object() ? published_from(one.get_object()) : std::nullopt;
     if (!published) { return failure(errc::bad_answer, "a result of a batch has no offset"); }
     published->topic = topic;
-    ++(published->duplicate ? batch.duplicates : batch.stored);
-    batch.results.push_back(std::move(*published));
+    batch.add(*std::move(published));
   }
   return batch;
 }

@@ -13,6 +13,9 @@ namespace weir::client {
 /// `data_base64`.
 [[nodiscard]] Result<std::string> encode_line(const OutgoingEvent& event);
 
+/// Returns "delay=…" or "deliver_at=…" for a URL; empty if the event is not delayed.
+[[nodiscard]] Result<std::string> schedule_query(const OutgoingEvent& event);
+
 /// Decodes the answer to a single publish.
 [[nodiscard]] Result<Published> decode_published(std::string_view body);
 

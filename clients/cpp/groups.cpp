@@ -20,59 +20,10 @@ using std::chrono::milliseconds;
 /// A claim waits in steps that end this much before the client would take the answer for lost.
 constexpr milliseconds kAnswerMargin{1'000};
 
-/// A cluster has no more.
-constexpr std::size_t kJoinedGroupsMax = 1024;
-
-void note_joined(Client& client, std::string_view group, const std::vector<std::string>& patterns) {
-  auto& joined = client.joined_groups();
-  if (joined.size() >= kJoinedGroupsMax && !joined.contains(group)) { joined.erase(joined.begin()); }
-  joined.insert_or_assign(std::string(group), patterns);
-}
-
-/// Whether a claim names its topics, which creates the group, or checks that it has these.
-bool names_topics(Client& client, std::string_view group, const ClaimOptions& options) {
-  const auto joined = client.joined_groups().find(group);
-  return !options.topics.empty() && (joined == client.joined_groups().end() || joined->second != options.topics);
-}
-
 std::string target_of(std::string_view group, std::string_view verb = {}) {
   std::string target = "/v1/groups/" + percent_encode(group, Slash::escape);
   if (!verb.empty()) { target.append("/").append(verb); }
   return target;
-}
-
-std::string text_or(const boost::json::object& object, std::string_view name) {
-  return json_text(object, name).value_or("");
-}
-
-GroupView group_from(const boost::json::object& object) {
-  GroupView group{.group = text_or(object, "group"),
-                  .patterns = {},
-                  .cursor = text_or(object, "cursor"),
-                  .generation = json_u64(object, "generation").value_or(0),
-                  .lag = json_u64(object, "lag").value_or(0),
-                  .leases = {},
-                  .oldest = text_or(object, "oldest"),
-                  .max_deliveries = json_u64(object, "max_deliveries").value_or(0),
-                  .dead_letter = text_or(object, "dead_letter"),
-                  .dead = json_u64(object, "dead").value_or(0)};
-  if (const auto* patterns = json_at(object, "patterns"); patterns != nullptr && patterns->is_array()) {
-    for (const auto& one : patterns->get_array()) {
-      if (one.is_string()) { group.patterns.emplace_back(one.get_string()); }
-    }
-  }
-  const auto* leases = json_at(object, "leases");
-  if (leases == nullptr || !leases->is_array()) { return group; }
-  for (const auto& one : leases->get_array()) {
-    if (!one.is_object()) { continue; }
-    const auto& lease = one.get_object();
-    group.leases.push_back({.lease = text_or(lease, "lease"),
-                            .from = text_or(lease, "from"),
-                            .to = text_or(lease, "to"),
-                            .expires = text_or(lease, "expires"),
-                            .deliveries = json_u64(lease, "deliveries").value_or(0)});
-  }
-  return group;
 }
 
 Result<GroupAnswer> answer_of(Result<HttpResponse> response) {
@@ -102,6 +53,8 @@ std::string claim_target(std::string_view group, const ClaimOptions& options, mi
 std::string creation_query(const ClaimOptions& options) {
   std::string query = options.from.empty() ? "" : "&from=" + percent_encode(options.from, Slash::escape);
   for (const auto& topic : options.topics) { query += "&topic=" + percent_encode(topic, Slash::escape); }
+  if (options.order != Order::none) { query.append("&order=").append(order_name(options.order)); }
+  if (options.lanes != 0) { query += "&lanes=" + std::to_string(options.lanes); }
   return query;
 }
 
@@ -136,6 +89,65 @@ Result<GroupClaim> decode_claim(std::string_view body) {
   return claim;
 }
 
+Result<void> check_lanes(Order order, std::uint64_t lanes) {
+  if (lanes != 0 && order == Order::none) {
+    return failure(errc::bad_argument, "lanes need an order, by key or by topic");
+  }
+  return {};
+}
+
+/// Makes a lease the client's own: its next claim is another one.
+Result<std::optional<GroupClaim>> take_claim(Client& client, std::string_view group, std::string_view body) {
+  client.group_memory().note_leased(group);
+  auto claimed = decode_claim(body);
+  if (!claimed) { return std::unexpected(std::move(claimed.error())); }
+  return *std::move(claimed);
+}
+
+Result<HttpResponse> send_claim(Client& client, std::string_view group, const std::string& target) {
+  GroupMemory& memory = client.group_memory();
+  if (memory.repeats_claims()) {
+    auto response = client.ask_twice(request_of("POST", target + "&claim_id=" + memory.claim_id(group), {}));
+    if (response || !response.error().is_unknown_parameter("claim_id")) { return response; }
+    memory.note_older_broker();
+  }
+  return client.ask_leader(request_of("POST", target, {}));
+}
+
+enum class Retry : std::uint8_t { safe = 1, unsafe = 2 };
+
+Result<HttpResponse> send_retrying(Client& client, const HttpRequest& request, Retry retry) {
+  return retry == Retry::safe ? client.ask_twice(request) : client.ask_leader(request);
+}
+
+/// Sends a request that commits, and asks for the next claim with it unless the broker is too old.
+Result<HttpResponse> send_with_next(Client& client, std::string_view group, const HttpRequest& request, Retry retry,
+                                    const NextClaim& next) {
+  GroupMemory& memory = client.group_memory();
+  if (!memory.repeats_claims()) { return send_retrying(client, request, retry); }
+  HttpRequest joined = request;
+  add_parameter(joined.target, "next", std::to_string(next.max));
+  add_parameter(joined.target, "next_lease", std::to_string(next.lease.count()) + "ms");
+  add_parameter(joined.target, "claim_id", memory.claim_id(group));
+  if (next.payload == Payload::exact) { add_parameter(joined.target, "data", "base64"); }
+  auto response = send_retrying(client, joined, retry);
+  if (response || !response.error().is_unknown_parameter("next")) { return response; }
+  memory.note_older_broker();
+  return send_retrying(client, request, retry);
+}
+
+Result<std::optional<GroupClaim>> take_next(Client& client, std::string_view group, std::string_view body) {
+  const std::string_view next = json_member(body, "next").value_or("null");
+  if (next == "null") { return std::nullopt; }
+  return take_claim(client, group, next);
+}
+
+HttpRequest commit_request(std::string_view group, std::string_view lease, std::string_view cursor) {
+  boost::json::object body{{"cursor", cursor}};
+  if (!lease.empty()) { body["lease"] = lease; }
+  return request_of("POST", target_of(group, "commit"), boost::json::serialize(body));
+}
+
 /// Whether the key can be sent as a quoted string in a header.
 bool is_key(std::string_view key) {
   constexpr std::size_t kKeyBytesMax = 256;  // docs/api.md
@@ -168,9 +180,26 @@ Result<std::string> body_of(const Batch& batch) {
   return body + '}';
 }
 
+Result<HttpRequest> batch_request(const Batch& batch) {
+  if (!is_key(batch.key)) {
+    return failure(errc::bad_argument, "a key has at most 256 visible characters, none of them \" or \\");
+  }
+  auto body = body_of(batch);
+  if (!body) { return std::unexpected(std::move(body.error())); }
+  HttpRequest request = request_of("POST", "/v1/batch", *std::move(body));
+  if (!batch.key.empty()) { request.headers.emplace_back("Idempotency-Key", '"' + batch.key + '"'); }
+  return request;
+}
+
+Retry retry_of(const Batch& batch) {
+  const bool known_again =
+      !batch.key.empty() || std::ranges::none_of(batch.publish, [](const auto& one) { return one.second.id.empty(); });
+  return known_again ? Retry::safe : Retry::unsafe;
+}
+
 /// Decodes the results of a batch. Duplicates whose original was removed by retention have no offset.
 Result<BatchPublished> decode_results(std::string_view body, std::size_t expected) {
-  const auto object = json_object(body);
+  const auto object = json_object_without(body, "next");
   const auto* results = object ? json_at(*object, "results") : nullptr;
   if (results == nullptr || !results->is_array() || results->get_array().size() != expected) {
     return failure(errc::outcome_unknown,
@@ -181,51 +210,33 @@ Result<BatchPublished> decode_results(std::string_view body, std::size_t expecte
   for (const auto& one : results->get_array()) {
     if (!one.is_object()) { return failure(errc::outcome_unknown, "a result of a batch is not an object"); }
     const auto& result = one.get_object();
-    batch.results.push_back({.topic = text_or(result, "topic"),
-                             .offset = json_u64(result, "offset").value_or(0),
-                             .position = json_u64(result, "position").value_or(0),
-                             .cursor = text_or(result, "cursor"),
-                             .id = text_or(result, "id"),
-                             .time = text_or(result, "time"),
-                             .duplicate = json_bool(result, "duplicate").value_or(false)});
-    ++(batch.results.back().duplicate ? batch.duplicates : batch.stored);
+    batch.add({.topic = text_or(result, "topic"),
+               .offset = json_u64(result, "offset").value_or(0),
+               .position = json_u64(result, "position").value_or(0),
+               .cursor = text_or(result, "cursor"),
+               .id = text_or(result, "id"),
+               .time = text_or(result, "time"),
+               .duplicate = json_bool(result, "duplicate").value_or(false),
+               .deliver_at = text_or(result, "deliver_at")});
   }
   return batch;
 }
 
 }  // namespace
 
-Result<GroupView> decode_group(std::string_view body) {
-  const auto object = json_object(body);
-  if (!object || json_at(*object, "group") == nullptr) {
-    return failure(errc::bad_answer, "the answer is not a group: " + std::string(body.substr(0, 200)));
-  }
-  return group_from(*object);
-}
-
-Result<std::vector<GroupView>> decode_groups(std::string_view body) {
-  const auto object = json_object(body);
-  const auto* groups = object ? json_at(*object, "groups") : nullptr;
-  if (groups == nullptr || !groups->is_array()) {
-    return failure(errc::bad_answer, "the answer is not a list of groups: " + std::string(body.substr(0, 200)));
-  }
-  std::vector<GroupView> views;
-  for (const auto& one : groups->get_array()) {
-    if (one.is_object()) { views.push_back(group_from(one.get_object())); }
-  }
-  return views;
-}
-
 Result<GroupAnswer> create_group(Client& client, std::string_view group, const std::vector<std::string>& patterns,
-                                 std::string_view from) {
+                                 std::string_view from, Order order, std::uint64_t lanes) {
+  if (auto valid = check_lanes(order, lanes); !valid) { return std::unexpected(std::move(valid.error())); }
   boost::json::array names;
   for (const auto& pattern : patterns) { names.emplace_back(pattern); }
   boost::json::object body{{"patterns", std::move(names)}};
   if (!from.empty()) { body["cursor"] = from; }
+  if (order != Order::none) { body["order"] = order_name(order); }
+  if (lanes != 0) { body["lanes"] = lanes; }
   HttpRequest request = request_of("PUT", target_of(group), boost::json::serialize(body));
   request.headers.emplace_back("If-None-Match", "*");
   auto created = answer_of(client.ask_twice(request));
-  if (created) { note_joined(client, group, patterns); }
+  if (created) { client.group_memory().note_joined(group, {.patterns = patterns, .order = order, .lanes = lanes}); }
   return created;
 }
 
@@ -247,32 +258,54 @@ Result<GroupAnswer> seek_group_to(Client& client, std::string_view group, std::u
 
 Result<GroupAnswer> set_dead_letters(Client& client, std::string_view group, std::uint64_t max_deliveries,
                                      std::string_view topic) {
-  boost::json::object body{{"max_deliveries", nullptr}, {"dead_letter", nullptr}};
-  if (max_deliveries != 0 || !topic.empty()) { body = {{"max_deliveries", max_deliveries}, {"dead_letter", topic}}; }
+  return change_group(client, group, {.dead_letters = GroupChange::DeadLetters{max_deliveries, std::string(topic)}});
+}
+
+Result<GroupAnswer> change_group(Client& client, std::string_view group, const GroupChange& change) {
+  if (auto valid = check_lanes(change.order.value_or(Order::none), change.lanes); !valid) {
+    return std::unexpected(std::move(valid.error()));
+  }
+  if (!change.dead_letters && !change.order) { return failure(errc::bad_argument, "the change names nothing"); }
+  boost::json::object body;
+  if (const auto& dead = change.dead_letters) {
+    body = {{"max_deliveries", nullptr}, {"dead_letter", nullptr}};
+    if (dead->max_deliveries != 0 || !dead->topic.empty()) {
+      body = {{"max_deliveries", dead->max_deliveries}, {"dead_letter", dead->topic}};
+    }
+  }
+  if (change.order == Order::none) {
+    body["order"] = nullptr;
+  } else if (change.order) {
+    body["order"] = order_name(*change.order);
+  }
+  if (change.lanes != 0) { body["lanes"] = change.lanes; }
   return answer_of(client.ask_twice(request_of("PUT", target_of(group), boost::json::serialize(body))));
 }
 
 Result<GroupAnswer> remove_group(Client& client, std::string_view group) {
-  client.joined_groups().erase(std::string(group));
+  client.group_memory().forget(group);
   return answer_of(client.ask_leader(request_of("DELETE", target_of(group), {})));
 }
 
 Result<std::optional<GroupClaim>> claim(Client& client, std::string_view group, const ClaimOptions& options) {
+  if (auto valid = check_lanes(options.order, options.lanes); !valid) {
+    return std::unexpected(std::move(valid.error()));
+  }
+  if (options.order != Order::none && options.topics.empty()) {
+    return failure(errc::bad_argument, "a claim that names an order must name the group's topics");
+  }
+  const GroupMemory::Shape shape{.patterns = options.topics, .order = options.order, .lanes = options.lanes};
   const auto patience = std::max(client.options().answer_timeout - kAnswerMargin, milliseconds(0));
   auto left = options.wait;
   while (true) {
     // A claim that may create the group does not wait: older brokers would create it again if it is removed meanwhile.
-    const bool creates = names_topics(client, group, options);
+    const bool creates = !options.topics.empty() && !client.group_memory().has_joined(group, shape);
     const auto wait = creates ? milliseconds(0) : std::min(left, patience);
     const std::string target = claim_target(group, options, wait) + (creates ? creation_query(options) : "");
-    const auto response = client.ask_leader(request_of("POST", target, {}));
+    const auto response = send_claim(client, group, target);
     if (!response) { return std::unexpected(response.error()); }
-    if (creates) { note_joined(client, group, options.topics); }
-    if (response->status != 204) {
-      auto claimed = decode_claim(response->body);
-      if (!claimed) { return std::unexpected(std::move(claimed.error())); }
-      return *std::move(claimed);
-    }
+    if (creates) { client.group_memory().note_joined(group, shape); }
+    if (response->status != 204) { return take_claim(client, group, response->body); }
     left -= wait;
     if (left.count() <= 0) { return std::nullopt; }
   }
@@ -280,9 +313,14 @@ Result<std::optional<GroupClaim>> claim(Client& client, std::string_view group, 
 
 Result<GroupAnswer> commit_group(Client& client, std::string_view group, std::string_view lease,
                                  std::string_view cursor) {
-  boost::json::object body{{"cursor", cursor}};
-  if (!lease.empty()) { body["lease"] = lease; }
-  return answer_of(client.ask_twice(request_of("POST", target_of(group, "commit"), boost::json::serialize(body))));
+  return answer_of(client.ask_twice(commit_request(group, lease, cursor)));
+}
+
+Result<std::optional<GroupClaim>> commit_and_claim(Client& client, std::string_view group, std::string_view lease,
+                                                   std::string_view cursor, const NextClaim& next) {
+  const auto response = send_with_next(client, group, commit_request(group, lease, cursor), Retry::safe, next);
+  if (!response) { return std::unexpected(response.error()); }
+  return take_next(client, group, response->body);
 }
 
 Result<GroupAnswer> renew_group(Client& client, std::string_view group, std::string_view lease, milliseconds span) {
@@ -306,19 +344,25 @@ Result<GroupAnswer> nack_group(Client& client, std::string_view group, std::stri
 }
 
 Result<BatchPublished> publish_batch(Client& client, const Batch& batch) {
-  if (!is_key(batch.key)) {
-    return failure(errc::bad_argument, "a key has at most 256 visible characters, none of them \" or \\");
-  }
+  const auto request = batch_request(batch);
+  if (!request) { return std::unexpected(request.error()); }
   if (batch.publish.empty() && !batch.commit && batch.expect.empty()) { return BatchPublished{}; }
-  auto body = body_of(batch);
-  if (!body) { return std::unexpected(std::move(body.error())); }
-  HttpRequest request = request_of("POST", "/v1/batch", *std::move(body));
-  if (!batch.key.empty()) { request.headers.emplace_back("Idempotency-Key", '"' + batch.key + '"'); }
-  const bool known_again =
-      !batch.key.empty() || std::ranges::none_of(batch.publish, [](const auto& one) { return one.second.id.empty(); });
-  const auto response = known_again ? client.ask_twice(request) : client.ask_leader(request);
+  const auto response = send_retrying(client, *request, retry_of(batch));
   if (!response) { return std::unexpected(response.error()); }
   return decode_results(response->body, batch.publish.size());
+}
+
+Result<BatchAndClaim> publish_and_claim(Client& client, const Batch& batch, const NextClaim& next) {
+  if (!batch.commit) { return failure(errc::bad_argument, "a batch that claims must have a commit"); }
+  const auto request = batch_request(batch);
+  if (!request) { return std::unexpected(request.error()); }
+  const auto response = send_with_next(client, batch.commit->group, *request, retry_of(batch), next);
+  if (!response) { return std::unexpected(response.error()); }
+  auto published = decode_results(response->body, batch.publish.size());
+  if (!published) { return std::unexpected(std::move(published.error())); }
+  auto claimed = take_next(client, batch.commit->group, response->body);
+  if (!claimed) { return std::unexpected(std::move(claimed.error())); }
+  return BatchAndClaim{.published = *std::move(published), .next = *std::move(claimed)};
 }
 
 }  // namespace weir::client

@@ -10,40 +10,10 @@
 
 #include "clients/cpp/bindings.hpp"
 #include "clients/cpp/client.hpp"
+#include "clients/cpp/group_view.hpp"
 
 /// Consumer groups, and batches of events and commits in one request (docs/api.md). Any member serves any request.
 namespace weir::client {
-
-struct GroupLeaseView {
-  std::string lease;
-  std::string from;
-  std::string to;
-  std::string expires;
-  std::uint64_t deliveries = 0;  ///< how often its event was handed out alone
-};
-template <>
-inline constexpr auto kBound<GroupLeaseView> =
-    std::tuple(&GroupLeaseView::lease, &GroupLeaseView::from, &GroupLeaseView::to, &GroupLeaseView::expires);
-
-struct GroupView {
-  std::string group;
-  std::vector<std::string> patterns;
-  std::string cursor;  ///< everything up to here is finished
-  std::uint64_t generation = 0;
-  std::uint64_t lag = 0;
-  std::vector<GroupLeaseView> leases;
-  std::string oldest;                ///< the time of the oldest event that is not finished; empty = there is none
-  std::uint64_t max_deliveries = 0;  ///< 0 = events are handed out again for ever
-  std::string dead_letter;           ///< the topic for events that no worker can process; empty = none
-  std::uint64_t dead = 0;            ///< events that wait to be stored there
-};
-template <>
-inline constexpr auto kBound<GroupView> = std::tuple(&GroupView::group, &GroupView::patterns, &GroupView::cursor,
-                                                     &GroupView::generation, &GroupView::lag, &GroupView::leases);
-/// Decodes a response that describes one group.
-[[nodiscard]] Result<GroupView> decode_group(std::string_view body);
-/// Decodes the response to GET /v1/groups.
-[[nodiscard]] Result<std::vector<GroupView>> decode_groups(std::string_view body);
 
 /// The broker's answer, decoded and as it came.
 struct GroupAnswer {
@@ -55,9 +25,10 @@ template <>
 inline constexpr auto kBound<GroupAnswer> = std::tuple(&GroupAnswer::group, &GroupAnswer::json);
 
 /// Creates the group if it does not exist. `from` is where it then begins; empty means earliest. If the group exists
-/// with other topics: errc::refused.
+/// with other topics, or with another order than one that is named: errc::refused. `lanes`: 0 = the broker's default.
 [[nodiscard]] Result<GroupAnswer> create_group(Client& client, std::string_view group,
-                                               const std::vector<std::string>& patterns, std::string_view from);
+                                               const std::vector<std::string>& patterns, std::string_view from,
+                                               Order order = Order::none, std::uint64_t lanes = 0);
 /// Returns the group's cursor, lag and leases.
 [[nodiscard]] Result<GroupAnswer> group_info(Client& client, std::string_view group);
 /// Moves the group to a cursor, "earliest", "latest" or a time. This cancels its leases.
@@ -68,6 +39,21 @@ inline constexpr auto kBound<GroupAnswer> = std::tuple(&GroupAnswer::group, &Gro
 /// Events that were lost or given back `max_deliveries` times go to `topic`. 0 and an empty topic turn that off.
 [[nodiscard]] Result<GroupAnswer> set_dead_letters(Client& client, std::string_view group, std::uint64_t max_deliveries,
                                                    std::string_view topic);
+
+/// What is not set stays as it is.
+struct GroupChange {
+  struct DeadLetters {
+    std::uint64_t max_deliveries = 0;
+    std::string topic = {};
+  };
+  std::optional<DeadLetters> dead_letters = {};  ///< as for set_dead_letters
+  std::optional<Order> order = {};
+  std::uint64_t lanes = 0;  ///< only with an order; 0 = the broker's default
+};
+/// Makes the whole change or none of it. Another order or number of lanes is refused with "conflict" while events are
+/// leased or waiting.
+[[nodiscard]] Result<GroupAnswer> change_group(Client& client, std::string_view group, const GroupChange& change);
+
 /// Removes the group, but not its events. Its workers get "not-found".
 [[nodiscard]] Result<GroupAnswer> remove_group(Client& client, std::string_view group);
 
@@ -79,8 +65,14 @@ struct ClaimOptions {
   std::chrono::milliseconds lease{30'000};
   std::chrono::milliseconds wait{0};  ///< how long to wait if there are no events
   Payload payload = Payload::shown;
+  Order order = Order::none;  ///< as for create_group; needs `topics`
+  std::uint64_t lanes = 0;
 };
 // NOLINTEND(readability-redundant-member-init)
+template <>
+inline constexpr auto kBound<ClaimOptions> =
+    std::tuple(&ClaimOptions::topics, &ClaimOptions::from, &ClaimOptions::max, &ClaimOptions::lease,
+               &ClaimOptions::wait, &ClaimOptions::payload);
 
 struct GroupClaim {
   std::string lease;
@@ -96,8 +88,11 @@ struct GroupClaim {
 template <>
 inline constexpr auto kBound<GroupClaim> = std::tuple(&GroupClaim::lease, &GroupClaim::generation, &GroupClaim::expires,
                                                       &GroupClaim::events, &GroupClaim::cursor, &GroupClaim::gap);
-/// Claims the next events that no other worker has; returns nothing if there were none in time. If the answer is lost,
-/// a lease may remain that nobody uses; it expires by itself. Check GroupClaim::gap, or use a Worker, which does.
+/// Claims the next events that no other worker has; returns nothing if there were none in time. Check GroupClaim::gap,
+/// or use a Worker, which does.
+///
+/// Claims carry a `claim_id`, which the client keeps until it has received a lease. So if a response is lost, the retry
+/// or the next claim returns that lease. With older brokers, such a lease stays unused until it expires.
 ///
 /// A client creates a group once. If the group is removed after that, claims are refused with "not-found" until
 /// create_group is called, so that nobody processes all events again by accident.
@@ -108,6 +103,18 @@ inline constexpr auto kBound<GroupClaim> = std::tuple(&GroupClaim::lease, &Group
 /// "lease-lost". Tried again after a lost answer, because repeating a commit succeeds.
 [[nodiscard]] Result<GroupAnswer> commit_group(Client& client, std::string_view group, std::string_view lease,
                                                std::string_view cursor);
+
+/// The claim that follows a commit in the same round trip. It does not wait for events.
+struct NextClaim {
+  std::uint64_t max = 10;
+  std::chrono::milliseconds lease{30'000};
+  Payload payload = Payload::shown;
+};
+/// Like commit_group, and returns the next claim. Nothing: the commit is stored, and there are no events now or the
+/// broker is too old for this; call `claim`.
+[[nodiscard]] Result<std::optional<GroupClaim>> commit_and_claim(Client& client, std::string_view group,
+                                                                 std::string_view lease, std::string_view cursor,
+                                                                 const NextClaim& next);
 
 /// Makes the lease last `span` from now on. After it has ended: errc::refused, "lease-lost". Tried again after a lost
 /// answer.
@@ -148,5 +155,12 @@ struct Batch {
 /// Stores the whole batch or nothing, in one log entry. A batch that only commits has no results, and an
 /// empty one is not sent.
 [[nodiscard]] Result<BatchPublished> publish_batch(Client& client, const Batch& batch);
+
+struct BatchAndClaim {
+  BatchPublished published;
+  std::optional<GroupClaim> next;  ///< as for commit_and_claim
+};
+/// Like publish_batch, for a batch with a commit, and returns the next claim of that group.
+[[nodiscard]] Result<BatchAndClaim> publish_and_claim(Client& client, const Batch& batch, const NextClaim& next);
 
 }  // namespace weir::client

@@ -14,6 +14,7 @@
 #include <boost/beast/http/read.hpp>
 #include <boost/beast/http/string_body.hpp>
 #include <boost/beast/http/write.hpp>
+#include <optional>
 #include <random>
 
 #include "clients/cpp/process_local.hpp"
@@ -151,15 +152,18 @@ http::request<http::string_body> to_beast(const HttpRequest& request, const Endp
   out.version(11);
   out.method_string(request.method);
   out.target(request.target);
-  out.set(http::field::host, endpoint.address());
   out.set(http::field::user_agent, "weir-client");
   for (const auto& [name, value] : request.headers) { out.insert(name, value); }
+  if (out.count(http::field::host) == 0) { out.set(http::field::host, endpoint.address()); }
   if (!access.empty()) { out.set(http::field::authorization, access); }
   out.set(kRequestIdHeader, id);
   out.body() = request.body;
   out.prepare_payload();
   return out;
 }
+
+/// Beast's default of 8 KiB is less than some web servers send.
+constexpr std::uint32_t kResponseHeadBytesMax = 60U << 10U;
 
 HttpResponse from_beast(http::response<http::string_body>&& in) {
   HttpResponse out;
@@ -184,18 +188,25 @@ std::expected<HttpResponse, TransportError> HttpConnection::exchange(const HttpR
     impl_->close();
     return std::unexpected(TransportError{Handover::no, impl_->endpoint.text() + ": " + written.message()});
   }
-  http::response_parser<http::string_body> parser;
-  parser.body_limit(kAnswerBytesMax);
-  const auto read =
-      impl_->finish(deadline, [&](Finished done) { http::async_read(impl_->stream, impl_->buffer, parser, done); });
+  std::optional<http::response_parser<http::string_body>> parser;
+  error_code read;
+  // RFC 9110 §15.2: interim responses may precede the final one.
+  do {
+    parser.emplace();
+    parser->header_limit(kResponseHeadBytesMax);
+    parser->body_limit(kAnswerBytesMax);
+    read =
+        impl_->finish(deadline, [&](Finished done) { http::async_read(impl_->stream, impl_->buffer, *parser, done); });
+    if (!read && parser->get().result_int() < 200 && Clock::now() >= deadline) { read = out_of_time(); }
+  } while (!read && parser->get().result_int() < 200);
   if (read) {
     impl_->close();
     const auto& error = written ? written : read;
     return std::unexpected(
         TransportError{written ? Handover::no : Handover::maybe, impl_->endpoint.text() + ": " + error.message()});
   }
-  if (written || !parser.get().keep_alive()) { impl_->close(); }
-  HttpResponse response = from_beast(parser.release());
+  if (written || !parser->get().keep_alive()) { impl_->close(); }
+  HttpResponse response = from_beast(parser->release());
   if (impl_->is_crossed(response.header(kRequestIdHeader), id)) { return impl_->crossed(); }
   return response;
 }

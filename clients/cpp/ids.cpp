@@ -14,11 +14,6 @@ HttpRequest id_request(std::string_view method, std::string_view topic, std::str
   return request;
 }
 
-void add_text(HttpRequest& request, std::string_view name, std::string_view value) {
-  if (value.empty()) { return; }
-  request.target.append("&").append(name).append("=").append(percent_encode(value, Slash::escape));
-}
-
 Result<IdAnswer> id_answer(Result<HttpResponse> response) {
   constexpr unsigned kCreated = 201;
   if (!response) {
@@ -35,9 +30,11 @@ Result<IdAnswer> id_answer(Result<HttpResponse> response) {
 
 Result<IdAnswer> claim_id(Client& client, std::string_view topic, std::string_view id, const IdClaimOptions& options) {
   HttpRequest request = id_request("PUT", topic, id);
-  add_text(request, "source", options.source);
-  add_text(request, "owner", options.owner);
-  if (options.lease.count() != 0) { add_text(request, "lease", std::to_string(options.lease.count()) + "ms"); }
+  add_parameter(request.target, "source", options.source);
+  add_parameter(request.target, "owner", options.owner);
+  if (options.lease.count() != 0) {
+    add_parameter(request.target, "lease", std::to_string(options.lease.count()) + "ms");
+  }
   // Without an owner, the answer to a repeat would not tell the claim of the first try from that of somebody else.
   return id_answer(options.owner.empty() ? client.ask_leader(request) : client.ask_twice(request));
 }
@@ -45,9 +42,13 @@ Result<IdAnswer> claim_id(Client& client, std::string_view topic, std::string_vi
 Result<IdAnswer> release_id(Client& client, std::string_view topic, std::string_view id, std::string_view owner,
                             std::string_view source) {
   HttpRequest request = id_request("DELETE", topic, id);
-  add_text(request, "source", source);
-  add_text(request, "owner", owner);
+  add_parameter(request.target, "source", source);
+  add_parameter(request.target, "owner", owner);
   return id_answer(client.ask_twice(request));
+}
+
+Result<IdAnswer> cancel_event(Client& client, std::string_view topic, std::string_view id, std::string_view source) {
+  return release_id(client, topic, id, {}, source);
 }
 
 }  // namespace weir::client

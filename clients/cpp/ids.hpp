@@ -35,4 +35,9 @@ struct IdAnswer {
 [[nodiscard]] Result<IdAnswer> release_id(Client& client, std::string_view topic, std::string_view id,
                                           std::string_view owner, std::string_view source = {});
 
+/// Cancels a scheduled event, which frees its id. `id.state` is "cancelled", or "released" if nothing has this id, as
+/// after an earlier cancellation whose response was lost. If the event was delivered: errc::refused, "conflict".
+[[nodiscard]] Result<IdAnswer> cancel_event(Client& client, std::string_view topic, std::string_view id,
+                                            std::string_view source = {});
+
 }  // namespace weir::client

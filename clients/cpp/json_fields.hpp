@@ -34,6 +34,11 @@ inline std::optional<std::string> json_text(const boost::json::object& object, s
   return std::string(found->get_string().data(), found->get_string().size());
 }
 
+/// Empty if the member is missing.
+inline std::string text_or(const boost::json::object& object, std::string_view name) {
+  return json_text(object, name).value_or("");
+}
+
 inline std::optional<bool> json_bool(const boost::json::object& object, std::string_view name) {
   const auto* found = json_at(object, name);
   return found != nullptr && found->is_bool() ? std::optional(found->get_bool()) : std::nullopt;

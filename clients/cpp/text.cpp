@@ -47,4 +47,10 @@ std::string percent_encode(std::string_view text, Slash slash) {
   return encoded;
 }
 
+void add_parameter(std::string& target, std::string_view name, std::string_view value) {
+  if (value.empty()) { return; }
+  target += target.contains('?') ? '&' : '?';
+  target.append(name).append("=").append(percent_encode(value, Slash::escape));
+}
+
 }  // namespace weir::client

@@ -20,5 +20,7 @@ namespace weir::client {
 /// Escapes a path segment or a query value of a URL; `slash` tells whether '/' is kept.
 enum class Slash { keep, escape };
 [[nodiscard]] std::string percent_encode(std::string_view text, Slash slash);
+/// Appends a query parameter to a URL, unless `value` is empty.
+void add_parameter(std::string& target, std::string_view name, std::string_view value);
 
 }  // namespace weir::client

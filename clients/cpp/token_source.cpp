@@ -29,7 +29,7 @@ Result<std::string> parse_token(std::string_view text, const std::string& origin
   return std::string(token);
 }
 
-Result<std::string> read_token_file(const std::string& path) {
+Result<std::string> read_credential_file(const std::string& path, std::string_view what) {
   std::error_code ignored;  // the file is opened next, and that reports what is wrong
   if (std::filesystem::is_directory(path, ignored)) { return failure(errc::bad_argument, path + ": it is a folder"); }
   std::ifstream in(path, std::ios::binary);
@@ -38,11 +38,16 @@ Result<std::string> read_token_file(const std::string& path) {
   in.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
   bytes.resize(static_cast<std::size_t>(in.gcount()));
   if (bytes.size() > kTokenFileBytesMax) {
-    return failure(errc::bad_argument, path + " is too large to be the file of a token");
+    return failure(errc::bad_argument, path + " is too large to be the file of " + std::string(what));
   }
   const auto text = values::as_utf8(bytes);
   if (!text) { return failure(errc::bad_argument, path + ": " + text.error()); }
-  return parse_token(*text, path);
+  return std::string(*text);
+}
+
+Result<std::string> read_token_file(const std::string& path) {
+  const auto text = read_credential_file(path, "a token");
+  return text ? parse_token(*text, path) : text;
 }
 
 TokenSource::TokenSource(std::string token, std::string file, TokenCallback callback)

@@ -15,6 +15,9 @@ using TokenCallback = std::function<Result<std::string>()>;
 
 /// Returns the token in `text`, without blanks around it. Errors begin with `origin` and never contain the text.
 [[nodiscard]] Result<std::string> parse_token(std::string_view text, const std::string& origin);
+/// Returns the text of a small file with `what`, such as "a token", without a byte order mark. Errors begin with the
+/// path.
+[[nodiscard]] Result<std::string> read_credential_file(const std::string& path, std::string_view what);
 /// Returns the token in a file. Errors begin with the path.
 [[nodiscard]] Result<std::string> read_token_file(const std::string& path);
 

@@ -185,7 +185,9 @@ Result<IdView> decode_id(std::string_view body) {
   return IdView{.offset = json_u64(*object, "offset"),
                 .time = json_text(*object, "time").value_or(""),
                 .owner = json_text(*object, "owner").value_or(""),
-                .expires = json_text(*object, "expires").value_or("")};
+                .expires = json_text(*object, "expires").value_or(""),
+                .state = text_or(*object, "state"),
+                .deliver_at = text_or(*object, "deliver_at")};
 }
 
 }  // namespace weir::client

@@ -116,10 +116,12 @@ struct RaftEntryView {
 
 /// GET /v1/ids/{topic}.
 struct IdView {
-  std::optional<std::uint64_t> offset;  ///< none: the id is only claimed
+  std::optional<std::uint64_t> offset;  ///< none: the id is only claimed, or its event is scheduled
   std::string time;
-  std::string owner;         ///< of a claim; empty: it has none
-  std::string expires = {};  ///< when a claim ends; empty: it has no lease
+  std::string owner;            ///< of a claim; empty: it has none
+  std::string expires = {};     ///< when a claim ends; empty: it has no lease
+  std::string state = {};       ///< "published", "claimed", "scheduled", "cancelled" or "released"
+  std::string deliver_at = {};  ///< when a scheduled event is due, or a cancelled one was
 };
 template <>
 inline constexpr auto kBound<IdView> = std::tuple(&IdView::offset, &IdView::time, &IdView::owner);

@@ -4,12 +4,12 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
-#include <optional>
+#include <memory>
+#include <mutex>
 #include <string>
 #include <vector>
 
 #include "clients/cpp/groups.hpp"
-#include "clients/cpp/process_local.hpp"
 
 namespace weir::client {
 
@@ -20,6 +20,7 @@ struct WorkerNotice {
     resumed = 2,          ///< a member serves it again
     lease_lost = 3,       ///< the lease ended before the commit, so another worker may get the events again
     handler_failed = 4,   ///< the event was given back
+    held_up = 5,          ///< too many events are leased or waiting for the group to hand out new ones; it keeps trying
   };
   Kind kind = Kind::connection_lost;
   std::string detail = {};
@@ -40,10 +41,19 @@ struct WorkerOptions {
   /// problem `gap`, and the group stays before it.
   std::function<void(const std::string& detail)> on_gap = {};
   std::function<void(const WorkerNotice&)> on_notice = {};
+  Order order = Order::none;  ///< as for create_group; needs `topics`
+  std::uint64_t lanes = 0;
+  /// How many claims are processed at once, up to Worker::kConcurrencyMax. With more than one, each has a thread and a
+  /// connection, so the handler and ClientOptions::token_callback must be thread-safe. The worker's other callbacks
+  /// are called one at a time.
+  std::uint64_t concurrency = 1;
+  /// Replaces `retry_delay`. It gets the handler's error and GroupClaim::deliveries, and returns up to 12 hours.
+  std::function<std::chrono::milliseconds(const Error&, std::uint64_t deliveries)> backoff = {};
 };
 
 /// A member of a consumer group: claims events, calls a handler for each, and commits them. Delivery is at least once.
-/// One thread at a time, except for `stop`. Starts no thread.
+/// The events of a claim are handled one after the other, and its commit fetches the next claim. One thread at a time,
+/// except for `stop`. Starts no thread unless WorkerOptions::concurrency asks for it.
 ///
 ///     Worker worker(options, "billing", {.topics = {"orders/new"}});
 ///     const auto ran = worker.run([](const ReceivedEvent& event) -> Result<void> { return bill(event.data); });
@@ -52,48 +62,55 @@ class Worker {
   /// An error or an exception gives the event back, with its text as the reason. The exception then leaves `run`.
   using Handler = std::function<Result<void>(const ReceivedEvent&)>;
 
+  /// An unordered group has no more leases.
+  static constexpr std::uint64_t kConcurrencyMax = 512;
+
   /// Connects in `run`.
   Worker(ClientOptions client, std::string group, WorkerOptions options = {});
+  ~Worker();
 
   /// Works until `stop` is called or WorkerOptions::limit is reached. Fails if a broker refuses, for example because
-  /// the group was removed, or if none serves it for WorkerOptions::reconnect_for. If a handler forks, the lease stays
-  /// the parent's, and `run` fails in the child.
+  /// the group was removed, or if none serves it for WorkerOptions::reconnect_for. A failure or an exception in one
+  /// claim ends the others as a stop does. If a handler forks, the lease stays the parent's; when the handler returns
+  /// in the child, `run` fails there, or with a concurrency above 1, the child's only thread ends.
   [[nodiscard]] Result<void> run(const Handler& handler);
 
-  /// Stops gracefully and permanently: the current handler finishes, what is done is committed, and the rest is given
-  /// back without counting a delivery. If that handler fails, its event is not counted either. An idle `run` returns
+  /// Stops gracefully and permanently: the current handlers finish, what is done is committed, and the rest is given
+  /// back without counting a delivery. If such a handler fails, its event is not counted either. An idle `run` returns
   /// within a second. Safe to call from any thread and from a signal handler.
   void stop() noexcept { stopping_ = true; }
-  /// True after `stop`: a long handler may give up early.
-  [[nodiscard]] bool is_stopping() const noexcept { return stopping_; }
+  /// True after `stop`, and while a failure ends `run`: a long handler may give up early.
+  [[nodiscard]] bool is_stopping() const noexcept { return stopping_ || failing_; }
 
   /// Renews the lease if a third of it has passed. `run` does so between events; a handler that may take longer than
-  /// the lease calls it now and then. If it fails, the commit reports that.
-  void keep_lease();
+  /// the lease calls it now and then, on its own thread. False: the lease is lost or may have expired, so the claim's
+  /// other events are left to the next worker.
+  bool keep_lease();
 
  private:
-  [[nodiscard]] ClaimOptions next_claim() const;
-  Result<void> process(const GroupClaim& claim, const Handler& handler);
-  Result<void> settle(const GroupClaim& claim, std::optional<std::size_t> done_count, const std::string& reason);
-  /// Sends a commit or a nack until a broker responds. False: the lease was lost.
-  Result<bool> insist(const std::function<Result<GroupAnswer>()>& request);
-  bool should_retry(const Error& error);
-  void note_served();
-  void notify(WorkerNotice::Kind kind, std::string detail) const;
+  class Slot;
 
-  Client client_;
+  Result<void> prepare();
+  Result<void> run_threads(const Handler& handler);
+  /// Takes up to `wanted` of the events that WorkerOptions::limit still allows.
+  std::uint64_t reserve(std::uint64_t wanted);
+  [[nodiscard]] bool has_finished() const;
+  void notify(WorkerNotice::Kind kind, std::string detail);
+
+  ClientOptions client_options_;
   std::string group_;
   WorkerOptions options_;
+  std::vector<std::unique_ptr<Slot>> slots_;  // one for each claim at a time
   std::atomic<bool> stopping_ = false;
+  std::atomic<bool> failing_ = false;
   bool is_created_ = false;
-  std::uint64_t finished_count_ = 0;  // in this run
-  std::optional<Deadline> lost_at_;   // since when no member serves it
-  struct Held {
-    std::string lease;
-    Deadline renewed_at;
-    Creator creator = {};
-  };
-  std::optional<Held> held_;
+  // These two count events in this run.
+  std::atomic<std::uint64_t> reserved_count_ = 0;
+  std::atomic<std::uint64_t> finished_count_ = 0;
+  // These two count slots, so that a cause is reported once and not by each.
+  std::atomic<std::uint64_t> disconnected_count_ = 0;
+  std::atomic<std::uint64_t> held_up_count_ = 0;
+  std::mutex callback_mutex_;
 };
 
 }  // namespace weir::client

@@ -34,6 +34,12 @@ TEST(Bindings, NameTheMembersOfTheFirstRelease) {
   const auto& [number, from, to, ends] = held;
   EXPECT_EQ(number + from + to + ends, "L2");
 
+  const auto [data, id, source, key, type, headers] = OutgoingEvent{.data = "d"};
+  EXPECT_EQ(data + id + source + key + type, "d");
+  EXPECT_TRUE(headers.empty());
+  static_assert(std::tuple_size_v<Published> == 7 && std::tuple_size_v<BatchPublished> == 4);
+  static_assert(std::tuple_size_v<ClaimOptions> == 6);
+
   ClusterView cluster;
   cluster.leader = "n2";
   const auto& [self, leader, members] = cluster;

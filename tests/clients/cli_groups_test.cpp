@@ -44,9 +44,9 @@ TEST(CliGroup, LsAndInfoShowWhereGroupsAre) {
   const FakeBroker broker([](const FakeRequest& request) {
     return FakeAnswer{.body = request.target == "/v1/groups" ? std::string(R"({"groups":[)") + kGroup + "]}" : kGroup};
   });
-  EXPECT_THAT(group(broker, {"ls"}).out, ContainsRegex("g +e7.4 +5 +1 +a/\\*\\* b\n"));
+  EXPECT_THAT(group(broker, {"ls"}).out, ContainsRegex("g +e7.4 +5 +1 +- +- +- +none +a/\\*\\* b\n"));
   const Ran info = group(broker, {"info", "g"});
-  EXPECT_THAT(info.out, ContainsRegex("L2 +e7.4 +e7.6 +2026-11-20T22:50:01.123Z\n"));
+  EXPECT_THAT(info.out, ContainsRegex("L2 +e7.4 +e7.6 +2026-11-20T22:50:01.123Z +-\n"));
   EXPECT_EQ(group(broker, {"info", "g", "-o", "json"}).out, kGroup);
   EXPECT_EQ(broker.requests().back().target, "/v1/groups/g");
 }
@@ -86,6 +86,42 @@ TEST(CliGroup, SetSaysWhatBecomesOfEventsThatFail) {
     EXPECT_EQ(group(broker, line).code, 2);
   }
   EXPECT_THAT(broker.requests(), SizeIs(asked));
+}
+
+TEST(CliGroup, SetChangesTheOrderAndDeadLettersInOneRequest) {
+  const FakeBroker broker([](const FakeRequest&) { return FakeAnswer{.body = kGroup}; });
+  EXPECT_EQ(group(broker, {"set", "g", "--order", "key", "--lanes", "8", "--no-dead-letter"}).code, 0);
+  EXPECT_EQ(broker.requests().back().body, R"({"max_deliveries":null,"dead_letter":null,"order":"key","lanes":8})");
+  EXPECT_EQ(group(broker, {"set", "g", "--order", "none"}).code, 0);
+  EXPECT_EQ(broker.requests().back().body, R"({"order":null})");
+  EXPECT_EQ(group(broker, {"set", "g", "--order", "none", "--lanes", "8"}).code, 2);
+  EXPECT_EQ(group(broker, {"set", "g", "--order", "id"}).code, 2);
+  EXPECT_THAT(broker.requests(), SizeIs(2));
+}
+
+TEST(CliGroup, InfoShowsWhatHoldsAGroupUpAsText) {
+  const FakeBroker broker([](const FakeRequest&) {
+    return FakeAnswer{.body = R"({"group":"g","patterns":["a"],"cursor":"e7.4","lag":9,"order":"key","lanes":8,)"
+                              R"("unfinished":4,"waiting":1,"blocked":3,"oldest_waiting":[{"events":1,"deliveries":2,)"
+                              R"("reason":"no\u001b[2J\nprice","due":"soon","lane":5,"blocked":3,"topic":"a",)"
+                              R"("offset":7,"id":null,"key":"k\r"}]})"};
+  });
+  const std::string out = group(broker, {"info", "g"}).out;
+  EXPECT_THAT(out, ContainsRegex("g +e7.4 +9 +0 +4 +1 +3 +key +a\n"));
+  EXPECT_THAT(out, HasSubstr("held up: 3 queued"));
+  EXPECT_THAT(out, ContainsRegex(R"(a +7 +- +k\\r +1 +2 +5 +3 +soon +no\\x1b\[2J\\nprice)"));
+}
+
+TEST(CliGroup, ReplayPagesUpToTheEndThatItFirstSaw) {
+  const FakeBroker broker([](const FakeRequest& request) {
+    const std::string next = request.target.contains("from=1000") ? "null" : "1000";
+    return FakeAnswer{.body = R"({"dead_letter":"d","matched":3,"replayed":2,"duplicates":1,"until":1500,"next":)" +
+                              next + "}"};
+  });
+  EXPECT_EQ(group(broker, {"replay", "g", "--reason", "a&b"}).out,
+            "g: 6 matched in d; 4 replayed, 2 replayed before\n");
+  EXPECT_THAT(broker.requests(), SizeIs(2));
+  EXPECT_EQ(broker.requests().back().target, "/v1/groups/g/replay?from=1000&until=1500&reason=a%26b");
 }
 
 TEST(CliGroup, ARefusalIsSaid) {
@@ -147,8 +183,8 @@ TEST(ClientGroups, AClaimShowsItsEventsByteForByte) {
   EXPECT_EQ((*claimed)->gap, R"({"from":1,"to":2})");
   ASSERT_THAT((*claimed)->events, SizeIs(1));
   EXPECT_EQ((*claimed)->events[0].data, "1.0");
-  EXPECT_EQ(broker.requests()[0].target,
-            "/v1/groups/g/claim?max=2&lease=30000ms&from=earliest&topic=a%2F%2A%2A&topic=b");
+  EXPECT_THAT(broker.requests()[0].target,
+              StartsWith("/v1/groups/g/claim?max=2&lease=30000ms&from=earliest&topic=a%2F%2A%2A&topic=b&claim_id="));
 }
 
 TEST(ClientGroups, AClaimWaitsInPiecesAndMayEndEmpty) {

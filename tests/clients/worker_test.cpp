@@ -72,8 +72,8 @@ TEST_F(Workers, ThatClaimByHandNameTheirTopicsOnce) {
   const ClaimOptions wanted{.topics = {"t"}, .wait = std::chrono::seconds(1)};
   EXPECT_TRUE(claim(client, "g", wanted));
   EXPECT_FALSE(claim(client, "g", wanted));
-  EXPECT_EQ(broker.requests().at(0).target, "/v1/groups/g/claim?max=10&lease=30000ms&topic=t");
-  EXPECT_EQ(broker.requests().at(1).target, "/v1/groups/g/claim?max=10&lease=30000ms&wait=1000ms");
+  EXPECT_THAT(broker.requests().at(0).target, HasSubstr("/claim?max=10&lease=30000ms&topic=t&claim_id="));
+  EXPECT_THAT(broker.requests().at(1).target, HasSubstr("/claim?max=10&lease=30000ms&wait=1000ms&claim_id="));
 }
 
 TEST_F(Workers, ThatStopFinishTheirEventAndGiveTheRestBackUncounted) {

@@ -68,6 +68,7 @@ class Package(unittest.TestCase):
         for name in [
             "/etc/needrestart/conf.d/weir.conf",
             "/usr/lib/systemd/system/weir.service",
+            "/usr/lib/systemd/system/weir-push@.service",
             "/usr/share/bash-completion/completions/weir",
             "/usr/share/man/man1/weir.1.gz",
             "/usr/share/man/man5/weir.toml.5.gz",

@@ -89,9 +89,10 @@ class Service(unittest.TestCase):
 
     @has_systemd
     def test_exposure_is_low(self):
-        report = analyze("security", "--offline=yes", "--no-pager", str(UNIT))
-        exposure = float(re.search(r"Overall exposure level .*: ([\d.]+)", report)[1])
-        self.assertLessEqual(exposure, EXPOSURE_MAX, report)
+        for unit in (UNIT, UNIT.with_name("weir-push@.service")):
+            report = analyze("security", "--offline=yes", "--no-pager", str(unit))
+            exposure = float(re.search(r"Overall exposure level .*: ([\d.]+)", report)[1])
+            self.assertLessEqual(exposure, EXPOSURE_MAX, report)
 
     @has_systemd
     def test_the_boot_does_not_wait_for_the_broker(self):

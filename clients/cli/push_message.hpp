@@ -1,0 +1,25 @@
+// Turns an event into the headers and the body that `weir push` sends (docs/guides/push.md#requests). Pure: no thread
+// rule.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "clients/cpp/event.hpp"
+
+namespace weir::cli {
+
+enum class PushFormat : std::uint8_t { published = 1, cloud_event = 2 };
+
+struct PushMessage {
+  /// The `webhook-id`. It is the same for each delivery of an event, also after a replay, and has no '.', which
+  /// separates the parts of what is signed.
+  std::string id;
+  client::Headers headers;  ///< safe to send, whatever the publisher chose
+  std::string body;
+};
+
+/// `event` must have been read with Payload::exact.
+[[nodiscard]] PushMessage push_message(const client::ReceivedEvent& event, PushFormat format);
+
+}  // namespace weir::cli

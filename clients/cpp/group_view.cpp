@@ -1,0 +1,102 @@
+#include "clients/cpp/group_view.hpp"
+
+#include <boost/json/array.hpp>
+
+#include "clients/cpp/json_fields.hpp"
+
+namespace weir::client {
+namespace {
+
+/// Decodes the objects in an array; none if the member is missing.
+template <class View>
+std::vector<View> views_in(const boost::json::object& object, std::string_view name,
+                           View (*decode)(const boost::json::object&)) {
+  std::vector<View> views;
+  const auto* items = json_at(object, name);
+  if (items == nullptr || !items->is_array()) { return views; }
+  for (const auto& item : items->get_array()) {
+    if (item.is_object()) { views.push_back(decode(item.get_object())); }
+  }
+  return views;
+}
+
+GroupLeaseView lease_from(const boost::json::object& lease) {
+  return {.lease = text_or(lease, "lease"),
+          .from = text_or(lease, "from"),
+          .to = text_or(lease, "to"),
+          .expires = text_or(lease, "expires"),
+          .deliveries = json_u64(lease, "deliveries").value_or(0),
+          .events = json_u64(lease, "events")};
+}
+
+WaitingView waiting_from(const boost::json::object& range) {
+  return {.cursor = text_or(range, "cursor"),
+          .events = json_u64(range, "events").value_or(0),
+          .deliveries = json_u64(range, "deliveries").value_or(0),
+          .reason = text_or(range, "reason"),
+          .due = text_or(range, "due"),
+          .lane = json_u64(range, "lane"),
+          .blocked = json_u64(range, "blocked").value_or(0),
+          .topic = text_or(range, "topic"),
+          .offset = json_u64(range, "offset"),
+          .id = text_or(range, "id"),
+          .key = text_or(range, "key"),
+          .time = text_or(range, "time")};
+}
+
+GroupView group_from(const boost::json::object& object) {
+  GroupView group{.group = text_or(object, "group"),
+                  .patterns = {},
+                  .cursor = text_or(object, "cursor"),
+                  .generation = json_u64(object, "generation").value_or(0),
+                  .lag = json_u64(object, "lag").value_or(0),
+                  .leases = views_in(object, "leases", lease_from),
+                  .oldest = text_or(object, "oldest"),
+                  .max_deliveries = json_u64(object, "max_deliveries").value_or(0),
+                  .dead_letter = text_or(object, "dead_letter"),
+                  .dead = json_u64(object, "dead").value_or(0),
+                  .order = order_named(text_or(object, "order")),
+                  .lanes = json_u64(object, "lanes").value_or(0),
+                  .unfinished = json_u64(object, "unfinished"),
+                  .waiting = json_u64(object, "waiting").value_or(0),
+                  .blocked = json_u64(object, "blocked").value_or(0),
+                  .last_commit = text_or(object, "last_commit"),
+                  .oldest_waiting = views_in(object, "oldest_waiting", waiting_from)};
+  if (const auto* patterns = json_at(object, "patterns"); patterns != nullptr && patterns->is_array()) {
+    for (const auto& one : patterns->get_array()) {
+      if (one.is_string()) { group.patterns.emplace_back(one.get_string()); }
+    }
+  }
+  return group;
+}
+
+}  // namespace
+
+std::string_view order_name(Order order) {
+  if (order == Order::key) { return "key"; }
+  return order == Order::topic ? "topic" : "none";
+}
+
+Order order_named(std::string_view name) {
+  if (name == "key") { return Order::key; }
+  return name == "topic" ? Order::topic : Order::none;
+}
+
+Result<GroupView> decode_group(std::string_view body) {
+  const auto object = json_object(body);
+  if (!object || json_at(*object, "group") == nullptr) {
+    return failure(errc::bad_answer, "the answer is not a group: " + std::string(body.substr(0, 200)));
+  }
+  return group_from(*object);
+}
+
+Result<std::vector<GroupView>> decode_groups(std::string_view body) {
+  const auto object = json_object(body);
+  const auto* groups = object ? json_at(*object, "groups") : nullptr;
+  if (groups == nullptr || !groups->is_array()) {
+    return failure(errc::bad_answer, "the answer is not a list of groups: " + std::string(body.substr(0, 200)));
+  }
+  return views_in(*object, "groups", group_from);
+}
+
+}  // namespace weir::client
