@@ -6,6 +6,7 @@
 
 #include "clients/cli/invocation.hpp"
 #include "clients/cli/mirror_event.hpp"
+#include "clients/cli/mirror_read.hpp"
 #include "clients/cli/mirror_target.hpp"
 #include "clients/cli/text_format.hpp"
 #include "clients/cpp/json_slices.hpp"
@@ -28,9 +29,7 @@ MirrorSource::MirrorSource(client::ClientOptions options, MirrorRules rules)
     : client_(std::move(options)), rules_(std::move(rules)) {}
 
 client::Result<client::HttpResponse> MirrorSource::read_linearizably(std::string_view from) {
-  return client_.get(client::events_target(rules_.pattern) + "?limit=1&missing=empty&consistency=linear&from=" +
-                         client::percent_encode(from, client::Slash::escape),
-                     "application/json");
+  return read_one_event(client_, rules_.pattern, from, "application/json");
 }
 
 client::Result<std::string> MirrorSource::open() {
@@ -89,8 +88,8 @@ MirrorBatch MirrorSource::next(std::string_view target_epoch) {
 void MirrorSource::confirm_idle(MirrorBatch& batch) {
   const std::string from = subscription_->cursor().empty() ? from_ : "after:" + subscription_->cursor();
   const auto page = read_linearizably(from);
-  if (page && client::json_member(page->body, "events") == "[]" &&
-      client::json_member(page->body, "up_to_date") == "true") {
+  if (page && (page->status == 204 || (client::json_member(page->body, "events") == "[]" &&
+                                       client::json_member(page->body, "up_to_date") == "true"))) {
     batch.is_idle = true;
     batch.is_last = rules_.runs_once;
   } else if (!page && rules_.runs_once && page.error().code == client::errc::unreachable) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "clients/cli/mirror_event.hpp"
+#include "clients/cli/mirror_read.hpp"
 #include "clients/cpp/event_json.hpp"
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/text.hpp"
@@ -40,8 +41,7 @@ MirrorTarget::MirrorTarget(client::ClientOptions options, std::string_view name)
     : client_(std::move(options)), topic_(std::string(kCheckpointPrefix).append(name)) {}
 
 client::Result<void> MirrorTarget::load() {
-  const auto page = client_.get(client::events_target(topic_) + "?from=-1&limit=1&missing=empty&consistency=linear",
-                                "application/x-ndjson");
+  const auto page = read_one_event(client_, topic_, "-1", "application/x-ndjson");
   if (!page) { return std::unexpected(page.error()); }
   epoch_ = epoch_of_cursor(page->header("Weir-Cursor"));
   if (epoch_.empty()) { return client::failure(client::errc::bad_answer, "the response to a read has no cursor"); }

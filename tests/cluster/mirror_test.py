@@ -3,6 +3,7 @@
 
 import base64
 import json
+import os
 import subprocess
 import threading
 import unittest
@@ -12,6 +13,7 @@ from cluster import TIME_FACTOR, Cluster, binary, wait_until
 from mirroring import CHECKPOINTS, Mirror, Relay, check_equal, mirror_once, servers, stored
 
 BOUND_S = 60 * TIME_FACTOR
+RELEASED = os.environ.get("WEIR_RELEASED_BINARY", "")
 
 
 def numbered(first, count):
@@ -87,6 +89,14 @@ class Copying(TwoClusters):
         for total in (3000, 6000):
             self.publish("jobs", numbered(total - 3000, 3000))
             self.assertEqual([self.once("jobs")["copied"] for _ in range(2)], [total, total])
+        self.check_copy()
+
+    @unittest.skipUnless(RELEASED, "WEIR_RELEASED_BINARY is not set")
+    def test_brokers_of_the_last_release_serve_as_source_and_target(self):
+        self.source, self.target = (self.enterContext(Cluster(1, weir=RELEASED)) for _ in range(2))
+        self.assertEqual(self.once("jobs")["copied"], 0)
+        self.publish("jobs", numbered(0, 10))
+        self.assertEqual([self.once("jobs")["copied"] for _ in range(2)], [10, 10])
         self.check_copy()
 
     def test_a_mirror_that_starts_at_the_end_remembers_where_that_was(self):

@@ -1,0 +1,15 @@
+// The read by which a mirror learns the state of a cluster. The thread rule is that of the Client.
+#pragma once
+
+#include <string_view>
+
+#include "clients/cpp/client.hpp"
+
+namespace weir::cli {
+
+/// Reads up to one event, linearizably. A topic that does not exist is empty. The response has a Weir-Cursor; from an
+/// older broker, an empty one is a 204.
+[[nodiscard]] client::Result<client::HttpResponse> read_one_event(client::Client& broker, std::string_view pattern,
+                                                                  std::string_view from, std::string_view accept);
+
+}  // namespace weir::cli
