@@ -18,7 +18,7 @@ AckMessage ack_of(std::uint64_t rid, const PublishView& request, std::span<const
   std::vector<bool> seen(request.topics().size());
   for (std::uint32_t event = 0; event < results.size(); ++event) {
     const EventResult& result = results[event];
-    if (result.storing == Storing::duplicate) {
+    if (result.is_duplicate()) {
       ack.duplicates.push_back({event, result});
       continue;
     }

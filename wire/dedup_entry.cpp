@@ -57,8 +57,7 @@ std::expected<DedupEntry, Error> decode_dedup(const raft::Bytes& data) {
     rules.number(claim->lease_ms(), "lease: below 2^62");
     rules.that(claim->lease_ms() == 0 || source.size() <= kLeasedSourceBytesMax, "source with a lease: at most 1 KiB");
     rules.that(action == ClaimAction::claim || action == ClaimAction::release, "action: a known one");
-    rules.that(action == ClaimAction::claim || (!owner.empty() && claim->lease_ms() == 0),
-               "release: by an owner, without a lease");
+    rules.that(action == ClaimAction::claim || claim->lease_ms() == 0, "release: without a lease");
     // Claims may point at the same string: copies of them must not take more than the entry itself.
     bytes_copied += topic.size() + source.size() + id.size() + owner.size();
     rules.that(bytes_copied <= bytes.size(), "claims: no shared strings");

@@ -47,6 +47,12 @@ struct Expectation {
   Offset next;
 };
 
+/// "This event replaces the delayed event that waits at `position`": it delivers that one, or keeps it anew.
+struct Take {
+  std::uint32_t ordinal = 0;
+  Position position;
+};
+
 /// Builds one publish request. Use it once: add events, then finish().
 class PublishBuilder {
  public:
@@ -57,6 +63,8 @@ class PublishBuilder {
 
   /// Copies the event's data.
   void add(const EventView& event);
+  /// The event that was added last takes the delayed event at this position.
+  void take(Position position);
   void expect(std::string_view topic, Offset next);
   void commit(const GroupPosition& commit);
   /// The client's Idempotency-Key of the batch, at most 256 bytes.
@@ -79,6 +87,7 @@ struct RequestView {
   std::vector<Expectation> expectations;
   std::string_view request_id;         ///< empty = none
   std::vector<GroupPosition> commits;  ///< only in a batch
+  std::vector<Take> takes = {};        ///< from Level::schedule on; only leaders write them
 };
 
 /// A verified PUBLISH entry or request, read in place. Keeps its bytes alive; copies share them. Ordinals and request
@@ -109,6 +118,7 @@ class PublishView {
   [[nodiscard]] std::string_view source(std::uint32_t ordinal) const;
   [[nodiscard]] std::size_t body_size(std::uint32_t ordinal) const;
   [[nodiscard]] bool every_event_has_id() const;
+  [[nodiscard]] bool has_takes() const;
   /// Requests with an Idempotency-Key or with commits of groups form BATCH entries; all others form PUBLISH entries.
   [[nodiscard]] bool is_batch() const;
   [[nodiscard]] const raft::Bytes& bytes() const;
@@ -149,7 +159,7 @@ inline constexpr std::size_t kLeasedSourceBytesMax = 1024;
 /// Numbers are in the log: never re-used.
 enum class ClaimAction : std::uint8_t {
   claim = 0,
-  release = 1,  ///< from Level::owned_ids on: the owner gives the id back
+  release = 1,  ///< from Level::owned_ids on: the owner gives the id back. Without an owner: cancels a delayed event
 };
 
 /// DEDUP: ids claimed without events.
@@ -164,7 +174,10 @@ struct IdClaim {
   friend bool operator==(const IdClaim&, const IdClaim&) = default;
 
   /// The level from which on all members understand the claim.
-  [[nodiscard]] Level level() const { return owner.empty() && lease_ms == 0 ? Level::first : Level::owned_ids; }
+  [[nodiscard]] Level level() const {
+    if (action == ClaimAction::release && owner.empty()) { return Level::schedule; }
+    return owner.empty() && lease_ms == 0 ? Level::first : Level::owned_ids;
+  }
 };
 struct DedupEntry {
   std::uint64_t time_ms = 0;

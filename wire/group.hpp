@@ -18,6 +18,11 @@ inline constexpr std::size_t kGroupBytesMax = 64;
 inline constexpr std::size_t kGroupPatternsMax = 16;
 /// Why a worker gave events back: an error's first line. Each range of a group may have one in memory.
 inline constexpr std::size_t kNackReasonBytesMax = 128;
+/// The lanes of an ordered group. More lanes isolate a failing key better, and cost the leader more for each claim.
+inline constexpr std::uint32_t kLanesDefault = 256;
+inline constexpr std::uint32_t kLanesMax = 1024;
+/// How many events one claim hands out: what a worker processes at a time.
+inline constexpr std::uint32_t kClaimEventsMax = 1000;
 
 /// Numbers are in the log: never re-used.
 enum class GroupAction : std::uint8_t {
@@ -29,6 +34,9 @@ enum class GroupAction : std::uint8_t {
   // --- from Level::deliveries on
   renew = 6,  ///< a lease ends `lease_ms` from here on, or later if it would have lasted longer
   nack = 7,   ///< a lease gives back what it holds; nobody gets that before `delay_ms` have passed
+  // --- from Level::dispatch on
+  queue = 8,  ///< the events in (from, to] of an ordered group join their lanes
+  want = 9,   ///< a worker asks for events. Not in the log: the leader makes claims of it.
 };
 
 /// What a claim asks for. Numbers are in the log: never re-used.
@@ -61,6 +69,36 @@ struct DeadLetters {
   friend bool operator==(const DeadLetters&, const DeadLetters&) = default;
 };
 
+/// Which events a group hands out in order. Numbers are in the log: never re-used.
+enum class OrderBy : std::uint8_t {
+  none = 0,
+  key = 1,    ///< those of the same topic and key
+  topic = 2,  ///< those of the same topic
+};
+
+struct GroupOrder {
+  OrderBy by = OrderBy::none;
+  std::uint32_t lanes = 0;  ///< 0 without an order. In put and create also: as many as there are, or the default.
+  friend bool operator==(const GroupOrder&, const GroupOrder&) = default;
+};
+
+/// The events of one lane in (from, to]. A group without an order has only lane 0.
+struct GroupPart {
+  std::uint32_t lane = 0;
+  std::uint32_t count = 0;  ///< as the leader has counted them
+  Position from;
+  Position to;
+  friend bool operator==(const GroupPart&, const GroupPart&) = default;
+};
+
+/// What a worker asks for.
+struct Want {
+  std::uint32_t events_max = 0;  ///< 0 = it withdraws its want with the same claim id
+  std::uint32_t bytes_max = 0;   ///< of bodies; a claim may always have one event
+  std::uint32_t wait_ms = 0;     ///< for events, if there are none
+  friend bool operator==(const Want&, const Want&) = default;
+};
+
 struct GroupChange {
   std::string group;
   GroupAction action = GroupAction::put;
@@ -78,10 +116,19 @@ struct GroupChange {
   std::optional<DeadLetters> dead_letters = {};  ///< for put and create; empty = unchanged
   // --- from Level::uncounted_nack on
   Delivered delivered = Delivered::counted;  ///< for a nack
+  // --- from Level::dispatch on
+  /// For put and create: empty = unchanged. For claim and queue: the order that the parts were chosen for.
+  std::optional<GroupOrder> order = {};
+  std::vector<GroupPart> parts = {};  ///< for a claim, in place of `from` and `to`, and for queue; by ascending lane
+  std::uint64_t claim_id = 0;         ///< for a claim and a want: while its lease is held, there is no second one
+  Want want = {};
   friend bool operator==(const GroupChange&, const GroupChange&) = default;
 
   /// The level from which on all members understand the change.
   [[nodiscard]] Level level() const {
+    // Below Level::dispatch, a want is not forwarded.
+    if (action == GroupAction::want) { return Level::first; }
+    if (order || !parts.empty() || claim_id != 0) { return Level::dispatch; }
     if (delivered == Delivered::uncounted) { return Level::uncounted_nack; }
     const bool is_known_to_all =
         action <= GroupAction::remove && kind == ClaimKind::events && delay_ms == 0 && reason.empty() && !dead_letters;
@@ -99,6 +146,20 @@ enum class GroupWhat : std::uint8_t {
   committed = 6,
   renewed = 7,
   given_back = 8,
+  // --- from Level::dispatch on
+  queued = 9,
+  idle = 10,       ///< of a want: there was nothing to hand out in time
+  withdrawn = 11,  ///< of a want: another one with the same claim id has ended it
+};
+
+/// Which events a lease holds. That is all a node needs to read them, however far it has applied the group's changes.
+struct HandedOut {
+  std::vector<GroupPart> parts;
+  std::vector<std::string> patterns;
+  std::string dead_letter_topic;
+  GroupOrder order;
+  Position gap_told;
+  friend bool operator==(const HandedOut&, const HandedOut&) = default;
 };
 
 /// A group after a change.
@@ -110,6 +171,7 @@ struct GroupChanged {
   std::uint64_t expires_ms = 0;  ///< for a claim and a renewal: the last moment of the lease, by log time
   std::uint32_t deliveries =
       0;  ///< for a claim of a single event: how often it was handed out alone, this time included
+  std::optional<HandedOut> handed_out = {};  ///< for a want that got a lease
   friend bool operator==(const GroupChanged&, const GroupChanged&) = default;
 };
 

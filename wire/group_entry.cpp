@@ -1,9 +1,11 @@
+#include <algorithm>
 #include <optional>
 #include <string>
 
 #include "wire/entry.hpp"
 #include "wire/entry_generated.h"
 #include "wire/flat.hpp"
+#include "wire/group_parts.hpp"
 #include "wire/rules.hpp"
 
 namespace weir::wire {
@@ -16,11 +18,28 @@ void check_lease(const GroupChange& change, Rules& rules) {
   const bool claims = change.action == GroupAction::claim;
   const bool renews = change.action == GroupAction::renew;
   const bool gives_back = change.action == GroupAction::nack;
-  rules.that((claims || renews) == (change.lease_ms != 0), "lease: the time of a claim or a renewal, not 0");
+  const bool wants = change.action == GroupAction::want;
+  rules.that((claims || renews || wants) == (change.lease_ms != 0), "lease: the time of a claim or a renewal, not 0");
   rules.that(change.action == GroupAction::commit || (renews || gives_back) == (change.lease != 0),
              "lease: of a commit, a renewal or a nack");
   rules.that(gives_back || (change.delay_ms == 0 && change.reason.empty()), "delay and reason: of a nack");
   rules.that(gives_back || change.delivered == Delivered::counted, "uncounted: of a nack");
+}
+
+void check_dispatch(const GroupChange& change, Rules& rules) {
+  const bool sets = change.action == GroupAction::put || change.action == GroupAction::create;
+  const bool claims = change.action == GroupAction::claim;
+  const bool queues = change.action == GroupAction::queue;
+  const bool wants = change.action == GroupAction::want;
+  const GroupOrder order = change.order.value_or(GroupOrder{});
+  rules.that(order.by <= OrderBy::topic && order.lanes <= kLanesMax, "order: a known one, of at most 1,024 lanes");
+  rules.that(order.by != OrderBy::none || order.lanes == 0, "lanes: of an order");
+  rules.that(sets || claims || queues || !change.order, "order: where set, of a claim or of queue");
+  rules.that(claims || queues == !change.parts.empty(), "parts: of a claim or of queue");
+  rules.that(!claims || std::ranges::adjacent_find(change.parts, {}, &GroupPart::lane) == change.parts.end(),
+             "parts of a claim: one for each lane");
+  rules.that(claims || wants == (change.claim_id != 0), "claim id: of a claim or a want");
+  rules.that(wants ? change.want.events_max <= kClaimEventsMax : change.want == Want{}, "sizes: of a want");
 }
 
 /// Patterns, a start and dead letters belong to put and create, a range to claims. Fields that an action does not use
@@ -28,18 +47,22 @@ void check_lease(const GroupChange& change, Rules& rules) {
 void check_action(const GroupChange& change, Rules& rules) {
   const bool sets = change.action == GroupAction::put || change.action == GroupAction::create;
   const bool claims = change.action == GroupAction::claim;
+  const bool claims_range = claims && change.parts.empty();
+  const bool queues = change.action == GroupAction::queue;
   const bool commits = change.action == GroupAction::commit;
-  rules.that(change.action >= GroupAction::put && change.action <= GroupAction::nack, "action: a known one");
+  rules.that(change.action >= GroupAction::put && change.action <= GroupAction::want, "action: a known one");
   rules.that(change.start <= GroupStart::time, "start: a known one");
   rules.that(sets || (change.patterns.empty() && change.start == GroupStart::keep), "patterns and start: where set");
   rules.that(change.action != GroupAction::create || !change.patterns.empty(), "patterns: of a new group");
   rules.that((change.start == GroupStart::time) == (change.time_ms != 0), "time: where a group starts by it");
-  rules.that(claims ? change.from < change.to : change.from == Position{}, "range: of a claim, not empty");
-  rules.that(claims || commits || change.start >= GroupStart::position || change.to == Position{},
+  rules.that(claims_range ? change.from < change.to : change.from <= (queues ? change.to : Position{}),
+             "range: of a claim, not empty");
+  rules.that(claims_range || queues || commits || change.start >= GroupStart::position || change.to == Position{},
              "to: of a claim, a commit or a start");
   rules.that(sets || !change.dead_letters, "dead letters: where set");
   rules.that(claims || change.kind == ClaimKind::events, "kind: of a claim");
   check_lease(change, rules);
+  check_dispatch(change, rules);
 }
 
 std::optional<DeadLetters> decode_dead_letters(const fbs::GroupChange& table, Rules& rules) {
@@ -65,6 +88,11 @@ GroupChange decode_change(const fbs::GroupChange& table, Rules& rules) {
                      .reason = {},
                      .dead_letters = decode_dead_letters(table, rules),
                      .delivered = table.uncounted() ? Delivered::uncounted : Delivered::counted};
+  if (const auto by = table.order()) { change.order = {.by = static_cast<OrderBy>(*by), .lanes = table.lanes()}; }
+  rules.that(change.order || table.lanes() == 0, "lanes: of an order");
+  change.parts = decode_parts(table.parts(), rules);
+  change.claim_id = table.claim_id();
+  change.want = {.events_max = table.events_max(), .bytes_max = table.bytes_max(), .wait_ms = table.wait_ms()};
   const auto reason = text_of(table.reason());
   rules.that(reason.size() <= kNackReasonBytesMax, "reason: at most 128 bytes");
   rules.that(change.kind <= ClaimKind::dead, "kind: a known one");
@@ -85,7 +113,7 @@ GroupChange decode_change(const fbs::GroupChange& table, Rules& rules) {
   std::size_t bytes =
       text_of(table.group()).size() + text_of(table.reason()).size() + text_of(table.dead_letter()).size();
   for (const auto pattern : texts_of(table.patterns())) { bytes += pattern.size(); }
-  return bytes;
+  return bytes + (table.parts() == nullptr ? 0 : table.parts()->size() * sizeof(fbs::GroupPart));
 }
 
 }  // namespace
@@ -99,12 +127,16 @@ raft::Bytes encode(const GroupEntry& entry) {
     const auto patterns = change.patterns.empty() ? 0 : builder.CreateVectorOfStrings(change.patterns);
     const auto reason = change.reason.empty() ? 0 : builder.CreateString(change.reason);
     const auto dead_letter = change.dead_letters ? builder.CreateString(change.dead_letters->topic) : 0;
-    changes.push_back(fbs::CreateGroupChange(builder, group, static_cast<fbs::GroupAction>(change.action), patterns,
-                                             static_cast<fbs::GroupStart>(change.start), change.from.value,
-                                             change.to.value, change.time_ms, change.lease_ms, change.lease,
-                                             static_cast<fbs::ClaimKind>(change.kind), change.delay_ms, reason,
-                                             change.dead_letters ? change.dead_letters->max_deliveries : 0, dead_letter,
-                                             change.delivered == Delivered::uncounted));
+    const auto parts = encode_parts<fbs::GroupPart>(builder, change.parts);
+    flatbuffers::Optional<fbs::OrderBy> order;
+    if (change.order) { order = static_cast<fbs::OrderBy>(change.order->by); }
+    changes.push_back(fbs::CreateGroupChange(
+        builder, group, static_cast<fbs::GroupAction>(change.action), patterns,
+        static_cast<fbs::GroupStart>(change.start), change.from.value, change.to.value, change.time_ms, change.lease_ms,
+        change.lease, static_cast<fbs::ClaimKind>(change.kind), change.delay_ms, reason,
+        change.dead_letters ? change.dead_letters->max_deliveries : 0, dead_letter,
+        change.delivered == Delivered::uncounted, order, change.order ? change.order->lanes : 0, parts, change.claim_id,
+        change.want.events_max, change.want.bytes_max, change.want.wait_ms));
   }
   builder.Finish(fbs::CreateGroupEntry(builder, entry.time_ms, builder.CreateVector(changes)));
   return release(builder);

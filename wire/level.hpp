@@ -23,6 +23,8 @@ enum class Level : std::uint16_t {
   sender_settings = 4,  ///< topics say how requests of other programs are read
   uncounted_nack = 5,   ///< a nack may give events back without counting their delivery
   packs = 5,            ///< PACK entries; floors say what they remove; a window for ids never brings ids back
+  dispatch = 5,         ///< the leader hands out claims; groups keep an order, and replay their dead letters
+  schedule = 5,         ///< delayed events
 };
 
 /// The highest level that this build knows.

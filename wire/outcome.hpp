@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -14,15 +15,32 @@
 
 namespace weir::wire {
 
-enum class Storing : std::uint8_t { stored = 1, duplicate = 2 };
+/// Numbers are on the wire: never re-used.
+enum class Storing : std::uint8_t {
+  stored = 1,
+  duplicate = 2,
+  // --- from Level::schedule on
+  scheduled = 3,
+  scheduled_before = 4,
+};
 
-/// For a duplicate, these are the original's offset, position and time.
+/// For a duplicate, these are the original's offset, position and time. A delayed event has no offset and position
+/// yet, and its time is when it is due.
 struct EventResult {
   Offset offset;
   Position position;
   std::uint64_t time_ms = 0;
   Storing storing = Storing::stored;
   friend bool operator==(const EventResult&, const EventResult&) = default;
+
+  [[nodiscard]] bool is_duplicate() const {
+    return storing == Storing::duplicate || storing == Storing::scheduled_before;
+  }
+  [[nodiscard]] bool is_scheduled() const { return storing >= Storing::scheduled; }
+  /// What a retry gets.
+  [[nodiscard]] EventResult as_duplicate() const {
+    return {offset, position, time_ms, is_scheduled() ? Storing::scheduled_before : Storing::duplicate};
+  }
 };
 
 /// One result per event of the request, in its order.
@@ -39,6 +57,9 @@ enum class ClaimState : std::uint8_t {
   // --- from Level::owned_ids on
   released = 4,
   unclaimed = 5,  ///< there was nothing to release
+  // --- from Level::schedule on: of a delayed event, which is due at the time of `original`
+  scheduled = 6,
+  cancelled = 7,
 };
 struct Claimed {
   ClaimState state = ClaimState::claimed_now;
@@ -67,7 +88,7 @@ enum class RefusalKind : std::uint8_t {
   no_group = 15,           ///< 404
   lease_lost = 16,         ///< 409: the lease has expired, or its range is no longer held
   quota = 17,              ///< 429: the limit for groups, leases, tokens or ids kept for ever is reached
-  moved_on = 18,           ///< only inside a broker, for a claim: another range is next; read on
+  moved_on = 18,           ///< only inside a broker: the state has changed since a claim or a delivery was planned
   level_too_low = 19,      ///< 503: this needs a feature level that some member does not know yet
   no_token = 20,           ///< 404
 };
@@ -77,10 +98,16 @@ struct Refused {
   std::uint32_t event = 0;
   Offset offset;
   std::string detail;
-  bool names_no_event = false;  ///< of id_reuse: what has the id is no stored event, and `offset` means nothing
-  bool may_end = false;         ///< of id_claimed: the claim can end, and the same event can then be stored
+  /// Of id_reuse: what has the id is no stored event, and `offset` means nothing. Of quota: it is that of delayed
+  /// events.
+  bool names_no_event = false;
+  bool may_end = false;  ///< of id_claimed: the claim can end, and the same event can then be stored
   friend bool operator==(const Refused&, const Refused&) = default;
 };
+
+[[nodiscard]] inline Refused refusal(RefusalKind kind, std::string detail) {
+  return {.kind = kind, .event = 0, .offset = {}, .detail = std::move(detail)};
+}
 
 using Outcome = std::variant<Published, Claimed, Refused, TopicChanged, GroupChanged, TokenChanged>;
 

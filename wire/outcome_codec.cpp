@@ -4,6 +4,7 @@
 #include <array>
 
 #include "wire/flat.hpp"
+#include "wire/group_parts.hpp"
 #include "wire/raft_generated.h"
 #include "wire/rules.hpp"
 #include "wire/sender_texts.hpp"
@@ -66,9 +67,16 @@ struct OutcomeEncoder {
                 .Union()};
   }
   Encoded operator()(const GroupChanged& changed) const {
+    const HandedOut none;
+    const HandedOut& events = changed.handed_out ? *changed.handed_out : none;
+    const auto parts = encode_parts<fbs::LeasePart>(builder, events.parts);
+    const auto patterns = events.patterns.empty() ? 0 : builder.CreateVectorOfStrings(events.patterns);
+    const auto dead_letter = events.dead_letter_topic.empty() ? 0 : builder.CreateString(events.dead_letter_topic);
     return {fbs::Outcome::GroupChanged,
             fbs::CreateGroupChanged(builder, static_cast<fbs::GroupWhat>(changed.what), changed.committed.value,
-                                    changed.generation, changed.lease, changed.expires_ms, changed.deliveries)
+                                    changed.generation, changed.lease, changed.expires_ms, changed.deliveries, parts,
+                                    patterns, dead_letter, static_cast<std::uint8_t>(events.order.by),
+                                    events.order.lanes, events.gap_told.value)
                 .Union()};
   }
   Encoded operator()(const TokenChanged& changed) const {
@@ -81,7 +89,7 @@ EventResult decode_result(const fbs::EventResult& table, Rules& rules) {
   rules.number(table.offset(), "offset: below 2^62");
   rules.number(table.position(), "position: below 2^62");
   rules.number(table.time_ms(), "time_ms: below 2^62");
-  rules.that(table.storing() == fbs::Storing::stored || table.storing() == fbs::Storing::duplicate,
+  rules.that(table.storing() >= fbs::Storing::stored && table.storing() <= fbs::Storing::scheduled_before,
              "storing: a known one");
   return {Offset{table.offset()}, Position{table.position()}, table.time_ms(), static_cast<Storing>(table.storing())};
 }
@@ -99,7 +107,7 @@ Published decode_outcome(const fbs::Published& table, Rules& rules) {
 
 Claimed decode_outcome(const fbs::Claimed& table, Rules& rules) {
   const auto owner = text_of(table.owner());
-  rules.that(table.state() >= fbs::ClaimState::claimed_now && table.state() <= fbs::ClaimState::unclaimed,
+  rules.that(table.state() >= fbs::ClaimState::claimed_now && table.state() <= fbs::ClaimState::cancelled,
              "state: a known one");
   rules.that(owner.size() <= kOwnerBytesMax, "owner: at most 128 bytes");
   rules.number(table.expires_ms(), "expires: below 2^62");
@@ -155,9 +163,26 @@ TopicChanged decode_outcome(const fbs::TopicChanged& table, Rules& rules) {
                       .keep = decode_sender_texts(table.keep(), kKeptNamesMax, rules)}};
 }
 
+std::optional<HandedOut> decode_handed_out(const fbs::GroupChanged& table, Rules& rules) {
+  if (table.parts() == nullptr) { return std::nullopt; }
+  const GroupOrder order{.by = static_cast<OrderBy>(table.order()), .lanes = table.lanes()};
+  const auto patterns = texts_of(table.patterns());
+  const auto is_name = [](std::string_view text) { return text.size() <= kTopicBytesMax; };
+  rules.that(order.by <= OrderBy::topic && order.lanes <= kLanesMax, "order: a known one");
+  rules.that((order.by == OrderBy::none) == (order.lanes == 0), "lanes: of an order");
+  rules.that(patterns.size() <= kGroupPatternsMax && std::ranges::all_of(patterns, is_name), "patterns: at most 16");
+  rules.that(is_name(text_of(table.dead_letter())), "dead letters: a topic of at most 255 bytes");
+  rules.number(table.gap_told(), "gap told: below 2^62");
+  if (!rules.hold()) { return std::nullopt; }
+  return HandedOut{.parts = decode_parts(table.parts(), rules),
+                   .patterns = {patterns.begin(), patterns.end()},
+                   .dead_letter_topic = std::string(text_of(table.dead_letter())),
+                   .order = order,
+                   .gap_told = Position{table.gap_told()}};
+}
+
 GroupChanged decode_outcome(const fbs::GroupChanged& table, Rules& rules) {
-  rules.that(table.what() >= fbs::GroupWhat::created && table.what() <= fbs::GroupWhat::given_back,
-             "what: a known one");
+  rules.that(table.what() >= fbs::GroupWhat::created && table.what() <= fbs::GroupWhat::withdrawn, "what: a known one");
   rules.number(table.committed(), "committed: below 2^62");
   rules.number(table.generation(), "generation: below 2^62");
   rules.number(table.lease(), "lease: below 2^62");
@@ -167,7 +192,8 @@ GroupChanged decode_outcome(const fbs::GroupChanged& table, Rules& rules) {
           .generation = table.generation(),
           .lease = table.lease(),
           .expires_ms = table.expires_ms(),
-          .deliveries = table.deliveries()};
+          .deliveries = table.deliveries(),
+          .handed_out = decode_handed_out(table, rules)};
 }
 
 TokenChanged decode_outcome(const fbs::TokenChanged& table, Rules& rules) {

@@ -76,6 +76,8 @@ struct PublishBuilder::Columns {
   std::vector<std::uint64_t> commit_lease;
   std::vector<std::uint64_t> commit_position;
   std::vector<std::uint32_t> commit_request;  ///< all 0
+  std::vector<std::uint32_t> take_event;
+  std::vector<std::uint64_t> take_position;
   std::string request_id;
   std::array<std::uint32_t, 1> request_id_end{};
   std::array<std::uint32_t, 1> request_end{};
@@ -114,6 +116,8 @@ PublishColumns PublishBuilder::Columns::view() {
   columns.commit_groups.assign(commit_groups.begin(), commit_groups.end());
   columns.commit_lease = commit_lease;
   columns.commit_position = commit_position;
+  columns.take_event = take_event;
+  columns.take_position = take_position;
   return columns;
 }
 
@@ -140,6 +144,12 @@ void PublishBuilder::add(const EventView& event) {
     columns.header_event.push_back(static_cast<std::uint32_t>(ordinal));
     columns.header_name.add(header.name);
   }
+}
+
+void PublishBuilder::take(Position position) {
+  if (!fits()) { return; }
+  columns_->take_event.push_back(static_cast<std::uint32_t>(columns_->event_count - 1));
+  columns_->take_position.push_back(position.value);
 }
 
 void PublishBuilder::expect(std::string_view topic, Offset next) {

@@ -64,6 +64,9 @@ struct PublishColumns {
   std::span<const std::uint64_t> commit_lease;
   std::span<const std::uint64_t> commit_position;
 
+  std::span<const std::uint32_t> take_event;
+  std::span<const std::uint64_t> take_position;
+
   [[nodiscard]] std::uint32_t event_count() const { return static_cast<std::uint32_t>(body.ends.size()); }
   [[nodiscard]] std::uint32_t request_count() const { return static_cast<std::uint32_t>(request_end.size()); }
   [[nodiscard]] std::uint32_t header_count() const { return static_cast<std::uint32_t>(header_event.size()); }

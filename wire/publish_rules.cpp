@@ -97,6 +97,15 @@ bool commits_hold(const PublishColumns& columns) {
          std::ranges::all_of(columns.commit_position, in_range);
 }
 
+bool takes_hold(const PublishColumns& columns) {
+  const Numbers events = columns.take_event;
+  if (columns.take_position.size() != events.size()) { return false; }
+  return events.empty() ||
+         (std::ranges::adjacent_find(events, std::greater_equal{}) == events.end() &&
+          events.back() < columns.event_count() &&
+          std::ranges::all_of(columns.take_position, [](auto position) { return position < kNumberLimit; }));
+}
+
 }  // namespace
 
 const char* broken_rule(const PublishColumns& columns) {
@@ -122,6 +131,7 @@ const char* broken_rule(const PublishColumns& columns) {
   }
   if (!expectations_hold(columns)) { return "expectations: one request, topic and offset below 2^62 per row"; }
   if (!commits_hold(columns)) { return "commits: one request, group, lease and position below 2^62 per row"; }
+  if (!takes_hold(columns)) { return "takes: one event and position below 2^62 per row, in the order of events"; }
   return nullptr;
 }
 

@@ -29,6 +29,8 @@ PublishColumns columns_of(const fbs::PublishEntry& entry) {
   columns.commit_groups = texts_of(entry.commit_group());
   columns.commit_lease = elements(entry.commit_lease());
   columns.commit_position = elements(entry.commit_position());
+  columns.take_event = elements(entry.take_event());
+  columns.take_position = elements(entry.take_position());
   return columns;
 }
 
@@ -55,10 +57,10 @@ std::expected<PublishView, Error> PublishView::verify(raft::Bytes data) {
   const auto* entry = verified<fbs::PublishEntry>(data.view(), VerifyLimits{.depth = 1, .tables = 1});
   if (entry == nullptr) { return malformed("PUBLISH entry: not a FlatBuffer of this schema"); }
   if (!entry->time_ms() || *entry->time_ms() >= kNumberLimit) { return malformed("PUBLISH entry: no valid time"); }
-  for (const auto* longs :
-       {entry->expectation_next(), entry->commit_lease(), entry->commit_position(), entry->request_number()}) {
+  for (const auto* longs : {entry->expectation_next(), entry->commit_lease(), entry->commit_position(),
+                            entry->request_number(), entry->take_position()}) {
     if (longs != nullptr && !well_placed(longs->Data(), kAlignment)) {
-      return malformed("PUBLISH entry: expectations, commits or request numbers are not aligned");
+      return malformed("PUBLISH entry: expectations, commits, takes or request numbers are not aligned");
     }
   }
   auto state = std::make_shared<State>(State{std::move(data), *entry->time_ms(), columns_of(*entry)});
@@ -116,6 +118,11 @@ RequestView PublishView::request(std::uint32_t number) const {
     request.commits.push_back(
         {columns.commit_groups[row], columns.commit_lease[row], Position{columns.commit_position[row]}});
   }
+  const auto end = request.first_event + request.event_count;
+  for (auto row = rows_with(columns.take_event, request.first_event).from;
+       row < columns.take_event.size() && columns.take_event[row] < end; ++row) {
+    request.takes.push_back({columns.take_event[row], Position{columns.take_position[row]}});
+  }
   return request;
 }
 
@@ -148,6 +155,10 @@ EventView PublishView::event(std::uint32_t ordinal) const {
 
 bool PublishView::is_batch() const {
   return state_->columns.request_id.present() || !state_->columns.commit_request.empty();
+}
+
+bool PublishView::has_takes() const {
+  return !state_->columns.take_event.empty();
 }
 
 bool PublishView::every_event_has_id() const {

@@ -73,6 +73,7 @@ void Node::peer_down(raft::NodeId peer) {
     parts_->roster.down(peer);
   }
   parts_->writes.peer_down(peer);
+  parts_->dispatcher.peer_down(peer);
 }
 
 void Node::peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage message) {

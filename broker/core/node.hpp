@@ -81,9 +81,8 @@ class Node {
   // --- writing (on any node; followers forward to the leader)
   using OutcomeDone = std::move_only_function<void(wire::Outcome)>;
   /// Stores events (to_write_request), claims an id, or creates, changes or removes a topic
-  /// (docs/design/state.md#topics), a consumer group or a token. Also claims a range of events for a group, or commits
-  /// one. Answered within timeout_ms. Claim exactly the range that group() returned. If the group has moved on by the
-  /// time the claim is applied, it is refused as moved_on. `trace`: if the observer follows this write.
+  /// (docs/design/state.md#topics), a consumer group or a token. Also hands out events of a group for a want,
+  /// or commits them. Answered within timeout_ms. `trace`: if the observer follows this write.
   void write(WriteRequest request, std::uint32_t timeout_ms, OutcomeDone done, TraceId trace = 0);
 
   // --- reading (this node's applied prefix)

@@ -48,8 +48,11 @@ void Node::tick() {
   }
   if (ticks_ % kTicksPerRetention == 0 || parts_->retention.is_behind()) { parts_->retention.tend(); }
   parts_->dead_letters.tend();
+  parts_->dispatcher.tick();
+  parts_->schedule.tend();
   if (ticks_ % kTicksPerExpiry == 0) {
     parts_->writes.expire();
+    parts_->dispatcher.expire();
     parts_->reads.expire();
     parts_->changes.answer();
     parts_->agreement.answer();
@@ -200,6 +203,7 @@ void Node::applied(const DecodedEntry& entry, Applied& applied) {
                               parts_->members.founding_data());
   parts_->writes.applied(entry, applied.outcomes);
   parts_->reads.applied(applied);
+  parts_->dispatcher.applied(entry);
 }
 
 void Node::run_applied() {
@@ -279,6 +283,7 @@ void Node::stopped(const std::string& why) {
   parts_->agreement.abandon(text);
   parts_->packing.abandon(text);
   parts_->writes.abandon(text);
+  parts_->dispatcher.abandon(text);
   parts_->reads.abandon();
 }
 

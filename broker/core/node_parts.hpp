@@ -7,6 +7,7 @@
 #include "broker/core/consensus/applier.hpp"
 #include "broker/core/consensus/members.hpp"
 #include "broker/core/consensus/replica.hpp"
+#include "broker/core/dispatch/dispatcher.hpp"
 #include "broker/core/life.hpp"
 #include "broker/core/members/formation.hpp"
 #include "broker/core/members/levels.hpp"
@@ -25,6 +26,7 @@
 #include "broker/core/recovery/checkpoints.hpp"
 #include "broker/core/recovery/log_trimming.hpp"
 #include "broker/core/recovery/recovery.hpp"
+#include "broker/core/schedule/schedule_writer.hpp"
 #include "broker/core/self.hpp"
 #include "broker/core/state/log_time.hpp"
 #include "broker/core/state/state_machine.hpp"
@@ -77,12 +79,15 @@ struct Node::Parts {
   RetentionProposals retention;
   Reads reads;
   Writes writes;
+  Dispatcher dispatcher;
   DeadLetterWriter dead_letters;
+  ScheduleWriter schedule;
   Listings listings;
   LogOutlines outlines;
   BackupSource backup;
 
  private:
+  [[nodiscard]] static OwnWrite own_write(Node& node);
   [[nodiscard]] Replica::Hooks replica_hooks(Node& node);
   [[nodiscard]] Applier::Hooks applier_hooks(Node& node);
   [[nodiscard]] Checkpoints::Hooks checkpoint_hooks(Node& node);

@@ -30,6 +30,14 @@ void count_packs(const StateMachine& state, const Disk& disk, PackCounters& pack
   packs.to_build = state.local_packs().jobs().size();
 }
 
+[[nodiscard]] ScheduleCounters schedule_counters(const Schedule& schedule, std::uint64_t now_ms) {
+  const std::uint64_t due_ms = schedule.size() == 0 ? now_ms : schedule.queue().begin()->first.first;
+  return {.events = schedule.size(),
+          .memory_bytes = schedule.bytes().memory,
+          .payload_bytes = schedule.bytes().payload,
+          .overdue_ms = now_ms - std::min(now_ms, due_ms)};
+}
+
 }  // namespace
 
 NodeStatus Node::status() const {
@@ -144,6 +152,8 @@ Counters Node::counters() const {
   counters.old_reads_waited = parts_->fetching.pace.waited();
   counters.forwarded = parts_->writes.forwarded();
   counters.topics = parts_->state.topics().live_count();
+  counters.schedule =
+      schedule_counters(parts_->state.schedule(), parts_->log_time.now(parts_->state.time_ms(), clock_));
   counters.groups = parts_->state.groups().all().size();
   counters.ids.in_memory = parts_->state.ids().index().size();
   counters.ids.memory_bytes = parts_->state.ids().index().memory_bytes();

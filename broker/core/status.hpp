@@ -123,7 +123,16 @@ struct PackCounters {
 };
 
 /// Counters since the start. The core writes them; Node::counters() returns them.
+/// The delayed events that wait.
+struct ScheduleCounters {
+  std::uint64_t events = 0;
+  std::uint64_t memory_bytes = 0;
+  std::uint64_t payload_bytes = 0;
+  std::uint64_t overdue_ms = 0;  ///< of the first one
+};
+
 struct Counters {
+  ScheduleCounters schedule;
   std::uint64_t elections_started = 0;
   std::uint64_t leader_changes = 0;
   std::uint64_t truncations = 0;

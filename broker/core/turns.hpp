@@ -26,6 +26,14 @@ class Turns {
     take(std::move(step));
     wait();
   }
+  /// Runs `work` in a later turn.
+  void later(std::move_only_function<void()> work) {
+    waiting_.emplace_back([work = std::move(work)](std::size_t /*looks*/) mutable {
+      work();
+      return true;
+    });
+    ask_();
+  }
   /// Runs one step of the work that has waited longest.
   void go_on() {
     take_next();

@@ -4,6 +4,7 @@
 #include "broker/http/documents/document_routes.hpp"
 #include "broker/http/routes/backup_route.hpp"
 #include "broker/http/routes/batch_route.hpp"
+#include "broker/http/routes/claim_routes.hpp"
 #include "broker/http/routes/cluster_routes.hpp"
 #include "broker/http/routes/console.hpp"
 #include "broker/http/routes/group_routes.hpp"
@@ -37,6 +38,7 @@ std::span<const Route> route_table() {
       {"group_commit", post, "/v1/groups/{group}/commit", Needs::group, &kGroupCommitOperation, kByLeader},
       {"group_renew", post, "/v1/groups/{group}/renew", Needs::group, &kGroupRenewOperation, kByLeader},
       {"group_nack", post, "/v1/groups/{group}/nack", Needs::group, &kGroupNackOperation, kByLeader},
+      {"group_replay", post, "/v1/groups/{group}/replay", Needs::group, &kGroupReplayOperation, kByLeader},
       {"group", get, "/v1/groups/{group}", Needs::group, &kGroupOperation, kWithHead},
       {"group_put", put, "/v1/groups/{group}", Needs::group, &kGroupPutOperation, kByLeader},
       {"group_remove", delete_, "/v1/groups/{group}", Needs::group, &kGroupRemoveOperation, kByLeader},

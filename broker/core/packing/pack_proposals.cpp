@@ -106,7 +106,7 @@ bool PackProposals::propose_change() {
 }
 
 std::uint64_t PackProposals::now_ms() const {
-  return std::max(state_.time_ms(), log_time_.now(clock_.wall_ms(), clock_.steady_us()));
+  return log_time_.now(state_.time_ms(), clock_);
 }
 
 void PackProposals::begin_to_make_room() {

@@ -47,7 +47,10 @@ class Packing {
   void tend(storage::DiskSpace room);
   /// Ignores messages that are not about packs.
   void receive(raft::NodeId peer, const wire::PeerMessage& message, storage::DiskSpace room);
-  void role_changed() { proposals_.begin_anew(); }
+  void role_changed() {
+    proposals_.begin_anew();
+    sweep_.begin_anew();
+  }
   /// A snapshot is about to replace the state and all files.
   void installing();
   /// The node stops.
@@ -63,6 +66,7 @@ class Packing {
   [[nodiscard]] const PackComparison& comparison() const { return comparison_; }
   [[nodiscard]] const PackHealing& healing() const { return healing_; }
   [[nodiscard]] const Erasure& erasure() const { return erasure_; }
+  [[nodiscard]] ScheduleSweep& sweep() { return sweep_; }
 
  private:
   void observe_backlog();
@@ -78,6 +82,7 @@ class Packing {
   PackHealing healing_;
   PackServing serving_;
   Erasure erasure_;
+  ScheduleSweep sweep_;
   Purges purges_;
 };
 

@@ -61,7 +61,8 @@ void Purges::tend() {
   }
   // A caller who is answered may call again at once.
   for (Waiter& waiter : std::exchange(waiters_, {})) {
-    proposals_.erase_to(waiter.index);
+    if (!waiter.erase_to) { waiter.erase_to = sweep_.erase_to(waiter.index); }
+    if (waiter.erase_to) { proposals_.erase_to(*waiter.erase_to); }
     Purged purged = progress(waiter);
     if (purged.pending.empty() || clock_.steady_us() >= waiter.deadline_us) {
       waiter.done(std::move(purged));
@@ -79,7 +80,7 @@ Purged Purges::progress(const Waiter& waiter) const {
     const auto found = heard_.find(member.node);
     const Heard heard = found == heard_.end() ? Heard{} : found->second;
     const bool is_silent = clock_.steady_us() >= std::max(heard.at_us, waiter.since_us) + kPollSilenceUs;
-    if ((is_self ? erasure_.erased_to() : heard.erased_to) >= waiter.index) {
+    if (waiter.erase_to && (is_self ? erasure_.erased_to() : heard.erased_to) >= *waiter.erase_to) {
       purged.erased.push_back(member.name);
     } else if (is_self || (roster_.is_current(member.node) && !is_silent)) {
       purged.pending.push_back(member.name);

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,7 @@
 #include "broker/core/members/roster.hpp"
 #include "broker/core/packing/erasure.hpp"
 #include "broker/core/packing/pack_proposals.hpp"
+#include "broker/core/schedule/schedule_sweep.hpp"
 #include "broker/core/self.hpp"
 
 namespace weir::broker {
@@ -21,8 +23,8 @@ namespace weir::broker {
 class Purges {
  public:
   Purges(const Self& self, const Members& members, const Roster& roster, const Levels& levels, const Replica& replica,
-         const StateMachine& state, const Erasure& erasure, PackProposals& proposals, PeerNetwork& network,
-         const Clock& clock)
+         const StateMachine& state, const Erasure& erasure, PackProposals& proposals, ScheduleSweep& sweep,
+         PeerNetwork& network, const Clock& clock)
       : self_(self),
         members_(members),
         roster_(roster),
@@ -31,6 +33,7 @@ class Purges {
         state_(state),
         erasure_(erasure),
         proposals_(proposals),
+        sweep_(sweep),
         network_(network),
         clock_(clock) {}
 
@@ -47,6 +50,7 @@ class Purges {
     std::uint64_t since_us = 0;
     std::uint64_t deadline_us = 0;
     PurgeDone done;
+    std::optional<raft::Index> erase_to = {};  ///< ScheduleSweep::erase_to; empty = not known yet
   };
   struct Heard {
     raft::Index erased_to;
@@ -64,6 +68,7 @@ class Purges {
   const StateMachine& state_;
   const Erasure& erasure_;
   PackProposals& proposals_;
+  ScheduleSweep& sweep_;
   PeerNetwork& network_;
   const Clock& clock_;
   std::vector<Waiter> waiters_;

@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "broker/core/state/topics/internal_topics.hpp"
 #include "broker/core/state/topics/topic_search.hpp"
 
 namespace weir::broker {
@@ -13,6 +14,8 @@ TopicPage Listings::topics(const TopicQuery& query) const {
   TopicPage page;
   const auto& names = state_.topics().by_name();
   auto place = query.after < query.prefix ? names.lower_bound(query.prefix) : names.upper_bound(query.after);
+  // Their names sort before all others.
+  if (place != names.end() && is_internal(place->first)) { place = names.lower_bound(kBehindInternal); }
   for (std::size_t looks = turns_.looks(); place != names.end() && place->first.starts_with(query.prefix); ++place) {
     if (looks-- == 0 || page.topics.size() >= query.count_max) {
       page.next_after = std::prev(place)->first;
@@ -33,23 +36,22 @@ std::optional<GroupInfo> Listings::group(std::string_view name) const {
   return known == nullptr ? std::nullopt : std::optional(describe(std::string(name), *known));
 }
 
-/// Finds out how far one group is behind. Stays where it is, as the searches refer to the selector.
+/// Counts the events of a group after a position. Stays where it is, as the searches refer to the selector.
 struct Listings::Measuring {
-  Measuring(const StateMachine& state, const GroupInfo& group)
+  Measuring(const StateMachine& state, const GroupInfo& group, Position from)
       : selector(selector_of(group)),
         shelf(state.shelf()),
-        packed_after(std::max(group.committed, state.removed_to())),
+        packed_after(std::max(from, state.removed_to())),
         after(std::max(packed_after, shelf->last_position)),
         count(state, selector, after),
         oldest(state, selector) {}
 
   /// False: not known yet.
-  bool go_on(GroupInfo& group, std::size_t& looks) {
-    if (!lag) { lag = count.go_on(looks); }
-    if (!lag) { return false; }
-    group.lag = *lag;
-    const auto found = group.lag == 0 ? RowSearch::Found::nothing : oldest.next(after, looks);
-    if (found == RowSearch::Found::row) { group.oldest_ms = oldest.row().time_ms; }
+  bool go_on(std::size_t& looks) {
+    if (!events) { events = count.go_on(looks); }
+    if (!events) { return false; }
+    const auto found = *events == 0 ? RowSearch::Found::nothing : oldest.next(after, looks);
+    if (found == RowSearch::Found::row) { oldest_ms = oldest.row().time_ms; }
     return found != RowSearch::Found::not_yet;
   }
 
@@ -58,12 +60,30 @@ struct Listings::Measuring {
   Position packed_after;  ///< the shelf is counted from here, and the log from `after`
   Position after;
   CountSearch count;
-  std::optional<std::uint64_t> lag;
+  std::optional<std::uint64_t> events;
   RowSearch oldest;
+  std::optional<std::uint64_t> oldest_ms;
 };
 
-/// The groups of one listing. They are measured one after the other.
+/// The groups of one listing. They are measured one after the other: from the cursor, and then from the frontier.
 struct Listings::GroupListing {
+  /// Takes the result of `measuring`, and turns to the next count.
+  void note() {
+    GroupInfo& group = groups[measured];
+    if (!has_lag) {
+      group.lag = *measuring->events;
+      group.oldest_ms = measuring->oldest_ms;
+    }
+    has_lag = !has_lag && group.frontier > group.committed;
+    if (!has_lag) {
+      // Ranges still count what retention has removed.
+      group.unfinished = std::min(group.unfinished + *measuring->events, group.lag);
+      ++measured;
+    }
+    measuring.reset();
+  }
+
+  bool has_lag = false;
   std::vector<GroupInfo> groups;
   std::size_t measured = 0;
   std::size_t looks_left = 0;
@@ -88,25 +108,25 @@ void Listings::go_on(std::shared_ptr<GroupListing> listing) {
 
 bool Listings::measure(const std::shared_ptr<GroupListing>& shared, std::size_t looks) {
   GroupListing& listing = *shared;
-  for (; listing.measured < listing.groups.size(); ++listing.measured) {
-    GroupInfo& group = listing.groups[listing.measured];
+  while (listing.measured < listing.groups.size()) {
+    const GroupInfo& group = listing.groups[listing.measured];
     // If the shelf has grown, rows that were not counted yet may be gone.
     if (!listing.measuring || listing.measuring->shelf->last_position != state_.shelf()->last_position) {
-      listing.measuring.emplace(state_, group);
+      listing.measuring.emplace(state_, group, listing.has_lag ? group.frontier : group.committed);
     }
     const std::size_t before = looks;
-    const bool is_measured = listing.measuring->go_on(group, looks);
+    const bool is_measured = listing.measuring->go_on(looks);
     listing.looks_left -= std::min(listing.looks_left, before - looks);
     if (!is_measured && listing.looks_left > 0) { return false; }
     if (is_measured && listing.measuring->packed_after < listing.measuring->after) {
       add_packed(shared);
       return true;
     }
-    listing.measuring.reset();
     if (!is_measured) {
       listing.groups.resize(listing.measured);
       break;
     }
+    listing.note();
   }
   listing.done(std::move(listing.groups));
   return true;
@@ -116,12 +136,11 @@ void Listings::add_packed(const std::shared_ptr<GroupListing>& listing) {
   const Measuring& measuring = *listing->measuring;
   packs_.count(measuring.shelf, measuring.selector, measuring.packed_after,
                [this, listing](const std::expected<PackedCount, ReadError>& count) {
-                 GroupInfo& group = listing->groups[listing->measured];
+                 Measuring& counted = *listing->measuring;
                  // While a pack is being repaired, all that it may hold counts.
-                 group.lag += count ? count->events : listing->measuring->after - listing->measuring->packed_after;
-                 if (count && count->events > 0) { group.oldest_ms = count->oldest_ms; }
-                 listing->measuring.reset();
-                 ++listing->measured;
+                 *counted.events += count ? count->events : counted.after - counted.packed_after;
+                 if (count && count->events > 0) { counted.oldest_ms = count->oldest_ms; }
+                 listing->note();
                  if (count || count.error() != ReadError::stopping) {
                    go_on(listing);
                  } else {
@@ -132,44 +151,7 @@ void Listings::add_packed(const std::shared_ptr<GroupListing>& listing) {
 }
 
 GroupInfo Listings::describe(std::string name, const Group& group) const {
-  const std::uint64_t now_ms = std::max(state_.time_ms(), log_time_.now(clock_.wall_ms(), clock_.steady_us()));
-  const Group::Next next = group.next(now_ms, state_.level());
-  GroupInfo info{.name = std::move(name),
-                 .patterns = group.patterns,
-                 .committed = group.committed,
-                 .gap_told = group.gap_told,
-                 .generation = group.generation,
-                 .leases = {},
-                 .dead_letters = group.dead_letters,
-                 .next_from = next.from,
-                 .next_to = next.to,
-                 .next_is_single = next.is_single};
-  const auto wait = [&info](std::uint64_t ms) {
-    info.held_for_ms = info.held_for_ms == 0 ? ms : std::min(info.held_for_ms, ms);
-  };
-  Position from = group.committed;
-  for (const auto& range : group.ranges) {
-    if (range.is_held(now_ms)) {
-      wait(range.expires_ms - now_ms + 1);
-      info.leases.push_back({.lease = range.lease,
-                             .from = from,
-                             .to = range.to,
-                             .expires_ms = range.expires_ms,
-                             .deliveries = range.deliveries});
-    } else if (group.is_dead(range, now_ms)) {
-      ++info.dead;
-    } else if (range.not_before_ms > now_ms) {
-      wait(range.not_before_ms - now_ms);
-    }
-    from = range.to;
-  }
-  return info;
-}
-
-Selector selector_of(const GroupInfo& group) {
-  Selector selector = selector_of(group.patterns);
-  selector.except = group.dead_letters.topic;
-  return selector;
+  return broker::describe(std::move(name), group, log_time_.now(state_.time_ms(), clock_));
 }
 
 }  // namespace weir::broker

@@ -29,6 +29,7 @@ constexpr std::uint64_t kTokens = 9;
 constexpr std::uint64_t kLeasedIds = 10;
 constexpr std::uint64_t kSenders = 11;
 constexpr std::uint64_t kPacks = 12;
+constexpr std::uint64_t kSchedule = 13;
 
 void put(std::string& out, std::uint64_t number) {
   little_endian::append(out, number);
@@ -89,7 +90,7 @@ struct Decision {
 };
 
 /// The most numbers that are hashed besides outcomes.
-constexpr std::size_t kNumbersOfState = 27;
+constexpr std::size_t kNumbersOfState = 30;
 constexpr std::size_t kResultNumbers = 4;
 constexpr std::size_t kOutcomeNumbers = 8;
 
@@ -149,6 +150,11 @@ void Digest::applied(const DecodedEntry& entry, const Applied& applied, const St
     put(said, kPacks);
     put(said, state.packs().digest());
     put(said, state.ids().claims_before_ms());
+  }
+  if (!state.schedule().rows().empty()) {
+    put(said, kSchedule);
+    put(said, state.schedule().digest());
+    put(said, state.schedule().size());
   }
   value_ = xxh3(said);
   index_ = entry.index;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "broker/core/ports.hpp"
+
 namespace weir::broker {
 namespace {
 
@@ -36,6 +38,10 @@ std::uint64_t LogTime::now(std::uint64_t own_wall_ms, std::uint64_t steady_us) c
   const auto middle = clocks.begin() + static_cast<std::ptrdiff_t>((clocks.size() - 1) / 2);
   std::ranges::nth_element(clocks, middle);
   return std::max(previous_ms_, *middle);
+}
+
+std::uint64_t LogTime::now(std::uint64_t applied_ms, const Clock& clock) const {
+  return std::max(applied_ms, now(clock.wall_ms(), clock.steady_us()));
 }
 
 }  // namespace weir::broker

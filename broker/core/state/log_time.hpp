@@ -9,6 +9,8 @@
 
 namespace weir::broker {
 
+class Clock;
+
 /// Log time is max(previous, median of the voters' wall clocks). A peer's clock is known from its last message. From
 /// there on, it is advanced by this node's steady clock.
 class LogTime {
@@ -21,6 +23,8 @@ class LogTime {
   [[nodiscard]] std::uint64_t next(std::uint64_t own_wall_ms, std::uint64_t steady_us);
   /// What the time of an entry would be now, as far as this node knows.
   [[nodiscard]] std::uint64_t now(std::uint64_t own_wall_ms, std::uint64_t steady_us) const;
+  /// The same by a Clock, and no earlier than the time of what was applied.
+  [[nodiscard]] std::uint64_t now(std::uint64_t applied_ms, const Clock& clock) const;
 
  private:
   struct Stamp {

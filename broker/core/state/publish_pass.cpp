@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/core/state/ids/same_content.hpp"
+#include "broker/core/state/schedule/envelope.hpp"
 
 namespace weir::broker {
 
@@ -16,10 +17,13 @@ PublishPass::PublishPass(const StateMachine& state, Tables tables, const Decoded
       topics_(tables.topics),
       ids_(tables.ids),
       groups_(tables.groups),
+      schedule_(tables.schedule),
       delta_(tables.delta),
       entry_(entry),
       events_(*entry->publish()),
       is_batch_(entry->command == raft::Command::batch),
+      envelopes_(
+          static_cast<std::size_t>(std::ranges::find(events_.topics(), kScheduleTopic) - events_.topics().begin())),
       past_(past),
       parts_(events_.topics().size()),
       hashes_(hashes),
@@ -51,6 +55,11 @@ bool PublishPass::may_look(std::size_t looks) {
 std::optional<wire::Outcome> PublishPass::decide() {
   if (stage_ == Stage::begin) { begin_request(); }
   if (stage_ == Stage::recall) { return recall(); }
+  if (stage_ == Stage::check && !current_.request.takes.empty()) {
+    if (auto refused = check_takes()) { return refuse(*std::move(refused)); }
+    takes_ = current_.request.takes;
+    stage_ = Stage::store;
+  }
   if (stage_ == Stage::check) {
     const auto checked = check_ids();
     if (!checked) { return refuse(checked.error()); }
@@ -72,6 +81,7 @@ void PublishPass::begin_request() {
   current_.repeats.clear();
   current_.next_repeat = 0;
   current_.forever_bytes = 0;
+  current_.scheduled = {};
   current_.without_room.reset();
   stage_ = current_.batch ? Stage::recall : Stage::check;
 }
@@ -87,13 +97,13 @@ std::expected<bool, wire::Refused> PublishPass::check_ids() {
     if (!may_look()) { return false; }
     const std::uint32_t ordinal = current_.request.first_event + current_.next;
     if (!may_be_in_log_[ordinal] && !has_ids_in_memory) {
-      count_forever(ordinal);
+      if (auto refused = count_new(ordinal)) { return std::unexpected(*std::move(refused)); }
       continue;
     }
     auto finding = check_id(ordinal);
     if (!finding) { return std::unexpected(std::move(finding.error())); }
     if (finding->kind == Finding::Kind::fresh) {
-      count_forever(ordinal);
+      if (auto refused = count_new(ordinal)) { return std::unexpected(*std::move(refused)); }
     } else {
       current_.repeats.push_back({.ordinal = ordinal, .finding = *finding});
     }
@@ -112,20 +122,19 @@ std::optional<wire::Refused> PublishPass::check_rest() const {
   if (auto refused = check_commits(is_repeat ? Groups::With::nothing_new : Groups::With::new_events)) {
     return refused;
   }
-  return current_.without_room ? std::optional(ids_.no_room_forever(*current_.without_room)) : std::nullopt;
+  if (current_.without_room) { return ids_.no_room_forever(*current_.without_room); }
+  return current_.scheduled.memory == 0 ? std::nullopt : schedule_.refuse(current_.scheduled);
 }
 
 std::optional<IdMatch> PublishPass::find_id(std::uint32_t ordinal) {
-  const std::string_view topic = events_.topics()[events_.topic_number(ordinal)];
+  const std::string_view topic = destination(events_, ordinal);
   if (!may_be_in_log_[ordinal]) { return search_.match_in_memory(hashes_[ordinal], topic, id_of(ordinal)); }
   ids_.update_index(delta_);
   return search_.match(hashes_[ordinal], topic, id_of(ordinal), past_);
 }
 
 std::expected<PublishPass::Finding, wire::Refused> PublishPass::check_id(std::uint32_t ordinal) {
-  if (events_.id(ordinal).empty() || !topics_.remembers_ids(events_.topics()[events_.topic_number(ordinal)])) {
-    return Finding{};
-  }
+  if (events_.id(ordinal).empty() || !topics_.remembers_ids(destination(events_, ordinal))) { return Finding{}; }
   const auto known = find_id(ordinal);
   if (known) { return compare(*known, ordinal, ordinal - current_.request.first_event); }
   if (!may_be_in_log_[ordinal]) { return Finding{}; }
@@ -146,12 +155,23 @@ std::expected<PublishPass::Finding, wire::Refused> PublishPass::check_id(std::ui
 }
 
 bool PublishPass::is_same_id(std::uint32_t ordinal, std::uint32_t other) const {
-  return events_.topic_number(ordinal) == events_.topic_number(other) && events_.id(ordinal) == events_.id(other) &&
+  return destination(events_, ordinal) == destination(events_, other) && events_.id(ordinal) == events_.id(other) &&
          events_.source(ordinal) == events_.source(other);
 }
 
 std::expected<PublishPass::Finding, wire::Refused> PublishPass::compare(const IdMatch& match, std::uint32_t ordinal,
                                                                         std::uint32_t in_request) {
+  if (match.scheduled != nullptr) {
+    const ScheduledEvent& waiting = match.scheduled->second;
+    if (is_same_content(waiting.content, events_.event(ordinal), state_.level())) {
+      return Finding{.kind = Finding::Kind::duplicate, .original = waiting.result(wire::Storing::scheduled)};
+    }
+    return std::unexpected(wire::Refused{.kind = wire::RefusalKind::id_reuse,
+                                         .event = in_request,
+                                         .offset = {},
+                                         .detail = "this id belongs to a delayed event with other content",
+                                         .names_no_event = true});
+  }
   if (!match.is_event()) { return std::unexpected(refuse_claimed(match, in_request)); }
   wire::EventResult stored = original(match);
   stored.storing = wire::Storing::duplicate;
@@ -209,9 +229,14 @@ EventId PublishPass::id_of(std::uint32_t ordinal) const {
   return {.source = events_.source(ordinal), .id = events_.id(ordinal)};
 }
 
+std::optional<wire::Refused> PublishPass::count_new(std::uint32_t ordinal) {
+  count_forever(ordinal);
+  return is_envelope(ordinal) ? count_envelope(ordinal) : std::nullopt;
+}
+
 void PublishPass::count_forever(std::uint32_t ordinal) {
   if (!topics_.has_dedup_settings() || current_.without_room || events_.id(ordinal).empty()) { return; }
-  const std::string_view topic = events_.topics()[events_.topic_number(ordinal)];
+  const std::string_view topic = destination(events_, ordinal);
   if (!topics_.find_forever(topic)) { return; }
   current_.forever_bytes += ForeverIds::bytes_of(id_of(ordinal));
   if (!ids_.forever().has_room(current_.forever_bytes)) { current_.without_room = topic; }
@@ -238,15 +263,15 @@ std::optional<wire::Outcome> PublishPass::store() {
     const auto repeats = std::span(current_.repeats).subspan(current_.next_repeat);
     if (repeats.empty() || repeats.front().ordinal != ordinal) {
       store_event(ordinal);
-      ++applied_.stored;
+      applied_.stored += is_envelope(ordinal) ? 0 : 1;
       continue;
     }
     const Finding& finding = repeats.front().finding;
     ++current_.next_repeat;
     skipped_.push_back(ordinal);
     ++applied_.duplicates;
-    results_[ordinal] = finding.kind == Finding::Kind::duplicate ? finding.original : results_[finding.sibling];
-    results_[ordinal].storing = wire::Storing::duplicate;
+    results_[ordinal] =
+        (finding.kind == Finding::Kind::duplicate ? finding.original : results_[finding.sibling]).as_duplicate();
   }
   // All results are copied together at the end. Reading each one right after it was written, in pieces, stalls the
   // processor.
@@ -271,12 +296,18 @@ void PublishPass::store_event(std::uint32_t ordinal) {
   ++part.count;
   part.bytes += static_cast<std::uint32_t>(events_.body_size(ordinal));
   part.last = stored_++;
+  if (is_envelope(ordinal)) { return schedule_event(ordinal); }
   if (!part.remembers_ids || events_.id(ordinal).empty()) { return; }
   ids_.add(hashes_[ordinal], {.log_index = entry_->index, .ordinal = ordinal});
   if (part.remembers_forever) { remember_forever(ordinal, part.topic); }
 }
 
 void PublishPass::remember_forever(std::uint32_t ordinal, TopicId topic) {
+  // A delayed event is delivered even if the room for its id has gone since, or its topic ignored ids for a while.
+  if (!takes_.empty() && (!ids_.forever().has_room(ForeverIds::bytes_of(id_of(ordinal))) ||
+                          ids_.forever().find(topic, hashes_[ordinal], id_of(ordinal)))) {
+    return;
+  }
   ids_.add_forever(topic, hashes_[ordinal], id_of(ordinal),
                    {.log_index = entry_->index,
                     .offset = results_[ordinal].offset,

@@ -22,9 +22,9 @@ namespace weir::broker {
 /// events offsets and positions. Requests see the effects of those before them in the same entry.
 ///
 /// An entry of one request may have 65,536 events, each of a new topic. It is applied in several steps, and others look
-/// at the state in between. All they see of the entry is that its new topics are there, without events: rows and
-/// commits come last, and IdSearch finds no id before its entry is applied. Requests that were merged are small
-/// (Coalescer), so their entry takes one step.
+/// at the state in between. All they see of the entry is that its new topics are there, without events, and
+/// its delayed events: rows, commits and takes come last, and IdSearch finds no id before its entry is applied.
+/// Requests that were merged are small (Coalescer), so their entry takes one step.
 class PublishPass {
  public:
   /// The tables that change when events are stored.
@@ -32,6 +32,7 @@ class PublishPass {
     Topics& topics;
     KnownIds& ids;
     Groups& groups;
+    Schedule& schedule;
     DeltaWriter& delta;
   };
   PublishPass(const StateMachine& state, Tables tables, const DecodedEntryPtr& entry, const IdHashes& hashes,
@@ -79,6 +80,7 @@ class PublishPass {
     std::vector<Repeat> repeats;  ///< by ascending ordinal
     std::size_t next_repeat = 0;  ///< the first of them that store() has not passed
     std::size_t forever_bytes = 0;
+    ScheduleBytes scheduled;  ///< of its new delayed events
     /// The first topic for whose ids there is no room.
     std::optional<std::string_view> without_room;
   };
@@ -103,6 +105,8 @@ class PublishPass {
   /// The place of the event that has this id, in this entry or before.
   [[nodiscard]] wire::EventResult original(const IdMatch& match);
   [[nodiscard]] const StoredEntry& earlier_entry(const DecodedEntryPtr& entry);
+  /// Counts what a new event needs room for. Returns the refusal if it is a malformed envelope.
+  [[nodiscard]] std::optional<wire::Refused> count_new(std::uint32_t ordinal);
   /// Counts the id of a new event if it is to be remembered forever, and notices when there is no more room.
   void count_forever(std::uint32_t ordinal);
   /// What can refuse a request once its ids are checked.
@@ -135,18 +139,30 @@ class PublishPass {
   [[nodiscard]] wire::EventResult recall_event(std::uint32_t ordinal, const std::optional<wire::EventResult>& given);
   [[nodiscard]] std::optional<wire::Refused> check_commits(Groups::With with) const;
   void remember_key();
-  /// Carries out the commits of the last request that was stored.
+  /// Carries out the commits and takes of the last request that was stored.
   void commit();
+
+  // --- delayed events (publish_pass_schedule.cpp)
+  [[nodiscard]] bool is_envelope(std::uint32_t ordinal) const { return events_.topic_number(ordinal) == envelopes_; }
+  /// Decides a request with takes, in place of all other checks. The ids of its events have counted since they were
+  /// scheduled.
+  [[nodiscard]] std::optional<wire::Refused> check_takes() const;
+  [[nodiscard]] std::optional<wire::Refused> count_envelope(std::uint32_t ordinal);
+  /// An envelope was just stored. Its result becomes that of a delayed event.
+  void schedule_event(std::uint32_t ordinal);
+  void carry_out_takes();
 
   const StateMachine& state_;
   const IdSearch search_;
   Topics& topics_;
   KnownIds& ids_;
   Groups& groups_;
+  Schedule& schedule_;
   DeltaWriter& delta_;
   DecodedEntryPtr entry_;
   const wire::PublishView& events_;
-  const bool is_batch_;  ///< only batches have keys and commits
+  const bool is_batch_;          ///< only batches have keys and commits
+  const std::size_t envelopes_;  ///< the number of their topic in the entry; that of no topic if there are none
   const Past& past_;
   Applied applied_;
   Stage stage_ = Stage::begin;
@@ -165,6 +181,7 @@ class PublishPass {
   std::uint32_t stored_ = 0;
   EntryRow row_;
   std::vector<wire::GroupPosition> commits_;  ///< that were accepted, but not carried out yet
+  std::vector<wire::Take> takes_;             ///< the same
   Current current_;
 };
 

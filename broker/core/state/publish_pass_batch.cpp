@@ -3,6 +3,7 @@
 
 #include "broker/core/state/ids/same_content.hpp"
 #include "broker/core/state/publish_pass.hpp"
+#include "broker/core/state/schedule/envelope.hpp"
 
 namespace weir::broker {
 
@@ -75,13 +76,18 @@ bool PublishPass::is_same_event(const wire::EventView& before, const wire::Event
 
 wire::EventResult PublishPass::recall_event(std::uint32_t ordinal, const std::optional<wire::EventResult>& given) {
   wire::EventResult result = given.value_or(wire::EventResult{});
-  // The event was a duplicate when the batch was stored. Its id leads to the original, unless that is gone.
-  if (!given && !events_.id(ordinal).empty()) {
+  const bool is_delayed = is_envelope(ordinal) || result.is_scheduled();
+  if (const auto delayed =
+          given && !result.is_scheduled() ? open_envelope(events_.event(ordinal), result.time_ms) : std::nullopt) {
+    result = {.offset = {}, .position = {}, .time_ms = delayed->due_ms, .storing = wire::Storing::scheduled};
+  }
+  // The event was delayed, or a duplicate when the batch was stored. Its id leads to the original, unless that is gone.
+  if ((!given || is_delayed) && !events_.id(ordinal).empty()) {
     const auto match = find_id(ordinal);
     if (match && match->is_event()) { result = original(*match); }
+    if (match && match->scheduled != nullptr) { result = match->scheduled->second.result(wire::Storing::scheduled); }
   }
-  result.storing = wire::Storing::duplicate;
-  return result;
+  return result.as_duplicate();
 }
 
 std::optional<wire::Refused> PublishPass::check_commits(Groups::With with) const {
@@ -101,6 +107,7 @@ void PublishPass::remember_key() {
 
 void PublishPass::commit() {
   for (const auto& commit : std::exchange(commits_, {})) { static_cast<void>(groups_.commit(commit, state_.now())); }
+  carry_out_takes();
 }
 
 }  // namespace weir::broker

@@ -7,6 +7,7 @@
 
 #include "broker/core/state/groups/group_start.hpp"
 #include "broker/core/state/publish_pass.hpp"
+#include "broker/core/state/topics/internal_topics.hpp"
 #include "raft/check.hpp"
 
 namespace weir::broker {
@@ -18,6 +19,8 @@ constexpr std::size_t kRowsTrimmed = 256;
 constexpr std::size_t kPartsTrimmed = 4096;
 /// The same for leases that have ended, and for those that went with their topic.
 constexpr std::size_t kLeasesDropped = 64;
+/// How many rows of delayed events are looked at, while some belong to removed topics.
+constexpr std::size_t kScheduleLooks = 1024;
 /// How much free_packed() does, in units of what one entry does.
 constexpr int kTrimsAtOnce = 8;
 
@@ -39,7 +42,8 @@ struct StateMachine::Applying {
 };
 
 StateMachine::StateMachine() = default;
-StateMachine::StateMachine(std::size_t forever_bytes_max) : ids_(forever_bytes_max) {}
+StateMachine::StateMachine(std::size_t forever_bytes_max, ScheduleBytes schedule_max)
+    : ids_(forever_bytes_max), schedule_(schedule_max) {}
 StateMachine::~StateMachine() = default;
 StateMachine::StateMachine(StateMachine&&) noexcept = default;
 StateMachine& StateMachine::operator=(StateMachine&&) noexcept = default;
@@ -50,7 +54,8 @@ void StateMachine::begin(const DecodedEntryPtr& entry, const IdHashes& hashes, E
   WEIR_CHECK(entry->command != raft::Command::hollow, entry->index);
   applying_ = std::make_unique<Applying>(entry, std::move(earlier), places, packed);
   if (entry->publish() != nullptr) {
-    const PublishPass::Tables tables{.topics = topics_, .ids = ids_, .groups = groups_, .delta = delta_};
+    const PublishPass::Tables tables{
+        .topics = topics_, .ids = ids_, .groups = groups_, .schedule = schedule_, .delta = delta_};
     applying_->events.emplace(*this, tables, entry, hashes, applying_->past);
   }
 }
@@ -110,6 +115,10 @@ wire::Outcome StateMachine::change(const wire::TopicChange& asked) {
     if (topics_[topic].forever_from == raft::Index{}) { ids_.forget_forever(topic); }
     if (changed->what == wire::TopicWhat::removed) {
       leased_ids_.forget(asked.topic);
+      schedule_.cancel(topic, last_position());
+      for (const auto& [name, group] : groups_.all()) {
+        if (group.dead_letters.topic == asked.topic) { remove_replays(name); }
+      }
       note_removal();
       follow_floors();
     }
@@ -162,14 +171,28 @@ wire::Outcome StateMachine::change(const wire::GroupChange& asked) {
       return groups_.renew(asked, now());
     case wire::GroupAction::nack:
       return groups_.give_back(asked, now());
+    case wire::GroupAction::queue:
+      return groups_.queue(asked, now());
+    case wire::GroupAction::want:
+      return wire::refusal(wire::RefusalKind::malformed, "a want has no place in the log");
     case wire::GroupAction::remove:
       break;
   }
+  remove_replays(asked.group);
   return groups_.remove(asked.group);
+}
+
+void StateMachine::remove_replays(std::string_view group) {
+  const wire::TopicChange removal{.topic = replay_topic(group), .action = wire::TopicAction::remove, .settings = {}};
+  if (!topics_.find_live(removal.topic)) { return; }
+  static_cast<void>(topics_.change(removal, {.index = applied_index_, .time_ms = time_ms_}));
+  note_removal();
+  follow_floors();
 }
 
 void StateMachine::raise_level(wire::Level level) {
   raises_.push_back({.level = level, .index = applied_index_});
+  groups_.raise(level);
   // What was removed before there were packs may still be on the disks.
   if (topics_.some_removed_to() != Position{} || topics_.live_count() < topics_.size()) { note_removal(); }
 }
@@ -229,6 +252,7 @@ void StateMachine::trim() {
   ids_.sweep();
   leased_ids_.drop_ended(time_ms_, kLeasesDropped);
   leased_ids_.free_forgotten(kLeasesDropped);
+  schedule_.drop_cancelled(kScheduleLooks);
 }
 
 void StateMachine::free_packed() {

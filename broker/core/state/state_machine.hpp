@@ -3,8 +3,8 @@
 // the same state.
 //
 // Each part owns its share of the state, and anybody may ask it: topics(), ids(), leased_ids(), groups(), tokens(),
-// senders(). Questions that concern several parts have classes of their own, which only read: IdSearch, StoredEntry,
-// and the searches in topic_search.hpp.
+// senders(), schedule(). Questions that concern several parts have classes of their own, which only read: IdSearch,
+// StoredEntry, and the searches in topic_search.hpp.
 #pragma once
 
 #include <algorithm>
@@ -28,6 +28,7 @@
 #include "broker/core/state/packs/pack_table.hpp"
 #include "broker/core/state/saving/state_delta.hpp"
 #include "broker/core/state/saving/state_image.hpp"
+#include "broker/core/state/schedule/schedule.hpp"
 #include "broker/core/state/tokens.hpp"
 #include "broker/core/state/topics/event_index.hpp"
 #include "broker/core/state/topics/senders.hpp"
@@ -57,8 +58,8 @@ struct StateNeeds {
 class StateMachine {
  public:
   StateMachine();
-  /// For tests: has room for fewer ids that outlive their events.
-  explicit StateMachine(std::size_t forever_bytes_max);
+  /// For tests: has room for fewer ids that outlive their events, or for fewer delayed events.
+  explicit StateMachine(std::size_t forever_bytes_max, ScheduleBytes schedule_max = kScheduleBytesMax);
   ~StateMachine();
   StateMachine(StateMachine&&) noexcept;
   StateMachine& operator=(StateMachine&&) noexcept;
@@ -81,6 +82,7 @@ class StateMachine {
   [[nodiscard]] const KnownIds& ids() const { return ids_; }
   [[nodiscard]] const LeasedIds& leased_ids() const { return leased_ids_; }
   [[nodiscard]] const Groups& groups() const { return groups_; }
+  [[nodiscard]] const Schedule& schedule() const { return schedule_; }
   [[nodiscard]] const Tokens& tokens() const { return tokens_; }
   [[nodiscard]] const Senders& senders() const { return senders_; }
   [[nodiscard]] const PackTable& packs() const { return packs_; }
@@ -191,6 +193,8 @@ class StateMachine {
   /// The id is claimed already, or has an event.
   wire::Outcome claim_again(const wire::IdClaim& asked, storage::IdHash hash, storage::IdPlace place, const Past& past,
                             const IdMatch& found);
+  /// A release of the id of a delayed event.
+  wire::Outcome cancel(const wire::IdClaim& asked, const Schedule::Row& scheduled);
   /// The refusal if that is not possible.
   std::optional<wire::Refused> claim_for_good(const wire::IdClaim& asked, storage::IdHash hash, storage::IdPlace place,
                                               const Past& past);
@@ -202,6 +206,8 @@ class StateMachine {
   /// The topic has changed as asked; its settings for senders follow.
   void change_senders(const wire::TopicChange& asked, wire::TopicChanged& changed);
   wire::Outcome change(const wire::GroupChange& asked);
+  /// Removes the dead letters that were replayed to this group, if there are any.
+  void remove_replays(std::string_view group);
   void retain(const wire::RetainEntry& entry);
   void raise_level(wire::Level level);
   /// This entry has removed events or claims.
@@ -228,6 +234,7 @@ class StateMachine {
   KnownIds ids_;
   LeasedIds leased_ids_;
   Groups groups_;
+  Schedule schedule_;
   Tokens tokens_;
   Senders senders_;
   PackTable packs_;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/core/state/digest.hpp"
+#include "broker/core/state/groups/dead_letter.hpp"
 
 namespace weir::broker {
 namespace {
@@ -17,15 +18,9 @@ constexpr std::uint64_t kLetterLeaseMs = 10'000;
 constexpr std::uint64_t kPutOffUs = 10'000'000;
 /// How long to wait after a look that found nothing: events that are handed out for the last time may yet be finished.
 constexpr std::uint64_t kLookPauseUs = 200'000;
-/// How many groups one look goes through. Each may have a thousand ranges.
+/// How many groups one look goes through.
 constexpr std::size_t kGroupsPerLook = 32;
 constexpr std::size_t kLetterIdBytesMax = 256;  // docs/api.md
-constexpr std::string_view kLetterHeaders = "dead-letter-";
-
-[[nodiscard]] std::string reason_of(const GroupRange& range) {
-  if (range.not_before_ms == 0) { return "lease expired"; }
-  return range.reason.empty() ? "given back" : range.reason;
-}
 
 /// An event that dies again, because its group was set back, has the same id and gets no second letter.
 [[nodiscard]] std::string letter_id(const std::string& group, std::string_view topic, Offset offset) {
@@ -52,7 +47,7 @@ void DeadLetterWriter::tend() {
 std::optional<DeadLetterWriter::Dead> DeadLetterWriter::next_dead() {
   const auto& names = state_.groups().at_limit();
   std::erase_if(put_off_, [&names](const auto& entry) { return !names.contains(entry.first); });
-  const std::uint64_t now_ms = std::max(state_.time_ms(), log_time_.now(clock_.wall_ms(), clock_.steady_us()));
+  const std::uint64_t now_ms = log_time_.now(state_.time_ms(), clock_);
   auto place = names.upper_bound(last_);
   for (std::size_t left = std::min(names.size(), kGroupsPerLook); left > 0; --left, ++place) {
     if (place == names.end()) { place = names.begin(); }
@@ -68,18 +63,18 @@ std::optional<DeadLetterWriter::Dead> DeadLetterWriter::next_dead(const std::str
   if (known != put_off_.end() && clock_.steady_us() < known->second.until_us) { return std::nullopt; }
   const Position tried = known == put_off_.end() ? Position{} : known->second.after;
   std::optional<Dead> first;
-  Position from = group.committed;
-  for (const GroupRange& range : group.ranges) {
-    if (group.is_dead(range, now_ms) && (!first || range.to > tried)) {
-      first = Dead{.group = name,
-                   .from = from,
-                   .to = range.to,
-                   .deliveries = range.deliveries,
-                   .reason = reason_of(range),
-                   .topic = group.dead_letters.topic};
-      if (range.to > tried) { break; }
-    }
-    from = range.to;
+  for (const auto& [key, range] : group.ranges.dying()) {
+    if (!group.is_dead(*range, now_ms)) { break; }
+    if (first && range->to <= tried) { continue; }
+    first = Dead{.group = name,
+                 .order = group.order,
+                 .lane = range->lane,
+                 .from = range->from,
+                 .to = range->to,
+                 .deliveries = range->deliveries,
+                 .reason = range->why_waiting(),
+                 .topic = group.dead_letters.topic};
+    if (range->to > tried) { break; }
   }
   return first;
 }
@@ -88,10 +83,15 @@ void DeadLetterWriter::claim(Dead dead) {
   is_busy_ = true;
   wire::GroupChange change{.group = dead.group,
                            .action = wire::GroupAction::claim,
-                           .from = dead.from,
-                           .to = dead.to,
                            .lease_ms = kLetterLeaseMs,
                            .kind = wire::ClaimKind::dead};
+  if (dead.order.by == wire::OrderBy::none) {
+    change.from = dead.from;
+    change.to = dead.to;
+  } else {
+    change.order = dead.order;
+    change.parts = {{.lane = dead.lane, .count = 1, .from = dead.from, .to = dead.to}};
+  }
   write(std::move(change), [dead = std::move(dead)](DeadLetterWriter& self, const wire::Outcome& outcome) mutable {
     if (const auto* claimed = std::get_if<wire::GroupChanged>(&outcome)) {
       dead.lease = claimed->lease;
@@ -114,7 +114,7 @@ void DeadLetterWriter::read(Dead dead) {
   from.after = dead.to.prev();
   from.gap_told = Position{kNumberLimit};
   reader_.read(
-      selector_of(group->patterns), from, {.events_max = 1},
+      group_selector(dead.group, group->patterns, {}), from, {.events_max = 1},
       [self = std::weak_ptr(self_), dead = std::move(dead)](const std::expected<ReadBatch, ReadError>& batch) mutable {
         const auto alive = self.lock();
         if (!alive) { return; }
@@ -145,20 +145,21 @@ bool DeadLetterWriter::is_wanted(const Dead& dead, std::string_view topic, Offse
   const Group* group = state_.groups().find(dead.group);
   const auto known = state_.topics().find(topic);
   if (group == nullptr || !known || offset < state_.topics()[*known].first_offset) { return false; }
-  return topic != dead.topic && selector_of(group->patterns).matches(topic);
+  return group_selector(dead.group, group->patterns, dead.topic).matches(topic);
 }
 
 std::expected<WriteRequest, wire::Refused> DeadLetterWriter::letter_of(const Dead& dead, const wire::EventView& event,
                                                                        Offset offset) {
   const std::string id = letter_id(dead.group, event.topic, offset);
+  const PublishedEvent original = as_published(event, offset);
   const std::array<std::pair<std::string_view, std::string>, 7> origin{{
-      {"dead-letter-group", dead.group},
-      {"dead-letter-topic", std::string(event.topic)},
-      {"dead-letter-offset", std::to_string(offset.value)},
-      {"dead-letter-id", std::string(event.id)},
-      {"dead-letter-source", std::string(event.source)},
-      {"dead-letter-deliveries", std::to_string(dead.deliveries)},
-      {"dead-letter-reason", dead.reason},
+      {kLetterGroup, dead.group},
+      {kLetterTopic, std::string(original.event.topic)},
+      {kLetterOffset, std::to_string(original.offset.value)},
+      {kLetterId, std::string(original.event.id)},
+      {kLetterSource, std::string(original.event.source)},
+      {kLetterDeliveries, std::to_string(dead.deliveries)},
+      {kLetterReason, dead.reason},
   }};
   wire::EventView letter = event;
   letter.topic = dead.topic;

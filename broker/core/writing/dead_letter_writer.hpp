@@ -27,12 +27,8 @@ namespace weir::broker {
 
 class DeadLetterWriter {
  public:
-  using Done = std::move_only_function<void(wire::Outcome)>;
-  /// Node::write.
-  using Write = std::function<void(WriteRequest request, std::uint32_t timeout_ms, Done done)>;
-
   DeadLetterWriter(const StateMachine& state, const Replica& replica, LogReader& reader, const LogTime& log_time,
-                   const Clock& clock, const Life& life, Write write)
+                   const Clock& clock, const Life& life, OwnWrite write)
       : state_(state),
         replica_(replica),
         reader_(reader),
@@ -49,6 +45,8 @@ class DeadLetterWriter {
   /// An event on its way.
   struct Dead {
     std::string group;
+    wire::GroupOrder order;
+    std::uint32_t lane = 0;
     Position from;
     Position to;  ///< the event's position
     std::uint32_t deliveries = 0;
@@ -86,7 +84,7 @@ class DeadLetterWriter {
   const LogTime& log_time_;
   const Clock& clock_;
   const Life& life_;
-  Write write_;
+  OwnWrite write_;
   bool is_busy_ = false;
   std::uint64_t next_look_us_ = 0;
   std::string last_;  ///< the group that was looked at last

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "broker/core/state/topics/internal_topics.hpp"
+
 namespace weir::broker {
 
 void RetentionProposals::applied(const DecodedEntry& entry, const Applied& applied) {
@@ -11,11 +13,17 @@ void RetentionProposals::applied(const DecodedEntry& entry, const Applied& appli
     for (const auto& change : changed->changes) {
       if (const auto topic = state_.topics().find(change.topic)) { watch_.changed(*topic); }
     }
+    // Replayed dead letters follow the settings of the dead-letter topic.
+    const auto& names = state_.topics().by_name();
+    for (auto each = names.lower_bound(kReplayPrefix); each != names.end() && replayed_group(each->first); ++each) {
+      if (!state_.topics()[each->second].removed) { watch_.changed(each->second); }
+    }
   }
 }
 
 void RetentionProposals::tend() {
   if (!replica_.leads() || state_.applied_index() < proposed_ || asking_ != nullptr) { return; }
+  watch_.keep_envelopes_from(sweep_.keep_from());
   const auto due = watch_.due(log_time_.next(clock_.wall_ms(), clock_.steady_us()), self_.config().looks_per_turn);
   if (due) { propose(*due); }
   if (auto packed = watch_.take_packed(); !packed.empty()) { ask_packs(std::move(packed)); }

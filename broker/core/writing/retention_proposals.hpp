@@ -5,6 +5,7 @@
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/ports.hpp"
 #include "broker/core/reading/pack_reads.hpp"
+#include "broker/core/schedule/schedule_sweep.hpp"
 #include "broker/core/self.hpp"
 #include "broker/core/state/decoded_entry.hpp"
 #include "broker/core/state/log_time.hpp"
@@ -15,12 +16,13 @@ namespace weir::broker {
 
 class RetentionProposals {
  public:
-  RetentionProposals(const Self& self, const StateMachine& state, Replica& replica, PackReads& packs, LogTime& log_time,
-                     const Clock& clock)
+  RetentionProposals(const Self& self, const StateMachine& state, Replica& replica, PackReads& packs,
+                     ScheduleSweep& sweep, LogTime& log_time, const Clock& clock)
       : self_(self),
         state_(state),
         replica_(replica),
         packs_(packs),
+        sweep_(sweep),
         log_time_(log_time),
         clock_(clock),
         watch_(self.config().retention, state) {}
@@ -45,6 +47,7 @@ class RetentionProposals {
   const StateMachine& state_;
   Replica& replica_;
   PackReads& packs_;
+  ScheduleSweep& sweep_;
   LogTime& log_time_;
   const Clock& clock_;
   RetentionWatch watch_;  ///< learns of changes while this node leads

@@ -33,6 +33,7 @@ struct HandOver {
   std::uint64_t log_number = 0;  ///< WriteJob::log_number
   bool again = false;            ///< WriteJob::again
   TraceId trace = 0;
+  raft::NodeId peer = raft::kNobody;  ///< that forwarded it
 };
 
 /// The size of a claim in a DEDUP entry besides its text: its table and its offsets.
@@ -57,6 +58,10 @@ inline constexpr std::size_t kGrantBytes = 32;
 
 using WriteRequest =
     std::variant<wire::PublishView, wire::IdClaim, wire::TopicChange, wire::GroupChange, wire::TokenChange>;
+
+/// Node::write, for the parts of a node that write by themselves.
+using OwnWrite = std::function<void(WriteRequest request, std::uint32_t timeout_ms,
+                                    std::move_only_function<void(wire::Outcome)> done)>;
 
 /// The command of the entry that this request goes into. Only requests with the same command share an entry.
 [[nodiscard]] inline raft::Command command_of(const WriteRequest& request) {
@@ -93,6 +98,7 @@ struct WriteJob {
   std::uint64_t log_number = 0;  ///< its number in a log entry: wire::request_number of that node and `number`
   bool again = false;            ///< the forwarder that sent it had handed it over before
   TraceId trace = 0;
+  raft::NodeId peer = raft::kNobody;  ///< that forwarded it
   std::move_only_function<void(wire::Outcome)> done;
 
   [[nodiscard]] std::size_t bytes() const {
@@ -106,7 +112,8 @@ struct WriteJob {
       return bytes;
     }
     if (const auto* change = std::get_if<wire::GroupChange>(&request)) {
-      std::size_t bytes = kGroupChangeBytes + change->group.size() + change->reason.size();
+      std::size_t bytes = kGroupChangeBytes + change->group.size() + change->reason.size() +
+                          (change->parts.size() * sizeof(wire::GroupPart));
       if (change->dead_letters) { bytes += change->dead_letters->topic.size(); }
       for (const auto& pattern : change->patterns) { bytes += kGroupChangeBytes + pattern.size(); }
       return bytes;

@@ -5,12 +5,17 @@
 #include <utility>
 
 #include "broker/core/state/groups/group_start.hpp"
+#include "broker/core/state/schedule/envelope.hpp"
 
 namespace weir::broker {
 namespace {
 
-[[nodiscard]] wire::Refused refusal(wire::RefusalKind kind, std::string detail) {
-  return {.kind = kind, .event = 0, .offset = {}, .detail = std::move(detail)};
+using wire::refusal;
+
+/// Null if the request is something else.
+[[nodiscard]] const wire::Want* want_in(const WriteRequest& request) {
+  const auto* change = std::get_if<wire::GroupChange>(&request);
+  return change != nullptr && change->action == wire::GroupAction::want ? &change->want : nullptr;
 }
 
 /// Whether the request takes room for good. That is true for events and for ids that are claimed.
@@ -35,8 +40,10 @@ constexpr std::size_t kCommitsMax = 16;
   if (std::holds_alternative<wire::TokenChange>(request)) { return wire::Level::tokens; }
   if (const auto* claim = std::get_if<wire::IdClaim>(&request)) { return claim->level(); }
   if (const auto* change = std::get_if<wire::TopicChange>(&request)) { return change->level(); }
-  const auto* change = std::get_if<wire::GroupChange>(&request);
-  return change == nullptr ? wire::Level::first : change->level();
+  if (const auto* change = std::get_if<wire::GroupChange>(&request)) { return change->level(); }
+  const auto& events = std::get<wire::PublishView>(request);
+  return events.has_takes() || std::ranges::any_of(events.topics(), is_internal) ? wire::Level::schedule
+                                                                                 : wire::Level::first;
 }
 
 using Forwarded = std::expected<WriteRequest, std::string>;
@@ -85,7 +92,7 @@ template <class Entry, class Request>
 Writes::Writes(const Self& self, const StateMachine& state, Replica& replica, const Levels& levels,
                const Agreement& agreement, const MemberChanges& changes, const Roster& roster, LogReader& reader,
                PackReads& packs, const PackBacklog& backlog, LogTime& log_time, PeerNetwork& network, const Disk& disk,
-               Clock& clock, const Life& life)
+               Clock& clock, const Life& life, std::function<void(WriteJob)> dispatch)
     : self_(self),
       state_(state),
       replica_(replica),
@@ -99,6 +106,7 @@ Writes::Writes(const Self& self, const StateMachine& state, Replica& replica, co
       disk_(disk),
       clock_(clock),
       life_(life),
+      dispatch_(std::move(dispatch)),
       own_repeats_(state, reader, packs),
       forwarder_(network, clock, self.id(), self.config().random.boot_nonce,
                  [this](WriteJob job) { submit(std::move(job)); }),
@@ -139,6 +147,7 @@ bool Writes::accept(WriteRequest request, std::uint32_t timeout_ms, Done done, c
                .log_number = from.log_number,
                .again = from.again,
                .trace = from.trace,
+               .peer = from.peer,
                .done = nullptr};
   const std::size_t bytes = job.bytes();
   if (auto refused = refuse(job)) {
@@ -164,6 +173,8 @@ bool Writes::accept(WriteRequest request, std::uint32_t timeout_ms, Done done, c
 std::optional<wire::Refused> Writes::refuse(const WriteJob& job) const {
   const std::size_t bytes = job.bytes();
   if (life_.has_failed()) { return refusal(wire::RefusalKind::no_leader, "this node stopped: " + life_.why()); }
+  // Withdrawing a want only frees room, and lets a node that drains finish sooner.
+  if (const wire::Want* want = want_in(job.request); want != nullptr && want->events_max == 0) { return std::nullopt; }
   if (life_.phase() == Phase::draining) {
     return refusal(wire::RefusalKind::draining, changes_.is_drained()
                                                     ? "this node is drained for maintenance; ask another member"
@@ -200,8 +211,8 @@ std::optional<wire::Refused> Writes::refuse(const WriteJob& job) const {
 
 /// If a topic, a group or a token is changed again, that may undo what somebody else changed in between: a token that
 /// was removed would be back. If a group's claim is repeated, it holds twice as much. What names a lease has no such
-/// effect. An id that was claimed and released in between would be claimed again, or released again; only a claim that
-/// nobody can release has no such effect.
+/// effect, nor has a want, which has a claim id. An id that was claimed and released in between would be claimed again,
+/// or released again; only a claim that nobody can release has no such effect.
 Repeatable Writes::repeatable(const WriteRequest& request) const {
   if (std::holds_alternative<wire::TopicChange>(request) || std::holds_alternative<wire::TokenChange>(request)) {
     return Repeatable::no;
@@ -209,17 +220,16 @@ Repeatable Writes::repeatable(const WriteRequest& request) const {
   if (const auto* change = std::get_if<wire::GroupChange>(&request)) {
     const bool names_lease = change->action == wire::GroupAction::commit ||
                              change->action == wire::GroupAction::renew || change->action == wire::GroupAction::nack;
-    return names_lease ? Repeatable::yes : Repeatable::no;
+    return names_lease || change->action == wire::GroupAction::want ? Repeatable::yes : Repeatable::no;
   }
   if (const auto* claim = std::get_if<wire::IdClaim>(&request)) {
     return claim->level() == wire::Level::first ? Repeatable::yes : Repeatable::no;
   }
   const auto* events = std::get_if<wire::PublishView>(&request);
-  const bool again =
-      events == nullptr || !events->request(0).request_id.empty() ||
-      (events->every_event_has_id() && std::ranges::all_of(events->topics(), [this](std::string_view topic) {
-         return state_.topics().remembers_ids(topic);
-       }));
+  const bool again = events == nullptr || !events->request(0).request_id.empty() ||
+                     (events->every_event_has_id() && all_destinations(*events, [this](std::string_view topic) {
+                        return state_.topics().remembers_ids(topic);
+                      }));
   return again ? Repeatable::yes : Repeatable::no;
 }
 
@@ -227,10 +237,13 @@ Repeatable Writes::repeatable(const WriteRequest& request) const {
 std::optional<wire::Refused> Writes::refuse_unknown_topic(const WriteJob& job) const {
   const auto* events = std::get_if<wire::PublishView>(&job.request);
   if (events == nullptr || self_.config().topics_auto_create) { return std::nullopt; }
-  const auto unknown = std::ranges::find_if(
-      events->topics(), [this](std::string_view topic) { return !state_.topics().find_live(topic); });
-  if (unknown == events->topics().end()) { return std::nullopt; }
-  const std::string name(*unknown);
+  std::string_view last;
+  const auto is_known = [this, &last](std::string_view topic) {
+    last = topic;
+    return is_internal(topic) || state_.topics().find_live(topic);
+  };
+  if (all_destinations(*events, is_known)) { return std::nullopt; }
+  const std::string name(last);
   const raft::Raft& raft = replica_.raft();
   if (raft.term_at(state_.applied_index()) != raft.current_term()) {
     return refusal(wire::RefusalKind::overloaded, "the leader is new and does not know yet whether topic '" + name +
@@ -240,7 +253,11 @@ std::optional<wire::Refused> Writes::refuse_unknown_topic(const WriteJob& job) c
 }
 
 void Writes::submit(WriteJob job) {
-  if (replica_.leads()) {
+  // An older leader does not know wants.
+  const bool serves_own = state_.level() < wire::Level::dispatch && job.origin == Origin::local;
+  if (want_in(job.request) != nullptr && (replica_.leads() || serves_own)) {
+    dispatch_(std::move(job));
+  } else if (replica_.leads()) {
     if (auto refused = refuse_unknown_topic(job)) {
       job.answer(*std::move(refused));
       return;
@@ -299,7 +316,8 @@ bool Writes::receive(raft::NodeId peer, const wire::Forward& forward) {
   };
   HandOver from{.origin = Origin::forwarded,
                 .log_number = wire::request_number(forward.boot_nonce, forward.number),
-                .again = forward.again};
+                .again = forward.again,
+                .peer = peer};
   auto request = forwarded_request(forward);
   if (!request) {
     answer(refusal(wire::RefusalKind::malformed, std::move(request.error())));

@@ -35,16 +35,19 @@ class Writes {
  public:
   using Done = std::move_only_function<void(wire::Outcome)>;
 
+  /// `dispatch` takes the wants of workers that this node is to serve.
   Writes(const Self& self, const StateMachine& state, Replica& replica, const Levels& levels,
          const Agreement& agreement, const MemberChanges& changes, const Roster& roster, LogReader& reader,
          PackReads& packs, const PackBacklog& backlog, LogTime& log_time, PeerNetwork& network, const Disk& disk,
-         Clock& clock, const Life& life);
+         Clock& clock, const Life& life, std::function<void(WriteJob)> dispatch);
 
   /// Answers within timeout_ms. True: the write was taken and waits; on the leader, until the next flush().
   bool write(WriteRequest request, std::uint32_t timeout_ms, Done done, TraceId trace = 0);
   /// The same for a write that another node hands over. The answer goes to that node.
   bool receive(raft::NodeId from, const wire::Forward& forward);
   void receive(raft::NodeId from, wire::ForwardReply reply) { forwarder_.replied(from, std::move(reply)); }
+  /// Finds a new place for a write that was certainly not appended: with the leader, or back with who handed it over.
+  void give_back(WriteJob job);
   void set_memory(MemoryLeft left) { memory_ = left; }
 
   // --- the leader
@@ -86,8 +89,6 @@ class Writes {
   void submit(WriteJob job);
   /// Leader: finds where a group begins whose time lies in a pack, and then submits the change.
   void submit_with_position(WriteJob job);
-  /// Finds a new place for a write that was certainly not appended: with the leader, or back with who handed it over.
-  void give_back(WriteJob job);
 
   const Self& self_;
   const StateMachine& state_;
@@ -102,6 +103,7 @@ class Writes {
   const Disk& disk_;
   const Clock& clock_;
   const Life& life_;
+  std::function<void(WriteJob)> dispatch_;
   OwnRepeats own_repeats_;
   Forwarder forwarder_;
   Coalescer coalescer_;

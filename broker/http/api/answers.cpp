@@ -14,6 +14,11 @@ constexpr std::size_t kResultBytes = 192;
 
 void append_place(JsonObject& object, std::string& out, const wire::EventResult& result, std::string_view id,
                   std::string_view epoch) {
+  if (result.is_scheduled()) {
+    append_scheduled(object, result);
+    object.text_or_null("id", id);
+    return;
+  }
   object.number("offset", result.offset.value).number("position", result.position.value);
   object.raw("cursor", "\"");
   append_cursor(out, epoch, result.position);
@@ -28,10 +33,11 @@ Response internal_error(std::string detail) {
 }
 
 Response single_response(const PublishRequest& publish, const wire::EventResult& result, std::string_view epoch) {
-  const bool duplicate = result.storing == wire::Storing::duplicate;
-  Response response{.status = duplicate ? 200U : 201U, .content_type = "application/json"};
-  response.add_header("Weir-Offset", std::to_string(result.offset.value));
-  if (duplicate) { response.add_header("Weir-Duplicate", "true"); }
+  Tally tally;
+  tally.add(result);
+  Response response{.status = tally.status(), .content_type = "application/json"};
+  if (!result.is_scheduled()) { response.add_header("Weir-Offset", std::to_string(result.offset.value)); }
+  if (result.is_duplicate()) { response.add_header("Weir-Duplicate", "true"); }
   response.body = result_json(result, publish.topic, publish.ids.front(), epoch);
   response.body += '\n';
   return response;
@@ -40,23 +46,20 @@ Response single_response(const PublishRequest& publish, const wire::EventResult&
 Response batch_response(const PublishRequest& publish, const wire::Published& published, std::string_view epoch) {
   Response response{.content_type = "application/json"};
   std::string& body = response.body;
-  std::uint64_t stored = 0;
-  Position last;
+  Tally tally;
   JsonObject object(body);
   object.text("topic", publish.topic).raw("results", "[");
   for (std::size_t i = 0; i < published.results.size(); ++i) {
     const wire::EventResult& result = published.results[i];
-    const bool duplicate = result.storing == wire::Storing::duplicate;
-    stored += duplicate ? 0 : 1;
-    last = std::max(last, result.position);
+    tally.add(result);
     if (i > 0) { body += ','; }
     append_line_result(body, result, publish.ids[i]);
   }
   body += ']';
-  object.number("stored", stored).number("duplicates", published.results.size() - stored);
-  object.text("cursor", format_cursor(epoch, last)).end();
+  tally.append_counts(object);
+  object.text_or_null("cursor", tally.cursor(epoch)).end();
   body += '\n';
-  response.status = stored > 0 ? 201 : 200;
+  response.status = tally.status();
   return response;
 }
 
@@ -77,7 +80,7 @@ std::optional<Failure> unreleased(const wire::Claimed& claimed) {
   if (claimed.state == wire::ClaimState::published_before) {
     return Failure{.kind = FailureKind::conflict,
                    .detail = "the id belongs to the event at offset " + std::to_string(claimed.original.offset.value) +
-                             ", so there is no claim to release"};
+                             ", so there is nothing to release or cancel"};
   }
   if (claimed.state != wire::ClaimState::claimed_before) { return std::nullopt; }
   // What a topic remembers forever has an owner whom nobody can name.
@@ -87,6 +90,34 @@ std::optional<Failure> unreleased(const wire::Claimed& claimed) {
 }
 
 }  // namespace
+
+void append_scheduled(JsonObject& object, const wire::EventResult& result) {
+  object.text("state", "scheduled").text("deliver_at", format_time(result.time_ms));
+}
+
+void Tally::add(const wire::EventResult& result) {
+  if (result.is_duplicate()) {
+    ++duplicates;
+  } else {
+    ++(result.is_scheduled() ? scheduled : stored);
+  }
+  last = std::max(last, result.position);
+  has_delayed = has_delayed || result.is_scheduled();
+}
+
+void Tally::append_counts(JsonObject& object) const {
+  object.number("stored", stored).number("duplicates", duplicates);
+  if (scheduled > 0) { object.number("scheduled", scheduled); }
+}
+
+std::string Tally::cursor(std::string_view epoch) const {
+  return has_delayed && last == Position{} ? std::string() : format_cursor(epoch, last);
+}
+
+unsigned Tally::status() const {
+  if (stored > 0) { return 201; }
+  return scheduled > 0 ? 202 : 200;
+}
 
 std::string result_json(const wire::EventResult& result, std::string_view topic, std::string_view id,
                         std::string_view epoch) {
@@ -101,13 +132,18 @@ void append_result_json(std::string& json, const wire::EventResult& result, std:
   JsonObject object(json);
   object.text("topic", topic);
   append_place(object, json, result, id, epoch);
-  object.raw("duplicate", result.storing == wire::Storing::duplicate ? "true" : "false").end();
+  object.raw("duplicate", result.is_duplicate() ? "true" : "false").end();
 }
 
 void append_line_result(std::string& json, const wire::EventResult& result, std::string_view id) {
   JsonObject object(json);
-  object.number("offset", result.offset.value).number("position", result.position.value).text_or_null("id", id);
-  object.raw("duplicate", result.storing == wire::Storing::duplicate ? "true" : "false").end();
+  if (result.is_scheduled()) {
+    append_scheduled(object, result);
+  } else {
+    object.number("offset", result.offset.value).number("position", result.position.value);
+  }
+  object.text_or_null("id", id);
+  object.raw("duplicate", result.is_duplicate() ? "true" : "false").end();
 }
 
 Response publish_response(const PublishRequest& publish, const wire::Outcome& outcome, std::string_view epoch) {
@@ -133,6 +169,9 @@ std::string claim_json(const wire::IdClaim& claim, const wire::Claimed& claimed,
   if (claimed.state == wire::ClaimState::published_before) {
     object.raw("state", R"("published")");
     append_place(object, json, claimed.original, claim.id, epoch);
+  } else if (claimed.original.is_scheduled()) {
+    object.text("state", claimed.state == wire::ClaimState::cancelled ? "cancelled" : "scheduled").text("id", claim.id);
+    object.text("deliver_at", format_time(claimed.original.time_ms));
   } else {
     object.text("state", is_free(claimed) ? "released" : "claimed").text("id", claim.id);
     object.text("time", format_time(claimed.original.time_ms));

@@ -12,6 +12,7 @@
 #include "broker/http/api/problem.hpp"
 #include "broker/http/api/publish_request.hpp"
 #include "broker/http/message/response.hpp"
+#include "broker/http/text/json_text.hpp"
 #include "wire/entry.hpp"
 #include "wire/outcome.hpp"
 
@@ -27,6 +28,25 @@ void append_result_json(std::string& json, const wire::EventResult& result, std:
                         std::string_view epoch);
 /// The short form, for the lines of a request to one topic: offset, position, id, duplicate.
 void append_line_result(std::string& json, const wire::EventResult& result, std::string_view id);
+
+/// The members that a delayed event has in place of offset, position, cursor and time.
+void append_scheduled(JsonObject& object, const wire::EventResult& result);
+
+/// What the events of one request came to.
+struct Tally {
+  std::uint64_t stored = 0;
+  std::uint64_t duplicates = 0;
+  std::uint64_t scheduled = 0;
+  Position last;
+  bool has_delayed = false;
+
+  void add(const wire::EventResult& result);
+  /// Writes stored, duplicates and, if there are any, scheduled.
+  void append_counts(JsonObject& object) const;
+  /// Empty if there are only delayed events.
+  [[nodiscard]] std::string cursor(std::string_view epoch) const;
+  [[nodiscard]] unsigned status() const;
+};
 
 /// The answers to GET, PUT and DELETE /v1/ids/{topic}.
 [[nodiscard]] std::string claim_json(const wire::IdClaim& claim, const wire::Claimed& claimed, std::string_view epoch);

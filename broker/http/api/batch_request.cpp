@@ -175,7 +175,8 @@ std::expected<BatchRequest, Failure> non_atomic_batch(std::string_view body, con
 }
 
 std::expected<BatchRequest, Failure> atomic_batch(const Request& request, std::string_view epoch,
-                                                  const EventInput& shared, const HttpLimits& limits) {
+                                                  const EventInput& shared, const ClaimTexts& next,
+                                                  const HttpLimits& limits) {
   const auto members = members_of_body(request.body, limits.json_depth_max + kLevelsAbovePayload);
   if (!members) { return refuse(members.error()); }
   for (const JsonMember& member : *members) {
@@ -186,7 +187,7 @@ std::expected<BatchRequest, Failure> atomic_batch(const Request& request, std::s
   }
   auto key = key_of(request, limits);
   if (!key) { return std::unexpected(std::move(key.error())); }
-  return batch_of(*members, *std::move(key), epoch, limits, shared);
+  return batch_of(*members, *std::move(key), epoch, limits, shared, next);
 }
 
 }  // namespace
@@ -197,7 +198,7 @@ bool BatchRequest::is_known_again() const {
 
 std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& members, std::string key,
                                               std::string_view epoch, const HttpLimits& limits,
-                                              const EventInput& shared) {
+                                              const EventInput& shared, const ClaimTexts& next) {
   BatchRequest batch;
   batch.timeout_ms = limits.publish_timeout_ms;
   wire::PublishBuilder builder;
@@ -218,6 +219,9 @@ std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& mem
     }
     if (!taken) { return std::unexpected(std::move(taken.error())); }
   }
+  auto claim = next_of(commits, next, limits);
+  if (!claim) { return std::unexpected(std::move(claim.error())); }
+  batch.next = *std::move(claim);
   if (batch.ids.empty()) { return without_events(std::move(batch), std::move(commits), expects); }
   for (const auto& commit : commits) {
     builder.commit({.group = commit.group, .lease = commit.lease, .position = commit.to});
@@ -232,7 +236,8 @@ std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& mem
 
 std::expected<BatchRequest, Failure> parse_batch(const Request& request, std::string_view epoch,
                                                  const HttpLimits& limits) {
-  const auto query = Query::parse(request.query, {"timeout", "key", "source", "atomic"});
+  const auto query = Query::parse(request.query, {"timeout", "key", "source", "atomic", "delay", "deliver_at", "next",
+                                                  "next_lease", "claim_id", "max_bytes", "data"});
   if (!query) { return refuse(query.error()); }
   const auto timeout = parse_timeout(query->get("timeout"), limits.publish_timeout_ms);
   if (!timeout) { return std::unexpected(timeout.error()); }
@@ -240,7 +245,11 @@ std::expected<BatchRequest, Failure> parse_batch(const Request& request, std::st
   if (!atomic) { return std::unexpected(atomic.error()); }
   const auto shared = shared_fields(request, *query, limits);
   if (!shared) { return refuse(shared.error()); }
-  auto batch = *atomic == Atomic::yes ? atomic_batch(request, epoch, *shared, limits)
+  const ClaimTexts next = claim_texts(*query);
+  if (const auto none = *atomic == Atomic::no ? next_of({}, next, limits) : std::nullopt; !none) {
+    return std::unexpected(none.error());
+  }
+  auto batch = *atomic == Atomic::yes ? atomic_batch(request, epoch, *shared, next, limits)
                                       : non_atomic_batch(request.body, *shared, limits);
   if (batch) { batch->timeout_ms = *timeout; }
   return batch;

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/http/api/claim_request.hpp"
 #include "broker/http/api/event_input.hpp"
 #include "broker/http/api/problem.hpp"
 #include "broker/http/message/request.hpp"
@@ -36,6 +37,7 @@ struct BatchRequest {
   CommitShape commits = CommitShape::one;
   std::optional<wire::GroupChange> lone_commit;  ///< set if the batch has no events, only this
   std::string key;                               ///< its Idempotency-Key or Weir-Id; empty = none
+  std::optional<ClaimQuery> next;                ///< follows the commit
   std::uint32_t timeout_ms = 0;
   std::size_t payload_bytes = 0;
 
@@ -51,9 +53,9 @@ struct BatchRequest {
 [[nodiscard]] std::expected<BatchRequest, Failure> parse_batch(const Request& request, std::string_view epoch,
                                                                const HttpLimits& limits);
 /// Builds a batch from the members `publish`, `commit` and `expect` of a checked frame or body; ignores all others.
-/// `shared`: see event_from_json().
+/// `shared`: see event_from_json(). `next`: see next_of().
 [[nodiscard]] std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& members, std::string key,
                                                             std::string_view epoch, const HttpLimits& limits,
-                                                            const EventInput& shared = {});
+                                                            const EventInput& shared = {}, const ClaimTexts& next = {});
 
 }  // namespace weir::broker::http

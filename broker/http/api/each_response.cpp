@@ -1,13 +1,11 @@
 #include "broker/http/api/each_response.hpp"
 
-#include <algorithm>
 #include <cstdint>
 #include <string>
 
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/publish_events.hpp"
 #include "broker/http/text/json_text.hpp"
-#include "broker/service/read/cursor.hpp"
 
 namespace weir::broker::http {
 
@@ -26,21 +24,17 @@ Response outcomes_response(std::string_view topic, const EventOutcomes& outcomes
   JsonObject object(response.body);
   if (!topic.empty()) { object.text("topic", topic); }
   object.raw("results", "[");
-  std::uint64_t stored = 0;
-  std::uint64_t duplicates = 0;
-  Position last;
+  Tally tally;
   for (std::size_t number = 0; number < outcomes.size(); ++number) {
     if (number > 0) { response.body += ','; }
     append(response.body, number);
-    if (const EventOutcome& outcome = outcomes[number]) {
-      ++(outcome->storing == wire::Storing::stored ? stored : duplicates);
-      last = std::max(last, outcome->position);
-    }
+    if (const EventOutcome& outcome = outcomes[number]) { tally.add(*outcome); }
   }
   response.body += ']';
-  object.number("stored", stored).number("duplicates", duplicates);
-  object.number("refused", outcomes.size() - stored - duplicates);
-  object.text_or_null("cursor", stored + duplicates > 0 ? format_cursor(epoch, last) : std::string{}).end();
+  tally.append_counts(object);
+  const std::uint64_t accepted = tally.stored + tally.duplicates + tally.scheduled;
+  object.number("refused", outcomes.size() - accepted);
+  object.text_or_null("cursor", accepted > 0 ? tally.cursor(epoch) : std::string{}).end();
   response.body += '\n';
   return response;
 }

@@ -6,7 +6,9 @@
 #include <span>
 #include <utility>
 
+#include "broker/core/state/schedule/envelope.hpp"
 #include "broker/http/api/cloud_attribute.hpp"
+#include "broker/http/api/due_time.hpp"
 #include "broker/http/message/media_type.hpp"
 #include "broker/http/text/json_check.hpp"
 #include "broker/http/text/json_text.hpp"
@@ -138,7 +140,8 @@ Checked take_headers(EventInput& event, const Request& request, const SenderOpti
   return {};
 }
 
-/// Takes the first of ?source= and ce-source, the first of ?key=, Weir-Key and ce-partitionkey, and the headers.
+/// Takes the first of ?source= and ce-source, the first of ?key=, Weir-Key and ce-partitionkey, a delay, and the
+/// headers.
 Checked take_shared(EventInput& event, const Request& request, const Query& query, const HttpLimits& limits,
                     const SenderOptions& senders) {
   if (const auto source = query.get_text("source")) {
@@ -154,6 +157,9 @@ Checked take_shared(EventInput& event, const Request& request, const Query& quer
     event.key = cloud_event_value(request, *cloud);
   }
   if (auto checked = check_identity(event, limits); !checked) { return checked; }
+  auto due = parse_due(query.get("delay"), query.get("deliver_at"));
+  if (!due) { return std::unexpected(std::move(due.error())); }
+  event.due = *std::move(due);
   return take_headers(event, request, senders);
 }
 
@@ -234,6 +240,10 @@ bool is_text_member(std::string_view name) {
   return std::ranges::find(kTexts, name) != kTexts.end();
 }
 
+bool is_due_member(std::string_view name) {
+  return name == "delay" || name == "deliver_at";
+}
+
 Checked take_member(EventInput& event, JsonPayload& payload, const JsonMember& member) {
   if (member.name == "data") {
     payload.data = member.value;
@@ -265,6 +275,22 @@ Checked take_member(EventInput& event, JsonPayload& payload, const JsonMember& m
   return {};
 }
 
+/// `delay` and `deliver_at` of one event override those of its request.
+Checked take_due(EventInput& event, std::span<const JsonMember> members) {
+  std::optional<std::string> delay;
+  std::optional<std::string> deliver_at;
+  for (const JsonMember& member : members) {
+    if (!is_due_member(member.name) || json_kind(member.value) == JsonKind::null) { continue; }
+    auto text = text_member(member.name, member.value);
+    if (!text) { return std::unexpected(std::move(text.error())); }
+    (member.name == "delay" ? delay : deliver_at) = *std::move(text);
+  }
+  auto due = parse_due(delay, deliver_at);
+  if (!due) { return std::unexpected(std::move(due.error())); }
+  if (!due->empty()) { event.due = *std::move(due); }
+  return {};
+}
+
 /// True for members that readers' output has and that publishing sets anew.
 bool is_ignored(std::string_view name) {
   static constexpr std::array<std::string_view, 5> kIgnored = {"offset", "position", "time", "cursor", "control"};
@@ -290,7 +316,8 @@ wire::EventView EventInput::view() const {
                        .body = body_is_own ? std::string_view(own_body) : body};
   view.headers.reserve(headers.size());
   for (const auto& [name, value] : headers) { view.headers.push_back({name, value}); }
-  return view;
+  if (due.empty()) { return view; }
+  return in_envelope(std::move(view), due);
 }
 
 std::string unquoted_key(std::string_view value) {
@@ -388,9 +415,9 @@ std::expected<JsonEvent, Failure> event_from_members(std::span<const JsonMember>
   for (const JsonMember& member : members) {
     if (member.name == "control") { result.kind = LineKind::control; }
     if (is_ignored(member.name) || std::ranges::find(others, member.name) != others.end()) { continue; }
-    if (auto taken = take_member(result.event, payload, member); !taken) {
-      return std::unexpected(bad_request(std::move(taken.error())));
-    }
+    auto taken =
+        is_due_member(member.name) ? take_due(result.event, members) : take_member(result.event, payload, member);
+    if (!taken) { return std::unexpected(bad_request(std::move(taken.error()))); }
   }
   if (result.kind == LineKind::control && !payload.data && !payload.base64) { return result; }
   result.kind = LineKind::event;

@@ -37,8 +37,9 @@ struct EventInput {
   std::string_view body;  ///< of the request's bytes, or of own_body
   std::string own_body;   ///< decoded from base64 or a JSON string
   bool body_is_own = false;
+  std::string due;  ///< parse_due(); empty = the event is not delayed
 
-  /// The view points into this object and into the request's bytes.
+  /// The view points into this object and into the request's bytes. Of a delayed event, it is the envelope.
   [[nodiscard]] wire::EventView view() const;
 };
 
@@ -58,7 +59,7 @@ struct CheckedType {
                                                                   const HttpLimits& limits,
                                                                   const SenderOptions& senders = {},
                                                                   std::string id = {});
-/// Reads what a request of several events says of each of them: source, key and headers, but no id.
+/// Reads what a request of several events says of each of them: source, key, headers and a delay, but no id.
 [[nodiscard]] std::expected<EventInput, std::string> shared_fields(const Request& request, const Query& query,
                                                                    const HttpLimits& limits,
                                                                    const SenderOptions& senders = {});

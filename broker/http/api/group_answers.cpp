@@ -20,9 +20,35 @@ std::string leases_json(const std::vector<GroupLease>& leases, std::string_view 
     JsonObject object(json);
     object.text("lease", format_lease(lease.lease)).text("from", format_cursor(epoch, lease.from));
     object.text("to", format_cursor(epoch, lease.to)).text("expires", format_time(lease.expires_ms));
-    object.number("deliveries", lease.deliveries).end();
+    object.number("deliveries", lease.deliveries).number("events", lease.events).end();
   }
   return json + ']';
+}
+
+std::string waiting_json(const GroupInfo& group, const std::vector<std::optional<ReadEvent>>& firsts,
+                         std::string_view epoch) {
+  std::string json = "[";
+  for (std::size_t i = 0; i < group.oldest_waiting.size(); ++i) {
+    const WaitingRange& waiting = group.oldest_waiting[i];
+    if (i > 0) { json += ','; }
+    JsonObject object(json);
+    if (const std::optional<ReadEvent> first = i < firsts.size() ? firsts[i] : std::nullopt) {
+      const wire::EventView event = first->view();
+      object.text("topic", event.topic).number("offset", first->offset.value).text_or_null("id", event.id);
+      object.text_or_null("key", event.key).text("time", format_time(first->time_ms));
+    }
+    object.text("cursor", format_cursor(epoch, waiting.part.to)).number("events", waiting.events);
+    object.number("deliveries", waiting.deliveries).text("reason", waiting.reason);
+    object.text_or_null("due", waiting.due_ms ? format_time(*waiting.due_ms) : "");
+    object.number_or_null("lane", group.order.lanes == 0 ? std::nullopt : std::optional(waiting.part.lane));
+    object.number("blocked", waiting.blocked).end();
+  }
+  return json + ']';
+}
+
+std::string_view order_text(wire::OrderBy by) {
+  if (by == wire::OrderBy::none) { return {}; }
+  return by == wire::OrderBy::key ? "key" : "topic";
 }
 
 std::string patterns_json(const std::vector<std::string>& patterns) {
@@ -40,6 +66,7 @@ Response other_answer() {
 
 void append_result(std::string& json, const wire::EventResult& result, std::string_view topic, std::string_view id,
                    std::string_view epoch) {
+  if (result.is_scheduled()) { return append_result_json(json, result, topic, id, epoch); }
   JsonObject object(json);
   object.text("topic", topic);
   // A repeated batch may contain events that retention has removed since; their place is unknown.
@@ -48,7 +75,7 @@ void append_result(std::string& json, const wire::EventResult& result, std::stri
   object.number_or_null("position", is_known ? std::optional(result.position.value) : std::nullopt);
   object.text_or_null("cursor", is_known ? format_cursor(epoch, result.position) : std::string{});
   object.text_or_null("id", id).text_or_null("time", is_known ? format_time(result.time_ms) : std::string{});
-  object.raw("duplicate", result.storing == wire::Storing::duplicate ? "true" : "false").end();
+  object.raw("duplicate", result.is_duplicate() ? "true" : "false").end();
 }
 
 std::string committed_json(const BatchRequest& batch) {
@@ -62,7 +89,8 @@ std::string committed_json(const BatchRequest& batch) {
 
 }  // namespace
 
-std::string group_json(const GroupInfo& group, std::string_view epoch) {
+std::string group_json(const GroupInfo& group, std::string_view epoch,
+                       const std::vector<std::optional<ReadEvent>>& firsts) {
   std::string json;
   JsonObject object(json);
   object.text("group", group.name).raw("patterns", patterns_json(group.patterns));
@@ -71,7 +99,11 @@ std::string group_json(const GroupInfo& group, std::string_view epoch) {
   const std::uint32_t max_deliveries = group.dead_letters.max_deliveries;
   object.number_or_null("max_deliveries", max_deliveries == 0 ? std::nullopt : std::optional(max_deliveries));
   object.text_or_null("dead_letter", group.dead_letters.topic).number("dead", group.dead);
-  object.raw("leases", leases_json(group.leases, epoch)).end();
+  object.raw("leases", leases_json(group.leases, epoch)).text_or_null("order", order_text(group.order.by));
+  object.number_or_null("lanes", group.order.lanes == 0 ? std::nullopt : std::optional(group.order.lanes));
+  object.number("unfinished", group.unfinished).number("waiting", group.waiting).number("blocked", group.blocked);
+  object.text_or_null("last_commit", group.last_commit_ms == 0 ? "" : format_time(group.last_commit_ms));
+  object.raw("oldest_waiting", waiting_json(group, firsts, epoch)).end();
   return json;
 }
 
@@ -106,22 +138,34 @@ Response group_response(const wire::GroupChange& asked, const wire::Outcome& out
   return response;
 }
 
-std::string claimed_json(std::string_view group, const wire::GroupChanged& claimed, const Claimable& range,
-                         std::string_view epoch, DataForm data) {
+std::string claimed_json(const ClaimQuery& asked, const Claimed& leased, std::string_view epoch) {
+  if (!leased || !*leased) { return "null"; }
+  const auto& [claimed, range] = **leased;
   std::string json;
   JsonObject object(json);
-  object.text("group", group).text("lease", format_lease(claimed.lease)).number("generation", claimed.generation);
+  object.text("group", asked.begin.group)
+      .text("lease", format_lease(claimed.lease))
+      .number("generation", claimed.generation);
   object.text("expires", format_time(claimed.expires_ms)).number("deliveries", claimed.deliveries);
   if (range.gap) { object.raw("gap", claim_gap_json(*range.gap)); }
   object.raw("events", "[");
   for (const ReadEvent& event : range.events) {
     if (!json.ends_with('[')) { json += ','; }
-    append_event_json(json, event, {epoch, data, ShowCursor::yes});
+    append_event_json(json, event, {epoch, asked.data, ShowCursor::yes});
   }
   json += ']';
   object.text("cursor", format_cursor(epoch, range.to)).end();
-  json += '\n';
   return json;
+}
+
+std::string replayed_json(std::string_view group, const Replayed& replayed) {
+  std::string json;
+  JsonObject object(json);
+  object.text("group", group).text("dead_letter", replayed.dead_letter_topic).number("matched", replayed.matched);
+  object.number("replayed", replayed.replayed).number("duplicates", replayed.duplicates);
+  object.number_or_null("next", replayed.next ? std::optional(replayed.next->value) : std::nullopt);
+  object.number("until", replayed.until.value).end();
+  return json + '\n';
 }
 
 Failure batch_failure(const BatchRequest& batch, const wire::Refused& refused) {
@@ -137,19 +181,19 @@ Failure batch_failure(const BatchRequest& batch, const wire::Refused& refused) {
 }
 
 std::string batch_members(const BatchRequest& batch, const wire::Published& published, std::string_view epoch) {
-  std::string json = R"("results":[)";
-  std::uint64_t stored = 0;
-  Position last;
+  std::string json;
+  JsonObject object(json);
+  object.raw("results", "[");
+  Tally tally;
   for (std::size_t i = 0; i < published.results.size(); ++i) {
-    const wire::EventResult& result = published.results[i];
-    stored += result.storing == wire::Storing::stored ? 1 : 0;
-    last = std::max(last, result.position);
+    tally.add(published.results[i]);
     if (i > 0) { json += ','; }
-    append_result(json, result, batch.topics[i], batch.ids[i], epoch);
+    append_result(json, published.results[i], batch.topics[i], batch.ids[i], epoch);
   }
-  json += R"(],"stored":)" + std::to_string(stored);
-  json += R"(,"duplicates":)" + std::to_string(published.results.size() - stored);
-  json += R"(,"cursor":")" + format_cursor(epoch, last) + '"';
+  json += ']';
+  tally.append_counts(object);
+  object.text_or_null("cursor", tally.cursor(epoch));
+  json.erase(0, 1);
   if (!batch.committed.empty()) { json += R"(,"committed":)" + committed_json(batch); }
   return json;
 }
@@ -170,9 +214,9 @@ Response batch_response(const BatchRequest& batch, const wire::Outcome& outcome,
   }
   const auto* published = std::get_if<wire::Published>(&outcome);
   if (published == nullptr || published->results.size() != batch.ids.size()) { return other_answer(); }
-  const bool stored_any = std::ranges::any_of(
-      published->results, [](const wire::EventResult& result) { return result.storing == wire::Storing::stored; });
-  response.status = stored_any ? 201 : 200;
+  Tally tally;
+  for (const wire::EventResult& result : published->results) { tally.add(result); }
+  response.status = tally.status();
   response.body = '{' + batch_members(batch, *published, epoch) + "}\n";
   return response;
 }

@@ -16,14 +16,17 @@
 
 namespace weir::broker::http {
 
-[[nodiscard]] std::string group_json(const GroupInfo& group, std::string_view epoch);
+/// `firsts`: what read_waiting() has found, or nothing.
+[[nodiscard]] std::string group_json(const GroupInfo& group, std::string_view epoch,
+                                     const std::vector<std::optional<ReadEvent>>& firsts = {});
 [[nodiscard]] std::string groups_json(const std::vector<GroupInfo>& groups, std::string_view epoch);
 /// Answers PUT, DELETE, commit, renew and nack: 201, 200, or the problem that matches the outcome.
 [[nodiscard]] Response group_response(const wire::GroupChange& asked, const wire::Outcome& outcome,
                                       std::string_view epoch);
 
-[[nodiscard]] std::string claimed_json(std::string_view group, const wire::GroupChanged& claimed,
-                                       const Claimable& range, std::string_view epoch, DataForm data);
+/// The lease with its events; `null` if there is none.
+[[nodiscard]] std::string claimed_json(const ClaimQuery& asked, const Claimed& leased, std::string_view epoch);
+[[nodiscard]] std::string replayed_json(std::string_view group, const Replayed& replayed);
 
 /// Returns 201, 200, or the problem that matches the outcome.
 [[nodiscard]] Response batch_response(const BatchRequest& batch, const wire::Outcome& outcome, std::string_view epoch);

@@ -30,8 +30,8 @@ constexpr std::string_view kStartForms =
 using Change = std::expected<wire::GroupChange, Failure>;
 
 /// Sets where `change` puts the group. Offsets are refused, as they count within one topic. `text`: `from` as written.
-std::expected<void, Failure> take_start(wire::GroupChange& change, const From& from, std::string_view text,
-                                        std::string_view epoch) {
+std::expected<void, Failure> start_at(wire::GroupChange& change, const From& from, std::string_view text,
+                                      std::string_view epoch) {
   if (std::holds_alternative<FromEarliest>(from)) {
     change.start = wire::GroupStart::earliest;
   } else if (std::holds_alternative<FromLatest>(from)) {
@@ -46,30 +46,6 @@ std::expected<void, Failure> take_start(wire::GroupChange& change, const From& f
   } else {
     return refuse(std::string(kStartForms) + values::quoted(text));
   }
-  return {};
-}
-
-std::expected<void, Failure> take_start(wire::GroupChange& change, std::string_view text, std::string_view epoch,
-                                        std::uint64_t now_ms) {
-  const auto cursor = parse_cursor(text);
-  if (cursor) {
-    return take_start(change, FromCursor{.epoch = cursor->epoch, .position = cursor->position}, text, epoch);
-  }
-  const auto from = parse_from(text, now_ms);
-  if (!from) { return refuse(std::string(kStartForms) + values::quoted_time(text)); }
-  return take_start(change, *from, text, epoch);
-}
-
-std::expected<void, Failure> take_pattern(std::vector<std::string>& patterns, std::string_view text) {
-  auto pattern = Pattern::parse(text);
-  if (!pattern) { return refuse(std::move(pattern.error())); }
-  if (std::ranges::find(patterns, text) != patterns.end()) {
-    return refuse("the pattern '" + std::string(text) + "' occurs twice");
-  }
-  if (patterns.size() == wire::kGroupPatternsMax) {
-    return refuse("a group has at most " + std::to_string(wire::kGroupPatternsMax) + " patterns; ** matches many");
-  }
-  patterns.emplace_back(text);
   return {};
 }
 
@@ -172,30 +148,36 @@ std::expected<EventPlace, Failure> place_of(std::string_view offset, std::string
   return EventPlace{.offset = Offset{*number}, .topic = std::move(name)};
 }
 
-std::expected<void, Failure> take_sizes(ClaimQuery& claim, const Query& query) {
-  if (const auto max = query.get("max")) {
-    const auto count = parse_unsigned(*max);
-    if (!count || *count == 0 || *count > kClaimEventsMax) {
-      return refuse("max must be a whole number from 1 to " + std::to_string(kClaimEventsMax));
+/// `order` and `lanes` as they stand in a body; empty if they do not.
+std::expected<wire::GroupOrder, Failure> order_in_body(std::string_view order, std::string_view lanes) {
+  const bool has_lanes = !lanes.empty() && json_kind(lanes) != JsonKind::null;
+  if (!order.empty() && json_kind(order) == JsonKind::null && !has_lanes) { return wire::GroupOrder{}; }
+  const bool is_text = !order.empty() && json_kind(order) == JsonKind::string;
+  return order_of(is_text ? json_unquoted(order) : std::string(order), has_lanes ? std::optional(lanes) : std::nullopt);
+}
+
+/// The members of a PUT that belong together, by name.
+using GroupMembers = std::map<std::string_view, std::string_view>;
+
+std::expected<void, Failure> take_settings(GroupPut& put, GroupMembers settings) {
+  if (settings.contains("max_deliveries") || settings.contains("dead_letter")) {
+    auto dead_letters = dead_letters_of(settings["max_deliveries"], settings["dead_letter"]);
+    if (!dead_letters) { return std::unexpected(std::move(dead_letters.error())); }
+    put.change.dead_letters = *std::move(dead_letters);
+  }
+  if (settings.contains("order") || settings.contains("lanes")) {
+    auto order = order_in_body(settings["order"], settings["lanes"]);
+    if (!order) { return std::unexpected(std::move(order.error())); }
+    put.change.order = *order;
+  }
+  if (settings.contains("offset") || settings.contains("topic")) {
+    auto place = place_of(settings["offset"], settings["topic"]);
+    if (!place) { return std::unexpected(std::move(place.error())); }
+    if (put.change.start != wire::GroupStart::keep) {
+      return refuse("a group continues at a 'cursor' or at an 'offset'");
     }
-    claim.events_max = *count;
+    put.from = *std::move(place);
   }
-  claim.bytes_max = kPullBytesDefault;
-  if (const auto bytes = query.get("max_bytes")) {
-    const auto count = parse_unsigned(*bytes);
-    if (!count) { return refuse("max_bytes must be a whole number"); }
-    claim.bytes_max = static_cast<std::size_t>(std::clamp<std::uint64_t>(*count, 1, kPullBytesMax));
-  }
-  if (const auto wait = query.get("wait")) {
-    const auto ms = values::parse_span_ms(*wait);
-    if (!ms) {
-      return refuse("wait must be a duration with its unit, such as 500ms or 20s, not " + values::quoted(*wait));
-    }
-    claim.wait_ms = static_cast<std::uint32_t>(std::min<std::uint64_t>(*ms, kWaitMsMax));
-  }
-  const auto data = query.get("data");
-  if (data && *data != "base64") { return refuse("data= can only be base64"); }
-  if (data) { claim.data = DataForm::base64; }
   return {};
 }
 
@@ -244,33 +226,41 @@ std::expected<Position, Failure> position_of(std::string_view text, std::string_
   return cursor->position;
 }
 
-std::expected<ClaimQuery, Failure> parse_claim(const Request& request, std::string group, std::string_view epoch,
-                                               const HttpLimits& limits, std::uint64_t now_ms) {
-  if (auto checked = check_group(group); !checked) { return refuse(std::move(checked.error())); }
-  if (!trim(request.body).empty()) { return refuse("a claim takes no body; put its parameters into the URL"); }
-  const auto query =
-      Query::parse(request.query, {"topic", "from", "max", "max_bytes", "lease", "wait", "timeout", "data"}, "topic");
-  if (!query && !request.query.empty()) { return refuse(query.error()); }
-  ClaimQuery claim;
-  claim.group = std::move(group);
-  claim.begin = {.group = claim.group, .action = wire::GroupAction::create};
-  const Query parameters = query.value_or(Query{});
-  for (const Query::Parameter& parameter : parameters.parameters()) {
-    if (parameter.name != "topic") { continue; }
-    if (auto taken = take_pattern(claim.patterns, parameter.value); !taken) { return std::unexpected(taken.error()); }
+std::expected<void, Failure> take_start(wire::GroupChange& change, std::string_view text, std::string_view epoch,
+                                        std::uint64_t now_ms) {
+  const auto cursor = parse_cursor(text);
+  if (cursor) {
+    return start_at(change, FromCursor{.epoch = cursor->epoch, .position = cursor->position}, text, epoch);
   }
-  claim.begin.patterns = claim.patterns;
-  if (const auto from = parameters.get("from")) {
-    if (auto taken = take_start(claim.begin, *from, epoch, now_ms); !taken) { return std::unexpected(taken.error()); }
+  const auto from = parse_from(text, now_ms);
+  if (!from) { return refuse(std::string(kStartForms) + values::quoted_time(text)); }
+  return start_at(change, *from, text, epoch);
+}
+
+std::expected<void, Failure> take_pattern(std::vector<std::string>& patterns, std::string_view text) {
+  auto pattern = Pattern::parse(text);
+  if (!pattern) { return refuse(std::move(pattern.error())); }
+  if (std::ranges::find(patterns, text) != patterns.end()) {
+    return refuse("the pattern '" + std::string(text) + "' occurs twice");
   }
-  if (auto taken = take_sizes(claim, parameters); !taken) { return std::unexpected(taken.error()); }
-  const auto lease_ms = lease_ms_of(parameters.get("lease"), "lease");
-  if (!lease_ms) { return std::unexpected(lease_ms.error()); }
-  claim.lease_ms = *lease_ms;
-  const auto timeout = parse_timeout(parameters.get("timeout"), limits.publish_timeout_ms);
-  if (!timeout) { return std::unexpected(timeout.error()); }
-  claim.timeout_ms = *timeout;
-  return claim;
+  if (patterns.size() == wire::kGroupPatternsMax) {
+    return refuse("a group has at most " + std::to_string(wire::kGroupPatternsMax) + " patterns; ** matches many");
+  }
+  patterns.emplace_back(text);
+  return {};
+}
+
+std::expected<wire::GroupOrder, Failure> order_of(std::string_view by, std::optional<std::string_view> lanes) {
+  if (by != "key" && by != "topic") {
+    return refuse("order must be key or topic" + (lanes ? " where lanes is given" : ", not " + values::quoted(by)));
+  }
+  const auto count = lanes ? parse_unsigned(*lanes) : std::nullopt;
+  if (lanes && (!count || *count == 0 || *count > wire::kLanesMax)) {
+    return refuse("lanes must be a whole number from 1 to " + std::to_string(wire::kLanesMax) + ", not " +
+                  values::quoted(*lanes));
+  }
+  return wire::GroupOrder{.by = by == "key" ? wire::OrderBy::key : wire::OrderBy::topic,
+                          .lanes = static_cast<std::uint32_t>(count.value_or(0))};
 }
 
 std::expected<GroupPut, Failure> parse_group_put(const Request& request, std::string group, std::string_view epoch,
@@ -284,7 +274,7 @@ std::expected<GroupPut, Failure> parse_group_put(const Request& request, std::st
       .change = {.group = std::move(group), .action = none_match ? wire::GroupAction::create : wire::GroupAction::put},
       .from = std::nullopt};
   wire::GroupChange& change = put.change;
-  std::map<std::string_view, std::string_view> others;  // values that belong together
+  GroupMembers others;
   for (const JsonMember& member : *members) {
     if (member.name == "pattern" || member.name == "patterns") {
       if (auto taken = take_patterns(change.patterns, member); !taken) { return std::unexpected(taken.error()); }
@@ -293,26 +283,17 @@ std::expected<GroupPut, Failure> parse_group_put(const Request& request, std::st
       auto taken = take_start(change, json_unquoted(member.value), epoch, now_ms);
       if (!taken) { return std::unexpected(taken.error()); }
     } else if (member.name == "max_deliveries" || member.name == "dead_letter" || member.name == "offset" ||
-               member.name == "topic") {
+               member.name == "topic" || member.name == "order" || member.name == "lanes") {
       others[member.name] = member.value;
     } else {
-      return refuse(
-          "the body has an unknown member '" + member.name +
-          "'; the known members are pattern, patterns, cursor, offset, topic, max_deliveries and dead_letter");
+      return refuse("the body has an unknown member '" + member.name +
+                    "'; the known members are pattern, patterns, cursor, offset, topic, order, lanes, max_deliveries "
+                    "and dead_letter");
     }
   }
-  if (others.contains("max_deliveries") || others.contains("dead_letter")) {
-    auto dead_letters = dead_letters_of(others["max_deliveries"], others["dead_letter"]);
-    if (!dead_letters) { return std::unexpected(std::move(dead_letters.error())); }
-    change.dead_letters = *std::move(dead_letters);
-  }
-  if (others.contains("offset") || others.contains("topic")) {
-    auto place = place_of(others["offset"], others["topic"]);
-    if (!place) { return std::unexpected(std::move(place.error())); }
-    if (change.start != wire::GroupStart::keep) { return refuse("a group continues at a 'cursor' or at an 'offset'"); }
-    put.from = *std::move(place);
-  }
-  if (change.patterns.empty() && change.start == wire::GroupStart::keep && !put.from && !change.dead_letters) {
+  if (auto taken = take_settings(put, std::move(others)); !taken) { return std::unexpected(std::move(taken.error())); }
+  if (change.patterns.empty() && change.start == wire::GroupStart::keep && !put.from && !change.dead_letters &&
+      !change.order) {
     return refuse(R"(set what the group reads, {"pattern":"orders/**"}, or where it continues, {"cursor":"earliest"})");
   }
   if (change.patterns.empty() && none_match) { return refuse("a new group needs its 'pattern'"); }
@@ -361,9 +342,11 @@ Change nack_of(std::string group, std::string_view lease, std::string_view delay
                            .delivered = *counts ? wire::Delivered::counted : wire::Delivered::uncounted};
 }
 
-Change parse_group_commit(const Request& request, std::string group, std::string_view epoch) {
+std::expected<GroupCommit, Failure> parse_group_commit(const Request& request, std::string group,
+                                                       std::string_view epoch, const HttpLimits& limits) {
   if (auto checked = check_group(group); !checked) { return refuse(std::move(checked.error())); }
-  const auto query = Query::parse(request.query, {"cursor", "lease", "timeout"});
+  const auto query = Query::parse(
+      request.query, {"cursor", "lease", "timeout", "next", "next_lease", "claim_id", "max_bytes", "data"});
   if (!query && !request.query.empty()) { return refuse(query.error()); }
   const Query parameters = query.value_or(Query{});
   const auto members = members_of(request);
@@ -377,7 +360,11 @@ Change parse_group_commit(const Request& request, std::string group, std::string
     }
     (member.name == "cursor" ? cursor : lease) = json_unquoted(member.value);
   }
-  return commit_of(std::move(group), cursor, lease, epoch);
+  auto change = commit_of(std::move(group), cursor, lease, epoch);
+  if (!change) { return std::unexpected(std::move(change.error())); }
+  auto next = next_of({*change}, claim_texts(parameters), limits);
+  if (!next) { return std::unexpected(std::move(next.error())); }
+  return GroupCommit{.change = *std::move(change), .next = *std::move(next)};
 }
 
 }  // namespace weir::broker::http

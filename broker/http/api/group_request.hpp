@@ -8,10 +8,9 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/http/api/event_json.hpp"
+#include "broker/http/api/claim_request.hpp"
 #include "broker/http/api/problem.hpp"
 #include "broker/http/message/request.hpp"
-#include "broker/service/groups/claim.hpp"
 #include "broker/service/limits.hpp"
 #include "broker/service/read/cursor.hpp"
 #include "wire/group.hpp"
@@ -21,8 +20,6 @@ namespace weir::broker::http {
 /// How long a lease lasts. A worker needs more than a round trip; if it dies, its events wait for the lease to end.
 inline constexpr std::uint64_t kLeaseMsMin = 100;
 inline constexpr std::uint64_t kLeaseMsMax = std::uint64_t{12} * 3'600'000;
-/// How many events one claim hands out: what a worker processes at a time.
-inline constexpr std::uint64_t kClaimEventsMax = 1000;
 /// The longest delay= of a nack: as long as a lease may last.
 inline constexpr std::uint64_t kDelayMsMax = kLeaseMsMax;
 /// An event that fails this often fails for ever.
@@ -37,13 +34,14 @@ inline constexpr std::uint32_t kMaxDeliveriesMax = 1000;
 /// Parses how long a lease lasts, in ms. `name`: of the parameter, for the error.
 [[nodiscard]] std::expected<std::uint64_t, Failure> parse_lease_time(std::string_view text, const std::string& name);
 
-struct ClaimQuery : ClaimRequest {
-  DataForm data = DataForm::natural;
-};
-/// `epoch`: this log's epoch, for from=after:.
-[[nodiscard]] std::expected<ClaimQuery, Failure> parse_claim(const Request& request, std::string group,
-                                                             std::string_view epoch, const HttpLimits& limits,
-                                                             std::uint64_t now_ms);
+/// Adds a pattern to those of a group.
+[[nodiscard]] std::expected<void, Failure> take_pattern(std::vector<std::string>& patterns, std::string_view text);
+/// Sets where `change` puts the group: earliest, latest, a cursor or a time.
+[[nodiscard]] std::expected<void, Failure> take_start(wire::GroupChange& change, std::string_view text,
+                                                      std::string_view epoch, std::uint64_t now_ms);
+/// `by`: key or topic.
+[[nodiscard]] std::expected<wire::GroupOrder, Failure> order_of(std::string_view by,
+                                                                std::optional<std::string_view> lanes);
 
 /// An event by its offset. Only a node knows its position.
 struct EventPlace {
@@ -56,13 +54,18 @@ struct GroupPut {
   std::optional<EventPlace> from;  ///< if set, the group continues with this event
 };
 /// Parses {"pattern":"orders/**"} or {"patterns":[…]}, {"cursor":…}, which is a cursor, earliest, latest or a time, or
-/// {"offset":42,"topic":"orders/new"}, and {"max_deliveries":5,"dead_letter":"orders-dead"}.
+/// {"offset":42,"topic":"orders/new"}, and {"max_deliveries":5,"dead_letter":"orders-dead"}, and
+/// {"order":"key","lanes":64}.
 [[nodiscard]] std::expected<GroupPut, Failure> parse_group_put(const Request& request, std::string group,
                                                                std::string_view epoch, std::uint64_t now_ms);
 
-/// Parses `?cursor=&lease=`, or a body with these members.
-[[nodiscard]] std::expected<wire::GroupChange, Failure> parse_group_commit(const Request& request, std::string group,
-                                                                           std::string_view epoch);
+struct GroupCommit {
+  wire::GroupChange change;
+  std::optional<ClaimQuery> next;
+};
+/// Parses `?cursor=&lease=`, or a body with these members, and `?next=`.
+[[nodiscard]] std::expected<GroupCommit, Failure> parse_group_commit(const Request& request, std::string group,
+                                                                     std::string_view epoch, const HttpLimits& limits);
 
 /// Parses `?lease=L7&for=30s`, or a body with these members.
 [[nodiscard]] std::expected<wire::GroupChange, Failure> parse_group_renew(const Request& request, std::string group);

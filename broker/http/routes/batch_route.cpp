@@ -6,6 +6,7 @@
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/batch_request.hpp"
 #include "broker/http/api/group_answers.hpp"
+#include "broker/http/routes/claim_routes.hpp"
 #include "broker/http/routes/each_route.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/service/session/offload.hpp"
@@ -46,6 +47,7 @@ Answer batch_route(std::shared_ptr<Connection> connection, SharedRequest request
     response = co_await offload<Response>(*thread, std::move(write));
   }
   response.add_header("Weir-Node", node_header(*status));
+  if (batch->next) { response = co_await with_next(connection, std::move(response), *std::move(batch->next)); }
   co_return response;
 }
 
@@ -56,12 +58,13 @@ constexpr Operation kBatchOperation{
     .description = R"json({
   "summary": "Store events of several topics and commit groups, all or nothing",
   "description": "With `atomic=false`, each event succeeds or fails by itself, and the body has only `publish`.",
-  "parameters": ["idempotency_key", "source", "key", "timeout", "atomic", "id_header", "key_header"],
+  "parameters": ["idempotency_key", "source", "key", "timeout", "atomic", "delay", "deliver_at", "next", "next_lease", "claim_id", "max_bytes", "data", "id_header", "key_header"],
   "requestBody": {"required": true, "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Batch"}, "example": {"publish": [{"topic": "invoices", "id": "i-1", "data": {"n": 1}}]}}}},
   "headers": ["Weir-Durability"],
   "responses": {
     "200": {"description": "Stored before, or nothing but a commit. With `atomic=false`: a result or a problem for each event.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/BatchResult"}}}},
-    "201": {"description": "Stored now.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/BatchResult"}}}}
+    "201": {"description": "Stored now.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/BatchResult"}}}},
+    "202": {"description": "All new events are delayed, and scheduled now.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/BatchResult"}}}}
   },
   "problems": [404, 409, 410, 412, 422, 504, 507]
 })json",

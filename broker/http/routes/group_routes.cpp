@@ -14,6 +14,7 @@
 #include "broker/http/api/publish_request.hpp"
 #include "broker/http/api/read_query.hpp"
 #include "broker/http/message/query.hpp"
+#include "broker/http/routes/claim_routes.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/runtime/hop.hpp"
 #include "broker/runtime/wall_clock.hpp"
@@ -48,7 +49,8 @@ Answer change(std::shared_ptr<Connection> connection, wire::GroupChange asked, s
 
 /// `timeout=` of a request that names a lease. Its other parameters were checked before.
 std::expected<std::uint32_t, Failure> lease_timeout(const Request& request, const NetThread& thread) {
-  const auto query = Query::parse(request.query, {"cursor", "lease", "for", "delay", "reason", "timeout"});
+  const auto query = Query::parse(request.query, {"cursor", "lease", "for", "delay", "reason", "count", "timeout",
+                                                  "next", "next_lease", "claim_id", "max_bytes", "data"});
   return parse_timeout(query ? query->get("timeout") : std::nullopt, thread.limits().publish_timeout_ms);
 }
 
@@ -162,7 +164,8 @@ Answer group_route(std::shared_ptr<Connection> connection, SharedRequest request
   const auto found = co_await thread->gateway().groups(group, 1);
   if (found.empty() || found.front().name != group) { co_return to_response(no_group(group)); }
   const auto status = co_await thread->status();
-  co_return json_response(group_json(found.front(), status->epoch) + '\n');
+  const auto firsts = co_await read_waiting(thread, found.front());
+  co_return json_response(group_json(found.front(), status->epoch, firsts) + '\n');
 }
 
 Answer group_put_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string group) {
@@ -195,8 +198,10 @@ Answer group_remove_route(std::shared_ptr<Connection> connection, SharedRequest 
 Answer group_commit_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string group) {
   const auto& thread = connection->thread_ptr();
   const auto status = co_await thread->status();
-  auto asked = parse_group_commit(*request, std::move(group), status->epoch);
-  Response response = co_await change_lease(connection, request, std::move(asked));
+  auto asked = parse_group_commit(*request, std::move(group), status->epoch, thread->limits());
+  if (!asked) { co_return to_response(asked.error()); }
+  Response response = co_await change_lease(connection, request, std::move(asked->change));
+  if (asked->next) { response = co_await with_next(connection, std::move(response), *std::move(asked->next)); }
   co_return response;
 }
 
@@ -210,28 +215,6 @@ Answer group_nack_route(std::shared_ptr<Connection> connection, SharedRequest re
   return change_lease(std::move(connection), std::move(request), std::move(asked));
 }
 
-Answer group_claim_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string group) {
-  const auto status = co_await connection->thread().status();
-  const auto asked =
-      parse_claim(*request, std::move(group), status->epoch, connection->thread().limits(), wall_clock_ms());
-  if (!asked) { co_return to_response(asked.error()); }
-  Claimant claimant{.session = connection->session(),
-                    .queued = connection->queued(),
-                    .interrupted = connection->interrupted(),
-                    .is_gone = [connection] { return connection->gone(); }};
-  ClaimRequest claim = *asked;
-  connection->watch();
-  const auto leased = co_await claim_events(std::move(claimant), std::move(claim));
-  connection->end_watch();
-  if (!leased) { co_return to_response(leased.error()); }
-  Response response{.status = 204};
-  if (const auto& events = *leased) {
-    response = json_response(claimed_json(asked->group, events->lease, events->range, status->epoch, asked->data));
-  }
-  response.add_header("Weir-Node", node_header(*status));
-  co_return response;
-}
-
 }  // namespace
 
 constexpr Operation kGroupsOperation{
@@ -242,24 +225,11 @@ constexpr Operation kGroupsOperation{
 })json",
 };
 
-constexpr Operation kGroupClaimOperation{
-    .handle = group_claim_route,
-    .description = R"json({
-  "summary": "Take events to work on, for a limited time",
-  "parameters": ["claim_topic", "from", "max", "max_bytes", "lease", "wait", "timeout", "data"],
-  "responses": {
-    "200": {"description": "Commit `cursor` with `lease` when the events are done.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Claim"}}}},
-    "204": {"description": "There is nothing to do."}
-  },
-  "problems": [404, 409, 410, 504, 507]
-})json",
-};
-
 constexpr Operation kGroupCommitOperation{
     .handle = group_commit_route,
     .description = R"json({
   "summary": "Mark events as finished",
-  "parameters": ["timeout", "done_cursor", "held_lease"],
+  "parameters": ["timeout", "done_cursor", "held_lease", "next", "next_lease", "claim_id", "max_bytes", "data"],
   "requestBody": {"content": {"application/json": {"schema": {"type": "object", "properties": {"cursor": {"type": "string"}, "lease": {"type": "string"}}}, "example": {"cursor": "e22qpnbaw.1"}}}},
   "headers": ["Weir-Durability"],
   "responses": {"200": {"description": "Committed.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/GroupChanged"}}}}},
@@ -303,7 +273,7 @@ constexpr Operation kGroupOperation{
 constexpr Operation kGroupPutOperation{
     .handle = group_put_route,
     .description = R"json({
-  "summary": "Create a group, or change its topics, its place or its dead letters",
+  "summary": "Create a group, or change its topics, its place, its order or its dead letters",
   "parameters": ["timeout", "if_none_match"],
   "requestBody": {"required": true, "content": {"application/json": {"schema": {"$ref": "#/components/schemas/GroupSettings"}, "example": {"pattern": "orders/**", "cursor": "earliest", "max_deliveries": 5, "dead_letter": "dead"}}}},
   "headers": ["Weir-Durability"],

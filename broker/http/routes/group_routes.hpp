@@ -6,7 +6,6 @@
 namespace weir::broker::http {
 
 extern const Operation kGroupsOperation;
-extern const Operation kGroupClaimOperation;
 extern const Operation kGroupCommitOperation;
 extern const Operation kGroupRenewOperation;
 extern const Operation kGroupNackOperation;

@@ -38,8 +38,8 @@ std::expected<void, Failure> parse_owner(const Request& request, const Query& qu
   claim.owner = owner.value_or("");
   if (request.method == Method::delete_) {
     claim.action = wire::ClaimAction::release;
-    if (owner && !lease) { return {}; }
-    return std::unexpected(bad_request("DELETE takes no lease=, and needs the owner= with which the id was claimed"));
+    if (!lease) { return {}; }
+    return std::unexpected(bad_request("DELETE takes no lease="));
   }
   if (!lease) { return {}; }
   const auto lease_ms = parse_lease_time(*lease, "lease");
@@ -142,10 +142,10 @@ constexpr Operation kIdClaimOperation{
 constexpr Operation kIdReleaseOperation{
     .handle = write_claim,
     .description = R"json({
-  "summary": "Release an id that is claimed",
+  "summary": "Release an id that is claimed or, without an owner, cancel a delayed event",
   "parameters": ["free_id", "same_owner", "source", "timeout"],
   "headers": ["Weir-Durability"],
-  "responses": {"200": {"description": "The id is not claimed by this owner, or no longer.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/FoundId"}}}}},
+  "responses": {"200": {"description": "The id is not claimed by this owner or scheduled, or no longer.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/FoundId"}}}}},
   "problems": [409, 504]
 })json",
 };

@@ -144,7 +144,7 @@ constexpr Operation kPublishOperation{
     .description = R"json({
   "summary": "Publish an event, or many",
   "description": "The Content-Type decides how the body is read. A request that is repeated with the same ids stores nothing twice. Headers `ce-*` make the body the data of a CloudEvent, and headers `Weir-H-NAME` are stored with the event. The body may be compressed with gzip, deflate, zstd or snappy.",
-  "parameters": ["id", "idempotency_key", "source", "key", "expect", "ack", "timeout", "trace", "lines", "id_from", "keep", "atomic",
+  "parameters": ["id", "idempotency_key", "source", "key", "expect", "ack", "timeout", "trace", "lines", "id_from", "keep", "atomic", "delay", "deliver_at",
     "id_header", "key_header", "trace_header", "if_match", "if_empty"],
   "requestBody": {"content": {
     "application/json": {"schema": {}, "example": {"sku": "A1", "n": 2}},
@@ -158,7 +158,7 @@ constexpr Operation kPublishOperation{
   "responses": {
     "200": {"description": "Stored before. Offset and time are those of the first time. With `atomic=false`: a result or a problem for each event.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Published"}}}},
     "201": {"description": "Stored now: on disk on a majority of the members.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Published"}}}},
-    "202": {"description": "Accepted with `ack=none`. The event may be lost.", "content": {"application/json": {"schema": {"type": "object", "required": ["accepted"], "properties": {"accepted": {"const": true}}}}}}
+    "202": {"description": "Scheduled: a delayed event is on disk on a majority of the members. Or accepted with `ack=none`: the event may be lost.", "content": {"application/json": {"schema": {"oneOf": [{"type": "object", "required": ["accepted"], "properties": {"accepted": {"const": true}}}, {"$ref": "#/components/schemas/Published"}]}}}}
   },
   "problems": [404, 409, 412, 422, 504, 507]
 })json",

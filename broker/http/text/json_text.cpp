@@ -252,4 +252,8 @@ JsonObject& JsonObject::raw(std::string_view name, std::string_view json) {
   return *this;
 }
 
+void add_last_member(std::string& text, std::string_view name, std::string_view json) {
+  text.insert(text.rfind('}'), std::string(",\"").append(name).append("\":").append(json));
+}
+
 }  // namespace weir::broker::http

@@ -33,6 +33,9 @@ struct JsonMember {
 /// An unsigned whole number below 2^53, written without sign, fraction or exponent; else nullopt.
 [[nodiscard]] std::optional<std::uint64_t> json_unsigned(std::string_view value);
 
+/// Adds a member to the object that `text` ends with, which has others. A line break may follow it.
+void add_last_member(std::string& text, std::string_view name, std::string_view json);
+
 /// Writes one JSON object, member by member, to the end of `out`.
 class JsonObject {
  public:

@@ -426,11 +426,12 @@ void WebSocket::tick(Clock::time_point now) {
 
 void WebSocket::send_away() {
   sent_away_ = true;
+  interrupt_claims();
   leave_if_answered();
 }
 
 void WebSocket::leave_if_answered() {
-  if (!sent_away_ || session_->in_flight() > 0 || close_code_) { return; }
+  if (!sent_away_ || session_->in_flight() > 0 || !claims_.empty() || close_code_) { return; }
   answer(goaway_frame());
   close(ws::close_code::going_away);
 }
@@ -438,12 +439,14 @@ void WebSocket::leave_if_answered() {
 void WebSocket::close(ws::close_code code) {
   if (!close_code_) { close_code_ = code; }
   stop_feeds();
+  interrupt_claims();
   outbox_.wake_writer();
 }
 
 void WebSocket::end() {
   if (std::exchange(ended_, true)) { return; }
   stop_feeds();
+  interrupt_claims();
   outbox_.shut();
   stream_.next_layer().close();
   outbox_.wake_writer();

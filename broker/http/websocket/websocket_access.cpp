@@ -46,7 +46,7 @@ asio::awaitable<void> WebSocket::sign_in(Self /*self*/, WsAuth operation) {
     visitor().admit(*std::move(owner));
     sign_in_.until = Clock::time_point::min();
     count_for_caller();
-    answer(ack_frame(operation));
+    answer(ack_frame(operation.rid));
     const auto feeds = feeds_;  // a copy, as check_feed() may remove some
     for (const auto& [sid, feed] : feeds) {
       if (feed->subscription) { check_feed(feed); }

@@ -11,6 +11,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -149,6 +150,17 @@ class WebSocket : public Client, public std::enable_shared_from_this<WebSocket> 
   void check_visitor(Clock::time_point now);
   void turn_out();
 
+  // --- claims (websocket_claims.cpp)
+  void handle(WsClaim operation);
+  void acknowledge(const WsCommit& operation, const wire::Outcome& outcome);
+  void acknowledge(const WsBatch& operation, const wire::Outcome& outcome);
+  void acknowledge_with_next(std::string ack, const wire::Outcome& outcome, const std::optional<ClaimQuery>& next);
+  /// `ack`: of the commit that the claim follows; empty if it stands alone.
+  void begin_claim(WsClaim operation, std::string ack);
+  asio::awaitable<void> claim(Self self, WsClaim operation, std::string ack, std::shared_ptr<Signal> interrupted);
+  /// Call this when the connection is ending: its claims stop waiting.
+  void interrupt_claims();
+
   void handle(WsSubscribe operation);
   void handle(const WsCredit& operation);
   void handle(const WsPublish& operation);
@@ -198,7 +210,7 @@ class WebSocket : public Client, public std::enable_shared_from_this<WebSocket> 
   /// Returns what answers `operation` with the outcome of its write.
   template <class Operation>
   [[nodiscard]] ClientSession::Done responder(Operation operation);
-  void acknowledge(const auto& operation, const wire::Outcome& outcome) {
+  void acknowledge(const WsReceipt& operation, const wire::Outcome& outcome) {
     answer(ack_frame(operation, outcome, epoch_));
   }
   void acknowledge(const wire::PublishMessage& message, const wire::Outcome& outcome);
@@ -226,6 +238,7 @@ class WebSocket : public Client, public std::enable_shared_from_this<WebSocket> 
   std::string epoch_;
   std::string node_name_;
   std::unordered_map<std::uint64_t, std::shared_ptr<Feed>> feeds_;
+  std::set<std::shared_ptr<Signal>> claims_;  ///< one for each that is in progress
   Outbox outbox_;
   std::deque<std::weak_ptr<Feed>> waiting_feeds_;  ///< have more to read; each is here once
   std::size_t reads_ = 0;                          ///< that feeds have in progress

@@ -19,6 +19,7 @@ std::expected<void, Failure> check_request(const wire::PublishView& request, con
       return std::unexpected(bad_request(std::move(checked.error())));
     }
   }
+  if (request.has_takes()) { return std::unexpected(bad_request("takes are for brokers, not for clients")); }
   if (request.event_count() > limits.batch_events_max) {
     return std::unexpected(too_large("a request holds at most " + std::to_string(limits.batch_events_max) + " events"));
   }

@@ -150,8 +150,37 @@ WsOperation parse_pub(const Frame& frame, const HttpLimits& limits) {
   return publish_of(std::move(parsed->event), frame.rid, expected);
 }
 
+/// The members with these names, which are strings or numbers.
+std::expected<ClaimTexts, std::string> claim_members(const Frame& frame,
+                                                     std::initializer_list<std::string_view> names) {
+  ClaimTexts texts;
+  for (const std::string_view name : names) {
+    auto text = text_or_number(frame, name);
+    if (!text) { return std::unexpected(std::move(text.error())); }
+    if (*text) { texts.emplace(name, **std::move(text)); }
+  }
+  return texts;
+}
+
+std::expected<ClaimTexts, std::string> next_members(const Frame& frame) {
+  return claim_members(frame, {"next", "next_lease", "claim_id", "max_bytes", "data"});
+}
+
+WsOperation parse_claim(const Frame& frame, std::string_view epoch, const HttpLimits& limits, std::uint64_t now_ms) {
+  const auto known =
+      only_members(frame, " op rid group topic from order lanes max max_bytes lease wait claim_id data ");
+  if (!known) { return frame.refuse(bad_request(known.error())); }
+  auto texts = claim_members(
+      frame, {"group", "from", "order", "lanes", "max", "max_bytes", "lease", "wait", "claim_id", "data"});
+  const auto topics = frame.raw("topic") ? topics_of(frame) : std::vector<std::string>();
+  if (!texts || !topics) { return frame.refuse(bad_request(texts ? topics.error() : texts.error())); }
+  auto claim = claim_of((*texts)["group"], *topics, *texts, epoch, limits, now_ms);
+  if (!claim) { return frame.refuse(std::move(claim.error())); }
+  return WsClaim{frame.rid, *std::move(claim)};
+}
+
 WsOperation parse_commit(const Frame& frame, std::string_view epoch, const HttpLimits& limits) {
-  const auto known = only_members(frame, " op rid group cursor lease ");
+  const auto known = only_members(frame, " op rid group cursor lease next next_lease claim_id max_bytes data ");
   if (!known) { return frame.refuse(bad_request(known.error())); }
   auto group = text_of(frame, "group");
   const auto cursor = text_of(frame, "cursor");
@@ -163,7 +192,11 @@ WsOperation parse_commit(const Frame& frame, std::string_view epoch, const HttpL
   if (auto checked = check_group(**group); !checked) { return frame.refuse(bad_request(std::move(checked.error()))); }
   auto change = commit_of(*std::move(*group), **cursor, lease->value_or(""), epoch);
   if (!change) { return frame.refuse(std::move(change.error())); }
-  return WsCommit{frame.rid, *std::move(change), limits.publish_timeout_ms};
+  const auto texts = next_members(frame);
+  if (!texts) { return frame.refuse(bad_request(texts.error())); }
+  auto next = next_of({*change}, *texts, limits);
+  if (!next) { return frame.refuse(std::move(next.error())); }
+  return WsCommit{frame.rid, *std::move(change), limits.publish_timeout_ms, *std::move(next)};
 }
 
 /// For the frames `renew` and `nack`, which are about a lease.
@@ -195,14 +228,17 @@ WsOperation parse_lease(const Frame& frame, std::string_view op, const HttpLimit
 }
 
 WsOperation parse_batch(const Frame& frame, std::string_view epoch, const HttpLimits& limits) {
-  const auto known = only_members(frame, " op rid publish commit expect idempotency_key ");
+  const auto known =
+      only_members(frame, " op rid publish commit expect idempotency_key next next_lease claim_id max_bytes data ");
   if (!known) { return frame.refuse(bad_request(known.error())); }
   auto key = text_of(frame, "idempotency_key");
   if (!key || key->value_or("").size() > limits.id_bytes_max) {
     return frame.refuse(
         bad_request("'idempotency_key' must be a string of at most " + std::to_string(limits.id_bytes_max) + " bytes"));
   }
-  auto batch = batch_of(frame.members, key->value_or(""), epoch, limits);
+  const auto next = next_members(frame);
+  if (!next) { return frame.refuse(bad_request(next.error())); }
+  auto batch = batch_of(frame.members, key->value_or(""), epoch, limits, {}, *next);
   if (!batch) { return frame.refuse(std::move(batch.error())); }
   return WsBatch{frame.rid, *std::move(batch)};
 }
@@ -272,7 +308,8 @@ WsOperation parse_operation(std::string_view frame_text, const HttpLimits& limit
   if (!frame) { return frame.error(); }
   const auto op = text_of(*frame, "op");
   if (!op || !*op) {
-    return frame->refuse(bad_request("'op' is missing: sub, credit, pub, batch, commit, renew, nack, unsub or auth"));
+    return frame->refuse(
+        bad_request("'op' is missing: sub, credit, pub, batch, claim, commit, renew, nack, unsub or auth"));
   }
   if (*op == "pub") { return parse_pub(*frame, limits); }
   if (*op == "credit") { return parse_credit(*frame); }
@@ -282,11 +319,12 @@ WsOperation parse_operation(std::string_view frame_text, const HttpLimits& limit
     return WsUnsubscribe{*frame->sid};
   }
   if (*op == "commit") { return parse_commit(*frame, epoch, limits); }
+  if (*op == "claim") { return parse_claim(*frame, epoch, limits, now_ms); }
   if (*op == "renew" || *op == "nack") { return parse_lease(*frame, **op, limits); }
   if (*op == "batch") { return parse_batch(*frame, epoch, limits); }
   if (*op == "auth") { return parse_auth(*frame); }
-  return frame->refuse(
-      bad_request("unknown op; this version knows sub, credit, pub, batch, commit, renew, nack, unsub and auth"));
+  return frame->refuse(bad_request(
+      "unknown op; this version knows sub, credit, pub, batch, claim, commit, renew, nack, unsub and auth"));
 }
 
 std::string subscribed_frame(std::uint64_t sid, std::string_view cursor, std::string_view node) {
@@ -333,9 +371,13 @@ std::string ack_frame(const WsReceipt& operation, const wire::Outcome& outcome, 
   JsonObject object(text);
   object.raw("op", R"("ack")");
   append_number(object, "rid", operation.rid);
-  object.number("offset", result.offset.value).number("position", result.position.value);
-  object.text("cursor", format_cursor(epoch, result.position));
-  object.raw("duplicate", result.storing == wire::Storing::duplicate ? "true" : "false").end();
+  if (result.is_scheduled()) {
+    append_scheduled(object, result);
+  } else {
+    object.number("offset", result.offset.value).number("position", result.position.value);
+    object.text("cursor", format_cursor(epoch, result.position));
+  }
+  object.raw("duplicate", result.is_duplicate() ? "true" : "false").end();
   return text;
 }
 
@@ -379,11 +421,11 @@ std::string ack_frame(const WsBatch& operation, const wire::Outcome& outcome, st
   return text;
 }
 
-std::string ack_frame(const WsAuth& operation) {
+std::string ack_frame(std::optional<std::uint64_t> rid) {
   std::string text;
   JsonObject object(text);
   object.raw("op", R"("ack")");
-  append_number(object, "rid", operation.rid);
+  append_number(object, "rid", rid);
   object.end();
   return text;
 }

@@ -43,6 +43,11 @@ struct WsCommit {
   std::optional<std::uint64_t> rid;
   wire::GroupChange change;
   std::uint32_t timeout_ms = 0;
+  std::optional<ClaimQuery> next = {};
+};
+struct WsClaim {
+  std::optional<std::uint64_t> rid;
+  ClaimQuery claim;
 };
 struct WsBatch {
   std::optional<std::uint64_t> rid;
@@ -63,8 +68,8 @@ struct WsRefused {
   Failure failure;
 };
 /// All that a client can ask for, in text or, with wire::PublishMessage, in a binary message.
-using WsOperation = std::variant<WsSubscribe, WsCredit, WsPublish, WsCommit, WsBatch, WsUnsubscribe, WsAuth, WsRefused,
-                                 wire::PublishMessage>;
+using WsOperation = std::variant<WsSubscribe, WsCredit, WsPublish, WsCommit, WsClaim, WsBatch, WsUnsubscribe, WsAuth,
+                                 WsRefused, wire::PublishMessage>;
 
 /// `now_ms`: for `from=1h`. `epoch`: this log's, for the cursors of commits.
 [[nodiscard]] WsOperation parse_operation(std::string_view frame, const HttpLimits& limits, std::uint64_t now_ms,
@@ -85,7 +90,7 @@ void append_event_frame(std::string& out, std::uint64_t sid, std::string_view ev
 [[nodiscard]] std::string ack_frame(const WsReceipt& operation, const wire::Outcome& outcome, std::string_view epoch);
 [[nodiscard]] std::string ack_frame(const WsCommit& operation, const wire::Outcome& outcome, std::string_view epoch);
 [[nodiscard]] std::string ack_frame(const WsBatch& operation, const wire::Outcome& outcome, std::string_view epoch);
-[[nodiscard]] std::string ack_frame(const WsAuth& operation);
+[[nodiscard]] std::string ack_frame(std::optional<std::uint64_t> rid);
 [[nodiscard]] std::string error_frame(std::optional<std::uint64_t> rid, std::optional<std::uint64_t> sid,
                                       const Failure& failure);
 

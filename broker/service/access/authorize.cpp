@@ -3,6 +3,8 @@
 #include <string>
 #include <variant>
 
+#include "broker/core/state/schedule/envelope.hpp"
+
 namespace weir::broker {
 namespace {
 
@@ -56,9 +58,13 @@ Decision authorize(const Caller& caller, const wire::GroupChange& change) {
 
 Decision authorize(const Caller& caller, const wire::PublishView& request) {
   if (may_do_everything(caller)) { return {}; }
-  for (const std::string_view topic : request.topics()) {
-    if (auto decision = authorize(caller, Verb::publish, topic); !decision) { return decision; }
-  }
+  Decision for_events;
+  const auto is_allowed = [&](std::string_view topic) {
+    const auto group = replayed_group(topic);
+    for_events = group ? authorize(caller, Verb::group, *group) : authorize(caller, Verb::publish, topic);
+    return for_events.has_value();
+  };
+  if (!all_destinations(request, is_allowed)) { return for_events; }
   for (std::uint32_t number = 0; number < request.request_count(); ++number) {
     const wire::RequestView part = request.request(number);
     for (const wire::Expectation& expected : part.expectations) {

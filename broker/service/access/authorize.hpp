@@ -20,7 +20,7 @@ namespace weir::broker {
 /// A group reads and writes with the rights of whoever sets it: each pattern needs `sub:`, and the dead-letter topic
 /// `pub:`.
 [[nodiscard]] Decision authorize(const Caller& caller, const wire::GroupChange& change);
-/// Each topic with an event or an expectation needs `pub:`, and each commit `group:`.
+/// Each topic with an event or an expectation needs `pub:`, and each commit or replay `group:`.
 [[nodiscard]] Decision authorize(const Caller& caller, const wire::PublishView& request);
 [[nodiscard]] Decision authorize_write(const Caller& caller, const WriteRequest& request);
 

@@ -90,6 +90,11 @@ void add_counters(MetricsText& out, const Counters& counters) {
   gauge("weir_forever_ids_bytes", "Memory counted for ids that outlive their events.", counters.ids.forever_bytes);
   gauge("weir_forever_ids_bytes_max", "Limit of that memory; beyond it, new ids are refused.",
         counters.ids.forever_bytes_max);
+  gauge("weir_scheduled_events", "Delayed events that wait. The same on every node.", counters.schedule.events);
+  gauge("weir_scheduled_memory_bytes", "Memory counted for them.", counters.schedule.memory_bytes);
+  gauge("weir_scheduled_payload_bytes", "Size of their payloads, which are on disk.", counters.schedule.payload_bytes);
+  gauge("weir_scheduled_overdue_seconds", "How long the first of them is past its time.",
+        counters.schedule.overdue_ms / 1000);
   gauge("weir_pending_requests", "Requests accepted and not answered yet.", counters.pending_requests);
   gauge("weir_pending_bytes", "Size of the requests that are not answered yet.", counters.pending_bytes);
   gauge("weir_waiting_readers", "Readers waiting for events.", counters.waiters);
@@ -202,8 +207,14 @@ std::string group_metrics(const std::vector<GroupInfo>& groups, std::uint64_t no
     out.begin(name, "gauge", help);
     for (const GroupInfo& group : groups) { out.sample(label("group", group.name), value(group)); }
   };
-  add_gauge("weir_group_lag", "Events that the group has not finished. The same on every node.",
+  add_gauge("weir_group_lag", "Events after the group's cursor. The same on every node.",
             [](const GroupInfo& group) { return group.lag; });
+  add_gauge("weir_group_unfinished_events", "Those of them that the group has not finished.",
+            [](const GroupInfo& group) { return group.unfinished; });
+  add_gauge("weir_group_waiting_events", "Events that wait for a redelivery.",
+            [](const GroupInfo& group) { return group.waiting; });
+  add_gauge("weir_group_blocked_events", "Events that are queued behind a failing one of their lane.",
+            [](const GroupInfo& group) { return group.blocked; });
   add_gauge("weir_group_oldest_unfinished_seconds", "Age of the oldest event that the group has not finished.",
             [now_ms](const GroupInfo& group) {
               return (now_ms - std::min(now_ms, group.oldest_ms.value_or(now_ms))) / 1000;

@@ -4,6 +4,7 @@
 #include <boost/asio/post.hpp>
 #include <utility>
 
+#include "broker/core/state/schedule/envelope.hpp"
 #include "broker/runtime/hop.hpp"
 #include "broker/service/access/authorize.hpp"
 #include "broker/service/session/authentication.hpp"
@@ -62,7 +63,7 @@ void ClientSession::publish(const wire::EventView& event, std::optional<Offset> 
   if (expected || !merges(event)) {
     wire::PublishBuilder builder;
     builder.add(event);
-    if (expected) { builder.expect(event.topic, *expected); }
+    if (expected) { builder.expect(destination(event), *expected); }
     write(builder.finish().value_or(raft::Bytes{}), options, std::move(done));
     return;
   }
@@ -124,7 +125,7 @@ Decision ClientSession::admit(const WriteRequest& request) {
 
 Decision ClientSession::admit(const wire::EventView& event) {
   if (!visitor_.is_admitted()) { return std::unexpected(visitor_.refusal()); }
-  if (auto allowed = authorize(caller(), wire::Verb::publish, event.topic); !allowed) { return allowed; }
+  if (auto allowed = authorize(caller(), wire::Verb::publish, destination(event)); !allowed) { return allowed; }
   return fair_.admit_write();
 }
 

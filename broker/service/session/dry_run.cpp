@@ -6,6 +6,7 @@
 #include <numeric>
 #include <utility>
 
+#include "broker/core/state/schedule/envelope.hpp"
 #include "broker/runtime/hop.hpp"
 
 namespace weir::broker {
@@ -29,7 +30,7 @@ using Probes = std::vector<Probe>;
 raft::Bytes probe_request(const wire::EventView& event) {
   wire::PublishBuilder builder;
   builder.add(event);
-  builder.expect(event.topic, kUnreachableOffset);
+  builder.expect(destination(event), kUnreachableOffset);
   return builder.finish().value_or(raft::Bytes{});
 }
 
@@ -70,6 +71,10 @@ std::expected<EventOutcome, Failure> outcome_of_probe(const Written& written) {
   const auto* const refused = std::get_if<wire::Refused>(&*written);
   if (refused == nullptr) { return EventOutcome(std::get<wire::Published>(*written).results.at(0)); }
   if (refused->kind == wire::RefusalKind::expectation_failed) { return EventOutcome(wire::EventResult{}); }
+  // Alone in its request, an event cannot have the id of a sibling: a delayed event has it.
+  if (refused->kind == wire::RefusalKind::id_reuse && refused->names_no_event) {
+    return EventOutcome(std::unexpect, failure_of(*refused, Retry::unsafe));
+  }
   if (auto failure = event_failure(*refused)) { return EventOutcome(std::unexpect, *std::move(failure)); }
   if (refused->kind == wire::RefusalKind::outcome_unknown) {
     return std::unexpected(no_leader("no leader checked the events in time; nothing was stored"));

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/core/state/ids/same_content.hpp"
+#include "broker/core/state/schedule/envelope.hpp"
 #include "broker/runtime/hop.hpp"
 #include "broker/service/access/authorize.hpp"
 #include "broker/service/session/barrier.hpp"
@@ -49,7 +50,10 @@ class EachPublisher {
   /// A refusal names at most one event. This finds all that the cluster refuses.
   boost::asio::awaitable<Decision> find_refused(wire::Refused refused);
   boost::asio::awaitable<Decision> read_dedup_settings();
-  void refuse_permanent_ids(const wire::Refused& no_capacity);
+  [[nodiscard]] DedupKind dedup_of(std::uint32_t ordinal) const {
+    return dedup_.find(destination(events_, ordinal))->second;
+  }
+  void refuse_beyond_quota(const wire::Refused& no_capacity);
   void find_conflicts(wire::Level level);
   [[nodiscard]] bool is_long() const { return events_.bytes().size() >= kLongTextBytes; }
 
@@ -57,8 +61,8 @@ class EachPublisher {
   wire::PublishView events_;
   TopicRefusal topic_refusal_;
   SteadyClock::time_point deadline_;
-  EventOutcomes outcomes_;        ///< by ordinal
-  std::vector<DedupKind> dedup_;  ///< by the topic's number
+  EventOutcomes outcomes_;                               ///< by ordinal
+  std::map<std::string, DedupKind, std::less<>> dedup_;  ///< by topic
   /// Events that have the id of an earlier one of the request, with other content, and that earlier one.
   std::map<std::uint32_t, std::uint32_t> conflicts_;
 };
@@ -95,7 +99,7 @@ boost::asio::awaitable<Decision> EachPublisher::publish() {
 void EachPublisher::refuse_forbidden() {
   if (authorize(session_->caller(), events_)) { return; }
   for (std::uint32_t ordinal = 0; ordinal < events_.event_count(); ++ordinal) {
-    const std::string_view topic = events_.topics()[events_.topic_number(ordinal)];
+    const std::string_view topic = destination(events_, ordinal);
     Decision allowed = authorize(session_->caller(), wire::Verb::publish, topic);
     if (!allowed) { outcomes_[ordinal] = std::unexpected(std::move(allowed.error())); }
   }
@@ -132,8 +136,12 @@ boost::asio::awaitable<Written> EachPublisher::write(const std::vector<std::uint
 void EachPublisher::take_results(const std::vector<std::uint32_t>& ordinals, const wire::Published& published) {
   for (std::size_t i = 0; i < ordinals.size(); ++i) { outcomes_[ordinals[i]] = published.results.at(i); }
   for (const auto& [ordinal, first] : conflicts_) {
-    const wire::Refused reuse{
-        .kind = wire::RefusalKind::id_reuse, .event = 0, .offset = outcomes_[first]->offset, .detail = {}};
+    const bool is_delayed = outcomes_[first]->is_scheduled();
+    const wire::Refused reuse{.kind = wire::RefusalKind::id_reuse,
+                              .event = 0,
+                              .offset = outcomes_[first]->offset,
+                              .detail = is_delayed ? "the id belongs to a delayed event with other content" : "",
+                              .names_no_event = is_delayed};
     outcomes_[ordinal] = std::unexpected(failure_of(reuse, Retry::unsafe));
   }
 }
@@ -158,7 +166,7 @@ boost::asio::awaitable<Decision> EachPublisher::find_refused(wire::Refused refus
   if (!read) { co_return read; }
   const auto status = co_await session_->thread()->status();
   auto work = [&] {
-    if (refused.kind == wire::RefusalKind::quota) { refuse_permanent_ids(refused); }
+    if (refused.kind == wire::RefusalKind::quota) { refuse_beyond_quota(refused); }
     find_conflicts(status->level.in_force);
     return Decision{};
   };
@@ -170,30 +178,34 @@ boost::asio::awaitable<Decision> EachPublisher::read_dedup_settings() {
   Decision current = co_await pass_barrier(session_->thread(), timeout_until(deadline_));
   if (!current) { co_return current; }
   dedup_.clear();
-  for (const std::string_view name : events_.topics()) {
-    std::string wanted(name);
-    const auto topic = co_await session_->thread()->gateway().topic(std::move(wanted));
-    dedup_.push_back(topic ? topic->settings.dedup_ms.kind : DedupKind::unset);
+  std::ignore = all_destinations(events_, [this](std::string_view name) {
+    dedup_.emplace(name, DedupKind::unset);
+    return true;
+  });
+  for (auto& [name, dedup] : dedup_) {
+    const auto topic = co_await session_->thread()->gateway().topic(name);
+    if (topic) { dedup = topic->settings.dedup_ms.kind; }
   }
   co_return Decision{};
 }
 
 /// All new ones are refused, although a few of them might still fit.
-void EachPublisher::refuse_permanent_ids(const wire::Refused& no_capacity) {
+void EachPublisher::refuse_beyond_quota(const wire::Refused& no_capacity) {
   for (const std::uint32_t ordinal : candidates()) {
-    const bool has_new_id = outcomes_[ordinal]->storing == wire::Storing::stored && !events_.id(ordinal).empty();
-    if (has_new_id && dedup_[events_.topic_number(ordinal)] == DedupKind::forever) {
+    const bool is_delayed = events_.topics()[events_.topic_number(ordinal)] == kScheduleTopic;
+    const bool has_permanent_id = !events_.id(ordinal).empty() && dedup_of(ordinal) == DedupKind::forever;
+    if (!outcomes_[ordinal]->is_duplicate() && (no_capacity.names_no_event ? is_delayed : has_permanent_id)) {
       outcomes_[ordinal] = std::unexpected(failure_of(no_capacity, Retry::unsafe));
     }
   }
 }
 
 void EachPublisher::find_conflicts(wire::Level level) {
-  std::map<std::tuple<std::uint32_t, std::string_view, std::string_view>, std::uint32_t> firsts;
+  std::map<std::tuple<std::string_view, std::string_view, std::string_view>, std::uint32_t> firsts;
   std::map<std::uint32_t, wire::Hash128> contents;  // of those firsts whose id came again
   for (const std::uint32_t ordinal : candidates()) {
-    const std::uint32_t topic = events_.topic_number(ordinal);
-    if (events_.id(ordinal).empty() || dedup_[topic] == DedupKind::off) { continue; }
+    const std::string_view topic = destination(events_, ordinal);
+    if (events_.id(ordinal).empty() || dedup_of(ordinal) == DedupKind::off) { continue; }
     const auto key = std::tuple(topic, events_.source(ordinal), events_.id(ordinal));
     const std::uint32_t first = firsts.try_emplace(key, ordinal).first->second;
     if (first == ordinal) { continue; }

@@ -15,8 +15,8 @@ namespace {
 [[nodiscard]] Position removed_of(const wire::GroupChange& asked, const StateMachine& state) {
   const Group* known = state.groups().find(asked.group);
   const wire::DeadLetters unchanged = known == nullptr ? wire::DeadLetters{} : known->dead_letters;
-  Selector selector = selector_of(asked.patterns.empty() && known != nullptr ? known->patterns : asked.patterns);
-  selector.except = asked.dead_letters.value_or(unchanged).topic;
+  const auto& patterns = asked.patterns.empty() && known != nullptr ? known->patterns : asked.patterns;
+  const Selector selector = group_selector(asked.group, patterns, asked.dead_letters.value_or(unchanged).topic);
   std::size_t looks = kAllLooks;
   return RemovedSearch(state, selector, {}).go_on(looks).value_or(Position{});
 }

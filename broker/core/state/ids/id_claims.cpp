@@ -94,6 +94,9 @@ wire::Outcome StateMachine::claim(const wire::IdClaim& asked, storage::IdPlace p
   }
   const storage::IdHash hash = hash_of(asked.topic, id_in(asked));
   const auto found = IdSearch(*this).match(hash, asked.topic, id_in(asked), past);
+  if (found && found->scheduled != nullptr && asked.action == wire::ClaimAction::release) {
+    return cancel(asked, *found->scheduled);
+  }
   if (found) { return claim_again(asked, hash, place, past, *found); }
   wire::Claimed claimed{.state = wire::ClaimState::claimed_now, .original = {}, .owner = asked.owner};
   claimed.original.time_ms = time_ms_;
@@ -114,6 +117,16 @@ wire::Outcome StateMachine::claim(const wire::IdClaim& asked, storage::IdPlace p
         {.owner = asked.owner, .log_index = place.log_index, .claimed_ms = time_ms_, .expires_ms = claimed.expires_ms});
   }
   return claimed;
+}
+
+wire::Outcome StateMachine::cancel(const wire::IdClaim& asked, const Schedule::Row& scheduled) {
+  if (!asked.owner.empty()) {
+    return refused_claim(wire::RefusalKind::conflict,
+                         "the id belongs to a delayed event, which has no owner; cancel it without one");
+  }
+  note_removal();
+  return wire::Claimed{.state = wire::ClaimState::cancelled,
+                       .original = schedule_.take(scheduled.first).result(wire::Storing::scheduled_before)};
 }
 
 /// Only the owner can change a claim. Everybody else is told of it, or of the event that has the id.

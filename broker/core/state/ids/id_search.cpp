@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/core/state/ids/sibling_ids.hpp"
+#include "broker/core/state/schedule/envelope.hpp"
 #include "broker/core/state/state_machine.hpp"
 #include "broker/core/state/stored_entry.hpp"
 #include "raft/check.hpp"
@@ -51,7 +52,7 @@ IdHashes id_hashes(const DecodedEntry& entry) {
   std::vector<storage::IdHash> hashes(events == nullptr ? 0 : events->event_count());
   for (std::uint32_t i = 0; i < hashes.size(); ++i) {
     if (const auto id = events->id(i); !id.empty()) {
-      hashes[i] = hash_of(topic_of(*events, i), {.source = events->source(i), .id = id});
+      hashes[i] = hash_of(destination(*events, i), {.source = events->source(i), .id = id});
     }
   }
   return IdHashes(std::move(hashes));
@@ -94,7 +95,7 @@ std::span<const PackedId> Past::packed_rows(storage::IdHash hash) const {
 }
 
 bool IdMatch::is_event() const {
-  if (lease != nullptr) { return false; }
+  if (lease != nullptr || scheduled != nullptr) { return false; }
   if (packed != nullptr) { return packed->kind == storage::packs::IdKind::event; }
   return row ? row->position != Position{} : entry->publish() != nullptr;
 }
@@ -125,7 +126,7 @@ bool IdSearch::go_on(const DecodedEntry& entry, const IdHashes& hashes, const Ru
       if (looks-- == 0) { return false; }
       const std::uint32_t i = candidates[so_far.next];
       const EventId id{.source = events->source(i), .id = events->id(i)};
-      if (!id.id.empty()) { look_up_id(hashes[i], topic_of(*events, i), id, now_ms, places, lookups); }
+      if (!id.id.empty()) { look_up_id(hashes[i], destination(*events, i), id, now_ms, places, lookups); }
     }
   } else if (const auto* dedup = entry.dedup()) {
     for (const auto& claim : dedup->claims) {
@@ -210,11 +211,15 @@ std::optional<IdMatch> IdSearch::match_in_memory(storage::IdHash hash, std::stri
   if (const IdLease* lease = state_.lease_on(hash, topic, id)) {
     return IdMatch{.place = {}, .entry = nullptr, .lease = lease};
   }
+  const auto known = state_.schedule().has_ids() ? state_.topics().find(topic) : std::nullopt;
+  if (const Schedule::Row* row = known ? state_.schedule().find(*known, id) : nullptr) {
+    return IdMatch{.place = {}, .entry = nullptr, .scheduled = row};
+  }
   return std::nullopt;
 }
 
 bool IdSearch::has_ids_in_memory() const {
-  return state_.ids().forever().size() > 0 || !state_.leased_ids().empty();
+  return state_.ids().forever().size() > 0 || !state_.leased_ids().empty() || state_.schedule().has_ids();
 }
 
 std::optional<IdMatch> IdSearch::match(storage::IdHash hash, std::string_view topic, const EventId& id,
@@ -276,6 +281,10 @@ std::optional<IdMatch> IdSearch::match_batch(std::string_view key, const Past& p
 
 wire::Claimed IdSearch::describe(const IdMatch& match) const {
   if (match.is_event()) { return {.state = wire::ClaimState::published_before, .original = original(match)}; }
+  if (match.scheduled != nullptr) {
+    return {.state = wire::ClaimState::scheduled,
+            .original = match.scheduled->second.result(wire::Storing::scheduled_before)};
+  }
   return describe_claim(match);
 }
 

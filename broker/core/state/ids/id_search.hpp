@@ -19,6 +19,7 @@
 #include "broker/core/state/ids/forever_ids.hpp"
 #include "broker/core/state/ids/leased_ids.hpp"
 #include "broker/core/state/ids/packed_ids.hpp"
+#include "broker/core/state/schedule/schedule.hpp"
 #include "storage/ids/id_run.hpp"
 #include "wire/outcome.hpp"
 
@@ -81,11 +82,12 @@ struct Past {
 /// outlives its event.
 struct IdMatch {
   storage::IdPlace place;  ///< for a batch, the ordinal is the number of its request
-  DecodedEntryPtr entry;   ///< null if it is packed, or there is a row or a lease
+  DecodedEntryPtr entry;   ///< null if it is packed, or there is a row or a lease, or it is scheduled
   std::optional<ForeverRow> row = std::nullopt;
-  const IdLease* lease = nullptr;    ///< valid until the state changes
-  const PackedId* packed = nullptr;  ///< points into what was fetched; a packed event has `row` too
-  /// False = the id was claimed, or a claim released.
+  const IdLease* lease = nullptr;            ///< valid until the state changes
+  const PackedId* packed = nullptr;          ///< points into what was fetched; a packed event has `row` too
+  const Schedule::Row* scheduled = nullptr;  ///< valid until the state changes
+  /// False = the id was claimed, a claim was released, or the event is delayed.
   [[nodiscard]] bool is_event() const;
   [[nodiscard]] bool is_release() const;
 };
@@ -115,7 +117,7 @@ class IdSearch {
   // --- for apply
   [[nodiscard]] std::optional<IdMatch> match(storage::IdHash hash, std::string_view topic, const EventId& id,
                                              const Past& past) const;
-  /// The part of match() that needs no entry: an id that outlives its event, or has a lease.
+  /// The part of match() that needs no entry: an id that outlives its event, has a lease, or is scheduled.
   [[nodiscard]] std::optional<IdMatch> match_in_memory(storage::IdHash hash, std::string_view topic,
                                                        const EventId& id) const;
   /// Whether match_in_memory() can find any id at all.

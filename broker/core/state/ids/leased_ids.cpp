@@ -12,11 +12,6 @@ namespace {
 /// The least that a lease takes in the saved state: its numbers and the sizes of its texts.
 constexpr std::size_t kSavedLeaseBytesMin = 3 * 8 + 4 * 2;
 
-void save_lease_text(ImageWriter& image, std::string_view text) {
-  image.number(static_cast<std::uint16_t>(text.size()));
-  image.text(text);
-}
-
 }  // namespace
 
 const IdLease* LeasedIds::find(storage::IdHash hash, std::string_view topic, const EventId& id) const {
@@ -175,10 +170,10 @@ void LeasedIds::save_row(ImageWriter& image, const Place& place) {
   image.number(value.lease.log_index.value);
   image.number(value.lease.claimed_ms);
   image.number(value.lease.expires_ms);
-  save_lease_text(image, place.topic->first);
-  save_lease_text(image, key.source);
-  save_lease_text(image, key.id);
-  save_lease_text(image, value.lease.owner);
+  image.sized_text(place.topic->first);
+  image.sized_text(key.source);
+  image.sized_text(key.id);
+  image.sized_text(value.lease.owner);
 }
 
 bool LeasedIds::restore(ImageReader& image) {

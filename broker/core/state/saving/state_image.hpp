@@ -25,6 +25,8 @@
 //        size of the name u16, name; count of patterns u32, then so many {size u16, text}; committed u64, gap told u64
 //        (positions), generation u64; count of ranges u32, then so many {to u64, u8 1 held 2 finished 3 free,
 //        lease u64, expires u64, ms}; count of commits u32, then so many {lease u64, to u64}
+//        Version 9 has the frontier in place of `committed`, and in place of the ranges: last commit u64 (log time,
+//        ms), order u8 (wire::OrderBy), lanes u32, max deliveries u32, size u16, dead-letter topic
 //     then the count of ids that outlive their events u64 and their digest u64 (ForeverIds): deltas hold them all
 //     then, from version 6 on, how often the feature level was raised u32, then so many {level u16, log index of the
 //     LEVEL entry u64}
@@ -34,12 +36,18 @@
 //     then, in version 8, count of groups with dead letters or deliveries u32, then for each, in order of name:
 //        size of the name u16, name; max deliveries u32 (0 = no limit), size u16, dead-letter topic; count of ranges
 //        u32, then so many {number of the range u32, deliveries u32, not before u64 (log time, ms), size u16, reason}
+//        Version 9 has instead the count of groups with ranges u32, then for each: size of the name u16, name; count of
+//        ranges u32, then so many {lane u16, u8 1 held 3 failed 4 queued, count u32, deliveries u32; from, to, lease,
+//        expires, claim id, not before: a u64 each; size u16, reason}
 //     then, in version 8, count of ids claimed with a lease u32, then for each, in the order in which they end:
 //        log index of the claim u64, claimed u64, expires u64 (log time, ms); topic, source, id, owner: {size u16,
 //        text}
 //     then, in version 8, count of topics with settings for senders u32, then for each, in order of name:
 //        size of the name u16, name; lines u8 (wire::LineForm); count of places of ids u16, then so many {size u16,
 //        text}; count of headers to keep u16, then so many {size u16, text}
+//     then, in version 9, the delayed events (Schedule): where dropping continues u64; count of removed topics u32,
+//        then so many {topic u32, cancelled to u64}; count of events u32, then so many {position, due, number, offset,
+//        stored, content high, content low: a u64 each; topic u32, payload bytes u32, size u16, name}
 //     then, in version 9 (which has all that 8 has), the packs. A *row* is {number, first index, last index, position
 //     before it, last position, time of the last event}, a u64 each:
 //        claims before u64 (log time, ms); packed to u64, last position u64, last time u64, erase to u64, index of the
@@ -122,6 +130,11 @@ class ImageWriter {
     little_endian::append(image_, value);
   }
   void text(std::string_view text) { image_ += text; }
+  /// Behind its size, a u16.
+  void sized_text(std::string_view text) {
+    number(static_cast<std::uint16_t>(text.size()));
+    image_ += text;
+  }
   /// What was written so far, without the head.
   [[nodiscard]] std::string_view content() const { return std::string_view(image_).substr(begin_ + kImageHeadBytes); }
   /// Adds what was written since the last call to the checksum, so that finish() has little left to do. Both must be

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "broker/core/state/topics/internal_topics.hpp"
+
 namespace weir::broker {
 namespace {
 
@@ -65,6 +67,22 @@ void RetentionWatch::changed(TopicId topic) {
   if (!std::exchange(known(topic).queued, true)) { queue_.push_back(topic); }
 }
 
+void RetentionWatch::keep_envelopes_from(Offset offset) {
+  if (std::exchange(envelopes_from_, offset) == offset) { return; }
+  if (const auto topic = state_.topics().find(kScheduleTopic)) { changed(*topic); }
+}
+
+/// The copy of a replayed dead letter is what keeps it from being replayed again, so it must outlive the letter.
+RetentionLimits RetentionWatch::limits_for(TopicId topic) const {
+  const Topics& topics = state_.topics();
+  if (!is_internal(topics[topic].name)) { return limits_of(limits_, topics[topic].settings); }
+  const auto name = replayed_group(topics[topic].name);
+  if (!name) { return {}; }
+  const Group* const group = state_.groups().find(*name);
+  const auto letters = group == nullptr ? std::nullopt : topics.find(group->dead_letters.topic);
+  return {.age_ms = letters ? limits_of(limits_, topics[*letters].settings).age_ms : limits_.age_ms};
+}
+
 RetentionWatch::Known& RetentionWatch::known(TopicId topic) {
   const std::size_t page = topic.value / kKnownPerPage;
   if (page >= known_.size()) { known_.resize(page + 1); }
@@ -116,7 +134,8 @@ std::optional<wire::RetainEntry> RetentionWatch::due(std::uint64_t now_ms, std::
 
 Offset RetentionWatch::look(TopicId topic, std::uint64_t now_ms, Position old) {
   ++looks_;
-  const RetentionLimits own = limits_of(limits_, state_.topics()[topic].settings);
+  if (state_.topics()[topic].name == kScheduleTopic) { return look_at_envelopes(topic); }
+  const RetentionLimits own = limits_for(topic);
   if (own.none()) { return {}; }
   const Offset first = state_.topics()[topic].first_offset;
   if (first < state_.events().next_offset(topic) && !state_.events().part_at(topic, first)) {
@@ -128,6 +147,17 @@ Offset RetentionWatch::look(TopicId topic, std::uint64_t now_ms, Position old) {
   const auto oldest = own.age_ms > 0 && floor == first ? state_.events().part_at(topic, first) : std::nullopt;
   if (oldest) { watch_age(topic, oldest->time_ms, own.age_ms); }
   return floor;
+}
+
+Offset RetentionWatch::look_at_envelopes(TopicId topic) {
+  const Topic& envelopes = state_.topics()[topic];
+  if (envelopes_from_ <= envelopes.first_offset) { return {}; }
+  if (state_.events().part_at(topic, envelopes.first_offset)) { return whole_entry(state_, topic, envelopes_from_); }
+  packed_.push_back({.topic = envelopes.name,
+                     .from = envelopes.first_offset,
+                     .removed_to = envelopes.removed_to,
+                     .first_kept = envelopes_from_});
+  return {};
 }
 
 void RetentionWatch::watch_age(TopicId topic, std::uint64_t time_ms, std::uint64_t age_ms) {
@@ -163,7 +193,7 @@ bool RetentionWatch::found(const PackedFloor& packed) {
   if (has_risen || packed.oldest_ms == 0) {
     changed(topic);
   } else {
-    watch_age(topic, packed.oldest_ms, limits_of(limits_, state_.topics()[topic].settings).age_ms);
+    watch_age(topic, packed.oldest_ms, limits_for(topic).age_ms);
   }
   return has_risen;
 }

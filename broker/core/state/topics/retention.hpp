@@ -54,6 +54,8 @@ class RetentionWatch {
   void begin_anew();
   /// This topic got events, or its settings have changed.
   void changed(TopicId topic);
+  /// The envelopes of delayed events below this offset may go.
+  void keep_envelopes_from(Offset offset);
 
   /// What is to be removed as of log time `now_ms`; nothing if all topics that were looked at are within their limits.
   /// Names at most wire::kFloorsMax topics, so ask again once the entry is applied. Claims only follow the broker's age
@@ -80,10 +82,12 @@ class RetentionWatch {
   /// Pages are filled when they are first used, so that one event of the millionth topic costs no long turn.
   static constexpr std::size_t kKnownPerPage = 1024;
 
+  [[nodiscard]] RetentionLimits limits_for(TopicId topic) const;
   void queue_old(std::uint64_t now_ms, std::size_t topics_max);
   [[nodiscard]] std::optional<TopicId> next();
   /// The offset that the topic should begin with.
   [[nodiscard]] Offset look(TopicId topic, std::uint64_t now_ms, Position old);
+  [[nodiscard]] Offset look_at_envelopes(TopicId topic);
   void look_at_packed(TopicId topic, const RetentionLimits& own, std::uint64_t now_ms);
   /// Looks at the topic again when an event of this log time has reached its age.
   void watch_age(TopicId topic, std::uint64_t time_ms, std::uint64_t age_ms);
@@ -99,6 +103,7 @@ class RetentionWatch {
   std::size_t next_of_all_ = 0;  ///< after begin_anew(): topics from here up to all_ must be looked at too
   std::size_t all_ = 0;
   std::vector<PackedLimits> packed_;
+  Offset envelopes_from_;
   bool is_behind_ = false;
   std::uint64_t looks_ = 0;
 };

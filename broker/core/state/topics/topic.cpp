@@ -1,6 +1,9 @@
 #include "broker/core/state/topics/topic.hpp"
 
 #include <algorithm>
+#include <utility>
+
+#include "broker/core/state/topics/internal_topics.hpp"
 
 namespace weir::broker {
 namespace {
@@ -82,6 +85,15 @@ std::expected<Pattern, std::string> Pattern::parse(std::string_view text) {
   return pattern;
 }
 
+Pattern Pattern::internal(std::string topic) {
+  Pattern pattern;
+  for (const std::string_view level : split_levels(topic)) { pattern.levels_.emplace_back(level); }
+  pattern.prefix_size_ = topic.size();
+  pattern.is_topic_ = true;
+  pattern.text_ = std::move(topic);
+  return pattern;
+}
+
 bool Pattern::covers(const Pattern& other) const {
   for (std::size_t i = 0; i < levels_.size(); ++i) {
     if (i == other.levels_.size()) { return false; }
@@ -94,6 +106,7 @@ bool Pattern::covers(const Pattern& other) const {
 
 bool Pattern::matches(std::string_view topic) const {
   if (is_topic_) { return topic == text_; }
+  if (is_internal(topic) && prefix_size_ == 0) { return false; }
   std::size_t begin = 0;
   for (std::size_t i = 0; i < levels_.size(); ++i) {
     if (begin > topic.size()) { return false; }

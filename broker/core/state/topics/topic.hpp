@@ -22,6 +22,8 @@ inline constexpr std::size_t kTopicLevelBytesMax = 64;
 class Pattern {
  public:
   [[nodiscard]] static std::expected<Pattern, std::string> parse(std::string_view text);
+  /// Names a topic of the broker's own (internal_topics.hpp).
+  [[nodiscard]] static Pattern internal(std::string topic);
 
   [[nodiscard]] bool matches(std::string_view topic) const;
   /// Every topic that matches `other` matches this too.

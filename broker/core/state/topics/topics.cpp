@@ -4,6 +4,7 @@
 #include <array>
 #include <cstring>
 
+#include "broker/core/state/topics/internal_topics.hpp"
 #include "raft/check.hpp"
 #include "values/checksum.hpp"
 
@@ -37,6 +38,12 @@ std::optional<TopicId> Topics::find(std::string_view name) const {
 std::optional<TopicId> Topics::find_live(std::string_view name) const {
   const auto known = find(name);
   return known && !topics_[known->value].removed ? known : std::nullopt;
+}
+
+std::size_t Topics::live_count() const {
+  const auto is_live = [this](const auto& named) { return !topics_[named.second.value].removed; };
+  const auto internal = std::count_if(by_name_.lower_bound("$"), by_name_.lower_bound(kBehindInternal), is_live);
+  return topics_.size() - removed_count_ - static_cast<std::size_t>(internal);
 }
 
 TopicInfo Topics::info(TopicId topic) const {

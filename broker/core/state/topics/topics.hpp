@@ -65,8 +65,8 @@ class Topics {
   // --- all topics, with those that were removed
   [[nodiscard]] std::size_t size() const { return topics_.size(); }
   [[nodiscard]] const std::map<std::string, TopicId, std::less<>>& by_name() const { return by_name_; }
-  /// Without those that were removed.
-  [[nodiscard]] std::size_t live_count() const { return topics_.size() - removed_count_; }
+  /// Without those that were removed, and those of the broker itself.
+  [[nodiscard]] std::size_t live_count() const;
   /// Covers all settings and removals; 0 while there are none.
   [[nodiscard]] std::uint64_t settings_digest() const { return settings_digest_; }
 

@@ -1,0 +1,315 @@
+#include "broker/core/dispatch/dispatcher.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::broker {
+namespace {
+
+/// After a round that was refused and changed nothing. A lease may have expired by this node's clock but not by log
+/// time, and each attempt is a log entry.
+constexpr std::uint64_t kRefusedPauseMs = 50;
+/// For the changes that no single want stands behind, and for catching up.
+constexpr std::uint32_t kRoundTimeoutMs = 5'000;
+
+[[nodiscard]] wire::GroupChanged without_lease(wire::GroupWhat what) {
+  return {.what = what, .committed = {}};
+}
+
+[[nodiscard]] std::vector<wire::Want> first_wants(const WantQueue& queue) {
+  std::vector<wire::Want> wants;
+  for (auto want = queue.all().begin(); want != queue.all().end() && wants.size() < kWantsPerPlan; ++want) {
+    wants.push_back(want->asked().want);
+  }
+  return wants;
+}
+
+[[nodiscard]] wire::HandedOut handed_out(const Group& group, wire::GroupOrder order,
+                                         std::vector<wire::GroupPart> parts) {
+  return {.parts = std::move(parts),
+          .patterns = group.patterns,
+          .dead_letter_topic = group.dead_letters.topic,
+          .order = order,
+          .gap_told = group.gap_told};
+}
+
+[[nodiscard]] bool is_any_want(const WaitingWant& /*want*/) {
+  return true;
+}
+
+}  // namespace
+
+Dispatcher::Dispatcher(const StateMachine& state, const Replica& replica, Reads& reads, Turns& turns,
+                       const LogTime& log_time, const Clock& clock, Hooks hooks)
+    : state_(state),
+      replica_(replica),
+      reads_(reads),
+      turns_(turns),
+      log_time_(log_time),
+      clock_(clock),
+      hooks_(std::move(hooks)),
+      self_(std::make_shared<Dispatcher*>(this)) {}
+
+std::uint64_t Dispatcher::now_ms() const {
+  return log_time_.now(state_.time_ms(), clock_);
+}
+
+template <class Step>
+auto Dispatcher::guarded(Step step) const {
+  return [self = std::weak_ptr(self_), step = std::move(step)](auto&&... arguments) mutable {
+    if (const auto alive = self.lock()) { step(**alive, std::forward<decltype(arguments)>(arguments)...); }
+  };
+}
+
+// Throughout, a want is taken out before it is answered, because whoever is answered may call again at once.
+
+void Dispatcher::take(WriteJob job) {
+  WaitingWant want{.job = std::move(job), .until_us = 0, .number = ++last_want_};
+  const std::string group = want.asked().group;
+  want.until_us = clock_.deadline_us(want.asked().want.wait_ms);
+  const auto known = desks_.find(group);
+  auto replaced = known == desks_.end() ? std::nullopt : known->second->wants.take(want.asked().claim_id);
+  if (want.asked().want.events_max == 0) {
+    want.job.answer(without_lease(wire::GroupWhat::withdrawn));
+  } else if (auto lease = earlier_lease(want.asked())) {
+    want.job.answer(*std::move(lease));
+  } else {
+    DeskPtr& desk = desks_[group];
+    if (!desk) { desk = std::make_shared<Desk>(Desk{.group = group}); }
+    desk->wants.push_back(std::move(want));
+    wake(group);
+  }
+  if (replaced) { replaced->job.answer(without_lease(wire::GroupWhat::withdrawn)); }
+}
+
+void Dispatcher::applied(const DecodedEntry& entry) {
+  if (desks_.empty()) { return; }
+  if (const auto* changes = entry.group()) {
+    for (const wire::GroupChange& change : changes->changes) { wake(change.group); }
+  }
+  for (std::uint32_t n = 0; entry.command == raft::Command::batch && n < entry.publish()->request_count(); ++n) {
+    for (const wire::GroupPosition& commit : entry.publish()->request(n).commits) { wake(commit.group); }
+  }
+}
+
+void Dispatcher::tick() {
+  if (desks_.empty()) { return; }
+  const bool is_for_leader = state_.level() >= wire::Level::dispatch && !replica_.leads();
+  const std::uint64_t now = now_ms();
+  for (auto place = desks_.begin(); place != desks_.end();) {
+    const DeskPtr desk = (place++)->second;
+    if (desk->has_round) { continue; }
+    if (desk->wants.empty()) {
+      reads_.cancel(desk->waiter);
+      desks_.erase(desk->group);
+    } else if (is_for_leader || desk->wake_ms <= now) {
+      wake(desk->group);
+    }
+  }
+}
+
+void Dispatcher::expire() {
+  for (const auto& [group, desk] : desks_) { answer_idle(*desk); }
+}
+
+void Dispatcher::peer_down(raft::NodeId peer) {
+  for (const auto& [group, desk] : desks_) {
+    for (auto& want : desk->wants.take_if([peer](const WaitingWant& each) { return each.job.peer == peer; })) {
+      want.job.refuse(wire::RefusalKind::not_leader, "the connection was lost");
+    }
+  }
+}
+
+void Dispatcher::abandon(const std::string& why) {
+  for (const auto& [group, desk] : desks_) { answer_all(*desk, wire::refusal(wire::RefusalKind::no_leader, why)); }
+}
+
+// --- a round
+
+/// The round begins in a later turn, so that the wants that arrive until then share it.
+void Dispatcher::wake(std::string_view group) {
+  const auto known = desks_.find(group);
+  if (known == desks_.end()) { return; }
+  const DeskPtr& desk = known->second;
+  desk->has_news = true;
+  if (desk->wants.empty() || std::exchange(desk->has_round, true)) { return; }
+  reads_.cancel(std::exchange(desk->waiter, 0));
+  turns_.later(guarded([desk](Dispatcher& self) { self.begin(desk); }));
+}
+
+void Dispatcher::begin(const DeskPtr& desk) {
+  desk->has_news = false;
+  if (state_.level() >= wire::Level::dispatch && !replica_.leads()) {
+    for (auto& want : desk->wants.take_if(is_any_want)) { hooks_.give_back(std::move(want.job)); }
+    return end(desk, 0);
+  }
+  // Until an entry of its own term is applied, a leader may not know all claims.
+  if (replica_.leads() && replica_.raft().term_at(state_.applied_index()) != replica_.raft().current_term()) {
+    return end(desk, 0);
+  }
+  const auto has_lease = [this](const WaitingWant& want) { return earlier_lease(want.asked()).has_value(); };
+  for (auto& want : desk->wants.take_if(has_lease, kWantsPerPlan)) {
+    want.job.answer(earlier_lease(want.asked()).value_or(without_lease(wire::GroupWhat::idle)));
+  }
+  const Group* const group = state_.groups().find(desk->group);
+  if (group == nullptr) {
+    answer_all(*desk, no_such_group(desk->group));
+    return end(desk, 0);
+  }
+  Groups::Now now = state_.now();
+  now.time_ms = now_ms();
+  desk->turn = desk->turn == ClaimPlan::Turn::retries ? ClaimPlan::Turn::new_events : ClaimPlan::Turn::retries;
+  read(
+      std::make_shared<Round>(Round{.desk = desk,
+                                    .selector = group_selector(desk->group, group->patterns, group->dead_letters.topic),
+                                    .plan = ClaimPlan(state_.groups(), *group, now, desk->turn),
+                                    .last_want = last_want_,
+                                    .generation = group->generation}));
+}
+
+void Dispatcher::read(const RoundPtr& round) {
+  const auto next = round->plan.next_read(first_wants(round->desk->wants));
+  if (!next) { return propose(round); }
+  reads_.read(round->selector, next->from, next->limits,
+              guarded([round](Dispatcher& self, const std::expected<ReadBatch, ReadError>& batch) {
+                if (!batch) {
+                  answer_all(*round->desk, wire::refusal(wire::RefusalKind::unfit,
+                                                         "the group's events cannot be read at the moment; try again"));
+                  return self.end(round->desk, 0);
+                }
+                round->plan.take(*batch);
+                self.turns_.later(self.guarded([round](Dispatcher& later) { later.read(round); }));
+              }));
+}
+
+void Dispatcher::propose(const RoundPtr& round) {
+  Desk& desk = *round->desk;
+  std::vector<ClaimPlan::Claim> claims = round->plan.claims(first_wants(desk.wants));
+  std::vector<WaitingWant> served = desk.wants.take_if(is_any_want, claims.size());
+  auto queue = round->plan.queue();
+  if (round->plan.is_complete() && claims.size() < kWantsPerPlan) {
+    desk.tried_to = round->last_want;
+    answer_idle(desk);
+  }
+  if (claims.empty() && !queue) { return sleep(round); }
+  round->writes = claims.size() + (queue ? 1 : 0);
+  if (queue) {
+    queue->group = desk.group;
+    hooks_.write(*std::move(queue), kRoundTimeoutMs, guarded([round](Dispatcher& self, const wire::Outcome& outcome) {
+      round->was_refused = round->was_refused || std::holds_alternative<wire::Refused>(outcome);
+      self.written(round);
+    }));
+  }
+  for (std::size_t i = 0; i < claims.size(); ++i) { propose(round, std::move(served[i]), std::move(claims[i])); }
+}
+
+void Dispatcher::propose(const RoundPtr& round, WaitingWant want, ClaimPlan::Claim claim) {
+  wire::GroupChange change{.group = round->desk->group,
+                           .action = wire::GroupAction::claim,
+                           .lease_ms = want.asked().lease_ms,
+                           .kind = claim.kind};
+  if (state_.level() >= wire::Level::dispatch) {
+    change.order = round->plan.order();
+    change.parts = claim.parts;
+    change.claim_id = want.asked().claim_id;
+  } else {
+    change.from = claim.parts.front().from;
+    change.to = claim.parts.front().to;
+  }
+  const std::uint64_t left_us = want.job.deadline_us - std::min(want.job.deadline_us, clock_.steady_us());
+  hooks_.write(std::move(change), static_cast<std::uint32_t>(left_us / 1000),
+               guarded([round, want = std::move(want), parts = std::move(claim.parts)](Dispatcher& self,
+                                                                                       wire::Outcome outcome) mutable {
+                 self.claimed(round, std::move(want), std::move(parts), std::move(outcome));
+                 self.written(round);
+               }));
+}
+
+void Dispatcher::claimed(const RoundPtr& round, WaitingWant want, std::vector<wire::GroupPart> parts,
+                         wire::Outcome outcome) {
+  Desk& desk = *round->desk;
+  const Group* const group = state_.groups().find(desk.group);
+  const auto* const refused = std::get_if<wire::Refused>(&outcome);
+  if (group == nullptr) {
+    want.job.answer(no_such_group(desk.group));
+  } else if (refused == nullptr) {
+    std::get<wire::GroupChanged>(outcome).handed_out = handed_out(*group, round->plan.order(), std::move(parts));
+    want.job.answer(std::move(outcome));
+  } else if (refused->kind != wire::RefusalKind::moved_on) {
+    want.job.answer(std::move(outcome));
+  } else if (desk.wants.contains(want.asked().claim_id)) {
+    want.job.answer(without_lease(wire::GroupWhat::withdrawn));
+  } else {
+    round->was_refused = true;
+    desk.tried_to = std::min(desk.tried_to, want.number - 1);
+    desk.wants.push_front(std::move(want));
+  }
+}
+
+void Dispatcher::written(const RoundPtr& round) {
+  if (--round->writes > 0) { return; }
+  const auto go_on = [round](Dispatcher& self, bool /*has_caught_up*/) {
+    const Group* const group = self.state_.groups().find(round->desk->group);
+    round->desk->has_news = !round->was_refused || group == nullptr || group->generation != round->generation;
+    self.end(round->desk, self.now_ms() + kRefusedPauseMs);
+  };
+  if (replica_.leads()) { return go_on(*this, true); }
+  // The next round must know of these claims, and of those of other nodes.
+  reads_.barrier(clock_.deadline_us(kRoundTimeoutMs), guarded(go_on));
+  turns_.ask();
+}
+
+void Dispatcher::sleep(const RoundPtr& round) {
+  const DeskPtr& desk = round->desk;
+  const Group* const group = state_.groups().find(desk->group);
+  const bool has_due = group != nullptr && !group->ranges.due().empty();
+  if (!desk->has_news && !desk->wants.empty()) {
+    desk->waiter = reads_.wait(round->selector, round->plan.reached(),
+                               guarded([name = desk->group](Dispatcher& self) { self.wake(name); }));
+  }
+  end(desk, has_due ? group->ranges.due().begin()->first.first : UINT64_MAX);
+}
+
+void Dispatcher::end(const DeskPtr& desk, std::uint64_t wake_ms) {
+  desk->has_round = false;
+  desk->wake_ms = wake_ms;
+  if (desk->has_news) { wake(desk->group); }
+}
+
+// --- answers
+
+std::optional<wire::GroupChanged> Dispatcher::earlier_lease(const wire::GroupChange& asked) const {
+  const Group* const group = state_.groups().find(asked.group);
+  // The first look saves asking the clocks.
+  if (group == nullptr || group->ranges.claimed(asked.claim_id, state_.time_ms()) == nullptr) { return std::nullopt; }
+  const GroupRange* const held = group->ranges.claimed(asked.claim_id, now_ms());
+  if (held == nullptr) { return std::nullopt; }
+  std::vector<wire::GroupPart> parts;
+  for (const GroupRange& range : group->ranges.held_by(held->lease)) { parts.push_back(range.part()); }
+  wire::GroupChanged lease = group_changed(wire::GroupWhat::claimed, *group, held->lease);
+  lease.expires_ms = held->expires_ms;
+  lease.deliveries = held->deliveries;
+  lease.handed_out = handed_out(*group, group->order, std::move(parts));
+  return lease;
+}
+
+void Dispatcher::answer_idle(Desk& desk) {
+  const std::uint64_t now_us = clock_.steady_us();
+  const std::uint64_t tried_to = desk.tried_to;
+  const auto is_over = [now_us, tried_to](const WaitingWant& want) {
+    return now_us >= (want.number <= tried_to ? std::min(want.until_us, want.job.deadline_us) : want.job.deadline_us);
+  };
+  for (auto& want : desk.wants.take_if(is_over)) {
+    if (want.number <= tried_to) {
+      want.job.answer(without_lease(wire::GroupWhat::idle));
+    } else {
+      want.job.refuse(wire::RefusalKind::overloaded, "the claim got no turn in time; nothing is leased, try again");
+    }
+  }
+}
+
+void Dispatcher::answer_all(Desk& desk, const wire::Refused& refused) {
+  for (auto& want : desk.wants.take_if(is_any_want)) { want.job.answer(refused); }
+}
+
+}  // namespace weir::broker

@@ -1,0 +1,61 @@
+// Decides when the envelopes of delivered and cancelled events leave the disks (docs/design/schedule.md#space). A topic
+// loses events only at its beginning, so the envelopes of events that still wait must sometimes move to its end.
+// Runs on the core strand, and matters only on the leader. Everything that it is given outlives it.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "broker/core/node_config.hpp"
+#include "broker/core/ports.hpp"
+#include "broker/core/state/state_machine.hpp"
+
+namespace weir::broker {
+
+class ScheduleSweep {
+ public:
+  ScheduleSweep(const PackLimits& limits, const StateMachine& state, const Clock& clock);
+
+  /// This node's role has changed.
+  void begin_anew();
+  /// Where the topic of envelopes is to begin. Call this about once a second.
+  [[nodiscard]] Offset keep_from();
+  /// Envelopes are to move if they lie before this offset, or were stored before this log time.
+  struct Moves {
+    Offset before;
+    std::uint64_t before_ms = 0;
+  };
+  [[nodiscard]] Moves moves(std::uint64_t now_ms) const;
+
+  /// For a purge of what was removed or cancelled up to an entry: how far the log must be erased. Nothing while such
+  /// envelopes are retained; ask again.
+  [[nodiscard]] std::optional<raft::Index> erase_to(raft::Index index);
+
+ private:
+  /// Removes all envelopes that had no use when it began.
+  struct Sweep {
+    raft::Index begun;
+    Offset to;
+    raft::Index ended = {};
+  };
+  struct Envelopes {
+    Offset first;
+    Offset first_waiting;
+    Offset next;
+    bool has_unused = false;
+  };
+
+  /// Nothing if no event was ever delayed.
+  [[nodiscard]] std::optional<Envelopes> envelopes() const;
+
+  const StateMachine& state_;
+  const Clock& clock_;
+  std::uint64_t move_after_ms_;
+  Offset keep_from_;
+  Offset next_keep_from_;
+  std::uint64_t next_rise_us_ = 0;
+  std::optional<Sweep> current_;
+  std::optional<Sweep> last_;
+};
+
+}  // namespace weir::broker

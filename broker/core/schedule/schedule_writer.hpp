@@ -1,0 +1,67 @@
+// On the leader, publishes delayed events when they are due, and moves the envelopes that ScheduleSweep names
+// (docs/design/schedule.md). Apply takes each only while it is still scheduled, so any write here may be lost or
+// doubled. Runs on the core strand. Everything that it is given outlives it; callbacks of a destroyed object do
+// nothing.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "broker/core/consensus/replica.hpp"
+#include "broker/core/life.hpp"
+#include "broker/core/schedule/envelope_cache.hpp"
+#include "broker/core/schedule/schedule_sweep.hpp"
+#include "broker/core/state/log_time.hpp"
+#include "broker/core/writing/write_job.hpp"
+
+namespace weir::broker {
+
+class ScheduleWriter {
+ public:
+  ScheduleWriter(const StateMachine& state, Replica& replica, LogReader& reader, Turns& turns,
+                 const ScheduleSweep& sweep, LogTime& log_time, const Clock& clock, const Life& life, OwnWrite write);
+
+  /// Call this with every tick.
+  void tend();
+
+ private:
+  using Rows = std::vector<const Schedule::Row*>;
+  enum class Purpose : std::uint8_t { deliver = 1, move = 2 };
+  /// One read or write at a time.
+  struct Task {
+    Purpose purpose = Purpose::deliver;
+    bool is_busy = false;
+    std::uint64_t not_before_us = 0;
+    std::string why_refused = {};
+  };
+
+  [[nodiscard]] bool may_write() const;
+  [[nodiscard]] std::uint64_t now_ms() const;
+  /// The first rows that are due by this time, up to so many bytes in the cache.
+  [[nodiscard]] Rows due(std::uint64_t time_ms, std::size_t bytes_max) const;
+  [[nodiscard]] Rows to_move() const;
+  [[nodiscard]] std::vector<EnvelopeCache::Place> missing(const Rows& rows) const;
+  void go_on(Task& task);
+  void write(Task& task, const Rows& rows);
+  void written(Task& task, const wire::Outcome& outcome);
+  void read_ahead();
+  void drop_cancelled();
+
+  const StateMachine& state_;
+  Replica& replica_;
+  const ScheduleSweep& sweep_;
+  LogTime& log_time_;
+  const Clock& clock_;
+  const Life& life_;
+  OwnWrite write_;
+  EnvelopeCache envelopes_;
+  Task delivering_{.purpose = Purpose::deliver};
+  Task moving_{.purpose = Purpose::move};
+  bool is_reading_ahead_ = false;
+  std::uint64_t read_ahead_us_ = 0;
+  std::shared_ptr<ScheduleWriter*> self_;
+};
+
+}  // namespace weir::broker

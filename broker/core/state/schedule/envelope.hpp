@@ -1,0 +1,50 @@
+// How a delayed event is stored until it is due: as an event of kScheduleTopic, with its own topic and its time in two
+// headers (docs/design/schedule.md). Values only: no thread rule.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "broker/core/state/topics/internal_topics.hpp"
+#include "wire/entry.hpp"
+
+namespace weir::broker {
+
+/// When an event is due, as its envelope says it: this long after the log time of its entry, or at this time.
+[[nodiscard]] std::string due_after(std::uint64_t delay_ms);
+[[nodiscard]] std::string due_at(std::uint64_t time_ms);
+
+/// The envelope for an event. It points into `due`.
+[[nodiscard]] wire::EventView in_envelope(wire::EventView event, std::string_view due);
+
+struct DelayedEvent {
+  wire::EventView event;
+  std::uint64_t due_ms = 0;
+};
+/// What is in an envelope that was stored at this log time; nothing if it is malformed.
+[[nodiscard]] std::optional<DelayedEvent> open_envelope(wire::EventView envelope, std::uint64_t stored_ms);
+
+/// The topic that an event is meant for, whether it is delayed or not.
+[[nodiscard]] std::string_view destination(const wire::EventView& event);
+[[nodiscard]] inline std::string_view destination(const wire::PublishView& events, std::uint32_t ordinal) {
+  const std::string_view topic = events.topics()[events.topic_number(ordinal)];
+  return topic == kScheduleTopic ? destination(events.event(ordinal)) : topic;
+}
+
+/// Whether `holds` is true for all topics that the events are meant for.
+template <class Predicate>
+[[nodiscard]] bool all_destinations(const wire::PublishView& events, Predicate holds) {
+  bool has_envelopes = false;
+  for (const std::string_view topic : events.topics()) {
+    has_envelopes = has_envelopes || topic == kScheduleTopic;
+    if (topic != kScheduleTopic && !holds(topic)) { return false; }
+  }
+  for (std::uint32_t ordinal = 0; has_envelopes && ordinal < events.event_count(); ++ordinal) {
+    if (!holds(destination(events, ordinal))) { return false; }
+  }
+  return true;
+}
+
+}  // namespace weir::broker

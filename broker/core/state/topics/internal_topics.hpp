@@ -1,0 +1,33 @@
+// The topics in which the broker keeps events for itself. They are stored, packed and erased like all others. Clients
+// cannot name them, as no valid name begins with `$`, and no wildcard matches them. Values only: no thread rule.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace weir::broker {
+
+/// Delayed events wait here, each in an envelope (docs/design/schedule.md).
+inline constexpr std::string_view kScheduleTopic = "$scheduled";
+/// With a group's name behind it: the dead letters that were replayed to it (docs/design/groups.md#replay).
+inline constexpr std::string_view kReplayPrefix = "$replay/";
+
+/// Sorts behind all of their names, and before all others.
+inline constexpr std::string_view kBehindInternal = "%";
+
+[[nodiscard]] inline bool is_internal(std::string_view topic) {
+  return topic.starts_with('$');
+}
+
+[[nodiscard]] inline std::string replay_topic(std::string_view group) {
+  return std::string(kReplayPrefix).append(group);
+}
+
+/// The group to which this topic replays; nothing for other topics.
+[[nodiscard]] inline std::optional<std::string_view> replayed_group(std::string_view topic) {
+  if (!topic.starts_with(kReplayPrefix)) { return std::nullopt; }
+  return topic.substr(kReplayPrefix.size());
+}
+
+}  // namespace weir::broker

@@ -1,0 +1,119 @@
+#include "broker/service/groups/replay.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "broker/core/state/groups/dead_letter.hpp"
+#include "broker/core/state/topics/internal_topics.hpp"
+#include "broker/runtime/hop.hpp"
+#include "broker/service/access/authorize.hpp"
+#include "broker/service/session/barrier.hpp"
+
+namespace weir::broker {
+namespace {
+
+/// The letters of one request, with their headers, must fit into one write.
+constexpr std::size_t kLettersPerReplay = 1000;
+constexpr std::size_t kReplayBytesMax = std::size_t{4} << 20U;
+
+using Letters = std::vector<ReadEvent>;
+
+[[nodiscard]] std::size_t letter_bytes(const ReadEvent& letter) {
+  const wire::EventView event = letter.view();
+  std::size_t bytes = event.body.size() + event.key.size() + event.content_type.size();
+  for (const wire::Header& header : event.headers) { bytes += header.name.size() + header.value.size(); }
+  return bytes;
+}
+
+/// Reads the next letters, and notes how far that has got.
+boost::asio::awaitable<std::expected<Letters, Failure>> read_letters(std::shared_ptr<NetThread> thread,
+                                                                     const ReplayRequest& asked, Replayed& result) {
+  const std::vector<std::string> topics(1, result.dead_letter_topic);
+  const auto selector = std::make_shared<const Selector>(selector_of(topics));
+  const From from = FromOffset{asked.from};
+  const auto start = co_await thread->gateway().start_read(selector, from);
+  if (!start) { co_return std::unexpected(failure_of(ReadError::mending)); }
+  result.until = std::min(asked.until.value_or(start->next_offset), start->next_offset);
+  ReadState state = start->state;
+  state.gap_told = Position{kNumberLimit};
+  Letters letters;
+  std::size_t bytes = 0;
+  for (bool is_at_end = false; !is_at_end;) {
+    const ReadLimits limits{.events_max = kLettersPerReplay + 1 - letters.size()};
+    auto batch = co_await result_of(thread->gateway(), &Gateway::read, selector, state, limits, thread->executor());
+    if (!batch) { co_return std::unexpected(failure_of(batch.error())); }
+    for (ReadEvent& letter : batch->events) {
+      if (letter.offset >= result.until) { co_return letters; }
+      if (letters.size() == kLettersPerReplay || bytes >= kReplayBytesMax) {
+        result.next = letter.offset;
+        co_return letters;
+      }
+      bytes += letter_bytes(letter);
+      letters.push_back(std::move(letter));
+    }
+    state = batch->next;
+    is_at_end = batch->up_to_date;
+  }
+  co_return letters;
+}
+
+/// Others may publish to the topic too. Nothing that the group would not read gets to its workers that way.
+[[nodiscard]] bool is_selected(const wire::EventView& letter, const ReplayRequest& asked, const Selector& of_group) {
+  const auto original = original_of(letter);
+  return original && header_of(letter, kLetterGroup) == asked.group && !is_internal(original->event.topic) &&
+         of_group.matches(original->event.topic) && (!asked.topic || asked.topic->matches(original->event.topic)) &&
+         (!asked.key || *asked.key == letter.key) && header_of(letter, kLetterReason).contains(asked.reason);
+}
+
+/// Counts those that are selected.
+[[nodiscard]] raft::Bytes copies_of(const Letters& letters, const ReplayRequest& asked, const GroupInfo& group,
+                                    Replayed& result) {
+  const Selector of_group = selector_of(group);
+  const std::string topic = replay_topic(group.name);
+  wire::PublishBuilder builder;
+  for (const ReadEvent& letter : letters) {
+    wire::EventView copy = letter.view();
+    if (!is_selected(copy, asked, of_group)) { continue; }
+    const std::string id = std::to_string(letter.position.value);
+    copy.topic = topic;
+    copy.id = id;
+    copy.source = {};
+    builder.add(copy);
+  }
+  result.matched = builder.event_count();
+  return builder.finish().value_or(raft::Bytes{});
+}
+
+}  // namespace
+
+boost::asio::awaitable<std::expected<Replayed, Failure>> replay_letters(std::shared_ptr<ClientSession> session,
+                                                                        ReplayRequest asked) {
+  const std::shared_ptr<NetThread>& thread = session->thread();
+  Decision allowed = authorize(session->caller(), wire::Verb::group, asked.group);
+  if (allowed) { allowed = co_await pass_barrier(thread, asked.timeout_ms); }
+  if (!allowed) { co_return std::unexpected(std::move(allowed.error())); }
+  const auto group = co_await thread->gateway().group(asked.group);
+  if (!group) { co_return std::unexpected(no_group(asked.group)); }
+  Replayed result{.dead_letter_topic = group->dead_letters.topic};
+  if (result.dead_letter_topic.empty()) {
+    co_return std::unexpected(Failure{.kind = FailureKind::conflict,
+                                      .detail = "group '" + asked.group + "' has no dead-letter topic to replay"});
+  }
+  const auto letters = co_await read_letters(thread, asked, result);
+  if (!letters) { co_return std::unexpected(letters.error()); }
+  raft::Bytes copies = copies_of(*letters, asked, *group, result);
+  if (asked.is_dry_run || result.matched == 0) { co_return result; }
+  const WriteOptions options{.timeout_ms = asked.timeout_ms};
+  const Written written = co_await result_of(*session, &ClientSession::write, std::move(copies), options);
+  if (!written) { co_return std::unexpected(written.error()); }
+  if (const auto* refused = std::get_if<wire::Refused>(&*written)) {
+    co_return std::unexpected(failure_of(*refused, Retry::safe));
+  }
+  for (const wire::EventResult& copy : std::get<wire::Published>(*written).results) {
+    ++(copy.is_duplicate() ? result.duplicates : result.replayed);
+  }
+  co_return result;
+}
+
+}  // namespace weir::broker
