@@ -71,6 +71,11 @@ struct Coverage {
   std::uint64_t linear_lookups = 0;
   std::uint64_t linear_reads = 0;
   std::uint64_t leases = 0;
+  std::uint64_t ordered_leases = 0;
+  std::uint64_t leases_of_lanes = 0;
+  std::uint64_t repeated_claims = 0;  ///< that got the same lease again
+  std::uint64_t group_seeks = 0;
+  std::uint64_t results = 0;
   std::uint64_t leases_lost = 0;
   std::uint64_t commits = 0;
   std::uint64_t renewals = 0;

@@ -22,6 +22,10 @@ namespace {
 constexpr std::uint64_t kProgressUs = 240 * kSecond;
 /// Once the clients have stopped, it must converge within this time.
 constexpr std::uint64_t kHealedUs = 60 * kSecond;
+/// How often the end of the workers' work is looked for.
+constexpr std::uint64_t kLookUs = 50 * kMillisecond;
+/// Clocks that have not jumped differ by less.
+constexpr std::uint64_t kClocksApartMs = 5'000;
 /// Enough workers to compete for the same positions.
 constexpr std::size_t kWorkers = 3;
 
@@ -168,6 +172,7 @@ void Simulation::run_healed() {
   world_.history.say([] { return std::string("--- healed"); });
   faults_.heal();
   operator_.heal();
+  for (const auto& worker : workers_) { worker->heal(); }
   Verdict& verdict = world_.checkers->verdict;
   const std::uint64_t healed_us = world_.timeline.now_us();
   while (verdict.holds() && !is_long_enough()) {
@@ -177,8 +182,9 @@ void Simulation::run_healed() {
     }
   }
   for (const auto& publisher : publishers_) { publisher->retire(); }
-  for (const auto& worker : workers_) { worker->retire(); }
   seeker_.retire();
+  finish_events();
+  for (const auto& worker : workers_) { worker->retire(); }
   come_together();
   come_to_rest();
   if (dice_.chance(1, 2)) { purge(); }
@@ -186,6 +192,28 @@ void Simulation::run_healed() {
   // Time has passed: retention and comparisons of digests continue without clients.
   come_together();
   check_end();
+}
+
+void Simulation::finish_events() {
+  Verdict& verdict = world_.checkers->verdict;
+  const std::uint64_t begun_us = world_.timeline.now_us();
+  while (verdict.holds() && !event_left().empty()) {
+    if (world_.timeline.now_us() > begun_us + kHealedUs) { verdict.fail("after the healing, " + event_left()); }
+    const std::uint64_t next_look_us = world_.timeline.now_us() + kLookUs;
+    while (verdict.holds() && world_.timeline.now_us() < next_look_us) { world_.timeline.run_next(); }
+  }
+}
+
+/// After a jump of the clocks, log time may stand still for years. Then no lease expires, and no delay ends.
+std::string Simulation::event_left() const {
+  const Model& model = world_.checkers->model;
+  const bool stands_still = std::ranges::any_of(
+      world_.nodes, [&model](const auto& node) { return node->clock().wall_ms() + kClocksApartMs < model.time_ms(); });
+  const auto time = stands_still ? GroupModel::LogTime::stands_still : GroupModel::LogTime::moves;
+  if (const auto position = world_.checkers->groups.unfinished(model.log(), time)) {
+    return "the workers do not finish position " + std::to_string(*position);
+  }
+  return {};
 }
 
 void Simulation::come_together() {
@@ -253,7 +281,8 @@ bool Simulation::has_dead_event(const broker::StateMachine& state) {
   const auto& groups = state.groups();
   return std::ranges::any_of(groups.at_limit(), [&](const std::string& name) {
     const broker::Group& group = *groups.find(name);
-    return std::ranges::any_of(group.ranges, [&](const auto& range) { return group.is_dead(range, state.time_ms()); });
+    return std::ranges::any_of(group.ranges.dying(),
+                               [&](const auto& row) { return group.is_dead(*row.second, state.time_ms()); });
   });
 }
 

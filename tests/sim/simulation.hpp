@@ -40,6 +40,9 @@ class Simulation {
   void change_tokens();
   void run_faults();
   void run_healed();
+  /// Waits until the workers have finished every event.
+  void finish_events();
+  [[nodiscard]] std::string event_left() const;
   void come_together();
   /// Waits until retention and packing have done what is due.
   void come_to_rest();

@@ -17,7 +17,7 @@ namespace weir::sim {
 class Checkers {
  public:
   explicit Checkers(World& world)
-      : groups(verdict),
+      : groups(verdict, world.history.coverage),
         model(verdict, groups, world.history.coverage),
         raft(world, verdict,
              [this, &world](const raft::Entry& entry) {

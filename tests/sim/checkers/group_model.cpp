@@ -3,119 +3,129 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/core/state/groups/groups.hpp"
+#include "broker/core/state/topics/internal_topics.hpp"
+#include "values/checksum.hpp"
 
 namespace weir::sim {
+namespace {
 
-void GroupModel::apply(const wire::GroupEntry& entry, std::uint64_t time_ms, std::uint64_t last) {
-  for (const auto& change : entry.changes) {
-    if (change.group != kWorkersGroup) { continue; }
-    if (change.action == wire::GroupAction::create) { exists_ = true; }
-    if (!exists_) { continue; }
-    if (change.dead_letters) { max_deliveries_ = change.dead_letters->max_deliveries; }
-    if (change.action == wire::GroupAction::claim) {
-      claim(change, time_ms, last);
-    } else if (change.action == wire::GroupAction::commit) {
-      commit(change.lease, change.to.value, time_ms);
-    } else if (change.action == wire::GroupAction::renew) {
-      renew(change, time_ms);
-    } else if (change.action == wire::GroupAction::nack) {
-      give_back(change, time_ms);
+[[nodiscard]] bool is_for_workers(const ModelEvent& event) {
+  return !event.removed_by && event.topic != kDeadTopic && event.topic != kResultsTopic &&
+         !broker::is_internal(event.topic);
+}
+
+}  // namespace
+
+void GroupModel::apply(const wire::GroupChange& change, Log log) {
+  if (change.group != kWorkersGroup) { return; }
+  follow(log);
+  if (change.action == wire::GroupAction::create || change.action == wire::GroupAction::put) {
+    put(change, log);
+  } else if (change.action == wire::GroupAction::queue) {
+    table_.queue(change, now(log));
+  } else if (change.action == wire::GroupAction::claim) {
+    claim(change, log);
+  } else if (change.action == wire::GroupAction::commit) {
+    const bool passes_over = commit(change.lease, change.to.value, log) && is_for_dead(change.lease);
+    if (passes_over && !events_of(change.lease).empty() && !log.events[events_of(change.lease)[0] - 1].removed_by) {
+      verdict_.fail("the dead event at position " + std::to_string(change.to.value) + " got no letter");
+    }
+    table_.commit({.group = change.group, .lease = change.lease, .position = change.to}, now(log));
+  } else if (change.action == wire::GroupAction::renew) {
+    renew(change, log);
+  } else if (change.action == wire::GroupAction::nack) {
+    give_back(change, log);
+  }
+  check_cursor(log);
+}
+
+bool GroupModel::commit_in_batch(const wire::GroupPosition& asked, Log log) {
+  if (!commit(asked.lease, asked.position.value, log)) { return false; }
+  table_.commit(asked, now(log));
+  check_cursor(log);
+  return true;
+}
+
+void GroupModel::raise(wire::Level level) {
+  if (level <= level_) { return; }
+  level_ = level;
+  table_.raise(level);
+}
+
+broker::Groups::Now GroupModel::now(Log log) const {
+  return {.time_ms = log.time_ms, .last_position = Position{log.events.size()}, .level = level_};
+}
+
+// --- lanes
+
+std::uint32_t GroupModel::lane_of(const ModelEvent& event) const {
+  if (order_.by == wire::OrderBy::none) { return 0; }
+  const std::string_view key = order_.by == wire::OrderBy::key ? std::string_view(event.key) : std::string_view();
+  return static_cast<std::uint32_t>(xxh3(key, xxh3(event.topic)) % order_.lanes);
+}
+
+void GroupModel::follow(Log log) {
+  if (lanes_.empty()) { return; }
+  for (const ModelEvent& event : log.events.subspan(std::exchange(followed_to_, log.events.size()))) {
+    if (!is_for_workers(event)) { continue; }
+    Lane& lane = lanes_[lane_of(event)];
+    lane.emplace_hint(lane.end(), event.position, Place{});
+  }
+}
+
+/// Workers create the group at the log's beginning, and seek only to positions.
+void GroupModel::put(const wire::GroupChange& asked, Log log) {
+  const bool seeks = asked.start == wire::GroupStart::position;
+  const auto start = seeks ? std::optional(broker::Groups::Start{asked.to, asked.to}) : std::nullopt;
+  const wire::Outcome outcome = table_.put(asked, start);
+  const auto* const changed = std::get_if<wire::GroupChanged>(&outcome);
+  if (changed == nullptr) { return; }
+  if (asked.dead_letters) { max_deliveries_ = asked.dead_letters->max_deliveries; }
+  if (!seeks && !lanes_.empty() && asked.order.value_or(order_) == order_) { return; }
+  if (seeks) {
+    ++coverage_.group_seeks;
+    revoked_to_ = leases_.size();
+  } else {
+    check_cursor(log);
+  }
+  order_ = asked.order.value_or(order_);
+  lanes_.assign(std::max(order_.lanes, 1U), {});
+  followed_to_ = changed->committed.value;
+}
+
+void GroupModel::check_cursor(Log log) {
+  if (lanes_.empty()) { return; }
+  const std::uint64_t cursor = table_.find(kWorkersGroup)->committed().value;
+  cursor_max_ = std::max(cursor_max_, cursor);
+  for (Lane& lane : lanes_) {
+    for (; !lane.empty() && lane.begin()->first <= cursor; lane.erase(lane.begin())) {
+      if (!log.events[lane.begin()->first - 1].removed_by) {
+        return verdict_.fail("the group passes over position " + std::to_string(lane.begin()->first));
+      }
     }
   }
 }
 
-GroupModel::Place& GroupModel::at(std::uint64_t position) {
-  if (places_.size() < position) { places_.resize(position); }
-  return places_[position - 1];
-}
-
-bool GroupModel::is_held(const Place& place, std::uint64_t time_ms) const {
-  if (place.finished || place.lease == 0) { return false; }
-  const Lease& lease = leases_.at(place.lease);
-  return !lease.is_given_back && lease.expires_ms >= time_ms;
-}
-
-bool GroupModel::is_used_up(std::uint64_t from) const {
-  return max_deliveries_ != 0 && places_[end_of(from, from) - 1].deliveries >= max_deliveries_;
-}
-
-std::uint64_t GroupModel::next_free(std::uint64_t time_ms) const {
-  for (std::uint64_t from = committed_; from < places_.size(); ++from) {
-    const Place& place = places_[from];
-    const bool is_free =
-        !place.finished && !is_held(place, time_ms) && leases_.at(place.lease).not_before_ms <= time_ms;
-    if (is_free && !is_used_up(from)) { return from; }
-  }
-  return places_.size();
-}
-
-std::uint64_t GroupModel::end_of(std::uint64_t from, std::uint64_t last) const {
-  if (from == places_.size()) { return last; }
-  std::uint64_t end = from + 1;
-  while (end < places_.size() && places_[end].lease == places_[from].lease && !places_[end].finished) { ++end; }
-  return end;
-}
-
-void GroupModel::claim(const wire::GroupChange& asked, std::uint64_t time_ms, std::uint64_t last) {
-  const std::uint64_t from = asked.from.value;
-  const std::uint64_t to = asked.to.value;
-  if (asked.kind == wire::ClaimKind::dead) { return claim_dead(asked, time_ms); }
-  if (from != next_free(time_ms) || to > end_of(from, last)) { return; }
-  const bool is_single =
-      from < places_.size() && level_ >= wire::Level::deliveries && !leases_.at(places_[from].lease).is_released;
-  if (is_single && asked.kind != wire::ClaimKind::single) { return; }
-  hand_out(asked, time_ms, {.deliveries = is_single ? ++at(to).deliveries : 0});
-}
-
-void GroupModel::claim_dead(const wire::GroupChange& asked, std::uint64_t time_ms) {
-  const std::uint64_t from = asked.from.value;
-  if (from < committed_ || from >= places_.size()) { return; }
-  const Place& first = places_[from];
-  const bool begins = from == committed_ || places_[from - 1].finished || places_[from - 1].lease != first.lease;
-  const bool is_dead = !first.finished && !is_held(first, time_ms) && is_used_up(from);
-  if (!begins || !is_dead || asked.to.value != end_of(from, from)) { return; }
-  hand_out(asked, time_ms, {.deliveries = at(asked.to.value).deliveries, .is_for_dead = true});
-}
-
-void GroupModel::hand_out(const wire::GroupChange& asked, std::uint64_t time_ms, Lease lease) {
-  lease.from = asked.from.value;
-  lease.to = asked.to.value;
-  lease.expires_ms = time_ms + asked.lease_ms;
-  const std::uint64_t number = ++last_lease_;
-  for (std::uint64_t p = lease.from + 1; p <= lease.to; ++p) {
-    Place& place = at(p);
-    if (place.finished || is_held(place, time_ms)) {
-      verdict_.fail("position " + std::to_string(p) + " is handed to two workers");
+std::optional<std::uint64_t> GroupModel::unfinished(Log log, LogTime time) {
+  follow(log);
+  for (std::uint32_t lane = 0; lane < lanes_.size(); ++lane) {
+    const broker::Group& group = *table_.find(kWorkersGroup);
+    for (const auto& [position, place] : lanes_[lane]) {
+      if (log.events[position - 1].removed_by) { continue; }
+      const auto* const range = group.ranges.next(lane, Position{group.is_ordered() ? 0 : position - 1});
+      if (time == LogTime::moves || range == nullptr || range->due_ms() <= log.time_ms) { return position; }
     }
-    place.lease = number;
   }
-  leases_[number] = lease;
+  return std::nullopt;
 }
 
-GroupModel::Lease* GroupModel::holder(std::uint64_t number, std::uint64_t time_ms) {
+// --- claims
+
+bool GroupModel::is_held(std::uint64_t number, std::uint64_t time_ms) const {
   const auto known = leases_.find(number);
-  if (known == leases_.end()) { return nullptr; }
-  Lease& lease = known->second;
-  const std::uint64_t begin = std::max(lease.from, lease.finished_to);
-  const bool holds = begin < lease.to && at(begin + 1).lease == number && is_held(at(begin + 1), time_ms);
-  return holds ? &lease : nullptr;
-}
-
-void GroupModel::renew(const wire::GroupChange& asked, std::uint64_t time_ms) {
-  if (Lease* lease = holder(asked.lease, time_ms)) {
-    lease->expires_ms = std::max(lease->expires_ms, time_ms + asked.lease_ms);
-  }
-}
-
-void GroupModel::give_back(const wire::GroupChange& asked, std::uint64_t time_ms) {
-  if (Lease* lease = holder(asked.lease, time_ms)) {
-    lease->is_given_back = true;
-    lease->not_before_ms = time_ms + asked.delay_ms;
-    if (asked.delivered == wire::Delivered::counted) { return; }
-    lease->is_released = lease->deliveries == 0;
-    if (!lease->is_released) { --at(lease->to).deliveries; }
-  }
+  if (known == leases_.end() || number <= revoked_to_) { return false; }
+  const Lease& lease = known->second;
+  return !lease.is_given_back && lease.finished_to < lease.to && time_ms <= lease.expires_ms;
 }
 
 bool GroupModel::is_for_dead(std::uint64_t lease) const {
@@ -123,83 +133,100 @@ bool GroupModel::is_for_dead(std::uint64_t lease) const {
   return known != leases_.end() && known->second.is_for_dead;
 }
 
-bool GroupModel::commit(std::uint64_t number, std::uint64_t to, std::uint64_t time_ms) {
-  Lease* lease = holder(number, time_ms);
-  if (lease == nullptr) { return false; }
-  const std::uint64_t begin = std::max(lease->from, lease->finished_to);
-  if (to > lease->to || to <= begin) { return false; }
-  for (std::uint64_t p = begin + 1; p <= to; ++p) {
-    if (std::exchange(at(p).finished, true)) { verdict_.fail("position " + std::to_string(p) + " is committed twice"); }
+void GroupModel::claim(const wire::GroupChange& asked, Log log) {
+  const wire::Outcome outcome = table_.claim(asked, now(log));
+  const auto* const granted = std::get_if<wire::GroupChanged>(&outcome);
+  if (granted == nullptr) { return; }
+  const std::string name = "lease L" + std::to_string(granted->lease);
+  if (asked.claim_id != 0 && is_held(std::exchange(claims_[asked.claim_id], granted->lease), log.time_ms)) {
+    return verdict_.fail("a repeated claim gets " + name + " while its first lease is held");
   }
-  lease->finished_to = to;
-  lease->done_as = lease->finished_to == lease->to ? ++done_count_ : 0;
-  while (committed_ < places_.size() && places_[committed_].finished) { ++committed_; }
+  Lease& lease = leases_[granted->lease];
+  lease = {.parts = asked.parts,
+           .expires_ms = log.time_ms + asked.lease_ms,
+           .claim_id = asked.claim_id,
+           .deliveries = granted->deliveries,
+           .is_for_dead = asked.kind == wire::ClaimKind::dead};
+  if (lease.parts.empty()) { lease.parts.push_back({.lane = 0, .count = 0, .from = asked.from, .to = asked.to}); }
+  lease.finished_to = std::ranges::min(lease.parts, {}, &wire::GroupPart::from).from.value;
+  lease.to = std::ranges::max(lease.parts, {}, &wire::GroupPart::to).to.value;
+  for (const wire::GroupPart& part : lease.parts) { hand_out(granted->lease, part, log); }
+  std::ranges::sort(lease.events);
+  if (lease.deliveries > 0 && lease.events.size() > 1) { verdict_.fail(name + " redelivers several events at once"); }
+  coverage_.ordered_leases += order_.by != wire::OrderBy::none ? 1 : 0;
+  coverage_.leases_of_lanes += lease.parts.size() > 1 ? 1 : 0;
+}
+
+void GroupModel::hand_out(std::uint64_t number, const wire::GroupPart& part, Log log) {
+  Lane& lane = lanes_.at(part.lane);
+  Lease& lease = leases_.at(number);
+  const auto fail = [&](std::uint64_t position, const std::string& what) {
+    verdict_.fail("lease L" + std::to_string(number) + " gets position " + std::to_string(position) + ", " + what);
+  };
+  while (!lane.empty() && log.events[lane.begin()->first - 1].removed_by) { lane.erase(lane.begin()); }
+  if (order_.by != wire::OrderBy::none && !lane.empty() && lane.begin()->first <= part.from.value) {
+    return fail(part.to.value, "out of order: " + std::to_string(lane.begin()->first) + " of its lane is unfinished");
+  }
+  for (const ModelEvent& event : log.events.subspan(part.from.value, part.to - part.from)) {
+    if (!is_for_workers(event) || lane_of(event) != part.lane) { continue; }
+    const auto place = lane.find(event.position);
+    if (place == lane.end()) { return fail(event.position, "which is finished"); }
+    if (const std::string wrong = deliver(place->second, lease, log.time_ms); !wrong.empty()) {
+      return fail(event.position, wrong);
+    }
+    place->second.lease = number;
+    lease.events.push_back(event.position);
+  }
+}
+
+std::string GroupModel::deliver(Place& place, const Lease& lease, std::uint64_t time_ms) const {
+  if (is_held(place.lease, time_ms)) { return "which is held by L" + std::to_string(place.lease); }
+  const bool is_dead = max_deliveries_ != 0 && place.deliveries >= max_deliveries_;
+  if (is_dead != lease.is_for_dead) { return is_dead ? "which is dead" : "which is not dead"; }
+  if (is_dead) { return {}; }
+  const Lease* const before = place.lease == 0 ? nullptr : &leases_.at(place.lease);
+  if (before != nullptr && time_ms < before->not_before_ms) { return "which was given back for later"; }
+  place.deliveries += before != nullptr && !before->is_released && level_ >= wire::Level::deliveries ? 1 : 0;
+  if (place.deliveries == lease.deliveries) { return {}; }
+  return "and counts " + std::to_string(lease.deliveries) + " deliveries, not " + std::to_string(place.deliveries);
+}
+
+// --- what becomes of a lease
+
+bool GroupModel::commit(std::uint64_t number, std::uint64_t to, Log log) {
+  if (!is_held(number, log.time_ms)) { return false; }
+  Lease& lease = leases_.at(number);
+  if (to > lease.to || to <= lease.finished_to) { return false; }
+  for (const std::uint64_t position : lease.events) {
+    if (position <= lease.finished_to || position > to) { continue; }
+    const ModelEvent& event = log.events[position - 1];
+    if (lanes_[lane_of(event)].erase(position) == 0 && !event.removed_by) {
+      verdict_.fail("position " + std::to_string(position) + " is committed twice");
+    }
+  }
+  lease.finished_to = to;
+  if (to == lease.to) { lease.forgotten_at = ++done_count_ + broker::commits_remembered(level_); }
   return true;
 }
 
-void GroupModel::told(const wire::GroupChange& asked, const wire::Outcome& outcome) {
-  told_.push_back({.asked = asked, .outcome = outcome});
+void GroupModel::renew(const wire::GroupChange& asked, Log log) {
+  table_.renew(asked, now(log));
+  if (!is_held(asked.lease, log.time_ms)) { return; }
+  Lease& lease = leases_.at(asked.lease);
+  lease.expires_ms = std::max(lease.expires_ms, log.time_ms + asked.lease_ms);
 }
 
-void GroupModel::after() {
-  for (const auto& told : std::exchange(told_, {})) { check(told); }
-}
-
-void GroupModel::check(const Told& told) {
-  const auto* changed = std::get_if<wire::GroupChanged>(&told.outcome);
-  const auto* refused = std::get_if<wire::Refused>(&told.outcome);
-  if (changed != nullptr && told.asked.action == wire::GroupAction::claim) {
-    check_claimed(told, *changed);
-  } else if (changed != nullptr && told.asked.action == wire::GroupAction::commit) {
-    check_committed(told, *changed);
-  } else if (changed != nullptr && told.asked.action == wire::GroupAction::renew) {
-    const auto lease = leases_.find(told.asked.lease);
-    if (lease == leases_.end() || lease->second.expires_ms < changed->expires_ms) {
-      verdict_.fail("a worker was told that lease L" + std::to_string(told.asked.lease) +
-                    " is renewed, which the log does not say");
-    }
-  } else if (changed != nullptr && told.asked.action == wire::GroupAction::nack) {
-    const auto lease = leases_.find(told.asked.lease);
-    if (lease == leases_.end() || !lease->second.is_given_back) {
-      verdict_.fail("a worker was told that lease L" + std::to_string(told.asked.lease) +
-                    " is given back, which the log does not say");
-    }
-  } else if (refused != nullptr && refused->kind == wire::RefusalKind::lease_lost &&
-             told.asked.action == wire::GroupAction::commit) {
-    check_lost(told);
-  }
-}
-
-void GroupModel::check_claimed(const Told& told, const wire::GroupChanged& claimed) {
-  const auto lease = leases_.find(claimed.lease);
-  if (lease == leases_.end() || lease->second.from != told.asked.from.value ||
-      lease->second.to != told.asked.to.value || lease->second.expires_ms != claimed.expires_ms ||
-      lease->second.deliveries != claimed.deliveries) {
-    verdict_.fail("a worker was given lease L" + std::to_string(claimed.lease) +
-                  " that the log does not give, or gives otherwise");
-  }
-}
-
-void GroupModel::check_committed(const Told& told, const wire::GroupChanged& committed) {
-  const auto lease = leases_.find(told.asked.lease);
-  if (lease == leases_.end() || lease->second.finished_to < told.asked.to.value) {
-    verdict_.fail("a worker was told that lease L" + std::to_string(told.asked.lease) +
-                  " is committed, which the log does not say");
-  }
-  if (committed.committed.value > committed_) {
-    verdict_.fail("a worker was told of a cursor at " + std::to_string(committed.committed.value) +
-                  "; what is finished ends at " + std::to_string(committed_));
-  }
-}
-
-/// Repeating a commit succeeds as long as it is remembered.
-void GroupModel::check_lost(const Told& told) {
-  const auto lease = leases_.find(told.asked.lease);
-  const bool is_done = lease != leases_.end() && lease->second.done_as != 0;
-  if (is_done && done_count_ - lease->second.done_as < broker::kCommitsRememberedMax) {
-    verdict_.fail("a worker was told that lease L" + std::to_string(told.asked.lease) +
-                  " is lost, which was committed");
-  }
+void GroupModel::give_back(const wire::GroupChange& asked, Log log) {
+  table_.give_back(asked, now(log));
+  if (!is_held(asked.lease, log.time_ms)) { return; }
+  Lease& lease = leases_.at(asked.lease);
+  lease.is_given_back = true;
+  lease.not_before_ms = log.time_ms + asked.delay_ms;
+  if (asked.delivered == wire::Delivered::counted) { return; }
+  lease.is_released = lease.deliveries == 0;
+  if (lease.is_released || lease.events.empty()) { return; }
+  Lane& lane = lanes_[lease.parts.front().lane];
+  if (const auto place = lane.find(lease.events.front()); place != lane.end()) { --place->second.deliveries; }
 }
 
 }  // namespace weir::sim

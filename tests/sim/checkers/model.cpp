@@ -63,13 +63,9 @@ void Model::apply(const wire::DedupEntry& entry) {
 
 void Model::apply(const wire::GroupEntry& entry) {
   pass(entry.time_ms);
-  groups_.apply(entry, time_ms_, events_.size());
   for (const auto& change : entry.changes) {
     if (change.start == wire::GroupStart::time && change.to != Position{}) { check_start(change); }
-    const bool passes_over = change.action == wire::GroupAction::commit && groups_.is_for_dead(change.lease);
-    if (passes_over && !events_.at(change.to.value - 1).removed_by) {
-      verdict_.fail("the dead event at position " + std::to_string(change.to.value) + " got no letter");
-    }
+    groups_.apply(change, log());
   }
 }
 

@@ -18,27 +18,12 @@
 #include "raft/entry.hpp"
 #include "tests/sim/checkers/group_model.hpp"
 #include "tests/sim/checkers/id_model.hpp"
+#include "tests/sim/checkers/model_event.hpp"
 #include "tests/sim/checkers/verdict.hpp"
 #include "tests/sim/history.hpp"
 #include "wire/entry.hpp"
 
 namespace weir::sim {
-
-struct ModelEvent {
-  std::string topic;
-  std::string source;
-  std::string id;
-  std::string body;
-  std::uint64_t offset = 0;
-  std::uint64_t position = 0;
-  std::uint64_t time_ms = 0;
-  raft::Index log_index;
-  std::optional<raft::Index> removed_by = {};
-
-  /// Returns whether it had been removed when this entry was applied.
-  [[nodiscard]] bool is_gone(raft::Index as_of) const { return removed_by && *removed_by <= as_of; }
-  [[nodiscard]] bool is_retained(raft::Index as_of) const { return log_index <= as_of && !is_gone(as_of); }
-};
 
 /// What one entry has answered to a batch with a key.
 struct BatchAnswer {
@@ -63,6 +48,7 @@ class Model {
   [[nodiscard]] raft::Index applied_index() const { return applied_index_; }
   [[nodiscard]] std::uint64_t time_ms() const { return time_ms_; }
   [[nodiscard]] wire::Level level() const { return level_; }
+  [[nodiscard]] GroupModel::Log log() const { return {.events = events_, .time_ms = time_ms_}; }
 
   /// The event at position p is at index p - 1, even if retention has removed it.
   [[nodiscard]] const std::vector<ModelEvent>& events() const { return events_; }
@@ -133,7 +119,8 @@ class Model {
   // --- publishing (model_publishing.cpp)
   void apply(const wire::PublishView& entry);
   void apply(const wire::PublishView& entry, const wire::RequestView& request);
-  /// Only leaders write batches with commits here: dead letters, each with the step past its event.
+  /// A batch with a commit has one event: a worker's result, or a leader's dead letter.
+  void apply_result(const wire::EventView& result, const wire::GroupPosition& commit);
   void apply_letter(const wire::EventView& letter, const wire::GroupPosition& commit);
   [[nodiscard]] bool accepts(const wire::PublishView& entry, const wire::RequestView& request) const;
   [[nodiscard]] bool meets_expectations(const wire::RequestView& request) const;

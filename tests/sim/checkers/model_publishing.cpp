@@ -20,6 +20,8 @@ void Model::apply(const wire::PublishView& entry) {
     const wire::RequestView request = entry.request(number);
     if (request.commits.empty()) {
       apply(entry, request);
+    } else if (entry.event(request.first_event).topic == kResultsTopic) {
+      apply_result(entry.event(request.first_event), request.commits.front());
     } else {
       apply_letter(entry.event(request.first_event), request.commits.front());
     }
@@ -59,6 +61,13 @@ void Model::apply(const wire::PublishView& entry, const wire::RequestView& reque
   }
 }
 
+/// A result has no id: only its commit keeps it from being stored again.
+void Model::apply_result(const wire::EventView& result, const wire::GroupPosition& commit) {
+  if (!groups_.commit_in_batch(commit, log())) { return; }
+  store(result);
+  ++coverage_.results;
+}
+
 void Model::apply_letter(const wire::EventView& letter, const wire::GroupPosition& commit) {
   const ModelEvent& event = events_.at(commit.position.value - 1);
   const std::string id = std::string(kWorkersGroup) + "/" + event.topic + "/" + std::to_string(event.offset);
@@ -68,7 +77,7 @@ void Model::apply_letter(const wire::EventView& letter, const wire::GroupPositio
   }
   const bool is_packed = event.log_index <= packed_to_;
   const bool is_new = ids_.find(id_of(letter)) == nullptr;
-  if (groups_.commit(commit.lease, commit.position.value, time_ms_) && is_new) {
+  if (groups_.commit_in_batch(commit, log()) && is_new) {
     store(letter);
     ++coverage_.dead_letters;
     coverage_.packed_dead_letters += is_packed ? 1 : 0;
@@ -129,6 +138,7 @@ std::uint64_t Model::store(const wire::EventView& event) {
   events_.push_back({.topic = std::string(event.topic),
                      .source = std::string(event.source),
                      .id = std::string(event.id),
+                     .key = std::string(event.key),
                      .body = std::string(event.body),
                      .offset = topic.positions.size(),
                      .position = position,

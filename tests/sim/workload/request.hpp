@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "raft/types.hpp"
@@ -18,6 +19,12 @@ struct RequestEvent {
   std::string id;
   std::string body;
 };
+
+/// One of a few keys, or none. It follows from the body, so that events with the same body have the same content.
+[[nodiscard]] inline std::string_view key_for(std::string_view body) {
+  constexpr std::string_view kKeys = "kkkkk";
+  return kKeys.substr(body.size() % (kKeys.size() + 1));
+}
 
 struct Request {
   std::uint64_t number = 0;

@@ -17,6 +17,7 @@ void finish(Request& request) {
     wire::EventView view;
     view.topic = event.topic;
     view.id = event.id;
+    view.key = key_for(event.body);
     view.body = event.body;
     builder.add(view);
     request.repeatable = request.repeatable && (!event.id.empty() || !request.key.empty());
