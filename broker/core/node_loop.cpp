@@ -46,10 +46,10 @@ void Node::tick() {
     tend_space();
     parts_->packing.tend(parts_->writes.room());
   }
-  if (ticks_ % kTicksPerRetention == 0 || parts_->retention.is_behind()) { parts_->retention.tend(); }
-  parts_->dead_letters.tend();
+  if (ticks_ % kTicksPerRetention == 0 || parts_->chores.retention.is_behind()) { parts_->chores.retention.tend(); }
+  parts_->chores.dead_letters.tend();
   parts_->dispatcher.tick();
-  parts_->schedule.tend();
+  parts_->chores.schedule.tend();
   if (ticks_ % kTicksPerExpiry == 0) {
     parts_->writes.expire();
     parts_->dispatcher.expire();
@@ -159,7 +159,7 @@ void Node::role_changed(const raft::RoleChanged& changed) {
   parts_->packing.role_changed();
   if (changed.role == raft::Role::leader) {
     ++counters_.leader_changes;
-    parts_->retention.begin_anew();
+    parts_->chores.retention.begin_anew();
     parts_->writes.leader_is(parts_->self.id());
     return;
   }
@@ -193,7 +193,7 @@ void Node::applied(const DecodedEntry& entry, Applied& applied) {
   if (parts_->life.has_failed()) {
     return;  // the state is wrong, so it must be neither saved nor used for answers
   }
-  parts_->retention.applied(entry, applied);
+  parts_->chores.retention.applied(entry, applied);
   if (entry.token() != nullptr && std::ranges::any_of(applied.outcomes, changes_tokens)) {
     parts_->life.tokens_are(parts_->state.tokens());
   }

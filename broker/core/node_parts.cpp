@@ -46,14 +46,12 @@ Node::Parts::Parts(Node& node, NodeConfig config, storage::Identity identity, ra
                .network = network,
                .clock = clock}),
       fetching(*this, disk),
-      retention(self, state, replica, fetching.packs, packing.sweep(), log_time, clock),
       reads(self, members, state, replica, fetching.log, turns, clock, life),
       writes(self, state, replica, levels, agreement, changes, roster, fetching.log, fetching.packs, packing.backlog(),
              log_time, network, disk, clock, life, [this](WriteJob job) { dispatcher.take(std::move(job)); }),
       dispatcher(state, replica, reads, turns, log_time, clock,
                  {.write = own_write(node), .give_back = [this](WriteJob job) { writes.give_back(std::move(job)); }}),
-      dead_letters(state, replica, fetching.log, log_time, clock, life, own_write(node)),
-      schedule(state, replica, fetching.log, turns, packing.sweep(), log_time, clock, life, own_write(node)),
+      chores(*this, clock, own_write(node)),
       listings(state, log_time, clock, turns, fetching.packs),
       outlines(state, replica, disk),
       backup(self, members, state, replica, agreement, disk, life) {}
@@ -65,6 +63,13 @@ Node::Parts::Fetching::Fetching(Parts& parts, Disk& disk)
         // While a snapshot is being installed, readers may ask for entries that the new log no longer has.
         if (!parts.recovery.is_installing()) { parts.life.fail(error); }
       }) {}
+
+Node::Parts::Chores::Chores(Parts& parts, const Clock& clock, const OwnWrite& write)
+    : retention(parts.self, parts.state, parts.replica, parts.fetching.packs, parts.packing.sweep(), parts.log_time,
+                clock),
+      dead_letters(parts.state, parts.replica, parts.fetching.log, parts.log_time, clock, parts.life, write),
+      schedule(parts.state, parts.replica, parts.fetching.log, parts.turns, parts.packing.sweep(), parts.log_time,
+               clock, parts.life, write) {}
 
 OwnWrite Node::Parts::own_write(Node& node) {
   return [&node](WriteRequest request, std::uint32_t timeout_ms, OutcomeDone done) {

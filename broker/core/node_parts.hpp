@@ -49,6 +49,14 @@ struct Node::Parts {
     LogReader log;
   };
 
+  /// What a leader writes without being asked.
+  struct Chores {
+    Chores(Parts& parts, const Clock& clock, const OwnWrite& write);
+    RetentionProposals retention;
+    DeadLetterWriter dead_letters;
+    ScheduleWriter schedule;
+  };
+
   // --- used by all others
   Self self;
   Life life;
@@ -76,12 +84,10 @@ struct Node::Parts {
 
   // --- clients
   Fetching fetching;
-  RetentionProposals retention;
   Reads reads;
   Writes writes;
   Dispatcher dispatcher;
-  DeadLetterWriter dead_letters;
-  ScheduleWriter schedule;
+  Chores chores;
   Listings listings;
   LogOutlines outlines;
   BackupSource backup;

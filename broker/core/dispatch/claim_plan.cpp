@@ -30,12 +30,15 @@ ClaimPlan::ClaimPlan(const Groups& groups, const Group& group, Groups::Now now, 
   const bool may_split = !dispatches || groups.has_room(group, Groups::Growth::split, now.level);
   std::vector<const GroupRange*> due;
   std::size_t seen = 0;
+  std::uint64_t retries = 0;  // the claims that they take
   for (const auto& [key, range] : group.ranges.due()) {
     if (key.first > now.time_ms || seen++ == kDueRangesSeen) { break; }
-    if (may_split || range->events() == 1) { due.push_back(range); }
+    if (!may_split && range->events() > 1) { continue; }
+    due.push_back(range);
+    retries += Group::comes_singly(*range, now.level) ? range->events() : 1;
   }
   std::ranges::sort(due, {}, [](const GroupRange* range) { return std::pair(range->from, range->lane); });
-  puts_new_first_ = dispatches && !is_ordered() && turn == Turn::new_events && due.size() >= kManyRetries &&
+  puts_new_first_ = dispatches && !is_ordered() && turn == Turn::new_events && retries >= kManyRetries &&
                     groups.has_room(group, Groups::Growth::new_events, now.level);
   has_all_ranges_ = is_ordered() || due.size() <= kWantsPerPlan;
   if (!has_all_ranges_) { due.resize(kWantsPerPlan); }

@@ -15,7 +15,7 @@
 #include "broker/core/members/roster.hpp"
 #include "broker/core/packing/erasure.hpp"
 #include "broker/core/packing/pack_proposals.hpp"
-#include "broker/core/schedule/schedule_sweep.hpp"
+#include "broker/core/packing/schedule_sweep.hpp"
 #include "broker/core/self.hpp"
 
 namespace weir::broker {

@@ -11,8 +11,8 @@
 
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/life.hpp"
+#include "broker/core/packing/schedule_sweep.hpp"
 #include "broker/core/schedule/envelope_cache.hpp"
-#include "broker/core/schedule/schedule_sweep.hpp"
 #include "broker/core/state/log_time.hpp"
 #include "broker/core/writing/write_job.hpp"
 

@@ -21,7 +21,6 @@ PublishPass::PublishPass(const StateMachine& state, Tables tables, const Decoded
       delta_(tables.delta),
       entry_(entry),
       events_(*entry->publish()),
-      is_batch_(entry->command == raft::Command::batch),
       envelopes_(
           static_cast<std::size_t>(std::ranges::find(events_.topics(), kScheduleTopic) - events_.topics().begin())),
       past_(past),
@@ -31,8 +30,8 @@ PublishPass::PublishPass(const StateMachine& state, Tables tables, const Decoded
       results_(events_.event_count()) {}
 
 bool PublishPass::go_on(std::size_t looks) {
-  looks_ = events_.request_count() == 1 ? looks : SIZE_MAX;
-  looks_left_ = looks_;
+  looks_.all = events_.request_count() == 1 ? looks : SIZE_MAX;
+  looks_.left = looks_.all;
   applied_.outcomes.reserve(events_.request_count());
   while (applied_.outcomes.size() < events_.request_count()) {
     auto outcome = decide();
@@ -45,8 +44,8 @@ bool PublishPass::go_on(std::size_t looks) {
 }
 
 bool PublishPass::may_look(std::size_t looks) {
-  if (looks > looks_left_ && looks_left_ < looks_) { return false; }
-  looks_left_ -= std::min(looks, looks_left_);
+  if (looks > looks_.left && looks_.left < looks_.all) { return false; }
+  looks_.left -= std::min(looks, looks_.left);
   return true;
 }
 
@@ -57,7 +56,7 @@ std::optional<wire::Outcome> PublishPass::decide() {
   if (stage_ == Stage::recall) { return recall(); }
   if (stage_ == Stage::check && !current_.request.takes.empty()) {
     if (auto refused = check_takes()) { return refuse(*std::move(refused)); }
-    takes_ = current_.request.takes;
+    accepted_.takes = current_.request.takes;
     stage_ = Stage::store;
   }
   if (stage_ == Stage::check) {
@@ -65,7 +64,7 @@ std::optional<wire::Outcome> PublishPass::decide() {
     if (!checked) { return refuse(checked.error()); }
     if (!*checked) { return std::nullopt; }
     if (auto refused = check_rest()) { return refuse(*std::move(refused)); }
-    if (is_batch_) { commits_ = current_.request.commits; }
+    if (is_batch()) { accepted_.commits = current_.request.commits; }
     remember_key();
     stage_ = Stage::store;
   }
@@ -304,8 +303,8 @@ void PublishPass::store_event(std::uint32_t ordinal) {
 
 void PublishPass::remember_forever(std::uint32_t ordinal, TopicId topic) {
   // A delayed event is delivered even if the room for its id has gone since, or its topic ignored ids for a while.
-  if (!takes_.empty() && (!ids_.forever().has_room(ForeverIds::bytes_of(id_of(ordinal))) ||
-                          ids_.forever().find(topic, hashes_[ordinal], id_of(ordinal)))) {
+  if (!accepted_.takes.empty() && (!ids_.forever().has_room(ForeverIds::bytes_of(id_of(ordinal))) ||
+                                   ids_.forever().find(topic, hashes_[ordinal], id_of(ordinal)))) {
     return;
   }
   ids_.add_forever(topic, hashes_[ordinal], id_of(ordinal),

@@ -67,6 +67,17 @@ class PublishPass {
     bool remembers_forever = false;
   };
 
+  /// Those of this step.
+  struct Looks {
+    std::size_t all = 0;
+    std::size_t left = 0;
+  };
+  /// What was accepted with a request, but is not carried out yet.
+  struct Accepted {
+    std::vector<wire::GroupPosition> commits;
+    std::vector<wire::Take> takes;
+  };
+
   /// The request that is being decided.
   struct Current {
     wire::RequestView request;
@@ -125,6 +136,8 @@ class PublishPass {
   [[nodiscard]] EntryRow make_row();
 
   // --- batches (publish_pass_batch.cpp)
+  /// Only batches have keys and commits.
+  [[nodiscard]] bool is_batch() const { return entry_->command == raft::Command::batch; }
   /// The batch that was stored under the same key.
   [[nodiscard]] std::optional<IdMatch> find_batch() const;
   /// The answer to that batch, or a refusal if it was a different one.
@@ -161,13 +174,11 @@ class PublishPass {
   DeltaWriter& delta_;
   DecodedEntryPtr entry_;
   const wire::PublishView& events_;
-  const bool is_batch_;          ///< only batches have keys and commits
   const std::size_t envelopes_;  ///< the number of their topic in the entry; that of no topic if there are none
   const Past& past_;
   Applied applied_;
   Stage stage_ = Stage::begin;
-  std::size_t looks_ = 0;               ///< that this step may have
-  std::size_t looks_left_ = 0;          ///< of them
+  Looks looks_;
   std::vector<Part> parts_;             ///< by the topic's number in the entry
   std::vector<std::uint32_t> skipped_;  ///< ascending
   const IdHashes& hashes_;
@@ -180,8 +191,7 @@ class PublishPass {
   mutable std::unordered_map<std::string_view, std::uint32_t> numbers_;
   std::uint32_t stored_ = 0;
   EntryRow row_;
-  std::vector<wire::GroupPosition> commits_;  ///< that were accepted, but not carried out yet
-  std::vector<wire::Take> takes_;             ///< the same
+  Accepted accepted_;
   Current current_;
 };
 

@@ -8,8 +8,8 @@
 namespace weir::broker {
 
 std::optional<IdMatch> PublishPass::find_batch() const {
-  return is_batch_ && !current_.request.request_id.empty() ? search_.match_batch(current_.request.request_id, past_)
-                                                           : std::nullopt;
+  return is_batch() && !current_.request.request_id.empty() ? search_.match_batch(current_.request.request_id, past_)
+                                                            : std::nullopt;
 }
 
 /// From Level::packs on, batches are compared by their digests, because that is all that a pack has of one.
@@ -91,7 +91,7 @@ wire::EventResult PublishPass::recall_event(std::uint32_t ordinal, const std::op
 }
 
 std::optional<wire::Refused> PublishPass::check_commits(Groups::With with) const {
-  if (!is_batch_) { return std::nullopt; }
+  if (!is_batch()) { return std::nullopt; }
   for (const auto& commit : current_.request.commits) {
     if (auto refused = groups_.check(commit, state_.now(), with)) { return refused; }
   }
@@ -99,14 +99,16 @@ std::optional<wire::Refused> PublishPass::check_commits(Groups::With with) const
 }
 
 void PublishPass::remember_key() {
-  if (!is_batch_ || current_.request.request_id.empty()) { return; }
+  if (!is_batch() || current_.request.request_id.empty()) { return; }
   const auto number = static_cast<std::uint32_t>(applied_.outcomes.size());
   ids_.add(hash_of_batch(current_.request.request_id), {.log_index = entry_->index, .ordinal = number});
   ids_.update_index(delta_);  // the next request may have the same key
 }
 
 void PublishPass::commit() {
-  for (const auto& commit : std::exchange(commits_, {})) { static_cast<void>(groups_.commit(commit, state_.now())); }
+  for (const auto& commit : std::exchange(accepted_.commits, {})) {
+    static_cast<void>(groups_.commit(commit, state_.now()));
+  }
   carry_out_takes();
 }
 

@@ -49,7 +49,7 @@ void PublishPass::schedule_event(std::uint32_t ordinal) {
 }
 
 void PublishPass::carry_out_takes() {
-  for (const wire::Take& take : std::exchange(takes_, {})) {
+  for (const wire::Take& take : std::exchange(accepted_.takes, {})) {
     ScheduledEvent event = schedule_.take(take.position);
     if (!is_envelope(take.ordinal)) { continue; }
     const wire::EventResult& moved = results_[take.ordinal];

@@ -3,9 +3,9 @@
 #pragma once
 
 #include "broker/core/consensus/replica.hpp"
+#include "broker/core/packing/schedule_sweep.hpp"
 #include "broker/core/ports.hpp"
 #include "broker/core/reading/pack_reads.hpp"
-#include "broker/core/schedule/schedule_sweep.hpp"
 #include "broker/core/self.hpp"
 #include "broker/core/state/decoded_entry.hpp"
 #include "broker/core/state/log_time.hpp"

@@ -81,6 +81,7 @@ void WebSocket::configure(const Request& request) {
   stream_.control_callback([this](ws::frame_type kind, beast::string_view /*payload*/) {
     if (kind != ws::frame_type::close) { return; }
     stop_feeds();
+    claims_.interrupt();
     outbox_.shut();  // RFC 6455 §5.5.1: nothing follows the close with which Beast answers
     stream_.next_layer().client_is_done();
     if (stream_.reason().code >= kCloseCodeEnd) { stream_.next_layer().finish_with(kProtocolErrorFrame); }
@@ -377,6 +378,19 @@ void WebSocket::acknowledge(const wire::PublishMessage& message, const wire::Out
   }
 }
 
+void WebSocket::acknowledge_with_next(std::string ack, const wire::Outcome& outcome,
+                                      const std::optional<ClaimQuery>& next) {
+  if (!next || std::holds_alternative<wire::Refused>(outcome)) { return answer(ack); }
+  begin_claim({.rid = {}, .claim = *next}, std::move(ack));
+}
+
+void WebSocket::begin_claim(WsClaim operation, std::string ack) {
+  claims_.begin(std::move(operation), std::move(ack), epoch_, [self = shared_from_this()](std::string_view frame) {
+    self->answer(frame);
+    self->leave_if_answered();
+  });
+}
+
 void WebSocket::handle(const WsPublish& operation) {
   session_->publish(operation.event.view(), operation.expected, {.timeout_ms = thread_->limits().publish_timeout_ms},
                     responder(operation.receipt));
@@ -426,7 +440,7 @@ void WebSocket::tick(Clock::time_point now) {
 
 void WebSocket::send_away() {
   sent_away_ = true;
-  interrupt_claims();
+  claims_.interrupt();
   leave_if_answered();
 }
 
@@ -439,14 +453,14 @@ void WebSocket::leave_if_answered() {
 void WebSocket::close(ws::close_code code) {
   if (!close_code_) { close_code_ = code; }
   stop_feeds();
-  interrupt_claims();
+  claims_.interrupt();
   outbox_.wake_writer();
 }
 
 void WebSocket::end() {
   if (std::exchange(ended_, true)) { return; }
   stop_feeds();
-  interrupt_claims();
+  claims_.interrupt();
   outbox_.shut();
   stream_.next_layer().close();
   outbox_.wake_writer();

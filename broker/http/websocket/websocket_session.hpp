@@ -11,7 +11,6 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -20,6 +19,7 @@
 #include "broker/http/connection/http_subscription.hpp"
 #include "broker/http/websocket/outbox.hpp"
 #include "broker/http/websocket/websocket.hpp"
+#include "broker/http/websocket/ws_claims.hpp"
 #include "broker/http/websocket/ws_cloud.hpp"
 #include "broker/http/websocket/ws_frame.hpp"
 #include "broker/http/websocket/ws_message.hpp"
@@ -99,6 +99,8 @@ class WebSocket : public Client, public std::enable_shared_from_this<WebSocket> 
         sign_in_{.until = visitor().is_admitted() ? Clock::time_point::min() : Clock::now() + kSignInTime,
                  .is_checked = false,
                  .then = nullptr},
+        claims_(session_,
+                {.room = [this] { return queued().room_for_answer().bytes; }, .is_gone = [this] { return is_gone(); }}),
         outbox_(stream_.next_layer(), thread_->executor()),
         may_read_(thread_->executor()) {
     http_->metrics().websockets_open.fetch_add(1, std::memory_order_relaxed);
@@ -150,22 +152,12 @@ class WebSocket : public Client, public std::enable_shared_from_this<WebSocket> 
   void check_visitor(Clock::time_point now);
   void turn_out();
 
-  // --- claims (websocket_claims.cpp)
-  void handle(WsClaim operation);
-  void acknowledge(const WsCommit& operation, const wire::Outcome& outcome);
-  void acknowledge(const WsBatch& operation, const wire::Outcome& outcome);
-  void acknowledge_with_next(std::string ack, const wire::Outcome& outcome, const std::optional<ClaimQuery>& next);
-  /// `ack`: of the commit that the claim follows; empty if it stands alone.
-  void begin_claim(WsClaim operation, std::string ack);
-  asio::awaitable<void> claim(Self self, WsClaim operation, std::string ack, std::shared_ptr<Signal> interrupted);
-  /// Call this when the connection is ending: its claims stop waiting.
-  void interrupt_claims();
-
   void handle(WsSubscribe operation);
   void handle(const WsCredit& operation);
   void handle(const WsPublish& operation);
   void handle(const WsCommit& operation);
   void handle(WsBatch operation);
+  void handle(WsClaim operation) { begin_claim(std::move(operation), {}); }
   void handle(const WsUnsubscribe& operation);
   void handle(const WsRefused& operation);
   void handle_message(std::string_view message, FrameKind kind);
@@ -213,7 +205,16 @@ class WebSocket : public Client, public std::enable_shared_from_this<WebSocket> 
   void acknowledge(const WsReceipt& operation, const wire::Outcome& outcome) {
     answer(ack_frame(operation, outcome, epoch_));
   }
+  void acknowledge(const WsCommit& operation, const wire::Outcome& outcome) {
+    acknowledge_with_next(ack_frame(operation, outcome, epoch_), outcome, operation.next);
+  }
+  void acknowledge(const WsBatch& operation, const wire::Outcome& outcome) {
+    acknowledge_with_next(ack_frame(operation, outcome, epoch_), outcome, operation.batch.next);
+  }
   void acknowledge(const wire::PublishMessage& message, const wire::Outcome& outcome);
+  void acknowledge_with_next(std::string ack, const wire::Outcome& outcome, const std::optional<ClaimQuery>& next);
+  void begin_claim(WsClaim operation, std::string ack);
+  [[nodiscard]] bool is_gone() const { return ended_ || sent_away_ || close_code_ || stream_.next_layer().finishing(); }
   void written(const Frames& frames);
   [[nodiscard]] bool reading_pauses() const;
   [[nodiscard]] QueueShare& queued() { return stream_.next_layer().queued(); }
@@ -238,7 +239,7 @@ class WebSocket : public Client, public std::enable_shared_from_this<WebSocket> 
   std::string epoch_;
   std::string node_name_;
   std::unordered_map<std::uint64_t, std::shared_ptr<Feed>> feeds_;
-  std::set<std::shared_ptr<Signal>> claims_;  ///< one for each that is in progress
+  WsClaims claims_;
   Outbox outbox_;
   std::deque<std::weak_ptr<Feed>> waiting_feeds_;  ///< have more to read; each is here once
   std::size_t reads_ = 0;                          ///< that feeds have in progress

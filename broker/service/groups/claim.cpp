@@ -19,8 +19,7 @@ namespace {
 /// events that the want gets wait for the end of their lease.
 constexpr std::chrono::milliseconds kWaitStep(2000);
 
-/// One claim in progress. Its wants bypass ClientSession::write(): they are authorized once, and take none of the
-/// client's quota for writes while they wait.
+/// One claim in progress.
 struct Claim {
   Claimant claimant;
   ClaimRequest asked;
@@ -36,8 +35,8 @@ struct Claim {
         .group = group(), .action = wire::GroupAction::want, .lease_ms = asked.lease_ms, .claim_id = id, .want = sizes};
   }
   void write_unanswered(wire::GroupChange change) const {
-    thread()->lane().write(std::move(change), {.timeout_ms = asked.timeout_ms},
-                           [](const wire::Outcome& /*outcome*/) {});
+    claimant.session->write_for_claim(std::move(change), {.timeout_ms = asked.timeout_ms},
+                                      [](const wire::Outcome& /*outcome*/) {});
   }
 };
 
@@ -74,11 +73,12 @@ asio::awaitable<wire::Outcome> send_want(const Claim& claim) {
                          .bytes_max = static_cast<std::uint32_t>(bytes_max),
                          .wait_ms = static_cast<std::uint32_t>(std::clamp(left, milliseconds(0), kWaitStep).count())};
   const auto outcome = std::make_shared<std::optional<wire::Outcome>>();
-  claim.thread()->lane().write(claim.want(sizes), {.timeout_ms = sizes.wait_ms + claim.asked.timeout_ms},
-                               [outcome, signal = claim.claimant.interrupted](wire::Outcome decided) {
-                                 *outcome = std::move(decided);
-                                 signal->notify();
-                               });
+  auto done = [outcome, signal = claim.claimant.interrupted](wire::Outcome decided) {
+    *outcome = std::move(decided);
+    signal->notify();
+  };
+  const WriteOptions options{.timeout_ms = sizes.wait_ms + claim.asked.timeout_ms};
+  claim.claimant.session->write_for_claim(claim.want(sizes), options, std::move(done));
   for (bool is_withdrawn = false; !*outcome;) {
     if (claim.is_abandoned() && !std::exchange(is_withdrawn, true)) { claim.write_unanswered(claim.want({})); }
     co_await claim.claimant.interrupted->wait();

@@ -75,6 +75,10 @@ void ClientSession::publish(const wire::EventView& event, std::optional<Offset> 
   merger_->publish(event, options, holding_quota(std::max(unencoded_bytes(event), kWriteBytesMin), std::move(done)));
 }
 
+void ClientSession::write_for_claim(wire::GroupChange change, WriteOptions options, PublishLane::Done done) {
+  thread_->lane().write(std::move(change), options, std::move(done));
+}
+
 bool ClientSession::merges(const wire::EventView& event) {
   if (!merger_ && in_flight_ >= EventMerger::kInFlightMin) {
     auto to_lane = [thread = thread_](WriteRequest request, WriteOptions options, PublishLane::Done done) {

@@ -44,6 +44,10 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   /// topic's next offset, if that matters.
   void publish(const wire::EventView& event, std::optional<Offset> expected, WriteOptions options, Done done);
 
+  /// For the wants of a claim, and for giving back a lease that nobody got. The caller has authorized the claim. It
+  /// takes no quota and does not count as in flight, as it may wait long.
+  void write_for_claim(wire::GroupChange change, WriteOptions options, PublishLane::Done done);
+
   /// Takes the quota ahead of write(), for a request that is expensive to decode: an overloaded node then refuses it
   /// cheaply. Until release(), writes take no quota of their own.
   [[nodiscard]] Decision reserve(std::size_t bytes);

@@ -61,11 +61,11 @@ class Groups {
   /// Call this when the feature level has risen.
   void raise(wire::Level level);
 
-  // --- handing events out (groups_claiming.cpp)
+  // --- handing events out (groups_leases.cpp)
   wire::Outcome queue(const wire::GroupChange& asked, Now now);
   wire::Outcome claim(const wire::GroupChange& asked, Now now);
 
-  // --- what workers do with a lease (groups_leases.cpp)
+  // --- what workers do with a lease
   wire::Outcome commit(const wire::GroupPosition& asked, Now now);
   wire::Outcome renew(const wire::GroupChange& asked, Now now);
   wire::Outcome give_back(const wire::GroupChange& asked, Now now);

@@ -1,4 +1,4 @@
-#include "broker/core/schedule/schedule_sweep.hpp"
+#include "broker/core/packing/schedule_sweep.hpp"
 
 #include <algorithm>
 #include <utility>
