@@ -128,6 +128,14 @@ export class Weir {
     const {text} = await this.request(method, path, value ? json : {});
     return text === "" ? null : JSON.parse(text);
   }
+  /**
+   * Reads /metrics, and returns the value for a name. That is NaN if the token may not see them, or the request failed.
+   * @returns {Promise<(name: string) => number>}
+   */
+  async metrics() {
+    const page = this.rights?.hasMetrics ? await this.request("GET", "/metrics").catch(() => null) : null;
+    return (name) => Number(new RegExp(`^${name} (.*)$`, "m").exec(page?.text ?? "")?.[1] ?? NaN);
+  }
 
   // --- login
 

@@ -1,18 +1,25 @@
-// Consumer groups: how far each is behind and whether it catches up, who holds events, and what was given up.
+// Consumer groups: whether each is moving, who holds events, and what was given up. `#groups/NAME` adds what holds
+// that group up, and the forms for seek and replay.
+import {groupPath, replayCard, seekCard} from "../cards/redeliver.js";
+import {waitingCard} from "../cards/waiting.js";
 import {card, html, put, say, svg} from "../draw.js";
+import {progressOf} from "../progress.js";
 import {age, clock, count, things} from "../text.js";
 
 export const title = "Groups";
 
 /** @typedef {import("../weir.js").Weir} Weir */
-/** @typedef {{lease: string, from: string, to: string, expires: string, deliveries?: number}} Lease */
-/** @typedef {{group: string, patterns: string[], cursor: string, generation: number, lag: number, leases: Lease[],
- *   max_deliveries?: number | null, dead_letter?: string | null}} Group */
+/** @typedef {import("../progress.js").Group} Group */
 
 const kEveryMs = 1000;
-/** Two minutes of lag are drawn. */
+/** The number of scheduled events is in /metrics, which costs the node more than the list of groups. */
+const kMetricsEveryMs = 10_000;
+/** Two minutes of unfinished events are drawn. */
 const kPointsMax = 120;
 const kChart = {width: 130, height: 26};
+const kHeads = ["Group", "State", "Reads", "Unfinished", "Last two minutes", "Held by workers", "Given up"];
+
+const chosenName = () => location.hash.slice("#groups/".length);
 
 /**
  * @param {HTMLElement} root
@@ -20,51 +27,32 @@ const kChart = {width: 130, height: 26};
  * @returns {() => void}
  */
 export function start(root, weir) {
-  /** @type {Map<string, number[]>} */
-  const lags = new Map();
-  /**
-   * How many events a dead-letter topic has.
-   * @type {Map<string, number>}
-   */
-  const letters = new Map();
-  const body = html("tbody");
-  const said = html("p", {class: "note", role: "status"});
-  const heads = ["Group", "Reads", "Behind", "Last two minutes", "Held by workers", "Given up"].map((name) =>
-    html("th", {scope: "col"}, name),
-  );
-  const table = html("table", {class: "groups cards"}, html("thead", {}, html("tr", {}, ...heads)), body);
-  const element = card(
-    "Groups",
-    "The workers of a group share its events: each goes to one of them, and to another if it is not finished in time.",
-    table,
-    said,
-  );
-  element.classList.add("wide");
-  root.append(element);
+  const list = groupList(weir);
+  const chosen = chosenGroup(weir);
+  const scheduled = html("p", {class: "note scheduled"});
+  list.element.append(scheduled);
+  root.append(list.element, chosen.element);
+  const load = async () => chosen.load(await list.load());
+  addEventListener("hashchange", load);
+  const stops = [
+    () => removeEventListener("hashchange", load),
+    repeat(kEveryMs, load),
+    repeat(kMetricsEveryMs, async () => say(scheduled, await describeScheduled(weir))),
+  ];
+  return () => stops.forEach((stop) => stop());
+}
 
+/**
+ * Runs `load` now and after each pause, while the page is visible.
+ * @param {number} pause_ms
+ * @param {() => Promise<void>} load
+ * @returns {() => void} ends it
+ */
+function repeat(pause_ms, load) {
   let timer = 0;
-  async function load() {
-    try {
-      /** @type {{groups: Group[]}} */
-      const {groups} = await weir.get("/v1/groups");
-      for (const group of groups) {
-        lags.set(group.group, [...(lags.get(group.group) ?? []), group.lag].slice(-kPointsMax));
-        if (group.dead_letter && weir.rights?.sees(group.dead_letter))
-          letters.set(group.dead_letter, await countOf(weir, group.dead_letter));
-      }
-      put(body, ...groups.map((group) => row(group, lags.get(group.group) ?? [], letters)));
-      table.hidden = groups.length === 0;
-      const none = weir.rights?.isAdmin
-        ? "There are no groups yet. The first claim makes one: weir sub --group billing 'orders/**'"
-        : "There is no group that this token may see.";
-      say(said, groups.length === 0 ? none : "");
-    } catch (error) {
-      say(said, `The groups cannot be listed: ${/** @type {Error} */ (error).message}.`);
-    }
-  }
   const again = async () => {
     if (!document.hidden) await load();
-    if (timer >= 0) timer = window.setTimeout(again, kEveryMs);
+    if (timer >= 0) timer = window.setTimeout(again, pause_ms);
   };
   again();
   return () => {
@@ -73,33 +61,142 @@ export function start(root, weir) {
   };
 }
 
+/** @param {Weir} weir */
+async function describeScheduled(weir) {
+  const value = await weir.metrics();
+  const [events, overdue_s] = [value("weir_scheduled_events"), value("weir_scheduled_overdue_seconds")];
+  if (!(events > 0)) return "";
+  const late = overdue_s >= 1 ? ` The first is ${age(overdue_s * 1000)} overdue.` : "";
+  return `Scheduled for later, in all topics: ${things(events, "event")}.${late}`;
+}
+
+/** @param {Weir} weir */
+function groupList(weir) {
+  /**
+   * A row stays in the page, so that its link keeps the focus.
+   * @type {Map<string, {element: HTMLTableRowElement, points: number[]}>}
+   */
+  let rows = new Map();
+  const body = html("tbody");
+  const said = html("p", {class: "note", role: "status"});
+  const heads = kHeads.map((name) => html("th", {scope: "col"}, name));
+  const table = html("table", {class: "groups cards"}, html("thead", {}, html("tr", {}, ...heads)), body);
+  const note = "The workers of a group share its events. Choose a group to see what holds it up, to seek or to replay.";
+  const element = card("Groups", note, table, said);
+  element.classList.add("wide");
+
+  /** @param {Group[]} groups @param {Map<string, number>} letters  how many events each dead-letter topic has */
+  function draw(groups, letters) {
+    const before = rows;
+    rows = new Map();
+    for (const group of groups) {
+      const row = before.get(group.group) ?? {element: newRow(group.group), points: []};
+      row.points = [...row.points, group.unfinished].slice(-kPointsMax);
+      row.element.classList.toggle("current", group.group === chosenName());
+      for (const cell of row.element.querySelectorAll("td")) cell.remove();
+      row.element.append(...cellsOf(group, row.points, letters));
+      rows.set(group.group, row);
+    }
+    const elements = [...rows.values()].map((row) => row.element);
+    if (rows.size !== before.size || elements.some((row) => !row.parentNode)) put(body, ...elements);
+    table.hidden = groups.length === 0;
+    const none = weir.rights?.isAdmin
+      ? "There are no groups yet. The first claim makes one: weir sub --group billing 'orders/**'"
+      : "There is no group that this token may see.";
+    say(said, groups.length === 0 ? none : "");
+  }
+
+  /** @returns {Promise<string[]>} the names in the list */
+  async function load() {
+    try {
+      /** @type {{groups: Group[]}} */
+      const {groups} = await weir.get("/v1/groups");
+      const letters = new Map();
+      for (const topic of new Set(groups.map((group) => group.dead_letter))) {
+        if (topic && weir.rights?.sees(topic)) letters.set(topic, await countOf(weir, topic));
+      }
+      draw(groups, letters);
+    } catch (error) {
+      say(said, `The groups cannot be listed: ${/** @type {Error} */ (error).message}.`);
+    }
+    return [...rows.keys()];
+  }
+  return {element, load};
+}
+
+/**
+ * The cards of the group in the address. The list has only groups that the token may also seek and replay.
+ * @param {Weir} weir
+ */
+function chosenGroup(weir) {
+  const element = html("div", {class: "wide chosen-group", hidden: true});
+  const said = html("p", {class: "wide bad", role: "status"});
+  let shown = "";
+  /** @type {{element: HTMLElement, draw: (group: Group) => void}[]} */
+  let cards = [];
+
+  /** @param {string[]} names */
+  async function load(names) {
+    const name = names.includes(chosenName()) ? chosenName() : "";
+    const isNew = name !== shown;
+    if (isNew) {
+      shown = name;
+      cards = name ? [waitingCard(name), replayCard(weir, name), seekCard(weir, name)] : [];
+      put(element, said, ...cards.map((one) => one.element));
+    }
+    element.hidden = name === "";
+    if (name === "") return;
+    try {
+      const group = await weir.get(groupPath(name));
+      if (name !== shown) return;
+      for (const one of cards) one.draw(group);
+      say(said, "");
+    } catch (error) {
+      say(said, `${name} cannot be shown: ${/** @type {Error} */ (error).message}.`);
+    }
+    if (isNew) cards[0]?.element.scrollIntoView({block: "nearest"});
+  }
+  return {element, load};
+}
+
 /** @param {Weir} weir @param {string} topic */
 async function countOf(weir, topic) {
   const found = await weir.get("/v1/topics?limit=1&prefix=" + encodeURIComponent(topic));
   return found.topics[0]?.topic === topic ? found.topics[0].events : 0;
 }
 
-/** @param {Group} group @param {number[]} lags @param {Map<string, number>} letters */
-function row(group, lags, letters) {
+/** @param {string} name */
+const newRow = (name) => html("tr", {}, html("th", {scope: "row"}, html("a", {href: "#groups/" + name}, name)));
+
+/** @param {Group} group @param {number[]} points @param {Map<string, number>} letters */
+function cellsOf(group, points, letters) {
   const topic = group.dead_letter;
   const events = letters.get(topic ?? "");
   let given = /** @type {Node | string} */ (topic ? `to ${topic}` : "–");
   if (events !== undefined) given = html("a", {href: "#topics/" + topic}, `${things(events, "event")} in ${topic}`);
-  const tries = group.max_deliveries
-    ? html("div", {class: "soft"}, `after ${things(group.max_deliveries, "delivery").replace("ys", "ies")}`)
-    : null;
+  const soft = (/** @type {any[]} */ ...parts) => html("div", {class: "soft"}, ...parts);
+  const tries = group.max_deliveries && things(group.max_deliveries, "redelivery").replace("ys", "ies");
+  const {state, tone, why} = progressOf(group, Date.now());
+  const reason = group.oldest_waiting[0]?.reason;
   const cell = (/** @type {string} */ name, /** @type {any[]} */ ...parts) =>
     html("td", {"data-name": name, class: parts[0] === "–" ? "empty" : null}, ...parts);
-  return html(
-    "tr",
-    {},
-    html("th", {scope: "row"}, group.group),
-    cell("Reads", html("span", {class: "mono"}, group.patterns.join(" "))),
-    cell("Behind", html("b", {}, count(group.lag)), group.lag === 1 ? " event" : " events"),
-    cell("Last two minutes", chart(lags)),
+  return [
+    cell("State", html("b", {class: tone}, state), soft(why), reason && html("div", {}, html("bdi", {}, reason))),
+    cell(
+      "Reads",
+      html("span", {class: "mono"}, group.patterns.join(" ")),
+      group.order && soft(`in order by ${group.order}, ${things(group.lanes ?? 0, "lane")}`),
+    ),
+    cell(
+      "Unfinished",
+      html("b", {}, count(group.unfinished)),
+      group.unfinished === 1 ? " event" : " events",
+      group.unfinished > 0 && group.oldest && soft(`oldest ${age(Date.now() - Date.parse(group.oldest))}`),
+    ),
+    cell("Last two minutes", chart(points)),
     cell("Held by workers", ...leases(group)),
-    cell("Given up", given, tries),
-  );
+    cell("Given up", given, tries ? soft(`after ${tries}`) : null),
+  ];
 }
 
 /** @param {Group} group */
@@ -109,12 +206,12 @@ function leases({leases: held}) {
     .slice(0, 5)
     .map((lease) => {
       const left = new Date(lease.expires).getTime() - Date.now();
-      const times = lease.deliveries && lease.deliveries > 1 ? `, delivered ${count(lease.deliveries)} times` : "";
+      const times = lease.deliveries > 0 ? `, redelivery ${count(lease.deliveries)}` : "";
       return html(
         "div",
         {title: `until ${clock(lease.expires)}`},
         html("span", {class: "mono"}, lease.lease),
-        ` for ${age(left)} more${times}`,
+        `: ${things(lease.events, "event")} for ${age(left)} more${times}`,
       );
     })
     .concat(held.length > 5 ? [html("div", {class: "soft"}, `and ${count(held.length - 5)} more`)] : []);

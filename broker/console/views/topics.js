@@ -102,9 +102,7 @@ function describe(topic) {
  * @param {Weir} weir
  */
 async function describeIds(weir) {
-  if (!weir.rights?.hasMetrics) return "";
-  const {text} = await weir.request("GET", "/metrics").catch(() => ({text: ""}));
-  const value = (/** @type {string} */ name) => Number(new RegExp(`^${name} (.*)$`, "m").exec(text)?.[1] ?? NaN);
+  const value = await weir.metrics();
   const ids = value("weir_ids") + value("weir_id_runs_ids");
   const refused = things(value("weir_events_duplicate_total"), "duplicate");
   return Number.isNaN(ids) ? "" : `${things(ids, "id")} remembered, ${refused} refused since this node started.`;
