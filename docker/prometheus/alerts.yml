@@ -55,7 +55,19 @@ groups:
         expr: max by (group) (deriv(weir_group_oldest_unfinished_seconds[5m]) > 0.9 and delta(weir_group_lag[5m]) >= 0)
         for: 10m
         labels: { severity: ticket }
-        annotations: { summary: "The group {{ $labels.group }} does not get past its oldest unfinished event" }
+        annotations:
+          summary: "The group {{ $labels.group }} does not get past its oldest unfinished event"
+          description: >-
+            {{ range printf "max(weir_group_unfinished_events{group=%q})" $labels.group | query }}Unfinished: {{ .Value }}.{{ end }}
+            {{ range printf "max(weir_group_waiting_events{group=%q})" $labels.group | query }}Waiting for redelivery: {{ .Value }}.{{ end }}
+            {{ range printf "max(weir_group_blocked_events{group=%q})" $labels.group | query }}Blocked behind them: {{ .Value }}.{{ end }}
+            The console at /ui/#groups/{{ $labels.group }} shows which events fail and why, and whether workers hold leases.
+      # A node that is cut off or catching up has not seen the latest deliveries.
+      - alert: WeirScheduledOverdue
+        expr: max(weir_scheduled_overdue_seconds and weir_ready == 1) > 60
+        for: 5m
+        labels: { severity: ticket }
+        annotations: { summary: "Delayed events are {{ $value | humanizeDuration }} overdue" }
       - alert: WeirMemberBehind
         expr: min_over_time(weir_member_lag_entries[5m]) > 1000
         labels: { severity: ticket }
