@@ -30,6 +30,7 @@ STATES = {
     "WeirPackDamaged": ("weir_packs_damaged", lambda: 1),
     "WeirPacksDiffer": ("weir_packs_differing_total", lambda: 1),
     "WeirErasureLate": ("weir_erasure_waiting_seconds", lambda: 10**9),
+    "WeirScheduledOverdue": ("weir_scheduled_overdue_seconds", lambda: 600),
     "WeirMemoryShort": ("weir_memory_bytes", lambda: 10**15),
     "WeirCertificateEnds": ("weir_tls_certificate_expires_seconds", lambda: int(time.time()) + 86_400),
     "WeirMemberCertificateEnds": ("weir_tls_member_certificate_expires_seconds", lambda: int(time.time()) + 86_400),
@@ -161,6 +162,8 @@ class Alerts(unittest.TestCase):
     def answer_questions(self):
         asked = dict.fromkeys(title for title, _ in questions())
         self.assertGreater(len(asked), 5)
+        idle = self.cluster.wait_for_leader().client.request("PUT", "/v1/groups/idle", '{"pattern":"nothing"}')
+        self.assertEqual(idle.status, 201)
         for title, query in questions():
             self.answer(title, query)
         topics = {
@@ -197,6 +200,10 @@ class Alerts(unittest.TestCase):
         wait_until(lambda: stuck_groups() == {"stuck"}, 40, "only one group is stuck", every_s=0.2)
         client.request("DELETE", "/v1/groups/busy")
         self.wait_for_alerts("WeirGroupStuck")
+        alerts = json.loads(self.prometheus.get("/api/v1/alerts"))["data"]["alerts"]
+        (told,) = (alert["annotations"] for alert in alerts if alert["labels"].get("group") == "stuck")
+        counts = f"Unfinished: {BURST}. Waiting for redelivery: 1. Blocked behind them: 0."
+        self.assertIn(f"{counts} The console at /ui/#groups/stuck ", told["description"])
         self.assertEqual(client.request("PUT", "/v1/groups/stuck", '{"cursor":"latest"}').status, 200)
         self.wait_for_silence()
 

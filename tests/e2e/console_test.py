@@ -19,6 +19,7 @@ from browser import Browser  # noqa: E402  (the path comes first)
 from cluster import Cluster, wait_until  # noqa: E402
 
 VIEWS = ["live", "timeline", "topics", "groups", "cluster", "tokens"]
+ADDRESSES = {"groups": "groups/billing"}
 SIZES = {"desk": (1280, 800), "phone": (390, 844)}
 SCHEMES = ["light", "dark"]
 BYTES_MAX = 250_000
@@ -45,6 +46,9 @@ def publish_some(broker):
         broker.client.request("POST", f"/v1/events/orders/new?id=o-{number}", json.dumps({"n": number}), JSON)
     broker.client.request("POST", "/v1/events/sensors/attic/temp?id=t", "21.50", JSON)
     broker.client.request("POST", "/v1/groups/billing/claim?topic=orders/new&max=3&lease=1h")
+    failed = broker.client.request("POST", "/v1/groups/billing/claim?max=1").json()["lease"]
+    broker.client.request("POST", f"/v1/groups/billing/nack?lease={failed}&delay=1h&reason=no+price")
+    broker.client.request("PUT", "/v1/groups/billing", '{"max_deliveries":5,"dead_letter":"dead"}')
 
 
 class Console(unittest.TestCase):
@@ -63,8 +67,9 @@ class Console(unittest.TestCase):
     def show(self, view):
         """Opens a view in a page of its own, and waits until it has drawn something."""
         self.browser.open("about:blank")
-        self.browser.open(page_of(self.broker) + "#" + view)
-        drawn = f"return document.querySelector('.{view} section') !== null"
+        self.browser.open(page_of(self.broker) + "#" + ADDRESSES.get(view, view))
+        part = ".waiting td" if view == "groups" else "section"
+        drawn = f"return document.querySelector('.{view} {part}') !== null"
         wait_until(lambda: self.browser.run(drawn), 30, f"the view {view}")
         wait_until(lambda: "leads term" in self.browser.run(STATE), 30, "the leader in the console")
 

@@ -19,12 +19,17 @@ const check = (holds, text) => {
 };
 
 // Operations that need what others have made, and those that take something away. All others run in between.
-const FIRST = ["publish", "batch", "id_claim", "topic_put", "topic_change", "group_put", "group_commit"];
+const FIRST = ["publish", "id_claim", "topic_put", "topic_change", "group_put", "batch", "group_commit"];
 const LAST = ["group_claim", "group_remove", "topic_remove", "transfer", "verify", "drain", "drain_end", "token_put"];
 const WITH_TOKEN = ["tokens", "head_tokens", "session_begin", "session_end", "token_remove"];
 // Nearly every operation takes these, so they go with every request.
 const COMMON = ["Weir-Request-Id", "Prefer"];
 const isAlwaysSent = (parameter) => parameter.required || COMMON.includes(parameter.name);
+// Parameters that are valid only together with others.
+const NEXT = { next_lease: ["next"], claim_id: ["next"], max_bytes: ["next"], data: ["next"] };
+const COMPANIONS = { batch: NEXT, group_commit: NEXT, group_claim: { order: ["topic"], lanes: ["topic", "order"] } };
+// A batch takes `next` only with a commit.
+const COMMIT = { group: "billing", cursor: "e22qpnbaw.1" };
 // What a broker that is alone cannot do, what is gone after the first request, and what other parameters do not find.
 const REFUSED = {
   "publish expect": 412,
@@ -33,6 +38,8 @@ const REFUSED = {
   "batch key": 422,
   "batch Weir-Key": 422,
   "group_commit lease": 409,
+  "group_claim topic order": 409,
+  "group_claim topic order lanes": 409,
   "id_find source": 404,
   "topic_put If-None-Match": 409,
   "topic_remove timeout": 404,
@@ -103,7 +110,8 @@ class Examples {
       if (parameter.in === "query") values.forEach((value) => query.append(parameter.name, value));
       if (parameter.in === "header") headers[parameter.name] = values[0];
     }
-    const example = operation.requestBody?.content[type]?.example;
+    let example = operation.requestBody?.content[type]?.example;
+    if (query.has("next") && example.publish) example = { ...example, commit: COMMIT };
     check(!operation.requestBody || example !== undefined, `${operation.operationId}: ${type} has no example`);
     if (example !== undefined) headers["Content-Type"] = type;
     const body = typeof example === "string" ? example : JSON.stringify(example);
@@ -142,13 +150,15 @@ class Examples {
     return new TextDecoder().decode(value);
   }
 
-  /** Each content type, each optional parameter by itself, and each format of the answer. */
+  /** Each content type, each optional parameter, and each format of the answer. */
   async runAll(operation) {
     const types = Object.keys(operation.requestBody?.content ?? {});
     let text = await this.run(operation);
     for (const type of types.slice(1)) text = await this.run(operation, [], type);
     for (const parameter of operation.parameters.filter((one) => !isAlwaysSent(one))) {
-      await this.run(operation, [parameter]);
+      const names = COMPANIONS[operation.operationId]?.[parameter.name] ?? [];
+      const companions = names.map((name) => operation.parameters.find((one) => one.name === name));
+      await this.run(operation, [...companions, parameter]);
     }
     if (operation.operationId.startsWith("read")) {
       const one = operation.parameters.filter((parameter) => parameter.name === "from");
@@ -164,6 +174,7 @@ class Examples {
 /** Sends these messages, and checks that each rid is acknowledged, in words that the document has. */
 async function exchange(asyncapi, names, token) {
   const ajv = new Ajv2020({ strict: false });
+  addFormats(ajv);
   ajv.addSchema(asyncapi, "asyncapi");
   const socket = new WebSocket(`ws://${address}/v1/ws`);
   await new Promise((done, failed) => socket.on("open", done).on("error", failed));
@@ -204,7 +215,7 @@ const all = new Map(examples.operations().map((operation) => [operation.operatio
 const named = [...FIRST, ...LAST, ...WITH_TOKEN];
 named.forEach((id) => check(all.has(id), `there is no operation ${id}`));
 for (const id of FIRST) await examples.runAll(all.get(id));
-await exchange(asyncapi, ["sub", "credit", "pub", "batch", "commit", "unsub"]);
+await exchange(asyncapi, ["sub", "credit", "pub", "batch", "claim", "commit", "unsub"]);
 await generatedClient(openapi);
 for (const [id, operation] of all) if (!named.includes(id)) await examples.runAll(operation);
 for (const id of LAST.slice(0, -1)) await examples.runAll(all.get(id));

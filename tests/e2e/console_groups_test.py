@@ -1,0 +1,115 @@
+#!/usr/bin/env python3
+"""The console's groups in Chromium: it says what holds a group up, and seeks and replays only after asking."""
+
+import json
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
+from browser import Browser  # noqa: E402  (the path comes first)
+from cluster import Cluster, wait_until  # noqa: E402
+
+MARKUP = "<img src=x>"
+NOW, RECENT, OLD = (f"2026-12-19T18:{time}Z" for time in ("10:00", "09:30", "05:00"))
+LEASE = {"events": 3, "deliveries": 0}
+GROUP = {"unfinished": 3, "waiting": 0, "blocked": 0, "leases": [], "oldest": OLD, "last_commit": OLD}
+# How a group differs from GROUP, and its state. Most of them take a minute to bring about.
+STATES = [
+    ({"unfinished": 0}, "caught up"),
+    ({}, "stuck"),
+    ({"last_commit": RECENT}, "moving"),
+    ({"oldest": RECENT, "last_commit": None}, "pending"),
+    ({"oldest": RECENT, "leases": [LEASE]}, "moving"),
+    ({"leases": [LEASE]}, "slow"),
+    ({"leases": [LEASE | {"deliveries": 4}]}, "stuck"),
+    ({"waiting": 1, "last_commit": RECENT}, "retrying"),
+    ({"dead": 1}, "stuck"),
+]
+
+
+class Groups(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        folder = cls.enterClassContext(tempfile.TemporaryDirectory(ignore_cleanup_errors=True))
+        cls.cluster = cls.enterClassContext(Cluster(1))
+        cls.admin = cls.cluster.create_token("root", "admin")
+        cls.cluster.show_token(cls.admin)
+        cls.worker = cls.cluster.create_token("worker", "group:mail*")
+        cls.broker = cls.cluster.brokers[0]
+        cls.browser = cls.enterClassContext(Browser(folder))
+
+    def enter(self, token: str, view: str) -> None:
+        self.browser.open(f"http://{self.broker.http_address}/ui/#{view}")
+        self.browser.log_in(token)
+        self.browser.wait_for_text("#state", "leads term")
+        self.browser.complaints()  # the 401 before the login
+
+    def tearDown(self) -> None:
+        complaints = self.browser.complaints()
+        self.browser.run("sessionStorage.clear()")
+        self.browser.open("about:blank")
+        self.assertEqual(complaints, [])
+
+    def send(self, method: str, path: str, value: object = None) -> dict:
+        answer = self.broker.client.request(method, path, value and json.dumps(value))
+        self.assertLess(answer.status, 300, answer)
+        return answer.json()
+
+    def fail_one(self, group: str, **nack: str) -> None:
+        claim = self.send("POST", f"/v1/groups/{group}/claim?max=1&wait=20s")
+        self.send("POST", f"/v1/groups/{group}/nack", {"lease": claim["lease"], **nack})
+
+    def test_each_state_is_told_apart(self) -> None:
+        self.enter(self.admin, "groups")
+        groups = json.dumps([GROUP | differences for differences, _ in STATES])
+        state = f"(group) => progressOf(group, Date.parse('{NOW}')).state"
+        found = self.browser.evaluate(f"import('./progress.js').then(({{progressOf}}) => {groups}.map({state}))")
+        self.assertEqual(found, [state for _, state in STATES])
+
+    def test_a_failing_event_is_shown_as_text_and_skipped_by_a_seek(self) -> None:
+        events = [{"topic": "orders", "key": MARKUP, "id": f"{MARKUP}{number}", "data": 1} for number in range(3)]
+        self.send("POST", "/v1/batch", {"publish": [*events, {"topic": "later", "delay": "1h", "data": 1}]})
+        self.send("PUT", "/v1/groups/shop", {"pattern": "orders", "order": "key"})
+        self.fail_one("shop", delay="2h", reason=f"no {MARKUP}")
+        self.enter(self.admin, "groups")
+        self.browser.wait_for_text("table.groups", f"shop retrying 1 event waiting .*, 2 blocked; .* no {MARKUP} ")
+        self.browser.wait_for_text(".scheduled", ": 1 event.$")
+        self.browser.press("table.groups a", "shop")
+        row = rf"^orders, offset 0 {MARKUP}0 {MARKUP} .* no {MARKUP} 0 in 1 h 5\d min \d+ 2 events$"
+        self.browser.wait_for_text(".waiting tbody", row)
+        self.assertEqual(self.browser.run("return document.images.length"), 0)
+        self.browser.fill("[name=to]", "3")
+        self.browser.press("button", "Seek")
+        self.browser.wait_for_text("dialog", r"^Move shop to offset 3\?")
+        self.assertEqual(self.send("GET", "/v1/groups/shop")["unfinished"], 3)
+        self.browser.press("dialog button", "Move shop")
+        self.browser.wait_for_text("table.groups", "shop caught up ")
+
+    def test_a_worker_replays_the_dead_letters_that_it_has_counted(self) -> None:
+        self.send("PUT", "/v1/groups/mailer", {"pattern": "mails/*", "max_deliveries": 1, "dead_letter": "bounced"})
+        for reason in ("full & more", "unknown"):
+            self.send("POST", "/v1/events/mails/new", reason)
+            self.fail_one("mailer", reason=reason)
+            self.fail_one("mailer", reason=reason)
+        wait_until(lambda: self.send("GET", "/v1/groups/mailer")["unfinished"] == 0, 30, "two dead letters")
+        self.enter(self.worker, "groups/mailer")
+        self.browser.wait_for_text(".chosen-group", "in bounced again.* Continue at Seek…$")
+        for reason, question, button, outcome in [
+            ("", "2 dead letters", "Cancel", "^$"),
+            ("l & m", "1 dead letter", "Replay", r"^Replayed 1 event\.$"),
+            ("", "2 dead letters", "Replay", r"^Replayed 1 event\. Skipped 1, "),
+        ]:
+            self.browser.fill("[name=reason]", reason)
+            self.browser.press("main button", "Replay")
+            self.browser.wait_for_text("dialog", rf"^Replay {question}\?")
+            self.browser.press("dialog button", button)
+            self.browser.wait_for_text("dialog", "^$")
+            self.browser.wait_for_text(".replay-form .answer", outcome)
+        claim = self.send("POST", "/v1/groups/mailer/claim")
+        self.assertEqual([event["data"] for event in claim["events"]], ["full & more", "unknown"])
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
