@@ -65,6 +65,10 @@ void run_worker(const ClientOptions& options) {{
 void work(Client& client) {{
 {work}}}
 
+void remind(Client& client) {{
+{remind}  std::puts(cancelled ? cancelled->id.state.c_str() : cancelled.error().text.c_str());
+}}
+
 void mail(Client& client) {{
 {mail}}}
 
@@ -83,6 +87,7 @@ int main() {{
   publish_batches(options, {{{{.data = "2"}}, {{.data = "3"}}}});
   Client client(options);
   work(client);
+  remind(client);
   mail(client);
   publish_batches(options, {{{{.data = "4"}}}});
   try {{
@@ -94,6 +99,8 @@ int main() {{
 PRINTS = """\
 0
 orders/new {"sku":"A1"}
+TIME
+cancelled
 mail
 bill 4
 """
@@ -121,7 +128,7 @@ class Examples(unittest.TestCase):
         address, credentials = self.start_cluster()
         connect, *others = EXAMPLES
         head, connect = connect.split("\n\n", 2)[:2], connect.split("\n\n", 2)[2]
-        names = ("connect", "batches", "worker", "work", "mail")
+        names = ("connect", "batches", "worker", "work", "remind", "mail")
         text = SOURCE.format(head="\n\n".join(head), **dict(zip(names, (connect, *others), strict=True)))
         (self.folder / "program/program.cpp").write_text(text.replace("https://10.0.0.1:7400", address))
         build = self.folder / "build"
@@ -129,7 +136,8 @@ class Examples(unittest.TestCase):
         # With the whole library, this may take longer than run() allows.
         subprocess.run(["cmake", "--build", build, "--target", "program"], stdout=subprocess.DEVNULL, check=True)
         environment = {**os.environ, "TOKEN": (credentials / "admin.token").read_text().strip()}
-        self.assertEqual(run(build / "program", cwd=credentials, env=environment), PRINTS)
+        printed = run(build / "program", cwd=credentials, env=environment)
+        self.assertEqual(re.sub(r"\d{4}-\d\d-\d\dT[\d:.]+Z", "TIME", printed), PRINTS)
         access = ("--server", address, "--ca", credentials / "ca.pem", "--token-file", credentials / "admin.token")
         stored = run(WEIR, "sub", "invoices", "--from", "earliest", "--count", len(INVOICES), "-o", "raw", *access)
         self.assertEqual(stored.splitlines(), INVOICES)
