@@ -163,6 +163,8 @@ pub orders/there x                                401     401    401      403   
 sub orders/there --from earliest --count 1        401     401    401      403        0       403     0
 get orders/there OFFSET                           401     401    401      403        0       403     0
 id orders/there first                             401     401    401      403        0       403     0
+id orders/there free --cancel                     401     401    401      403        403     403     1
+pub orders/there x --delay 1h                     401     401    401      403        403     403     0
 topic ls                                          401     401    401      0          0       0       0
 topic create orders/there                         401     401    401      403        403     403     0
 topic info orders/there                           401     401    401      403        0       403     0
@@ -172,6 +174,7 @@ group ls                                          401     401    401      0     
 group info billing-there                          401     401    401      403        403     0       0
 group seek billing-there earliest                 401     401    401      403        403     0       0
 group set billing-there --no-dead-letter          401     401    401      403        403     0       0
+group replay billing-there                        401     401    401      403        403     1       1
 group rm billing-there                            401     401    401      403        403     0       0
 cluster status                                    401     401    401      0          0       0       0
 cluster add there --timeout 0.1                   401     401    401      403        403     403     1
@@ -197,6 +200,8 @@ LOCAL_COMMANDS = {"serve", "restore", "recover", "storage check", "storage dump"
 LOCAL_COMMANDS |= {"secret create", "certificate create", "dev kill", "version", "doctor", "health", "completion"}
 # It needs two clusters, with a token for each: mirror_test.py checks its rights.
 TESTED_ELSEWHERE = {"mirror"}
+# It runs until it is stopped: push_test.py checks its rights.
+TESTED_ELSEWHERE |= {"push"}
 
 
 # Paths that look open, or like none, and mean /v1/tokens to whoever cleans them up (FAULTS 105).

@@ -1,0 +1,346 @@
+#!/usr/bin/env python3
+"""`weir push` to an endpoint on loopback that fails, hangs and asks for pauses (docs/guides/push.md)."""
+
+import base64
+import collections
+import dataclasses
+import http.server
+import json
+import random
+import ssl
+import subprocess
+import sys
+import threading
+import time
+import unittest
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+from cluster import LOOPBACK, TIME_FACTOR, Cluster, binary, spawn, wait_until
+from programs import ROOT, node
+
+sys.path.append(str(ROOT / "tests/e2e"))
+import npm  # noqa: E402  (the path comes first)
+
+SEED = 38
+BOUND_S = 90
+SECRETS = ["whsec_" + base64.b64encode(random.Random(SEED + n).randbytes(32)).decode() for n in range(3)]
+# Prints how many of the requests each secret verifies.
+VERIFY = """
+const { Webhook } = require("standardwebhooks");
+const { secrets, requests } = JSON.parse(require("fs").readFileSync(0, "utf8"));
+const verifies = (secret) => ({ body, headers }) => {
+  try { new Webhook(secret).verify(body, headers); return true; } catch { return false; }
+};
+console.log(JSON.stringify(secrets.map((secret) => requests.filter(verifies(secret)).length)));
+"""
+# A status and headers; None: the request hangs until its connection is closed.
+Response = tuple[int, dict[str, str]] | None
+OK: Response = (204, {})
+
+
+@dataclasses.dataclass
+class Request:
+    path: str
+    headers: dict[str, str]
+    body: bytes
+    time: float
+    status: int | None = None
+
+    @property
+    def id(self) -> str:
+        return self.headers["idempotency-key"]
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    server: "Endpoint"
+
+    def do_POST(self) -> None:
+        length = int(self.headers["Content-Length"])
+        body = self.rfile.read(length)
+        if len(body) < length:  # its sender was killed
+            return
+        request = Request(
+            self.path, {name.lower(): text for name, text in self.headers.items()}, body, time.monotonic()
+        )
+        self.server.requests.append(request)
+        response = self.server.respond(request)
+        if response is None:
+            self.close_connection = True
+            self.rfile.read(1)
+            return
+        request.status, headers = response
+        self.wfile.write(b"HTTP/1.1 103 Early Hints\r\n\r\n" if self.path.endswith("hints") else b"")
+        self.send_response(request.status)
+        for name, text in {**headers, "Content-Length": "0"}.items():
+            self.send_header(name, text)
+        self.end_headers()
+
+    def log_message(self, *_: Any) -> None:
+        pass
+
+
+class Endpoint(http.server.ThreadingHTTPServer):
+    request_queue_size = 64
+
+    def __init__(self, respond: Callable[[Request], Response], tls: ssl.SSLContext | None) -> None:
+        super().__init__((LOOPBACK, 0), Handler)
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_side=True)
+        self.respond = respond
+        self.requests: list[Request] = []
+        self.url = f"{'https' if tls else 'http'}://{LOOPBACK}:{self.server_port}/hook"
+        threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
+
+    def accepted(self) -> list[Request]:
+        return [request for request in self.requests if request.status == 204]
+
+    def handle_error(self, *arguments: Any) -> None:
+        if not isinstance(sys.exception(), OSError):  # a killed sender resets its connections
+            super().handle_error(*arguments)
+
+
+class Pushing(unittest.TestCase):
+    """Each test has a topic and a group called `name`."""
+
+    cluster: Cluster
+
+    def setUp(self) -> None:
+        self.name = self.id().rpartition(".test_")[2][:40]
+        self.log = self.cluster.folder / f"{self.name}.log"
+
+    def serve(self, respond: Callable[[Request], Response], tls: ssl.SSLContext | None = None) -> Endpoint:
+        endpoint = self.enterContext(Endpoint(respond, tls))
+        self.addCleanup(endpoint.shutdown)
+        return endpoint
+
+    def command(self, *words: str | Path) -> list[str | Path]:
+        return [binary(), *words, "--server", ",".join(broker.http_address for broker in self.cluster)]
+
+    def weir(self, *words: str | Path) -> subprocess.CompletedProcess[str]:
+        line = self.command(*words)
+        return subprocess.run(line, capture_output=True, text=True, timeout=BOUND_S * TIME_FACTOR, check=False)
+
+    def push(self, url: str, *options: str | Path) -> subprocess.Popen[bytes]:
+        process = spawn(
+            self.command("push", self.name, url, "--group", self.name, "--backoff", "20ms", *options), self.log
+        )
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return process
+
+    def publish(self, events: list[dict[str, Any]]) -> None:
+        response = self.cluster.wait_for_leader().client.publish_lines(self.name, events)
+        self.assertEqual(response.status, 201, response)
+
+    def group(self) -> Any:
+        return self.cluster.running()[0].client.get(f"/v1/groups/{self.name}").json()
+
+    def wait(self, condition: Callable[[], Any], what: str) -> None:
+        wait_until(condition, BOUND_S, lambda: f"{what}: {self.group()} {self.log.read_text()[-2000:]}", every_s=0.03)
+
+    def wait_until_finished(self) -> None:
+        self.wait(lambda: self.group().get("lag") == 0, "the group finishes")
+
+
+class OneBroker(Pushing):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(Cluster(1))
+
+    def test_payloads_keep_their_bytes_and_headers_stay_text(self) -> None:
+        odd = {"id": "a.b é\r\nX: y", "key": "k\r\n", "headers": {"authorization": "mine", "note": "é"}}
+        self.publish([{"data_base64": "/wANCg==", "content_type": "image/png", **odd}, {"data": 1}, {"data": 1}])
+        endpoint = self.serve(lambda _: (500, {}) if len(endpoint.requests) == 2 else OK)
+        self.push(endpoint.url + "?with=hints", "--concurrency", "1")
+        self.wait_until_finished()
+        first, *others = endpoint.requests
+        self.assertEqual((first.path, first.body), ("/hook?with=hints", b"\xff\0\r\n"))
+        self.assertEqual((first.id, first.headers["content-type"]), ("a.b%20%C3%A9%0D%0AX:%20y", "image/png"))
+        self.assertEqual(first.headers["weir-h-authorization"], "mine")
+        self.assertFalse({"x", "authorization", "webhook-signature"} & first.headers.keys())
+        self.assertRegex(first.headers["webhook-id"], r"^msg_[0-9a-f]{32}$")
+        self.assertEqual(sorted(collections.Counter(request.id for request in others).values()), [1, 2])
+
+    def test_cloud_events_are_those_that_a_read_returns(self) -> None:
+        client = self.cluster.brokers[0].client
+        own = {"specversion": "1.0", "id": "c", "source": "/s", "type": "t", "time": "2020-01-02T03:04:05+01:00"}
+        for more in (
+            {"count": 7, "urgent": True, "data": {"a": 1}, "datacontenttype": "application/json"},
+            {"id": "d"},
+        ):
+            client.publish(self.name, json.dumps({**own, **more}), content_type="application/cloudevents+json")
+        self.publish([{"id": "1", "key": "k", "data": [1], "headers": {"ce-time": "now", "ce-weirtopic": "forged"}}])
+        self.publish([{"id": "2", "data": "é", "content_type": "text/plain"}])
+        self.publish([{"id": "3", "data_base64": "/w==", "content_type": "image/png"}])
+        endpoint = self.serve(lambda _: OK)
+        self.push(endpoint.url, "--format", "cloudevents", "--concurrency", "1")
+        self.wait_until_finished()
+        read = client.get(f"/v1/events/{self.name}", headers={"Accept": "application/cloudevents-batch+json"}).json()
+        self.assertEqual(len(read), 5)
+        self.assertEqual([json.loads(request.body) for request in endpoint.requests], read)
+
+    def test_retry_after_pauses_all_requests(self) -> None:
+        self.publish([{"data": 1}, {"data": 2}])
+        endpoint = self.serve(lambda _: (429, {"Retry-After": "1"}) if len(endpoint.requests) == 1 else OK)
+        self.push(endpoint.url, "--concurrency", "1")
+        self.wait_until_finished()
+        refused, following, _ = endpoint.requests
+        self.assertGreaterEqual(following.time - refused.time, 1)
+
+    def test_a_slow_request_keeps_its_lease_and_a_stop_commits_it(self) -> None:
+        self.publish([{"data": number} for number in range(5)])
+        released = threading.Event()
+        endpoint = self.serve(lambda request: OK if request.body != b"1" or released.wait(BOUND_S) else None)
+        process = self.push(endpoint.url, "--prefetch", "5", "--lease", "3s", "--concurrency", "1")
+        self.wait(lambda: len(endpoint.requests) == 2, "the second request")
+        process.terminate()
+        (before,) = self.group()["leases"]
+        self.wait(lambda: self.group()["leases"][0]["expires"] > before["expires"], "a renewal")
+        released.set()
+        self.assertEqual(process.wait(BOUND_S), 0)
+        rest = self.cluster.brokers[0].client.request("POST", f"/v1/groups/{self.name}/claim").json()
+        left = [event["data"] for event in rest["events"]]
+        self.assertEqual((rest["deliveries"], left), (0, list(range(len(endpoint.requests), 5))))
+
+    def test_410_ends_it_and_keeps_the_event(self) -> None:
+        self.publish([{"data": 1}])
+        self.assertEqual(self.push(self.serve(lambda _: (410, {})).url).wait(BOUND_S), 1)
+        self.assertEqual((self.group()["lag"], self.group()["leases"]), (1, []))
+
+    def test_https_needs_a_trusted_ca(self) -> None:
+        files = self.cluster.folder
+        subprocess.run([binary(), "certificate", "create", LOOPBACK], cwd=files, capture_output=True, check=True)
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(files / "weir.pem", files / "weir.key")
+        endpoint = self.serve(lambda _: OK, tls)
+        self.publish([{"data": 1}])
+        distrusting = self.push(endpoint.url)
+        self.wait(lambda: "--endpoint-ca FILE" in self.log.read_text(), "the certificate is refused")
+        distrusting.terminate()
+        self.assertEqual((distrusting.wait(BOUND_S), endpoint.requests), (0, []))
+        self.push(endpoint.url, "--endpoint-ca", files / "ca.pem")
+        self.wait_until_finished()
+
+    def test_bad_input_creates_no_group(self) -> None:
+        url = self.serve(lambda _: OK).url
+        missing = self.cluster.folder / "missing"
+        for words in (["hook"], [url, "--secret-file", missing], [url, "--lease", "13h"], [url, "--dead-letter", "d"]):
+            self.assertEqual(self.weir("push", self.name, *words, "--group", self.name).returncode, 2, words)
+        self.assertEqual(self.group()["status"], 404)
+
+    def test_dead_letters_are_replayed_with_the_same_key(self) -> None:
+        self.publish([{"data": 1}])
+        endpoint = self.serve(lambda _: (500, {}) if len(endpoint.requests) <= 2 else OK)
+        self.push(endpoint.url, "--max-deliveries", "1", "--dead-letter", f"{self.name}-dead")
+        self.wait_until_finished()
+        self.assertIn("0 matched", self.weir("group", "replay", self.name, "--reason", "404").stdout)
+        self.assertIn("1 matched", self.weir("group", "replay", self.name, "--dry-run").stdout)
+        self.assertIn("; 1 replayed", self.weir("group", "replay", self.name, "--reason", "HTTP 500").stdout)
+        self.wait(endpoint.accepted, "the replayed event")
+        self.assertEqual([request.id for request in endpoint.requests], [endpoint.requests[0].id] * 3)
+
+    def test_delayed_events_arrive_unless_cancelled(self) -> None:
+        self.assertIn("- scheduled a for ", self.weir("pub", self.name, "1", "--id", "a", "--delay", "1h").stdout)
+        self.assertIn("- scheduled a for ", self.weir("id", self.name, "a").stdout)
+        self.assertIn("- cancelled a for ", self.weir("id", self.name, "a", "--cancel").stdout)
+        self.assertEqual(self.weir("id", self.name, "a", "--cancel").returncode, 1)
+        self.assertEqual(self.weir("pub", self.name, "2", "--id", "a", "--at", "2020-01-01").returncode, 0)
+        endpoint = self.serve(lambda _: OK)
+        self.push(endpoint.url)
+        self.wait(endpoint.accepted, "the event that is due")
+        self.assertEqual([request.body for request in endpoint.requests], [b"2"])
+
+
+class Rights(Pushing):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(Cluster(1))
+
+    def test_it_needs_the_rights_that_the_manual_lists(self) -> None:
+        self.cluster.show_token(self.cluster.create_token("ops", "admin"))
+        self.publish([{"data": 1}])
+        endpoint = self.serve(lambda _: OK)
+        file = self.cluster.folder / "token"
+        options = ["--max-deliveries", "3", "--dead-letter", "dead", "--token-file", str(file)]
+        rights = [f"group:{self.name}", f"sub:{self.name}", "pub:dead"]
+        for number, missing in enumerate(rights):
+            file.write_text(self.cluster.create_token(f"less-{number}", *set(rights) - {missing}))
+            self.assertEqual(self.push(endpoint.url, *options).wait(BOUND_S), 1, missing)
+        self.assertEqual(endpoint.requests, [])
+        file.write_text(self.cluster.create_token("all", *rights))
+        self.push(endpoint.url, *options)
+        self.wait_until_finished()
+        self.assertNotIn("authorization", endpoint.requests[0].headers)
+
+
+class Faults(Pushing):
+    KEYS = 20
+    EVENTS = 300
+    POISON = {"e50", "e151"}
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(Cluster(3))
+
+    def faulty_endpoint(self) -> Endpoint:
+        attempts: collections.Counter[str] = collections.Counter()
+        faults: list[Response] = [(500, {}), (302, {"Location": "/elsewhere"}), (429, {}), None]
+
+        def respond(request: Request) -> Response:
+            attempts[request.id] += 1
+            if request.id in self.POISON:
+                return 422, {}
+            if (request.id, attempts[request.id]) == ("e100", 1):
+                return 503, {"Retry-After": "1"}
+            draw = random.Random(f"{SEED} {request.id} {attempts[request.id]}")
+            return draw.choice(faults) if attempts[request.id] <= 2 and draw.random() < 0.15 else OK
+
+        return self.serve(respond)
+
+    def test_every_event_arrives_in_order_or_is_a_dead_letter(self) -> None:
+        self.publish([{"id": f"e{n}", "key": f"k{n % self.KEYS}", "data": {"n": n}} for n in range(self.EVENTS)])
+        secret = self.cluster.folder / "secret"
+        secret.write_bytes("\r\n".join(SECRETS[:2]).encode("utf-8-sig"))
+        endpoint = self.faulty_endpoint()
+        options = "--order key --prefetch 3 --lease 2s --request-timeout 500ms --max-backoff 100ms".split()
+        options += ["--max-deliveries", "8", "--dead-letter", "dead", "--secret-file", str(secret)]
+        process = self.push(endpoint.url, *options)
+        for step, victim in enumerate(["push", "leader", "push", "leader"], 1):
+            self.wait(lambda: len(endpoint.accepted()) >= 50 * step, f"progress before kill {step}")
+            if victim == "leader":
+                self.cluster.wait_for_leader().restart()
+                self.cluster.wait_for_leader()
+                continue
+            self.assertIsNone(process.poll(), self.log.read_text())
+            process.kill()
+            process = self.push(endpoint.url, *options)
+        self.wait_until_finished()
+        process.terminate()
+        self.assertEqual(process.wait(BOUND_S), 0)
+
+        letters = [event["headers"] for event in self.cluster.wait_for_leader().client.events("dead")]
+        self.assertCountEqual([letter["dead-letter-id"] for letter in letters], self.POISON)
+        # As a receiver does, drop the duplicates.
+        arrived = [int(name[1:]) for name in dict.fromkeys(request.id for request in endpoint.accepted())]
+        for key in range(self.KEYS):
+            expected = [n for n in range(key, self.EVENTS, self.KEYS) if f"e{n}" not in self.POISON]
+            self.assertEqual([n for n in arrived if n % self.KEYS == key], expected)
+        self.assertLessEqual({None, 302, 429, 500, 503}, {request.status for request in endpoint.requests})
+        with self.subTest("signatures"):
+            self.check_signatures(endpoint.requests)
+
+    def check_signatures(self, requests: list[Request]) -> None:
+        if not node():
+            self.skipTest("there is no Node")
+        npm.install(self.cluster.folder, "standardwebhooks@1.0.0")
+        sent = [{"body": request.body.decode(), "headers": request.headers} for request in requests]
+        given = json.dumps({"secrets": SECRETS, "requests": sent})
+        counts = subprocess.check_output([node(), "-e", VERIFY], cwd=self.cluster.folder, input=given, text=True)
+        self.assertEqual(json.loads(counts), [len(sent), len(sent), 0], "the file has the first two secrets")
+
+
+if __name__ == "__main__":
+    unittest.main()
