@@ -253,6 +253,39 @@ class OneBroker(Pushing):
         self.wait(endpoint.accepted, "the event that is due")
         self.assertEqual([request.body for request in endpoint.requests], [b"2"])
 
+    def test_lines_are_delayed_unless_they_name_their_own_time(self) -> None:
+        file = self.cluster.folder / "lines"
+        file.write_text('{"data":1}\n{"data":2,"deliver_at":"2020-01-01T00:00:00Z"}\n')
+        words = ["pub", self.name, "--from-file", str(file), "--lines", "--delay", "1h"]
+        for options in ([], ["--content-type", "application/x-ndjson"]):
+            self.assertEqual(self.weir(*words, *options).stdout.count(" - scheduled "), 2, options)
+        endpoint = self.serve(lambda _: OK)
+        self.push(endpoint.url, "--concurrency", "1")
+        self.wait(endpoint.accepted, "the event that is due")
+        self.assertEqual(endpoint.requests[0].body, b"2")
+
+    def test_a_failing_event_holds_up_its_key_and_the_group_says_why(self) -> None:
+        self.publish([{"id": "bad", "key": "a", "data": 1}, {"key": "a", "data": 2}, {"key": "b", "data": 3}])
+        endpoint = self.serve(lambda request: (500, {"Retry-After": "3600"}) if request.id == "bad" else OK)
+        self.push(endpoint.url, "--order", "key")
+        self.wait(lambda: [self.group().get(name) for name in ("unfinished", "waiting")] == [2, 1], "the other key")
+        self.assertCountEqual([request.body for request in endpoint.requests], [b"1", b"3"])
+        self.assertRegex(self.weir("group", "info", self.name).stdout, r"(?s)held up: 1 .* bad +a .* HTTP 500\n")
+        self.assertIn("leased or waiting", self.weir("group", "set", self.name, "--order", "topic").stderr)
+
+    def test_requests_are_in_flight_together(self) -> None:
+        self.publish([{"data": number} for number in range(8)])
+        together = threading.Barrier(4, timeout=BOUND_S * TIME_FACTOR)
+
+        def respond(_: Request) -> Response:
+            together.wait()
+            return OK
+
+        endpoint = self.serve(respond)
+        self.push(endpoint.url, "--concurrency", "4", "--request-timeout", "1h")
+        self.wait_until_finished()
+        self.assertCountEqual([int(request.body) for request in endpoint.requests], range(8))
+
 
 class Rights(Pushing):
     @classmethod
@@ -328,6 +361,10 @@ class Faults(Pushing):
         for key in range(self.KEYS):
             expected = [n for n in range(key, self.EVENTS, self.KEYS) if f"e{n}" not in self.POISON]
             self.assertEqual([n for n in arrived if n % self.KEYS == key], expected)
+        sent = [request.id for request in endpoint.requests]
+        for name in self.POISON:
+            # Its successor waits for its retries, though a kill can use one up without a request.
+            self.assertGreaterEqual(sent[: sent.index(f"e{int(name[1:]) + self.KEYS}")].count(name), 2, name)
         self.assertLessEqual({None, 302, 429, 500, 503}, {request.status for request in endpoint.requests})
         with self.subTest("signatures"):
             self.check_signatures(endpoint.requests)
