@@ -81,6 +81,10 @@ struct Coverage {
   std::uint64_t renewals = 0;
   std::uint64_t nacks = 0;
   std::uint64_t dead_letters = 0;
+  std::uint64_t delayed_events = 0;  ///< that were delivered
+  std::uint64_t delayed_duplicates = 0;
+  std::uint64_t cancellations = 0;
+  std::uint64_t moved_envelopes = 0;
   std::uint64_t token_entries = 0;
   std::uint64_t cuts = 0;
   std::uint64_t merges = 0;
@@ -99,6 +103,7 @@ struct Coverage {
   std::uint64_t packed_starts = 0;
   std::uint64_t packed_lags = 0;
   std::uint64_t packed_dead_letters = 0;
+  std::uint64_t packed_envelopes = 0;
   std::uint64_t topic_removals = 0;
   std::uint64_t damaged_packs = 0;
   std::uint64_t repaired_packs = 0;

@@ -82,7 +82,8 @@ Simulation::Simulation(const Settings& settings)
       operator_(world_, founder_count_, dice_.split()),
       look_ups_(world_, maker_, dice_.split()),
       seeker_(world_, dice_.split()),
-      topic_admin_(world_, dice_.split()) {
+      topic_admin_(world_, dice_.split()),
+      scheduler_(world_, dice_.split()) {
   world_.readmission = dice_.chance(4, 5) ? broker::Readmission::automatic : broker::Readmission::by_hand;
   world_.retention = draw_retention(dice_);
   world_.checkers->model.set_default_limits(world_.retention);
@@ -123,6 +124,7 @@ Result Simulation::run() {
   operator_.start();
   seeker_.start();
   if (dice_.chance(3, 4)) { topic_admin_.start(); }
+  if (dice_.chance(2, 3)) { scheduler_.start(); }
   if (dice_.chance(1, 2)) { change_tokens(); }
   run_faults();
   if (world_.checkers->verdict.holds()) { run_healed(); }
@@ -207,6 +209,9 @@ void Simulation::finish_events() {
 /// After a jump of the clocks, log time may stand still for years. Then no lease expires, and no delay ends.
 std::string Simulation::event_left() const {
   const Model& model = world_.checkers->model;
+  if (const ModelDelayed* const overdue = model.schedule().overdue(model.time_ms())) {
+    return "the delayed event '" + overdue->body + "' is not delivered";
+  }
   const bool stands_still = std::ranges::any_of(
       world_.nodes, [&model](const auto& node) { return node->clock().wall_ms() + kClocksApartMs < model.time_ms(); });
   const auto time = stands_still ? GroupModel::LogTime::stands_still : GroupModel::LogTime::moves;
@@ -319,6 +324,7 @@ std::string Simulation::missing_of_members() const {
 void Simulation::purge() {
   Verdict& verdict = world_.checkers->verdict;
   const std::uint64_t begun_us = world_.timeline.now_us();
+  const raft::Index begun_at = world_.checkers->model.applied_index();
   std::optional<broker::Purged> purged;
   for (std::size_t turn = 0; verdict.holds() && !purged; ++turn) {
     SimNode& node = *world_.nodes[turn % world_.nodes.size()];
@@ -335,10 +341,23 @@ void Simulation::purge() {
       verdict.fail("a purge does not end after the healing");
     }
   }
+  const raft::Index erased_to = purged ? std::max(purged->index, cancelled_gone_at(begun_at)) : raft::Index{};
   for (const auto& node : world_.nodes) {
-    if (purged && is_member(*node)) { world_.checkers->packs.erased(*node, purged->index); }
+    if (purged && is_member(*node)) { world_.checkers->packs.erased(*node, erased_to); }
   }
   ++world_.history.coverage.purges;
+}
+
+raft::Index Simulation::cancelled_gone_at(raft::Index cancelled_to) const {
+  const Model& model = world_.checkers->model;
+  raft::Index last;
+  for (const ModelDelayed& event : model.schedule().all()) {
+    if (!event.cancelled_by || *event.cancelled_by > cancelled_to) { continue; }
+    const auto& removed_by = model.events()[event.envelope - 1].removed_by;
+    if (!removed_by) { world_.checkers->verdict.fail("a purge leaves the cancelled event '" + event.body + "'"); }
+    last = std::max(last, removed_by.value_or(last));
+  }
+  return last;
 }
 
 /// Reads the whole log from every member.

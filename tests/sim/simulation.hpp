@@ -12,6 +12,7 @@
 #include "tests/sim/workload/operator.hpp"
 #include "tests/sim/workload/publisher.hpp"
 #include "tests/sim/workload/request_maker.hpp"
+#include "tests/sim/workload/scheduler.hpp"
 #include "tests/sim/workload/seeker.hpp"
 #include "tests/sim/workload/subscriber.hpp"
 #include "tests/sim/workload/topic_admin.hpp"
@@ -40,7 +41,7 @@ class Simulation {
   void change_tokens();
   void run_faults();
   void run_healed();
-  /// Waits until the workers have finished every event.
+  /// Waits until the workers have finished every event, and no delayed event is overdue.
   void finish_events();
   [[nodiscard]] std::string event_left() const;
   void come_together();
@@ -56,6 +57,8 @@ class Simulation {
   [[nodiscard]] bool is_member(const SimNode& node) const;
   /// Asks each node for a purge until the leader says that all members are done, and looks at their disks.
   void purge();
+  /// The entry that removed the last envelope of the events cancelled up to this one. After a purge, none may be left.
+  [[nodiscard]] raft::Index cancelled_gone_at(raft::Index cancelled_to) const;
   void read_everything();
   void read_on(SimNode& node, broker::ReadState from);
   void check_end();
@@ -71,6 +74,7 @@ class Simulation {
   LookUps look_ups_;
   Seeker seeker_;
   TopicAdmin topic_admin_;
+  Scheduler scheduler_;
   std::vector<std::unique_ptr<Worker>> workers_;
   std::size_t open_reads_ = 0;
 };

@@ -10,6 +10,7 @@
 #include "tests/sim/checkers/raft_checker.hpp"
 #include "tests/sim/checkers/read_checker.hpp"
 #include "tests/sim/checkers/verdict.hpp"
+#include "tests/sim/sim_node.hpp"
 #include "tests/sim/world.hpp"
 
 namespace weir::sim {
@@ -46,6 +47,7 @@ class Checkers {
     readers.after();
     packs.after(node);
     check_indexes(node, verdict);
+    if (node.running()) { model.schedule().check(node.name(), node.node().state()); }
   }
 
   Verdict verdict;

@@ -182,6 +182,11 @@ const KnownId* IdModel::find(const Id& id) const {
   return &known->second.back();
 }
 
+bool IdModel::is_permanent(const Id& id) const {
+  const KnownId* const known = find(id);
+  return known != nullptr && outlives_log(topics_.at(std::get<0>(id)), *known);
+}
+
 std::vector<std::pair<wire::IdClaim, std::uint64_t>> IdModel::leases() const {
   std::vector<std::pair<wire::IdClaim, std::uint64_t>> leases;
   for (const Id& id : leased_) {

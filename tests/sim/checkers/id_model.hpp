@@ -52,6 +52,8 @@ class IdModel {
   // --- questions
   [[nodiscard]] bool remembers_ids(const std::string& topic) const;
   [[nodiscard]] const KnownId* find(const Id& id) const;
+  /// Whether it is known, and will outlive its event.
+  [[nodiscard]] bool is_permanent(const Id& id) const;
   /// The ids that are claimed with a lease, and when each lease ends. `owner` is set.
   [[nodiscard]] std::vector<std::pair<wire::IdClaim, std::uint64_t>> leases() const;
   /// Returns everything that a decision about this id after `index` may have found.

@@ -4,11 +4,14 @@
 #include <expected>
 #include <utility>
 
+#include "broker/core/state/topics/internal_topics.hpp"
+
 namespace weir::sim {
 
 void Model::apply(const raft::Entry& entry) {
   applied_index_ = entry.index;
   apply_content(entry);
+  schedule_.end_entry();
   if (events_.empty() && claim_entries_.empty() && packs_.empty()) { first_index_ = entry.index.next(); }
   first_indexes_.push_back(first_index_);
 }
@@ -53,6 +56,12 @@ void Model::pass(std::uint64_t time_ms) {
 void Model::apply(const wire::DedupEntry& entry) {
   pass(entry.time_ms);
   for (const auto& claim : entry.claims) {
+    if (const ModelDelayed* const waiting = find_delayed(claim.topic, claim.id)) {
+      if (claim.action == wire::ClaimAction::release && claim.owner.empty()) {
+        schedule_.cancel(waiting->envelope, applied_index_);
+      }
+      continue;
+    }
     const KnownId* const known = ids_.find({claim.topic, claim.source, claim.id});
     const bool is_packed_claim =
         known != nullptr && known->position == 0 && known->expires_ms == 0 && known->since <= packed_to_;
@@ -111,8 +120,8 @@ std::uint64_t Model::bytes(const std::string& topic) const {
 }
 
 std::size_t Model::topic_count() const {
-  return static_cast<std::size_t>(
-      std::ranges::count_if(topics_, [](const auto& topic) { return !topic.second.is_removed; }));
+  return static_cast<std::size_t>(std::ranges::count_if(
+      topics_, [](const auto& topic) { return !topic.second.is_removed && !broker::is_internal(topic.first); }));
 }
 
 std::uint64_t Model::position_before(raft::Index index) const {

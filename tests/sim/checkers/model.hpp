@@ -10,6 +10,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <string_view>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -19,6 +20,7 @@
 #include "tests/sim/checkers/group_model.hpp"
 #include "tests/sim/checkers/id_model.hpp"
 #include "tests/sim/checkers/model_event.hpp"
+#include "tests/sim/checkers/schedule_model.hpp"
 #include "tests/sim/checkers/verdict.hpp"
 #include "tests/sim/history.hpp"
 #include "wire/entry.hpp"
@@ -39,7 +41,7 @@ class Model {
  public:
   /// `groups` gets the entries about the workers' group.
   Model(Verdict& verdict, GroupModel& groups, Coverage& coverage)
-      : verdict_(verdict), groups_(groups), coverage_(coverage) {}
+      : verdict_(verdict), groups_(groups), coverage_(coverage), schedule_(verdict, coverage) {}
 
   /// The limits of retention for topics without settings.
   void set_default_limits(const broker::RetentionLimits& limits) { default_limits_ = limits; }
@@ -58,11 +60,12 @@ class Model {
   [[nodiscard]] std::uint64_t first_offset(const std::string& topic) const;
   /// Of the bodies that are retained.
   [[nodiscard]] std::uint64_t bytes(const std::string& topic) const;
-  /// Without those that were removed.
+  /// Without those that were removed, and the broker's own.
   [[nodiscard]] std::size_t topic_count() const;
   /// The name of a topic of which retention has yet to remove something; empty if there is none.
   [[nodiscard]] std::string topic_beyond_limits() const;
   [[nodiscard]] const IdModel& ids() const { return ids_; }
+  [[nodiscard]] const ScheduleModel& schedule() const { return schedule_; }
   /// Whether the event's id was still remembered after this entry.
   [[nodiscard]] bool has_known_id(const ModelEvent& event, raft::Index as_of) const {
     const KnownId* const known = event_ids_[event.position - 1];
@@ -129,6 +132,12 @@ class Model {
   [[nodiscard]] std::vector<std::uint64_t> recall(const Batch& batch) const;
   std::uint64_t store(const wire::EventView& event);
 
+  // --- delayed events (model_schedule.cpp)
+  /// The waiting event that a request with this id finds; null if there is none.
+  [[nodiscard]] const ModelDelayed* find_delayed(std::string_view topic, std::string_view id) const;
+  void schedule_event(const wire::EventView& envelope);
+  void apply_takes(const wire::PublishView& entry, const wire::RequestView& request);
+
   // --- retention and packs (model_retention.cpp)
   void apply(const wire::RetainEntry& entry);
   void check_floor(const Topic& topic, const wire::Floor& floor);
@@ -143,6 +152,7 @@ class Model {
   Verdict& verdict_;
   GroupModel& groups_;
   Coverage& coverage_;
+  ScheduleModel schedule_;
   broker::RetentionLimits default_limits_;
   raft::Index applied_index_;
   std::uint64_t time_ms_ = 0;

@@ -3,13 +3,14 @@
 #include <iterator>
 #include <utility>
 
+#include "broker/core/state/schedule/envelope.hpp"
 #include "tests/sim/checkers/model.hpp"
 
 namespace weir::sim {
 namespace {
 
 [[nodiscard]] IdModel::Id id_of(const wire::EventView& event) {
-  return {std::string(event.topic), std::string(event.source), std::string(event.id)};
+  return {std::string(broker::destination(event)), std::string(event.source), std::string(event.id)};
 }
 
 }  // namespace
@@ -18,7 +19,9 @@ void Model::apply(const wire::PublishView& entry) {
   pass(entry.time_ms());
   for (std::uint32_t number = 0; number < entry.request_count(); ++number) {
     const wire::RequestView request = entry.request(number);
-    if (request.commits.empty()) {
+    if (!request.takes.empty()) {
+      apply_takes(entry, request);
+    } else if (request.commits.empty()) {
       apply(entry, request);
     } else if (entry.event(request.first_event).topic == kResultsTopic) {
       apply_result(entry.event(request.first_event), request.commits.front());
@@ -47,9 +50,15 @@ void Model::apply(const wire::PublishView& entry, const wire::RequestView& reque
   for (std::uint32_t i = 0; i < request.event_count; ++i) {
     const wire::EventView event = entry.event(request.first_event + i);
     const KnownId* const known = event.id.empty() ? nullptr : ids_.find(id_of(event));
+    // Clients repeat a delayed event only with the same content, and never in a batch with a key.
+    if (find_delayed(broker::destination(event), event.id) != nullptr) { continue; }
     // Only an id or a key makes a request safe to repeat.
     if (known == nullptr && !bodies_.emplace(event.body).second && event.id.empty() && key.empty()) {
       verdict_.fail("stored twice: '" + std::string(event.body) + "' of topic " + std::string(event.topic));
+    }
+    if (known == nullptr && event.topic == broker::kScheduleTopic) {
+      schedule_event(event);
+      continue;
     }
     coverage_.packed_duplicates += known != nullptr && known->since <= packed_to_ ? 1 : 0;
     batch.stored.push_back(known == nullptr ? store(event) : 0);
@@ -89,7 +98,7 @@ bool Model::accepts(const wire::PublishView& entry, const wire::RequestView& req
   std::map<IdModel::Id, std::string> own;
   for (std::uint32_t i = 0; i < request.event_count; ++i) {
     const wire::EventView event = entry.event(request.first_event + i);
-    const bool has_id = !event.id.empty() && ids_.remembers_ids(std::string(event.topic));
+    const bool has_id = !event.id.empty() && ids_.remembers_ids(std::string(broker::destination(event)));
     if (const KnownId* known = has_id ? ids_.find(id_of(event)) : nullptr) {
       if (known->position == 0 || events_[known->position - 1].body != event.body) {
         return false;  // claimed, or used for something else
@@ -144,7 +153,8 @@ std::uint64_t Model::store(const wire::EventView& event) {
                      .position = position,
                      .time_ms = time_ms_,
                      .log_index = applied_index_});
-  event_ids_.push_back(event.id.empty() ? nullptr : ids_.add_event(id_of(event), position));
+  event_ids_.push_back(
+      event.id.empty() || event.topic == broker::kScheduleTopic ? nullptr : ids_.add_event(id_of(event), position));
   topic.is_removed = false;
   topic.positions.push_back(position);
   topic.sums.push_back(topic.sums.back() + event.body.size());

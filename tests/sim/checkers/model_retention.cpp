@@ -2,6 +2,7 @@
 // entry, so the model checks that by its own events.
 #include <algorithm>
 
+#include "broker/core/state/topics/internal_topics.hpp"
 #include "tests/sim/checkers/model.hpp"
 
 namespace weir::sim {
@@ -41,8 +42,9 @@ void Model::check_floor(const Topic& topic, const wire::Floor& floor) {
     return verdict_.fail(what + " lies within an entry");
   }
   const auto removes_it = [&](const wire::TopicSettings& settings) { return is_beyond(topic, last.offset, settings); };
-  if (std::ranges::none_of(topic.settings, removes_it)) {
-    return verdict_.fail(what + " removes an event that all limits keep");
+  if (floor.topic == broker::kScheduleTopic ? schedule_.waits_up_to(last.position)
+                                            : std::ranges::none_of(topic.settings, removes_it)) {
+    return verdict_.fail(what + " removes an event that is to be kept");
   }
   const std::uint64_t bytes = topic.sums[first] - topic.sums[topic.first_offset];
   if (floor.removed_to != Position{} && (floor.removed_to.value != last.position || floor.bytes != bytes)) {
@@ -71,7 +73,7 @@ bool Model::is_beyond(const Topic& topic, std::uint64_t offset, const wire::Topi
 
 std::string Model::topic_beyond_limits() const {
   for (const auto& [name, topic] : topics_) {
-    if (topic.first_offset == topic.positions.size()) { continue; }
+    if (topic.first_offset == topic.positions.size() || broker::is_internal(name)) { continue; }
     // A limit of bytes spares the last entry.
     const bool is_last_entry =
         events_[topic.positions[topic.first_offset] - 1].log_index == events_[topic.positions.back() - 1].log_index;
@@ -103,6 +105,7 @@ void Model::apply(const wire::TopicEntry& entry) {
       topic.is_removed = true;
       topic.settings.emplace_back();
       ids_.remove_topic(change.topic);
+      schedule_.cancel_topic(change.topic, applied_index_);
       follow_floors();
     }
   }

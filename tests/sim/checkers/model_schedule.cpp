@@ -1,0 +1,44 @@
+// What envelopes, takes and cancellations mean to the model.
+#include "broker/core/state/schedule/envelope.hpp"
+#include "tests/sim/checkers/model.hpp"
+
+namespace weir::sim {
+
+/// An id can both wait and have an event if its topic ignored ids for a while. A permanent one is found first.
+const ModelDelayed* Model::find_delayed(std::string_view topic, std::string_view id) const {
+  const ModelDelayed* const waiting = schedule_.find(topic, id);
+  if (waiting == nullptr || !ids_.remembers_ids(waiting->topic)) { return nullptr; }
+  return ids_.is_permanent({waiting->topic, "", waiting->id}) ? nullptr : waiting;
+}
+
+void Model::schedule_event(const wire::EventView& envelope) {
+  if (level_ < wire::Level::schedule) { return verdict_.fail("an event is delayed below the feature level for that"); }
+  const broker::DelayedEvent delayed = broker::open_envelope(envelope, time_ms_).value();
+  const std::string topic(delayed.event.topic);
+  const std::uint64_t position = store(envelope);
+  topics_[topic].is_removed = false;
+  schedule_.add({.topic = topic,
+                 .id = std::string(envelope.id),
+                 .body = std::string(envelope.body),
+                 .has_known_id = !envelope.id.empty() && ids_.remembers_ids(topic),
+                 .stored_ms = time_ms_,
+                 .due_ms = delayed.due_ms,
+                 .number = position,
+                 .envelope = position});
+}
+
+void Model::apply_takes(const wire::PublishView& entry, const wire::RequestView& request) {
+  if (!schedule_.may_take(entry, request, time_ms_)) { return; }
+  for (const wire::Take& take : request.takes) {
+    const wire::EventView event = entry.event(take.ordinal);
+    const std::uint64_t position = store(event);
+    if (event.topic == broker::kScheduleTopic) {
+      schedule_.move(take.position.value, position);
+    } else {
+      coverage_.packed_envelopes += events_[take.position.value - 1].log_index <= packed_to_ ? 1 : 0;
+      schedule_.deliver(take.position.value);
+    }
+  }
+}
+
+}  // namespace weir::sim
