@@ -5,6 +5,7 @@ import http.client
 import json
 import select
 import socket
+from typing import Any
 from urllib.parse import quote, urlencode
 
 LOOPBACK = "127.0.0.1"
@@ -20,7 +21,7 @@ class Answer:
         self.headers = {name.lower(): value for name, value in headers}
         self.body = body
 
-    def json(self):
+    def json(self) -> Any:
         return json.loads(self.body)
 
     def lines(self):
@@ -132,7 +133,7 @@ def payload(event):
 class Stream:
     """A stream that is read line by line: SSE (`sse=True`) or followed ndjson."""
 
-    def __init__(self, port, path, sse=False, headers=None, timeout=30, host=LOOPBACK):
+    def __init__(self, port, path, sse=False, headers=None, timeout=30, host=LOOPBACK) -> None:
         self.sse = sse
         self.connection = http.client.HTTPConnection(host, port, timeout=timeout)
         accept = {"Accept": "text/event-stream"} if sse else {}

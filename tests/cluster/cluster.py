@@ -155,7 +155,7 @@ class Broker:
         self.stopped_by_us = True
         self.process.kill()
 
-    def kill(self):
+    def kill(self) -> None:
         """Sends SIGKILL and waits until the process has ended."""
         self.strike()
         self.process.wait()
@@ -175,12 +175,12 @@ class Broker:
         self.client.close()
         return code
 
-    def restart(self):
+    def restart(self) -> Self:
         if self.running():
             self.kill()
         return self.start()
 
-    def wipe(self):
+    def wipe(self) -> None:
         shutil.rmtree(self.data)
 
     def status(self) -> Any:
@@ -310,7 +310,7 @@ class Cluster:
     def running(self):
         return [broker for broker in self.brokers if broker.running()]
 
-    def others(self, *brokers):
+    def others(self, *brokers: Broker) -> list[Broker]:
         return [broker for broker in self.brokers if broker not in brokers]
 
     def check_nobody_fell_over(self) -> None:
@@ -338,7 +338,7 @@ class Cluster:
 
         wait_until(raised, LEADER_BOUND_S, "the newest feature level on every node", ASK_ALL_EVERY_S)
 
-    def make_leader(self, broker):
+    def make_leader(self, broker: Broker):
         """Has leadership handed over until `broker` leads."""
 
         def leads():

@@ -15,7 +15,7 @@ import subprocess
 import sys
 import unittest
 
-from broker_client import BrokerClient, Unreachable
+from any_broker import AnyBroker
 from cluster import Cluster, binary, wait_until
 
 JSON = {"Content-Type": "application/json"}
@@ -27,35 +27,6 @@ EVENTS = 240
 LEASE = "3s"
 CLAIM = f"/v1/groups/{GROUP}/claim"
 COMMIT = f"/v1/groups/{GROUP}/commit"
-
-
-class AnyBroker:
-    """Asks one member after the other until one answers. Requests with an unknown outcome are repeated: all are
-    recognised, by key or by lease. A claim whose answer was lost expires."""
-
-    def __init__(self, ports):
-        self.clients = collections.deque(BrokerClient(port) for port in ports)
-
-    def close(self):
-        for client in self.clients:
-            client.close()
-
-    def ask(self, path, body=None, key=None):
-        headers = dict(JSON)
-        if key:
-            headers["Idempotency-Key"] = f'"{key}"'
-
-        def answer():
-            try:
-                got = self.clients[0].request("POST", path, body, headers, timeout=10)
-                if got.status not in (503, 504):
-                    return got
-            except Unreachable:
-                pass
-            self.clients.rotate(1)
-            return None
-
-        return wait_until(answer, 60, f"an answer to POST {path}", 0.02)
 
 
 def invoice(claim):

@@ -37,7 +37,7 @@ def frame(opcode, payload=b"", fin=True, mask=True, rsv=0, length=None) -> bytes
 
 
 class WebSocket:
-    def __init__(self, port, path="/v1/ws", headers=None, timeout=20):
+    def __init__(self, port, path="/v1/ws", headers=None, timeout=20) -> None:
         self.socket = socket.create_connection((LOOPBACK, port), timeout=timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.buffer = b""
@@ -68,7 +68,7 @@ class WebSocket:
     def send_bytes(self, data):
         self.socket.sendall(data)
 
-    def send_json(self, message):
+    def send_json(self, message) -> None:
         self.socket.sendall(frame(TEXT, json.dumps(message).encode()))
 
     def take(self, count):
@@ -107,7 +107,7 @@ class WebSocket:
             if opcode == PING:
                 self.socket.sendall(frame(PONG, payload))
 
-    def next_op(self, *wanted):
+    def next_op(self, *wanted: str):
         """Returns the next message whose op is one of `wanted`. Skips others, but fails on an error."""
         while True:
             message = self.next_json()
