@@ -16,8 +16,8 @@ from pathlib import Path
 
 from broker_client import Unreachable
 
-from . import chart, clients, compare, console, curves, history, memory, neighbours, overload, programs, rates, scale
-from . import speed, start, tables
+from . import chart, clients, compare, console, curves, delays, groups, history, memory, neighbours, overload, programs
+from . import rates, scale, speed, start, tables
 from .packages import ROOT
 from .plan import Benchmark, Failed, Run, Step, Table, Trial, in_turn
 
@@ -29,6 +29,8 @@ BENCHMARKS = (
     curves.CURVES,
     compare.COMPARE,
     clients.CLIENTS,
+    groups.GROUPS,
+    delays.DELAYS,
     memory.MEMORY,
     programs.FAILOVER,
     neighbours.NEIGHBOURS,

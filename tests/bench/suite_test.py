@@ -2,6 +2,7 @@
 
 import contextlib
 import io
+import json
 import os
 import sys
 import tempfile
@@ -13,7 +14,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parent.parent.parent
 sys.path[:0] = [str(ROOT / "bench"), str(ROOT / "tests" / "cluster")]
 
-from suite import chart, curves, main, overload, packages, peers, start, tables
+from suite import chart, curves, delays, main, overload, packages, peers, start, tables
 from suite.plan import Failed, Table, single
 from suite.testbed import CPU, P99, RATE, figures_of, meanwhile
 
@@ -167,6 +168,23 @@ class Verdicts(unittest.TestCase):
                 start.check_results(sent, [*right[:number], right[number] | wrong, *right[number + 1 :]], 100)
         with self.assertRaises(Failed):
             start.check_results(sent, right[:3], 100)
+
+    def test_each_delayed_event_comes_once_in_order_and_not_early(self):
+        plan = delays.Plan(main.parse(["delays", "--events", "300", "--seconds", "0.1"]))
+        every = [json.loads(plan.event(number)) for number in range(plan.count)]
+        every = [event | {"time": event["deliver_at"]} for event in every]
+        right = [event for number, event in enumerate(every) if number not in (100, 300)]
+        delays.check_delivered(plan, right)
+        for words, wrong in {
+            "1 events are lost": right[1:],
+            "twice": [*right, right[-1]],
+            "cancelled": every,
+            "early": [right[0], right[1] | {"time": right[0]["time"]}, *right[2:]],
+            "due later": [right[1], right[0], *right[2:]],
+            "changed": [right[0] | {"id": "other"}, *right[1:]],
+        }.items():
+            with self.assertRaisesRegex(Failed, words):
+                delays.check_delivered(plan, wrong)
 
     def test_the_full_rate_is_back_at_the_end_of_the_first_window_that_has_it(self):
         stored = [(second, max(0, second - 3) * 100) for second in range(12)]

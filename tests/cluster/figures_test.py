@@ -12,6 +12,7 @@ import unittest
 from pathlib import Path
 
 from cluster import TIME_FACTOR, binary, wait_until
+from programs import node
 
 RUN = Path(__file__).resolve().parent.parent.parent / "bench" / "run"
 BOUND_S = 120
@@ -128,6 +129,23 @@ class Figures(unittest.TestCase):
     def test_console(self):
         _, tables = self.take("console", "--rate", "200", "--seconds", "1")
         self.assertGreater(tables["consoles"]["open"][0]["each reads, KiB/s"], 0)
+
+    @unittest.skipUnless(node(), "there is no Node")
+    def test_groups(self):
+        _, tables = self.take("groups", "--only", "weir, 16", "--events", "2000", "--waiting", "300")
+        plain, ordered, waiting = tables["groups"].values()
+        for (one,) in (plain, ordered, waiting):
+            self.assertGreater(one["events/s"], 0)
+        self.assertEqual(waiting[0]["waiting events"], 300)
+
+    def test_delays(self):
+        small = ["--only", "faults", "--events", "2000", "--drain", "0.5", "--kills", "0"]
+        for lead in ("4", "16", "64"):  # a busy machine needs longer to prepare
+            done = self.finish("delays", *small, "--lead", lead)
+            if "raise --lead" not in done.stderr:
+                break
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(done.stdout, r"\| cancelled +\| 12 +\|(?s:.*)\| lateness, p99, ms +\| [\d,.]+ +\|")
 
     def test_curves(self):
         _, tables = self.take("curves", "--only", "replicas", "--only", "stored", "--stored", "50", "--seconds", "0.3")
