@@ -35,7 +35,7 @@ TEST(ApplySteps, ShowTheStateBeforeTheEntryUntilItIsApplied) {
     EXPECT_EQ(log.state.time_ms(), 1'000U);
     EXPECT_EQ(log.state.last_position(), Position{1});
     EXPECT_EQ(log.state.events().next_offset(TopicId{0}), Offset{1});
-    EXPECT_EQ(log.state.groups().find("g")->committed, Position{});
+    EXPECT_EQ(log.state.groups().find("g")->committed(), Position{});
     EXPECT_THAT(IdSearch(log.state).lookups_for(id, {}).entries, testing::IsEmpty());
     EXPECT_EQ(IdSearch(log.state).last_entry_of(id), std::nullopt);
     EXPECT_EQ(IdSearch(log.state).last_entry_of(forever), std::nullopt);
@@ -47,7 +47,7 @@ TEST(ApplySteps, ShowTheStateBeforeTheEntryUntilItIsApplied) {
   EXPECT_GE(steps, 14) << "each event is looked at twice";
   EXPECT_FALSE(log.state.is_applying());
   EXPECT_EQ(log.state.time_ms(), 2'000U);
-  EXPECT_EQ(log.state.groups().find("g")->committed, Position{1});
+  EXPECT_EQ(log.state.groups().find("g")->committed(), Position{1});
   EXPECT_EQ(IdSearch(log.state).last_entry_of(id), before.next());
   EXPECT_EQ(IdSearch(log.state).last_entry_of(forever), before.next());
 }

@@ -25,7 +25,7 @@ class Batches : public testing::Test {
   static wire::GroupPosition commit(std::uint64_t to, std::uint64_t lease = 1) {
     return {.group = "g", .lease = lease, .position = Position{to}};
   }
-  Position committed() { return log.state.groups().find("g")->committed; }
+  Position committed() { return log.state.groups().find("g")->committed(); }
   void retain(const std::string& topic, std::uint64_t first) {
     raft::Entry entry{.index = {},
                       .term = raft::Term{1},
@@ -196,7 +196,7 @@ TEST(PublishEntries, DoNotActOnWhatBelongsToBatches) {
   entry.checksum = wire::entry_checksum(entry.command, entry.data.view());
   EXPECT_EQ(text_of(log.apply(entry).outcomes.at(0)), "1@2");
   EXPECT_EQ(text_of(log.apply(entry).outcomes.at(0)), "2@3");
-  EXPECT_EQ(log.state.groups().find("g")->committed, Position{});
+  EXPECT_EQ(log.state.groups().find("g")->committed(), Position{});
 }
 
 }  // namespace

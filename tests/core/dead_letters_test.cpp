@@ -64,6 +64,9 @@ class DeadLetters : public testing::Test {
     const auto topic = alone.node->topic("dead");
     return topic ? topic->next_offset.value : 0;
   }
+  [[nodiscard]] Position next_from() const {
+    return next_claim(*alone.node->state().groups().find("g"), alone.clock.wall).from;
+  }
   /// The event that was stored last.
   [[nodiscard]] wire::PublishView last_batch() const {
     const auto& log = alone.disk.log;
@@ -77,7 +80,7 @@ class DeadLetters : public testing::Test {
 TEST_F(DeadLetters, AreStoredWithTheStepPastTheEvent) {
   start();
   kill_first();
-  EXPECT_EQ(alone.node->group("g")->next_from, Position{1}) << "no worker gets it any more";
+  EXPECT_EQ(next_from(), Position{1}) << "no worker gets it any more";
   pass_ms(300);
   EXPECT_EQ(letters(), 1U);
   EXPECT_EQ(alone.node->group("g")->committed, Position{1});
@@ -117,7 +120,7 @@ TEST_F(DeadLetters, WaitUntilTheirTopicCanBeWritten) {
   EXPECT_THAT(alone.notices, Contains(HasSubstr("cannot be written to the topic 'dead'")));
   pass_ms(10'000);
   EXPECT_EQ(alone.node->group("g")->committed, Position{}) << "nothing is lost";
-  EXPECT_EQ(alone.node->group("g")->next_from, Position{1}) << "and the group goes on";
+  EXPECT_EQ(next_from(), Position{1}) << "and the group goes on";
   write(wire::TopicChange{.topic = "dead", .action = wire::TopicAction::put, .settings = {}});
   pass_ms(21'000);
   EXPECT_EQ(letters(), 1U);

@@ -89,9 +89,9 @@ TEST_F(Deliveries, OnlyThoseOfASingleEventCount) {
 TEST_F(Deliveries, ALeaseCanBeRenewedInTime) {
   claim(0, 2, 1'000);
   EXPECT_EQ(renew(1, 1'090), "renewed 0 g2 L1");
-  EXPECT_EQ(group().ranges.at(0).expires_ms, 1'190U);
+  EXPECT_EQ(group().ranges.next(0)->expires_ms, 1'190U);
   EXPECT_EQ(renew(1, 1'095, 10), "renewed 0 g2 L1");
-  EXPECT_EQ(group().ranges.at(0).expires_ms, 1'190U) << "never shorter";
+  EXPECT_EQ(group().ranges.next(0)->expires_ms, 1'190U) << "never shorter";
   EXPECT_EQ(renew(2, 1'095), "lease_lost(0)") << "never given";
   EXPECT_EQ(renew(1, 1'191), "lease_lost(0)") << "even if nobody has taken over";
   EXPECT_EQ(single(0, 1'191), "claimed 0 g3 L2 x1");
@@ -136,13 +136,11 @@ TEST_F(Deliveries, ARedeliveryThatIsNotCountedNeverMakesADeadLetter) {
 TEST_F(Deliveries, ReleasedEventsAreSaved) {
   claim(0, 4, 1'000);
   release(1, 1'000);
-  ImageWriter image;
-  log.state.groups().save(image);
-  const std::string bytes = image.finish("WGRP");
-  auto reader = ImageReader::open(bytes, "WGRP");
-  Groups restored;
-  ASSERT_TRUE(reader && restored.restore(*reader));
-  EXPECT_FALSE(restored.find("g")->next(1'000, wire::Level::uncounted_nack).is_single);
+  StateMachine restored;
+  ASSERT_TRUE(restored.restore(log.state.save()));
+  const GroupRange* const range = restored.groups().find("g")->ranges.next(0);
+  ASSERT_NE(range, nullptr);
+  EXPECT_FALSE(Group::comes_singly(*range, wire::Level::uncounted_nack));
 }
 
 TEST_F(Deliveries, ANackCanHoldEventsBackForAWhile) {
@@ -160,12 +158,12 @@ TEST_F(Deliveries, ADeadEventIsForTheLeaderAlone) {
   EXPECT_EQ(claim(1, 2, 1'200, ClaimKind::dead), "moved_on(0)") << "lost once is not dead";
   EXPECT_EQ(claim(0, 1, 1'200, ClaimKind::dead), "claimed 0 g6 L5 x2");
   EXPECT_EQ(claim(0, 1, 1'200, ClaimKind::dead), "moved_on(0)") << "another leader has it";
-  EXPECT_EQ(group().ranges.at(0).reason, "no") << "in case this one dies on the way";
+  EXPECT_EQ(group().ranges.next(0)->reason, "no") << "in case this one dies on the way";
   EXPECT_EQ(claim(0, 1, 1'301, ClaimKind::dead), "claimed 0 g7 L6 x2");
   const Request letter{.events = {{.topic = "dead", .id = "g/t/0", .body = "0"}},
                        .commits = {{.group = "g", .lease = 6, .position = Position{1}}}};
   EXPECT_EQ(text_of(log.publish({letter}, 1'301).outcomes.at(0)), "0@7");
-  EXPECT_EQ(group().committed, Position{1});
+  EXPECT_EQ(group().committed(), Position{1});
   EXPECT_THAT(log.state.groups().at_limit(), IsEmpty());
 }
 
@@ -205,14 +203,14 @@ TEST_F(Deliveries, AGroupDoesNotReadItsDeadLettersByName) {
 }
 
 TEST_F(Deliveries, AFullTableOfLostRangesCanBeFinished) {
-  for (std::size_t n = 0; n < 2 * kGroupRangesMax; ++n) { log.publish({{.events = {{}}}}); }
-  for (std::uint64_t n = 0; n < kGroupRangesMax; ++n) {
+  for (std::size_t n = 0; n < 2 * kGroupLeasesMax; ++n) { log.publish({{.events = {{}}}}); }
+  for (std::uint64_t n = 0; n < kGroupLeasesMax; ++n) {
     ASSERT_THAT(claim(2 * n, 2 * n + 2, 1'000), testing::StartsWith("claimed")) << n;
   }
   EXPECT_THAT(single(0, 2'000), testing::StartsWith("claimed")) << "the first can always be split";
   EXPECT_THAT(single(1, 2'000), testing::StartsWith("claimed"));
   EXPECT_EQ(single(2, 2'000), "quota(0)");
-  const std::uint64_t last = kGroupRangesMax + 2;
+  const std::uint64_t last = kGroupLeasesMax + 2;
   commit(last - 1, 1, 2'000);
   commit(last, 2, 2'000);
   EXPECT_THAT(single(2, 2'000), testing::StartsWith("claimed 2 "));
@@ -220,9 +218,9 @@ TEST_F(Deliveries, AFullTableOfLostRangesCanBeFinished) {
 
 // A group that is told to read more topics finds events before the one that was split off.
 TEST_F(Deliveries, AFullTableIsNotSplitWithoutEnd) {
-  for (std::size_t n = 0; n < 2 * kGroupRangesMax + 8; ++n) { log.publish({{.events = {{}}}}); }
+  for (std::size_t n = 0; n < 2 * kGroupLeasesMax + 8; ++n) { log.publish({{.events = {{}}}}); }
   ASSERT_THAT(claim(0, 10, 1'000), testing::StartsWith("claimed"));
-  for (std::uint64_t n = 0; n < kGroupRangesMax - 1; ++n) {
+  for (std::uint64_t n = 0; n < kGroupLeasesMax - 1; ++n) {
     ASSERT_THAT(claim(2 * n + 10, 2 * n + 12, 1'000), testing::StartsWith("claimed")) << n;
   }
   EXPECT_THAT(claim(0, 5, 2'000, ClaimKind::single), testing::StartsWith("claimed"));
@@ -286,8 +284,8 @@ TEST(DeliveriesBefore, Fault040AStateOfTheFirstReleaseIsKeptBitForBit) {
   ASSERT_TRUE(state.restore(image));
   EXPECT_EQ(state.save(), image);
   const Group& group = *state.groups().find("g");
-  EXPECT_EQ(group.next(1'100, state.level()).from, Position{3});
-  EXPECT_EQ(group.next(1'101, state.level()).to, Position{3}) << "what L7 held is free";
+  EXPECT_EQ(next_claim(group, 1'100).from, Position{3});
+  EXPECT_EQ(next_claim(group, 1'101).to, Position{3}) << "what L7 held is free";
 }
 
 TEST_F(Deliveries, Fault040UntilThereAreAnyAllIsSavedAsBefore) {

@@ -94,7 +94,7 @@ class GroupModel {
     for (std::uint64_t p = first; p <= to; ++p) { places_[p - 1].finished = true; }
     if (to == end) {
       remembered_.emplace_back(lease, to);
-      if (remembered_.size() > kCommitsRememberedMax) { remembered_.pop_front(); }
+      if (remembered_.size() > commits_remembered(wire::Level::first)) { remembered_.pop_front(); }
     }
     return "committed";
   }
@@ -125,7 +125,7 @@ class GroupsAtRandom : public testing::Test {
 
   /// Mostly what the group hands out next; at times anything.
   void claim() {
-    const Group::Next next = group().next(now_ms_, wire::Level::deliveries);
+    const NextClaim next = next_claim(group(), now_ms_);
     const std::uint64_t end = next.to.value_or(log_.state.last_position()).value;
     std::uint64_t from = next.from.value;
     std::uint64_t to = std::min(end, from + random_.between(1, 4));
@@ -225,7 +225,7 @@ TEST_F(GroupsAtRandom, Fault062AreWhatASimpleModelSaysAcrossRestarts) {
       restart();
     }
     ASSERT_FALSE(testing::Test::HasFailure()) << "round " << round;
-    ASSERT_EQ(group().committed.value, model_.committed()) << "round " << round;
+    ASSERT_EQ(group().committed().value, model_.committed()) << "round " << round;
   }
   for (const auto* kind : {"claimed", "moved_on", "committed", "lease_lost", "malformed", "conflict"}) {
     EXPECT_GT(met_[kind], 10) << kind;

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "broker/core/state/groups/group_start.hpp"
+#include "broker/core/state/groups/whole_groups.hpp"
 #include "tests/core/samples.hpp"
 
 namespace weir::broker::test {
@@ -85,7 +86,7 @@ TEST_F(GroupsTest, HaveFinishedThePrefixThatIsFinished) {
   claim(5, 8);
   EXPECT_EQ(commit(2, 5), "committed 0 g4 L2") << "the first three are under way";
   EXPECT_EQ(commit(3, 8), "committed 0 g4 L3");
-  EXPECT_EQ(group().ranges.size(), 2U) << "finished ranges that lie together are one";
+  EXPECT_EQ(whole_range_count(group()), 2U) << "finished ranges that lie together are one";
   EXPECT_EQ(commit(1, 3), "committed 8 g4 L1");
   EXPECT_TRUE(group().ranges.empty());
 }
@@ -119,7 +120,7 @@ TEST_F(GroupsTest, ALateCommitIsRefusedEvenIfNobodyTookOver) {
   put();
   claim(0, 4, 1'000);
   EXPECT_EQ(commit(1, 4, 1'101), "lease_lost(0)");
-  EXPECT_EQ(group().committed, Position{});
+  EXPECT_EQ(group().committed(), Position{});
   EXPECT_EQ(claim(0, 4, 1'101), "claimed 0 g3 L2");
 }
 
@@ -171,9 +172,9 @@ TEST_F(GroupsTest, ThatAreRemovedTakeTheirLeasesAlong) {
 
 TEST_F(GroupsTest, AreBounded) {
   put();
-  for (std::size_t i = 0; i < kGroupRangesMax; ++i) { log.publish({{.events = {{}}}}); }
-  for (std::uint64_t i = 0; i < kGroupRangesMax; ++i) { ASSERT_EQ(claim(i, i + 1).substr(0, 7), "claimed") << i; }
-  EXPECT_EQ(claim(kGroupRangesMax, kGroupRangesMax + 1), "quota(0)");
+  for (std::size_t i = 0; i < kGroupLeasesMax; ++i) { log.publish({{.events = {{}}}}); }
+  for (std::uint64_t i = 0; i < kGroupLeasesMax; ++i) { ASSERT_EQ(claim(i, i + 1).substr(0, 7), "claimed") << i; }
+  EXPECT_EQ(claim(kGroupLeasesMax, kGroupLeasesMax + 1), "quota(0)");
   EXPECT_EQ(claim(0, 1, 2'000).substr(0, 7), "claimed") << "what ran out is handed out again";
   for (std::size_t i = 1; i < kGroupsMax; ++i) {
     const wire::GroupChange more{.group = "g" + std::to_string(i), .action = wire::GroupAction::put, .patterns = {"t"}};

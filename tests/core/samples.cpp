@@ -4,6 +4,8 @@
 #include <cstdlib>
 #include <stdexcept>
 
+#include "broker/core/state/schedule/envelope.hpp"
+
 namespace weir::broker::test {
 
 Request to_topics_of_their_own(int count, const std::string& prefix) {
@@ -21,7 +23,8 @@ raft::Bytes bytes_of(const Request& request) {
     view.source = event.source;
     view.key = event.key;
     view.body = event.body;
-    builder.add(view);
+    builder.add(event.due.empty() ? view : in_envelope(view, event.due));
+    if (event.takes != 0) { builder.take(Position{event.takes}); }
   }
   for (const auto& [topic, next] : request.expectations) { builder.expect(topic, Offset{next}); }
   for (const auto& commit : request.commits) { builder.commit(commit); }
@@ -209,22 +212,38 @@ namespace {
   return "?";
 }
 
+[[nodiscard]] std::string place_of(const wire::EventResult& result) {
+  if (result.is_scheduled()) { return "due " + std::to_string(result.time_ms); }
+  return std::to_string(result.offset.value) + "@" + std::to_string(result.position.value);
+}
+
+[[nodiscard]] std::string parts_of(const wire::GroupChanged& changed) {
+  std::string text;
+  if (!changed.handed_out) { return text; }
+  for (const wire::GroupPart& part : changed.handed_out->parts) {
+    text +=
+        " " + std::to_string(part.lane) + ":" + std::to_string(part.from.value) + "-" + std::to_string(part.to.value);
+  }
+  return text;
+}
+
 }  // namespace
 
 std::string text_of(const wire::Outcome& outcome) {
   std::string text;
   if (const auto* published = std::get_if<wire::Published>(&outcome)) {
     for (const auto& result : published->results) {
-      text += (text.empty() ? "" : " ") + std::to_string(result.offset.value) + "@" +
-              std::to_string(result.position.value) + (result.storing == wire::Storing::duplicate ? "d" : "");
+      text += (text.empty() ? "" : " ") + place_of(result) + (result.is_duplicate() ? "d" : "");
     }
   } else if (const auto* claimed = std::get_if<wire::Claimed>(&outcome)) {
     if (claimed->state == wire::ClaimState::published_before) {
       return "published_before " + std::to_string(claimed->original.offset.value) + "@" +
              std::to_string(claimed->original.position.value);
     }
-    constexpr std::array kWhat{"", "claimed_now", "claimed_before", "", "released", "unclaimed"};
+    constexpr std::array kWhat{"",         "claimed_now", "claimed_before", "",
+                               "released", "unclaimed",   "scheduled",      "cancelled"};
     text = kWhat.at(static_cast<std::size_t>(claimed->state));
+    if (claimed->original.is_scheduled()) { text += " " + place_of(claimed->original); }
     if (!claimed->owner.empty()) { text += " " + claimed->owner; }
     if (claimed->expires_ms != 0) { text += " until " + std::to_string(claimed->expires_ms); }
   } else if (const auto* changed = std::get_if<wire::TopicChanged>(&outcome)) {
@@ -232,11 +251,11 @@ std::string text_of(const wire::Outcome& outcome) {
     text = std::string(kWhat.at(static_cast<std::size_t>(changed->what))) + " " +
            std::to_string(changed->first_offset.value) + "-" + std::to_string(changed->next_offset.value);
   } else if (const auto* group = std::get_if<wire::GroupChanged>(&outcome)) {
-    constexpr std::array kWhat{"",        "created",   "changed", "unchanged", "removed",
-                               "claimed", "committed", "renewed", "given_back"};
+    constexpr std::array kWhat{"",          "created", "changed",    "unchanged", "removed", "claimed",
+                               "committed", "renewed", "given_back", "queued",    "idle",    "withdrawn"};
     text = std::string(kWhat.at(static_cast<std::size_t>(group->what))) + " " + std::to_string(group->committed.value) +
            " g" + std::to_string(group->generation) + (group->lease == 0 ? "" : " L" + std::to_string(group->lease)) +
-           (group->deliveries == 0 ? "" : " x" + std::to_string(group->deliveries));
+           (group->deliveries == 0 ? "" : " x" + std::to_string(group->deliveries)) + parts_of(*group);
   } else if (const auto* token = std::get_if<wire::TokenChanged>(&outcome)) {
     constexpr std::array kWhat{"", "created", "unchanged", "removed"};
     text = kWhat.at(static_cast<std::size_t>(token->what));
@@ -280,6 +299,13 @@ WriteJob job_of(const Request& request, std::uint64_t deadline_us, std::move_onl
 
 WriteJob job_of(wire::IdClaim claim, std::uint64_t deadline_us, std::move_only_function<void(wire::Outcome)> done) {
   return job_of(std::move(claim), Repeatable::yes, deadline_us, std::move(done));
+}
+
+NextClaim next_claim(const Group& group, std::uint64_t now_ms) {
+  for (const auto& range : group.ranges.rows()) {
+    if (group.is_due(*range, now_ms)) { return {.from = range->from, .to = range->to}; }
+  }
+  return {.from = group.frontier, .to = std::nullopt};
 }
 
 Selector selector_of(const std::vector<std::string>& patterns) {

@@ -27,6 +27,8 @@ struct Event {
   std::string body = "body";
   std::string source{};
   std::string key{};
+  std::string due{};        ///< of a delayed event: due_after() or due_at()
+  std::uint64_t takes = 0;  ///< the position of the delayed event that it replaces; 0 = none
 };
 
 struct Request {
@@ -87,7 +89,7 @@ class Applying {
 /// of a claim of an id whose it is, and until when: "claimed_now w1 until 1100";
 /// of a change of a topic what it did and the topic's offsets: "changed 0-2"; of a group the same with what it has
 /// finished, its generation, its lease and how often its event came: "claimed 5 g4 L3 x1"; of a token what was done:
-/// "created".
+/// "created". A delayed event is "due 1500", and the parts that a want has got are "lane:from-to".
 [[nodiscard]] std::string text_of(const wire::Outcome& outcome);
 /// Of the first request of an entry, and of all.
 [[nodiscard]] std::string outcome(const Applied& applied);
@@ -98,6 +100,13 @@ class Applying {
 
 [[nodiscard]] WriteJob job_of(wire::IdClaim claim, std::uint64_t deadline_us,
                               std::move_only_function<void(wire::Outcome)> done);
+
+/// Where the next claim of a group without an order begins: at the lowest range that is due, or else at the frontier.
+struct NextClaim {
+  Position from;
+  std::optional<Position> to;  ///< of that range
+};
+[[nodiscard]] NextClaim next_claim(const Group& group, std::uint64_t now_ms);
 
 [[nodiscard]] Selector selector_of(const std::vector<std::string>& patterns);
 

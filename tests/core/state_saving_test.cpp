@@ -21,7 +21,7 @@ class ChangingState {
   void change() {
     now_ms_ += random_.between(0, 10);
     const std::string name = "n" + std::to_string(random_.between(0, 9));
-    switch (random_.between(0, 4)) {
+    switch (random_.between(0, 5)) {
       case 0:
         log.publish({{.events = {{.topic = name}}}}, now_ms_);
         return;
@@ -35,6 +35,9 @@ class ChangingState {
       case 3:
         log.claim({claim_of_id(name)}, now_ms_);
         return;
+      case 4:
+        log.publish({{.events = {delayed_event(name)}}}, now_ms_);
+        return;
       default:
         log.change(change_of_topic(name), now_ms_);
     }
@@ -44,7 +47,7 @@ class ChangingState {
   [[nodiscard]] std::size_t row_count() const {
     const StateMachine& state = log.state;
     return state.topics().size() + state.groups().all().size() + state.tokens().table()->size() +
-           state.leased_ids().size() + state.senders().table()->size();
+           state.leased_ids().size() + state.senders().table()->size() + state.schedule().rows().size();
   }
 
   Applying log;
@@ -63,17 +66,24 @@ class ChangingState {
     }
     if (draw(6)) { return {.group = name, .action = wire::GroupAction::remove}; }
     if (!group->ranges.empty() && draw(2)) {
-      const std::uint64_t lease = group->ranges.front().lease;
+      const std::uint64_t lease = group->ranges.next(0)->lease;
       if (draw(2)) { return {.group = name, .action = wire::GroupAction::nack, .lease = lease}; }
       return {.group = name, .action = wire::GroupAction::renew, .lease_ms = 50, .lease = lease};
     }
-    const Group::Next next = group->next(now_ms_, log.state.level());
+    const NextClaim next = next_claim(*group, now_ms_);
     return {.group = name,
             .action = wire::GroupAction::claim,
             .from = next.from,
             .to = next.to.value_or(next.from + 1),
             .lease_ms = 50,
             .kind = wire::ClaimKind::single};
+  }
+
+  /// Schedules one, delivers the first, or moves its envelope.
+  Event delayed_event(const std::string& name) {
+    const Schedule::Rows& rows = log.state.schedule().rows();
+    if (rows.empty() || draw(2)) { return {.topic = name, .id = std::to_string(now_ms_), .due = "+5"}; }
+    return {.topic = name, .due = draw(3) ? "+5" : "", .takes = rows.begin()->first.value};
   }
 
   wire::IdClaim claim_of_id(const std::string& name) {
