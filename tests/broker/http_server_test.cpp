@@ -317,7 +317,7 @@ TEST(HttpServer, WhatAClaimCannotBeIsNamed) {
   EXPECT_TRUE(refusal("PUT /v1/ids/a?id=x&lease=1ms").contains("not '1ms'"));
   EXPECT_TRUE(refusal("PUT /v1/ids/a?id=x&owner=").contains("owner= must have 1 to 128 bytes"));
   EXPECT_TRUE(refusal("PUT /v1/ids/a?id=x&owner=" + std::string(129, 'w')).starts_with("400"));
-  EXPECT_TRUE(refusal("DELETE /v1/ids/a?id=x").contains("needs the owner="));
+  EXPECT_TRUE(refusal("DELETE /v1/ids/a?id=x&owner=").contains("owner= must have 1 to 128 bytes"));
   EXPECT_TRUE(refusal("DELETE /v1/ids/a?id=x&owner=w&lease=1s").starts_with("400"));
   EXPECT_TRUE(refusal("GET /v1/ids/a?id=x&owner=w").contains("are for PUT"));
 }

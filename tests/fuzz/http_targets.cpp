@@ -2,6 +2,7 @@
 #include <boost/system/error_code.hpp>
 
 #include "broker/http/api/batch_request.hpp"
+#include "broker/http/api/claim_request.hpp"
 #include "broker/http/api/event_input.hpp"
 #include "broker/http/api/group_request.hpp"
 #include "broker/http/api/publish_request.hpp"
@@ -50,7 +51,15 @@ void promise_readable(const std::expected<wire::GroupChange, broker::Failure>& c
   promise(again && *again == entry, "each node can read what one has taken");
 }
 
+void promise_readable(const http::ClaimQuery& claim) {
+  promise(claim.events_max >= 1 && claim.events_max <= wire::kClaimEventsMax && claim.lease_ms != 0,
+          "a claim makes a want that the leader can read");
+  // Without patterns, the group must exist, and nothing begins.
+  if (!claim.begin.patterns.empty()) { promise_readable(claim.begin); }
+}
+
 void promise_readable(const http::BatchRequest& batch) {
+  if (batch.next) { promise_readable(*batch.next); }
   if (batch.lone_commit) { return promise_readable(*batch.lone_commit); }
   if (batch.invalid.size() == batch.ids.size()) { return; }
   promise(wire::PublishView::verify(batch.bytes).has_value(), "a batch can be judged");
@@ -124,16 +133,21 @@ void run_state_request(std::string_view bytes) {
   const auto match = http::find_route(request);
   if (!match) { return; }
   if (match->route->name == "group_claim") {
-    const auto claim = http::parse_claim(request, match->name, kEpoch, limits, kNowMs);
-    // Without patterns, the group must exist, and nothing begins.
-    if (claim && !claim->patterns.empty()) { promise_readable(claim->begin); }
+    if (const auto claim = http::parse_claim(request, match->name, kEpoch, limits, kNowMs)) {
+      promise_readable(*claim);
+    }
+  }
+  if (match->route->name == "group_replay") {
+    [[maybe_unused]] const auto replay = http::parse_replay(request, match->name, limits);
   }
   if (match->route->name == "group_put") {
     const auto put = http::parse_group_put(request, match->name, kEpoch, kNowMs);
     if (put) { promise_readable(put->change); }
   }
   if (match->route->name == "group_commit") {
-    promise_readable(http::parse_group_commit(request, match->name, kEpoch));
+    const auto commit = http::parse_group_commit(request, match->name, kEpoch, limits);
+    if (commit) { promise_readable(commit->change); }
+    if (commit && commit->next) { promise_readable(*commit->next); }
   }
   if (match->route->name == "group_renew") { promise_readable(http::parse_group_renew(request, match->name)); }
   if (match->route->name == "group_nack") { promise_readable(http::parse_group_nack(request, match->name)); }
@@ -157,6 +171,10 @@ void run_state_request(std::string_view bytes) {
 std::vector<std::string> state_request_seeds() {
   return {
       "POST /v1/groups/billing/claim?topic=orders/**&from=earliest&max=5&lease=1m&wait=2s HTTP/1.1\r\nHost: a\r\n\r\n",
+      "POST /v1/groups/billing/claim?topic=a&order=key&lanes=8&claim_id=c1 HTTP/1.1\r\nHost: a\r\n\r\n",
+      "POST /v1/groups/billing/commit?lease=L7&cursor=eabcdefgh.4&next=5&next_lease=1m HTTP/1.1\r\nHost: a\r\n\r\n",
+      "POST /v1/groups/billing/replay?from=1&until=9&topic=a/*&key=k&dry_run=true HTTP/1.1\r\nHost: a\r\n\r\n",
+      "PUT /v1/groups/billing HTTP/1.1\r\nHost: a\r\n\r\n{\"order\":\"topic\",\"lanes\":4}",
       "PUT /v1/groups/billing HTTP/1.1\r\nHost: a\r\nIf-None-Match: *\r\n\r\n"
       R"({"patterns":["orders/**","a"],"cursor":"eabcdefgh.4","max_deliveries":5,"dead_letter":"dead"})",
       "PUT /v1/groups/billing HTTP/1.1\r\nHost: a\r\n\r\n"
@@ -208,6 +226,7 @@ void run_ws_frame(std::string_view bytes) {
     promise(subscribe->plan.selector != nullptr, "a subscription selects something");
   }
   if (const auto* commit = std::get_if<http::WsCommit>(&operation)) { promise_readable(commit->change); }
+  if (const auto* claim = std::get_if<http::WsClaim>(&operation)) { promise_readable(claim->claim); }
   if (const auto* batch = std::get_if<http::WsBatch>(&operation)) { promise_readable(batch->batch); }
 }
 
@@ -218,6 +237,8 @@ std::vector<std::string> ws_frame_seeds() {
           R"({"op":"batch","rid":3,"commit":{"group":"g","cursor":"eabcdefgh.4"}})",
           R"({"op":"commit","rid":4,"group":"g","lease":"L1","cursor":"eabcdefgh.4"})",
           R"({"op":"sub","sid":1,"topic":["orders/**","a"],"from":"after:eabcdefgh.4","credit":10,"data":"base64"})",
+          R"({"op":"claim","rid":6,"group":"g","topic":["a"],"order":"key","max":5,"wait":"1s","claim_id":"c1"})",
+          R"({"op":"pub","rid":7,"topic":"a","delay":"10m","data":1})",
           R"({"op":"credit","sid":1,"n":5})",
           R"({"op":"unsub","sid":1})",
           R"({"op":"auth","rid":5,"token":"weir_ops_0123456789abcdefghijABCDEFGHIJ012"})"};

@@ -100,12 +100,19 @@ std::vector<std::string> small_entries_seeds() {
       .changes = {{"orders/new", wire::TopicAction::change, {{wire::Setting::Kind::value, 60'000}, {}, {}, {}}}}};
   const wire::GroupEntry groups{
       .time_ms = 7,
-      .changes = {{.group = "billing", .action = wire::GroupAction::create, .patterns = {"orders/**"}},
-                  {.group = "billing", .action = wire::GroupAction::commit, .to = Position{9}, .lease = 7},
-                  {.group = "billing", .action = wire::GroupAction::nack, .lease = 7, .delay_ms = 5, .reason = "no"},
-                  {.group = "billing",
-                   .action = wire::GroupAction::put,
-                   .dead_letters = wire::DeadLetters{.max_deliveries = 5, .topic = "dead"}}}};
+      .changes = {
+          {.group = "billing", .action = wire::GroupAction::create, .patterns = {"orders/**"}},
+          {.group = "billing", .action = wire::GroupAction::commit, .to = Position{9}, .lease = 7},
+          {.group = "billing", .action = wire::GroupAction::nack, .lease = 7, .delay_ms = 5, .reason = "no"},
+          {.group = "billing", .action = wire::GroupAction::want, .lease_ms = 9, .claim_id = 3, .want = {5, 6, 7}},
+          {.group = "billing",
+           .action = wire::GroupAction::queue,
+           .to = Position{9},
+           .order = wire::GroupOrder{.by = wire::OrderBy::key, .lanes = 4},
+           .parts = {{.lane = 3, .count = 2, .from = Position{1}, .to = Position{9}}}},
+          {.group = "billing",
+           .action = wire::GroupAction::put,
+           .dead_letters = wire::DeadLetters{.max_deliveries = 5, .topic = "dead"}}}};
   const wire::TokenEntry tokens{.time_ms = 7,
                                 .changes = {{.name = "till-7",
                                              .action = wire::TokenAction::create,

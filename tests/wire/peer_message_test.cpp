@@ -28,7 +28,7 @@ TEST(PeerMessage, EveryOutcomeComesBack) {
   EXPECT_EQ(round_trip(no_event).value(), PeerMessage(no_event));
   const ForwardReply may_end{1, 2, Refused{RefusalKind::id_claimed, 0, {}, "", false, true}};
   EXPECT_EQ(round_trip(may_end).value(), PeerMessage(may_end));
-  for (int state = 1; state <= 5; ++state) {
+  for (int state = 1; state <= 7; ++state) {
     for (const std::string owner : {"", "w1"}) {
       const ForwardReply reply{1, 2, Claimed{static_cast<ClaimState>(state), {}, owner, owner.size()}};
       EXPECT_EQ(round_trip(reply).value(), PeerMessage(reply)) << state;
@@ -322,6 +322,27 @@ TEST(PeerMessage, ALeaseOfASingleEventSaysHowOftenItCame) {
   EXPECT_EQ(round_trip(reply).value(), PeerMessage(reply));
 }
 
+TEST(PeerMessage, DelayedEventsAndWantsHaveTheirOutcomes) {
+  const Published delayed{{{{}, {}, 5, Storing::scheduled}, {{}, {}, 5, Storing::scheduled_before}}};
+  EXPECT_EQ(round_trip(ForwardReply{1, 2, delayed}).value(), PeerMessage(ForwardReply{1, 2, delayed}));
+  const auto comes_back = [](GroupWhat what, std::optional<HandedOut> events) {
+    const ForwardReply reply{1, 2, GroupChanged{.what = what, .committed = {}, .handed_out = std::move(events)}};
+    const auto got = round_trip(reply);
+    EXPECT_TRUE(!got || *got == PeerMessage(reply));
+    return got.has_value();
+  };
+  EXPECT_TRUE(comes_back(GroupWhat::withdrawn, {}));
+  const HandedOut honest{{{3, 2, Position{1}, Position{9}}}, {"a/**", "b"}, "dead", {OrderBy::topic, 4}, Position{1}};
+  EXPECT_TRUE(comes_back(GroupWhat::claimed, honest));
+  std::vector<HandedOut> lies(5, honest);
+  lies[0].order.lanes = 0;
+  lies[1].order.by = OrderBy{3};
+  lies[2].parts[0].to = {};
+  lies[3].patterns.resize(kGroupPatternsMax + 1, "t");
+  lies[4].gap_told = Position{kTooHigh};
+  for (std::size_t i = 0; i < lies.size(); ++i) { EXPECT_FALSE(comes_back(GroupWhat::claimed, lies[i])) << i; }
+}
+
 TEST(PeerMessage, Fault088LiesOfAForwardReplyAreRefused) {
   const EventResult honest{Offset{1}, Position{2}, 3, Storing::stored};
   const auto result = [&](auto change) {
@@ -344,9 +365,9 @@ TEST(PeerMessage, Fault088LiesOfAForwardReplyAreRefused) {
       {"position 2^62", Published{{honest, result([](auto& r) { r.position = Position{kTooHigh}; })}}},
       {"time 2^62", Published{{result([](auto& r) { r.time_ms = kTooHigh; })}}},
       {"storing 0", Published{{result([](auto& r) { r.storing = Storing{0}; })}}},
-      {"storing 3", Claimed{ClaimState::claimed_now, result([](auto& r) { r.storing = Storing{3}; })}},
+      {"storing 5", Claimed{ClaimState::claimed_now, result([](auto& r) { r.storing = Storing{5}; })}},
       {"claim state 0", Claimed{ClaimState{0}, honest}},
-      {"claim state 6", Claimed{ClaimState{6}, honest}},
+      {"claim state 8", Claimed{ClaimState{8}, honest}},
       {"a claim's long owner", Claimed{ClaimState::claimed_now, honest, std::string(kOwnerBytesMax + 1, 'w')}},
       {"a claim's end 2^62", Claimed{ClaimState::claimed_now, honest, "w", kTooHigh}},
       {"refusal 0", Refused{RefusalKind{0}, 0, {}, ""}},
@@ -363,7 +384,7 @@ TEST(PeerMessage, Fault088LiesOfAForwardReplyAreRefused) {
       {"a topic's many places", changed([](auto& c) { c.senders.id_from.assign(kIdPlacesMax + 1, "p"); })},
       {"a topic's long places", changed([](auto& c) { c.senders.id_from.assign(2, std::string(513, 'p')); })},
       {"a group's what 0", group([](auto& g) { g.what = GroupWhat{0}; })},
-      {"a group's what 9", group([](auto& g) { g.what = GroupWhat{9}; })},
+      {"a group's what 12", group([](auto& g) { g.what = GroupWhat{12}; })},
       {"a group's cursor 2^62", group([](auto& g) { g.committed = Position{kTooHigh}; })},
       {"a group's generation 2^62", group([](auto& g) { g.generation = kTooHigh; })},
       {"a group's lease 2^62", group([](auto& g) { g.lease = kTooHigh; })},

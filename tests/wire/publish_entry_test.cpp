@@ -207,6 +207,25 @@ TEST(Merge, SaysWhatTheRequestsAreCalledWhateverTheySayThemselves) {
   for (std::uint32_t ordinal = 0; ordinal < 4; ++ordinal) { EXPECT_EQ(numbered.request_of(ordinal), ordinal / 2); }
 }
 
+TEST(Merge, TakesStayWithTheirEvents) {
+  PublishBuilder builder;
+  builder.add({.topic = "t"});
+  builder.add({.topic = "t"});
+  builder.take(Position{41});
+  const PublishView taking = viewed(builder.finish().value());
+  const std::vector<PublishView> views{taking, viewed(built(full_request())), taking};
+  EXPECT_FALSE(views[1].has_takes());
+  const PublishView all = viewed(merge(views, 1));
+  std::string takes;
+  for (std::uint32_t n = 0; n < all.request_count(); ++n) {
+    for (const Take& take : all.request(n).takes) {
+      takes += std::to_string(take.ordinal) + "@" + std::to_string(take.position.value);
+    }
+    takes += ";";
+  }
+  EXPECT_EQ(takes, "1@41;;5@41;");
+}
+
 TEST(Merge, MoreTopicsThanSixteenBitsCanNumber) {
   std::vector<PublishView> views;
   for (int part = 0; part < 3; ++part) {
@@ -274,8 +293,8 @@ TEST(PublishEntry, AnHonestEntryOfAnotherWriterIsRead) {
 
 TEST(PublishEntry, Fault040FieldsOfALaterVersionAreSkipped) {
   RawEntry later = honest_entry();
-  later.numbers[30] = {1, 2, 3};
-  later.blobs[31] = "later";
+  later.numbers[40] = {1, 2, 3};
+  later.blobs[41] = "later";
   EXPECT_EQ(copy_of(viewed(later.build())), copy_of(viewed(honest_entry().build())));
 }
 
@@ -383,6 +402,22 @@ TEST(PublishEntry, Fault088RowsOutOfOrderAreRefused) {
       {"numbers of content types without types", [](auto& e) { e.erase(content_types); }},
       {"header names not in order of use", [](auto& e) { e.numbers[header_name] = {1, 0, 1}; }},
   });
+}
+
+TEST(PublishEntry, Fault088MalformedTakesAreRefused) {
+  const auto verifies = [](std::vector<std::uint32_t> events, std::vector<std::uint64_t> positions) {
+    RawEntry raw = honest_entry();
+    raw.numbers[take_event] = std::move(events);
+    raw.longs[take_position] = std::move(positions);
+    return PublishView::verify(raw.build()).has_value();
+  };
+  EXPECT_TRUE(verifies({0, 2}, {9, 4}));
+  EXPECT_FALSE(verifies({0, 2}, {9}));
+  EXPECT_FALSE(verifies({}, {9}));
+  EXPECT_FALSE(verifies({2, 0}, {9, 4}));
+  EXPECT_FALSE(verifies({2, 2}, {9, 4}));
+  EXPECT_FALSE(verifies({3}, {9})) << "there are three events";
+  EXPECT_FALSE(verifies({0}, {kNumberLimit}));
 }
 
 TEST(PublishEntry, Fault088ValuesOutOfBoundsAreRefused) {

@@ -108,6 +108,8 @@ enum Field : std::uint8_t {
   commit_lease = 26,
   commit_position = 27,
   request_numbers = 28,
+  take_event = 29,
+  take_position = 30,
 };
 
 /// A PublishEntry as another implementation would write it: any column may hold anything, or be missing.

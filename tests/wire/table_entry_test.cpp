@@ -15,7 +15,8 @@ DedupEntry dedup() {
            {"stock", "till-7", "a2"},
            {"mails", "", "a3", "worker-1", 30'000},
            {"mails", "", "a4", "worker-1"},
-           {"mails", "", "a5", "worker-1", 0, ClaimAction::release}}};
+           {"mails", "", "a5", "worker-1", 0, ClaimAction::release},
+           {"mails", "", "a6", "", 0, ClaimAction::release}}};
 }
 
 ConfigEntry config() {
@@ -50,7 +51,6 @@ TEST(DedupEntry, Fault088LiesAreRefused) {
   EXPECT_TRUE(refused([](auto& e) { e.claims[2].lease_ms = kNumberLimit; }));
   EXPECT_TRUE(refused([](auto& e) { e.claims[2].source = std::string(kLeasedSourceBytesMax + 1, 's'); }));
   EXPECT_TRUE(refused([](auto& e) { e.claims[2].action = ClaimAction{2}; }));
-  EXPECT_TRUE(refused([](auto& e) { e.claims[4].owner = ""; })) << "nobody can release it";
   EXPECT_TRUE(refused([](auto& e) { e.claims[4].lease_ms = 1; }));
 }
 
@@ -58,7 +58,7 @@ TEST(DedupEntry, Fault040SaysFromWhichLevelOnItIsUnderstood) {
   std::vector<Level> levels;
   for (const IdClaim& claim : dedup().claims) { levels.push_back(claim.level()); }
   using enum Level;
-  EXPECT_EQ(levels, (std::vector{first, first, owned_ids, owned_ids, owned_ids}));
+  EXPECT_EQ(levels, (std::vector{first, first, owned_ids, owned_ids, owned_ids, schedule}));
 }
 
 TEST(DedupEntry, KeepsWhatItsClaimsAreCalledOfAllOrOfNone) {
@@ -203,7 +203,7 @@ TEST(GroupEntry, Fault088LiesAreRefused) {
   EXPECT_TRUE(refused([](auto& e) { e.changes[3].lease = kNumberLimit; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[4].time_ms = 0; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[5].to = Position{1}; }));
-  EXPECT_TRUE(refused([](auto& e) { e.changes[5].action = GroupAction{8}; }));
+  EXPECT_TRUE(refused([](auto& e) { e.changes[5].action = GroupAction{10}; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[5].dead_letters = DeadLetters{}; })) << "of a group that is removed";
   EXPECT_TRUE(refused([](auto& e) { e.changes[6].dead_letters->topic = ""; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[6].dead_letters->max_deliveries = 0; }));
@@ -217,6 +217,54 @@ TEST(GroupEntry, Fault088LiesAreRefused) {
   EXPECT_TRUE(refused([](auto& e) { e.changes[10].lease_ms = 1; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[10].delay_ms = kNumberLimit; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[10].reason = std::string(129, 'r'); }));
+}
+
+GroupEntry dispatch() {
+  const GroupOrder order{.by = OrderBy::key, .lanes = kLanesMax};
+  const std::vector<GroupPart> parts{{0, 2, Position{3}, Position{9}}, {kLanesMax - 1, 1, Position{4}, Position{5}}};
+  return {
+      7,
+      {{.group = "g", .action = GroupAction::want, .lease_ms = 1, .claim_id = ~0ULL, .want = {kClaimEventsMax, 2, 3}},
+       {.group = "g", .action = GroupAction::queue, .to = Position{9}, .order = order, .parts = parts},
+       {.group = "g", .action = GroupAction::claim, .lease_ms = 1, .order = order, .parts = parts, .claim_id = 5},
+       {.group = "g", .action = GroupAction::put, .order = GroupOrder{}}}};
+}
+
+TEST(GroupEntry, WantsLanesAndOrdersComeBackAndNameTheirLevel) {
+  const auto bytes = encode(dispatch());
+  for (std::size_t shift = 0; shift < 8; ++shift) {
+    EXPECT_EQ(decode_group(tight(bytes.view(), shift)).value(), dispatch()) << shift;
+  }
+  for (const GroupChange& change : dispatch().changes) {
+    EXPECT_EQ(change.level(), change.action == GroupAction::want ? Level::first : Level::dispatch);
+  }
+}
+
+TEST(GroupEntry, Fault088MalformedWantsLanesAndOrdersAreRefused) {
+  const auto refused = [](std::size_t number, void (*tell)(GroupChange&)) {
+    GroupEntry told = dispatch();
+    tell(told.changes[number]);
+    return !decode_group(encode(told));
+  };
+  EXPECT_TRUE(refused(0, [](auto& want) { want.claim_id = 0; }));
+  EXPECT_TRUE(refused(0, [](auto& want) { want.lease_ms = 0; }));
+  EXPECT_TRUE(refused(0, [](auto& want) { ++want.want.events_max; }));
+  EXPECT_TRUE(refused(0, [](auto& want) { want.order = GroupOrder{}; }));
+  EXPECT_TRUE(refused(0, [](auto& want) { want.parts = dispatch().changes[1].parts; }));
+  EXPECT_TRUE(refused(1, [](auto& queue) { queue.parts.clear(); }));
+  EXPECT_TRUE(refused(1, [](auto& queue) { queue.parts.resize((2 * kLanesMax) + 1, GroupPart{queue.parts[1]}); }));
+  EXPECT_TRUE(refused(1, [](auto& queue) { std::swap(queue.parts[0], queue.parts[1]); }));
+  EXPECT_TRUE(refused(1, [](auto& queue) { queue.parts[0].from = queue.parts[0].to; }));
+  EXPECT_TRUE(refused(1, [](auto& queue) { queue.parts[0].to = Position{kNumberLimit}; }));
+  EXPECT_TRUE(refused(1, [](auto& queue) { ++queue.parts[1].lane; }));
+  EXPECT_TRUE(refused(1, [](auto& queue) { queue.from = queue.to.next(); }));
+  EXPECT_TRUE(refused(1, [](auto& queue) { queue.claim_id = 1; }));
+  EXPECT_TRUE(refused(2, [](auto& claim) { claim.parts[1].lane = 0; }));
+  EXPECT_TRUE(refused(2, [](auto& claim) { claim.to = Position{9}; })) << "a range and parts";
+  EXPECT_TRUE(refused(2, [](auto& claim) { claim.want.wait_ms = 1; }));
+  EXPECT_TRUE(refused(2, [](auto& claim) { ++claim.order->lanes; }));
+  EXPECT_TRUE(refused(3, [](auto& put) { put.order->by = OrderBy{3}; }));
+  EXPECT_TRUE(refused(3, [](auto& put) { put.order->lanes = 1; })) << "without an order";
 }
 
 TEST(GroupEntry, AStartByTimeMayCarryItsPosition) {
