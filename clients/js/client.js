@@ -1,12 +1,14 @@
 // What connect() returns. The types and their documentation are in weir.d.ts.
 
 import {EncodedEvents} from "./encoding.js";
-import {olderMembers} from "./error.js";
+import {WeirError, olderMembers} from "./error.js";
 import {Group} from "./groups.js";
 import {PublishQueue} from "./publish_queue.js";
 import {batchWrite, cancelWrite, checkTopic, topicWrite} from "./publishing.js";
 import {Requests} from "./requests.js";
 import {Subscription} from "./subscription.js";
+
+const kIgnoresIds = /its dedup is off/;
 
 /**
  * @typedef {import("./weir.js").Weir} Weir
@@ -68,8 +70,8 @@ class Client {
       // In the queue, so that it neither overtakes the publish nor meets a later one with the same id.
       return await this.#queue.add({topic, events: write.events, write}, deadline, signal);
     } catch (error) {
-      // It has been delivered.
-      if (/** @type {any} */ (error)?.code === "conflict") return false;
+      // It has been delivered. A topic that ignores ids gets a conflict too, but its event is still to come.
+      if (error instanceof WeirError && error.code === "conflict" && !kIgnoresIds.test(error.detail)) return false;
       throw olderMembers(error) ?? error;
     }
   }

@@ -80,7 +80,7 @@ export interface Weir {
   /**
    * Cancels a delayed event, which frees its id. False: no event waits with this id; it was delivered, cancelled before
    * or never scheduled. If a response is lost and the retry finds the id free, the result is true. It takes effect in
-   * the order of the calls, with publishes.
+   * the order of the calls, with publishes. In a topic that ignores ids, the error is `conflict`.
    *
    * @example await weir.cancel("reminders", "cart-7");
    */
