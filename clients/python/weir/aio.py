@@ -25,12 +25,13 @@ from weir.groups import Claimed, Claimer, ClaimOptions, NamedGroup
 from weir.leases import Leases
 from weir.outgoing import Outgoing
 from weir.process import PerProcess
+from weir.scheduled import cancel_event, cancel_request
 from weir.session import Session, any_request, sessions
 from weir.settings import Settings
 from weir.subscription import Reader
 from weir.tokens import FilePath
-from weir.transport import Answer
-from weir.values import Name, Start
+from weir.transport import Answer, Request
+from weir.values import Delay, Moment, Name, Start
 
 __all__ = ["Batch", "Claim", "Client", "Group", "Subscription"]
 
@@ -128,6 +129,8 @@ class Client:
         headers: Mapping[str, Name] | None = None,
         content_type: str | None = None,
         expect: int | None = None,
+        delay: Delay | None = None,
+        deliver_at: Moment | None = None,
     ) -> Coroutine[Any, Any, Published]:
         """Stores an event and returns where it is. Retries are idempotent, so a lost response does not store it twice.
         The event is encoded by this call, and sent when the result is awaited.
@@ -149,12 +152,15 @@ class Client:
             content_type: Default: by the type of `data`. Text is encoded in the charset that it names. With a JSON
                 type, text and bytes must be JSON already.
             expect: Store the event only if this is the topic's next offset; otherwise ExpectationFailedError.
+            delay: Deliver the event after so many seconds, or a timedelta, up to 366 days. The result is `scheduled`,
+                and has no offset.
+            deliver_at: The same for a point in time: an aware datetime, or RFC 3339 text.
 
         Raises:
             TypeError, ValueError: A value cannot be stored as it is. The message has its path.
             WeirError: The event is too large, the broker refused it, or no server responded in time.
         """
-        event = OutgoingEvent(data, id, source, key, headers, content_type)
+        event = OutgoingEvent(data, id, source, key, headers, content_type, delay, deliver_at)
         ticket = next(self._tickets)
         return _encoded_now(lambda: Outgoing.one(topic, event, expect), lambda one: self._store_one(ticket, one))
 
@@ -174,6 +180,26 @@ class Client:
         """
         ticket = next(self._tickets)
         return _encoded_now(lambda: Outgoing.all(topic, events), lambda outgoing: self._store(ticket, outgoing))
+
+    def cancel(self, topic: str, id: Name, *, source: Name | None = None) -> Coroutine[Any, Any, bool]:
+        """Cancels the delayed event with this id, which is then free again. Returns whether it cancelled one: False if
+        the id is unknown, or its event was delivered or cancelled before. It waits for the publishes that are in flight.
+
+        Example::
+
+            await client.publish("reminders", {"order": 7}, id="remind-7", delay=timedelta(hours=1))
+            was_in_time = await client.cancel("reminders", "remind-7")
+
+        Raises:
+            WeirError: "conflict" if the topic ignores ids, "id-claimed" if the id is claimed. "outcome-unknown" if a
+                response was lost and the retry found nothing to cancel.
+        """
+        ticket = next(self._tickets)
+
+        async def send(request: Request) -> bool:
+            return await cancel_event(self._session, request, await self._publisher.get().wait_for_earlier(ticket))
+
+        return _encoded_now(lambda: cancel_request(topic, id, source), send)
 
     def batch(self) -> "Batch":
         """Collects events for several topics. They are stored atomically at the end of the `async with` block, after

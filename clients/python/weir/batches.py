@@ -10,7 +10,7 @@ from weir.leases import LOG
 from weir.outgoing import Outgoing
 from weir.process import Owner
 from weir.session import Session
-from weir.values import Name
+from weir.values import Delay, Moment, Name
 
 
 class Contents:
@@ -41,11 +41,18 @@ class Contents:
         key: Name | None = None,
         headers: Mapping[str, Name] | None = None,
         content_type: str | None = None,
+        delay: Delay | None = None,
+        deliver_at: Moment | None = None,
     ) -> None:
         """Adds an event, with the arguments of Client.publish(). It is encoded at once, and stored with the whole batch
-        at the end of the `with` block. Raises RuntimeError after that."""
+        at the end of the `with` block. Raises RuntimeError after that.
+
+        Example::
+
+            batch.publish("reminders", {"order": event.id}, delay=timedelta(days=3))
+        """
         self._check_open()
-        self._outgoing.add(topic, OutgoingEvent(data, id, source, key, headers, content_type))
+        self._outgoing.add(topic, OutgoingEvent(data, id, source, key, headers, content_type, delay, deliver_at))
 
     def expect(self, topic: str, next: int) -> None:
         """Stores the batch only if `next` is the next offset of the topic; otherwise ExpectationFailedError."""

@@ -16,12 +16,13 @@ from weir.groups import Claimed, Claimer, ClaimOptions, NamedGroup
 from weir.leases import Leases
 from weir.outgoing import Outgoing
 from weir.producer import QUEUE_BYTES, Producer
+from weir.scheduled import cancel_event, cancel_request
 from weir.session import Session, any_request, sessions
 from weir.settings import Settings
 from weir.subscription import Reader
 from weir.tokens import FilePath
 from weir.transport import Answer
-from weir.values import Name, Start
+from weir.values import Delay, Moment, Name, Start
 
 # The clients that have something to give back if the program exits without closing them.
 _busy: set[Leases] = set()
@@ -120,6 +121,8 @@ class Client:
         headers: Mapping[str, Name] | None = None,
         content_type: str | None = None,
         expect: int | None = None,
+        delay: Delay | None = None,
+        deliver_at: Moment | None = None,
     ) -> Published:
         """Stores an event and returns where it is. Retries are idempotent, so a lost response does not store it twice.
 
@@ -137,12 +140,15 @@ class Client:
             content_type: Default: by the type of `data`. Text is encoded in the charset that it names. With a JSON
                 type, text and bytes must be JSON already.
             expect: Store the event only if this is the topic's next offset; otherwise ExpectationFailedError.
+            delay: Deliver the event after so many seconds, or a timedelta, up to 366 days. The result is `scheduled`,
+                and has no offset.
+            deliver_at: The same for a point in time: an aware datetime, or RFC 3339 text.
 
         Raises:
             TypeError, ValueError: A value cannot be stored as it is. The message has its path.
             WeirError: The event is too large, the broker refused it, or no server responded in time.
         """
-        event = OutgoingEvent(data, id, source, key, headers, content_type)
+        event = OutgoingEvent(data, id, source, key, headers, content_type, delay, deliver_at)
         return complete(self._session.store(Outgoing.one(topic, event, expect)))[0]
 
     def publish_all(self, topic: str, events: Iterable[Any]) -> list[Published]:
@@ -153,6 +159,21 @@ class Client:
             client.publish_all("orders/new", [{"sku": "B7"}, weir.OutgoingEvent({"sku": "C3"}, id="o-1002")])
         """
         return complete(self._session.store(Outgoing.all(topic, events)))
+
+    def cancel(self, topic: str, id: Name, *, source: Name | None = None) -> bool:
+        """Cancels the delayed event with this id, which is then free again. Returns whether it cancelled one: False if
+        the id is unknown, or its event was delivered or cancelled before.
+
+        Example::
+
+            client.publish("reminders", {"order": 7}, id="remind-7", delay=timedelta(hours=1))
+            was_in_time = client.cancel("reminders", "remind-7")
+
+        Raises:
+            WeirError: "conflict" if the topic ignores ids, "id-claimed" if the id is claimed. "outcome-unknown" if a
+                response was lost and the retry found nothing to cancel.
+        """
+        return complete(cancel_event(self._session, cancel_request(topic, id, source)))
 
     def producer(self, *, timeout: float | None = None, queue_bytes: int = QUEUE_BYTES) -> Producer:
         """Returns a producer, whose publish() returns a future instead of waiting for the response.

@@ -8,9 +8,11 @@ from typing import Any
 NAMESPACE = "urn:weir:problem:"
 # What these statuses mean if something other than a broker sends them, such as a proxy: nothing was carried out.
 RETRY_LATER = (408, 429, 503)
-# What older brokers answer to requests that came later: a route, its method, or a member of the body.
+# What older brokers answer to requests that came later: a route, its method, a parameter, or a member of the body.
 UNKNOWN_TO_OLDER = re.compile(
     r"there is no route |this route does not know |the body has a member .* that has no place"
+    r"|unknown parameter '|the body has an unknown member '|.*'(delay|deliver_at)' is not a member of an event"
+    r"|DELETE takes no lease=, and needs the owner="
 )
 
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
-from weir.values import Name
+from weir.values import Delay, Moment, Name
 
 JSON = "application/json"
 TEXT = "text/plain"
@@ -38,12 +38,14 @@ class OutgoingEvent:
     key: Name | None = None
     headers: Mapping[str, Name] | None = None
     content_type: str | None = None
+    delay: Delay | None = None
+    deliver_at: Moment | None = None
 
 
 @dataclass(frozen=True)
 class Published:
     """Where an event is stored. If it is a `duplicate`, that is the place of the original, or None for each part of it
-    if retention has removed the original."""
+    if retention has removed the original. An event that is `scheduled` has no place yet, and no `time`."""
 
     topic: str
     offset: int | None
@@ -52,10 +54,19 @@ class Published:
     id: str
     time: datetime | None
     duplicate: bool
+    deliver_at: datetime | None = None  #: when a scheduled event is due; for a duplicate, when the original is
+
+    @property
+    def scheduled(self) -> bool:
+        """Whether the event is stored for delivery at `deliver_at`. Until then, Client.cancel() can cancel it."""
+        return self.deliver_at is not None
 
     @classmethod
     def from_json(cls, result: Mapping[str, Any]) -> "Published":
         """Reads an element of `results` in the response of POST /v1/batch."""
+        if "state" in result and result["state"] == "scheduled":
+            deliver_at = datetime.fromisoformat(result["deliver_at"])
+            return cls(result["topic"], None, None, None, result["id"], None, result["duplicate"], deliver_at)
         time = result["time"] and datetime.fromisoformat(result["time"])
         return cls(
             result["topic"],

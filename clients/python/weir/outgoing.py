@@ -8,9 +8,9 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from weir.errors import WeirError
+from weir.errors import WeirError, older_members
 from weir.events import BYTES, JSON, TEXT, OutgoingEvent, charset, is_json, media_type
-from weir.values import name_text, quoted, text_bytes, to_json
+from weir.values import delay_text, moment_text, name_text, quoted, text_bytes, to_json
 
 # The limits of docs/api.md. A broker's settings can lower them, but not raise them.
 EVENT_BYTES_MAX = 1024 * 1024
@@ -41,6 +41,7 @@ class Encoded:
     is_id_generated: bool
     size: int  #: of the payload
     json: bytes  #: an element of `publish` in POST /v1/batch
+    is_delayed: bool
 
 
 def encode_event(topic: str, event: OutgoingEvent) -> Encoded:
@@ -62,9 +63,20 @@ def encode_event(topic: str, event: OutgoingEvent) -> Encoded:
             for name, value in dict(event.headers).items()
         }
         head += f',"headers":{ascii_json(headers)}'
+    schedule = schedule_member(event)
+    head += schedule
     is_own_json = not isinstance(event.data, (str, bytes, bytearray, memoryview))
     data = b'"data":' + payload if is_own_json else payload_member(payload, content_type)
-    return Encoded(topic, event_id, event.id is None, len(payload), b"{%b,%b}" % (head.encode(), data))
+    return Encoded(topic, event_id, event.id is None, len(payload), b"{%b,%b}" % (head.encode(), data), bool(schedule))
+
+
+def schedule_member(event: OutgoingEvent) -> str:
+    """Returns the member that delays the event, after a comma; nothing for an ordinary event."""
+    if event.deliver_at is None:
+        return "" if event.delay is None else f',"delay":"{delay_text(event.delay)}"'
+    if event.delay is not None:
+        raise ValueError("an event takes delay or deliver_at, not both")
+    return f',"deliver_at":{ascii_json(moment_text(event.deliver_at))}'
 
 
 def payload_member(payload: bytes, content_type: str) -> bytes:
@@ -129,6 +141,10 @@ class Outgoing:
         self.encoded_size += other.encoded_size
         self.expect |= other.expect
 
+    @property
+    def has_delayed(self) -> bool:
+        return any(event.is_delayed for event in self.events)
+
     def body(self, commit: Mapping[str, str] | None) -> bytes:
         members = [b'"publish":[%b]' % b",".join(event.json for event in self.events)]
         if commit:
@@ -148,7 +164,7 @@ class Outgoing:
 
     def own_error(self, error: WeirError) -> WeirError:
         """Returns a copy of the error of a request with these events, with what it means for them."""
-        own = copy.copy(error)
+        own = copy.copy(self.has_delayed and older_members(error) or error)
         own.__cause__ = error.__cause__
         # The caller can repeat the ids that it gave, not those that were made here.
         if error.code == "outcome-unknown" and any(event.is_id_generated for event in self.events):

@@ -21,7 +21,7 @@ from weir.publish_queue import Call, Outcome, PublishQueue
 from weir.receipts import Failures, Receipt
 from weir.sending import send
 from weir.session import Session
-from weir.values import Name
+from weir.values import Delay, Moment, Name
 
 # Several full batches, so that the sender always finds one.
 QUEUE_BYTES = 32 * 1024 * 1024
@@ -81,6 +81,8 @@ class Producer:
         headers: Mapping[str, Name] | None = None,
         content_type: str | None = None,
         expect: int | None = None,
+        delay: Delay | None = None,
+        deliver_at: Moment | None = None,
     ) -> Future[Published]:
         """Encodes and queues an event, with the arguments of Client.publish(). Blocks while the queue is full.
 
@@ -95,8 +97,8 @@ class Producer:
             TypeError, ValueError: A value cannot be stored as it is. The message has its path.
             WeirError: The event is too large, or the producer is closed.
         """
-        outgoing = Outgoing.one(topic, OutgoingEvent(data, id, source, key, headers, content_type), expect)
-        return self._sender.get().publish(outgoing)
+        event = OutgoingEvent(data, id, source, key, headers, content_type, delay, deliver_at)
+        return self._sender.get().publish(Outgoing.one(topic, event, expect))
 
     def flush(self, timeout: float | None = None) -> None:
         """Waits until every event that was published before is stored or has failed.

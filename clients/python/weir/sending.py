@@ -19,6 +19,8 @@ async def send(session: Session, batch: SharedBatch[Any], is_wanted: Callable[[]
         batch.outgoing.body(None),
         {"Content-Type": JSON},
         takes_timeout=True,
+        # Waiting for the end of an upgrade would hold up the ordinary events in the queue.
+        final=("older-members",) if batch.outgoing.has_delayed else (),
         is_named_by=batch.outgoing.is_named_by,
         is_wanted=is_wanted,
     )

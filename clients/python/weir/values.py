@@ -15,6 +15,10 @@ from typing import Any
 Name = str | int | uuid.UUID
 #: Where to start reading: "earliest", "latest", a cursor, an offset, a point in time, or a time ago.
 Start = str | int | datetime | date | timedelta
+#: How long an event waits before it is delivered: seconds, or a timedelta.
+Delay = float | timedelta
+#: When an event is delivered: an aware datetime, or RFC 3339 text.
+Moment = datetime | str
 
 quoted = json.JSONEncoder(ensure_ascii=False).encode
 # Several times as fast as json_text(), with the same result for the values that it takes.
@@ -159,3 +163,27 @@ def start_text(start: Start) -> str:
 
 def duration(seconds: float) -> str:
     return f"{round(seconds * 1000)}ms"
+
+
+def delay_text(delay: Delay) -> str:
+    """Rounds up to the broker's milliseconds, so that no event is early."""
+    if isinstance(delay, bool) or not isinstance(delay, (int, float, timedelta)):
+        raise TypeError(f"delay must be seconds or a timedelta, not {type(delay).__name__}")
+    seconds = delay.total_seconds() if isinstance(delay, timedelta) else delay
+    if not 0 <= seconds <= timedelta.max.total_seconds():
+        raise ValueError(f"delay must be between 0 seconds and 366 days, not {delay}")
+    return f"{math.ceil(round(seconds * 1000, 3))}ms"
+
+
+def moment_text(moment: Moment) -> str:
+    """Rounds up as delay_text() does. The broker checks text."""
+    if isinstance(moment, str):
+        return moment
+    if not isinstance(moment, datetime):
+        raise TypeError(f"deliver_at must be a datetime or RFC 3339 text, not {type(moment).__name__}")
+    if moment.utcoffset() is None:
+        raise ValueError("deliver_at has no time zone; give it one, or call its astimezone() for local time")
+    try:
+        return start_text(moment.astimezone(UTC) + timedelta(microseconds=999))
+    except OverflowError:
+        raise ValueError(f"deliver_at is out of range: {moment}") from None
