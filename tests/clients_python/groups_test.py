@@ -14,7 +14,8 @@ import weir
 from cluster import TIME_FACTOR, Cluster, wait_until
 from faulty_server import FaultyServer, one_after_the_other
 from weir.blocking import complete
-from weir.groups import Claimer, ClaimOptions
+from weir.claim_requests import ClaimOptions
+from weir.groups import Claimer
 
 ORDERS = 150
 

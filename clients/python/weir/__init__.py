@@ -10,9 +10,11 @@ Example::
 Only the names below and those of weir.aio are for users; the modules behind them may change.
 """
 
-from weir.client import Batch, Claim, Client, Group, Subscription
+from weir.blocking_groups import Batch, Claim, Group
+from weir.client import Client, Subscription
 from weir.errors import EpochChangedError, ExpectationFailedError, GapError, LeaseLostError, WeirError
 from weir.events import CaughtUp, Event, Gap, Lost, Notice, OutgoingEvent, Published, Resumed
+from weir.named_group import Order, Replayed
 from weir.producer import Producer
 from weir.transport import Answer
 
@@ -31,9 +33,11 @@ __all__ = [
     "LeaseLostError",
     "Lost",
     "Notice",
+    "Order",
     "OutgoingEvent",
     "Producer",
     "Published",
+    "Replayed",
     "Resumed",
     "Subscription",
     "WeirError",

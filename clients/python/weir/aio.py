@@ -8,20 +8,17 @@ Example::
             print(event.topic, event.data)
 """
 
-import asyncio
 import functools
 import itertools
 import sys
-import weakref
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Mapping
 from types import TracebackType
 from typing import Any, TypeVar
 
+from weir.aio_groups import Batch, Claim, Group
 from weir.aio_publisher import Publisher
 from weir.asynchronous import AsyncTransport
-from weir.batches import Contents
-from weir.events import Event, Gap, Notice, OutgoingEvent, Published
-from weir.groups import Claimed, Claimer, ClaimOptions, NamedGroup
+from weir.events import Event, Notice, OutgoingEvent, Published
 from weir.leases import Leases
 from weir.outgoing import Outgoing
 from weir.process import PerProcess
@@ -183,7 +180,7 @@ class Client:
 
     def cancel(self, topic: str, id: Name, *, source: Name | None = None) -> Coroutine[Any, Any, bool]:
         """Cancels the delayed event with this id, which is then free again. Returns whether it cancelled one: False if
-        the id is unknown, or its event was delivered or cancelled before. It waits for the publishes that are in flight.
+        the id is unknown, or its event was delivered or cancelled before. Publishes in flight go first.
 
         Example::
 
@@ -303,119 +300,6 @@ class Subscription:
     def close(self) -> None:
         """Ends the loop over this subscription. Any task may call this."""
         self._reader.close()
-
-
-class Group(NamedGroup):
-    """A consumer group, whose workers share the events of its topics."""
-
-    def claims(
-        self,
-        *topics: str,
-        max: int = 10,
-        lease: float = 30.0,
-        wait: float | None = None,
-        from_: Start | None = None,
-        renew_for: float = 600.0,
-        delay: float = 1.0,
-        on_gap: Callable[[Gap], object] | None = None,
-    ) -> AsyncIterator["Claim"]:
-        """Iterates over claims: events that no other worker has. Ends when the client is closed.
-
-        Example::
-
-            async for claim in group.claims("orders/new", max=100):
-                async with claim.batch():
-                    for event in claim:
-                        handle(event)
-
-        Args:
-            topics: The first claim creates the group with them if it does not exist. If the group is removed after
-                that, the loop raises "not-found".
-            max: The most events in one claim.
-            lease: If this worker dies, its events go to another within so many seconds.
-            wait: End the loop if no events come for so many seconds. Default: never.
-            from_: Where a new group starts. Default: "earliest".
-            renew_for: The lease of the current claim is renewed in the background, for at most so many seconds.
-            delay: An event that fails is redelivered after so many seconds, doubled each time up to a minute.
-            on_gap: Called if events were removed before the group got to them. Default: a warning to the logger "weir".
-        """
-        claimer = Claimer(self, Claim, ClaimOptions(topics, max, lease, wait, from_, renew_for, delay, on_gap))
-        loop = _loop(claimer)
-        claimer.loop = weakref.ref(loop)
-        return loop
-
-    async def create(self, *topics: str, from_: Start | None = None) -> None:
-        """Creates the group if it does not exist. `from_` is where it then starts: "earliest" (default), "latest", a
-        cursor, a datetime or a timedelta. If the group exists with other topics, the error is "conflict"."""
-        await self._create(topics, from_)
-
-    async def seek(self, cursor: Start) -> str:
-        """Moves the group to a cursor, "earliest", "latest", a datetime or a timedelta (that long ago), which cancels
-        its leases. Returns the cursor after which it continues."""
-        return await self._seek(cursor)
-
-    async def seek_to(self, offset: int, topic: str | None = None) -> str:
-        """Moves the group to the event at this offset of `topic`, which is needed if the group reads several."""
-        return await self._seek_to(offset, topic)
-
-    async def set_dead_letters(self, max_deliveries: int, topic: str) -> None:
-        """Events that have failed in `max_deliveries` redeliveries go to `topic`. 0 and "" turn that off."""
-        await self._set_dead_letters(max_deliveries, topic)
-
-
-async def _loop(claimer: Claimer["Claim"]) -> AsyncIterator["Claim"]:
-    async def pause(seconds: float) -> bool:
-        await asyncio.sleep(seconds)
-        return False
-
-    keeper = asyncio.create_task(claimer.keep(pause), name="weir-renewals")
-    try:
-        while (claim := await claimer.next()) is not None:
-            yield claim
-    finally:
-        keeper.cancel()
-        await claimer.end()
-
-
-class Claim(Claimed):
-    """Events that no other worker has until the lease expires. Iterate over them, then finish them with batch() or
-    commit(), or give them back with nack()."""
-
-    def batch(self, upto: Event | None = None) -> "Batch":
-        """At the end of the `async with` block, atomically stores the events that were published in it and finishes
-        the claimed ones; only those up to and including `upto` if it is given.
-
-        After an exception in the block, stores nothing and gives the claimed events back, with the exception as the
-        reason. Cancellation, KeyboardInterrupt and SystemExit do not count as a delivery."""
-        return Batch(self._session, self, upto)
-
-    async def commit(self, upto: Event | None = None) -> None:
-        """Finishes the events, or those up to and including `upto`. Raises LeaseLostError if the lease has expired."""
-        async with self.batch(upto):
-            pass
-
-    async def renew(self, span: float = 30.0) -> None:
-        """Makes the lease last `span` seconds from now on. Raises LeaseLostError if it has expired."""
-        await self._renew(span)
-
-    async def nack(self, delay: float = 0.0, reason: str = "", *, count: bool = True) -> None:
-        """Gives back the unfinished events, which are redelivered one at a time after `delay` seconds. The first line
-        of `reason` is kept for the dead letter. With `count=False`, this delivery does not count towards the group's
-        limit, unless the cluster is too old for that."""
-        await self._lease.nack(delay, reason, count=count)
-
-
-class Batch(Contents):
-    """Events that are stored atomically at the end of an `async with` block, unless it ends with an exception."""
-
-    async def __aenter__(self) -> "Batch":
-        self._check_open()
-        return self
-
-    async def __aexit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        await self._end(error)
 
 
 class OrderedBatch(Batch):

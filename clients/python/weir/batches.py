@@ -59,6 +59,9 @@ class Contents:
         self._check_open()
         self._outgoing.expect[topic] = next
 
+    def _is_empty(self) -> bool:
+        return not self._outgoing.events
+
     def _check_open(self) -> None:
         if self._has_ended:
             raise RuntimeError("the `with` block of this batch has ended; begin a new batch")
@@ -82,7 +85,10 @@ class Contents:
             await self._claim._lease.settle()
 
     async def _store(self, timeout_s: float | None = None) -> list[Published]:
-        return await self._session.store(self._outgoing, commit=self._commit, key=uuid.uuid4().hex, timeout_s=timeout_s)
+        claim, key = self._claim, uuid.uuid4().hex
+        if claim is not None and self._commit == claim.progress(None) and claim._claimer.prefetches_after(claim):
+            return await claim._claimer.commit(self._outgoing, claim.progress(None), key)
+        return await self._session.store(self._outgoing, commit=self._commit, key=key, timeout_s=timeout_s)
 
     async def _abort(self, error: BaseException) -> None:
         if self._claim is not None:

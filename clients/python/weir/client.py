@@ -9,10 +9,9 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from types import TracebackType
 from typing import Any
 
-from weir.batches import Contents
-from weir.blocking import BlockingTransport, Latch, complete, start_daemon
-from weir.events import Event, Gap, Notice, OutgoingEvent, Published
-from weir.groups import Claimed, Claimer, ClaimOptions, NamedGroup
+from weir.blocking import BlockingTransport, complete
+from weir.blocking_groups import Batch, Group
+from weir.events import Event, Notice, OutgoingEvent, Published
 from weir.leases import Leases
 from weir.outgoing import Outgoing
 from weir.producer import QUEUE_BYTES, Producer
@@ -295,120 +294,3 @@ class Subscription:
     def close(self) -> None:
         """Ends the loop over this subscription. Any thread or a signal handler may call this."""
         self._reader.close()
-
-
-class Group(NamedGroup):
-    """A consumer group, whose workers share the events of its topics."""
-
-    def claims(
-        self,
-        *topics: str,
-        max: int = 10,
-        lease: float = 30.0,
-        wait: float | None = None,
-        from_: Start | None = None,
-        renew_for: float = 600.0,
-        delay: float = 1.0,
-        on_gap: Callable[[Gap], object] | None = None,
-    ) -> Iterator["Claim"]:
-        """Iterates over claims: events that no other worker has. Ends when the client is closed.
-
-        Example::
-
-            for claim in group.claims("orders/new", max=100):
-                with claim.batch():
-                    for event in claim:
-                        handle(event)
-
-        Args:
-            topics: The first claim creates the group with them if it does not exist. If the group is removed after
-                that, the loop raises "not-found".
-            max: The most events in one claim.
-            lease: If this worker dies, its events go to another within so many seconds.
-            wait: End the loop if no events come for so many seconds. Default: never.
-            from_: Where a new group starts. Default: "earliest".
-            renew_for: The lease of the current claim is renewed in the background, for at most so many seconds.
-            delay: An event that fails is redelivered after so many seconds, doubled each time up to a minute.
-            on_gap: Called if events were removed before the group got to them. Default: a warning to the logger "weir".
-        """
-        claimer = Claimer(self, Claim, ClaimOptions(topics, max, lease, wait, from_, renew_for, delay, on_gap))
-        loop = _loop(claimer)
-        claimer.loop = weakref.ref(loop)
-        return loop
-
-    def create(self, *topics: str, from_: Start | None = None) -> None:
-        """Creates the group if it does not exist. `from_` is where it then starts: "earliest" (default), "latest", a
-        cursor, a datetime or a timedelta. If the group exists with other topics, the error is "conflict"."""
-        complete(self._create(topics, from_))
-
-    def seek(self, cursor: Start) -> str:
-        """Moves the group to a cursor, "earliest", "latest", a datetime or a timedelta (that long ago), which cancels
-        its leases. Returns the cursor after which it continues."""
-        return complete(self._seek(cursor))
-
-    def seek_to(self, offset: int, topic: str | None = None) -> str:
-        """Moves the group to the event at this offset of `topic`, which is needed if the group reads several."""
-        return complete(self._seek_to(offset, topic))
-
-    def set_dead_letters(self, max_deliveries: int, topic: str) -> None:
-        """Events that have failed in `max_deliveries` redeliveries go to `topic`. 0 and "" turn that off."""
-        complete(self._set_dead_letters(max_deliveries, topic))
-
-
-def _loop(claimer: Claimer["Claim"]) -> Iterator["Claim"]:
-    ended = Latch()
-
-    async def pause(seconds: float) -> bool:
-        return ended.wait(seconds)
-
-    is_kept = False
-    try:
-        while (claim := complete(claimer.next())) is not None:
-            if not is_kept:
-                start_daemon("weir-renewals", lambda: complete(claimer.keep(pause)))
-                is_kept = True
-            yield claim
-    finally:
-        ended.set()
-        complete(claimer.end())
-
-
-class Claim(Claimed):
-    """Events that no other worker has until the lease expires. Iterate over them, then finish them with batch() or
-    commit(), or give them back with nack()."""
-
-    def batch(self, upto: Event | None = None) -> "Batch":
-        """At the end of the `with` block, atomically stores the events that were published in it and finishes the
-        claimed ones; only those up to and including `upto` if it is given.
-
-        After an exception in the block, stores nothing and gives the claimed events back, with the exception as the
-        reason. KeyboardInterrupt and SystemExit do not count as a delivery."""
-        return Batch(self._session, self, upto)
-
-    def commit(self, upto: Event | None = None) -> None:
-        """Finishes the events, or those up to and including `upto`. Raises LeaseLostError if the lease has expired."""
-        with self.batch(upto):
-            pass
-
-    def renew(self, span: float = 30.0) -> None:
-        """Makes the lease last `span` seconds from now on. Raises LeaseLostError if it has expired."""
-        complete(self._renew(span))
-
-    def nack(self, delay: float = 0.0, reason: str = "", *, count: bool = True) -> None:
-        """Gives back the unfinished events, which are redelivered one at a time after `delay` seconds. The first line
-        of `reason` is kept for the dead letter. With `count=False`, this delivery does not count towards the group's
-        limit, unless the cluster is too old for that."""
-        complete(self._lease.nack(delay, reason, count=count))
-
-
-class Batch(Contents):
-    """Events that are stored atomically at the end of a `with` block. After an exception in it, none is stored."""
-
-    def __enter__(self) -> "Batch":
-        self._check_open()
-        return self
-
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        complete(self._end(error))

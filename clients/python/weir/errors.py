@@ -98,6 +98,10 @@ def closed() -> WeirError:
     return WeirError("closed", "the client is closed")
 
 
+def bad_answer(cause: Exception, status: int) -> WeirError:
+    return WeirError("bad-answer", f"the server does not answer like a broker ({cause!r})", status=status)
+
+
 def error_of(problem: Mapping[str, Any], status: int) -> WeirError:
     """Returns the exception for an error as docs/api.md describes it, or for any other answer of this status."""
     code = str(problem.get("type") or f"http-{status}").removeprefix(NAMESPACE)

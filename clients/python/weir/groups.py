@@ -1,25 +1,21 @@
-"""Consumer groups: their settings, their claims, and the loop of a worker."""
+"""The claims of consumer groups, and the loop of a worker."""
 
+import math
 import random
 import time
-from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Awaitable, Callable, Iterator, Mapping
 from datetime import datetime
 from typing import Any, Generic, TypeVar
-from urllib.parse import quote, urlencode
 
-from weir.errors import WeirError
-from weir.events import Event, Gap
-from weir.leases import LOG, Lease, Leases, change, group_request, is_stop, names_group, reason_for
+from weir.claim_requests import WAIT_S, ClaimOptions, ClaimRequests, Granted
+from weir.errors import WeirError, bad_answer
+from weir.events import Event, Gap, Published
+from weir.leases import LOG, Lease, is_stop, reason_for
+from weir.named_group import NamedGroup
+from weir.outgoing import Outgoing
 from weir.process import Owner
-from weir.session import Session, decoded
-from weir.transport import ANSWER_S, Request
 from weir.tries import PAUSE_MAX_S, PAUSE_MIN_S
-from weir.values import Start, duration, start_text
 
-# How long one request waits for events, and so how long an idle worker takes to stop. A claim request is never cut
-# off: the broker may have leased events to it, which nobody could give back.
-WAIT_S = 1.0
 # During work on a claim, its lease is renewed each time a third of it has passed, so that one renewal may fail.
 RENEWALS = 3
 # An event that fails stays away for twice as long each time, up to this.
@@ -30,7 +26,7 @@ class Claimed:
     """Events that no other worker has until `expires`, in order. They are finished when a batch or commit() says so;
     otherwise they go to another worker."""
 
-    def __init__(self, session: Session, answer: Mapping[str, Any], lease: Lease, delay_s: float) -> None:
+    def __init__(self, claimer: "Claimer[Any]", answer: Granted, lease: Lease) -> None:
         self.group: str = answer["group"]
         """The name of the group."""
         self.lease: str = answer["lease"]
@@ -47,10 +43,11 @@ class Claimed:
         """The end of the claimed range."""
         self.gap = Gap.from_json(answer["gap"], answer["gap"]) if "gap" in answer else None
         """The events before these that were removed before the group got to them, if any."""
-        self._session = session
+        self._claimer = claimer
+        self._session = claimer._leases.session
         self._lease = lease
         self._failed = False  # whether an exception was the reason to give the events back
-        self._delay_s = delay_s  # how long an event stays away after that
+        self._delay_s = claimer._options.delay_s  # how long an event stays away after that
 
     def __iter__(self) -> Iterator[Event]:
         return iter(self.events)
@@ -67,7 +64,7 @@ class Claimed:
 
     async def _fail(self, error: BaseException) -> None:
         """Gives back what `error` did not let finish."""
-        if is_stop(error) or self._lease.is_stopping:
+        if is_stop(error) or self._claimer.is_shutting_down:
             await self._lease.release()
             return
         if isinstance(error, WeirError) and error.code == "lease-lost":
@@ -85,61 +82,92 @@ class Claimed:
 C = TypeVar("C", bound=Claimed)
 
 
-@dataclass(frozen=True)
-class ClaimOptions:
-    """The arguments of Group.claims()."""
-
-    topics: Sequence[str]
-    count: int
-    lease_s: float
-    wait_s: float | None
-    start: Start | None
-    renew_for_s: float
-    delay_s: float
-    on_gap: Callable[[Gap], object] | None
-
-
 class Claimer(Generic[C]):
-    """Claims events for one loop, again and again."""
+    """Claims events for one loop, again and again.
 
-    def __init__(self, group: "NamedGroup", make: type[C], options: ClaimOptions) -> None:
-        self.loop: Callable[[], object] = lambda: None  #: returns the generator that runs the loop, while it exists
+    A claim arrives in `_ahead`, from a claim request or with the commit of the one before. next() hands it over, and it
+    is then `_held`. Requests that may bring a lease run in the background, so that the lease is given back if the
+    caller is interrupted or cancelled.
+    """
+
+    def __init__(
+        self, group: NamedGroup, make: type[C], options: ClaimOptions, is_stopped: Callable[[], bool] = lambda: False
+    ) -> None:
+        """`is_stopped` stops this loop as close() stops all loops of the client."""
+        self.loop: Callable[[], object] = lambda: None  #: returns what runs the loop, while it exists
         self._group = group
         self._leases = group._leases
         self._make = make
         self._options = options
-        self._start = [] if options.start is None else [("from", start_text(options.start))]
+        self._is_stopped = is_stopped
+        self._requests = ClaimRequests(group, options)
         self._owner = Owner("loop over claims")
         self._held: C | None = None  # what the loop works on
+        self._ahead: C | None = None  # what it works on next
         self._renew_until = 0.0
         self._failures = 0  # in a row
         self._has_ended = False
 
-    async def next(self) -> C | None:
-        """Returns the next claim; nothing if no events come within `wait_s`, or if the client was closed."""
+    @property
+    def is_shutting_down(self) -> bool:
+        """Whether it was told to stop. Work may then fail because the rest of the program has shut down."""
+        return self._leases.is_closing or self._is_stopped()
+
+    async def next(self, wait_at_least_s: float = 0.0) -> C | None:
+        """Returns the next claim; nothing if no events come within `wait_s`, or if the loop was told to stop."""
         self._owner.take()
         before, self._held = self._held, None
         try:
             if before is not None:
                 await self._pass(before)
-            transport = self._leases.session.transport
-            # In the background, so that its lease is given back if the caller is interrupted or cancelled.
-            await transport.shielded(self._poll(transport.caller()))
+            await self._leases.wait_for_poll(self)  # a commit whose caller was interrupted
+            if (ahead := self._ahead) is not None and ahead._lease.expires < time.monotonic():
+                await self._release_ahead()
+            if self._ahead is None:
+                await self._in_background(lambda: self._poll(wait_at_least_s))
+            self._hand_over()
             if self._is_stopping():
                 await self._release()
-        except BaseException as error:
-            self._has_ended = True
-            await self._release()
-            if isinstance(error, WeirError) and error.code == "closed":
+        except WeirError as error:
+            if error.code == "closed":
                 return None
             raise
+        except BaseException:
+            self._has_ended = True
+            await self._release()
+            raise
         return self._reported(self._held)
+
+    def prefetches_after(self, claim: Claimed) -> bool:
+        """Whether the commit that finishes this claim should ask for the next one."""
+        is_current = claim is self._held and not claim._lease.is_settled and self.loop() is not None
+        return self._options.prefetch and is_current and not self._is_stopping()
+
+    async def commit(self, outgoing: Outgoing, progress: Mapping[str, str], key: str) -> list[Published]:
+        """Stores the batch that finishes the held claim, and takes the next claim in the same round trip."""
+        results: list[Published] = []
+
+        async def send() -> None:
+            began = time.monotonic()
+            results[:], granted = await self._requests.commit(outgoing, progress, key)
+            if granted is not None:
+                await self._receive(granted, time.monotonic() - began)
+
+        await self._in_background(send)
+        return results
 
     async def end(self) -> None:
         """The loop is over. Its last claim can still be committed, unless the client is closed."""
         self._has_ended = True
+        await self._give_back_unseen()
         if self._leases.is_closing:
             await self._release()
+
+    async def close(self) -> None:
+        """Ends the loop and leaves no lease behind. Another thread may call this."""
+        await self.end()
+        await self._release()
+        await self._leases.wait_for_poll(self)
 
     async def keep(self, pause: Callable[[float], Awaitable[bool]]) -> None:
         """Renews the lease of what the loop works on. Runs beside the loop, until `pause` returns that it has ended."""
@@ -148,26 +176,44 @@ class Claimer(Generic[C]):
         # A renewal that fails may have taken all the time until the next.
         while not await pause(max(began + every_s - time.monotonic(), 0.0)):
             began = time.monotonic()
-            claim = self._held
-            if claim is None or claim._lease.is_settled or began > self._renew_until:
-                continue
-            try:
-                await claim._renew(self._options.lease_s, every_s)
-            except Exception as error:  # of the token callback, too
-                # If the lease is lost, the commit says so.
-                LOG.debug("a lease was not renewed: %s", error)
+            claim = self._held if (ahead := self._ahead) is None else ahead
+            if claim is not None and not claim._lease.is_settled and began <= self._renew_until:
+                await self._renew(claim)
+
+    async def _renew(self, claim: C) -> None:
+        try:
+            await claim._renew(self._options.lease_s, self._options.lease_s / RENEWALS)
+        except Exception as error:  # of the token callback, too
+            # If the lease is lost, the commit says so.
+            LOG.debug("a lease was not renewed: %s", error)
 
     def _is_stopping(self) -> bool:
-        return self._has_ended or self._leases.is_closing
+        return self._has_ended or self.is_shutting_down
 
     async def _release(self) -> None:
         claim, self._held = self._held, None
         if claim is not None:
             await claim._lease.release()
 
+    async def _release_ahead(self) -> None:
+        claim, self._ahead = self._ahead, None
+        if claim is not None:
+            await claim._lease.release()
+
+    async def _give_back_unseen(self) -> None:
+        """Gives back what was claimed for the loop and will not reach it."""
+        if self._owner.is_other:
+            return
+        await self._release_ahead()
+        try:
+            if (granted := await self._requests.recover()) is not None:
+                await self._claim_of(granted)._lease.release()
+        except Exception as error:  # of the token callback, too
+            LOG.debug("the lease of a lost response, if there is one, is left to expire: %s", error)
+
     async def _pass(self, before: C) -> None:
         """Leaves the claim of the last turn behind."""
-        if self._leases.is_closing:
+        if self.is_shutting_down:
             await before._lease.release()
         before._lease.is_passed = True
         if not before._failed:
@@ -185,83 +231,53 @@ class Claimer(Generic[C]):
                 self._options.on_gap(claim.gap)
         return claim
 
-    async def _poll(self, worker: object) -> None:
-        """Asks until it has a claim, which it leaves in `_held`, until the time is up, or until the loop stops."""
-        session, wait_s = self._leases.session, self._options.wait_s
-        end = None if wait_s is None else time.monotonic() + wait_s
-        self._leases.begin_poll(self)
-        try:
-            while not self._is_stopping():
-                request = self._request(WAIT_S if end is None else min(WAIT_S, end - time.monotonic()))
-                # If an answer is lost, its lease expires unused: the events come later, but they come.
-                answer = await session.call(request, session.reconnect_s + request.answer_s)
-                self._group._created_with = set(self._options.topics) or self._group._created_with
-                if answer.status != 204:
-                    decoded(answer, lambda members: self._hold(members, worker))
-                    break
-                if end is not None and time.monotonic() >= end:
-                    break
-            if self._is_stopping():
-                await self._release()
-        finally:
-            await self._leases.end_poll(self)
+    async def _in_background(self, request: Callable[[], Awaitable[None]]) -> None:
+        async def work() -> None:
+            self._leases.begin_poll(self)
+            try:
+                await request()
+            finally:
+                try:
+                    if self._is_stopping():
+                        await self._give_back_unseen()
+                finally:
+                    await self._leases.end_poll(self)
 
-    def _request(self, wait_s: float) -> Request:
-        options, group = self._options, self._group
-        query = [("max", str(options.count)), ("lease", duration(options.lease_s)), ("data", "base64")]
-        if options.topics and set(options.topics) != group._created_with:
-            # This request does not wait: meanwhile it would create the group again if somebody removed it.
-            query += [("topic", topic) for topic in options.topics] + self._start
-        elif wait_s >= 0.001:
-            query.append(("wait", duration(wait_s)))
-        return Request(
-            "POST",
-            f"/v1/groups/{quote(group.name, safe='')}/claim?{urlencode(query)}",
-            answer_s=WAIT_S + ANSWER_S,
-            takes_timeout=True,
-            waits=True,
-            is_named_by=names_group(group.name),
-            is_wanted=lambda: not self._is_stopping(),
-        )
+        await self._leases.session.transport.shielded(work())
 
-    def _hold(self, members: Mapping[str, Any], worker: object) -> None:
-        lease = Lease(self._leases, members["group"], members["lease"], self._options.lease_s, worker)
+    async def _poll(self, wait_at_least_s: float) -> None:
+        """Asks until it has a claim, until the time is up, or until the loop stops."""
+        wait_s = self._options.wait_s
+        end = math.inf if wait_s is None else time.monotonic() + max(wait_s, wait_at_least_s)
+        while not self._is_stopping():
+            began = time.monotonic()
+            granted = await self._requests.claim(min(WAIT_S, end - began), lambda: not self._is_stopping())
+            if granted is not None:
+                await self._receive(granted, time.monotonic() - began - WAIT_S)
+            if granted is not None or time.monotonic() >= end:
+                return
+
+    async def _receive(self, granted: Granted, late_s: float) -> None:
         self._renew_until = time.monotonic() + self._options.renew_for_s
-        claim = self._make(self._leases.session, members, lease, self._options.delay_s)
-        lease.is_in_hand = lambda: not (lease.is_passed or self._has_ended or self.loop() is None)
+        self._ahead = claim = self._claim_of(granted)
+        # After retries, the lease may be that of the first try, and may end before its first regular renewal.
+        if late_s > self._options.lease_s / RENEWALS and self._options.renew_for_s > 0:
+            await self._renew(claim)
+
+    def _claim_of(self, granted: Granted) -> C:
+        try:
+            lease = Lease(self._leases, granted["group"], granted["lease"], self._options.lease_s)
+            claim = self._make(self, granted, lease)
+        except (ValueError, KeyError, TypeError) as error:
+            raise bad_answer(error, 200) from error
         self._leases.add(lease)
-        self._held = claim
+        return claim
 
-
-class NamedGroup:
-    """What a group has been set to, and where it continues."""
-
-    def __init__(self, session: Session, leases: Leases, name: str) -> None:
-        self.name = name
-        self._session = session
-        self._leases = leases
-        # Claims do not name these topics again, so they never bring back a group that was removed.
-        self._created_with: set[str] = set()
-
-    async def _put(self, members: Mapping[str, Any], **options: Any) -> str:
-        """Returns the cursor after which the group continues."""
-        return str((await change(self._session, group_request("PUT", self.name, "", members, **options)))["cursor"])
-
-    async def _create(self, topics: Sequence[str], start: Start | None) -> None:
-        place = {} if start is None else {"cursor": start_text(start)}
-        await self._put({"patterns": topics, **place}, headers={"If-None-Match": "*"})
-        self._created_with = set(topics)
-
-    async def _seek(self, start: Start) -> str:
-        if isinstance(start, int):
-            raise TypeError("seek() takes a cursor or a time; seek_to() takes an offset")
-        return await self._put({"cursor": start_text(start)}, repeatable=False)
-
-    async def _seek_to(self, offset: int, topic: str | None) -> str:
-        return await self._put({"offset": offset} | ({"topic": topic} if topic else {}), repeatable=False)
-
-    async def _set_dead_letters(self, max_deliveries: int, topic: str) -> None:
-        is_off = max_deliveries == 0 and not topic
-        await self._put(
-            {"max_deliveries": None if is_off else max_deliveries, "dead_letter": None if is_off else topic}
-        )
+    def _hand_over(self) -> None:
+        if (claim := self._ahead) is None:
+            return
+        lease = claim._lease
+        lease.worker = self._leases.session.transport.caller()
+        lease.is_in_hand = lambda: not (lease.is_passed or self._has_ended or self.loop() is None)
+        self._renew_until = time.monotonic() + self._options.renew_for_s
+        self._held, self._ahead = claim, None

@@ -2,6 +2,7 @@
 
 import json
 import logging
+import math
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -63,10 +64,10 @@ def reason_for(error: BaseException) -> str:
 class Lease:
     """One lease, from its claim until it is settled: committed, given back or lost."""
 
-    def __init__(self, leases: "Leases", group: str, name: str, span_s: float, worker: object) -> None:
+    def __init__(self, leases: "Leases", group: str, name: str, span_s: float) -> None:
         self.group = group
         self.name = name
-        self.worker = worker  #: the thread or task that claimed it
+        self.worker: object = None  #: the thread or task that it was handed to
         self.is_in_hand: Callable[[], bool] = lambda: False  #: whether a running loop is working on it
         self.is_passed = False  #: whether its loop went on to the next claim without settling it
         self.is_settled = False
@@ -74,11 +75,6 @@ class Lease:
         self.owner = Owner("claim")
         self.owner.take()
         self._leases = leases
-
-    @property
-    def is_stopping(self) -> bool:
-        """Whether its client was closed. Work may then fail because the rest of the program has shut down."""
-        return self._leases.is_closing
 
     async def renew(self, span_s: float, timeout_s: float | None = None) -> datetime:
         response = await self._change("renew", {"for": duration(span_s)}, timeout_s)
@@ -133,7 +129,7 @@ class Lease:
 @dataclass
 class Outstanding:
     leases: set[Lease] = field(default_factory=set)
-    polls: set[object] = field(default_factory=set)  #: claim requests in flight
+    polls: set[object] = field(default_factory=set)  #: requests in flight that may bring a lease
 
 
 class Leases:
@@ -146,6 +142,7 @@ class Leases:
         """`on_busy` is told whether there is anything to give back."""
         self.session = session
         self.is_closing = False
+        self.older_until = -math.inf  #: until then, requests leave out claim_id and next, which a broker has refused
         self._on_busy = on_busy
         self._outstanding = PerProcess(Outstanding)
 
@@ -156,6 +153,9 @@ class Leases:
     async def end_poll(self, poll: object) -> None:
         self._outstanding.get().polls.discard(poll)
         await self._close_if_done()
+
+    async def wait_for_poll(self, poll: object) -> None:
+        await self._wait(lambda: poll not in self._outstanding.get().polls, self.session.timeout_s)
 
     def add(self, lease: Lease) -> None:
         leases = self._outstanding.get().leases

@@ -35,7 +35,7 @@ async def cancel_event(session: Session, request: Request, timeout_s: float | No
             if is_delivered(error):
                 return False
             raise older_members(error) or error
-    if decoded(answer, lambda response: response["state"] == "cancelled"):
+    if decoded(answer, lambda response: str(response["state"])) == "cancelled":
         return True
     if tries.may_be_done:
         detail = "no event with this id is scheduled now, but a request whose response was lost may have cancelled one"

@@ -8,7 +8,7 @@ from typing import Any, TypeVar
 from urllib.parse import parse_qs, quote, urlsplit
 
 from weir.addresses import Address
-from weir.errors import WeirError, closed
+from weir.errors import WeirError, bad_answer, closed
 from weir.events import JSON, Published
 from weir.members import Members
 from weir.outgoing import Outgoing, encode
@@ -136,14 +136,29 @@ class Session:
         """Stores all events and the commit, or nothing. Sends nothing if there is nothing to store."""
         if not outgoing.events and not commit:
             return []
+        return results_of(await self.send_batch(outgoing, commit, key, timeout_s=timeout_s))
+
+    async def send_batch(
+        self,
+        outgoing: Outgoing,
+        commit: Mapping[str, str] | None,
+        key: str | None,
+        *,
+        query: str = "",
+        timeout_s: float | None = None,
+    ) -> Answer:
+        path = f"/v1/batch{query and '?'}{query}"
         headers = {"Content-Type": JSON} | ({"Idempotency-Key": f'"{key}"'} if key else {})
         body = outgoing.body(commit)
-        request = Request("POST", "/v1/batch", body, headers, takes_timeout=True, is_named_by=outgoing.is_named_by)
+        request = Request("POST", path, body, headers, takes_timeout=True, is_named_by=outgoing.is_named_by)
         try:
-            answer = await self.call(request, timeout_s)
+            return await self.call(request, timeout_s)
         except WeirError as error:
             raise outgoing.own_error(error) from error.__cause__
-        return decoded(answer, lambda result: [Published.from_json(one) for one in result["results"]])
+
+
+def results_of(answer: Answer) -> list[Published]:
+    return decoded(answer, lambda result: [Published.from_json(one) for one in result["results"]])
 
 
 def sessions(
@@ -206,5 +221,4 @@ def decoded(answer: Answer, decode: Callable[[Any], T]) -> T:
     try:
         return decode(answer.json())
     except (ValueError, KeyError, TypeError) as error:
-        detail = f"the server does not answer like a broker ({error!r})"
-        raise WeirError("bad-answer", detail, status=answer.status) from error
+        raise bad_answer(error, answer.status) from error
