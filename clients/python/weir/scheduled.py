@@ -45,4 +45,4 @@ async def cancel_event(session: Session, request: Request, timeout_s: float | No
 
 def is_delivered(error: WeirError) -> bool:
     """A topic that ignores ids gets a conflict too, and its event is still to come."""
-    return error.code == "conflict" and "dedup" not in error.detail
+    return error.code == "conflict" and "its dedup is off" not in error.detail
