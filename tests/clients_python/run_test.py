@@ -93,6 +93,23 @@ class Run:
         self.assertEqual((self.stored(f"{self.name}/out"), errors), ([0, 1], ["lease-lost"]))
         self.assert_left(0)
 
+    def test_a_late_claim_that_has_lost_its_lease_is_not_handled(self):
+        def lose_lease_on_the_way(call):
+            self.proxy.behaviour = self.forward
+            with call.broker(self.broker.http_port) as response:
+                body = json.loads(response.read())
+            self.direct.request("POST", f"/v1/groups/{self.name}/nack", {"lease": body["lease"]})
+            clock.monotonic = lambda: time.monotonic() + LEASE_S / 2
+            call.answer(200, body)
+
+        self.fill(1)
+        self.proxy.behaviour = lose_lease_on_the_way
+        clock, deliveries = SimpleNamespace(monotonic=time.monotonic), []
+        with mock.patch("weir.groups.time", clock), self.assertNoLogs("weir"):
+            self.work(lambda claim, _: deliveries.append(claim.deliveries))
+        self.assertEqual(deliveries, [1])
+        self.assert_left(0)
+
     def test_a_stop_gives_back_the_lease_of_a_lost_claim(self):
         self.fill(2)
         stop = threading.Event()

@@ -180,12 +180,15 @@ class Claimer(Generic[C]):
             if claim is not None and not claim._lease.is_settled and began <= self._renew_until:
                 await self._renew(claim)
 
-    async def _renew(self, claim: C) -> None:
+    async def _renew(self, claim: C) -> bool:
+        """Returns False if the broker says that the lease has ended."""
         try:
             await claim._renew(self._options.lease_s, self._options.lease_s / RENEWALS)
         except Exception as error:  # of the token callback, too
             # If the lease is lost, the commit says so.
             LOG.debug("a lease was not renewed: %s", error)
+            return not (isinstance(error, WeirError) and error.code == "lease-lost")
+        return True
 
     def _is_stopping(self) -> bool:
         return self._has_ended or self.is_shutting_down
@@ -254,15 +257,17 @@ class Claimer(Generic[C]):
             granted = await self._requests.claim(min(WAIT_S, end - began), lambda: not self._is_stopping())
             if granted is not None:
                 await self._receive(granted, time.monotonic() - began - WAIT_S)
-            if granted is not None or time.monotonic() >= end:
+            if self._ahead is not None or (granted is None and time.monotonic() >= end):
                 return
 
     async def _receive(self, granted: Granted, late_s: float) -> None:
         self._renew_until = time.monotonic() + self._options.renew_for_s
         self._ahead = claim = self._claim_of(granted)
         # After retries, the lease may be that of the first try, and may end before its first regular renewal.
-        if late_s > self._options.lease_s / RENEWALS and self._options.renew_for_s > 0:
-            await self._renew(claim)
+        is_late = late_s > self._options.lease_s / RENEWALS and self._options.renew_for_s > 0
+        if is_late and not await self._renew(claim):
+            # Another worker may be past these events, and to handle them now would break their order.
+            await self._release_ahead()
 
     def _claim_of(self, granted: Granted) -> C:
         try:
