@@ -174,7 +174,8 @@ void ScheduleWriter::read_ahead() {
 void ScheduleWriter::drop_cancelled() {
   if (!state_.schedule().has_cancelled() || replica_.raft().last_index() > state_.applied_index()) { return; }
   const wire::PackEntry mark{.time_ms = log_time_.next(clock_.wall_ms(), clock_.steady_us())};
-  static_cast<void>(replica_.propose(raft::Command::pack, wire::encode(mark)));
+  // If it is refused, the next tick tries again.
+  [[maybe_unused]] const auto proposed = replica_.propose(raft::Command::pack, wire::encode(mark));
 }
 
 }  // namespace weir::broker

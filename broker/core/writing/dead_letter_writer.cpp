@@ -113,8 +113,9 @@ void DeadLetterWriter::read(Dead dead) {
   ReadState from;
   from.after = dead.to.prev();
   from.gap_told = Position{kNumberLimit};
+  const Selector selector = group_selector(dead.group, group->patterns, {});
   reader_.read(
-      group_selector(dead.group, group->patterns, {}), from, {.events_max = 1},
+      selector, from, {.events_max = 1},
       [self = std::weak_ptr(self_), dead = std::move(dead)](const std::expected<ReadBatch, ReadError>& batch) mutable {
         const auto alive = self.lock();
         if (!alive) { return; }
