@@ -229,6 +229,22 @@ TEST_F(Dispatch, ALeaderThatStepsDownKeepsNoWant) {
   EXPECT_EQ(own.text, "") << "the new leader serves it";
 }
 
+TEST_F(Dispatch, AGroupThatOnlyFollowersHaveAppliedIsNotMissing) {
+  start("a");
+  write({.group = "g", .action = GroupAction::remove});
+  const raft::Entry last = three.disk.log.back();
+  three.write(wire::GroupChange{.group = "g", .patterns = {"t"}});
+  raft::AppendEntriesReply reply;
+  reply.answer = raft::AppendAnswer::matched;
+  reply.match_index = last.index.next();
+  for (const char* follower : {"n2", "n3"}) { three.receive(follower, last.term, reply); }
+  const Response& early = want(1);
+  three.take_turns();
+  EXPECT_EQ(early.text, "") << "the leader's own disk is the last";
+  pass_ms(10);
+  EXPECT_EQ(early.text, "L1: 1");
+}
+
 TEST_F(Dispatch, RemovingAGroupEndsItsWants) {
   start("");
   const Response& waiting = want(1, 5'000);

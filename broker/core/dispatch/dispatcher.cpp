@@ -152,10 +152,7 @@ void Dispatcher::begin(const DeskPtr& desk) {
     want.job.answer(earlier_lease(want.asked()).value_or(without_lease(wire::GroupWhat::idle)));
   }
   const Group* const group = state_.groups().find(desk->group);
-  if (group == nullptr) {
-    answer_all(*desk, no_such_group(desk->group));
-    return end(desk, 0);
-  }
+  if (group == nullptr) { return answer_missing(desk); }
   Groups::Now now = state_.now();
   now.time_ms = now_ms();
   desk->turn = desk->turn == ClaimPlan::Turn::retries ? ClaimPlan::Turn::new_events : ClaimPlan::Turn::retries;
@@ -306,6 +303,20 @@ void Dispatcher::answer_idle(Desk& desk) {
       want.job.refuse(wire::RefusalKind::overloaded, "the claim got no turn in time; nothing is leased, try again");
     }
   }
+}
+
+/// A leader applies only what its own disk has, so the worker's node may know the group before it does.
+void Dispatcher::answer_missing(const DeskPtr& desk) {
+  const auto answer = [desk, last_want = last_want_](Dispatcher& self, bool has_caught_up) {
+    if (has_caught_up && self.state_.groups().find(desk->group) == nullptr) {
+      const auto came_before = [last_want](const WaitingWant& want) { return want.number <= last_want; };
+      for (auto& want : desk->wants.take_if(came_before)) { want.job.answer(no_such_group(desk->group)); }
+    }
+    self.end(desk, 0);
+  };
+  if (!replica_.leads() || state_.applied_index() >= replica_.raft().commit_index()) { return answer(*this, true); }
+  reads_.barrier(clock_.deadline_us(kRoundTimeoutMs), guarded(answer));
+  turns_.ask();
 }
 
 void Dispatcher::answer_all(Desk& desk, const wire::Refused& refused) {

@@ -94,6 +94,8 @@ class Dispatcher {
   /// The lease that an earlier want with this claim id has got, if it is still held.
   [[nodiscard]] std::optional<wire::GroupChanged> earlier_lease(const wire::GroupChange& asked) const;
   void answer_idle(Desk& desk);
+  /// Ends a round at a group that this node does not know.
+  void answer_missing(const DeskPtr& desk);
   static void answer_all(Desk& desk, const wire::Refused& refused);
 
   const StateMachine& state_;
