@@ -86,6 +86,8 @@ int main() {{
   options.ca_file = "ca.pem";
   publish_batches(options, {{{{.data = "2"}}, {{.data = "3"}}}});
   Client client(options);
+  // In the manual, the worker comes first and creates the group so.
+  if (!create_group(client, "billing", {{"orders/new"}}, "", Order::key)) {{ return 1; }}
   work(client);
   remind(client);
   mail(client);
