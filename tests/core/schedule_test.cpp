@@ -170,6 +170,32 @@ TEST_F(Deliverer, MovesEnvelopesThatKeepUsedOnesOnTheDisk) {
   EXPECT_EQ(first_envelope(), 3U);
 }
 
+TEST_F(Deliverer, MovesDoNotLeadToFurtherMoves) {
+  for (int n = 0; n < 100; ++n) {
+    schedule("k" + std::to_string(n), 3'600'000);
+    if (n == 0) { schedule("a", 10); }
+    alone.pass_ms(50);
+  }
+  alone.pass_ms(10'000);
+  const Position moved = alone.state().last_position();
+  alone.pass_ms(20'000);
+  EXPECT_EQ(alone.state().last_position(), moved);
+}
+
+TEST_F(Deliverer, MovesAnEnvelopeThatIsNearlyDueWhileLogTimeStandsStill) {
+  alone.clock.wall += 3'600'000;
+  alone.restart();
+  schedule("k", 500);
+  schedule("x", 500);
+  alone.write(cancellation_of("x"));
+  alone.clock.wall -= 3'600'000;
+  alone.restart();
+  alone.node->purge({}, 60'000, [](const auto& /*result*/) {});
+  alone.pass_ms(5'000);
+  EXPECT_EQ(bodies(), "");
+  EXPECT_EQ(first_envelope(), 2U);
+}
+
 TEST_F(Deliverer, APurgeErasesWhatWasCancelledAndKeepsWhatWaits) {
   erase_within_ms = 3'600'000;
   alone.restart();

@@ -52,7 +52,8 @@ Offset ScheduleSweep::keep_from() {
 
 ScheduleSweep::Moves ScheduleSweep::moves(std::uint64_t now_ms) const {
   const auto all = envelopes();
-  if (!all || !all->has_unused) { return {}; }
+  // The floor alone removes those before the first that waits. If they counted, each move would call for the next.
+  if (!all || all->next - all->first_waiting <= state_.schedule().size()) { return {}; }
   return {.before = current_ ? current_->to : Offset{}, .before_ms = now_ms - std::min(now_ms, move_after_ms_)};
 }
 

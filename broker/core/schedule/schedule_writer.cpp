@@ -88,12 +88,15 @@ ScheduleWriter::Rows ScheduleWriter::due(std::uint64_t time_ms, std::size_t byte
 ScheduleWriter::Rows ScheduleWriter::to_move() const {
   const std::uint64_t now = now_ms();
   const ScheduleSweep::Moves moves = sweep_.moves(now);
+  // While log time stands still, nothing becomes due soon.
+  const std::uint64_t soon_ms =
+      std::max(now, log_time_.median(clock_.wall_ms(), clock_.steady_us()) + kTooSoonToMoveMs);
   return first_rows(
       state_.schedule(), state_.schedule().rows(), kTakenBytesMax, std::identity{},
       [moves](const ScheduledEvent& event) {
         return event.offset >= moves.before && event.stored_ms >= moves.before_ms;
       },
-      [now](const ScheduledEvent& event) { return event.due_ms > now + kTooSoonToMoveMs; });
+      [soon_ms](const ScheduledEvent& event) { return event.due_ms > soon_ms; });
 }
 
 std::vector<EnvelopeCache::Place> ScheduleWriter::missing(const Rows& rows) const {

@@ -28,6 +28,10 @@ std::uint64_t LogTime::next(std::uint64_t own_wall_ms, std::uint64_t steady_us) 
 }
 
 std::uint64_t LogTime::now(std::uint64_t own_wall_ms, std::uint64_t steady_us) const {
+  return std::max(previous_ms_, median(own_wall_ms, steady_us));
+}
+
+std::uint64_t LogTime::median(std::uint64_t own_wall_ms, std::uint64_t steady_us) const {
   std::vector<std::uint64_t> clocks{own_wall_ms};
   for (const auto& [peer, stamp] : peers_) {
     const std::uint64_t age_us = steady_us - stamp.steady_us;
@@ -37,7 +41,7 @@ std::uint64_t LogTime::now(std::uint64_t own_wall_ms, std::uint64_t steady_us) c
   // time ahead for good.
   const auto middle = clocks.begin() + static_cast<std::ptrdiff_t>((clocks.size() - 1) / 2);
   std::ranges::nth_element(clocks, middle);
-  return std::max(previous_ms_, *middle);
+  return *middle;
 }
 
 std::uint64_t LogTime::now(std::uint64_t applied_ms, const Clock& clock) const {

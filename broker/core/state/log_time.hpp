@@ -25,6 +25,8 @@ class LogTime {
   [[nodiscard]] std::uint64_t now(std::uint64_t own_wall_ms, std::uint64_t steady_us) const;
   /// The same by a Clock, and no earlier than the time of what was applied.
   [[nodiscard]] std::uint64_t now(std::uint64_t applied_ms, const Clock& clock) const;
+  /// What the members' clocks say. Log time stands still while it is ahead of this.
+  [[nodiscard]] std::uint64_t median(std::uint64_t own_wall_ms, std::uint64_t steady_us) const;
 
  private:
   struct Stamp {
