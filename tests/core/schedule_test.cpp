@@ -170,6 +170,12 @@ TEST_F(Deliverer, MovesEnvelopesThatKeepUsedOnesOnTheDisk) {
   EXPECT_EQ(first_envelope(), 3U);
 }
 
+TEST_F(Deliverer, MovesAnEnvelopeThatSharesItsEntryWithAUsedOne) {
+  alone.publish({.events = {{.body = "a", .due = due_after(10)}, {.body = "k", .due = due_after(3'600'000)}}});
+  alone.pass_ms(10'000);
+  EXPECT_EQ(first_envelope(), 2U) << "a floor never lies within an entry";
+}
+
 TEST_F(Deliverer, MovesDoNotLeadToFurtherMoves) {
   for (int n = 0; n < 100; ++n) {
     schedule("k" + std::to_string(n), 3'600'000);

@@ -44,6 +44,7 @@ Offset ScheduleSweep::keep_from() {
   const auto all = state_.is_applying() ? std::nullopt : envelopes();
   if (all && clock_.steady_us() >= next_rise_us_) {
     next_rise_us_ = clock_.steady_us() + (move_after_ms_ * 1000 / kRisesPerMove);
+    is_floor_held_ = all->first < keep_from_;
     keep_from_ = std::max(keep_from_, std::exchange(next_keep_from_, all->first_waiting));
   }
   if (all && current_) { keep_from_ = all->first_waiting; }
@@ -52,9 +53,11 @@ Offset ScheduleSweep::keep_from() {
 
 ScheduleSweep::Moves ScheduleSweep::moves(std::uint64_t now_ms) const {
   const auto all = envelopes();
-  // The floor alone removes those before the first that waits. If they counted, each move would call for the next.
-  if (!all || all->next - all->first_waiting <= state_.schedule().size()) { return {}; }
-  return {.before = current_ ? current_->to : Offset{}, .before_ms = now_ms - std::min(now_ms, move_after_ms_)};
+  if (!all || !all->has_unused) { return {}; }
+  // The floor usually removes those before the first that waits. If they counted, each move would call for the next.
+  const bool holds_unused = is_floor_held_ || all->next - all->first_waiting > state_.schedule().size();
+  return {.before = current_ ? current_->to : Offset{},
+          .before_ms = holds_unused ? now_ms - std::min(now_ms, move_after_ms_) : 0};
 }
 
 std::optional<raft::Index> ScheduleSweep::erase_to(raft::Index index) {

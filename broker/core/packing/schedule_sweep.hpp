@@ -54,6 +54,7 @@ class ScheduleSweep {
   Offset keep_from_;
   Offset next_keep_from_;
   std::uint64_t next_rise_us_ = 0;
+  bool is_floor_held_ = false;  ///< by an envelope that waits in the same entry as unused ones
   std::optional<Sweep> current_;
   std::optional<Sweep> last_;
 };
