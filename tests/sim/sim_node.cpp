@@ -47,6 +47,8 @@ broker::NodeConfig SimNode::config() {
     config.checkpoints.ids_bytes = 1;  // each checkpoint sends its ids to the disk
   }
   if (dice_.chance(1, 2)) { config.looks_per_turn = dice_.between(1, 12); }
+  // A read then takes a turn for nearly every event, and a group reads thousands ahead.
+  tasks_in_second_max_ = config.looks_per_turn <= 3 ? 100'000 : 20'000;
   config.digest_every_entries = kDigestEvery;
   config.level_known = level_;
   config.snapshot_piece_bytes = dice_.between(5'000, 150'000);
@@ -255,10 +257,9 @@ void SimNode::run(Timeline::Task task) {
 
 /// Members that answer each other's messages with ever more of them would keep time from passing.
 void SimNode::count_task() {
-  constexpr std::uint64_t kTasksInSecondMax = 20'000;
   const std::uint64_t second = world_.timeline.now_us() / kSecond;
   if (std::exchange(counted_second_, second) != second) { tasks_in_second_ = 0; }
-  if (++tasks_in_second_ > kTasksInSecondMax) { world_.checkers->verdict.fail(name_ + " is in a storm of tasks"); }
+  if (++tasks_in_second_ > tasks_in_second_max_) { world_.checkers->verdict.fail(name_ + " is in a storm of tasks"); }
 }
 
 void SimNode::tick() {

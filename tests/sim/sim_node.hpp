@@ -92,6 +92,7 @@ class SimNode {
   wire::Level level_ = wire::kLevelKnown;
   std::uint64_t counted_second_ = 0;
   std::uint64_t tasks_in_second_ = 0;
+  std::uint64_t tasks_in_second_max_ = 0;
   Dice dice_;
   SimClock clock_;
   SimPort port_;
