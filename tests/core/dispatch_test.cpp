@@ -179,6 +179,16 @@ TEST_F(Dispatch, WantsWaitWithoutEntriesForEventsRetriesOrTheirTime) {
   EXPECT_EQ(second.text, "L2: 1 x1");
 }
 
+TEST_F(Dispatch, ManyRetriesTakeTurnsWithNewEventsThoughTheWorkerIsSlow) {
+  start(std::string(110, 'a'));
+  claim(100);
+  nack(1);
+  for (const auto* expected : {"L2: 1 x1", "L3: 101", "L4: 2 x1", "L5: 102"}) {
+    EXPECT_EQ(claim(1), expected);
+    pass_ms(20);
+  }
+}
+
 TEST_F(Dispatch, ARepeatedClaimIdGetsTheSameLeaseWhileItIsHeld) {
   start("abc", kByKey);
   EXPECT_EQ(claim(2, 7), "L1: 1 2");

@@ -100,8 +100,10 @@ void Dispatcher::tick() {
     const DeskPtr desk = (place++)->second;
     if (desk->has_round) { continue; }
     if (desk->wants.empty()) {
-      reads_.cancel(desk->waiter);
-      desks_.erase(desk->group);
+      reads_.cancel(std::exchange(desk->waiter, 0));
+      // While ranges may be due, the desk remembers whose turn it is. Else a slow worker would get only new events.
+      const Group* const group = state_.groups().find(desk->group);
+      if (group == nullptr || group->ranges.due().empty()) { desks_.erase(desk->group); }
     } else if (is_for_leader || desk->wake_ms <= now) {
       wake(desk->group);
     }

@@ -48,7 +48,7 @@ class Dispatcher {
   void abandon(const std::string& why);
 
  private:
-  /// A group at which somebody waits, or that has a round.
+  /// A group at which somebody waits, that has a round, or that had one and still has ranges to hand out again.
   struct Desk {
     std::string group;
     WantQueue wants = {};
