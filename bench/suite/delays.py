@@ -250,7 +250,7 @@ def add_options(parser: ArgumentParser) -> None:
     add = parser.add_argument
     add("--events", type=int, default=1_000_000, help="how many wait while lateness is measured")
     add("--rate", type=int, default=1000, help="how many more fall due each second, for --seconds")
-    add("--lead", type=float, default=100, help="seconds until the first is due; all must be prepared by then")
+    add("--lead", type=float, default=200, help="seconds until the first is due; all must be prepared by then")
     add("--drain", type=float, default=40, help="seconds within which the --events then fall due")
     add("--kills", type=int, default=3, help="leaders that are killed during scheduling, and again during delivery")
     add("--seed", type=int, default=1, help="chooses the order of publishing")
