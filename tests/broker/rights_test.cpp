@@ -13,6 +13,7 @@
 #include "broker/service/access/visible_topics.hpp"
 #include "broker/service/access/visitor.hpp"
 #include "tests/broker/tokens.hpp"
+#include "values/base64.hpp"
 
 namespace weir::broker::http {
 namespace {
@@ -186,6 +187,22 @@ TEST(Credentials, StandInTheHeaderOrInTheCookie) {
   request.fields.front().value = "xweir_session=no; weir_session2=no; weir_session";
   request.fields.back().value = "";
   EXPECT_EQ(token_in(request), "");
+}
+
+TEST(Credentials, StandInThePasswordOfBasicAuthentication) {
+  const auto found_in = [](std::string scheme, const std::string& pair) {
+    values::append_base64(scheme, pair);
+    Request request;
+    request.fields = {{"authorization", scheme}, {"cookie", "weir_session=from-cookie"}};
+    return token_in(request);
+  };
+  const std::string token = token_for("hooks");
+  EXPECT_EQ(found_in("Basic ", "anybody:" + token), token);
+  EXPECT_EQ(found_in("bASIC  ", ":" + token), token);
+  for (const std::string& pair : {token, token + ":", "a:b:" + token, "a:" + token + "\r\nx: y"}) {
+    EXPECT_EQ(found_in("Basic ", pair), "from-cookie") << pair;
+  }
+  EXPECT_EQ(found_in("Basic !", "a:" + token), "from-cookie");
 }
 
 TEST(Visitor, LeavesWhenTheTokenEnds) {

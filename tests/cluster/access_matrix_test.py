@@ -378,10 +378,20 @@ class AccessMatrix(unittest.TestCase):
         for command in known_commands() - LOCAL_COMMANDS - TESTED_ELSEWHERE:
             self.assertTrue(any(row.startswith(f"{command} ") for row in commands), f"weir {command}")
 
+    def test_a_token_is_the_password_of_basic_authentication(self):
+        for name, token in self.tokens.items():
+            basic = base64.b64encode(f"anybody:{token}".encode()).decode()
+            as_password, as_bearer = (
+                self.clients["nobody"].get("/v1/tokens", headers={"Authorization": value}).status
+                for value in (f"Basic {basic}", f"Bearer {token}")
+            )
+            self.assertEqual(as_password, as_bearer, name)
+            self.assertEqual(as_password == 200, name == "admin", name)
+
     def test_what_is_almost_a_token_is_none(self):  # FAULTS 104
         token = self.tokens["admin"]
         secret = token.removeprefix("weir_admin_")
-        basic = base64.b64encode(f"admin:{token}".encode()).decode()
+        basic = base64.b64encode(f"admin:{token[:-1]}".encode()).decode()
         almost = [token[:-1], f"{token}A", token.upper(), token.swapcase(), f"weir_root_{secret}", secret, "", "weir_"]
         almost += [f"{token} {token}", f"{token}, Bearer {token}", f'"{token}"']
         for value in ["", "Bearer", token, f"Basic {basic}", f"Token {token}", *(f"Bearer {text}" for text in almost)]:

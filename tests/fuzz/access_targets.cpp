@@ -11,6 +11,7 @@
 #include "tests/wire/samples.hpp"
 #include "tls/member_proof.hpp"
 #include "tls/secret_proof.hpp"
+#include "values/base64.hpp"
 #include "values/secret.hpp"
 #include "wire/entry.hpp"
 
@@ -41,7 +42,7 @@ const Credentials& known_credentials() {
 std::string token_in_field(const char* name, std::string_view value) {
   http::Request request;
   request.fields = {{name, std::string(value)}};
-  return std::string(http::token_in(request));
+  return http::token_in(request);
 }
 
 /// `change`: as it would be proposed. Nothing stops a cluster like an entry that its members cannot read.
@@ -63,7 +64,12 @@ void run_token(std::string_view bytes) {
           "only the whole text of a token leads to its owner");
   const std::string cookie = token_in_field("cookie", bytes);
   promise(bytes.contains(cookie) && !cookie.contains(';'), "a cookie ends at its semicolon");
-  promise(bytes.contains(token_in_field("authorization", bytes)), "a token is what the client has sent");
+  const std::string sent = token_in_field("authorization", bytes);
+  promise(bytes.contains(sent) || values::token_name(sent), "a token is what the client has sent, or its password");
+  std::string basic = "Basic ";
+  values::append_base64(basic, "user:" + std::string(bytes));
+  promise(token_in_field("authorization", basic) == (values::token_name(bytes) ? bytes : ""),
+          "a password counts if it has the form of a token");
 }
 
 std::vector<std::string> token_seeds() {

@@ -105,7 +105,7 @@ std::expected<wire::TokenChange, Failure> parse_token_put(const Request& request
 std::expected<std::string, Failure> parse_session(const Request& request) {
   const auto members = members_of_body(request.body, kTokenDepthMax);
   if (!members) { return refuse_token(members.error()); }
-  if (members->empty()) { return std::string(token_in(request)); }
+  if (members->empty()) { return token_in(request); }
   const JsonMember& member = members->front();
   if (members->size() > 1 || member.name != "token" || json_kind(member.value) != JsonKind::string) {
     return refuse_token(R"(the body is {"token":"weir_NAME_SECRET"}, or empty if the token is in Authorization)");

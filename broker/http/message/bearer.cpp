@@ -1,6 +1,11 @@
 #include "broker/http/message/bearer.hpp"
 
 #include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "values/base64.hpp"
+#include "values/secret.hpp"
 
 namespace weir::broker::http {
 namespace {
@@ -17,15 +22,28 @@ std::string_view cookie_in(std::string_view cookies, std::string_view name) {
   return {};
 }
 
+/// `scheme` ends with a space.
+std::optional<std::string_view> after_scheme(std::string_view authorization, std::string_view scheme) {
+  if (!equal_ignoring_case(authorization.substr(0, scheme.size()), scheme)) { return std::nullopt; }
+  return trim(authorization.substr(scheme.size()));
+}
+
+/// The password in `USER:PASSWORD` (RFC 7617). If it does not look like a token, it is meant for a proxy in front.
+std::optional<std::string> token_in_basic(std::string_view encoded) {
+  const std::string pair = values::decode_base64(encoded).value_or("");
+  const std::size_t colon = pair.find(':');
+  if (colon == std::string::npos) { return std::nullopt; }
+  const std::string_view password = std::string_view(pair).substr(colon + 1);
+  return values::token_name(password) ? std::optional<std::string>(password) : std::nullopt;
+}
+
 }  // namespace
 
-std::string_view token_in(const Request& request) {
-  constexpr std::string_view kScheme = "bearer ";
+std::string token_in(const Request& request) {
   const std::string_view authorization = request.field("authorization").value_or("");
-  if (equal_ignoring_case(authorization.substr(0, kScheme.size()), kScheme)) {
-    return trim(authorization.substr(kScheme.size()));
-  }
-  return cookie_in(request.field("cookie").value_or(""), kSessionCookie);
+  if (const auto token = after_scheme(authorization, "bearer ")) { return std::string(*token); }
+  if (auto token = after_scheme(authorization, "basic ").and_then(token_in_basic)) { return *std::move(token); }
+  return std::string(cookie_in(request.field("cookie").value_or(""), kSessionCookie));
 }
 
 }  // namespace weir::broker::http

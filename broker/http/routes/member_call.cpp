@@ -25,9 +25,9 @@ Scheme own_scheme(const NetThread& thread) {
 }
 
 std::vector<Field> credentials_of(const Request& request) {
-  const std::string_view token = token_in(request);
+  const std::string token = token_in(request);
   if (token.empty()) { return {}; }
-  return {{.name = "authorization", .value = "Bearer " + std::string(token)}};
+  return {{.name = "authorization", .value = "Bearer " + token}};
 }
 
 MemberCall::MemberCall(asio::io_context& net) : stream_(asio::ip::tcp::socket(net)), limit_(net) {}
