@@ -363,6 +363,22 @@ TEST(Session, IsACookieForPagesThatCanSendNoHeader) {
   EXPECT_THAT(ask(broker, "DELETE /v1/session").header("set-cookie"), HasSubstr("weir_session=; Path=/;"));
 }
 
+TEST(HttpRights, TheHandshakeOfAWebhookNeedsNoTokenAndGrantsNothing) {
+  TestBroker broker;
+  broker.set_tokens(usual_tokens());
+  const std::string sender = "WebHook-Request-Origin: sender.example\r\nWebHook-Request-Rate: 120\r\n";
+  const Reply consent = ask(broker, "OPTIONS /v1/events/shop/orders?keep=x-signature", sender);
+  EXPECT_EQ(consent.status, 200U);
+  EXPECT_EQ(consent.header("allow"), "POST");
+  EXPECT_EQ(consent.header("webhook-allowed-origin"), "*");
+  EXPECT_EQ(consent.header("webhook-allowed-rate"), "*");
+  EXPECT_EQ(ask(broker, "POST /v1/events/shop/orders", sender, "1").status, 401U);
+  for (const std::string path : {"/v1/events/", "/v1/events/shop/*", "/v1/events/%zz", "/v1/topics/shop"}) {
+    EXPECT_EQ(ask(broker, "OPTIONS " + path, sender).header("webhook-allowed-origin"), "") << path;
+  }
+  EXPECT_EQ(ask(broker, "OPTIONS /v1/events/shop").header("webhook-allowed-origin"), "") << "nobody asked";
+}
+
 TEST(HttpRights, PagesOfOtherSitesMaySendAToken) {
   TestBroker broker;
   broker.set_tokens(usual_tokens());

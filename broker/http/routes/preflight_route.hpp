@@ -1,4 +1,4 @@
-// CORS preflight requests (docs/api.md).
+// OPTIONS: CORS preflight requests, and the handshake of CloudEvents webhooks (docs/api.md).
 #pragma once
 
 #include "broker/http/routes/route.hpp"
