@@ -111,6 +111,16 @@ TEST(Senders, TheIdStandsWhereTheUrlSays) {
   EXPECT_TRUE(text.contains("not JSON")) << text;
 }
 
+TEST(Senders, TheIdIsFoundInJsonThatIsSentAsText) {
+  const std::vector<Field> as_text = {{"content-type", "text/plain"}};
+  for (const std::string body : {R"({"id":"a"})", "\r\n {\"id\": \"a\"}\r\n", "\xEF\xBB\xBF{\"id\":\"a\"}"}) {
+    EXPECT_EQ(stored({"id_from=json:/id", as_text, body}), Events{"a text/plain " + body});
+  }
+  EXPECT_EQ(stored({"lines=data&id_from=json:/id", as_text, "{\"id\":1}\n{\"id\":2}"}),
+            (Events{R"(1 text/plain {"id":1})", R"(2 text/plain {"id":2})"}));
+  EXPECT_TRUE(stored({"id_from=json:/id", as_text, R"({"id":"a")"}).front().contains("not JSON"));
+}
+
 TEST(Senders, EachLineHasItsOwnId) {
   EXPECT_EQ(stored({"lines=data&id_from=json:/id", kAsJson, R"([{"id":"a"},{"id":"b"}])"}),
             (Events{R"(a application/json {"id":"a"})", R"(b application/json {"id":"b"})"}));

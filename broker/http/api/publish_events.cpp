@@ -60,6 +60,8 @@ class EventAdder {
   using Id = std::expected<std::string, Failure>;
   using Elements = std::vector<std::string_view>;
 
+  /// The payload if it is JSON, else empty. Some senders call their JSON text/plain.
+  [[nodiscard]] std::string_view json_in(const EventInput& event) const;
   /// The id to which id_from leads. Empty if it names no place. `sent`: as for id_at().
   [[nodiscard]] Id named_id(std::string_view sent) const;
   /// The same for an event that may have an id of its own, which counts more than a setting of the topic.
@@ -96,6 +98,14 @@ class EventAdder {
   EventInput shared_;  ///< what holds for each of several events that says nothing else
 };
 
+std::string_view EventAdder::json_in(const EventInput& event) const {
+  const PayloadKind kind = payload_kind(event.content_type);
+  if (kind == PayloadKind::json) { return event.body; }
+  if (kind != PayloadKind::text || senders_.id_from.empty()) { return {}; }
+  const std::string_view text = event.body.substr(values::mark_size(event.body));
+  return find_json_fault(text, limits_.json_depth_max) ? std::string_view{} : text;
+}
+
 EventAdder::Id EventAdder::named_id(std::string_view sent) const {
   if (senders_.id_from.empty()) { return std::string{}; }
   auto id = id_at(senders_.id_from, request_, sent, limits_.id_bytes_max);
@@ -125,8 +135,7 @@ Added EventAdder::add_single() {
   const bool lacks_json = is_cloud_event && request_.body.empty() && payload_kind(content_type) == PayloadKind::json;
   const auto taken =
       take_body(content, lacks_json ? kOctetStream : content_type, request_.body, limits_.json_depth_max);
-  const bool is_json = taken && payload_kind(content.content_type) == PayloadKind::json;
-  const std::string_view sent = is_json ? content.body : std::string_view{};
+  const std::string_view sent = taken ? json_in(content) : std::string_view{};
   auto id = !taken ? Id{} : has_own_id() ? id_instead_of_own(sent) : named_id(sent);
   if (!id) { return std::unexpected(std::move(id.error())); }
   auto event = event_fields(request_, query_, limits_, senders_, *std::move(id));
@@ -274,8 +283,7 @@ Added EventAdder::add_payload(std::string_view payload, std::uint32_t number, st
     return reject(number,
                   too_large("the payload is longer than " + std::to_string(limits_.event_bytes_max) + " bytes"));
   }
-  const bool is_json = payload_kind(event.content_type) == PayloadKind::json;
-  auto id = named_id(is_json ? event.body : std::string_view{});
+  auto id = named_id(json_in(event));
   if (!id) { return reject(number, std::move(id.error())); }
   event.id = *std::move(id);
   return add(std::move(event), number);
