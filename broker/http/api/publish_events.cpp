@@ -1,5 +1,6 @@
 #include "broker/http/api/publish_events.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -101,7 +102,8 @@ class EventAdder {
 std::string_view EventAdder::json_in(const EventInput& event) const {
   const PayloadKind kind = payload_kind(event.content_type);
   if (kind == PayloadKind::json) { return event.body; }
-  if (kind != PayloadKind::text || senders_.id_from.empty()) { return {}; }
+  const auto is_in_json = [](const IdPlace& place) { return place.header.empty(); };
+  if (kind != PayloadKind::text || std::ranges::none_of(senders_.id_from, is_in_json)) { return {}; }
   const std::string_view text = event.body.substr(values::mark_size(event.body));
   return find_json_fault(text, limits_.json_depth_max) ? std::string_view{} : text;
 }
