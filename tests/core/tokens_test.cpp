@@ -7,6 +7,7 @@
 #include <array>
 #include <set>
 
+#include "broker/core/state/expired_tokens.hpp"
 #include "tests/core/node_fixture.hpp"
 #include "values/checksum.hpp"
 #include "values/little_endian.hpp"
@@ -108,6 +109,26 @@ TEST(Tokens, AreBounded) {
   EXPECT_EQ(text_of(tokens.change(new_admin("a7"), 1)), "unchanged");
   EXPECT_EQ(text_of(tokens.change(removal("a7"), 1)), "removed");
   EXPECT_EQ(text_of(tokens.change(new_admin("one-more"), 1)), "created");
+}
+
+TEST(Tokens, ThoseThatExpiredLongestAgoMakeRoomFromLevel5On) {
+  Tokens tokens;
+  tokens.change(new_admin("admin"), 1);
+  for (std::size_t i = 1; i < wire::kTokensMax; ++i) {
+    tokens.change(until(new_reader("u" + std::to_string(i)), 100 + i), 1);
+  }
+  const auto create = [&tokens](std::uint64_t time_ms, wire::Level level) {
+    return text_of(change_making_room(tokens, new_reader("at" + std::to_string(time_ms)), time_ms, level));
+  };
+  EXPECT_EQ(create(99'000, wire::Level::deliveries), "quota(0)");
+  EXPECT_EQ(create(100, wire::Level::packs), "quota(0)");
+  EXPECT_EQ(create(101, wire::Level::packs), "created");
+  EXPECT_FALSE(tokens.table()->contains("u1"));
+  EXPECT_TRUE(tokens.table()->contains("u2"));
+  EXPECT_EQ(create(99'000, wire::Level::packs), "created");
+  EXPECT_FALSE(tokens.table()->contains("u1001"));
+  EXPECT_TRUE(tokens.table()->contains("u1002"));
+  EXPECT_TRUE(tokens.table()->contains("admin"));
 }
 
 TEST_F(TokensTest, ATableThatWasHandedOutNeverChanges) {

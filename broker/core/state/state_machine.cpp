@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "broker/core/state/expired_tokens.hpp"
 #include "broker/core/state/groups/group_start.hpp"
 #include "broker/core/state/publish_pass.hpp"
 #include "broker/core/state/topics/internal_topics.hpp"
@@ -93,7 +94,9 @@ Applied StateMachine::apply_at_once(const DecodedEntry& entry, const Past& past)
   } else if (const auto* group_entry = entry.group()) {
     for (const auto& asked : group_entry->changes) { applied.outcomes.push_back(change(asked)); }
   } else if (const auto* token_entry = entry.token()) {
-    for (const auto& asked : token_entry->changes) { applied.outcomes.push_back(tokens_.change(asked, time_ms_)); }
+    for (const auto& asked : token_entry->changes) {
+      applied.outcomes.push_back(change_making_room(tokens_, asked, time_ms_, level()));
+    }
   } else if (const auto* config = std::get_if<wire::ConfigEntry>(&entry.content)) {
     applied.config = *config;
   } else if (const auto* floors = entry.retain()) {

@@ -89,9 +89,9 @@ wire::Outcome Tokens::create(const wire::TokenChange& asked, std::uint64_t time_
                                                           asked.name + "' is not: create an admin first");
   }
   if (tokens_.size() >= wire::kTokensMax) {
-    return refused_token(wire::RefusalKind::quota, "there are " + std::to_string(wire::kTokensMax) +
-                                                       " tokens, and none is removed automatically, not even expired "
-                                                       "ones; remove those that nobody uses");
+    return refused_token(wire::RefusalKind::quota,
+                         "there are " + std::to_string(wire::kTokensMax) +
+                             " tokens; remove those that nobody uses, or sign in users with JWTs");
   }
   totals_.add(saved_token(asked.name, token).content());
   saving_.before_adding(asked.name);
