@@ -47,12 +47,13 @@ std::expected<LocalBroker, std::string> local_broker(const std::string& config_f
                      .http = config.http.text(),
                      .raft = config.raft.text(),
                      .url = config.node.http_address,
-                     .admin_token_file = config.admin_token_file,
+                     .admin_token_file = config.tokens.admin_file,
                      .secrets = {},
                      .certificates = {}};
   const auto& clients = config.certificate;
   const auto& members = config.member_files;
-  for (const std::string& file : {config.admin_token_file, members.secret, members.key, clients.key}) {
+  for (const std::string& file :
+       {config.tokens.admin_file, config.tokens.jwt_secret_file, members.secret, members.key, clients.key}) {
     if (!file.empty()) { broker.secrets.push_back(file); }
   }
   if (!clients.certificate.empty()) { broker.certificates.push_back(examine_for_clients(config)); }

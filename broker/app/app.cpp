@@ -281,6 +281,7 @@ void App::build_node() {
 void App::open_client_ports(std::shared_ptr<Certificates> certificates) {
   ServiceConfig config{.limits = config_.limits,
                        .admin = config_.admin,
+                       .jwt = config_.tokens.jwt,
                        .log = &log_,
                        .certificates = std::move(certificates),
                        .member_credential = member_credential_,

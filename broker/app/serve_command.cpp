@@ -39,6 +39,7 @@ using Options = std::map<std::string, CLI::Option*, std::less<>>;
     const std::string help = help_text(setting);  // const: CLI11 would take it for a variable to set
     CLI::Option* option = setting.shape == SettingShape::toggle ? command.add_flag("--" + flag, help)
                                                                 : command.add_option("--" + flag, help);
+    if (setting.shape == SettingShape::list) { option->take_all(); }
     option->group(std::string(setting.section));
     options->emplace(flag, option);
   }
@@ -48,7 +49,12 @@ using Options = std::map<std::string, CLI::Option*, std::less<>>;
 [[nodiscard]] ConfigSources sources(const Options& options) {
   std::map<std::string, std::string, std::less<>> flags;
   for (const auto& [flag, option] : options) {
-    if (option->count() > 0) { flags.emplace(flag, option->results().back()); }
+    const bool is_list = option->get_multi_option_policy() == CLI::MultiOptionPolicy::TakeAll;
+    for (const std::string& value : option->results()) {
+      std::string& text = flags[flag];
+      if (!is_list) { text.clear(); }
+      text += text.empty() ? value : ',' + value;
+    }
   }
   return sources_of(std::move(flags));
 }

@@ -34,6 +34,14 @@ enum class IfDamaged : std::uint8_t {
   stop = 2,    ///< it stops, and an operator decides
 };
 
+/// The tokens that a node accepts besides those in the log.
+struct TokenSettings {
+  std::string admin_file;
+  std::string jwt_secret_file;
+  std::string jwt_keys_file;
+  JwtRules jwt;  ///< with the keys in those two files
+};
+
 struct Config {
   std::string data = "./weir-data";
   storage::Durability durability = storage::Durability::one_flush;
@@ -60,12 +68,13 @@ struct Config {
   NodeConfig node;  ///< members and seeds are filled in by the app
   HttpLimits limits;
   std::vector<std::string> origins;
-  std::string admin_token_file;
-  std::optional<AdminToken> admin;   ///< what that file says
+  TokenSettings tokens;
+  std::optional<AdminToken> admin;   ///< what tokens.admin_file says
   std::vector<std::string> remarks;  ///< on settings that may not be as they were meant; logged at the start
 };
 
-enum class SettingShape : std::uint8_t { value = 1, toggle = 2 };
+/// `list`: the flag can be repeated, and its values are joined.
+enum class SettingShape : std::uint8_t { value = 1, toggle = 2, list = 3 };
 
 /// What people read about a setting in `weir serve --help` and in the reference. Values in backquotes can be entered
 /// exactly as they are.
@@ -97,6 +106,8 @@ struct Setting {
 [[nodiscard]] std::vector<Setting> pack_settings();
 /// The settings for encryption, and for what protects a broker. Their table is in config_encryption.cpp.
 [[nodiscard]] std::vector<Setting> encryption_settings();
+/// The settings for signed tokens. Their table is in config_jwt.cpp.
+[[nodiscard]] std::vector<Setting> jwt_settings();
 /// The variables of a setting: WEIR_ and its flag, then WEIR_ and its key, in upper case and with '_' for '-' and '.'.
 /// An example is WEIR_HTTP and WEIR_HTTP_LISTEN.
 [[nodiscard]] std::vector<std::string> environment_names(const Setting& setting);

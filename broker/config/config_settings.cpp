@@ -301,8 +301,8 @@ constexpr std::array kAddresses = row::section(
 Parsed set_admin_token_file(Config& config, std::string_view text) {
   // `--admin-token-file "$FILE"` without that variable must not open the broker to everybody.
   if (text.empty()) { return std::unexpected("must name a file"); }
-  config.admin_token_file = std::string(text);
-  auto file = read_admin_token(config.admin_token_file);
+  config.tokens.admin_file = std::string(text);
+  auto file = read_admin_token(config.tokens.admin_file);
   if (!file) { return std::unexpected(std::move(file.error())); }
   config.admin = std::move(file->token);
   if (!file->remark.empty()) { config.remarks.push_back(std::move(file->remark)); }
@@ -318,7 +318,7 @@ constexpr std::array kAccess = row::section(
                                      .preset = "none",
                                      .advice = "Use the same file on all members. [Who may do "
                                                "what](api.md#rights) says how to create further tokens."},
-                                    set_admin_token_file, [](const Config& c) { return c.admin_token_file; })});
+                                    set_admin_token_file, [](const Config& c) { return c.tokens.admin_file; })});
 
 constexpr std::array kDisks = row::section(
     "Disks",
@@ -426,12 +426,13 @@ constexpr std::array kProcess = row::section(
 std::span<const Setting> settings() {
   static const std::vector<Setting> kAll = [] {
     std::vector<Setting> all;
+    const std::vector<Setting> jwt = jwt_settings();
     const std::vector<Setting> encryption = encryption_settings();
     const std::vector<Setting> packs = pack_settings();
     for (const std::span<const Setting> part :
          {std::span<const Setting>(kCluster), std::span<const Setting>(kAddresses), std::span<const Setting>(kAccess),
-          std::span<const Setting>(encryption), std::span<const Setting>(kDisks), std::span<const Setting>(kRetention),
-          std::span<const Setting>(packs)}) {
+          std::span<const Setting>(jwt), std::span<const Setting>(encryption), std::span<const Setting>(kDisks),
+          std::span<const Setting>(kRetention), std::span<const Setting>(packs)}) {
       all.insert(all.end(), part.begin(), part.end());
     }
     const std::vector<Setting> limits = limit_settings();

@@ -60,7 +60,7 @@ bool RunningSettings::take(const Read& read, const Log& log) {
   const std::optional<AdminToken>& admin = loaded_.config.admin;
   if (admin && read->config.admin && *admin != *read->config.admin) {
     log.warn("a changed setting needs a restart",
-             {{"setting", "admin_token_file"}, {"origin", loaded_.config.admin_token_file}});
+             {{"setting", "admin_token_file"}, {"origin", loaded_.config.tokens.admin_file}});
   }
   return true;
 }

@@ -8,6 +8,7 @@
 #include "broker/http/api/problem.hpp"
 #include "broker/http/connection/connection.hpp"
 #include "broker/http/connection/request_reader.hpp"
+#include "broker/http/message/bearer.hpp"
 #include "broker/http/message/content_coding.hpp"
 #include "broker/http/message/origin.hpp"
 #include "broker/http/message/request_id.hpp"
@@ -63,6 +64,7 @@ std::size_t body_bytes_max(const Request& request, const std::expected<Match, Pr
 
 /// Checks Host, Origin and Content-Encoding, then finds the route.
 std::expected<Match, Problem> admit(Request& request, const AccessRules& access) {
+  take_url_token(request);
   drop_foreign_cookies(request, access);
   if (auto allowed = check_access(request, access); !allowed) {
     return std::unexpected(problem_of(forbidden(std::move(allowed.error()))));

@@ -13,6 +13,7 @@
 #include "clients/cli/read.hpp"
 #include "clients/cli/text_format.hpp"
 #include "clients/cli/token_file.hpp"
+#include "clients/cli/token_sign.hpp"
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/text.hpp"
 #include "values/secret.hpp"
@@ -160,6 +161,8 @@ void add_tokens(CLI::App& parent, Invocation& invocation, TokenOptions& options)
   rm->add_option("NAME", options.name)->required();
   add_shared_options(*rm, invocation);
   rm->callback([&] { invocation.exit_code = run_token_rm(options, invocation); });
+
+  add_token_sign(parent, invocation);
 }
 
 }  // namespace weir::cli

@@ -24,10 +24,19 @@ using broker::Credentials;
 constexpr std::string_view kAdmin = "weir_ops_0123456789abcdefghijABCDEFGHIJ-._~+/=";
 constexpr std::string_view kReader = "weir_reader-7_0123456789abcdefghijABCDEFGHIJ012";
 
-/// Knows the two tokens.
+constexpr std::string_view kJwtSecret = "0123456789abcdef0123456789abcdef";
+/// Signed with that secret, for the subject "ann", until the year 2286.
+constexpr std::string_view kSigned =
+    "eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiJhbm4iLCJleHAiOjk5OTk5OTk5OTl9."
+    "5HzzraCDpJk_GDIf8PMZpz1uba2fLEbZCUK-X1ExQx0";
+
+/// Knows the three tokens.
 const Credentials& known_credentials() {
   static const Credentials kKnown = [] {
-    Credentials credentials(broker::AdminToken{.name = "ops", .digest = values::sha256(kAdmin)});
+    broker::JwtRules jwt;
+    jwt.secret = broker::JwtKey::of_secret(kJwtSecret).value();
+    jwt.allow = {broker::RightTemplate::parse("sub:users/{sub}/**").value()};
+    Credentials credentials(broker::AdminToken{.name = "ops", .digest = values::sha256(kAdmin)}, std::move(jwt));
     broker::TokenTable table;
     table["reader-7"] = {.digest = values::sha256(kReader),
                          .grants = {{.verb = wire::Verb::subscribe, .pattern = "a/**"}},
@@ -60,21 +69,24 @@ void run_token(std::string_view bytes) {
     const std::string_view secret = bytes.substr(std::string_view("weir__").size() + name->size());
     promise(values::token_text(*name, secret) == bytes, "a token is its name and its secret");
   }
-  promise(!known_credentials().owner_of(bytes, kNowMs) || bytes == kAdmin || bytes == kReader,
+  promise((known_credentials().owner_of(bytes, kNowMs) != nullptr) ==
+              (bytes == kAdmin || bytes == kReader || bytes == kSigned),
           "only the whole text of a token leads to its owner");
   const std::string cookie = token_in_field("cookie", bytes);
   promise(bytes.contains(cookie) && !cookie.contains(';'), "a cookie ends at its semicolon");
   const std::string sent = token_in_field("authorization", bytes);
-  promise(bytes.contains(sent) || values::token_name(sent), "a token is what the client has sent, or its password");
+  promise(bytes.contains(sent) || http::equal_ignoring_case(bytes.substr(0, 6), "basic "),
+          "a token is what the client has sent, or its password");
   std::string basic = "Basic ";
   values::append_base64(basic, "user:" + std::string(bytes));
-  promise(token_in_field("authorization", basic) == (values::token_name(bytes) ? bytes : ""),
+  promise(token_in_field("authorization", basic) == (values::token_name(bytes) || broker::is_jwt(bytes) ? bytes : ""),
           "a password counts if it has the form of a token");
 }
 
 std::vector<std::string> token_seeds() {
   return {std::string(kAdmin),
           std::string(kReader),
+          std::string(kSigned),
           "weir_session=" + std::string(kReader) + "; theme=dark",
           "theme=dark;weir_session2=x ; weir_session= " + std::string(kAdmin) + " ;",
           "Bearer " + std::string(kAdmin),

@@ -1,5 +1,5 @@
 R"json({
-"securitySchemes": {"token": {"type": "http", "scheme": "bearer", "description": "A token that an admin has created: weir_NAME_SECRET."}},
+"securitySchemes": {"token": {"type": "http", "scheme": "bearer", "description": "A token that an admin has created: weir_NAME_SECRET. Or a JWT, which can also be sent as `?access_token=`. Either can be the password of Basic authentication."}},
 "responses": {
   "problem": {"description": "An error (RFC 9457).", "headers": {"Weir-Request-Id": {"$ref": "#/components/headers/Weir-Request-Id"}, "Weir-Node": {"$ref": "#/components/headers/Weir-Node"}, "Retry-After": {"$ref": "#/components/headers/Retry-After"}}, "content": {"application/problem+json": {"schema": {"$ref": "#/components/schemas/Problem"}}}},
   "unauthenticated": {"description": "The request has no valid token.", "headers": {"Weir-Request-Id": {"$ref": "#/components/headers/Weir-Request-Id"}, "Weir-Node": {"$ref": "#/components/headers/Weir-Node"}, "WWW-Authenticate": {"$ref": "#/components/headers/WWW-Authenticate"}}, "content": {"application/problem+json": {"schema": {"$ref": "#/components/schemas/Problem"}}}},

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "broker/service/access/jwt.hpp"
 #include "values/base64.hpp"
 #include "values/secret.hpp"
 
@@ -34,10 +35,25 @@ std::optional<std::string> token_in_basic(std::string_view encoded) {
   const std::size_t colon = pair.find(':');
   if (colon == std::string::npos) { return std::nullopt; }
   const std::string_view password = std::string_view(pair).substr(colon + 1);
-  return values::token_name(password) ? std::optional<std::string>(password) : std::nullopt;
+  return values::token_name(password) || is_jwt(password) ? std::optional<std::string>(password) : std::nullopt;
 }
 
 }  // namespace
+
+void take_url_token(Request& request) {
+  constexpr std::string_view kName = "access_token=";
+  std::string& query = request.query;
+  std::size_t begin = query.find(kName);
+  while (begin != std::string::npos && begin > 0 && query[begin - 1] != '&') { begin = query.find(kName, begin + 1); }
+  if (begin == std::string::npos) { return; }
+  const std::size_t end = std::min(query.find('&', begin), query.size());
+  const std::string token = query.substr(begin + kName.size(), end - begin - kName.size());
+  if (!is_jwt(token)) { return; }
+  query.erase(begin, end + 1 - begin);
+  if (after_scheme(request.field("authorization").value_or(""), "bearer ")) { return; }
+  std::erase_if(request.fields, [](const Field& field) { return field.name == "authorization"; });
+  request.fields.push_back({"authorization", "Bearer " + token});
+}
 
 std::string token_in(const Request& request) {
   const std::string_view authorization = request.field("authorization").value_or("");

@@ -15,7 +15,8 @@ bool is_over(std::uint64_t expires_ms, std::uint64_t now_ms) {
 
 }  // namespace
 
-Credentials::Credentials(const std::optional<AdminToken>& admin) : needed_(admin.has_value()) {
+Credentials::Credentials(const std::optional<AdminToken>& admin, JwtRules jwt)
+    : jwt_(std::move(jwt)), needed_(admin || jwt_.has_keys()) {
   if (!admin) { return; }
   Identity identity{.name = admin->name, .digest = admin->digest, .grants = {}, .expires_ms = 0};
   identity.grants.push_back({.verb = wire::Verb::admin, .pattern = {}});
@@ -24,11 +25,12 @@ Credentials::Credentials(const std::optional<AdminToken>& admin) : needed_(admin
 
 void Credentials::set(std::shared_ptr<const TokenTable> table) {
   table_ = std::move(table);
-  needed_ = admin_ != nullptr || !table_->empty();
+  needed_ = admin_ != nullptr || jwt_.has_keys() || !table_->empty();
   ++version_;
 }
 
 Caller Credentials::owner_of(std::string_view token, std::uint64_t now_ms) const {
+  if (is_jwt(token)) { return verify_jwt(token, jwt_, now_ms).value_or(nullptr); }
   constexpr wire::TokenDigest kNobodys{};
   const auto name = values::token_name(token);
   const wire::TokenDigest digest = values::sha256(token);
@@ -45,6 +47,10 @@ Caller Credentials::owner_of(std::string_view token, std::uint64_t now_ms) const
 
 Failure Credentials::refusal_of(std::string_view token, std::uint64_t now_ms) const {
   if (token.empty()) { return unauthenticated(); }
+  if (is_jwt(token)) {
+    auto verified = verify_jwt(token, jwt_, now_ms);
+    return verified ? invalid_token() : std::move(verified.error());
+  }
   // At time 0 no token has expired, so this only checks the secret.
   const Caller owner = owner_of(token, 0);
   return owner && is_over(owner->expires_ms, now_ms) ? expired_token(owner->expires_ms) : invalid_token();
@@ -53,6 +59,7 @@ Failure Credentials::refusal_of(std::string_view token, std::uint64_t now_ms) co
 bool Credentials::admits(const Caller& caller, std::uint64_t now_ms) const {
   if (caller == nullptr) { return !needed_; }
   if (caller == admin_) { return true; }
+  if (caller->is_signed) { return !is_over(caller->expires_ms, now_ms); }
   const auto found = table_->find(caller->name);
   return found != table_->end() && found->second.digest == caller->digest && found->second.grants == caller->grants &&
          !is_over(found->second.expires_ms, now_ms);

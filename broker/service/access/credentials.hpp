@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "broker/core/state/tokens.hpp"
+#include "broker/service/access/jwt.hpp"
 #include "broker/service/access/rights.hpp"
 #include "broker/service/failure.hpp"
 
@@ -22,7 +23,7 @@ struct AdminToken {
 
 class Credentials {
  public:
-  explicit Credentials(const std::optional<AdminToken>& admin);
+  explicit Credentials(const std::optional<AdminToken>& admin, JwtRules jwt = {});
 
   /// Takes the tokens of the cluster, as far as this node has applied them.
   void set(std::shared_ptr<const TokenTable> table);
@@ -30,7 +31,7 @@ class Credentials {
   /// Changes with each set().
   [[nodiscard]] std::uint64_t version() const { return version_; }
 
-  /// False while there has never been a token: then anybody may do everything.
+  /// False while there are no keys for JWTs and has never been a token: then anybody may do everything.
   [[nodiscard]] bool are_needed() const { return needed_; }
   /// True once this node has applied what was committed when it started. Until then there may be tokens that it does
   /// not know, so it must not take silence for permission.
@@ -48,6 +49,7 @@ class Credentials {
  private:
   std::shared_ptr<const TokenTable> table_ = std::make_shared<const TokenTable>();
   Caller admin_;  ///< from AdminToken; null if there is none
+  JwtRules jwt_;
   std::uint64_t version_ = 0;
   bool needed_;
   bool complete_ = false;

@@ -19,6 +19,7 @@ struct Identity {
   wire::TokenDigest digest{};
   std::vector<wire::Grant> grants;
   std::uint64_t expires_ms = 0;  ///< 0 = never
+  bool is_signed = false;        ///< a JWT, which only its expiry ends
 };
 using Caller = std::shared_ptr<const Identity>;
 

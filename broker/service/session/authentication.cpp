@@ -13,7 +13,9 @@ Authentication authenticate(Visitor& visitor, const Credentials& credentials, st
   visitor.leave();
   if (credentials.are_needed()) {
     if (token.empty()) { return Authentication::refused; }
-    return visitor.sign_in(token) ? Authentication::admitted : Authentication::unsure;
+    if (visitor.sign_in(token)) { return Authentication::admitted; }
+    // The log knows nothing of signed tokens.
+    return is_jwt(token) ? Authentication::refused : Authentication::unsure;
   }
   if (!credentials.are_complete() && (!token.empty() || purpose == Purpose::writing)) { return Authentication::unsure; }
   visitor.admit(nullptr);
@@ -23,7 +25,8 @@ Authentication authenticate(Visitor& visitor, const Credentials& credentials, st
 asio::awaitable<std::expected<Caller, Failure>> find_owner(std::shared_ptr<NetThread> thread, std::string token) {
   const Credentials& credentials = thread->credentials();
   Caller owner = credentials.owner_of(token, wall_clock_ms());
-  if (!owner) {
+  const bool is_decided = owner || (is_jwt(token) && credentials.are_needed());
+  if (!is_decided) {
     Decision learnt = co_await learn_tokens(thread, thread->limits().publish_timeout_ms);
     if (!learnt) { co_return std::unexpected(std::move(learnt.error())); }
     owner = credentials.owner_of(token, wall_clock_ms());

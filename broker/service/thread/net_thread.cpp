@@ -59,7 +59,7 @@ NetThread::NetThread(std::size_t number, asio::io_context& net, std::shared_ptr<
       lane_(gateway().lane(net.get_executor())),
       rounds_(std::make_shared<DeliveryRounds>(net.get_executor())),
       turns_(std::make_shared<ReadTurns>(net.get_executor())),
-      credentials_(server_->config.admin),
+      credentials_(server_->config.admin, server_->config.jwt),
       ticker_(net) {}
 
 void NetThread::add(Client* client) {

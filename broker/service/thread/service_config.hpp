@@ -17,6 +17,7 @@ namespace weir::broker {
 struct ServiceConfig {
   HttpLimits limits = {};
   std::optional<AdminToken> admin = {};  ///< if there is one, everybody needs a token
+  JwtRules jwt = {};                     ///< likewise if it has keys
   const Log* log = nullptr;              ///< for changes that clients make, and by whom; outlives the service
   /// Their files have been read, and they belong to the service. Null: clients' connections are not encrypted.
   std::shared_ptr<Certificates> certificates = nullptr;
