@@ -198,6 +198,7 @@ bench fanout --events 1 --warm-up 0 --readers 1   401     401    401      403   
 # These ask no broker, need no token (health), or say themselves what a token lacks (doctor).
 LOCAL_COMMANDS = {"serve", "restore", "recover", "storage check", "storage dump", "config show", "config reference"}
 LOCAL_COMMANDS |= {"secret create", "certificate create", "dev kill", "version", "doctor", "health", "completion"}
+LOCAL_COMMANDS |= {"token sign"}
 # It needs two clusters, with a token for each: mirror_test.py checks its rights.
 TESTED_ELSEWHERE = {"mirror"}
 # It runs until it is stopped: push_test.py checks its rights.
