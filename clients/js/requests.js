@@ -247,21 +247,27 @@ export class Requests {
   }
 
   /**
-   * Sends the request with the current token and, after a 401, once more if there is a new one.
+   * Sends the request with the current token and, after a 401, once more if there is a new one. That one is replaced
+   * in turn only after other failures, during which it may have expired.
    * @param {Request} request
    * @param {Tries} tries
    * @param {Span} span
    */
   async #authenticated(request, tries, span) {
     const {signal} = request.wishes;
-    const token = await loaded(this.#tokens.current(), span, signal);
+    let token = await loaded(this.#tokens.current(), span, signal);
     try {
-      return await this.#repeat(request, token, tries, span).catch(async (error) => {
-        const other = isUnauthenticated(error) ? await loaded(this.#tokens.replace(token), span, signal) : undefined;
-        if (other === undefined) throw error;
-        this.#members.hearAgain();
-        return this.#repeat(request, other, tries, span);
-      });
+      for (let replacedAt = -1; ; replacedAt = tries.count) {
+        try {
+          return await this.#repeat(request, token, tries, span);
+        } catch (error) {
+          const mayReplace = isUnauthenticated(error) && tries.count > replacedAt;
+          const other = mayReplace ? await loaded(this.#tokens.replace(token), span, signal) : undefined;
+          if (other === undefined) throw error;
+          token = other;
+          this.#members.hearAgain();
+        }
+      }
     } catch (error) {
       // That this try was rejected says nothing about one whose response was lost.
       throw isUnauthenticated(error) && tries.isMaybeDone ? tries.summary() : error;

@@ -38,6 +38,14 @@ test("after a 401 the request is sent once more, if there is another token", asy
   }
 });
 
+test("a new token that expires during an outage is replaced too", (t) => inVirtualTime(t, async () => {
+  let made = 0;
+  const outage = () => problem(503, "no-leader", {safe_to_retry: true});
+  const {fetch, asked} = fakeBroker((request, count) => (count === 2 ? outage() : onlyNew(request)));
+  await connect({servers, token: () => (++made < 3 ? `t${made}` : "new"), fetch}).publish("a", 1);
+  assert.deepEqual(asked.map(tokenOf), ["t1", "t2", "t2", "new"]);
+}));
+
 test("a 401 after a lost response leaves the outcome unknown", async () => {
   const {fetch} = fakeBroker((request, count) => (count === 1 ? Promise.reject(new Error("reset")) : onlyNew(request)));
   await assert.rejects(connect({servers, token: "old", fetch}).publish("a", 1), {code: "outcome-unknown"});
