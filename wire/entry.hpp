@@ -21,6 +21,7 @@
 #include "wire/event.hpp"
 #include "wire/group.hpp"
 #include "wire/level.hpp"
+#include "wire/position_set.hpp"
 #include "wire/token.hpp"
 #include "wire/topic.hpp"
 
@@ -119,6 +120,8 @@ class PublishView {
   [[nodiscard]] std::size_t body_size(std::uint32_t ordinal) const;
   [[nodiscard]] bool every_event_has_id() const;
   [[nodiscard]] bool has_takes() const;
+  /// Whether an event has EventView::may_differ.
+  [[nodiscard]] bool has_differing() const;
   /// Requests with an Idempotency-Key or with commits of groups form BATCH entries; all others form PUBLISH entries.
   [[nodiscard]] bool is_batch() const;
   [[nodiscard]] const raft::Bytes& bytes() const;
@@ -144,7 +147,7 @@ class PublishView {
                                 std::span<const std::uint64_t> numbers = {});
 
 /// An entry of one request with `count` consecutive events of another, and nothing else of it: the same bytes as if the
-/// events were added to a PublishBuilder one by one. Requires at least one event.
+/// events were added to a PublishBuilder one by one, without `may_differ`. Requires at least one event.
 [[nodiscard]] raft::Bytes excerpt(const PublishView& entry, std::uint32_t first, std::uint32_t count,
                                   std::uint64_t time_ms);
 
@@ -246,11 +249,28 @@ enum class PackAction : std::uint8_t {
   erase = 5,  ///< what was removed up to entry `last` must leave all disks
 };
 
+/// The last tombstone of a deleted key that a topic loses.
+struct LostTombstone {
+  std::string topic;
+  Position position;
+  friend bool operator==(const LostTombstone&, const LostTombstone&) = default;
+};
+inline constexpr std::size_t kLostTombstonesMax = 4096;
+
+/// What a merge leaves out besides what retention has ended (docs/design/keys.md#compaction).
+struct Compaction {
+  PositionSet events = {};
+  std::vector<LostTombstone> tombstones = {};  ///< among those events
+  Position cleaned_to = {};  ///< keys that were deleted up to here have no older event left; 0 = no news
+  friend bool operator==(const Compaction&, const Compaction&) = default;
+};
+
 struct PackEntry {
   std::uint64_t time_ms = 0;
   PackAction action = PackAction::mark;
   raft::Index first = {};
   raft::Index last = {};
+  Compaction compaction = {};
   friend bool operator==(const PackEntry&, const PackEntry&) = default;
 };
 

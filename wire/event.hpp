@@ -24,7 +24,17 @@ struct EventView {
   std::string_view content_type{};  ///< empty = application/octet-stream
   std::vector<Header> headers{};    ///< kept headers (docs/api.md), names in lower case
   std::string_view body{};
+  /// If its id is stored with other content, it is a duplicate and not refused. From Level::webhooks on.
+  bool may_differ = false;
 };
+
+/// A tombstone says that its key is deleted. It is an event of this content type without a body, so every format and
+/// every client of any release keeps it what it is.
+inline constexpr std::string_view kTombstoneType = "application/vnd.weir.tombstone";
+
+[[nodiscard]] inline bool is_tombstone(std::string_view content_type, std::string_view body) {
+  return body.empty() && content_type == kTombstoneType;
+}
 
 /// 128-bit XXH3. Equal hashes are only a hint: the stored event decides (docs/design/ids.md#recognising-an-id).
 struct Hash128 {

@@ -25,6 +25,12 @@ enum class Level : std::uint16_t {
   packs = 5,            ///< PACK entries; floors say what they remove; a window for ids never brings ids back
   dispatch = 5,         ///< the leader hands out claims; groups keep an order, and replay their dead letters
   schedule = 5,         ///< delayed events
+  token_room = 5,       ///< expired tokens make room for new ones
+  url_tokens = 5,       ///< a stored token may be allowed in URLs
+  wide_names = 5,       ///< names of topics in any script, and longer levels
+  topic_defaults = 5,   ///< settings for all topics that match a pattern
+  compaction = 5,       ///< the setting `compact`; PACK entries remove single events
+  webhooks = 5,         ///< SenderFlag, ids from forms, and events whose id may be stored with other content
 };
 
 /// The highest level that this build knows.

@@ -60,10 +60,12 @@ struct OutcomeEncoder {
     const SenderSettings& senders = changed.senders;
     const auto id_from = senders.id_from.empty() ? 0 : builder.CreateVectorOfStrings(senders.id_from);
     const auto keep = senders.keep.empty() ? 0 : builder.CreateVectorOfStrings(senders.keep);
+    const auto& compact = changed.settings.compact;
     return {fbs::Outcome::TopicChanged,
             fbs::CreateTopicChanged(builder, static_cast<fbs::TopicWhat>(changed.what), vector,
                                     changed.first_offset.value, changed.next_offset.value, changed.bytes,
-                                    changed.last_time_ms, senders.lines == LineForm::data, id_from, keep)
+                                    changed.last_time_ms, senders.lines == LineForm::data, id_from, keep, senders.flags,
+                                    compact ? flatbuffers::Optional<bool>(*compact) : flatbuffers::nullopt)
                 .Union()};
   }
   Encoded operator()(const GroupChanged& changed) const {
@@ -152,15 +154,19 @@ TopicChanged decode_outcome(const fbs::TopicChanged& table, Rules& rules) {
                "setting: a value where it has one");
     rules.number(settings[i].value, "setting: below 2^62");
   }
+  rules.that(table.flags() <= kSenderFlags, "flags: known ones");
+  TopicSettings all = TopicSettings::from(settings);
+  if (const auto compact = table.compact()) { all.compact = *compact; }
   return {.what = static_cast<TopicWhat>(table.what()),
-          .settings = TopicSettings::from(settings),
+          .settings = all,
           .first_offset = Offset{table.first_offset()},
           .next_offset = Offset{table.next_offset()},
           .bytes = table.bytes(),
           .last_time_ms = table.last_time_ms(),
           .senders = {.lines = table.lines_are_data() ? LineForm::data : LineForm::events,
                       .id_from = decode_sender_texts(table.id_from(), kIdPlacesMax, rules),
-                      .keep = decode_sender_texts(table.keep(), kKeptNamesMax, rules)}};
+                      .keep = decode_sender_texts(table.keep(), kKeptNamesMax, rules),
+                      .flags = table.flags()}};
 }
 
 std::optional<HandedOut> decode_handed_out(const fbs::GroupChanged& table, Rules& rules) {

@@ -5,11 +5,53 @@
 #include "wire/rules.hpp"
 
 namespace weir::wire {
+namespace {
+
+Compaction decode_compaction(const fbs::PackEntry& table, Rules& rules) {
+  const auto* const words = table.compacted();
+  const auto* const positions = table.tombstone_position();
+  const auto topics = texts_of(table.tombstone_topic());
+  rules.that(words == nullptr || well_placed(words->Data(), kAlignment), "compacted: aligned");
+  rules.that(positions == nullptr || well_placed(positions->Data(), kAlignment), "tombstones: aligned");
+  rules.that(topics.size() == (positions == nullptr ? 0 : positions->size()), "tombstones: a position for each topic");
+  rules.that(topics.size() <= kLostTombstonesMax, "tombstones: at most 4,096");
+  rules.number(table.cleaned_to(), "cleaned to: below 2^62");
+  if (!rules.hold()) { return {}; }
+  std::vector<PositionSet::Word> all;
+  for (flatbuffers::uoffset_t i = 0; words != nullptr && i < words->size(); ++i) {
+    all.push_back({.number = words->Get(i)->number(), .bits = words->Get(i)->bits()});
+  }
+  auto events = PositionSet::of_words(std::move(all));
+  rules.that(events.has_value(), "compacted: rising words that are not 0");
+  Compaction compaction{.events = std::move(events).value_or(PositionSet()),
+                        .cleaned_to = Position{table.cleaned_to()}};
+  for (flatbuffers::uoffset_t i = 0; i < topics.size() && rules.hold(); ++i) {
+    const Position position{positions->Get(i)};
+    rules.that(!topics[i].empty() && topics[i].size() <= kTopicBytesMax, "topic: 1 to 255 bytes");
+    rules.that(compaction.events.contains(position), "tombstones: among the compacted events");
+    compaction.tombstones.push_back({.topic = std::string(topics[i]), .position = position});
+  }
+  return compaction;
+}
+
+}  // namespace
 
 raft::Bytes encode(const PackEntry& entry) {
   flatbuffers::FlatBufferBuilder builder;
+  std::vector<fbs::PositionWord> words;
+  for (const auto& word : entry.compaction.events.words()) { words.emplace_back(word.number, word.bits); }
+  std::vector<std::string> topics;
+  std::vector<std::uint64_t> positions;
+  for (const LostTombstone& lost : entry.compaction.tombstones) {
+    topics.push_back(lost.topic);
+    positions.push_back(lost.position.value);
+  }
+  const auto compacted = words.empty() ? 0 : builder.CreateVectorOfStructs(words);
+  const auto tombstone_topic = topics.empty() ? 0 : builder.CreateVectorOfStrings(topics);
+  const auto tombstone_position = positions.empty() ? 0 : builder.CreateVector(positions);
   builder.Finish(fbs::CreatePackEntry(builder, entry.time_ms, static_cast<fbs::PackAction>(entry.action),
-                                      entry.first.value, entry.last.value));
+                                      entry.first.value, entry.last.value, compacted, tombstone_topic,
+                                      tombstone_position, entry.compaction.cleaned_to.value));
   return release(builder);
 }
 
@@ -20,12 +62,13 @@ std::expected<PackEntry, Error> decode_pack(const raft::Bytes& data) {
   const auto bytes = aligned(data);
   const auto* table = verified<fbs::PackEntry>(bytes.view(), VerifyLimits{.depth = 1, .tables = 1});
   if (table == nullptr) { return malformed("PACK entry: not a FlatBuffer of this schema"); }
-  const PackEntry entry{.time_ms = table->time_ms().value_or(0),
-                        .action = static_cast<PackAction>(table->action()),
-                        .first = raft::Index{table->first()},
-                        .last = raft::Index{table->last()}};
-  const bool names_packs = entry.action == PackAction::merge || entry.action == PackAction::drop;
   Rules rules("PACK entry");
+  PackEntry entry{.time_ms = table->time_ms().value_or(0),
+                  .action = static_cast<PackAction>(table->action()),
+                  .first = raft::Index{table->first()},
+                  .last = raft::Index{table->last()},
+                  .compaction = decode_compaction(*table, rules)};
+  const bool names_packs = entry.action == PackAction::merge || entry.action == PackAction::drop;
   rules.that(table->time_ms().has_value(), "time: present");
   rules.number(entry.time_ms, "time: below 2^62");
   rules.number(entry.last.value, "last: below 2^62");
@@ -33,6 +76,7 @@ std::expected<PackEntry, Error> decode_pack(const raft::Bytes& data) {
   rules.that(names_packs == (entry.first != raft::Index{}), "first: of a merge or a drop");
   rules.that((entry.action == PackAction::mark) == (entry.last == raft::Index{}), "last: of all but a mark");
   rules.that(entry.first <= entry.last, "first: at most last");
+  rules.that(entry.action == PackAction::merge || entry.compaction == Compaction{}, "compaction: of a merge");
   if (!rules.hold()) { return rules.error(); }
   return entry;
 }

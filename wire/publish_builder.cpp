@@ -78,6 +78,7 @@ struct PublishBuilder::Columns {
   std::vector<std::uint32_t> commit_request;  ///< all 0
   std::vector<std::uint32_t> take_event;
   std::vector<std::uint64_t> take_position;
+  std::vector<std::uint32_t> differing_event;
   std::string request_id;
   std::array<std::uint32_t, 1> request_id_end{};
   std::array<std::uint32_t, 1> request_end{};
@@ -118,6 +119,7 @@ PublishColumns PublishBuilder::Columns::view() {
   columns.commit_position = commit_position;
   columns.take_event = take_event;
   columns.take_position = take_position;
+  columns.differing_event = differing_event;
   return columns;
 }
 
@@ -139,6 +141,7 @@ void PublishBuilder::add(const EventView& event) {
   columns.key.add(ordinal, event.key);
   columns.topic.add(event.topic);
   columns.content_type.add(event.content_type);
+  if (event.may_differ) { columns.differing_event.push_back(static_cast<std::uint32_t>(ordinal)); }
   for (const auto& header : event.headers) {
     columns.header_value.add(columns.header_event.size(), header.value);
     columns.header_event.push_back(static_cast<std::uint32_t>(ordinal));

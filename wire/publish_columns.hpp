@@ -67,6 +67,8 @@ struct PublishColumns {
   std::span<const std::uint32_t> take_event;
   std::span<const std::uint64_t> take_position;
 
+  std::span<const std::uint32_t> differing_event;
+
   [[nodiscard]] std::uint32_t event_count() const { return static_cast<std::uint32_t>(body.ends.size()); }
   [[nodiscard]] std::uint32_t request_count() const { return static_cast<std::uint32_t>(request_end.size()); }
   [[nodiscard]] std::uint32_t header_count() const { return static_cast<std::uint32_t>(header_event.size()); }

@@ -97,13 +97,14 @@ bool commits_hold(const PublishColumns& columns) {
          std::ranges::all_of(columns.commit_position, in_range);
 }
 
+bool are_events(Numbers ordinals, const PublishColumns& columns) {
+  return ordinals.empty() || (std::ranges::adjacent_find(ordinals, std::greater_equal{}) == ordinals.end() &&
+                              ordinals.back() < columns.event_count());
+}
+
 bool takes_hold(const PublishColumns& columns) {
-  const Numbers events = columns.take_event;
-  if (columns.take_position.size() != events.size()) { return false; }
-  return events.empty() ||
-         (std::ranges::adjacent_find(events, std::greater_equal{}) == events.end() &&
-          events.back() < columns.event_count() &&
-          std::ranges::all_of(columns.take_position, [](auto position) { return position < kNumberLimit; }));
+  return columns.take_position.size() == columns.take_event.size() && are_events(columns.take_event, columns) &&
+         std::ranges::all_of(columns.take_position, [](auto position) { return position < kNumberLimit; });
 }
 
 }  // namespace
@@ -132,6 +133,7 @@ const char* broken_rule(const PublishColumns& columns) {
   if (!expectations_hold(columns)) { return "expectations: one request, topic and offset below 2^62 per row"; }
   if (!commits_hold(columns)) { return "commits: one request, group, lease and position below 2^62 per row"; }
   if (!takes_hold(columns)) { return "takes: one event and position below 2^62 per row, in the order of events"; }
+  if (!are_events(columns.differing_event, columns)) { return "events that may differ: each once, in their order"; }
   return nullptr;
 }
 

@@ -31,6 +31,7 @@ PublishColumns columns_of(const fbs::PublishEntry& entry) {
   columns.commit_position = elements(entry.commit_position());
   columns.take_event = elements(entry.take_event());
   columns.take_position = elements(entry.take_position());
+  columns.differing_event = elements(entry.differing_event());
   return columns;
 }
 
@@ -145,6 +146,7 @@ EventView PublishView::event(std::uint32_t ordinal) const {
   event.key = columns.key.at(ordinal);
   event.content_type = columns.content_type.at(ordinal);
   event.body = columns.body.at(ordinal);
+  event.may_differ = std::ranges::binary_search(columns.differing_event, ordinal);
   const auto rows = rows_with(columns.header_event, ordinal);
   event.headers.reserve(rows.to - rows.from);
   for (auto row = rows.from; row < rows.to; ++row) {
@@ -159,6 +161,10 @@ bool PublishView::is_batch() const {
 
 bool PublishView::has_takes() const {
   return !state_->columns.take_event.empty();
+}
+
+bool PublishView::has_differing() const {
+  return !state_->columns.differing_event.empty();
 }
 
 bool PublishView::every_event_has_id() const {

@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "wire/level.hpp"
+
 namespace weir::wire {
 
 inline constexpr std::size_t kTokenNameBytesMax = 32;  ///< [a-z0-9-]
@@ -46,7 +48,11 @@ struct TokenChange {
   TokenDigest digest{};          ///< for create and create_first
   std::vector<Grant> grants{};   ///< for create and create_first
   std::uint64_t expires_ms = 0;  ///< ms since 1970, by log time; 0 = never
+  bool in_url = false;           ///< it is accepted as `?access_token=`
   friend bool operator==(const TokenChange&, const TokenChange&) = default;
+
+  /// The level from which on all members understand the change.
+  [[nodiscard]] Level level() const { return in_url ? Level::url_tokens : Level::tokens; }
 };
 
 /// Numbers are on the wire: never re-used.

@@ -52,7 +52,8 @@ TokenChange decode_change(const fbs::TokenChange& table, std::size_t& bytes_left
                      .action = static_cast<TokenAction>(table.action()),
                      .digest = decode_token_digest(table.digest(), rules),
                      .grants = {},
-                     .expires_ms = table.expires_ms()};
+                     .expires_ms = table.expires_ms(),
+                     .in_url = table.in_url()};
   if (table.grants() != nullptr) {
     for (const auto* grant : *table.grants()) {
       change.grants.push_back(decode_grant(*grant, take(text_of(grant->pattern())), rules));
@@ -63,6 +64,7 @@ TokenChange decode_change(const fbs::TokenChange& table, std::size_t& bytes_left
   rules.that(removes == (change.digest == TokenDigest{}), "digest: of a new token");
   rules.that(removes == change.grants.empty(), "grants: of a new token, at least one");
   rules.that(!removes || change.expires_ms == 0, "expiry: of a new token");
+  rules.that(!removes || !change.in_url, "in_url: of a new token");
   return change;
 }
 
@@ -83,7 +85,7 @@ raft::Bytes encode(const TokenEntry& entry) {
         change.digest == TokenDigest{} ? 0 : builder.CreateVector(change.digest.data(), change.digest.size());
     const auto list = grants.empty() ? 0 : builder.CreateVector(grants);
     changes.push_back(fbs::CreateTokenChange(builder, name, static_cast<fbs::TokenAction>(change.action), digest, list,
-                                             change.expires_ms));
+                                             change.expires_ms, change.in_url));
   }
   builder.Finish(fbs::CreateTokenEntry(builder, entry.time_ms, builder.CreateVector(changes)));
   return release(builder);

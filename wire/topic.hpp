@@ -32,8 +32,10 @@ struct TopicSettings {
   Setting bytes;     ///< of bodies
   Setting count;     ///< events
   Setting dedup_ms;  ///< how long an id is remembered; unset = as long as its event is retained
+  /// Whether events go once a later one has their key; empty = not set.
+  std::optional<bool> compact = {};
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;
-  /// All settings, in the order that every format uses.
+  /// All settings but `compact`, in the order that every format uses.
   [[nodiscard]] std::array<Setting, 4> in_order() const { return {age_ms, bytes, count, dedup_ms}; }
   [[nodiscard]] static TopicSettings from(const std::array<Setting, 4>& settings) {
     return {.age_ms = settings[0], .bytes = settings[1], .count = settings[2], .dedup_ms = settings[3]};
@@ -53,13 +55,25 @@ inline constexpr std::size_t kKeptNamesMax = 64;
 /// The limit for all places of a topic together, and for all names of headers.
 inline constexpr std::size_t kSenderBytesMax = 1024;
 
+/// Settings for senders that are on or off, as bits. From Level::webhooks on. Numbers are in the log: never re-used.
+enum class SenderFlag : std::uint8_t {
+  reuse_is_duplicate = 1,  ///< `id_reuse=duplicate`
+  status_200 = 2,          ///< `status=200`
+  verbatim_body = 4,       ///< `body=verbatim`
+  ignore_query = 8,        ///< `query=ignore`
+};
+inline constexpr std::uint8_t kSenderFlags = 15;
+
 /// How requests are read that bring events to a topic, for senders that cannot say it themselves
 /// (docs/api.md#events-from-other-tools). From Level::sender_settings on.
 struct SenderSettings {
   LineForm lines = LineForm::events;
   std::vector<std::string> id_from = {};  ///< where the id of an event stands, as in a URL: `header:NAME`, `json:/PATH`
   std::vector<std::string> keep = {};     ///< names of request headers that are stored with events, in lower case
+  std::uint8_t flags = 0;                 ///< of SenderFlag
   friend bool operator==(const SenderSettings&, const SenderSettings&) = default;
+
+  [[nodiscard]] bool has(SenderFlag flag) const { return (flags & static_cast<std::uint8_t>(flag)) != 0; }
 };
 
 /// What a change names of them. The rest becomes the default or, with TopicAction::change, stays as it is.
@@ -67,7 +81,11 @@ struct SenderChange {
   std::optional<LineForm> lines = {};
   std::optional<std::vector<std::string>> id_from = {};
   std::optional<std::vector<std::string>> keep = {};
+  std::uint8_t flags_on = 0;  ///< of SenderFlag
+  std::uint8_t flags_off = 0;
   friend bool operator==(const SenderChange&, const SenderChange&) = default;
+
+  [[nodiscard]] SenderSettings applied_to(SenderSettings settings) const;
 };
 
 /// Numbers are in the log: never re-used.
@@ -79,14 +97,18 @@ enum class TopicAction : std::uint8_t {
 };
 
 struct TopicChange {
-  std::string topic;
+  std::string topic;  ///< or a pattern with `*` or `**`, whose defaults are meant
   TopicAction action = TopicAction::put;
   TopicSettings settings;
   SenderChange senders = {};
+  bool unsets_compact = false;  ///< with TopicAction::change, an empty `compact` otherwise leaves it as it is
   friend bool operator==(const TopicChange&, const TopicChange&) = default;
 
+  [[nodiscard]] bool is_of_pattern() const { return topic.contains('*'); }
+  /// What has these settings before has those afterwards.
+  [[nodiscard]] TopicSettings applied_to(const TopicSettings& before) const;
   /// The level from which on all members understand the change.
-  [[nodiscard]] Level level() const { return senders == SenderChange{} ? Level::first : Level::sender_settings; }
+  [[nodiscard]] Level level() const;
 };
 
 /// Numbers are on the wire: never re-used.

@@ -31,6 +31,9 @@ SenderChange decode_senders(const fbs::TopicChange& table, Rules& rules) {
   if (table.lines() != fbs::LineForm::unset) { change.lines = static_cast<LineForm>(table.lines()); }
   if (table.id_from() != nullptr) { change.id_from = decode_sender_texts(table.id_from(), kIdPlacesMax, rules); }
   if (table.keep() != nullptr) { change.keep = decode_sender_texts(table.keep(), kKeptNamesMax, rules); }
+  change.flags_on = table.flags_on();
+  change.flags_off = table.flags_off();
+  rules.that((change.flags_on | change.flags_off) <= kSenderFlags, "flags: known ones");
   return change;
 }
 
@@ -42,7 +45,9 @@ TopicChange decode_change(const fbs::TopicChange& table, std::string_view topic,
                                   .bytes = decode_setting(table.bytes(), value, rules),
                                   .count = decode_setting(table.count(), value, rules),
                                   .dedup_ms = decode_setting(table.dedup(), forever, rules)},
-                     .senders = decode_senders(table, rules)};
+                     .senders = decode_senders(table, rules),
+                     .unsets_compact = table.unsets_compact()};
+  if (const auto compact = table.compact()) { change.settings.compact = *compact; }
   const auto settings = change.settings.in_order();
   rules.that(table.action() >= fbs::TopicAction::put && table.action() <= fbs::TopicAction::remove,
              "action: a known one");
@@ -69,8 +74,11 @@ raft::Bytes encode(const TopicEntry& entry) {
     const auto lines = static_cast<fbs::LineForm>(change.senders.lines.value_or(LineForm{}));
     const auto id_from = change.senders.id_from ? builder.CreateVectorOfStrings(*change.senders.id_from) : 0;
     const auto keep = change.senders.keep ? builder.CreateVectorOfStrings(*change.senders.keep) : 0;
+    const auto compact =
+        change.settings.compact ? flatbuffers::Optional<bool>(*change.settings.compact) : flatbuffers::nullopt;
     changes.push_back(fbs::CreateTopicChange(builder, topic, static_cast<fbs::TopicAction>(change.action), &age, &bytes,
-                                             &count, &dedup, lines, id_from, keep));
+                                             &count, &dedup, lines, id_from, keep, change.senders.flags_on,
+                                             change.senders.flags_off, compact, change.unsets_compact));
   }
   builder.Finish(fbs::CreateTopicEntry(builder, entry.time_ms, builder.CreateVector(changes)));
   return release(builder);

@@ -207,6 +207,16 @@ TEST(Merge, SaysWhatTheRequestsAreCalledWhateverTheySayThemselves) {
   for (std::uint32_t ordinal = 0; ordinal < 4; ++ordinal) { EXPECT_EQ(numbered.request_of(ordinal), ordinal / 2); }
 }
 
+TEST(Merge, LeaveToDifferStaysWithItsEvent) {
+  PublishBuilder builder;
+  builder.add({.topic = "t", .id = "a"});
+  builder.add({.topic = "t", .id = "b", .may_differ = true});
+  const PublishView request = viewed(builder.finish().value());
+  const PublishView all = viewed(merge(std::vector{request, request}, 1));
+  for (std::uint32_t n = 0; n < 4; ++n) { EXPECT_EQ(all.event(n).may_differ, n % 2 == 1) << n; }
+  EXPECT_FALSE(viewed(excerpt(all, 0, 2, 1)).has_differing());
+}
+
 TEST(Merge, TakesStayWithTheirEvents) {
   PublishBuilder builder;
   builder.add({.topic = "t"});

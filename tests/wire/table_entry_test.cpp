@@ -423,9 +423,30 @@ TEST(RetainEntry, Fault088LiesAreRefused) {
   EXPECT_TRUE(refused([](auto& e) { e.floors[2].removed_to = Position{kNumberLimit}; }));
 }
 
+Compaction compaction() {
+  return {.events = PositionSet({Position{700}, Position{63}, Position{64}}),
+          .tombstones = {{"t", Position{700}}},
+          .cleaned_to = Position{900}};
+}
+
+TEST(PositionSet, HasWhatWasAddedAndOnlyOneForm) {
+  PositionSet set = compaction().events;
+  set.add(PositionSet({Position{65}, Position{64}, Position{1}}));
+  std::vector<std::uint64_t> found;
+  for (std::uint64_t position = 0; position < 1'000; ++position) {
+    if (set.contains(Position{position})) { found.push_back(position); }
+  }
+  EXPECT_EQ(found, (std::vector<std::uint64_t>{1, 63, 64, 65, 700}));
+  EXPECT_EQ(PositionSet::of_words(set.words()), set);
+  EXPECT_FALSE(PositionSet::of_words({{1, 0}}));
+  EXPECT_FALSE(PositionSet::of_words({{1, 1}, {1, 2}}));
+  EXPECT_FALSE(PositionSet::of_words({{kNumberLimit / 64, 1}}));
+}
+
 TEST(PackEntry, ComesBackAsItWasMade) {
   const std::vector<PackEntry> entries{{7, PackAction::cut, {}, raft::Index{9}},
                                        {7, PackAction::merge, raft::Index{2}, raft::Index{9}},
+                                       {7, PackAction::merge, raft::Index{2}, raft::Index{9}, compaction()},
                                        {7, PackAction::drop, raft::Index{9}, raft::Index{9}},
                                        {0, PackAction::mark},
                                        {7, PackAction::erase, {}, raft::Index{9}}};
@@ -450,6 +471,7 @@ TEST(PackEntry, Fault088LiesAreRefused) {
   EXPECT_TRUE(refused(PackAction{0}, 0, 9));
   EXPECT_TRUE(refused(PackAction{6}, 0, 9));
   EXPECT_TRUE(refused(PackAction::mark, 0, 9));
+  EXPECT_FALSE(decode_pack(encode(PackEntry{7, PackAction::drop, raft::Index{2}, raft::Index{9}, compaction()})));
   for (const PackAction action : {PackAction::cut, PackAction::erase}) {
     EXPECT_TRUE(refused(action, 0, 0));
     EXPECT_TRUE(refused(action, 2, 9));
