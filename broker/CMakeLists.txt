@@ -9,7 +9,9 @@ mark_as_advanced(SPDLOG_INCLUDE)
 file(GLOB_RECURSE core_sources CONFIGURE_DEPENDS core/*.cpp)
 add_library(weir_core STATIC ${core_sources})
 weir_compile_in_groups(weir_core)
-target_link_libraries(weir_core PUBLIC weir_raft weir_wire weir_storage)
+find_library(WEIR_UTF8PROC utf8proc REQUIRED)
+mark_as_advanced(WEIR_UTF8PROC)
+target_link_libraries(weir_core PUBLIC weir_raft weir_wire weir_storage PRIVATE weir_values ${WEIR_UTF8PROC})
 
 # The shell gives the core its threads, files and sockets, and serves HTTP.
 file(GLOB_RECURSE broker_sources CONFIGURE_DEPENDS *.cpp)

@@ -81,7 +81,7 @@ struct Core {
 
 class App {
  public:
-  App(RunningSettings& settings, Hangup hangup);
+  App(RunningSettings& settings, TokenSettings& tokens, Hangup hangup);
   ~App();
   App(const App&) = delete;
   App& operator=(const App&) = delete;
@@ -115,7 +115,8 @@ class App {
 
   // All parts in the order of construction: each uses only parts above it, and is destroyed before them.
   RunningSettings& settings_;
-  Config config_;  ///< the settings as this node uses them: ports that were chosen are filled in
+  TokenSettings& tokens_;  ///< with the keys as last read; a node that starts again must not return to older ones
+  Config config_;          ///< the settings as this node uses them: ports that were chosen are filled in
   Notify notify_{values::process_environment};
   Log log_;
   NodeLog node_log_;
@@ -142,8 +143,9 @@ class App {
   int exit_code_ = 0;
 };
 
-App::App(RunningSettings& settings, Hangup hangup)
+App::App(RunningSettings& settings, TokenSettings& tokens, Hangup hangup)
     : settings_(settings),
+      tokens_(tokens),
       config_(settings.config()),
       log_(config_.log_level, config_.log_format, config_.node.name),
       node_log_(log_, config_.node.members),
@@ -279,6 +281,7 @@ void App::build_node() {
 
 /// `certificates`: null if clients' connections are not encrypted.
 void App::open_client_ports(std::shared_ptr<Certificates> certificates) {
+  config_.tokens = tokens_;
   ServiceConfig config{.limits = config_.limits,
                        .admin = config_.admin,
                        .jwt = config_.tokens.jwt,
@@ -387,7 +390,8 @@ void App::take_settings(const RunningSettings::Read& read) {
   const Config& now = settings_.config();
   config_.drain_timeout_ms = now.drain_timeout_ms;
   log_.set_level(now.log_level);
-  ports_->take_settings(now);
+  take_key_files(tokens_, read->config.tokens);
+  ports_->take_settings(now, tokens_);
 }
 
 /// Stop order, the reverse of the start: leadership and pending writes, clients, members, the disk. Each step is
@@ -446,12 +450,13 @@ std::string App::goaway_address() const {
 
 int live(RunningSettings& settings) {
   const Config& config = settings.config();
+  TokenSettings tokens = config.tokens;
   for (int life = 1;; ++life) {
     std::string damage;
     int exit_code = 0;
     bool goes_on = life < kLivesMax && may_rejoin(config);
     {
-      App app(settings, take_signals());
+      App app(settings, tokens, take_signals());
       exit_code = app.run();
       damage = app.damage();
       goes_on = goes_on && !app.was_told_to_stop();

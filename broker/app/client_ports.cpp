@@ -46,9 +46,16 @@ ClientPorts::ClientPorts(const Config& config, ServiceConfig service, std::uniqu
                          const std::vector<boost::asio::io_context*>& nets)
     : gateway_(std::move(gateway)),
       service_(fitted(std::move(service), config), *gateway_, nets),
+      jwt_keys_(config.tokens, service_, *service_.threads().front()->log()),
       http_(http_config_of(config), service_) {}
 
-void ClientPorts::take_settings(const Config& config) {
+std::expected<void, std::string> ClientPorts::open() {
+  jwt_keys_.wait_for_first_fetch();
+  return http_.start();
+}
+
+void ClientPorts::take_settings(const Config& config, const TokenSettings& tokens) {
+  jwt_keys_.take(tokens);
   service_.set_limits(config.limits);
   http_.set_origins(config.origins);
   service_.read_certificates_again();

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/app/jwt_key_ring.hpp"
 #include "broker/config/config.hpp"
 #include "broker/http/server.hpp"
 #include "broker/service/service.hpp"
@@ -20,14 +21,16 @@ class ClientPorts {
               const std::vector<boost::asio::io_context*>& nets);
 
   /// The error names the address and what to do.
-  [[nodiscard]] std::expected<void, std::string> open() { return http_.start(); }
-  /// Applies the settings that may change while the broker runs, and reads the certificates again.
-  void take_settings(const Config& config);
+  [[nodiscard]] std::expected<void, std::string> open();
+  /// Applies the settings that may change while the broker runs, and reads the certificates again. `tokens` has the
+  /// keys in force.
+  void take_settings(const Config& config, const TokenSettings& tokens);
   [[nodiscard]] Service& service() { return service_; }
 
  private:
   std::unique_ptr<Gateway> gateway_;
   Service service_;
+  JwtKeyRing jwt_keys_;
   http::HttpServer http_;
 };
 

@@ -183,6 +183,7 @@ class Completion {
     follow("limits.entry_cache_bytes", node.entry_cache_bytes, part_of(memory, 16, 0, node.entry_cache_bytes));
     follow("dedup.memory_bytes", node.checkpoints.ids_bytes, part_of(memory, 8, 0, node.checkpoints.ids_bytes));
     follow("pack.cache_bytes", node.packs.cache_bytes, part_of(memory, 8, 0, node.packs.cache_bytes));
+    follow("compact.key_bytes", node.packs.key_bytes, part_of(memory, 8, 0, node.packs.key_bytes));
     node.packs.pack_bytes = part_of(memory, 16, 0, node.packs.pack_bytes);
   }
 

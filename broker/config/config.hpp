@@ -19,10 +19,12 @@
 #include "broker/peers/peer_links.hpp"
 #include "broker/runtime/endpoint.hpp"
 #include "broker/runtime/log.hpp"
+#include "broker/runtime/web_address.hpp"
 #include "broker/service/certificates.hpp"
 #include "broker/service/thread/service_config.hpp"
 #include "storage/lmdb_log_store.hpp"
 #include "storage/scrub.hpp"
+#include "tls/context.hpp"
 #include "tls/member_proof.hpp"
 #include "values/source.hpp"
 
@@ -34,11 +36,23 @@ enum class IfDamaged : std::uint8_t {
   stop = 2,    ///< it stops, and an operator decides
 };
 
+/// Where an identity provider publishes its JWK Set.
+struct KeyServer {
+  std::string url;  ///< empty: there is none
+  WebAddress address;
+  std::string authority;  ///< of the URL, for the header Host
+  std::string target;     ///< path and query
+  std::string ca_file;
+  tls::SharedContext trust;  ///< from ca_file; null: the CAs of this machine
+  std::uint64_t refresh_ms = 300'000;
+};
+
 /// The tokens that a node accepts besides those in the log.
 struct TokenSettings {
   std::string admin_file;
   std::string jwt_secret_file;
   std::string jwt_keys_file;
+  KeyServer key_server;
   JwtRules jwt;  ///< with the keys in those two files
 };
 

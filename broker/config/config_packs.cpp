@@ -64,6 +64,19 @@ constexpr std::array kPacks = row::section(
             {.help = "Recently read events from packs that are kept in memory for readers",
              .preset = "an eighth of `limits.memory`, at most 96 MiB",
              .advice = "Raise it if many consumers read different parts of the history at the same time."}),
+        row::other(
+            "compact.tombstones", "compact-tombstones",
+            {.help = "How long a compacted topic keeps the tombstone of a deleted key",
+             .values = "An age such as `60s`, `1h30m` or `7d`, up to 100 years",
+             .advice = "A reader that is away for longer may get a `gap`, and must then load the state again."},
+            [](Config& c, std::string_view t) { return row::assign(c.node.packs.tombstones_ms, values::parse_age(t)); },
+            [](const Config& c) { return values::show_age(c.node.packs.tombstones_ms); }),
+        row::bytes<[](auto& c) -> auto& { return c.node.packs.key_bytes; }>(
+            "compact.key_bytes", "compact-key-bytes",
+            {.help = "Memory for the keys of the topics that are read with `from=state` or `/v1/keys`. A state that "
+                     "does not fit gets 507. The leader takes as much again while it compacts",
+             .preset = "an eighth of `limits.memory`, at most 512 MiB",
+             .advice = "A key takes about 150 bytes, and those of its topic's name and its own."}),
     });
 
 }  // namespace

@@ -51,7 +51,7 @@ std::expected<void, std::string> check_files(const Config& config) {
   const JwtRules& jwt = config.tokens.jwt;
   const bool has_rights = !jwt.allow.empty() || !jwt.allow_max.empty();
   if (!jwt.has_keys() && (has_rights || !jwt.issuer.empty() || !jwt.audience.empty())) {
-    return std::unexpected("the jwt settings need a key; add --jwt-secret-file FILE or --jwt-keys-file FILE");
+    return std::unexpected("the jwt settings need a key; add --jwt-secret-file, --jwt-keys-file or --jwt-keys-url");
   }
   const tls::MemberFiles& files = config.member_files;
   std::vector<std::string> absent;

@@ -48,6 +48,11 @@ struct PackLimits {
   bool merges = true;
   /// For packed events that were read recently.
   std::size_t cache_bytes = std::size_t{96} << 20U;
+  /// For the tables of keys that readers of the state need. A leader takes as much again while it looks for events to
+  /// compact.
+  std::size_t key_bytes = std::size_t{512} << 20U;
+  /// How long a compacted topic keeps the tombstone of a deleted key.
+  std::uint64_t tombstones_ms = std::uint64_t{24} * 60 * 60 * 1000;
 };
 
 /// Limits for writes that are accepted here and not yet answered (FAULTS, default limits). Beyond them: 503 overloaded.

@@ -46,7 +46,7 @@ Node::Parts::Parts(Node& node, NodeConfig config, storage::Identity identity, ra
                .network = network,
                .clock = clock}),
       fetching(*this, disk),
-      reads(self, members, state, replica, fetching.log, turns, clock, life),
+      reads(self, members, state, replica, fetching.log, fetching.keys, turns, clock, life),
       writes(self, state, replica, levels, agreement, changes, roster, fetching.log, fetching.packs, packing.backlog(),
              log_time, network, disk, clock, life, [this](WriteJob job) { dispatcher.take(std::move(job)); }),
       dispatcher(state, replica, reads, turns, log_time, clock,
@@ -59,10 +59,12 @@ Node::Parts::Parts(Node& node, NodeConfig config, storage::Identity identity, ra
 Node::Parts::Fetching::Fetching(Parts& parts, Disk& disk)
     : pace(parts.self.config().old_reads_bytes_per_s),
       packs(parts.state, disk, parts.turns, parts.self.config().packs.cache_bytes, parts.packing.trouble()),
-      log(parts.state, parts.applier.cache(), disk, packs, pace, parts.turns, [&parts](const storage::Error& error) {
-        // While a snapshot is being installed, readers may ask for entries that the new log no longer has.
-        if (!parts.recovery.is_installing()) { parts.life.fail(error); }
-      }) {}
+      log(parts.state, parts.applier.cache(), disk, packs, pace, parts.turns,
+          [&parts](const storage::Error& error) {
+            // While a snapshot is being installed, readers may ask for entries that the new log no longer has.
+            if (!parts.recovery.is_installing()) { parts.life.fail(error); }
+          }),
+      keys(parts.state, log, disk, parts.turns, parts.self.config().packs.key_bytes) {}
 
 Node::Parts::Chores::Chores(Parts& parts, const Clock& clock, const OwnWrite& write)
     : retention(parts.self, parts.state, parts.replica, parts.fetching.packs, parts.packing.sweep(), parts.log_time,

@@ -47,6 +47,7 @@ struct Node::Parts {
     ReadPace pace;
     PackReads packs;
     LogReader log;
+    KeyReads keys;
   };
 
   /// What a leader writes without being asked.

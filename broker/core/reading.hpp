@@ -44,17 +44,35 @@ struct FromLast {
 struct FromTime {
   std::uint64_t time_ms = 0;  ///< events with this log time or a later one
 };
+/// The last `count` events with this key.
+struct FromKey {
+  std::string key;
+  std::uint64_t count = 1;
+  bool wants_tombstone = true;  ///< false: the read may begin at the end if the key is deleted
+};
+/// The latest event of each key, and then all that follow.
+struct FromState {};
+
+/// What a reader remembers of the moment at which it began. It needs no tombstone up to `position`.
+struct Baseline {
+  Position position = {};
+  bool is_state = false;  ///< up to there, it only gets the events that were the latest of their keys then
+  friend bool operator==(const Baseline&, const Baseline&) = default;
+};
+
 struct FromCursor {
   std::string epoch;
   Position position;  ///< the read starts after it
   /// Removals up to here need no `gap`: the reader knows of them or did not ask for those events.
   Position gap_told = {};
+  Baseline baseline = {};
 };
 /// The position of a consumer group. It is resolved before the core is asked, which only knows cursors.
 struct FromGroup {
   std::string name;
 };
-using From = std::variant<FromEarliest, FromLatest, FromOffset, FromLast, FromTime, FromCursor, FromGroup>;
+using From =
+    std::variant<FromEarliest, FromLatest, FromOffset, FromLast, FromTime, FromCursor, FromGroup, FromKey, FromState>;
 
 /// Where a read continues: with everything that matches after `after`, except the first `skip` events and those below
 /// the two floors. The floors hold events back when `from` named an offset or a time that does not exist yet.
@@ -64,6 +82,7 @@ struct ReadState {
   Offset offset_floor;
   std::uint64_t time_floor_ms = 0;
   Position gap_told;  ///< removals up to here need no `gap`: the reader knows of them or did not ask for those events
+  Baseline baseline = {};
 
   friend bool operator==(const ReadState&, const ReadState&) = default;
 };
@@ -77,7 +96,8 @@ enum class StartError : std::uint8_t {
 };
 
 /// Why events are gone. `unknown`: the topic was deleted once and came back, and either that or retention took them.
-enum class LossCause : std::uint8_t { retention = 1, deleted = 2, unknown = 3 };
+/// `compaction`: the tombstone of a deleted key is gone.
+enum class LossCause : std::uint8_t { retention = 1, deleted = 2, unknown = 3, compaction = 4 };
 
 /// What one topic has lost.
 struct TopicLoss {
@@ -140,12 +160,16 @@ struct ReadBatch {
   bool up_to_date = false;        ///< no further events match in what is applied here
   bool fetched = false;           ///< some of it was read from disk
   Position applied;               ///< this node's applied position at the time
+  bool has_holes = false;         ///< the single topic is or was compacted: missing offsets are no gap
+  /// For a read of the state: some keys may have no event before this position any more.
+  Position complete_at = {};
 };
 
 enum class ReadError : std::uint8_t {
-  damaged = 1,   ///< the disk returned bytes with a wrong checksum: this node is unfit
-  stopping = 2,  ///< the node is shutting down
-  mending = 3,   ///< a pack, or ids on disk, are being repaired: try again in a while
+  damaged = 1,        ///< the disk returned bytes with a wrong checksum: this node is unfit
+  stopping = 2,       ///< the node is shutting down
+  mending = 3,        ///< a pack, or ids on disk, are being repaired: try again in a while
+  too_many_keys = 4,  ///< the keys of a state do not fit into the memory for them
 };
 
 struct TopicInfo {

@@ -26,6 +26,15 @@ Decision authorize_route(const Caller& caller, const Match& match) {
   return authorize(caller, *verb, is_named ? std::string_view(match.name) : std::string_view());
 }
 
+/// URLs end up in logs and histories, so a token that lives long must be meant for them.
+Decision authorize_place(const Request& request) {
+  const Caller& caller = request.caller;
+  if (!request.has_url_token || !caller || caller->is_signed || caller->in_url) { return {}; }
+  Failure refusal = invalid_token();
+  refusal.detail = R"(this token is not accepted in a URL; send it in Authorization, or create one with "in_url":true)";
+  return std::unexpected(std::move(refusal));
+}
+
 /// An invalid token in a header is refused at once. A browser sends the cookie of an old session by itself.
 Decision refusal_of(Connection& connection, const Request& request, Transport transport) {
   if (transport == Transport::websocket && !request.field("authorization")) { return {}; }
@@ -41,6 +50,7 @@ std::optional<Decision> authorize_request(Connection& connection, Request& reque
   switch (authenticate(visitor, connection.thread().credentials(), token_in(request), purpose_of(request))) {
     case Authentication::admitted:
       request.caller = visitor.caller();
+      if (Decision allowed = authorize_place(request); !allowed) { return allowed; }
       return authorize_route(request.caller, match);
     case Authentication::refused:
       return refusal_of(connection, request, transport);

@@ -9,6 +9,7 @@
 #include "broker/http/routes/console.hpp"
 #include "broker/http/routes/group_routes.hpp"
 #include "broker/http/routes/ids_route.hpp"
+#include "broker/http/routes/key_routes.hpp"
 #include "broker/http/routes/member_routes.hpp"
 #include "broker/http/routes/preflight_route.hpp"
 #include "broker/http/routes/publish_route.hpp"
@@ -29,6 +30,8 @@ std::span<const Route> route_table() {
       {"read", get, "/v1/events", Needs::token, &kReadOperation, kUpgrades},
       {"head", head, "/v1/events", Needs::token, &kHeadOperation},
       {"batch", post, "/v1/batch", Needs::token, &kBatchOperation, kByLeader | kStoresEvents},
+      {"key", get, "/v1/keys/{topic}", Needs::subscribe, &kKeyOperation},
+      {"key_delete", delete_, "/v1/keys/{topic}", Needs::publish, &kKeyDeleteOperation, kByLeader | kStoresEvents},
       {"id_find", get, "/v1/ids/{topic}", Needs::subscribe, &kIdFindOperation},
       {"id_claim", put, "/v1/ids/{topic}", Needs::publish, &kIdClaimOperation, kByLeader},
       {"id_release", delete_, "/v1/ids/{topic}", Needs::publish, &kIdReleaseOperation, kByLeader},
@@ -47,6 +50,7 @@ std::span<const Route> route_table() {
       {"topic_put", put, "/v1/topics/{topic}", Needs::topic, &kTopicPutOperation, kByLeader},
       {"topic_change", patch, "/v1/topics/{topic}", Needs::topic, &kTopicChangeOperation, kByLeader},
       {"topic_remove", delete_, "/v1/topics/{topic}", Needs::topic, &kTopicRemoveOperation, kByLeader},
+      {"defaults", get, "/v1/defaults", Needs::token, &kDefaultsOperation, kWithHead},
       {"cluster", get, "/v1/cluster", Needs::token, &kClusterOperation, kWithHead},
       {"member_add", post, "/v1/cluster/members", Needs::admin, &kMemberAddOperation, kByLeader},
       {"member_remove", delete_, "/v1/cluster/members/{node}", Needs::admin, &kMemberRemoveOperation, kByLeader},

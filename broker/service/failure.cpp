@@ -154,6 +154,11 @@ Failure failure_of(ReadError error) {
       return unfit("this node's log is damaged; ask another node");
     case ReadError::stopping:
       return unfit("this node is shutting down; ask another node");
+    case ReadError::too_many_keys:
+      return {.kind = FailureKind::too_many_keys,
+              .detail =
+                  "the keys of these topics do not fit into this node's memory for keys; read fewer topics, read "
+                  "from earliest, or raise compact.key_bytes"};
     case ReadError::mending:
       break;
   }

@@ -39,6 +39,7 @@ enum class FailureKind : std::uint8_t {
   quota,
   above_share,  ///< the client has more than its fair share in flight
   disk_full,
+  too_many_keys,
   // This node cannot serve it now. Another one may, and this one may later.
   no_leader,
   overloaded,

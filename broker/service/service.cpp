@@ -112,6 +112,12 @@ void Service::set_tokens(const std::shared_ptr<const TokenTable>& table) {
   }
 }
 
+void Service::set_jwt(const JwtRules& rules, const KeyRequest& request_key) {
+  for (const auto& thread : threads_) {
+    asio::post(thread->net(), [thread, rules, request_key] { thread->credentials().set_jwt(rules, request_key); });
+  }
+}
+
 void Service::set_senders(const std::shared_ptr<const SenderTable>& table) {
   for (const auto& thread : threads_) {
     asio::post(thread->net(), [thread, table] { thread->set_senders(table); });

@@ -27,12 +27,15 @@ class Service {
   Service& operator=(const Service&) = delete;
 
   [[nodiscard]] const std::vector<std::shared_ptr<NetThread>>& threads() const { return threads_; }
+  [[nodiscard]] ServiceMetrics& metrics() { return state_->metrics; }
   /// Binds and listens until stop(). Returns the port's number, also if 0 was asked for. The error names the address
   /// and what to do.
   [[nodiscard]] std::expected<std::uint16_t, std::string> listen(Port port);
 
   /// The tokens in force, from NodeEvents::tokens. Any thread.
   void set_tokens(const std::shared_ptr<const TokenTable>& table);
+  /// See Credentials::set_jwt(). Any thread, one at a time.
+  void set_jwt(const JwtRules& rules, const KeyRequest& request_key);
   /// The settings of topics for senders, from NodeEvents::senders. Any thread.
   void set_senders(const std::shared_ptr<const SenderTable>& table);
   /// The node has applied what was committed when it started, so its tokens are all there are. Until then, writes wait

@@ -58,7 +58,7 @@ TEST_F(SendersTest, ATopicIsOnlyCreatedIfTheyAreTheSame) {
   EXPECT_EQ(ask(TopicAction::create, kWebhook), "unchanged 0-0");
   EXPECT_EQ(ask(TopicAction::create, {}), "conflict(0)");
   EXPECT_EQ(ask(TopicAction::change, kWebhook, "missing"), "no_topic(0)");
-  EXPECT_THAT(*log.state.senders().table(), SizeIs(1));
+  EXPECT_THAT(log.state.senders().table()->topics, SizeIs(1));
 }
 
 TEST_F(SendersTest, GoWithTheTopic) {
@@ -88,7 +88,7 @@ TEST_F(SendersTest, Fault044ComeBackFromTheSavedStateOrNotAtAll) {
   EXPECT_EQ(version(), 8);
   StateMachine restored;
   ASSERT_TRUE(restored.restore(log.state.save()));
-  EXPECT_EQ(*restored.senders().table(), *log.state.senders().table());
+  EXPECT_EQ(restored.senders().table()->topics, log.state.senders().table()->topics);
   EXPECT_EQ(restored.senders().digest(), log.state.senders().digest());
   EXPECT_EQ(restored.save(), log.state.save());
   ImageWriter image;
@@ -135,7 +135,7 @@ TEST(NodeSenders, AreToldOfWhenTheyChangeAndAfterAStart) {
   alone.write(topic_change(TopicAction::put, kWebhook));
   settle();
   ASSERT_THAT(alone.senders, SizeIs(1));
-  EXPECT_TRUE(alone.senders[0]->contains("t"));
+  EXPECT_TRUE(alone.senders[0]->topics.contains("t"));
   alone.write(topic_change(TopicAction::change, {}));
   settle();
   EXPECT_THAT(alone.senders, SizeIs(1)) << "nothing has changed";
@@ -143,7 +143,7 @@ TEST(NodeSenders, AreToldOfWhenTheyChangeAndAfterAStart) {
   alone.restart();
   alone.join();
   ASSERT_THAT(alone.senders, SizeIs(2));
-  EXPECT_EQ(*alone.senders[1], *alone.senders[0]) << "from the checkpoint";
+  EXPECT_EQ(alone.senders[1]->topics, alone.senders[0]->topics) << "from the checkpoint";
 }
 
 TEST(NodeSenders, Fault040WaitForTheirLevel) {

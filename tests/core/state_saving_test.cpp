@@ -47,7 +47,7 @@ class ChangingState {
   [[nodiscard]] std::size_t row_count() const {
     const StateMachine& state = log.state;
     return state.topics().size() + state.groups().all().size() + state.tokens().table()->size() +
-           state.leased_ids().size() + state.senders().table()->size() + state.schedule().rows().size();
+           state.leased_ids().size() + state.senders().table()->topics.size() + state.schedule().rows().size();
   }
 
   Applying log;

@@ -33,16 +33,37 @@ TEST(TopicName, Fault094OutsideTheGrammarIsRefused) {
                                        std::string("a\0b", 3),
                                        "a\r\nb",
                                        "a b",
-                                       "\xc3\xa4",
+                                       "\xc3",
+                                       "\xc0\xaf",
+                                       "a\u00a0b",
+                                       "a\u202eb",
+                                       "a\u2215b",
+                                       "a\U0001f600",
+                                       "a\u061c",
+                                       "a\u3164",
+                                       "a\uffff",
+                                       "<a>",
                                        "\xff",
                                        "a*",
                                        "a/*",
                                        "a/#",
                                        "+",
-                                       std::string(65, 'x'),
+                                       std::string(250, 'x'),
                                        std::string(300, 'x'),
                                        std::string(65'536, 'x')};
   for (const auto& name : names) { EXPECT_FALSE(check_topic(name)) << name; }
+}
+
+TEST(TopicName, MayBeInAnyScriptAndIsThenWide) {
+  for (const std::string& name :
+       {std::string("users/ann@example.com"), std::string("a:b|c=d,e"), std::string("küche"), std::string("東京/駅"),
+        std::string("हिन्दी"), std::string("שלום"), std::string(65, 'x'), std::string(249, 'x')}) {
+    EXPECT_TRUE(check_topic(name)) << name;
+    EXPECT_TRUE(is_wide(name)) << name;
+  }
+  for (const std::string& name : {std::string("a/*/b.c_~-/**"), std::string(64, 'x') + "/" + std::string(64, 'x')}) {
+    EXPECT_FALSE(is_wide(name)) << name;
+  }
 }
 
 TEST(TopicName, MayBeAsLongAs255BytesInAll) {

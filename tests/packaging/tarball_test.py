@@ -18,7 +18,9 @@ sys.path.append(str(ROOT / "tests/cluster"))
 from cluster import Cluster  # noqa: E402
 
 GLIBC = r"(libc|libm|ld-linux-[\w-]+)\.so\.\d"
-LICENSED = "boost cli11 flatbuffers fmt jemalloc lmdb snappy spdlog ssl stdc++ tomlplusplus xxhash zlib zstd".split()
+LICENSED = (
+    "boost cli11 flatbuffers fmt jemalloc lmdb snappy spdlog ssl stdc++ tomlplusplus utf8proc xxhash zlib zstd".split()
+)
 
 
 def needed(binary):

@@ -55,6 +55,7 @@ void PackProposals::begin_anew() {
   measured_.reset();
   is_surveying_ = false;
   surveyed_ = {};
+  compacted_ = {};
   changes_.clear();
 }
 
@@ -77,13 +78,7 @@ void PackProposals::tend() {
   if (const auto limits = is_measuring_ ? std::nullopt : cut_due()) { measure(*limits); }
   is_cutting_ = is_measuring_;
   if (propose_change()) { return; }
-  if (!is_surveying_ && changes_.empty() && jobs_from(state_, PackSource::packs) == 0) {
-    if (is_erasure_due()) {
-      survey(Rewrite::any_gone);
-    } else if (is_survey_due()) {
-      survey(Rewrite::half_gone);
-    }
-  }
+  if (!is_surveying_ && changes_.empty() && jobs_from(state_, PackSource::packs) == 0) { begin_survey(); }
   if (raft.last_index() <= wanted_.beyond) { propose({.action = wire::PackAction::mark}); }
 }
 
@@ -184,6 +179,17 @@ void PackProposals::measure(const CutLimits& limits) {
 
 // --- merges and drops
 
+void PackProposals::begin_survey() {
+  if (is_erasure_due()) {
+    const bool compacts = state_.topics().has_compacted() && compacted_.erase_to < wanted_.erase_to;
+    compacts ? compact(Rewrite::any_gone) : survey(Rewrite::any_gone);
+  } else if (is_survey_due()) {
+    survey(Rewrite::half_gone);
+  } else if (is_compaction_due()) {
+    compact(Rewrite::half_gone);
+  }
+}
+
 bool PackProposals::is_erasure_due() const {
   return wanted_.erase_to > state_.packs().erase_to() && state_.first_needed() > wanted_.erase_to;
 }
@@ -201,32 +207,39 @@ void PackProposals::survey(Rewrite rewrite) {
   is_surveying_ = true;
   surveyed_ = {.shelf = state_.shelf(), .removals = state_.topics().removal_count(), .horizon = state_.horizon()};
   const raft::Index erases = rewrite == Rewrite::any_gone ? wanted_.erase_to : raft::Index{};
-  turns_.begin([self = std::weak_ptr(self_), rules = RuleCopy(state_), rewrite, erases](std::size_t looks) mutable {
-    const auto alive = self.lock();
-    if (!alive) { return true; }
-    PackProposals& proposals = **alive;
-    const StateMachine& state = proposals.state_;
-    if (!rules.go_on(state, looks)) { return false; }
+  with_rules([this, rewrite, erases](RuleCopy rules) {
     // A row that is not built would look empty, and be dropped.
-    std::size_t built = state.packs().rows().size();
-    for (const PackJob& job : state.local_packs().jobs()) {
-      built = std::min(built, state.packs().count_before(job.row.first_index));
+    std::size_t built = state_.packs().rows().size();
+    for (const PackJob& job : state_.local_packs().jobs()) {
+      built = std::min(built, state_.packs().count_before(job.row.first_index));
     }
-    PackSurvey survey(state.packs().rows(), built, state.shelf(), std::move(rules), proposals.limits_, rewrite);
+    PackSurvey survey(state_.packs().rows(), built, state_.shelf(), std::move(rules), limits_, rewrite);
     in_lane<SurveyResult>(
-        proposals.disk_, Lane::building,
-        [survey = std::move(survey)](const storage::LogStore&) mutable { return survey.step(); },
-        [self, erases](PackResult<SurveyResult> result) {
-          if (const auto still = self.lock()) { (*still)->surveyed(std::move(result), erases); }
+        disk_, Lane::building, [survey = std::move(survey)](const storage::LogStore&) mutable { return survey.step(); },
+        [self = std::weak_ptr(self_), erases](PackResult<SurveyResult> result) {
+          if (const auto alive = self.lock()) { (*alive)->surveyed(std::move(result), erases); }
         });
-    return true;
   });
+}
+
+void PackProposals::with_rules(std::move_only_function<void(RuleCopy)> survey) {
+  turns_.begin(
+      [self = std::weak_ptr(self_), rules = RuleCopy(state_), survey = std::move(survey)](std::size_t looks) mutable {
+        const auto alive = self.lock();
+        if (!alive) { return true; }
+        if (!rules.go_on((*alive)->state_, looks)) { return false; }
+        survey(std::move(rules));
+        return true;
+      });
+}
+
+std::uint64_t PackProposals::pause_us(std::uint64_t rows) const {
+  return std::max((rows + state_.topics().size()) * kPauseUsPerRow, kSurveyPauseUs);
 }
 
 void PackProposals::surveyed(PackResult<SurveyResult> result, raft::Index erases) {
   is_surveying_ = false;
-  const std::uint64_t cost_us = ((result ? result->rows : 0) + state_.topics().size()) * kPauseUsPerRow;
-  survey_at_us_ = clock_.steady_us() + std::max(cost_us, kSurveyPauseUs);
+  survey_at_us_ = clock_.steady_us() + pause_us(result ? result->rows : 0);
   if (!result) {
     surveyed_ = {};
     trouble_(result.error());
@@ -234,6 +247,44 @@ void PackProposals::surveyed(PackResult<SurveyResult> result, raft::Index erases
   }
   changes_.assign(result->changes.begin(), result->changes.end());
   if (erases != raft::Index{}) { changes_.push_back({.action = wire::PackAction::erase, .last = erases}); }
+}
+
+// --- compaction
+
+bool PackProposals::is_compaction_due() const {
+  if (!state_.topics().has_compacted() || state_.shelf()->packs.empty() || clock_.steady_us() < compact_at_us_) {
+    return false;
+  }
+  return compacted_.packed_to != state_.shelf()->last_index ||
+         compacted_.settings != state_.topics().settings_digest() || now_ms() >= compacted_.due_ms;
+}
+
+void PackProposals::compact(Rewrite rewrite) {
+  is_surveying_ = true;
+  const Compacted looked_at{.packed_to = state_.shelf()->last_index,
+                            .settings = state_.topics().settings_digest(),
+                            .due_ms = 0,
+                            .erase_to = rewrite == Rewrite::any_gone ? wanted_.erase_to : compacted_.erase_to};
+  with_rules([this, rewrite, looked_at](RuleCopy rules) {
+    CompactionSurvey survey(state_.shelf(), std::move(rules), limits_, rewrite, now_ms());
+    in_lane<CompactionResult>(
+        disk_, Lane::building, [survey = std::move(survey)](const storage::LogStore&) mutable { return survey.step(); },
+        [self = std::weak_ptr(self_), looked_at](PackResult<CompactionResult> result) {
+          if (const auto alive = self.lock()) { (*alive)->compacted(std::move(result), looked_at); }
+        });
+  });
+}
+
+void PackProposals::compacted(PackResult<CompactionResult> result, Compacted looked_at) {
+  is_surveying_ = false;
+  compact_at_us_ = clock_.steady_us() + pause_us(result ? result->survey.rows : 0);
+  if (!result) {
+    trouble_(result.error());
+    return;
+  }
+  changes_.assign(std::move_iterator(result->survey.changes.begin()), std::move_iterator(result->survey.changes.end()));
+  looked_at.due_ms = result->due_ms;
+  if (result->is_complete) { compacted_ = looked_at; }
 }
 
 }  // namespace weir::broker

@@ -4,11 +4,13 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/life.hpp"
+#include "broker/core/packs/compaction_survey.hpp"
 #include "broker/core/packs/log_stretch.hpp"
 #include "broker/core/packs/pack_survey.hpp"
 #include "broker/core/state/log_time.hpp"
@@ -52,6 +54,13 @@ class PackProposals {
     std::uint64_t removals = 0;
     Horizon horizon;
   };
+  /// The same for compaction.
+  struct Compacted {
+    raft::Index packed_to;  ///< the end of the shelf
+    std::uint64_t settings = 0;
+    std::uint64_t due_ms = 0;
+    raft::Index erase_to;  ///< the erasure that it has served
+  };
 
   /// Each returns true if it has proposed something.
   bool propose(wire::PackEntry entry);
@@ -67,6 +76,14 @@ class PackProposals {
   [[nodiscard]] bool is_survey_due() const;
   void survey(Rewrite rewrite);
   void surveyed(PackResult<SurveyResult> result, raft::Index erases);
+  /// Runs `survey` with a copy of the rules of this moment.
+  void with_rules(std::move_only_function<void(RuleCopy)> survey);
+  /// Returns the pause after a survey that has read so many rows.
+  [[nodiscard]] std::uint64_t pause_us(std::uint64_t rows) const;
+  void begin_survey();
+  [[nodiscard]] bool is_compaction_due() const;
+  void compact(Rewrite rewrite);
+  void compacted(PackResult<CompactionResult> result, Compacted looked_at);
 
   PackLimits limits_;
   const StateMachine& state_;
@@ -85,6 +102,8 @@ class PackProposals {
   bool is_surveying_ = false;
   Surveyed surveyed_;
   std::uint64_t survey_at_us_ = 0;
+  Compacted compacted_;
+  std::uint64_t compact_at_us_ = 0;
   std::uint64_t room_at_us_ = 0;
   std::uint64_t removals_at_room_ = 0;    ///< Topics::removal_count() when packs were last ordered again
   std::deque<wire::PackEntry> changes_;   ///< that the last survey has found, and that are not proposed yet

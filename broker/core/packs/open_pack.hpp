@@ -15,6 +15,12 @@ namespace weir::broker {
 
 /// What an event or an id weighs besides its texts: its rows and references while a pack is built or read.
 inline constexpr std::uint64_t kRowWeight = 256;
+/// To open a pack takes as long as to read this many rows.
+inline constexpr std::uint64_t kRowsToOpen = 256;
+
+[[nodiscard]] inline std::uint64_t weight_of(const storage::packs::Event& event) {
+  return kRowWeight + text_bytes(event) - event.topic.size() - event.content_type.size();
+}
 
 class OpenPack {
  public:

@@ -1,6 +1,7 @@
 #include "broker/core/packs/pack_content.hpp"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "broker/core/packs/open_pack.hpp"
@@ -31,10 +32,10 @@ void PackContent::add(const storage::packs::Event& event) {
     last_topic_ = &*topic;
   }
   OfTopic& topic = last_topic_->second;
-  if (event.offset < topic.first_offset) { return; }
+  if (event.offset < topic.first_offset || rules_.compacted().contains(event.position)) { return; }
   facts_.topics += topic.events.empty() ? 1 : 0;
   ++facts_.events;
-  facts_.weight += kRowWeight + text_bytes(event) - event.topic.size() - event.content_type.size();
+  facts_.weight += weight_of(event);
   topic.events.push_back(event);
 }
 
@@ -56,7 +57,21 @@ std::string_view PackContent::hold(std::string text) {
   return text.empty() ? std::string_view() : texts_.emplace_back(std::move(text));
 }
 
-/// Holds only the blocks of which something stays.
+storage::packs::Event PackContent::held_copy(storage::packs::Event event) {
+  const std::array texts{&event.topic,        &event.source,  &event.id,  &event.key,
+                         &event.content_type, &event.headers, &event.body};
+  std::string all;
+  all.reserve(text_bytes(event));
+  for (const std::string_view* text : texts) { all += *text; }
+  std::string_view rest = hold(std::move(all));
+  for (std::string_view* text : texts) {
+    *text = rest.substr(0, text->size());
+    rest.remove_prefix(text->size());
+  }
+  return event;
+}
+
+/// Holds only the blocks of which something stays. Compaction leaves a little of each, so then it holds copies.
 PackResult<void> PackContent::add_pack(const BuiltPack& pack) {
   auto open = OpenPack::open(pack);
   if (!open) { return std::unexpected(std::move(open.error())); }
@@ -67,8 +82,11 @@ PackResult<void> PackContent::add_pack(const BuiltPack& pack) {
     if (slice.last_offset < rules_.first_offset(slice.topic)) { continue; }
     const auto events = open->events(slice);
     if (!events) { return std::unexpected(events.error()); }
-    if (std::exchange(held, slice.block) != slice.block) { hold(open->block()); }
-    for (const OpenPack::Event& event : *events) { add(event); }
+    const wire::PositionSet& compacted = rules_.compacted();
+    if (compacted.empty() && std::exchange(held, slice.block) != slice.block) { hold(open->block()); }
+    for (const OpenPack::Event& event : *events) {
+      if (!compacted.contains(event.position)) { add(compacted.empty() ? event : held_copy(event)); }
+    }
   }
   const auto ids = open_ids(pack);
   if (!ids) { return std::unexpected(ids.error()); }
@@ -80,6 +98,18 @@ PackResult<void> PackContent::add_pack(const BuiltPack& pack) {
     if (ids_.size() > before) { hold(block->blocks.front()); }
   }
   return {};
+}
+
+void PackContent::count_loose_ids() {
+  for (const storage::packs::Id& id : ids_) {
+    if (id.kind != storage::packs::IdKind::event) { continue; }
+    const auto topic = topics_.find(id.topic);
+    if (topic == topics_.end() ||
+        !std::ranges::binary_search(topic->second.events, id.offset, {}, &storage::packs::Event::offset)) {
+      ++facts_.loose_ids;
+      facts_.weight += kRowWeight + text_bytes(id);
+    }
+  }
 }
 
 std::expected<std::string, storage::Error> PackContent::encode(const PackRow& row) {
@@ -111,6 +141,7 @@ std::expected<std::string, storage::Error> PackContent::encode(const PackRow& ro
 PackResult<std::optional<BuiltPack>> PackContent::write(const PackRow& row, storage::PackStore& store,
                                                         const std::function<bool(std::uint64_t)>& fits) {
   if (facts_.events == 0 && facts_.ids == 0) { return std::nullopt; }
+  count_loose_ids();
   const auto bytes = encode(row);
   if (!bytes) { return failed_in(nullptr, bytes.error()); }
   if (!fits(bytes->size())) { return failed_in(nullptr, {storage::Errc::disk_full, "the disk has no room for it"}); }

@@ -43,6 +43,10 @@ class PackContent {
     std::vector<storage::packs::Event> events;
   };
 
+  /// The event with copies of its texts, which are held here.
+  [[nodiscard]] storage::packs::Event held_copy(storage::packs::Event event);
+  /// An id weighs nothing while its event is there.
+  void count_loose_ids();
   [[nodiscard]] std::expected<std::string, storage::Error> encode(const PackRow& row);
 
   const PackRules& rules_;

@@ -36,6 +36,25 @@ constexpr std::size_t kCountsMax = std::size_t{1} << 18U;
   return count;
 }
 
+/// Replaces the events that `start` skips by the position of the last of them.
+[[nodiscard]] PackResult<ReadState> without_skip(OpenPack& pack, const OpenPack::Slices& slices,
+                                                 const TopicFloors& floors, ReadState start) {
+  std::vector<Position> positions;
+  for (const OpenPack::Slice& slice : slices.rows) {
+    if (slice.last_position <= start.after) { continue; }
+    const auto events = pack.events(slice);
+    if (!events) { return std::unexpected(events.error()); }
+    const Offset first = floor_in(floors, slice.topic);
+    for (const OpenPack::Event& event : *events) {
+      if (event.position > start.after && event.offset >= first) { positions.push_back(event.position); }
+    }
+  }
+  const auto last = positions.begin() + static_cast<std::ptrdiff_t>(std::exchange(start.skip, 0) - 1);
+  std::ranges::nth_element(positions, last);
+  start.after = *last;
+  return start;
+}
+
 /// Where the last `count` events of a pack begin. Requires that it has so many.
 [[nodiscard]] PackResult<ReadState> last_in(const BuiltPack& pack, const PackCounts::Question& question,
                                             std::uint64_t count) {
@@ -63,7 +82,7 @@ constexpr std::size_t kCountsMax = std::size_t{1} << 18U;
   const auto exact = count_slices(*open, *slices, question.floors, start.after);
   if (!exact) { return std::unexpected(exact.error()); }
   start.skip = exact->events - count;
-  return start;
+  return question.has_holes && start.skip > 0 ? without_skip(*open, *slices, question.floors, start) : start;
 }
 
 }  // namespace

@@ -33,6 +33,8 @@ class PackCounts {
     ShelfPtr shelf;
     Selector selector;
     TopicFloors floors;
+    /// Compaction may remove events between the start of a read and the read, so it cannot count on `skip`.
+    bool has_holes = false;
   };
   /// How far an answer has come. It begins at {}.
   struct Progress {

@@ -10,19 +10,27 @@ bool RuleCopy::go_on(const StateMachine& state, std::size_t looks) {
   for (; looks > 0 && next_ < topics.size(); --looks, ++next_) {
     const TopicId topic{next_};
     const TopicRule rule = entry_ ? topics.rule_as_of(*entry_, topic) : topics[topic].rule();
-    if (rule != TopicRule{}) { rules_.push_back({.topic = topic, .name = topics[topic].name, .rule = rule}); }
+    const bool is_compacted = topics[topic].settings.compact == true;
+    if (rule != TopicRule{} || is_compacted) {
+      rules_.push_back({.topic = topic, .name = topics[topic].name, .rule = rule, .is_compacted = is_compacted});
+    }
   }
   return next_ == topics.size();
 }
 
 PackRules::PackRules(RuleCopy copy) : copy_(std::move(copy)) {
   by_name_.reserve(copy_.rules_.size());
-  for (const RuleCopy::Named& named : copy_.rules_) { by_name_.emplace(named.name, &named.rule); }
+  for (const RuleCopy::Named& named : copy_.rules_) { by_name_.emplace(named.name, &named); }
 }
 
 TopicRule PackRules::rule(std::string_view topic) const {
   const auto found = by_name_.find(topic);
-  return found == by_name_.end() ? TopicRule{} : *found->second;
+  return found == by_name_.end() ? TopicRule{} : found->second->rule;
+}
+
+bool PackRules::is_compacted(std::string_view topic) const {
+  const auto found = by_name_.find(topic);
+  return found != by_name_.end() && found->second->is_compacted;
 }
 
 Offset PackRules::first_offset(TopicId topic) const {

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -22,12 +23,14 @@ class RuleCopy {
     TopicId topic;
     std::string name;
     TopicRule rule;
+    bool is_compacted = false;  ///< at this moment, whatever the entry
   };
 
   /// The rules as of the entry that ordered this job, which must stay among the node's jobs.
-  explicit RuleCopy(const PackJob& job) : entry_(job.row.number), horizon_(job.horizon) {}
+  explicit RuleCopy(const PackJob& job) : entry_(job.row.number), horizon_(job.horizon), compacted_(job.compacted) {}
   /// The rules of this moment, or later ones.
-  explicit RuleCopy(const StateMachine& state) : horizon_(state.horizon()) {}
+  explicit RuleCopy(const StateMachine& state)
+      : horizon_(state.horizon()), has_holes_(state.packs().replaced_to() != Position{}) {}
 
   /// True: it is complete.
   bool go_on(const StateMachine& state, std::size_t looks);
@@ -36,6 +39,8 @@ class RuleCopy {
   friend class PackRules;
   std::optional<std::uint64_t> entry_;
   Horizon horizon_;
+  std::shared_ptr<const wire::PositionSet> compacted_ = std::make_shared<const wire::PositionSet>();
+  bool has_holes_ = false;
   std::size_t next_ = 0;
   std::deque<Named> rules_;  ///< ascending by topic; none of a topic that keeps everything
 };
@@ -56,6 +61,11 @@ class PackRules {
     return rule(topic).ids_from(copy_.horizon_.time_ms);
   }
   [[nodiscard]] bool keeps(const storage::packs::Id& id) const;
+  [[nodiscard]] bool is_compacted(std::string_view topic) const;
+  /// Whether compaction has ever removed an event. Only for the rules of this moment.
+  [[nodiscard]] bool has_holes() const { return copy_.has_holes_; }
+  /// The events that the job leaves out.
+  [[nodiscard]] const wire::PositionSet& compacted() const { return *copy_.compacted_; }
   /// Whether all topics keep everything. Claims may still have ended.
   [[nodiscard]] bool is_empty() const { return by_name_.empty(); }
 
@@ -63,7 +73,7 @@ class PackRules {
   [[nodiscard]] TopicRule rule(std::string_view topic) const;
 
   RuleCopy copy_;
-  std::unordered_map<std::string_view, const TopicRule*> by_name_;  ///< points into copy_
+  std::unordered_map<std::string_view, const RuleCopy::Named*> by_name_;  ///< points into copy_
 };
 
 }  // namespace weir::broker

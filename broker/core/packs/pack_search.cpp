@@ -29,7 +29,7 @@ class FloorWalk {
     for (const OpenPack::Slice& slice : slices->rows) {
       if (slice.last_offset < limits_.from) { continue; }
       if (goes_whole(slice)) {
-        remove(slice.last_offset, slice.last_position, slice.body_bytes);
+        remove(slice.last_offset, slice.last_position, hole_bytes(slice.last_offset, slice.count) + slice.body_bytes);
         continue;
       }
       const auto events = open->events(slice);
@@ -40,7 +40,7 @@ class FloorWalk {
           found_.oldest_ms = event.time_ms;
           return true;
         }
-        remove(event.offset, event.position, event.body.size());
+        remove(event.offset, event.position, hole_bytes(event.offset, 1) + event.body.size());
       }
     }
     return false;
@@ -51,12 +51,16 @@ class FloorWalk {
   [[nodiscard]] bool goes_whole(const OpenPack::Slice& slice) const {
     return slice.first_offset >= limits_.from &&
            (slice.last_offset < first_kept_ || slice.last_time_ms < limits_.before_ms ||
-            found_.floor.bytes + slice.body_bytes < limits_.excess_bytes);
+            found_.floor.bytes + hole_bytes(slice.last_offset, slice.count) + slice.body_bytes < limits_.excess_bytes);
   }
   [[nodiscard]] bool goes(const OpenPack::Event& event) const {
-    const bool entry_goes = event.offset > limits_.from && event.entry_offset < event.offset;
+    const bool entry_goes = found_.floor.first_offset > limits_.from && event.entry_offset < found_.floor.first_offset;
     return entry_goes || event.offset < first_kept_ || event.time_ms < limits_.before_ms ||
            found_.floor.bytes < limits_.excess_bytes;
+  }
+  /// What the holes count between the floor so far and `last`, if there are `count` events.
+  [[nodiscard]] std::uint64_t hole_bytes(Offset last, std::uint64_t count) const {
+    return (last.next() - found_.floor.first_offset - count) * limits_.hole_bytes;
   }
   void remove(Offset last, Position position, std::uint64_t bytes) {
     found_.floor.first_offset = last.next();

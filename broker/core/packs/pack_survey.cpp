@@ -8,8 +8,6 @@
 namespace weir::broker {
 namespace {
 
-/// To open a pack takes as long as to read this many rows.
-constexpr std::uint64_t kRowsToOpen = 256;
 /// Fewer forgotten ids take too little memory to copy a pack for.
 constexpr std::uint64_t kIdsWorthFreeing = 1024;
 /// Packs are joined if there are this many, and none is larger than the others together. So an event is copied at most
@@ -36,7 +34,8 @@ std::optional<PackResult<SurveyResult>> PackSurvey::step() {
 
 PackResult<PackSurvey::Remains> PackSurvey::look_at(const BuiltPack& pack) {
   const PackFacts& facts = pack.facts;
-  if (rules_->is_empty() && facts.other_ids == 0) {
+  const std::uint64_t ids_alone = facts.other_ids + facts.loose_ids;
+  if (rules_->is_empty() && ids_alone == 0) {
     return Remains{.weight = facts.weight, .is_empty = false, .has_only_keys = false};
   }
   const auto open = OpenPack::open(pack);
@@ -44,10 +43,10 @@ PackResult<PackSurvey::Remains> PackSurvey::look_at(const BuiltPack& pack) {
   const auto slices = open->all_slices();
   if (!slices) { return std::unexpected(slices.error()); }
   result_.rows += kRowsToOpen + slices->rows.size();
-  std::uint64_t all = facts.other_ids * kRowWeight;
+  std::uint64_t all = ids_alone * kRowWeight;
   std::uint64_t kept = 0;
   std::uint64_t kept_events = 0;
-  bool ids_may_be_gone = facts.other_ids > 0;
+  bool ids_may_be_gone = ids_alone > 0;
   for (const OpenPack::Slice& slice : slices->rows) {
     const Offset first = std::max(slice.first_offset, rules_->first_offset(slice.topic));
     const std::uint64_t count = first > slice.last_offset ? 0 : std::min(slice.count, slice.last_offset - first + 1);
@@ -57,11 +56,13 @@ PackResult<PackSurvey::Remains> PackSurvey::look_at(const BuiltPack& pack) {
     kept_events += count;
     ids_may_be_gone = ids_may_be_gone || count < slice.count || slice.first_time_ms < rules_->ids_from(slice.topic);
   }
-  const bool has_ids_left = facts.other_ids > 0 || (facts.ids > 0 && kept_events > 0);
+  const bool has_ids_left = ids_alone > 0 || (facts.ids > 0 && kept_events > 0);
   PackResult<IdCounts> ids = IdCounts{.kept = has_ids_left ? facts.ids : 0};
   if (has_ids_left && ids_may_be_gone) { ids = count_ids(pack); }
   if (!ids) { return std::unexpected(ids.error()); }
-  kept += ids->kept_others * kRowWeight;
+  // Ids leave their window in the order of the log, and replaced events are the older ones.
+  const std::uint64_t kept_loose = facts.loose_ids - std::min(facts.loose_ids, facts.ids - ids->kept);
+  kept += (ids->kept_others + kept_loose) * kRowWeight;
   const std::uint64_t ids_gone = facts.ids - ids->kept;
   const bool is_any_gone = kept_events < facts.events || ids->kept_others < facts.other_ids;
   return Remains{.weight = facts.weight * kept / all,
@@ -116,7 +117,9 @@ void PackSurvey::decide() {
   for (std::size_t first = 0; first < count_;) {
     const auto goes = [first](const Remains& remains) { return first == 0 ? remains.has_only_keys : remains.is_empty; };
     const auto from = remains_.begin() + static_cast<std::ptrdiff_t>(first);
-    const auto dropped = static_cast<std::size_t>(std::find_if_not(from, remains_.end(), goes) - from);
+    auto dropped = static_cast<std::size_t>(std::find_if_not(from, remains_.end(), goes) - from);
+    // Without any pack, apply takes the floors for where the log begins. They may lie in holes.
+    if (dropped > 0 && first + dropped == rows_.size() && rules_->has_holes()) { --dropped; }
     const std::size_t merged = dropped > 0 ? 0 : merge_length(first);
     for (std::size_t done = 0; done < dropped; done += kChangedMax) {
       change(wire::PackAction::drop, first + done, std::min(dropped - done, kChangedMax));

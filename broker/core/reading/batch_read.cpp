@@ -25,11 +25,11 @@ bool BatchRead::ends_before(const EntryRow& row, const DecodedEntry& entry) cons
 /// A result holds until retention removes more. Then the search begins again, and at last it is finished in one turn.
 bool BatchRead::find_removed(std::size_t looks, std::optional<RemovedRange>& removed) {
   const Position known = std::max(batch.next.after, batch.next.gap_told);
-  const bool is_same = removal_count_ == state.topics().removal_count();
+  const bool is_same = loss_count_ == state.topics().loss_count();
   if (known >= state.topics().some_removed_to() || (is_same && is_nothing_removed_)) { return true; }
   if (!removed_search_ || !is_same) {
-    removed_search_.emplace(state, selector, known);
-    removal_count_ = state.topics().removal_count();
+    removed_search_.emplace(state, selector, known, batch.next.baseline.position);
+    loss_count_ = state.topics().loss_count();
     ++removed_searches_;
     is_nothing_removed_ = false;
   }
@@ -42,6 +42,7 @@ bool BatchRead::find_removed(std::size_t looks, std::optional<RemovedRange>& rem
   // No two topics have lost an event at the same position.
   const TopicId topic = state.topics().removals().lower_bound({*highest, TopicId{}})->second;
   removed = RemovedRange{.from = known.next(), .to = *highest, .last = state.topics().loss(topic, known)};
+  if (removed->last.to != *highest) { removed->last.cause = LossCause::compaction; }
   return true;
 }
 
@@ -96,6 +97,12 @@ void BatchRead::take(const EntryRow& row, const DecodedEntryPtr& entry, std::siz
 
 void BatchRead::take_packed(std::size_t& looks) {
   const Topics& topics = state.topics();
+  if (topics.has_holes() && !packed_from->has_packs_of(*state.shelf())) {
+    // Compaction may have removed some of them, and no job says so any more.
+    next_packed_ = 0;
+    packed.reset();
+    return;
+  }
   std::string_view topic;
   Offset first;
   for (; next_packed_ < packed->events.size() && !full(); ++next_packed_) {
@@ -125,6 +132,7 @@ void BatchRead::take_event(const std::shared_ptr<const wire::PublishView>& event
     --batch.next.skip;
     return;
   }
+  if (state.local_packs().is_compacted(event.position)) { return; }
   event.body_bytes = static_cast<std::uint32_t>(events->body_size(event.ordinal));
   bytes += event.body_bytes;
   event.entry = events;

@@ -37,6 +37,7 @@ struct BatchRead {
   std::size_t bytes = 0;
   RowSearch rows;
   std::optional<PackedEvents> packed;  ///< fetched, and not taken yet
+  ShelfPtr packed_from;
 
   [[nodiscard]] bool full() const {
     return batch.events.size() >= limits.events_max || (!batch.events.empty() && bytes >= limits.bytes_max);
@@ -63,9 +64,9 @@ struct BatchRead {
 
   std::size_t next_packed_ = 0;
   std::optional<RemovedSearch> removed_search_;
-  std::uint64_t removal_count_ = 0;  ///< that of the state when the search began
+  std::uint64_t loss_count_ = 0;  ///< that of the state when the search began
   int removed_searches_ = 0;
-  bool is_nothing_removed_ = false;  ///< valid for removal_count_
+  bool is_nothing_removed_ = false;  ///< valid for loss_count_
 };
 
 }  // namespace weir::broker

@@ -27,7 +27,10 @@ constexpr std::size_t kPackedCostShare = 8;
 /// A read that is about to begin.
 struct LogReader::Starting {
   Starting(const StateMachine& state, Selector wanted, From asked)
-      : selector(std::move(wanted)), from(std::move(asked)), removed(state, selector, {}), shelf(state.shelf()) {
+      : selector(std::move(wanted)),
+        from(std::move(asked)),
+        removed(state, selector, {}, Position{kNumberLimit}),
+        shelf(state.shelf()) {
     if (const auto* of = std::get_if<FromLast>(&from)) { last.emplace(state, selector, of->count); }
   }
 
@@ -40,6 +43,16 @@ struct LogReader::Starting {
   ShelfPtr shelf;  ///< as it was when `last` began
   std::optional<LastSearch> last;
   ReadState last_start;
+  TopicWalk walk;
+  bool meets_holes = false;  ///< a topic matches that is or was compacted
+
+  /// Only such readers get a baseline, which released C++ clients cannot read. False: `looks` did not suffice.
+  [[nodiscard]] bool look_for_holes(const StateMachine& state, std::size_t& looks) {
+    const bool needs_none = std::holds_alternative<FromCursor>(from) || std::holds_alternative<FromState>(from) ||
+                            std::holds_alternative<FromLatest>(from) || state.packs().cleaned_to() == Position{};
+    const auto look = [&](TopicId topic) { meets_holes = meets_holes || state.topics()[topic].has_holes; };
+    return needs_none || meets_holes || walk.go_on(state, selector, looks, look) || meets_holes;
+  }
 };
 
 struct LogReader::IdRead {
@@ -69,7 +82,7 @@ void LogReader::start(Selector selector, From from, const std::string& epoch, St
       done(std::unexpected(StartError::epoch_changed));
       return;
     }
-    if (cursor->position > state_.last_position()) {
+    if (std::max(cursor->position, cursor->baseline.position) > state_.last_position()) {
       done(std::unexpected(StartError::beyond_log));
       return;
     }
@@ -88,6 +101,7 @@ bool LogReader::go_on(Starting& starting, std::size_t looks) {
     starting.removed_to = starting.removed.go_on(looks);
     if (!starting.removed_to) { return false; }
   }
+  if (!starting.look_for_holes(state_, looks)) { return false; }
   if (starting.last) {
     if (starting.shelf->last_position != state_.shelf()->last_position) {
       // Rows that were not counted yet may be gone.
@@ -168,13 +182,25 @@ ReadStart LogReader::started(const Starting& starting) const {
   } else if (const auto* cursor = std::get_if<FromCursor>(&from)) {
     start.state.after = cursor->position;
     start.state.gap_told = cursor->gap_told;
+    start.state.baseline = cursor->baseline;
     return start;
+  }
+  if (std::holds_alternative<FromState>(from)) {
+    start.state.baseline = {.position = state_.last_position(), .is_state = true};
+  } else if (starting.meets_holes) {
+    start.state.baseline = {.position = state_.packs().cleaned_to()};
   }
   // Removed events are a gap only for a reader that asked for them, which means by a cursor or by an offset below the
   // first.
   const auto* offset = std::get_if<FromOffset>(&from);
   if (offset == nullptr || offset->offset >= start.first_offset) { start.state.gap_told = *starting.removed_to; }
   return start;
+}
+
+bool LogReader::has_holes(const Selector& selector) const {
+  const auto name = state_.topics().has_holes() ? selector.single_topic() : std::nullopt;
+  const auto topic = name ? state_.topics().find(*name) : std::nullopt;
+  return topic && state_.topics()[*topic].has_holes;
 }
 
 ReadState LogReader::start_at_offset(std::optional<TopicId> topic, Offset offset) const {
@@ -291,6 +317,8 @@ bool LogReader::go_on(const std::shared_ptr<BatchRead>& read, std::size_t looks)
 
 void LogReader::answer(BatchRead& read) const {
   read.batch.applied = state_.last_position();
+  read.batch.has_holes = has_holes(read.selector);
+  if (read.batch.next.baseline.is_state) { read.batch.complete_at = state_.packs().replaced_to(); }
   read.done(std::move(read.batch));
 }
 
@@ -322,6 +350,7 @@ void LogReader::fetch_packed(std::shared_ptr<BatchRead> read) {
     }
     ReadLimits limits = read->limits;
     if (read->batch.next.skip > 0) { limits = {.events_max = std::max(limits.events_max, kSkippedAtOnce)}; }
+    read->packed_from = (*alive)->state_.shelf();
     (*alive)->packs_.events(read->selector, read->batch.next.after, limits,
                             [self, read](std::expected<PackedEvents, ReadError> packed) {
                               const auto still = self.lock();

@@ -59,6 +59,8 @@ class LogReader {
   bool go_on(Starting& starting, std::size_t looks);
   bool go_on(const std::shared_ptr<BatchRead>& read, std::size_t looks);
   [[nodiscard]] ReadStart started(const Starting& starting) const;
+  /// Whether the selector names one topic, which is or was compacted.
+  [[nodiscard]] bool has_holes(const Selector& selector) const;
   [[nodiscard]] ReadState start_at_offset(std::optional<TopicId> topic, Offset offset) const;
   /// Asks the packs if the start lies in them, and answers.
   void finish(Starting& starting, ReadStart start);

@@ -74,7 +74,10 @@ void PackReads::position_at(std::uint64_t time_ms, Done<Position> done) {
 
 void PackReads::with_floors(ShelfPtr shelf, Selector selector, Position after,
                             std::move_only_function<void(PackCounts::Question)> next) {
-  PackCounts::Question question{.shelf = std::move(shelf), .selector = std::move(selector), .floors = {}};
+  PackCounts::Question question{.shelf = std::move(shelf),
+                                .selector = std::move(selector),
+                                .floors = {},
+                                .has_holes = state_.topics().has_holes()};
   turns_.begin([this, question = std::move(question), after, walk = TopicWalk(),
                 next = std::move(next)](std::size_t looks) mutable {
     TopicFloors& floors = question.floors;

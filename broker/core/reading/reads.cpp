@@ -14,6 +14,13 @@ constexpr std::size_t kTopicsMatchedMax = 4096;
 }  // namespace
 
 void Reads::start(Selector selector, From from, LogReader::StartDone done) {
+  if (auto* const key = std::get_if<FromKey>(&from)) {
+    done = [this, selector, key = std::move(*key),
+            done = std::move(done)](std::expected<ReadStart, StartError> end) mutable {
+      end ? keys_.start(std::move(selector), std::move(key), *std::move(end), std::move(done)) : done(std::move(end));
+    };
+    from = FromLast{0};
+  }
   reader_.start(std::move(selector), std::move(from), members_.epoch(), std::move(done));
 }
 
@@ -21,6 +28,10 @@ void Reads::read(const Selector& selector, ReadState from, ReadLimits limits, Lo
   if (life_.has_failed()) {
     // A damaged node serves nothing.
     done(std::unexpected(ReadError::damaged));
+    return;
+  }
+  if (from.baseline.is_state && from.after < from.baseline.position) {
+    keys_.read_state(selector, from, limits, std::move(done));
     return;
   }
   reader_.read(selector, from, limits, std::move(done));

@@ -14,6 +14,7 @@
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/life.hpp"
 #include "broker/core/reading.hpp"
+#include "broker/core/reading/key_reads.hpp"
 #include "broker/core/reading/log_reader.hpp"
 #include "broker/core/reading/read_barriers.hpp"
 #include "broker/core/reading/waiters.hpp"
@@ -28,11 +29,12 @@ class Reads {
   using Reached = std::move_only_function<void(bool)>;
 
   Reads(const Self& self, const Members& members, const StateMachine& state, Replica& replica, LogReader& reader,
-        Turns& turns, const Clock& clock, Life& life)
+        KeyReads& keys, Turns& turns, const Clock& clock, Life& life)
       : members_(members),
         state_(state),
         replica_(replica),
         reader_(reader),
+        keys_(keys),
         turns_(turns),
         clock_(clock),
         life_(life),
@@ -82,6 +84,7 @@ class Reads {
   const StateMachine& state_;
   Replica& replica_;
   LogReader& reader_;
+  KeyReads& keys_;
   Turns& turns_;
   const Clock& clock_;
   Life& life_;

@@ -32,7 +32,7 @@ bool Selector::names_topics() const {
 Selector selector_of(const std::vector<std::string>& patterns) {
   Selector selector;
   for (const auto& text : patterns) {
-    if (auto pattern = Pattern::parse(text)) { selector.patterns.push_back(*std::move(pattern)); }
+    if (auto pattern = Pattern::parse_stored(text)) { selector.patterns.push_back(*std::move(pattern)); }
   }
   return selector;
 }

@@ -30,7 +30,9 @@ wire::Outcome change_making_room(Tokens& tokens, const wire::TokenChange& asked,
                                  wire::Level level) {
   wire::Outcome outcome = tokens.change(asked, time_ms);
   const auto* const refused = std::get_if<wire::Refused>(&outcome);
-  if (refused == nullptr || refused->kind != wire::RefusalKind::quota || level < wire::Level::packs) { return outcome; }
+  if (refused == nullptr || refused->kind != wire::RefusalKind::quota || level < wire::Level::token_room) {
+    return outcome;
+  }
   remove_expired(tokens, time_ms);
   return tokens.change(asked, time_ms);
 }

@@ -236,7 +236,7 @@ std::optional<wire::Refused> PublishPass::count_new(std::uint32_t ordinal) {
 void PublishPass::count_forever(std::uint32_t ordinal) {
   if (!topics_.has_dedup_settings() || current_.without_room || events_.id(ordinal).empty()) { return; }
   const std::string_view topic = destination(events_, ordinal);
-  if (!topics_.find_forever(topic)) { return; }
+  if (topics_.dedup_of_new(topic).kind != wire::Setting::Kind::forever) { return; }
   current_.forever_bytes += ForeverIds::bytes_of(id_of(ordinal));
   if (!ids_.forever().has_room(current_.forever_bytes)) { current_.without_room = topic; }
 }
@@ -282,7 +282,7 @@ void PublishPass::store_event(std::uint32_t ordinal) {
   const std::uint32_t number = events_.topic_number(ordinal);
   Part& part = parts_[number];
   if (part.count == 0) {
-    part.topic = topics_.find_or_create(events_.topics()[number]);
+    part.topic = topics_.find_or_create(events_.topics()[number], entry_->index);
     part.first_offset = topics_.events().next_offset(part.topic);
     topics_.make_room(part.topic);
     part.remembers_ids = topics_.remembers_ids(events_.topics()[number]);

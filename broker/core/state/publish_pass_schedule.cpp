@@ -36,14 +36,15 @@ void PublishPass::schedule_event(std::uint32_t ordinal) {
   if (!current_.request.takes.empty()) { return; }
   const DelayedEvent delayed = *open_envelope(events_.event(ordinal), stored.time_ms);
   const bool has_id = !delayed.event.id.empty() && topics_.remembers_ids(delayed.event.topic);
-  ScheduledEvent event{.due_ms = delayed.due_ms,
-                       .number = stored.position,
-                       .offset = stored.offset,
-                       .stored_ms = stored.time_ms,
-                       .content = has_id ? remembered_content(delayed.event, state_.level()) : wire::Hash128{},
-                       .topic = static_cast<std::uint32_t>(topics_.find_or_create(delayed.event.topic).value),
-                       .payload_bytes = static_cast<std::uint32_t>(delayed.event.body.size()),
-                       .name = has_id ? Schedule::name_of(id_of(ordinal)) : std::string()};
+  ScheduledEvent event{
+      .due_ms = delayed.due_ms,
+      .number = stored.position,
+      .offset = stored.offset,
+      .stored_ms = stored.time_ms,
+      .content = has_id ? remembered_content(delayed.event, state_.level()) : wire::Hash128{},
+      .topic = static_cast<std::uint32_t>(topics_.find_or_create(delayed.event.topic, entry_->index).value),
+      .payload_bytes = static_cast<std::uint32_t>(delayed.event.body.size()),
+      .name = has_id ? Schedule::name_of(id_of(ordinal)) : std::string()};
   results_[ordinal] = event.result(wire::Storing::scheduled);
   schedule_.add(stored.position, std::move(event));
 }

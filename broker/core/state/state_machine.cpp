@@ -40,6 +40,7 @@ struct StateMachine::Applying {
   EntrySource with_this;  ///< ids of this very entry are found like those of earlier ones
   Past past;
   std::optional<PublishPass> events;  ///< only of an entry with events
+  std::optional<Applied> done;        ///< of another entry, while topics still follow the defaults that it has set
 };
 
 StateMachine::StateMachine() = default;
@@ -66,12 +67,16 @@ std::optional<Applied> StateMachine::go_on(std::size_t looks) {
   const DecodedEntry& entry = *applying_->entry;
   const raft::Index index_before = std::exchange(applied_index_, entry.index);
   const std::uint64_t time_before = std::exchange(time_ms_, std::max(time_ms_, entry.time_ms()));
-  if (applying_->events && !applying_->events->go_on(looks)) {
+  if (!applying_->events && !applying_->done) { applying_->done = apply_at_once(entry, applying_->past); }
+  const auto forget_forever = [this](TopicId topic) { ids_.forget_forever(topic); };
+  if (applying_->events
+          ? !applying_->events->go_on(looks)
+          : !topics_.follow_defaults({.index = applied_index_, .time_ms = time_ms_}, looks, forget_forever)) {
     applied_index_ = index_before;
     time_ms_ = time_before;
     return std::nullopt;
   }
-  Applied applied = applying_->events ? applying_->events->take() : apply_at_once(entry, applying_->past);
+  Applied applied = applying_->events ? applying_->events->take() : *std::move(applying_->done);
   applying_.reset();
   trim();
   return applied;
@@ -110,6 +115,11 @@ Applied StateMachine::apply_at_once(const DecodedEntry& entry, const Past& past)
 }
 
 wire::Outcome StateMachine::change(const wire::TopicChange& asked) {
+  if (asked.is_of_pattern()) {
+    wire::Outcome outcome = topics_.change(asked, {});
+    senders_.take(topics_.defaults());
+    return outcome;
+  }
   if (auto refused = refuse_senders(asked)) { return *std::move(refused); }
   wire::Outcome outcome =
       topics_.change(asked, {.index = applied_index_, .time_ms = level() >= wire::Level::packs ? time_ms_ : 0});
@@ -147,8 +157,8 @@ std::optional<wire::Refused> StateMachine::refuse_senders(const wire::TopicChang
                        .event = 0,
                        .offset = {},
                        .detail = std::to_string(kSenderTopicsMax) +
-                                 " topics have settings for senders (lines, id_from, keep), and no more can; nothing "
-                                 "was changed: set those to null that nobody needs"};
+                                 " topics have settings for senders (such as id_from), and no more can; nothing "
+                                 "was changed: set those to null that nobody needs, or set them for a pattern"};
 }
 
 void StateMachine::change_senders(const wire::TopicChange& asked, wire::TopicChanged& changed) {
@@ -280,7 +290,11 @@ void StateMachine::pack(const wire::PackEntry& entry) {
       break;
     case wire::PackAction::merge:
       if (const auto merged = packs_.merge(applied_index_.value, entry.first, entry.last)) {
-        local_packs_.order({.row = *merged, .source = PackSource::packs, .horizon = horizon()});
+        local_packs_.order({.row = *merged,
+                            .source = PackSource::packs,
+                            .horizon = horizon(),
+                            .compacted = std::make_shared<const wire::PositionSet>(entry.compaction.events)});
+        compact(entry.compaction);
       }
       break;
     case wire::PackAction::drop:
@@ -294,6 +308,17 @@ void StateMachine::pack(const wire::PackEntry& entry) {
   }
   follow_floors();
   follow_shelf();
+}
+
+/// Only notes what readers must know. Ids, floors and totals stay as they are.
+void StateMachine::compact(const wire::Compaction& compaction) {
+  if (!compaction.events.empty()) { packs_.compact(compaction.cleaned_to); }
+  for (const wire::LostTombstone& lost : compaction.tombstones) {
+    const auto topic = topics_.find(lost.topic);
+    if (topic && topics_[*topic].has_holes && lost.position <= packs_.last_position()) {
+      topics_.lose_tombstone(*topic, lost.position);
+    }
+  }
 }
 
 /// Looks only at rows that are neither packed nor wholly before first_index(): every member has those.

@@ -69,7 +69,7 @@ class StateMachine {
   void begin(const DecodedEntryPtr& entry, const IdHashes& hashes, EntrySource earlier, const RunPlaces& places,
              const PackedIds& packed = no_packed_ids());
   /// Looks at about `looks` events. Empty: the entry is not applied yet, and the state is still the one before it
-  /// (PublishPass).
+  /// (PublishPass), except that some topics may have their new defaults.
   std::optional<Applied> go_on(std::size_t looks);
   [[nodiscard]] bool is_applying() const { return applying_ != nullptr; }
   /// Does it all at once.
@@ -213,6 +213,7 @@ class StateMachine {
   /// This entry has removed events or claims.
   void note_removal();
   void pack(const wire::PackEntry& entry);
+  void compact(const wire::Compaction& compaction);
   void cut(raft::Index last);
   /// The shelf or the jobs have changed.
   void follow_shelf();

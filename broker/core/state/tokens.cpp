@@ -26,8 +26,11 @@ constexpr std::size_t kGrantBytesMin = 1 + 2;
 }
 
 /// Members compare digests of this (RowTotals).
+/// A bit in the size of the name.
+constexpr unsigned kTokenIsInUrl = 0x8000;
+
 void save_token(ImageWriter& image, const std::string& name, const Token& token) {
-  image.number(static_cast<std::uint16_t>(name.size()));
+  image.number(static_cast<std::uint16_t>(name.size() | (token.in_url ? kTokenIsInUrl : 0)));
   image.text(name);
   for (const std::uint8_t byte : token.digest) { image.number(byte); }
   image.number(token.created_ms);
@@ -76,14 +79,19 @@ wire::Outcome Tokens::create(const wire::TokenChange& asked, std::uint64_t time_
   }
   if (const auto known = tokens_.find(asked.name); known != tokens_.end()) {
     // The expiry is not compared: a client that repeats "in 90 days" names a later moment.
-    if (known->second.digest == asked.digest && known->second.grants == asked.grants) {
+    if (known->second.digest == asked.digest && known->second.grants == asked.grants &&
+        known->second.in_url == asked.in_url) {
       return wire::TokenChanged{.what = wire::TokenWhat::unchanged};
     }
     return refused_token(wire::RefusalKind::conflict, "token '" + asked.name +
                                                           "' exists with another secret or other rights; remove it "
                                                           "first, or choose another name");
   }
-  Token token{.digest = asked.digest, .grants = asked.grants, .created_ms = time_ms, .expires_ms = asked.expires_ms};
+  Token token{.digest = asked.digest,
+              .grants = asked.grants,
+              .created_ms = time_ms,
+              .expires_ms = asked.expires_ms,
+              .in_url = asked.in_url};
   if (tokens_.empty() && !is_lasting_admin(token)) {
     return refused_token(wire::RefusalKind::conflict, "the first token must be an admin that never expires, and '" +
                                                           asked.name + "' is not: create an admin first");
@@ -132,9 +140,11 @@ bool Tokens::go_on_saving(std::size_t& looks, ImageWriter& image) {
 
 bool Tokens::restore(ImageReader& image) {
   for (std::uint32_t left = image.count(kTokenBytesMin); left > 0 && !image.at_end(); --left) {
-    std::string name(image.text(image.u16()));
+    const unsigned size = image.u16();
+    std::string name(image.text(size & ~kTokenIsInUrl));
     const auto [place, is_new] = tokens_.emplace(std::move(name), restore_token(image));
     if (!is_new) { return false; }
+    place->second.in_url = (size & kTokenIsInUrl) != 0;
     totals_.add(saved_token(place->first, place->second).content());
   }
   return tokens_.size() <= wire::kTokensMax && (tokens_.empty() || has_lasting_admin(tokens_));

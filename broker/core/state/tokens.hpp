@@ -23,6 +23,7 @@ struct Token {
   std::vector<wire::Grant> grants;
   std::uint64_t created_ms = 0;
   std::uint64_t expires_ms = 0;  ///< 0 = never
+  bool in_url = false;
   friend bool operator==(const Token&, const Token&) = default;
 };
 

@@ -11,6 +11,7 @@ void RetentionProposals::applied(const DecodedEntry& entry, const Applied& appli
   for (const TopicId topic : applied.topics) { watch_.changed(topic); }
   if (const auto* changed = entry.topic()) {
     for (const auto& change : changed->changes) {
+      if (change.is_of_pattern()) { watch_.begin_anew(); }
       if (const auto topic = state_.topics().find(change.topic)) { watch_.changed(*topic); }
     }
     // Replayed dead letters follow the settings of the dead-letter topic.

@@ -6,6 +6,7 @@
 
 #include "broker/core/state/groups/group_start.hpp"
 #include "broker/core/state/schedule/envelope.hpp"
+#include "broker/core/writing/request_level.hpp"
 
 namespace weir::broker {
 namespace {
@@ -32,18 +33,6 @@ constexpr std::size_t kCommitsMax = 16;
 [[nodiscard]] bool has_too_many_commits(const WriteRequest& request) {
   const auto* events = std::get_if<wire::PublishView>(&request);
   return events != nullptr && events->is_batch() && events->request(0).commits.size() > kCommitsMax;
-}
-
-/// The level from which on all members understand the request. An older one would stop at the entry, and an older
-/// leader would close the connection that brings it.
-[[nodiscard]] wire::Level level_of(const WriteRequest& request) {
-  if (std::holds_alternative<wire::TokenChange>(request)) { return wire::Level::tokens; }
-  if (const auto* claim = std::get_if<wire::IdClaim>(&request)) { return claim->level(); }
-  if (const auto* change = std::get_if<wire::TopicChange>(&request)) { return change->level(); }
-  if (const auto* change = std::get_if<wire::GroupChange>(&request)) { return change->level(); }
-  const auto& events = std::get<wire::PublishView>(request);
-  return events.has_takes() || std::ranges::any_of(events.topics(), is_internal) ? wire::Level::schedule
-                                                                                 : wire::Level::first;
 }
 
 using Forwarded = std::expected<WriteRequest, std::string>;

@@ -52,12 +52,6 @@ struct Tally {
 [[nodiscard]] std::string claim_json(const wire::IdClaim& claim, const wire::Claimed& claimed, std::string_view epoch);
 [[nodiscard]] Response claim_response(const wire::IdClaim& claim, const wire::Outcome& outcome, std::string_view epoch);
 
-/// `limits`: the defaults for topics that have no limits of their own.
-[[nodiscard]] std::string topic_json(const TopicInfo& topic, const wire::SenderSettings& senders,
-                                     const RetentionLimits& limits);
-/// Returns 201, 200, or the problem that matches the outcome.
-[[nodiscard]] Response topic_response(const std::string& topic, const wire::Outcome& outcome,
-                                      const RetentionLimits& limits);
 [[nodiscard]] std::string cluster_json(const NodeStatus& status, const Counters& counters);
 [[nodiscard]] std::string raft_log_json(const NodeStatus& status, const LogOutline& outline);
 [[nodiscard]] std::string verified_json(const Verified& verified);

@@ -30,7 +30,8 @@ inline constexpr std::string_view kCloudTypeDefault = "weir.event";
 [[nodiscard]] std::expected<void, std::string> note_binary_data(EventInput& event, std::string_view sent_type);
 
 /// Appends the members of a valid CloudEvent, however the event was published, on one line and without the braces.
-void append_cloud_members(JsonObject& object, std::string& out, const ReadEvent& event, std::string_view epoch);
-void append_cloud_event(std::string& out, const ReadEvent& event, std::string_view epoch);
+void append_cloud_members(JsonObject& object, std::string& out, const ReadEvent& event, std::string_view epoch,
+                          Baseline baseline);
+void append_cloud_event(std::string& out, const ReadEvent& event, std::string_view epoch, Baseline baseline = {});
 
 }  // namespace weir::broker::http

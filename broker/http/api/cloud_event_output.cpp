@@ -116,7 +116,8 @@ void append_payload(JsonObject& object, std::string& out, const wire::EventView&
 
 }  // namespace
 
-void append_cloud_members(JsonObject& object, std::string& out, const ReadEvent& event, std::string_view epoch) {
+void append_cloud_members(JsonObject& object, std::string& out, const ReadEvent& event, std::string_view epoch,
+                          Baseline baseline) {
   const wire::EventView view = event.view();
   const std::string cursor = format_cursor(epoch, event.position);
   const auto time = valid_attribute(view, "ce-time");
@@ -130,13 +131,13 @@ void append_cloud_members(JsonObject& object, std::string& out, const ReadEvent&
   append_extensions(object, view);
   // Attributes have only numbers of 32 bits, so an offset is a string.
   object.text("weirtopic", view.topic).text("weiroffset", std::to_string(event.offset.value));
-  object.text("weircursor", cursor);
+  object.text("weircursor", format_cursor(epoch, event.position, baseline));
   append_payload(object, out, view);
 }
 
-void append_cloud_event(std::string& out, const ReadEvent& event, std::string_view epoch) {
+void append_cloud_event(std::string& out, const ReadEvent& event, std::string_view epoch, Baseline baseline) {
   JsonObject object(out);
-  append_cloud_members(object, out, event, epoch);
+  append_cloud_members(object, out, event, epoch, baseline);
   object.end();
 }
 

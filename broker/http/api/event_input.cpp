@@ -160,6 +160,7 @@ Checked take_shared(EventInput& event, const Request& request, const Query& quer
   auto due = parse_due(query.get("delay"), query.get("deliver_at"));
   if (!due) { return std::unexpected(std::move(due.error())); }
   event.due = *std::move(due);
+  event.may_differ = senders.has(wire::SenderFlag::reuse_is_duplicate);
   return take_headers(event, request, senders);
 }
 
@@ -201,7 +202,17 @@ Checked check_encoded_json(std::string_view text, std::size_t depth_max) {
   return std::unexpected(std::move(fault->text));
 }
 
+Checked make_tombstone(EventInput& event, const JsonPayload& payload) {
+  const bool has_data =
+      (payload.data && json_kind(*payload.data) != JsonKind::null) || !payload.base64.value_or("").empty();
+  if (has_data) { return std::unexpected("a tombstone has no data"); }
+  event.content_type = wire::kTombstoneType;
+  event.body_is_own = true;
+  return {};
+}
+
 Checked take_json_payload(EventInput& event, const JsonPayload& payload, std::size_t json_depth_max) {
+  if (payload.is_tombstone) { return make_tombstone(event, payload); }
   if (payload.data.has_value() == payload.base64.has_value()) {
     return std::unexpected("an event has either 'data' or 'data_base64'");
   }
@@ -248,6 +259,11 @@ Checked take_member(EventInput& event, JsonPayload& payload, const JsonMember& m
   if (member.name == "data") {
     payload.data = member.value;
     return {};
+  }
+  if (member.name == "tombstone") {
+    payload.is_tombstone = member.value == "true";
+    const bool is_valid = payload.is_tombstone || member.value == "false" || json_kind(member.value) == JsonKind::null;
+    return is_valid ? Checked{} : std::unexpected("'tombstone' must be true or false");
   }
   if (member.name != "headers" && !is_text_member(member.name)) {
     return std::unexpected("'" + member.name +
@@ -313,7 +329,8 @@ wire::EventView EventInput::view() const {
                        .key = key,
                        .content_type = content_type,
                        .headers = {},
-                       .body = body_is_own ? std::string_view(own_body) : body};
+                       .body = body_is_own ? std::string_view(own_body) : body,
+                       .may_differ = may_differ};
   view.headers.reserve(headers.size());
   for (const auto& [name, value] : headers) { view.headers.push_back({name, value}); }
   if (due.empty()) { return view; }

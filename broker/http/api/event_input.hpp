@@ -37,7 +37,8 @@ struct EventInput {
   std::string_view body;  ///< of the request's bytes, or of own_body
   std::string own_body;   ///< decoded from base64 or a JSON string
   bool body_is_own = false;
-  std::string due;  ///< parse_due(); empty = the event is not delayed
+  std::string due;          ///< parse_due(); empty = the event is not delayed
+  bool may_differ = false;  ///< as in wire::EventView
 
   /// The view points into this object and into the request's bytes. Of a delayed event, it is the envelope.
   [[nodiscard]] wire::EventView view() const;
@@ -90,6 +91,7 @@ struct JsonPayload {
   std::optional<std::string_view> data;
   std::optional<std::string> base64;
   std::string content_type;
+  bool is_tombstone = false;
   bool data_is_json = false;  ///< `data` is stored as JSON text, whatever the type
 };
 /// Decodes and checks the payload, and the rest of the event.

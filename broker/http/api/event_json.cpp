@@ -3,6 +3,7 @@
 #include "broker/http/api/cloud_event.hpp"
 #include "broker/http/message/media_type.hpp"
 #include "broker/runtime/time_text.hpp"
+#include "broker/service/read/cursor.hpp"
 #include "values/base64.hpp"
 #include "values/utf8.hpp"
 
@@ -47,16 +48,14 @@ void append_data(JsonObject& object, std::string& out, const wire::EventView& vi
 
 void append_event_members(JsonObject& object, std::string& out, const ReadEvent& event, const EventShape& shape) {
   if (shape.data == DataForm::cloud_event) {
-    append_cloud_members(object, out, event, shape.epoch);
+    append_cloud_members(object, out, event, shape.epoch, shape.baseline);
     return;
   }
   const wire::EventView view = event.view();
   object.text("topic", view.topic).number("offset", event.offset.value).number("position", event.position.value);
   if (shape.cursor == ShowCursor::yes) {
     object.raw("cursor", "\"");
-    out += shape.epoch;
-    out += '.';
-    out += std::to_string(event.position.value);
+    append_cursor(out, shape.epoch, event.position, shape.baseline);
     out += '"';
   }
   object.text_or_null("id", view.id);
@@ -66,6 +65,7 @@ void append_event_members(JsonObject& object, std::string& out, const ReadEvent&
   if (!view.source.empty()) { object.text("source", view.source); }
   if (!view.key.empty()) { object.text("key", view.key); }
   append_headers(object, out, view.headers);
+  if (wire::is_tombstone(view.content_type, view.body)) { object.raw("tombstone", "true"); }
   append_data(object, out, view, shape.data);
 }
 

@@ -19,6 +19,7 @@ struct EventShape {
   std::string_view epoch;  ///< must outlive the shape
   DataForm data = DataForm::natural;
   ShowCursor cursor = ShowCursor::no;
+  Baseline baseline = {};  ///< for the cursor
 };
 
 /// Appends the members of an event without the braces, so that a frame can put its own members first.

@@ -19,6 +19,8 @@ CauseText cause_text(LossCause cause) {
       return {.name = "retention", .phrase = "removed by retention"};
     case LossCause::deleted:
       return {.name = "deleted", .phrase = "deleted with the topic"};
+    case LossCause::compaction:
+      return {.name = "compaction", .phrase = "tombstones of deleted keys, which compaction has removed"};
     case LossCause::unknown:
       break;
   }
@@ -54,7 +56,7 @@ std::string gap_detail(const Gap& gap) {
 }
 
 std::string resume_cursor(const Gap& gap, std::string_view epoch) {
-  return format_cursor({std::string(epoch), gap.after, gap.told});
+  return format_cursor({std::string(epoch), gap.after, gap.told, std::nullopt, gap.baseline});
 }
 
 Failure gap_failure(const Gap& gap, std::string_view epoch) {

@@ -184,7 +184,7 @@ std::expected<void, Failure> take_settings(GroupPut& put, GroupMembers settings)
 }  // namespace
 
 std::expected<void, std::string> check_group(std::string_view name) {
-  if (check_topic(name) && !name.contains('/')) { return {}; }
+  if (check_topic(name) && !is_wide(name) && !name.contains('/')) { return {}; }
   return std::unexpected("a group's name has 1 to 64 of A-Z a-z 0-9 . _ ~ - and is not . or ..");
 }
 

@@ -41,6 +41,7 @@ constexpr auto kMappings = std::to_array<Mapping>({
     {FailureKind::quota, 429, "quota", "Quota"},
     {FailureKind::above_share, 429, "quota", "More than a fair share"},
     {FailureKind::disk_full, 507, "disk-full", "Disk full"},
+    {FailureKind::too_many_keys, 507, "too-many-keys", "The state does not fit into memory"},
     {FailureKind::no_leader, 503, "no-leader", "No leader at the moment"},
     {FailureKind::overloaded, 503, "overloaded", "Overloaded"},
     {FailureKind::draining, 503, "draining", "This node takes no writes"},

@@ -102,7 +102,7 @@ class EventAdder {
 std::string_view EventAdder::json_in(const EventInput& event) const {
   const PayloadKind kind = payload_kind(event.content_type);
   if (kind == PayloadKind::json) { return event.body; }
-  const auto is_in_json = [](const IdPlace& place) { return place.header.empty(); };
+  const auto is_in_json = [](const IdPlace& place) { return !place.steps.empty(); };
   if (kind != PayloadKind::text || std::ranges::none_of(senders_.id_from, is_in_json)) { return {}; }
   const std::string_view text = event.body.substr(values::mark_size(event.body));
   return find_json_fault(text, limits_.json_depth_max) ? std::string_view{} : text;
@@ -137,6 +137,10 @@ Added EventAdder::add_single() {
   const bool lacks_json = is_cloud_event && request_.body.empty() && payload_kind(content_type) == PayloadKind::json;
   const auto taken =
       take_body(content, lacks_json ? kOctetStream : content_type, request_.body, limits_.json_depth_max);
+  if (senders_.has(wire::SenderFlag::verbatim_body) && media_type(content_type) && is_untyped(content_type)) {
+    content.content_type = content_type;
+    content.body = request_.body;
+  }
   const std::string_view sent = taken ? json_in(content) : std::string_view{};
   auto id = !taken ? Id{} : has_own_id() ? id_instead_of_own(sent) : named_id(sent);
   if (!id) { return std::unexpected(std::move(id.error())); }
@@ -177,6 +181,9 @@ Added EventAdder::begin_several() {
   if (request_.field("idempotency-key") || request_.field("weir-id") || query_.get("id")) {
     return refuse_body(
         "a request of several lines has no id of its own: give each line an \"id\", or use /v1/batch with one key");
+  }
+  if (!std::ranges::all_of(senders_.id_from, &std::string::empty, &IdPlace::field)) {
+    return refuse_body("a form is one event, so id_from=form: cannot be used for several");
   }
   auto shared = shared_fields(request_, query_, limits_, senders_);
   if (!shared) { return refuse_body(std::move(shared.error())); }

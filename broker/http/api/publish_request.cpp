@@ -111,9 +111,9 @@ std::expected<PublishRequest, Failure> parse_publish(const Request& request, std
                                                      std::string_view epoch, const HttpLimits& limits, Plus plus,
                                                      const wire::SenderSettings& of_topic) {
   if (auto checked = check_topic(topic); !checked) { return std::unexpected(bad_request(std::move(checked.error()))); }
-  auto query = Query::parse(request.query,
+  auto query = Query::parse(ignores_query(request, of_topic) ? std::string_view() : request.query,
                             {"id", "source", "key", "expect", "ack", "timeout", "trace", "lines", "id_from", "keep",
-                             "atomic", "delay", "deliver_at"},
+                             "atomic", "delay", "deliver_at", "id_reuse", "status", "body"},
                             "id_from");
   if (!query) { return std::unexpected(bad_request(std::move(query.error()))); }
   const auto senders = parse_sender_options(*query, request, of_topic);
@@ -140,6 +140,7 @@ std::expected<PublishRequest, Failure> parse_publish(const Request& request, std
   publish.ack = *ack;
   publish.expected_next = *expected_next;
   publish.timeout_ms = *timeout;
+  publish.wants_200 = senders->has(wire::SenderFlag::status_200);
   wire::PublishBuilder builder;
   const PublishBody body{.request = request, .query = *query, .senders = *senders, .limits = limits};
   if (auto read = read_events(body, publish, builder); !read) { return std::unexpected(std::move(read.error())); }

@@ -33,6 +33,7 @@ struct PublishRequest {
   Ack ack = Ack::quorum;
   std::optional<Offset> expected_next;
   std::uint32_t timeout_ms = 0;
+  bool wants_200 = false;  ///< in place of any other status of success
 
   /// True if repeating the request cannot store anything twice.
   [[nodiscard]] bool every_event_has_id() const;

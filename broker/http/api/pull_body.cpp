@@ -29,7 +29,7 @@ void PullBody::add_octets(const ReadEvent& event) {
   exact_.add_header("Weir-Time", format_time(event.time_ms));
   // Not sent as Content-Type, so that published bytes cannot run as a page of this origin.
   exact_.add_header("Weir-Content-Type", view.content_type);
-  add_if_printable(exact_, "Weir-Topic", view.topic);
+  exact_.add_header("Weir-Topic", header_value(view.topic));
   add_if_printable(exact_, "Weir-Id", view.id);
   add_if_printable(exact_, "Weir-Key", view.key);
   for (const wire::Header& header : view.headers) {
@@ -50,14 +50,14 @@ void PullBody::add(const ReadEvent& event) {
     case Format::ce_event:
     case Format::ce_batch:
       text_ += count_ == 0 ? "" : ",";
-      append_cloud_event(text_, event, epoch_);
+      append_cloud_event(text_, event, epoch_, rendering_.baseline);
       break;
     case Format::json:
       text_ += count_ == 0 ? "" : ",";
-      append_event_json(text_, event, {epoch_, rendering_.data, rendering_.cursor});
+      append_event_json(text_, event, {epoch_, rendering_.data, rendering_.cursor, rendering_.baseline});
       break;
     default:
-      append_event_json(text_, event, {epoch_, rendering_.data, rendering_.cursor});
+      append_event_json(text_, event, {epoch_, rendering_.data, rendering_.cursor, rendering_.baseline});
       text_ += '\n';
   }
   ++count_;

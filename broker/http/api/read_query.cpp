@@ -15,7 +15,7 @@ namespace weir::broker::http {
 namespace {
 
 constexpr std::string_view kFromForms =
-    "from must be earliest, latest, an offset below 2^53, -N (the last N), a time (2026-11-20T08:00:00Z or 1h), "
+    "from must be earliest, latest, state, an offset below 2^53, -N (the last N), a time (2026-11-20T08:00:00Z or 1h), "
     "after:<cursor> or group:<name>, not ";
 
 /// Parses a time, or a duration, which means that long ago.
@@ -95,7 +95,7 @@ Taken take_range(ReadQuery& plan, const Request& request, const Query& query, st
     if (!cursor) {
       return refuse("Last-Event-ID '" + std::string(last_event_id) + "' is not a cursor that weir has issued");
     }
-    plan.from = FromCursor{cursor->epoch, cursor->position, cursor->gap_told};
+    plan.from = FromCursor{cursor->epoch, cursor->position, cursor->gap_told, cursor->baseline};
     plan.left = cursor->left;
   } else if (from) {
     auto parsed = parse_from(*from, now_ms);
@@ -161,7 +161,8 @@ Taken take_choices(ReadQuery& plan, const Query& query, const HttpLimits& limits
   const auto timeout = parse_timeout(query.get("timeout"), limits.publish_timeout_ms);
   if (!timeout) { return std::unexpected(timeout.error()); }
   plan.timeout_ms = *timeout;
-  const bool several = !plan.single_topic() || plan.mode == Mode::stream;
+  const bool several =
+      !plan.single_topic() || plan.mode == Mode::stream || std::holds_alternative<FromState>(plan.from);
   if (several && plan.format != Format::sse) { plan.cursor = ShowCursor::yes; }
   return {};
 }
@@ -173,10 +174,11 @@ std::expected<From, std::string> parse_from(std::string_view given, std::uint64_
   const std::string word = values::word(text);
   if (word == "earliest") { return FromEarliest{}; }
   if (word == "latest") { return FromLatest{}; }
+  if (word == "state") { return FromState{}; }
   if (text.starts_with("after:")) {
     const auto cursor = parse_cursor(text.substr(6));
     if (!cursor) { return std::unexpected("the text after 'after:' is not a valid cursor"); }
-    return FromCursor{cursor->epoch, cursor->position, cursor->gap_told};
+    return FromCursor{cursor->epoch, cursor->position, cursor->gap_told, cursor->baseline};
   }
   if (text.starts_with("group:")) {
     const std::string_view name = text.substr(6);
@@ -208,6 +210,9 @@ std::expected<void, std::string> check_range(const From& from, const Until& unti
   if (by_offset && !selector.single_topic()) {
     return std::unexpected("offsets count within one topic; for several topics, use a cursor or a time");
   }
+  if (std::holds_alternative<FromState>(from) && !std::holds_alternative<std::monostate>(until)) {
+    return std::unexpected("from=state is the state of now, so it cannot be combined with until");
+  }
   return {};
 }
 
@@ -226,6 +231,21 @@ std::expected<ReadQuery, Failure> parse_read(const Request& request, std::string
   if (taken) { taken = take_sizes(plan, *query); }
   if (taken) { taken = take_choices(plan, *query, limits); }
   if (!taken) { return std::unexpected(std::move(taken.error())); }
+  return plan;
+}
+
+std::expected<ReadQuery, Failure> parse_key_read(const Request& request, std::string_view topic,
+                                                 const HttpLimits& limits) {
+  if (auto checked = check_topic(topic); !checked) { return refuse(std::move(checked.error())); }
+  const auto query = Query::parse(request.query, {"key", "data", "consistency", "min_position", "timeout"});
+  if (!query) { return refuse(query.error()); }
+  ReadQuery plan;
+  Taken taken = take_selector(plan, *query, topic);
+  if (taken) { taken = take_choices(plan, *query, limits); }
+  if (!taken) { return std::unexpected(std::move(taken.error())); }
+  plan.key = plan.key.value_or("");
+  plan.from = FromKey{.key = *plan.key, .count = 1, .wants_tombstone = false};
+  plan.limit = 1;
   return plan;
 }
 

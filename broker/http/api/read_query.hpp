@@ -26,6 +26,7 @@ struct Rendering {
   Format format = Format::ndjson;
   DataForm data = DataForm::natural;
   ShowCursor cursor = ShowCursor::no;
+  Baseline baseline = {};  ///< for cursors; known once the read has begun
 };
 
 /// A read as its client asked for it.
@@ -55,5 +56,8 @@ inline constexpr std::uint32_t kWaitMsMax = 300'000;
 [[nodiscard]] std::expected<ReadQuery, Failure> parse_read(const Request& request, std::string_view name,
                                                            const HttpLimits& limits, std::uint64_t now_ms,
                                                            Transport transport = Transport::http);
+/// The same for /v1/keys/{topic}.
+[[nodiscard]] std::expected<ReadQuery, Failure> parse_key_read(const Request& request, std::string_view topic,
+                                                               const HttpLimits& limits);
 
 }  // namespace weir::broker::http

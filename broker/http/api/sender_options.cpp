@@ -15,13 +15,15 @@ namespace weir::broker::http {
 namespace {
 
 constexpr std::string_view kIdForms =
-    "id_from must be header:NAME or json:/PATH, such as header:X-GitHub-Delivery or json:/order/id, not ";
+    "id_from must be header:NAME, json:/PATH or form:NAME, such as header:X-GitHub-Delivery or json:/order/id, not ";
 
 /// Programs of weir's own send events in weir's own form, whatever a topic says of its senders. Those of the first
 /// release are known by their name, later ones say so with the type of their lines.
 bool is_in_own_form(const Request& request, std::optional<std::string_view> lines) {
   if (lines) { return values::word(*lines) == "events"; }
-  if (request.field("user-agent") == "weir-client") { return true; }
+  if (request.field("user-agent") == "weir-client" || request.field("content-type") == wire::kTombstoneType) {
+    return true;
+  }
   const std::string type = to_lower(request.field("content-type").value_or(""));
   std::string_view rest = type;
   while (!rest.empty()) {
@@ -66,12 +68,17 @@ std::optional<std::vector<std::string>> steps_of(std::string_view pointer) {
 std::expected<IdPlace, std::string> parse_place(std::string_view text) {
   constexpr std::string_view kHeader = "header:";
   constexpr std::string_view kPointer = "json:";
-  IdPlace place{.header = {}, .steps = {}, .text = std::string(text)};
+  constexpr std::string_view kField = "form:";
+  IdPlace place{.header = {}, .field = {}, .steps = {}, .text = std::string(text)};
   if (text.starts_with(kHeader)) {
     place.header = to_lower(trim(text.substr(kHeader.size())));
     if (auto checked = check_header_name(place.header); !checked) {
       return std::unexpected("id_from: " + checked.error());
     }
+    return place;
+  }
+  if (text.starts_with(kField) && text.size() > kField.size()) {
+    place.field = text.substr(kField.size());
     return place;
   }
   auto steps = text.starts_with(kPointer) ? steps_of(text.substr(kPointer.size())) : std::nullopt;
@@ -106,6 +113,37 @@ std::string text_at(std::string_view json, const std::vector<std::string>& steps
   return text;
 }
 
+/// The value of the first field of this name in application/x-www-form-urlencoded. Empty if there is none.
+std::string field_of_form(std::string_view form, std::string_view name) {
+  const auto decoded = [](std::string_view sent) {
+    std::string text(sent);
+    std::ranges::replace(text, '+', ' ');
+    return percent_decoded(text).value_or("");
+  };
+  while (!form.empty()) {
+    const std::string_view field = form.substr(0, form.find('&'));
+    const std::size_t equals = field.find('=');
+    if (equals != std::string_view::npos && decoded(field.substr(0, equals)) == name) {
+      return decoded(field.substr(equals + 1));
+    }
+    form.remove_prefix(std::min(form.size(), field.size() + 1));
+  }
+  return {};
+}
+
+/// `flags`, except those of which the query speaks.
+std::expected<std::uint8_t, std::string> flags_with(const Query& query, unsigned flags) {
+  for (const FlagSpelling& spelling : kFlagSpellings) {
+    const auto text = query.get(spelling.name);
+    if (!text) { continue; }
+    auto is_on = parse_flag(spelling, *text);
+    if (!is_on) { return std::unexpected(std::move(is_on.error())); }
+    const unsigned bit = std::to_underlying(spelling.flag);
+    flags = *is_on ? flags | bit : flags & ~bit;
+  }
+  return static_cast<std::uint8_t>(flags);
+}
+
 /// Takes the topic's settings for what the query does not say.
 std::expected<SenderOptions, std::string> with_settings(SenderOptions options, const Query& query,
                                                         const wire::SenderSettings& of_topic) {
@@ -125,6 +163,17 @@ std::expected<SenderOptions, std::string> with_settings(SenderOptions options, c
 }
 
 }  // namespace
+
+std::expected<bool, std::string> parse_flag(const FlagSpelling& spelling, std::string_view text) {
+  const std::string word = values::word(text);
+  if (word == spelling.on || word == spelling.off) { return word == spelling.on; }
+  return std::unexpected(std::string(spelling.name) + " can only be " + std::string(spelling.on) + " or " +
+                         std::string(spelling.off) + ", not " + values::quoted(text));
+}
+
+bool ignores_query(const Request& request, const wire::SenderSettings& of_topic) {
+  return of_topic.has(wire::SenderFlag::ignore_query) && !is_in_own_form(request, std::nullopt);
+}
 
 std::expected<std::string, std::string> check_id_place(std::string_view text) {
   auto place = parse_place(text);
@@ -161,7 +210,11 @@ std::expected<SenderOptions, std::string> parse_sender_options(const Query& quer
     if (!name) { return std::unexpected(std::move(name.error())); }
     options.keep.push_back(*std::move(name));
   }
-  if (of_topic == wire::SenderSettings{} || is_in_own_form(request, lines)) { return options; }
+  const bool has_settings = of_topic != wire::SenderSettings{} && !is_in_own_form(request, lines);
+  auto flags = flags_with(query, has_settings ? of_topic.flags : 0);
+  if (!flags) { return std::unexpected(std::move(flags.error())); }
+  options.flags = *flags;
+  if (!has_settings) { return options; }
   return with_settings(std::move(options), query, of_topic);
 }
 
@@ -179,12 +232,12 @@ std::expected<std::string, std::string> id_at(const std::vector<IdPlace>& places
                                               std::string_view sent, std::size_t bytes_max) {
   std::string id;
   for (const IdPlace& place : places) {
-    const bool in_header = !place.header.empty();
-    if (!in_header && sent.empty()) {
+    if (!place.steps.empty() && sent.empty()) {
       return std::unexpected("the event is not JSON, so it has nothing at " + place.text);
     }
-    const std::string part =
-        in_header ? std::string(request.field(place.header).value_or("")) : text_at(sent, place.steps);
+    std::string part(place.header.empty() ? "" : request.field(place.header).value_or(""));
+    if (!place.field.empty()) { part = field_of_form(request.body, place.field); }
+    if (!place.steps.empty()) { part = text_at(sent, place.steps); }
     if (part.empty()) {
       return std::unexpected("the event has no id: there is nothing at " + place.text + ", which id_from names");
     }

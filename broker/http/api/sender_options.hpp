@@ -1,8 +1,10 @@
-// How to read the requests of tools that cannot be told weir's own form: `lines=data`, `id_from=` and `keep=`, in the
+// How to read the requests of tools that cannot be told weir's own form: `lines=data`, `id_from=` and others, in the
 // URL or among the settings of the topic (docs/api.md#events-from-other-tools). Pure: no thread rule.
 #pragma once
 
+#include <array>
 #include <cstddef>
+#include <cstdint>
 #include <expected>
 #include <string>
 #include <string_view>
@@ -16,10 +18,27 @@ namespace weir::broker::http {
 
 /// A place in a request where an event's id stands, or a part of it.
 struct IdPlace {
-  std::string header;              ///< in lower case; empty: the id stands in the event's JSON
-  std::vector<std::string> steps;  ///< the names and numbers that lead to it (RFC 6901)
+  std::string header;              ///< in lower case; empty: the id stands in the body
+  std::string field;               ///< of a form; empty: the body is JSON
+  std::vector<std::string> steps;  ///< the names and numbers that lead to it in JSON (RFC 6901)
   std::string text;                ///< as the client wrote it
 };
+
+/// How a wire::SenderFlag is spelt, as a parameter and as a setting.
+struct FlagSpelling {
+  wire::SenderFlag flag;
+  std::string_view name;
+  std::string_view on;
+  std::string_view off;
+};
+inline constexpr auto kFlagSpellings = std::to_array<FlagSpelling>({
+    {wire::SenderFlag::reuse_is_duplicate, "id_reuse", "duplicate", "refuse"},
+    {wire::SenderFlag::status_200, "status", "200", "exact"},
+    {wire::SenderFlag::verbatim_body, "body", "verbatim", "guess"},
+    {wire::SenderFlag::ignore_query, "query", "ignore", "check"},
+});
+/// Whether `text` turns the flag on. The error is the detail of a 400 response.
+[[nodiscard]] std::expected<bool, std::string> parse_flag(const FlagSpelling& spelling, std::string_view text);
 
 struct SenderOptions {
   bool lines_are_data = false;    ///< each line, or each element of an array, is a payload
@@ -29,12 +48,17 @@ struct SenderOptions {
   // its own, or a body that is one event.
   bool lines_are_of_topic = false;
   bool id_from_is_of_topic = false;
+  std::uint8_t flags = 0;  ///< of wire::SenderFlag
+
+  [[nodiscard]] bool has(wire::SenderFlag flag) const { return (flags & static_cast<std::uint8_t>(flag)) != 0; }
 };
 
 /// `of_topic`: the topic's settings, which hold for what the query does not say. The error is the detail of a 400
 /// response.
 [[nodiscard]] std::expected<SenderOptions, std::string> parse_sender_options(const Query& query, const Request& request,
                                                                              const wire::SenderSettings& of_topic = {});
+/// True if the topic says `query=ignore`, and that holds for this sender.
+[[nodiscard]] bool ignores_query(const Request& request, const wire::SenderSettings& of_topic);
 /// True if the query has `lines=data`, so that the body may be as long as a batch.
 [[nodiscard]] bool sends_lines(const Request& request);
 

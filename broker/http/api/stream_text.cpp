@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/http/text/json_text.hpp"
+#include "broker/service/read/cursor.hpp"
 
 namespace weir::broker::http {
 
@@ -39,8 +40,8 @@ std::string goaway_members(std::string_view to, std::string_view cursor) {
   return members;
 }
 
-StreamText::StreamText(Format format, std::string epoch, DataForm data, ShowCursor cursor)
-    : format_(format), epoch_(std::move(epoch)), data_(data), cursor_(cursor) {}
+StreamText::StreamText(Format format, std::string epoch, DataForm data, ShowCursor cursor, Baseline baseline)
+    : format_(format), epoch_(std::move(epoch)), data_(data), cursor_(cursor), baseline_(baseline) {}
 
 void StreamText::append_opening(std::string& out, std::string_view id) const {
   if (format_ != Format::sse) { return; }
@@ -53,9 +54,7 @@ void StreamText::append_event(std::string& out, const ReadEvent& event, std::opt
   switch (format_) {
     case Format::sse:
       out += "id: ";
-      out += epoch_;
-      out += '.';
-      out += std::to_string(event.position.value);
+      append_cursor(out, epoch_, event.position, baseline_);
       if (left) { out += '-' + std::to_string(*left); }
       out += "\ndata: ";
       append_event_json(out, event, {epoch_, data_, ShowCursor::no});
@@ -65,7 +64,7 @@ void StreamText::append_event(std::string& out, const ReadEvent& event, std::opt
       append_payload_line(out, event, data_);
       break;
     default:
-      append_event_json(out, event, {epoch_, data_, cursor_});
+      append_event_json(out, event, {epoch_, data_, cursor_, baseline_});
       out += '\n';
   }
 }

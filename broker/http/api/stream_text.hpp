@@ -21,7 +21,8 @@ namespace weir::broker::http {
 class StreamText {
  public:
   /// `format`: ndjson, sse or text.
-  StreamText(Format format, std::string epoch, DataForm data, ShowCursor cursor = ShowCursor::yes);
+  StreamText(Format format, std::string epoch, DataForm data, ShowCursor cursor = ShowCursor::yes,
+             Baseline baseline = {});
 
   /// `id`: where the stream starts, so that an EventSource that loses its connection before the first event resumes
   /// there. If `id` is empty, it repeats its request.
@@ -38,6 +39,7 @@ class StreamText {
   std::string epoch_;
   DataForm data_;
   ShowCursor cursor_;
+  Baseline baseline_;
 };
 
 }  // namespace weir::broker::http

@@ -89,10 +89,13 @@ std::expected<wire::TokenChange, Failure> parse_token_put(const Request& request
       continue;
     } else if (member.name == "expires") {
       taken = take_end(change.expires_ms, member.value, now_ms);
+    } else if (member.name == "in_url") {
+      change.in_url = member.value == "true";
+      if (!change.in_url && member.value != "false") { taken = refuse_token("'in_url' must be true or false"); }
     } else if (member.name == "digest") {
       taken = take_digest(change.digest, member.value);
     } else {
-      taken = refuse_token("the body has an unknown member; the known members are allow, expires and digest");
+      taken = refuse_token("the body has an unknown member; the known members are allow, expires, in_url and digest");
     }
     if (!taken) { return std::unexpected(std::move(taken.error())); }
   }
@@ -105,6 +108,7 @@ std::expected<wire::TokenChange, Failure> parse_token_put(const Request& request
 std::expected<std::string, Failure> parse_session(const Request& request) {
   const auto members = members_of_body(request.body, kTokenDepthMax);
   if (!members) { return refuse_token(members.error()); }
+  if (request.has_url_token) { return refuse_token("a session cannot begin with a token in the URL"); }
   if (members->empty()) { return token_in(request); }
   const JsonMember& member = members->front();
   if (members->size() > 1 || member.name != "token" || json_kind(member.value) != JsonKind::string) {

@@ -1,5 +1,6 @@
 #include "broker/http/api/topic_settings.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -124,6 +125,28 @@ std::expected<wire::LineForm, Failure> parse_lines(std::string_view value) {
       bad_request("lines must be data, or null for lines in weir's own form, not " + values::quoted(text)));
 }
 
+/// A string without its quotes, or any other value as it stands.
+std::string text_of_setting(std::string_view value) {
+  return json_kind(value) == JsonKind::string ? json_unquoted(value) : std::string(value);
+}
+
+std::expected<void, Failure> parse_flag_setting(const FlagSpelling& spelling, std::string_view value,
+                                                wire::SenderChange& senders) {
+  auto is_on = json_kind(value) == JsonKind::null ? false : parse_flag(spelling, text_of_setting(value));
+  if (!is_on) { return std::unexpected(bad_request(std::move(is_on.error()))); }
+  (*is_on ? senders.flags_on : senders.flags_off) |= std::to_underlying(spelling.flag);
+  return {};
+}
+
+std::expected<void, Failure> parse_compact(std::string_view value, ParsedSettings& parsed) {
+  parsed.unsets_compact = json_kind(value) == JsonKind::null;
+  if (parsed.unsets_compact) { return {}; }
+  const auto is_on = values::parse_bool(text_of_setting(value));
+  if (!is_on) { return std::unexpected(bad_request("compact must be " + is_on.error())); }
+  parsed.settings.compact = *is_on;
+  return {};
+}
+
 /// Reads lines, id_from or keep.
 std::expected<void, Failure> parse_senders(const JsonMember& member, wire::SenderChange& senders) {
   if (member.name == "lines") {
@@ -170,15 +193,41 @@ std::string json_of(const wire::TopicSettings& settings, std::string_view dedup,
   JsonObject object(json);
   object.raw("retention", retention);
   object.raw("dedup", setting_json(settings.dedup_ms, json_quoted(values::show_age(settings.dedup_ms.value)), dedup));
+  if (settings.compact) { object.raw("compact", *settings.compact ? "true" : "false"); }
   if (senders.lines == wire::LineForm::data) { object.text("lines", "data"); }
   if (!senders.id_from.empty()) { object.raw("id_from", texts_json(senders.id_from)); }
   if (!senders.keep.empty()) { object.raw("keep", texts_json(senders.keep)); }
+  for (const FlagSpelling& spelling : kFlagSpellings) {
+    const std::string on(spelling.on);
+    if (senders.has(spelling.flag)) {
+      object.raw(spelling.name, spelling.flag == wire::SenderFlag::status_200 ? on : json_quoted(on));
+    }
+  }
   object.end();
   return json;
 }
 
 wire::Setting as_setting(std::uint64_t limit) {
   return {.kind = limit == 0 ? Kind::off : Kind::value, .value = limit};
+}
+
+std::expected<void, Failure> parse_member(const JsonMember& member, ParsedSettings& parsed) {
+  if (member.name == "retention") { return parse_retention(member.value, parsed.settings); }
+  if (member.name == "dedup") {
+    const auto dedup = parse_dedup(member.value);
+    if (!dedup) { return std::unexpected(dedup.error()); }
+    parsed.settings.dedup_ms = *dedup;
+    return {};
+  }
+  if (member.name == "compact") { return parse_compact(member.value, parsed); }
+  if (member.name == "lines" || member.name == "id_from" || member.name == "keep") {
+    return parse_senders(member, parsed.senders);
+  }
+  const auto* const flag = std::ranges::find(kFlagSpellings, member.name, &FlagSpelling::name);
+  if (flag != kFlagSpellings.end()) { return parse_flag_setting(*flag, member.value, parsed.senders); }
+  return std::unexpected(bad_request(
+      "the body has an unknown member '" + member.name +
+      "'; the known members are retention, dedup, compact, lines, id_from, keep, id_reuse, status, body and query"));
 }
 
 }  // namespace
@@ -189,20 +238,7 @@ std::expected<ParsedSettings, Failure> parse_settings(std::string_view body, wir
   auto members = members_of_body(body, kSettingsDepthMax);
   if (!members) { return std::unexpected(bad_request(std::move(members.error()))); }
   for (const JsonMember& member : *members) {
-    if (member.name == "retention") {
-      const auto read = parse_retention(member.value, parsed.settings);
-      if (!read) { return std::unexpected(read.error()); }
-    } else if (member.name == "dedup") {
-      const auto setting = parse_dedup(member.value);
-      if (!setting) { return std::unexpected(setting.error()); }
-      parsed.settings.dedup_ms = *setting;
-    } else if (member.name == "lines" || member.name == "id_from" || member.name == "keep") {
-      const auto read = parse_senders(member, parsed.senders);
-      if (!read) { return std::unexpected(read.error()); }
-    } else {
-      return std::unexpected(bad_request("the body has an unknown member '" + member.name +
-                                         "'; the known members are retention, dedup, lines, id_from and keep"));
-    }
+    if (auto read = parse_member(member, parsed); !read) { return std::unexpected(std::move(read.error())); }
   }
   return parsed;
 }
@@ -211,13 +247,15 @@ std::string settings_json(const wire::TopicSettings& settings, const wire::Sende
   return json_of(settings, "null", senders);
 }
 
-std::string in_force_json(const wire::TopicSettings& settings, const RetentionLimits& limits) {
+std::string in_force_json(const wire::TopicSettings& settings, const RetentionLimits& limits,
+                          const wire::SenderSettings& senders) {
   const RetentionLimits own = limits_of(limits, settings);
   return json_of({.age_ms = as_setting(own.age_ms),
                   .bytes = as_setting(own.bytes),
                   .count = as_setting(own.count),
-                  .dedup_ms = settings.dedup_ms},
-                 R"("retained")");
+                  .dedup_ms = settings.dedup_ms,
+                  .compact = settings.compact == true ? settings.compact : std::nullopt},
+                 R"("retained")", senders);
 }
 
 }  // namespace weir::broker::http

@@ -14,6 +14,7 @@ namespace weir::broker::http {
 struct ParsedSettings {
   wire::TopicSettings settings;
   wire::SenderChange senders;  ///< what the body names
+  bool unsets_compact = false;
   friend bool operator==(const ParsedSettings&, const ParsedSettings&) = default;
 };
 
@@ -26,7 +27,8 @@ struct ParsedSettings {
 /// The settings as they were set, null for the others; those for senders only if there are any. parse_settings() can
 /// read the result.
 [[nodiscard]] std::string settings_json(const wire::TopicSettings& settings, const wire::SenderSettings& senders);
-/// The settings in force, with the defaults filled in.
-[[nodiscard]] std::string in_force_json(const wire::TopicSettings& settings, const RetentionLimits& limits);
+/// The settings in force, with those of the broker filled in.
+[[nodiscard]] std::string in_force_json(const wire::TopicSettings& settings, const RetentionLimits& limits,
+                                        const wire::SenderSettings& senders);
 
 }  // namespace weir::broker::http

@@ -74,7 +74,11 @@ R"json({
   "lines": {"name": "lines", "in": "query", "description": "Each line, or each element of an array, is the payload of an event (`data`), or an event in weir's own form (`events`).", "schema": {"enum": ["data", "events"]}, "example": "data"},
   "id_from": {"name": "id_from", "in": "query", "description": "Where the id stands: `header:NAME` or `json:/PATH`.", "schema": {"type": "array", "items": {"type": "string"}}, "example": ["json:/sku"]},
   "keep": {"name": "keep", "in": "query", "description": "Request headers to store with the event, separated by commas.", "schema": {"type": "string"}, "example": "x-request-id,user-agent"},
-  "from": {"name": "from", "in": "query", "description": "`earliest`, `latest`, an offset, `-10` (the last ten), a time, `after:CURSOR` or `group:NAME`.", "schema": {"type": "string"}, "example": "earliest"},
+  "from": {"name": "from", "in": "query", "description": "`earliest`, `latest`, `state` (the latest event of each key), an offset, `-10` (the last ten), a time, `after:CURSOR` or `group:NAME`.", "schema": {"type": "string"}, "example": "earliest"},
+  "current_key": {"name": "key", "in": "query", "description": "Without it: the events that have no key.", "schema": {"type": "string"}, "example": "A7"},
+  "id_reuse": {"name": "id_reuse", "in": "query", "description": "`duplicate`: an id that is stored with other content is a duplicate, and not 422.", "schema": {"enum": ["duplicate", "refuse"]}, "example": "duplicate"},
+  "status": {"name": "status", "in": "query", "description": "`200`: respond with that in place of 201 and 202.", "schema": {"enum": ["200", "exact"]}, "example": "200"},
+  "body": {"name": "body", "in": "query", "description": "`verbatim`: a form keeps its content type.", "schema": {"enum": ["verbatim", "guess"]}, "example": "verbatim"},
   "until": {"name": "until", "in": "query", "description": "The last offset, cursor or time to return.", "schema": {"type": "string"}, "example": "0"},
   "limit": {"name": "limit", "in": "query", "schema": {"type": "integer", "minimum": 1}, "example": 10},
   "max_bytes": {"name": "max_bytes", "in": "query", "schema": {"type": "integer"}, "example": 65536},
@@ -130,7 +134,7 @@ R"json({
     "first": {"type": "integer", "description": "`gap`: the first offset that is left."},
     "missing": {"$ref": "#/components/schemas/Missing"}, "topic": {"type": "string"}, "cause": {"$ref": "#/components/schemas/GapCause"}
   }},
-  "GapCause": {"enum": ["retention", "deleted", "unknown"]},
+  "GapCause": {"enum": ["retention", "deleted", "compaction", "unknown"]},
   "Missing": {"type": "object", "description": "Offsets of one topic, or positions.", "properties": {
     "topic": {"type": "string"}, "from": {"type": "integer"}, "to": {"type": "integer"}, "from_position": {"type": "integer"}, "to_position": {"type": "integer"}
   }},
@@ -140,7 +144,8 @@ R"json({
     "missing": {"$ref": "#/components/schemas/Missing"}, "first": {"type": "integer"}, "topic": {"type": "string"}, "cause": {"$ref": "#/components/schemas/GapCause"},
     "detail": {"type": "string"}, "resume": {"type": "string", "description": "`gap`: the cursor that continues behind it."}
   }},
-  "NewEvent": {"type": "object", "description": "Either `data` or `data_base64`.", "properties": {
+  "NewEvent": {"type": "object", "description": "Either `data`, `data_base64` or `tombstone`.", "properties": {
+    "tombstone": {"type": ["boolean", "null"], "description": "The event deletes its key, and has no data."},
     "id": {"type": ["string", "null"]}, "source": {"type": ["string", "null"]}, "key": {"type": ["string", "null"]},
     "headers": {"type": ["object", "null"], "additionalProperties": {"type": "string"}},
     "content_type": {"type": ["string", "null"]}, "data": {}, "data_base64": {"type": "string"},
@@ -152,7 +157,7 @@ R"json({
     "topic": {"type": "string"}, "offset": {"type": "integer"}, "position": {"type": "integer"}, "cursor": {"type": "string"},
     "id": {"type": ["string", "null"]}, "time": {"type": "string", "format": "date-time"},
     "source": {"type": "string"}, "key": {"type": "string"}, "headers": {"type": "object", "additionalProperties": {"type": "string"}},
-    "content_type": {"type": "string"}, "data": {}, "data_base64": {"type": "string"}
+    "tombstone": {"const": true}, "content_type": {"type": "string"}, "data": {}, "data_base64": {"type": "string"}
   }},
   "Page": {"type": "object", "required": ["events", "next", "cursor", "up_to_date"], "properties": {
     "events": {"type": "array", "items": {"$ref": "#/components/schemas/Event"}},
@@ -204,7 +209,10 @@ R"json({
   "TopicSettings": {"type": "object", "properties": {
     "retention": {"type": ["object", "null"], "properties": {"age": {"type": ["string", "null"]}, "bytes": {"type": ["string", "integer", "null"]}, "count": {"type": ["string", "integer", "null"]}}},
     "dedup": {"type": ["string", "null"], "description": "`retained`, a duration, `forever` or `off`."},
-    "lines": {"enum": ["data", "events", null], "description": "How requests are read that do not say it themselves, like the next two."},
+    "compact": {"type": ["boolean", "null"], "description": "Remove events once a later one has their key."},
+    "lines": {"enum": ["data", "events", null], "description": "How requests are read that do not say it themselves, like all that follow."},
+    "id_reuse": {"enum": ["duplicate", "refuse", null]}, "status": {"enum": [200, "200", "exact", null]},
+    "body": {"enum": ["verbatim", "guess", null]}, "query": {"enum": ["ignore", "check", null]},
     "id_from": {"type": ["string", "array", "null"], "items": {"type": "string"}},
     "keep": {"type": ["string", "array", "null"], "items": {"type": "string"}}
   }},
@@ -212,6 +220,8 @@ R"json({
     "topic": {"type": "string"}, "first_offset": {"type": "integer"}, "next_offset": {"type": "integer"}, "events": {"type": "integer"},
     "last_time": {"type": ["string", "null"]}, "bytes": {"type": "integer"}, "settings": {"$ref": "#/components/schemas/TopicSettings"}, "in_force": {"$ref": "#/components/schemas/TopicSettings"}
   }},
+  "Defaults": {"type": "object", "required": ["pattern", "settings"], "properties": {"pattern": {"type": "string"}, "settings": {"$ref": "#/components/schemas/TopicSettings"}}},
+  "TopicOrDefaults": {"oneOf": [{"$ref": "#/components/schemas/Topic"}, {"$ref": "#/components/schemas/Defaults"}]},
   "Topics": {"type": "object", "required": ["topics"], "properties": {"topics": {"type": "array", "items": {"$ref": "#/components/schemas/Topic"}}, "next_after": {"type": ["string", "null"]},
     "branches": {"type": "array", "items": {"$ref": "#/components/schemas/TopicTotals"}}, "total": {"$ref": "#/components/schemas/TopicTotals"}}},
   "TopicTotals": {"type": "object", "required": ["topics", "events", "bytes", "published"], "properties": {
@@ -305,9 +315,9 @@ R"json({
     "ready": {"const": true}, "node": {"type": "string"}, "role": {"type": "string"}, "leader": {"type": "string"}, "term": {"type": "integer"},
     "disk": {"type": "string"}, "warnings": {"type": "array", "items": {"type": "string"}}
   }},
-  "TopicRemoved": {"type": "object", "required": ["topic", "removed"], "properties": {"topic": {"type": "string"}, "removed": {"const": true}, "next_offset": {"type": "integer"}}},
+  "TopicRemoved": {"type": "object", "required": ["removed"], "properties": {"topic": {"type": "string"}, "pattern": {"type": "string"}, "removed": {"const": true}, "next_offset": {"type": "integer"}}},
   "Token": {"type": "object", "required": ["name", "allow", "created", "expires"], "properties": {
-    "name": {"type": "string"}, "allow": {"type": "array", "items": {"type": "string"}}, "created": {"type": "string"}, "expires": {"type": ["string", "null"]}, "token": {"type": "string"}
+    "name": {"type": "string"}, "allow": {"type": "array", "items": {"type": "string"}}, "created": {"type": "string"}, "expires": {"type": ["string", "null"]}, "in_url": {"const": true}, "token": {"type": "string"}
   }}
 }
 })json"

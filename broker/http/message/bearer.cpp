@@ -48,11 +48,12 @@ void take_url_token(Request& request) {
   if (begin == std::string::npos) { return; }
   const std::size_t end = std::min(query.find('&', begin), query.size());
   const std::string token = query.substr(begin + kName.size(), end - begin - kName.size());
-  if (!is_jwt(token)) { return; }
+  if (!is_jwt(token) && !values::token_name(token)) { return; }
   query.erase(begin, end + 1 - begin);
   if (after_scheme(request.field("authorization").value_or(""), "bearer ")) { return; }
   std::erase_if(request.fields, [](const Field& field) { return field.name == "authorization"; });
   request.fields.push_back({"authorization", "Bearer " + token});
+  request.has_url_token = true;
 }
 
 std::string token_in(const Request& request) {

@@ -12,7 +12,7 @@ namespace weir::broker::http {
 /// a session; empty if there is none.
 [[nodiscard]] std::string token_in(const Request& request);
 
-/// Takes a JWT out of `?access_token=` (RFC 6750 §2.3) and treats it as a bearer token, unless the request has one.
+/// Takes a token out of `?access_token=` (RFC 6750 §2.3) and treats it as a bearer token, unless the request has one.
 /// Routes, redirects and logs then never see it in the URL.
 void take_url_token(Request& request);
 

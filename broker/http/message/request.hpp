@@ -38,6 +38,7 @@ struct Request {
   BodyCoding framing = BodyCoding::none;
   std::uint64_t content_length = 0;  ///< for BodyCoding::length
   std::string body;
+  bool has_url_token = false;              ///< its bearer token came as `?access_token=`
   std::shared_ptr<const Identity> caller;  ///< who sent it (access/rights.hpp); null: anybody, as there are no tokens
 
   /// The value of the first field of this (lower case) name.

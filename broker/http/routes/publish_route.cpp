@@ -7,6 +7,7 @@
 
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/publish_request.hpp"
+#include "broker/http/api/slack_challenge.hpp"
 #include "broker/http/routes/each_route.hpp"
 #include "broker/http/routes/id_spelling.hpp"
 #include "broker/http/routes/route_parts.hpp"
@@ -77,9 +78,40 @@ Answer publish_unacknowledged(std::shared_ptr<Connection> connection, PublishReq
 
 /// While this node does not know for certain what the topic says of lines, a body may be as long as if it had some.
 std::size_t publish_bytes_max(const Request& request, const std::string& topic, NetThread& thread) {
-  wire::LineForm lines = thread.credentials().are_complete() ? wire::LineForm::events : wire::LineForm::data;
-  if (const auto known = thread.senders().find(topic); known != thread.senders().end()) { lines = known->second.lines; }
+  const wire::LineForm lines =
+      thread.credentials().are_complete() ? thread.senders().in_force(topic).lines : wire::LineForm::data;
   return publish_body_bytes_max(request, thread.limits(), lines);
+}
+
+Answer store_publish(std::shared_ptr<Connection> connection, SharedRequest request, PublishRequest publish,
+                     std::shared_ptr<const NodeStatus> status, Clock::time_point began) {
+  const auto& thread = connection->thread_ptr();
+  if (publish.ids.empty()) { co_return empty_batch_response(publish, *status); }
+  if (publish.atomic == Atomic::no && publish.shape == Shape::batch) {
+    Response response = co_await serve_each(connection, std::move(publish));
+    co_return response;
+  }
+  if (publish.ack == Ack::none) {
+    Response response = co_await publish_unacknowledged(connection, std::move(publish), status);
+    co_return response;
+  }
+  const WriteOptions options = options_of(*thread, *request, publish.timeout_ms, began);
+  const Written outcome =
+      co_await result_of(*connection->session(), &ClientSession::write, std::move(publish.bytes), options);
+  if (!outcome) { co_return to_response(outcome.error()); }
+  thread->metrics().publish_took(std::chrono::duration_cast<std::chrono::microseconds>(Clock::now() - began));
+  // The first publish to a new node may have waited for the cluster to be founded, so read the epoch afterwards.
+  auto after = status;
+  if (status->epoch.empty()) { after = co_await thread->status(); }
+  Response response;
+  if (publish.ids.size() < kLongAnswerEvents) {
+    response = publish_response(publish, *outcome, after->epoch);
+  } else {
+    auto write = [&] { return publish_response(publish, *outcome, after->epoch); };
+    response = co_await offload<Response>(*thread, std::move(write));
+  }
+  response.add_header("Weir-Node", node_header(*after));
+  co_return response;
 }
 
 Answer publish_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {
@@ -96,9 +128,10 @@ Answer publish_route(std::shared_ptr<Connection> connection, SharedRequest reque
   std::expected<Plus, Failure> plus = Plus::blank;
   if (request->query.contains('+')) { plus = co_await plus_in_id(thread, request->query, topic); }
   if (!plus) { co_return to_response(plus.error()); }
-  const auto senders = thread->senders().find(topic);
-  const bool has_senders = senders != thread->senders().end();
-  const wire::SenderSettings settings = has_senders ? senders->second : wire::SenderSettings{};
+  const wire::SenderSettings settings = thread->senders().in_force(topic);
+  if (auto answer = answer_slack_challenge(*request, settings); answer && check_topic(topic)) {
+    co_return *std::move(answer);
+  }
   std::expected<PublishRequest, Failure> publish;
   if (request->body.size() < kLongTextBytes) {
     publish = parse_publish(*request, topic, status->epoch, thread->limits(), *plus, settings);
@@ -109,31 +142,9 @@ Answer publish_route(std::shared_ptr<Connection> connection, SharedRequest reque
     publish = co_await offload<std::expected<PublishRequest, Failure>>(*thread, std::move(parse));
   }
   if (!publish) { co_return to_response(publish.error()); }
-  if (publish->ids.empty()) { co_return empty_batch_response(*publish, *status); }
-  if (publish->atomic == Atomic::no && publish->shape == Shape::batch) {
-    Response response = co_await serve_each(connection, *std::move(publish));
-    co_return response;
-  }
-  if (publish->ack == Ack::none) {
-    Response response = co_await publish_unacknowledged(connection, *std::move(publish), status);
-    co_return response;
-  }
-  const WriteOptions options = options_of(*thread, *request, publish->timeout_ms, began);
-  const Written outcome =
-      co_await result_of(*connection->session(), &ClientSession::write, std::move(publish->bytes), options);
-  if (!outcome) { co_return to_response(outcome.error()); }
-  thread->metrics().publish_took(std::chrono::duration_cast<std::chrono::microseconds>(Clock::now() - began));
-  // The first publish to a new node may have waited for the cluster to be founded, so read the epoch afterwards.
-  auto after = status;
-  if (status->epoch.empty()) { after = co_await thread->status(); }
-  Response response;
-  if (publish->ids.size() < kLongAnswerEvents) {
-    response = publish_response(*publish, *outcome, after->epoch);
-  } else {
-    auto write = [&] { return publish_response(*publish, *outcome, after->epoch); };
-    response = co_await offload<Response>(*thread, std::move(write));
-  }
-  response.add_header("Weir-Node", node_header(*after));
+  const bool wants_200 = publish->wants_200;
+  Response response = co_await store_publish(connection, request, *std::move(publish), status, began);
+  if (wants_200 && (response.status == 201 || response.status == 202)) { response.status = 200; }
   co_return response;
 }
 
@@ -144,7 +155,7 @@ constexpr Operation kPublishOperation{
     .description = R"json({
   "summary": "Publish an event, or many",
   "description": "The Content-Type decides how the body is read. A request that is repeated with the same ids stores nothing twice. Headers `ce-*` make the body the data of a CloudEvent, and headers `Weir-H-NAME` are stored with the event. The body may be compressed with gzip, deflate, zstd or snappy.",
-  "parameters": ["id", "idempotency_key", "source", "key", "expect", "ack", "timeout", "trace", "lines", "id_from", "keep", "atomic", "delay", "deliver_at",
+  "parameters": ["id", "idempotency_key", "source", "key", "expect", "ack", "timeout", "trace", "lines", "id_from", "keep", "atomic", "delay", "deliver_at", "id_reuse", "status", "body",
     "id_header", "key_header", "trace_header", "if_match", "if_empty"],
   "requestBody": {"content": {
     "application/json": {"schema": {}, "example": {"sku": "A1", "n": 2}},

@@ -72,7 +72,8 @@ struct Piece {
 /// `left`: how many events a bounded stream has yet to send.
 void append_gap(std::string& out, const Gap& gap, const StreamText& text, const std::string& epoch,
                 std::optional<std::uint64_t> left) {
-  text.append_control(out, "gap", gap_members(gap, epoch), format_cursor({epoch, gap.after, gap.told, left}));
+  text.append_control(out, "gap", gap_members(gap, epoch),
+                      format_cursor({epoch, gap.after, gap.told, left, gap.baseline}));
 }
 
 void append_step(std::string& out, const Step& step, const StreamText& text, const HttpSubscription& subscription) {
@@ -133,7 +134,7 @@ Response stream_head(const HttpSubscription& subscription, const NodeStatus& sta
 
 StreamText text_of(const HttpSubscription& subscription) {
   const Rendering& rendering = subscription.rendering();
-  return {rendering.format, subscription.epoch(), rendering.data, rendering.cursor};
+  return {rendering.format, subscription.epoch(), rendering.data, rendering.cursor, rendering.baseline};
 }
 
 /// Ends a stream whose caller is no longer admitted. What was read for them is dropped, so no cursor is sent: the

@@ -73,6 +73,7 @@ std::string token_json(const std::string& name, const Token& token, const std::s
   JsonObject object(json);
   object.text("name", name).raw("allow", grants_json(token.grants)).text("created", format_time(token.created_ms));
   object.text_or_null("expires", token.expires_ms == 0 ? std::string{} : format_time(token.expires_ms));
+  if (token.in_url) { object.raw("in_url", "true"); }
   if (!text.empty()) { object.text("token", text); }
   object.end();
   return json;
@@ -137,7 +138,8 @@ Answer token_put_route(std::shared_ptr<Connection> connection, SharedRequest req
   Token stored{.digest = {},
                .grants = token->change.grants,
                .created_ms = wall_clock_ms(),
-               .expires_ms = token->change.expires_ms};
+               .expires_ms = token->change.expires_ms,
+               .in_url = token->change.in_url};
   const auto table = thread->credentials().table();
   if (const auto found = table->find(token->change.name); found != table->end()) { stored = found->second; }
   Response response = json_response(token_json(token->change.name, stored, token->text) + '\n');
@@ -232,6 +234,7 @@ constexpr Operation kTokenPutOperation{
   "requestBody": {"required": true, "content": {"application/json": {"schema": {"type": "object", "required": ["allow"], "properties": {
     "allow": {"type": "array", "items": {"type": "string"}},
     "expires": {"type": "string", "description": "A duration such as `90d`, or a time."},
+    "in_url": {"type": "boolean", "description": "Accept it as `?access_token=`."},
     "digest": {"type": "string", "description": "The SHA-256 of a token that the client has made itself."}
   }}, "example": {"allow": ["admin"]}}}},
   "responses": {

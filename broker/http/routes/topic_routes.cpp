@@ -7,6 +7,7 @@
 
 #include "broker/core/state/topics/topic.hpp"
 #include "broker/http/api/answers.hpp"
+#include "broker/http/api/topic_defaults.hpp"
 #include "broker/http/api/topic_level.hpp"
 #include "broker/http/api/topic_settings.hpp"
 #include "broker/http/connection/body_writer.hpp"
@@ -32,9 +33,24 @@ constexpr std::uint64_t kTopicsLimitMax = 10'000;
 /// The entries of a level wait in memory until its totals are known, so a level always has a limit.
 constexpr std::uint64_t kLevelLimitDefault = 1000;
 
-wire::SenderSettings senders_of(const NetThread& thread, const std::string& topic) {
-  const auto known = thread.senders().find(topic);
-  return known == thread.senders().end() ? wire::SenderSettings{} : known->second;
+std::string topic_json(const TopicInfo& topic, const wire::SenderSettings& senders, const NetThread& thread) {
+  const Defaults& defaults = thread.senders().defaults;
+  std::string json;
+  JsonObject object(json);
+  object.text("topic", topic.name).number("first_offset", topic.first_offset.value);
+  object.number("next_offset", topic.next_offset.value).number("events", topic.next_offset - topic.first_offset);
+  object.text_or_null("last_time", topic.last_time_ms == 0 ? std::string{} : format_time(topic.last_time_ms));
+  object.number("bytes", topic.bytes).raw("settings", settings_json(topic.settings, senders));
+  // Senders' settings are repeated only where a pattern adds to them.
+  const wire::SenderSettings all = defaults.in_force(topic.name, senders);
+  object.raw("in_force", in_force_json(defaults.in_force(topic.name, topic.settings), thread.limits().retention,
+                                       all == senders ? wire::SenderSettings{} : all));
+  object.end();
+  return json;
+}
+
+std::string topic_json(const TopicInfo& topic, const NetThread& thread) {
+  return topic_json(topic, thread.senders().own(topic.name), thread);
 }
 
 /// Builds the text of a list of topics, page by page.
@@ -44,7 +60,7 @@ class TopicsText {
   void append(const std::vector<TopicInfo>& topics) {
     for (const TopicInfo& topic : topics) {
       text_ += std::exchange(separator_, ",");
-      text_ += topic_json(topic, senders_of(thread_, topic.name), thread_.limits().retention);
+      text_ += topic_json(topic, thread_);
     }
   }
   /// `next_after`: the name after which the next page begins; empty: there is none.
@@ -210,11 +226,42 @@ asio::awaitable<void> write_topics(std::shared_ptr<Connection> connection, std::
   }
 }
 
+Response topic_response(const wire::TopicChange& asked, const wire::Outcome& outcome, const NetThread& thread) {
+  if (const auto* refused = std::get_if<wire::Refused>(&outcome)) {
+    return to_response(failure_of(*refused, Retry::unsafe));
+  }
+  const auto* changed = std::get_if<wire::TopicChanged>(&outcome);
+  if (changed == nullptr) {
+    return to_response(Failure{.detail = "the node returned an unexpected answer to a change of a topic"});
+  }
+  Response response = json_response({});
+  response.status = changed->what == wire::TopicWhat::created ? 201 : 200;
+  response.add_header("Weir-Durability", "quorum-disk");
+  if (asked.is_of_pattern() && changed->what == wire::TopicWhat::removed) {
+    JsonObject(response.body).text("pattern", asked.topic).raw("removed", "true").end();
+  } else if (asked.is_of_pattern()) {
+    response.body = defaults_json(asked.topic, changed->settings, changed->senders);
+  } else if (changed->what == wire::TopicWhat::removed) {
+    JsonObject object(response.body);
+    object.text("topic", asked.topic).raw("removed", "true").number("next_offset", changed->next_offset.value).end();
+  } else {
+    response.body = topic_json({.name = asked.topic,
+                                .first_offset = changed->first_offset,
+                                .next_offset = changed->next_offset,
+                                .last_time_ms = changed->last_time_ms,
+                                .settings = changed->settings,
+                                .bytes = changed->bytes},
+                               changed->senders, thread);
+  }
+  response.body += '\n';
+  return response;
+}
+
 Answer change(std::shared_ptr<Connection> connection, SharedRequest request, wire::TopicChange asked) {
   const auto& thread = connection->thread_ptr();
-  if (auto checked = check_topic(asked.topic); !checked) {
-    co_return to_response(bad_request(std::move(checked.error())));
-  }
+  auto name = parse_topic_or_pattern(asked.topic);
+  if (!name) { co_return to_response(name.error()); }
+  asked.topic = *std::move(name);
   const auto timeout = timeout_of(*request, *thread);
   if (!timeout) { co_return to_response(timeout.error()); }
   const Written written = co_await write_for(*connection, asked, *timeout);
@@ -225,7 +272,7 @@ Answer change(std::shared_ptr<Connection> connection, SharedRequest request, wir
     static_cast<void>(co_await pass_barrier(thread, *timeout));
   }
   const auto status = co_await thread->status();
-  Response response = topic_response(asked.topic, outcome, thread->limits().retention);
+  Response response = topic_response(asked, outcome, *thread);
   response.add_header("Weir-Node", node_header(*status));
   co_return response;
 }
@@ -269,13 +316,29 @@ Answer topics_route(std::shared_ptr<Connection> connection, SharedRequest reques
   co_return already_sent();
 }
 
-Answer topic_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {
+/// Those of one pattern, or all if it is empty. They are current: they may have been set through another node.
+Answer defaults_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string pattern) {
   const auto& thread = connection->thread_ptr();
   if (const auto refused = refuse_parameters(*request)) { co_return to_response(*refused); }
-  if (auto checked = check_topic(topic); !checked) { co_return to_response(bad_request(std::move(checked.error()))); }
+  const auto passed = co_await pass_barrier(thread, thread->limits().publish_timeout_ms);
+  if (!passed) { co_return to_response(passed.error()); }
+  const Defaults& defaults = thread->senders().defaults;
+  if (pattern.empty()) { co_return json_response(all_defaults_json(defaults, request->caller) + '\n'); }
+  const Defaults::Row* const row = defaults.find(pattern);
+  if (row == nullptr) { co_return to_response(not_found("the pattern '" + pattern + "' has no defaults")); }
+  co_return json_response(defaults_json(pattern, row->settings, row->senders) + '\n');
+}
+
+Answer topic_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string name) {
+  const auto& thread = connection->thread_ptr();
+  if (const auto refused = refuse_parameters(*request)) { co_return to_response(*refused); }
+  const auto parsed = parse_topic_or_pattern(name);
+  if (!parsed) { co_return to_response(parsed.error()); }
+  const std::string& topic = *parsed;
   if (const auto decision = authorize_topic(request->caller, topic); !decision) {
     co_return to_response(decision.error());
   }
+  if (topic.contains('*')) { co_return co_await defaults_route(connection, request, topic); }
   auto found = co_await thread->gateway().topic(topic);
   if (!found) {
     const auto passed = co_await pass_barrier(thread, thread->limits().publish_timeout_ms);
@@ -285,7 +348,7 @@ Answer topic_route(std::shared_ptr<Connection> connection, SharedRequest request
   if (!found) {
     co_return to_response(not_found("topic '" + topic + "' not found; create it with PUT /v1/topics/" + topic));
   }
-  co_return json_response(topic_json(*found, senders_of(*thread, topic), thread->limits().retention) + '\n');
+  co_return json_response(topic_json(*found, *thread) + '\n');
 }
 
 Answer topic_put_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {
@@ -293,6 +356,7 @@ Answer topic_put_route(std::shared_ptr<Connection> connection, SharedRequest req
   if (!settings) { co_return to_response(settings.error()); }
   // What a PUT does not name becomes the default, too. So null says nothing that members of an older release must know.
   if (settings->senders.lines == wire::LineForm::events) { settings->senders.lines.reset(); }
+  settings->senders.flags_off = 0;
   for (auto* const texts : {&settings->senders.id_from, &settings->senders.keep}) {
     if (*texts && (*texts)->empty()) { texts->reset(); }
   }
@@ -312,7 +376,8 @@ Answer topic_change_route(std::shared_ptr<Connection> connection, SharedRequest 
   wire::TopicChange asked{.topic = std::move(topic),
                           .action = wire::TopicAction::change,
                           .settings = settings->settings,
-                          .senders = settings->senders};
+                          .senders = settings->senders,
+                          .unsets_compact = settings->unsets_compact};
   co_return co_await change(connection, std::move(request), std::move(asked));
 }
 
@@ -324,44 +389,6 @@ Answer topic_remove_route(std::shared_ptr<Connection> connection, SharedRequest 
 
 }  // namespace
 
-std::string topic_json(const TopicInfo& topic, const wire::SenderSettings& senders, const RetentionLimits& limits) {
-  std::string json;
-  JsonObject object(json);
-  object.text("topic", topic.name).number("first_offset", topic.first_offset.value);
-  object.number("next_offset", topic.next_offset.value).number("events", topic.next_offset - topic.first_offset);
-  object.text_or_null("last_time", topic.last_time_ms == 0 ? std::string{} : format_time(topic.last_time_ms));
-  object.number("bytes", topic.bytes).raw("settings", settings_json(topic.settings, senders));
-  object.raw("in_force", in_force_json(topic.settings, limits)).end();
-  return json;
-}
-
-Response topic_response(const std::string& topic, const wire::Outcome& outcome, const RetentionLimits& limits) {
-  if (const auto* refused = std::get_if<wire::Refused>(&outcome)) {
-    return to_response(failure_of(*refused, Retry::unsafe));
-  }
-  const auto* changed = std::get_if<wire::TopicChanged>(&outcome);
-  if (changed == nullptr) {
-    return to_response(Failure{.detail = "the node returned an unexpected answer to a change of a topic"});
-  }
-  Response response = json_response({});
-  response.status = changed->what == wire::TopicWhat::created ? 201 : 200;
-  response.add_header("Weir-Durability", "quorum-disk");
-  if (changed->what == wire::TopicWhat::removed) {
-    JsonObject object(response.body);
-    object.text("topic", topic).raw("removed", "true").number("next_offset", changed->next_offset.value).end();
-  } else {
-    response.body = topic_json({.name = topic,
-                                .first_offset = changed->first_offset,
-                                .next_offset = changed->next_offset,
-                                .last_time_ms = changed->last_time_ms,
-                                .settings = changed->settings,
-                                .bytes = changed->bytes},
-                               changed->senders, limits);
-  }
-  response.body += '\n';
-  return response;
-}
-
 constexpr Operation kTopicsOperation{
     .handle = topics_route,
     .description = R"json({
@@ -371,11 +398,19 @@ constexpr Operation kTopicsOperation{
 })json",
 };
 
+constexpr Operation kDefaultsOperation{
+    .handle = defaults_route,
+    .description = R"json({
+  "summary": "List the defaults of patterns",
+  "responses": {"200": {"description": "Those that the caller may see, the most specific first.", "content": {"application/json": {"schema": {"type": "object", "required": ["defaults"], "properties": {"defaults": {"type": "array", "items": {"$ref": "#/components/schemas/Defaults"}}}}}}}}
+})json",
+};
+
 constexpr Operation kTopicOperation{
     .handle = topic_route,
     .description = R"json({
   "summary": "Show a topic",
-  "responses": {"200": {"description": "Its size and settings.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Topic"}}}}},
+  "responses": {"200": {"description": "Its size and settings.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/TopicOrDefaults"}}}}},
   "problems": [404]
 })json",
 };
@@ -384,12 +419,13 @@ constexpr Operation kTopicPutOperation{
     .handle = topic_put_route,
     .description = R"json({
   "summary": "Create a topic, or replace its settings",
+  "description": "With a pattern in place of the name, this and the other methods refer to the defaults of all topics that match.",
   "parameters": ["timeout", "if_none_match"],
   "requestBody": {"content": {"application/json": {"schema": {"$ref": "#/components/schemas/TopicSettings"}, "example": {"retention": {"age": "7d"}}}}},
   "headers": ["Weir-Durability"],
   "responses": {
-    "200": {"description": "The topic existed.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Topic"}}}},
-    "201": {"description": "Created.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Topic"}}}}
+    "200": {"description": "The topic existed.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/TopicOrDefaults"}}}},
+    "201": {"description": "Created.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/TopicOrDefaults"}}}}
   },
   "problems": [409, 504, 507]
 })json",
@@ -402,7 +438,7 @@ constexpr Operation kTopicChangeOperation{
   "parameters": ["timeout"],
   "requestBody": {"required": true, "content": {"application/json": {"schema": {"$ref": "#/components/schemas/TopicSettings"}, "example": {"dedup": "12h"}}}},
   "headers": ["Weir-Durability"],
-  "responses": {"200": {"description": "Changed.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Topic"}}}}},
+  "responses": {"200": {"description": "Changed.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/TopicOrDefaults"}}}}},
   "problems": [404, 409, 504, 507]
 })json",
 };

@@ -6,6 +6,7 @@
 namespace weir::broker::http {
 
 extern const Operation kTopicsOperation;
+extern const Operation kDefaultsOperation;
 extern const Operation kTopicOperation;
 extern const Operation kTopicPutOperation;
 extern const Operation kTopicChangeOperation;

@@ -21,6 +21,11 @@ constexpr ReadTurns::Size kBinaryRead{.events = 4096, .bytes = std::size_t{256} 
 /// The memory that a subscription needs with nothing queued.
 constexpr std::size_t kFeedBytes = 2048;
 
+/// Whether others get the same text. A cursor with a baseline is this reader's own.
+bool is_shared(const Subscription& subscription, const EventShape& shape) {
+  return subscription.follows() && shape.baseline == Baseline{};
+}
+
 /// Appends a frame of weir.json.v1 for each event.
 void append_events(std::string& out, std::uint64_t sid, std::span<const ReadEvent> events, const EventShape& shape) {
   constexpr std::size_t kMembers = 256;
@@ -233,13 +238,16 @@ void WebSocket::push_events(const std::shared_ptr<Feed>& feed, const Step& step)
   if (step.events.empty()) { return; }
   const HttpSubscription& subscription = *feed->subscription;
   const ReadPlan& plan = subscription.delivery().plan();
-  const EventShape shape{subscription.epoch(), subscription.rendering().data, ShowCursor::yes};
+  EventShape shape{subscription.epoch(), subscription.rendering().data, ShowCursor::yes};
+  if (const Baseline own = subscription.rendering().baseline; step.events.front().position < own.position) {
+    shape.baseline = own;
+  }
   std::string frames;
   if (subprotocol_ == Subprotocol::bin) {
     append_event_frames(frames, feed->sid, step.events, plan);
   } else if (has_own_form()) {
     append_own_events(frames, *feed, step.events, shape);
-  } else if (subscription.follows()) {
+  } else if (is_shared(subscription, shape)) {
     push_shared(feed, encoders_->frames.of(feed->sid, step.events, shape));
     return;
   } else {
@@ -254,7 +262,7 @@ void WebSocket::append_own_events(std::string& out, const Feed& feed, std::span<
   std::string message;
   for (const ReadEvent& event : events) {
     message.clear();
-    if (feed.subscription->follows()) {
+    if (is_shared(*feed.subscription, shape)) {
       append_event_frame(message, feed.sid, encoders_->texts.of(event, shape));
     } else {
       append_event_frame(message, feed.sid, event, shape);

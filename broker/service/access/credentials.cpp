@@ -29,6 +29,12 @@ void Credentials::set(std::shared_ptr<const TokenTable> table) {
   ++version_;
 }
 
+void Credentials::set_jwt(JwtRules jwt, KeyRequest request_key) {
+  jwt_ = std::move(jwt);
+  request_key_ = std::move(request_key);
+  ++version_;
+}
+
 Caller Credentials::owner_of(std::string_view token, std::uint64_t now_ms) const {
   if (is_jwt(token)) { return verify_jwt(token, jwt_, now_ms).value_or(nullptr); }
   constexpr wire::TokenDigest kNobodys{};
@@ -41,13 +47,19 @@ Caller Credentials::owner_of(std::string_view token, std::uint64_t now_ms) const
   if (!name) { return nullptr; }
   if (admin_ && is_admins) { return admin_; }
   if (!is_known || !is_own || is_over(found->second.expires_ms, now_ms)) { return nullptr; }
-  return std::make_shared<const Identity>(Identity{
-      .name = found->first, .digest = digest, .grants = found->second.grants, .expires_ms = found->second.expires_ms});
+  return std::make_shared<const Identity>(Identity{.name = found->first,
+                                                   .digest = digest,
+                                                   .grants = found->second.grants,
+                                                   .expires_ms = found->second.expires_ms,
+                                                   .in_url = found->second.in_url});
 }
 
 Failure Credentials::refusal_of(std::string_view token, std::uint64_t now_ms) const {
   if (token.empty()) { return unauthenticated(); }
   if (is_jwt(token)) {
+    if (const auto id = unknown_key_id(token, jwt_); id && request_key_ && request_key_(*id)) {
+      return behind("this node has not fetched the key of the signed token yet; retry");
+    }
     auto verified = verify_jwt(token, jwt_, now_ms);
     return verified ? invalid_token() : std::move(verified.error());
   }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -21,6 +22,9 @@ struct AdminToken {
   friend bool operator==(const AdminToken&, const AdminToken&) = default;
 };
 
+/// Asks for a fetch of the keys, because a token names an unknown one. False if the key server is known not to have it.
+using KeyRequest = std::function<bool(std::string_view key_id)>;
+
 class Credentials {
  public:
   explicit Credentials(const std::optional<AdminToken>& admin, JwtRules jwt = {});
@@ -28,7 +32,9 @@ class Credentials {
   /// Takes the tokens of the cluster, as far as this node has applied them.
   void set(std::shared_ptr<const TokenTable> table);
   [[nodiscard]] const std::shared_ptr<const TokenTable>& table() const { return table_; }
-  /// Changes with each set().
+  /// Replaces the keys of signed tokens. Callers who were admitted stay until their tokens expire.
+  void set_jwt(JwtRules jwt, KeyRequest request_key);
+  /// Changes with each set() and set_jwt().
   [[nodiscard]] std::uint64_t version() const { return version_; }
 
   /// False while there are no keys for JWTs and has never been a token: then anybody may do everything.
@@ -41,7 +47,7 @@ class Credentials {
   /// The owner of this token; null if it was never valid or no longer is. An unknown name takes as long as a wrong
   /// secret.
   [[nodiscard]] Caller owner_of(std::string_view token, std::uint64_t now_ms) const;
-  /// Why owner_of() finds nobody. `token` is empty if none was sent.
+  /// Why owner_of() finds nobody. `token` is empty if none was sent. Transient if its key may yet be fetched.
   [[nodiscard]] Failure refusal_of(std::string_view token, std::uint64_t now_ms) const;
   /// Whether the caller still has the rights with which they came.
   [[nodiscard]] bool admits(const Caller& caller, std::uint64_t now_ms) const;
@@ -50,6 +56,7 @@ class Credentials {
   std::shared_ptr<const TokenTable> table_ = std::make_shared<const TokenTable>();
   Caller admin_;  ///< from AdminToken; null if there is none
   JwtRules jwt_;
+  KeyRequest request_key_;  ///< may be null
   std::uint64_t version_ = 0;
   bool needed_;
   bool complete_ = false;

@@ -1,6 +1,7 @@
 #include "broker/service/access/jwt.hpp"
 
 #include <algorithm>
+#include <array>
 #include <boost/json/parse.hpp>
 #include <memory>
 #include <utility>
@@ -18,6 +19,7 @@ constexpr std::size_t kSubjectBytesMax = 255;
 constexpr std::uint64_t kClockSkewMs = 5000;
 /// The end of the year 9999, the last that can be written as a time.
 constexpr double kLastSecond = 253'402'300'799;
+constexpr std::array<std::string_view, 4> kPublicAlgorithms = {"RS256", "ES256", "EdDSA", "Ed25519"};
 
 std::unexpected<Failure> refuse_jwt(const std::string& why) {
   Failure failure = invalid_token();
@@ -75,7 +77,8 @@ std::expected<JwtObject, Failure> signed_claims(std::string_view token, const Jw
   const auto has_signed = [&](const JwtKey& key) {
     return key.is_named(algorithm, id) && key.verifies(message, *signature);
   };
-  const bool is_signed = (rules.secret && has_signed(*rules.secret)) || std::ranges::any_of(rules.keys, has_signed);
+  const bool is_signed = (rules.secret && has_signed(*rules.secret)) || std::ranges::any_of(rules.keys, has_signed) ||
+                         (rules.fetched && std::ranges::any_of(*rules.fetched, has_signed));
   if (!is_signed) { return refuse_jwt("is not signed with a key of this broker"); }
   auto claims = jwt_object(message.substr(message.find('.') + 1));
   if (!claims) { return refuse_jwt("has claims that are not a JSON object"); }
@@ -139,6 +142,17 @@ std::expected<Caller, Failure> verify_jwt(std::string_view token, const JwtRules
                                                    .grants = rights_of(*claims, rules),
                                                    .expires_ms = *expires_ms,
                                                    .is_signed = true});
+}
+
+std::optional<std::string> unknown_key_id(std::string_view token, const JwtRules& rules) {
+  if (!rules.fetched || token.size() > kJwtBytesMax) { return std::nullopt; }
+  const auto header = jwt_object(token.substr(0, token.find('.')));
+  if (!header || std::ranges::count(kPublicAlgorithms, claim_text(*header, "alg")) == 0) { return std::nullopt; }
+  std::string id = claim_text(*header, "kid");
+  const auto has_id = [&id](const JwtKey& key) { return id.empty() || key.id() == id; };
+  // A key file without ids may have signed it, and then it is refused for its claims.
+  if (std::ranges::any_of(*rules.fetched, has_id) || signed_claims(token, rules)) { return std::nullopt; }
+  return id;
 }
 
 }  // namespace weir::broker

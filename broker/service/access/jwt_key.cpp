@@ -135,23 +135,39 @@ EVP_PKEY* key_in_jwk(const boost::json::object& jwk, std::string_view algorithm)
   return key;
 }
 
-JwtKeys keys_in_set(std::string_view text) {
+/// The keys for algorithms that weir knows. Nothing if the text is not a JWK Set.
+std::optional<std::vector<boost::json::object>> members_of_set(std::string_view text) {
   boost::json::error_code error;
   const boost::json::value set = boost::json::parse(text, error);
   const auto* const members = set.is_object() ? set.get_object().if_contains("keys") : nullptr;
-  if (members == nullptr || !members->is_array()) {
-    return std::unexpected(R"(it is neither PEM nor a JWK Set, {"keys":[…]})");
-  }
-  std::vector<JwtKey> keys;
+  if (members == nullptr || !members->is_array()) { return std::nullopt; }
+  std::vector<boost::json::object> jwks;
   for (const boost::json::value& member : members->get_array()) {
     const auto* const jwk = member.if_object();
-    if (jwk == nullptr || jwk_algorithm(*jwk).empty()) { continue; }
-    if (jwk->contains("d")) { return std::unexpected("it has a private key; give the broker the public one"); }
-    auto key = JwtKey::of_public(key_in_jwk(*jwk, jwk_algorithm(*jwk)), std::string(jwk_text(*jwk, "kid")));
+    if (jwk != nullptr && !jwk_algorithm(*jwk).empty()) { jwks.push_back(*jwk); }
+  }
+  return jwks;
+}
+
+std::expected<JwtKey, std::string> public_key_of(const boost::json::object& jwk) {
+  if (jwk.contains("d")) { return std::unexpected("it has a private key; give the broker the public one"); }
+  return JwtKey::of_public(key_in_jwk(jwk, jwk_algorithm(jwk)), std::string(jwk_text(jwk, "kid")));
+}
+
+JwtKeys keys_in_set(std::string_view text) {
+  const auto jwks = members_of_set(text);
+  if (!jwks) { return std::unexpected(R"(it is neither PEM nor a JWK Set, {"keys":[…]})"); }
+  std::vector<JwtKey> keys;
+  for (const boost::json::object& jwk : *jwks) {
+    auto key = public_key_of(jwk);
     if (!key) { return std::unexpected(std::move(key.error())); }
     keys.push_back(*std::move(key));
   }
   return keys;
+}
+
+std::unexpected<std::string> wrong_key_count() {
+  return std::unexpected("it must have 1 to " + std::to_string(kJwtKeysMax) + " keys for RS256, ES256 or EdDSA");
 }
 
 }  // namespace
@@ -185,7 +201,19 @@ std::expected<JwtKey, std::string> JwtKey::of_public(evp_pkey_st* key, std::stri
 JwtKeys JwtKey::public_keys(std::string_view text) {
   JwtKeys keys = text.contains(kPemBegin) ? keys_in_pem(text) : keys_in_set(text);
   if (!keys || (!keys->empty() && keys->size() <= kJwtKeysMax)) { return keys; }
-  return std::unexpected("it must have 1 to " + std::to_string(kJwtKeysMax) + " keys for RS256, ES256 or EdDSA");
+  return wrong_key_count();
+}
+
+JwtKeys JwtKey::published_keys(std::string_view text) {
+  const auto jwks = members_of_set(text);
+  if (!jwks) { return std::unexpected(R"(it is not a JWK Set, {"keys":[…]})"); }
+  if (jwks->size() > kJwtKeysMax) { return wrong_key_count(); }
+  std::vector<JwtKey> keys;
+  for (const boost::json::object& jwk : *jwks) {
+    if (auto key = public_key_of(jwk)) { keys.push_back(*std::move(key)); }
+  }
+  if (keys.empty()) { return wrong_key_count(); }
+  return keys;
 }
 
 bool JwtKey::is_named(std::string_view algorithm, std::string_view id) const {

@@ -11,7 +11,8 @@ std::expected<wire::Grant, std::string> filled_right(std::string_view text, cons
   for (auto open = text.find('{'); open != std::string_view::npos; open = text.find('{')) {
     const std::size_t close = text.find('}', open);
     right += text.substr(0, open);
-    const bool begins_level = right.ends_with('/') || right.ends_with(':');
+    // Only the first colon ends the verb; later ones are part of a level.
+    const bool begins_level = right.ends_with('/') || (right.ends_with(':') && right.find(':') == right.size() - 1);
     if (!begins_level || close == std::string_view::npos || close == open + 1 ||
         (close + 1 < text.size() && text[close + 1] != '/')) {
       return std::unexpected("a placeholder must be a whole level or a whole group name, as in sub:users/{sub}/**");

@@ -20,6 +20,7 @@ struct Identity {
   std::vector<wire::Grant> grants;
   std::uint64_t expires_ms = 0;  ///< 0 = never
   bool is_signed = false;        ///< a JWT, which only its expiry ends
+  bool in_url = false;           ///< a stored token that may be sent as `?access_token=`
 };
 using Caller = std::shared_ptr<const Identity>;
 

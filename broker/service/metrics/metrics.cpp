@@ -196,6 +196,13 @@ void ServiceMetrics::add_clients(MetricsText& out, std::size_t queued_bytes) con
     out.gauge("weir_tls_member_certificate_expires_seconds", "Unix time at which the certificate for members expires.",
               end_s);
   }
+  if (key_fetches > 0) {
+    out.counter("weir_jwt_key_fetches_total", "Requests to jwt.keys_url.", key_fetches);
+    out.counter("weir_jwt_key_fetches_failed_total", "Requests to jwt.keys_url that gave no usable keys.",
+                key_fetches_failed);
+    out.gauge("weir_jwt_keys_fetched_seconds", "Unix time of the last successful fetch; 0 if there was none.",
+              keys_fetched_s);
+  }
   out.counter("weir_events_delivered_total", "Events sent to readers.", events_delivered);
   out.counter("weir_http_received_bytes_total", "Bytes received.", bytes_received);
   out.counter("weir_http_sent_bytes_total", "Bytes sent.", bytes_sent);

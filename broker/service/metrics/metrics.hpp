@@ -45,8 +45,11 @@ class ServiceMetrics {
   Count handshakes_failed = 0;
   Count certificate_end_s = 0;         ///< in Unix time; 0: the port speaks plain HTTP
   Count member_certificate_end_s = 0;  ///< in Unix time; 0: members use no certificates
-  Count memory_in_use = 0;             ///< of the process
-  Count memory_allowed = 0;            ///< limits.memory
+  Count key_fetches = 0;               ///< from jwt.keys_url, counted when they begin
+  Count key_fetches_failed = 0;
+  Count keys_fetched_s = 0;  ///< in Unix time; 0: never
+  Count memory_in_use = 0;   ///< of the process
+  Count memory_allowed = 0;  ///< limits.memory
   BusyTopics busy_topics;
 
   /// All metrics, including those of the node. Labels have few values, whatever clients do (FAULTS 119): members, and

@@ -25,12 +25,14 @@ std::size_t text_bytes(const ReadEvent& event) {
 Delivery::Delivery(ReadPlan plan, const ReadStart& start)
     : plan_(std::move(plan)),
       state_(start.state),
+      baseline_(start.state.baseline),
       position_(start.state.after),
       is_placed_(is_placed_at(start)),
       applied_at_start_(start.last_position),
       end_at_start_(start.next_offset),
       left_(plan_.limit),
-      single_(plan_.single_topic().has_value()) {
+      single_(plan_.single_topic().has_value()),
+      has_holes_(baseline_.is_state) {
   if (!single_) { return; }
   if (const auto* from = std::get_if<FromOffset>(&plan_.from)) {
     next_offset_ = std::max(from->offset, start.first_offset);
@@ -83,7 +85,7 @@ bool Delivery::end_reached(const ReadBatch& batch, std::uint64_t now_ms) const {
 }
 
 std::optional<Gap> Delivery::gap_before(const ReadEvent& event) const {
-  if (!single_ || !next_is_known_ || event.offset <= next_offset_) { return std::nullopt; }
+  if (!single_ || has_holes_ || !next_is_known_ || event.offset <= next_offset_) { return std::nullopt; }
   Gap gap{std::string(*plan_.single_topic()), next_offset_, event.offset.prev()};
   gap.after = event.position.prev();
   gap.cause = LossCause::unknown;
@@ -91,7 +93,8 @@ std::optional<Gap> Delivery::gap_before(const ReadEvent& event) const {
 }
 
 std::optional<Gap> Delivery::pass_removed(const RemovedRange& removed) {
-  if (single_ && next_is_known_) {
+  const bool lost_oldest = single_ && removed.last.cause != LossCause::compaction;
+  if (lost_oldest && next_is_known_) {
     const Offset first = removed.last.first_offset;
     if (first <= next_offset_) { return std::nullopt; }
     // Reported at once: a deleted topic may never have another event, and the next cursor lies behind the gap.
@@ -102,13 +105,16 @@ std::optional<Gap> Delivery::pass_removed(const RemovedRange& removed) {
              .from = {},
              .to = {},
              .positions = removed,
-             .after = single_ ? removed.to : position_,
+             .after = lost_oldest ? removed.to : position_,
              .told = removed.to,
-             .cause = removed.last.cause};
+             .cause = removed.last.cause,
+             .baseline = baseline_};
 }
 
 Step Delivery::take(std::shared_ptr<const ReadBatch> batch, std::uint64_t now_ms, Room room) {
   Step step;
+  has_holes_ = has_holes_ || batch->has_holes;
+  applied_at_start_ = std::max(applied_at_start_, batch->complete_at);
   if (const auto& removed = batch->removed) {
     state_ = batch->next;
     step.gap = pass_removed(*removed);
@@ -163,16 +169,17 @@ void Delivery::pass_end(const ReadBatch& batch, std::uint64_t now_ms) {
   // Everything from here on is wanted, unless the read waits for a future offset or time.
   const bool waits = state_.offset_floor > end_at_start_ || state_.time_floor_ms > now_ms;
   is_placed_ = is_placed_ || (batch.up_to_date && state_.skip == 0 && !waits);
-  if (batch.up_to_date && !next_is_known_) {
-    // There was no event, so reading continues at the end. A time floor may hold events back: then report no gap.
+  if (batch.up_to_date && (!next_is_known_ || has_holes_)) {
+    // No event is left, so reading continues at the end. A time floor may hold events back: then report no gap.
     next_offset_ = std::max(next_offset_, end_at_start_);
-    next_is_known_ = state_.time_floor_ms == 0;
+    next_is_known_ = next_is_known_ || state_.time_floor_ms == 0;
   }
   finished_ = left_ == 0 || end_reached(batch, now_ms);
   // Readers that have come equally far share their reads if they ask for the same (Tail::read), wherever they began.
   // So what is settled is forgotten: removals that lie behind, and the floors once an event has passed them, as all
   // later ones do.
   if (state_.gap_told <= state_.after) { state_.gap_told = {}; }
+  if (state_.baseline.position <= state_.after) { state_.baseline = {}; }
   if (!batch.events.empty()) {
     state_.offset_floor = {};
     state_.time_floor_ms = 0;

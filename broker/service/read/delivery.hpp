@@ -27,6 +27,7 @@ struct Gap {
   Position after = {};
   Position told = {};
   LossCause cause = LossCause::retention;  ///< for `topic`, which lost the last of the events
+  Baseline baseline = {};                  ///< of the reader
 };
 
 /// What to deliver from one batch, in this order: the gap, the events, the end.
@@ -48,6 +49,8 @@ class Delivery {
   /// How much to read next, at most `events` and `bytes`.
   [[nodiscard]] ReadLimits limits(std::uint64_t events, std::size_t bytes) const;
   [[nodiscard]] const ReadState& state() const { return state_; }
+  /// For cursors.
+  [[nodiscard]] Baseline baseline() const { return baseline_; }
   [[nodiscard]] const ReadPlan& plan() const { return plan_; }
   /// The position for cursors: the reader has seen everything up to it. nullopt if no position can express what is
   /// still wanted: the read waits for a future offset or time, or began in the middle of a log entry.
@@ -79,14 +82,16 @@ class Delivery {
 
   ReadPlan plan_;
   ReadState state_;
+  Baseline baseline_;
   Position position_;
-  bool is_placed_;  ///< see position()
-  Position applied_at_start_;
+  bool is_placed_;             ///< see position()
+  Position applied_at_start_;  ///< where a replay ends
   Offset next_offset_;
   Offset end_at_start_;     ///< the topic's next offset when the read began
   std::uint64_t left_ = 0;  ///< events until plan_.limit
   bool single_ = false;
   bool next_is_known_ = false;  ///< next_offset_ must come next: a later offset means a gap
+  bool has_holes_ = false;      ///< offsets may be missing without a gap
   bool finished_ = false;
   std::optional<Gap> gap_at_start_;
 };

@@ -54,6 +54,8 @@ struct ReadPlan {
 inline constexpr std::uint64_t kNoLimit = std::numeric_limits<std::uint64_t>::max();
 /// How many patterns one reader can name.
 inline constexpr std::size_t kPatternsMax = 64;
+/// The most events for `key=K&from=-N`. The search holds the position of each.
+inline constexpr std::uint64_t kLastOfKeyMax = 100'000;
 
 [[nodiscard]] std::expected<std::shared_ptr<const Selector>, std::string> parse_selector(
     const std::vector<std::string_view>& patterns);

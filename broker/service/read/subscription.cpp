@@ -61,7 +61,9 @@ bool is_time_in_offsets(const std::expected<ReadStart, StartError>& start, const
 
 /// Thousands of readers may come at once. They take turns, so that nobody else has to wait for all of them.
 asio::awaitable<std::expected<ReadStart, StartError>> look_up_start(std::shared_ptr<NetThread> thread, ReadPlan plan) {
-  const ReadTurns::Place place = co_await ReadTurns::take(thread->turns(), ReadTurn::start);
+  std::optional<ReadTurns::Place> place = co_await ReadTurns::take(thread->turns(), ReadTurn::start);
+  // The search for a key may be long, and takes turns by itself.
+  if (std::holds_alternative<FromKey>(plan.from)) { place.reset(); }
   auto start = co_await thread->gateway().start_read(plan.selector, plan.from);
   co_return start;
 }
@@ -121,6 +123,13 @@ asio::awaitable<std::expected<OpenedRead, Failure>> open_read(std::shared_ptr<Cl
     auto cursor = co_await find_group(thread, group->name, plan.timeout_ms, status->epoch);
     if (!cursor) { co_return std::unexpected(std::move(cursor.error())); }
     plan.from = *std::move(cursor);
+  }
+  if (const auto* last = std::get_if<FromLast>(&plan.from); last != nullptr && last->count > 0 && plan.key) {
+    if (last->count > kLastOfKeyMax) {
+      co_return std::unexpected(
+          bad_request("with a key, from=-N can ask for at most " + std::to_string(kLastOfKeyMax) + " events"));
+    }
+    plan.from = FromKey{.key = *plan.key, .count = last->count};
   }
   auto start = co_await find_start(thread, plan, status->epoch);
   if (!start) { co_return std::unexpected(std::move(start.error())); }
@@ -183,7 +192,7 @@ Tail::Waiting Subscription::watch(Tail::Wake wake) {
 
 std::string Subscription::cursor() const {
   const auto position = delivery_.position();
-  return position ? format_cursor(epoch_, *position) : std::string{};
+  return position ? format_cursor(epoch_, *position, delivery_.baseline()) : std::string{};
 }
 
 }  // namespace weir::broker

@@ -1,5 +1,8 @@
 #include "broker/service/session/authentication.hpp"
 
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/use_awaitable.hpp>
+#include <chrono>
 #include <utility>
 
 #include "broker/runtime/wall_clock.hpp"
@@ -8,6 +11,29 @@
 namespace weir::broker {
 
 namespace asio = boost::asio;
+
+namespace {
+
+constexpr std::chrono::milliseconds kKeyPollInterval{50};
+
+/// Waits while the token's key may still be fetched, so that a WebSocket that renews with a new key stays open.
+asio::awaitable<Caller> owner_after_key_fetch(std::shared_ptr<NetThread> thread, std::string token) {
+  const Credentials& credentials = thread->credentials();
+  const auto deadline = SteadyClock::now() + std::chrono::milliseconds(thread->limits().publish_timeout_ms);
+  asio::steady_timer timer(thread->executor());
+  Caller owner;
+  while (!owner && credentials.refusal_of(token, wall_clock_ms()).is_transient()) {
+    for (const std::uint64_t version = credentials.version(); version == credentials.version();) {
+      if (thread->draining() || SteadyClock::now() >= deadline) { co_return nullptr; }
+      timer.expires_after(kKeyPollInterval);
+      co_await timer.async_wait(asio::use_awaitable);
+    }
+    owner = credentials.owner_of(token, wall_clock_ms());
+  }
+  co_return owner;
+}
+
+}  // namespace
 
 Authentication authenticate(Visitor& visitor, const Credentials& credentials, std::string_view token, Purpose purpose) {
   visitor.leave();
@@ -25,8 +51,9 @@ Authentication authenticate(Visitor& visitor, const Credentials& credentials, st
 asio::awaitable<std::expected<Caller, Failure>> find_owner(std::shared_ptr<NetThread> thread, std::string token) {
   const Credentials& credentials = thread->credentials();
   Caller owner = credentials.owner_of(token, wall_clock_ms());
-  const bool is_decided = owner || (is_jwt(token) && credentials.are_needed());
-  if (!is_decided) {
+  if (!owner && is_jwt(token) && credentials.are_needed()) {
+    owner = co_await owner_after_key_fetch(thread, token);
+  } else if (!owner) {
     Decision learnt = co_await learn_tokens(thread, thread->limits().publish_timeout_ms);
     if (!learnt) { co_return std::unexpected(std::move(learnt.error())); }
     owner = credentials.owner_of(token, wall_clock_ms());

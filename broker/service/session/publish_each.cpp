@@ -184,7 +184,8 @@ boost::asio::awaitable<Decision> EachPublisher::read_dedup_settings() {
   });
   for (auto& [name, dedup] : dedup_) {
     const auto topic = co_await session_->thread()->gateway().topic(name);
-    if (topic) { dedup = topic->settings.dedup_ms.kind; }
+    const wire::TopicSettings own = topic ? topic->settings : wire::TopicSettings{};
+    dedup = session_->thread()->senders().defaults.in_force(name, own).dedup_ms.kind;
   }
   co_return Decision{};
 }

@@ -171,8 +171,13 @@ std::optional<wire::Refused> StateMachine::claim_for_good(const wire::IdClaim& a
                                                           " times; claim it with a lease");
   }
   const EventId id = id_in(asked);
+  const wire::Setting dedup = topics_.dedup_of_new(asked.topic);
+  if (dedup.kind == wire::Setting::Kind::forever && !ids_.forever().has_room(ForeverIds::bytes_of(id))) {
+    return ids_.no_room_forever(asked.topic);
+  }
+  // A default for ids holds only for a topic that exists.
+  if (dedup != wire::Setting{}) { topics_.find_or_create(asked.topic, place.log_index); }
   if (const auto topic = topics_.find_forever(asked.topic)) {
-    if (!ids_.forever().has_room(ForeverIds::bytes_of(id))) { return ids_.no_room_forever(asked.topic); }
     ids_.add_forever(*topic, hash, id,
                      {.log_index = place.log_index,
                       .offset = {},

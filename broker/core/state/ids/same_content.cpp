@@ -7,6 +7,7 @@ wire::Hash128 remembered_content(const wire::EventView& event, wire::Level level
 }
 
 bool is_same_content(const wire::EventView& stored, const wire::EventView& event, wire::Level level) {
+  if (event.may_differ) { return true; }
   // Nearly every repeat has the very same bytes, and comparing them costs less than two digests.
   if (stored.body == event.body && stored.key == event.key && stored.content_type == event.content_type) {
     return true;
@@ -18,7 +19,7 @@ bool is_same_content(const wire::EventView& stored, const wire::EventView& event
 }
 
 bool is_same_content(const wire::Hash128& remembered, const wire::EventView& event, wire::Level level) {
-  return remembered == wire::content_digest(event) ||
+  return event.may_differ || remembered == wire::content_digest(event) ||
          (level >= wire::Level::normal_content && remembered == wire::normal_content_digest(event));
 }
 

@@ -11,11 +11,17 @@ namespace {
 
 constexpr std::size_t kPackJobBytes = PackRow::kSavedBytes + 1 + (3 * sizeof(std::uint64_t));
 
-[[nodiscard]] PackJob restore_job(ImageReader& image) {
-  return {
+[[nodiscard]] std::optional<PackJob> restore_job(ImageReader& image) {
+  PackJob job{
       .row = PackRow::restore(image),
       .source = static_cast<PackSource>(image.u8()),
       .horizon = {.time_ms = image.u64(), .claims_before = raft::Index{image.u64()}, .claims_before_ms = image.u64()}};
+  std::vector<wire::PositionSet::Word> words(image.count(sizeof(wire::PositionSet::Word)));
+  for (auto& word : words) { word = {.number = image.u64(), .bits = image.u64()}; }
+  auto compacted = wire::PositionSet::of_words(std::move(words));
+  if (!compacted || (job.source != PackSource::log && job.source != PackSource::packs)) { return std::nullopt; }
+  job.compacted = std::make_shared<const wire::PositionSet>(*std::move(compacted));
+  return job;
 }
 
 }  // namespace
@@ -29,11 +35,33 @@ bool LocalPacks::can_build(const PackJob& job) const {
   return job.row.first_index <= shelf_->last_index.next();
 }
 
-void LocalPacks::order(const PackJob& job) {
-  std::erase_if(jobs_, [&job](const PackJob& each) {
+bool LocalPacks::is_compacted(Position position) const {
+  const auto job = compacted_.lower_bound(position);
+  return job != compacted_.end() && job->second->contains(position);
+}
+
+void LocalPacks::order(PackJob job) {
+  const auto is_replaced = [&job](const PackJob& each) {
     return each.source == PackSource::packs && each.row.lies_in(job.row.first_index, job.row.last_index);
-  });
-  jobs_.push_back(job);
+  };
+  wire::PositionSet earlier;
+  for (const PackJob& each : jobs_) {
+    if (is_replaced(each)) { earlier.add(*each.compacted); }
+  }
+  if (!earlier.empty()) {
+    earlier.add(*job.compacted);
+    job.compacted = std::make_shared<const wire::PositionSet>(std::move(earlier));
+  }
+  std::erase_if(jobs_, is_replaced);
+  jobs_.push_back(std::move(job));
+  find_compacted();
+}
+
+void LocalPacks::find_compacted() {
+  compacted_.clear();
+  for (const PackJob& each : jobs_) {
+    if (!each.compacted->empty()) { compacted_.emplace(each.row.last_position, each.compacted); }
+  }
 }
 
 void LocalPacks::drop(raft::Index first, raft::Index last, const PackTable& table) {
@@ -71,6 +99,7 @@ void LocalPacks::publish(Shelf shelf, const PackTable& table) {
   shelf.last_index = cut == jobs_.end() ? table.packed_to() : cut->row.first_index.prev();
   shelf.last_position = cut == jobs_.end() ? table.last_position() : cut->row.after;
   shelf_ = std::make_shared<const Shelf>(std::move(shelf));
+  find_compacted();
 }
 
 // --- checkpoints
@@ -84,6 +113,11 @@ void LocalPacks::save_jobs(ImageWriter& image) const {
     for (const std::uint64_t number : {horizon.time_ms, horizon.claims_before.value, horizon.claims_before_ms}) {
       image.number(number);
     }
+    image.number(static_cast<std::uint32_t>(each.compacted->words().size()));
+    for (const auto& word : each.compacted->words()) {
+      image.number(word.number);
+      image.number(word.bits);
+    }
   }
 }
 
@@ -95,12 +129,13 @@ bool LocalPacks::restore(ImageReader& image, const PackTable& table) {
     if (pack.row.first_index <= std::exchange(reached, pack.row.last_index)) { return false; }
     shelf.packs.add(pack);
   }
-  for (std::uint32_t left = image.count(kPackJobBytes); left > 0; --left) { jobs_.push_back(restore_job(image)); }
+  for (std::uint32_t left = image.count(kPackJobBytes); left > 0; --left) {
+    auto job = restore_job(image);
+    if (!job) { return false; }
+    jobs_.push_back(*std::move(job));
+  }
   publish(std::move(shelf), table);
-  const auto is_known = [](const PackJob& each) {
-    return each.source == PackSource::log || each.source == PackSource::packs;
-  };
-  return std::ranges::all_of(jobs_, is_known);
+  return true;
 }
 
 std::expected<void, storage::Error> LocalPacks::find_files(const storage::PackStore& store) {

@@ -6,9 +6,12 @@
 #include <cstdint>
 #include <deque>
 #include <expected>
+#include <map>
+#include <memory>
 #include <optional>
 
 #include "broker/core/state/packs/shelf.hpp"
+#include "wire/position_set.hpp"
 
 namespace weir::broker {
 
@@ -26,6 +29,8 @@ struct PackJob {
   PackRow row;
   PackSource source = PackSource::log;
   Horizon horizon;  ///< as of the entry that ordered it
+  /// The events that compaction removes, also by the merges that this one replaces. Never null.
+  std::shared_ptr<const wire::PositionSet> compacted = std::make_shared<const wire::PositionSet>();
 };
 
 class LocalPacks {
@@ -38,10 +43,12 @@ class LocalPacks {
   [[nodiscard]] const PackJob* job(std::uint64_t number) const;
   /// Whether its content is at hand: the shelf grows without gaps. A merge need not wait for its cuts.
   [[nodiscard]] bool can_build(const PackJob& job) const;
+  /// Whether compaction has removed this event, but this node still has it.
+  [[nodiscard]] bool is_compacted(Position position) const;
 
   // --- changes, made by apply after those of `table`
   /// Earlier merges within its stretch are no longer needed. Cuts stay, as they say where the shelf ends.
-  void order(const PackJob& job);
+  void order(PackJob job);
   void drop(raft::Index first, raft::Index last, const PackTable& table);
   /// A cut has needed no pack.
   void follow(const PackTable& table) { publish(*shelf_, table); }
@@ -64,9 +71,12 @@ class LocalPacks {
 
  private:
   void publish(Shelf shelf, const PackTable& table);
+  void find_compacted();
 
   ShelfPtr shelf_ = std::make_shared<const Shelf>();
   std::deque<PackJob> jobs_;
+  /// PackJob::compacted of the jobs that have some, by the last position of their stretch.
+  std::map<Position, std::shared_ptr<const wire::PositionSet>> compacted_;
 };
 
 }  // namespace weir::broker

@@ -40,7 +40,7 @@ std::size_t PackTable::count_before(raft::Index index) const {
 }
 
 std::uint64_t PackTable::digest() const {
-  return totals_.digest() + packed_to_.value;
+  return totals_.digest() + packed_to_.value + replaced_to_.value + cleaned_to_.value;
 }
 
 void PackTable::cut(PackRow row) {
@@ -58,6 +58,11 @@ std::optional<PackRow> PackTable::merge(std::uint64_t number, raft::Index first,
     insert(*merged);
   }
   return merged;
+}
+
+void PackTable::compact(Position cleaned_to) {
+  replaced_to_ = last_position_;
+  cleaned_to_ = std::max(cleaned_to_, std::min(cleaned_to, last_position_));
 }
 
 bool PackTable::drop(raft::Index first, raft::Index last) {
@@ -98,8 +103,9 @@ void PackTable::erase(raft::Index last, raft::Index index, std::uint64_t time_ms
 }
 
 void PackTable::save_head(ImageWriter& image) const {
-  for (const std::uint64_t each : {packed_to_.value, last_position_.value, last_time_ms_, erase_to_.value,
-                                   erase_entry_.value, last_removal_.value, unerased_since_ms_}) {
+  for (const std::uint64_t each :
+       {packed_to_.value, last_position_.value, last_time_ms_, erase_to_.value, erase_entry_.value, last_removal_.value,
+        unerased_since_ms_, replaced_to_.value, cleaned_to_.value}) {
     image.number(each);
   }
   image.number(static_cast<std::uint32_t>(rows_.size()));
@@ -113,6 +119,8 @@ bool PackTable::restore(ImageReader& image) {
   erase_entry_ = raft::Index{image.u64()};
   last_removal_ = raft::Index{image.u64()};
   unerased_since_ms_ = image.u64();
+  replaced_to_ = Position{image.u64()};
+  cleaned_to_ = Position{image.u64()};
   raft::Index reached;
   for (std::uint32_t left = image.count(PackRow::kSavedBytes); left > 0; --left) {
     const PackRow row = PackRow::restore(image);

@@ -58,11 +58,19 @@ class PackTable {
   /// The log time since which removals have waited for an ERASE entry; 0 = none waits.
   [[nodiscard]] std::uint64_t unerased_since_ms() const { return unerased_since_ms_; }
 
+  // --- compaction (docs/design/keys.md#compaction)
+  /// Every event that it has removed was replaced up to here.
+  [[nodiscard]] Position replaced_to() const { return replaced_to_; }
+  /// Keys that were deleted up to here have no older event left.
+  [[nodiscard]] Position cleaned_to() const { return cleaned_to_; }
+
   // --- changes, made by apply
   /// Requires a stretch behind packed_to(). An empty one, of which nothing is retained, gets no row.
   void cut(PackRow row);
   /// Replaces the rows from `first` to `last` by one, and returns it. Empty if no rows begin and end there.
   std::optional<PackRow> merge(std::uint64_t number, raft::Index first, raft::Index last);
+  /// A merge has left out events.
+  void compact(Position cleaned_to);
   /// False if no rows begin and end there.
   bool drop(raft::Index first, raft::Index last);
   /// The entry at `index` has removed events or claims.
@@ -89,6 +97,8 @@ class PackTable {
   raft::Index erase_entry_;
   raft::Index last_removal_;
   std::uint64_t unerased_since_ms_ = 0;
+  Position replaced_to_;
+  Position cleaned_to_;
 };
 
 }  // namespace weir::broker

@@ -7,7 +7,7 @@ namespace weir::broker {
 void BuiltPack::save(ImageWriter& image) const {
   row.save(image);
   for (const std::uint64_t each : {facts.content_digest, facts.weight, facts.events, facts.topics, facts.ids,
-                                   facts.other_ids, facts.first_claim_ms, facts.last_claim_ms}) {
+                                   facts.other_ids, facts.first_claim_ms, facts.last_claim_ms, facts.loose_ids}) {
     image.number(each);
   }
 }
@@ -21,7 +21,8 @@ BuiltPack BuiltPack::restore(ImageReader& image) {
                     .ids = image.u64(),
                     .other_ids = image.u64(),
                     .first_claim_ms = image.u64(),
-                    .last_claim_ms = image.u64()},
+                    .last_claim_ms = image.u64(),
+                    .loose_ids = image.u64()},
           .file = nullptr};
 }
 

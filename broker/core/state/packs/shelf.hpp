@@ -23,6 +23,7 @@ struct PackFacts {
   std::uint64_t other_ids = 0;       ///< those that belong to no event
   std::uint64_t first_claim_ms = 0;  ///< log time
   std::uint64_t last_claim_ms = 0;   ///< 0 = it has no claims
+  std::uint64_t loose_ids = 0;       ///< of events that compaction has removed
   friend bool operator==(const PackFacts&, const PackFacts&) = default;
 };
 
@@ -34,7 +35,7 @@ struct BuiltPack {
   void save(ImageWriter& image) const;
   /// Without its file.
   [[nodiscard]] static BuiltPack restore(ImageReader& image);
-  static constexpr std::size_t kSavedBytes = PackRow::kSavedBytes + (8 * sizeof(std::uint64_t));
+  static constexpr std::size_t kSavedBytes = PackRow::kSavedBytes + (9 * sizeof(std::uint64_t));
 };
 
 /// Packs in log order, with their totals.

@@ -20,7 +20,8 @@
 //        that is not there is not set; 16 claims made by entries before this u64 (a log index) went with the topic;
 //        32 the topic is removed; 64 dedup is forever: ids that entries from this u64 (a log index) on stored outlive
 //        their events; 128 ids from before this u64 (log time, ms) are forgotten; then, in version 9, position of its
-//        last event u64, bytes of its retained bodies u64
+//        last event u64, bytes of its retained bodies u64, u8: 1 to 16 which settings come from defaults (the four, and
+//        compact), 32 compact is off, 64 it is on, 128 it has holes, and the last tombstone that went is at this u64
 //     then the last lease u64, count of groups u32, then for each, in order of name:
 //        size of the name u16, name; count of patterns u32, then so many {size u16, text}; committed u64, gap told u64
 //        (positions), generation u64; count of ranges u32, then so many {to u64, u8 1 held 2 finished 3 free,
@@ -31,8 +32,8 @@
 //     then, from version 6 on, how often the feature level was raised u32, then so many {level u16, log index of the
 //     LEVEL entry u64}
 //     then, from version 7 on, count of tokens u32, then for each, in order of name:
-//        size of the name u16, name; digest, 32 bytes; created u64, expires u64 (log time, ms; 0 = never); count of
-//        grants u32, then so many {verb u8 (wire::Verb), size u16, pattern}
+//        size of the name u16 (+ 32768: it may be in URLs), name; digest, 32 bytes; created u64, expires u64 (log time,
+//        ms; 0 = never); count of grants u32, then so many {verb u8 (wire::Verb), size u16, pattern}
 //     then, in version 8, count of groups with dead letters or deliveries u32, then for each, in order of name:
 //        size of the name u16, name; max deliveries u32 (0 = no limit), size u16, dead-letter topic; count of ranges
 //        u32, then so many {number of the range u32, deliveries u32, not before u64 (log time, ms), size u16, reason}
@@ -43,19 +44,23 @@
 //        log index of the claim u64, claimed u64, expires u64 (log time, ms); topic, source, id, owner: {size u16,
 //        text}
 //     then, in version 8, count of topics with settings for senders u32, then for each, in order of name:
-//        size of the name u16, name; lines u8 (wire::LineForm); count of places of ids u16, then so many {size u16,
-//        text}; count of headers to keep u16, then so many {size u16, text}
+//        size of the name u16, name; *senders*: u8 wire::LineForm + 16 × wire::SenderFlag; count of places of ids u16,
+//        then so many {size u16, text}; count of headers to keep u16, then so many {size u16, text}
 //     then, in version 9, the delayed events (Schedule): where dropping continues u64; count of removed topics u32,
 //        then so many {topic u32, cancelled to u64}; count of events u32, then so many {position, due, number, offset,
 //        stored, content high, content low: a u64 each; topic u32, payload bytes u32, size u16, name}
 //     then, in version 9 (which has all that 8 has), the packs. A *row* is {number, first index, last index, position
 //     before it, last position, time of the last event}, a u64 each:
 //        claims before u64 (log time, ms); packed to u64, last position u64, last time u64, erase to u64, index of the
-//        ERASE entry u64, index of the last removal u64, unerased since u64 (PackTable); count of rows u32, then rows
+//        ERASE entry u64, index of the last removal u64, unerased since u64, replaced to u64, cleaned to u64
+//        (PackTable); count of rows u32, then rows
 //     and what only this node knows of them (LocalPacks, RuleHistory):
-//        count of built packs u32, then so many {row, PackFacts: 8 u64}; count of jobs u32, then so many {row, u8 1
-//        from the log 2 from packs, Horizon: 3 u64}; count of topics with earlier rules u32, then so many {topic u32,
-//        count u32, then so many {entry, first offset, claims before, ids from, dedup: a u64 each; kind of dedup u8}}
+//        count of built packs u32, then so many {row, PackFacts: 9 u64}; count of jobs u32, then so many {row, u8 1
+//        from the log 2 from packs, Horizon: 3 u64, count u32, then so many words of compacted positions: 2 u64}; count
+//        of topics with earlier rules u32, then so many {topic u32, count u32, then so many {entry, first offset,
+//        claims before, ids from, dedup: a u64 each; kind of dedup u8}}
+//     then, in version 9, count of patterns with defaults u32, then so many {size u16, pattern; four times {kind u8,
+//        value u64}; compact u8: 0 not set 1 off 2 on; senders}
 //
 // A reader refuses later versions and left-over bytes.
 #pragma once

@@ -76,9 +76,9 @@ StateMachine::Saving StateMachine::start_saving(std::string before) const {
     saving.version = kVersionWithPacks;
     std::string claims;
     little_endian::append(claims, ids_.claims_before_ms());
-    ImageWriter history;
-    topics_.save_history(history);
-    saving.packs.emplace(std::move(claims), packs_, local_packs_, std::string(history.content()));
+    ImageWriter rules;
+    topics_.save_rules(rules);
+    saving.packs.emplace(std::move(claims), packs_, local_packs_, std::string(rules.content()));
   } else if (groups_.has_deliveries() || !leased_ids_.empty() || !senders_.empty()) {
     saving.version = kVersionWithDeliveries;
   } else if (!tokens_.empty()) {
@@ -144,8 +144,8 @@ std::expected<void, std::string> StateMachine::restore(std::string_view state) {
 
 bool StateMachine::restore_packs(ImageReader& image) {
   ids_.forget_claims_before_ms(image.u64());
-  if (!packs_.restore(image) || !local_packs_.restore(image, packs_)) { return false; }
-  topics_.restore_history(image);
+  if (!packs_.restore(image) || !local_packs_.restore(image, packs_) || !topics_.restore_rules(image)) { return false; }
+  senders_.take(topics_.defaults());
   ids_.pack_claims(packs_.packed_to());
   follow_shelf();
   return packs_.packed_to() < applied_index_;

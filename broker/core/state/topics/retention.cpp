@@ -12,6 +12,9 @@ constexpr std::size_t kPackedTopicsMax = 256;
 /// Packed claims end in so many steps during the time that they are kept, and at most once a second.
 constexpr std::uint64_t kClaimSteps = 1000;
 constexpr std::uint64_t kClaimStepMsMin = 1000;
+/// If compaction has left nothing of a topic in the packs, its floor waits for the next cut. It is looked at this
+/// often.
+constexpr std::uint64_t kHolePauseMs = std::uint64_t{10} * 60 * 1000;
 
 /// The first offset of the topic in entries after `position`.
 [[nodiscard]] Offset first_after(const StateMachine& state, TopicId topic, Position position) {
@@ -110,6 +113,7 @@ std::optional<TopicId> RetentionWatch::next() {
 
 std::optional<wire::RetainEntry> RetentionWatch::due(std::uint64_t now_ms, std::size_t topics_max) {
   const Position old = too_old(state_, limits_.age_ms, now_ms);
+  now_ms_ = now_ms;
   queue_old(now_ms, topics_max);
   wire::RetainEntry due{
       .time_ms = now_ms, .floors = {}, .claims_before = claims_due(old), .claims_before_ms = packed_claims_due(now_ms)};
@@ -175,7 +179,8 @@ void RetentionWatch::look_at_packed(TopicId topic, const RetentionLimits& own, s
                       .removed_to = packed.removed_to,
                       .first_kept = Offset{own.count > 0 && next.value > own.count ? next.value - own.count : 0},
                       .before_ms = own.age_ms > 0 && now_ms > own.age_ms ? now_ms - own.age_ms : 0,
-                      .excess_bytes = own.bytes > 0 && packed.bytes > own.bytes ? packed.bytes - own.bytes : 0};
+                      .excess_bytes = own.bytes > 0 && packed.bytes > own.bytes ? packed.bytes - own.bytes : 0,
+                      .hole_bytes = packed.bytes / (next - packed.first_offset)};
   const std::uint64_t oldest_ms = known(topic).oldest == packed.first_offset ? known(topic).oldest_ms : 0;
   const bool may_be_old = own.age_ms > 0 && (oldest_ms == 0 || oldest_ms < limits.before_ms);
   if (limits.first_kept > limits.from || limits.excess_bytes > 0 || may_be_old) {
@@ -190,7 +195,9 @@ bool RetentionWatch::found(const PackedFloor& packed) {
   known(topic).oldest = packed.floor.first_offset;
   known(topic).oldest_ms = packed.oldest_ms;
   const bool has_risen = packed.floor.first_offset > packed.floor.from;
-  if (has_risen || packed.oldest_ms == 0) {
+  if (!has_risen && packed.oldest_ms == 0 && state_.topics()[topic].has_holes) {
+    watch_age(topic, now_ms_, kHolePauseMs);
+  } else if (has_risen || packed.oldest_ms == 0) {
     changed(topic);
   } else {
     watch_age(topic, packed.oldest_ms, limits_for(topic).age_ms);

@@ -37,6 +37,7 @@ struct PackedLimits {
   Offset first_kept;               ///< events below go, unless they are of the same entry as this one
   std::uint64_t before_ms = 0;     ///< older events go
   std::uint64_t excess_bytes = 0;  ///< bodies of at least this size go
+  std::uint64_t hole_bytes = 0;    ///< what each event that compaction has removed counts: the topic's average
 };
 
 struct PackedFloor {
@@ -106,6 +107,7 @@ class RetentionWatch {
   Offset envelopes_from_;
   bool is_behind_ = false;
   std::uint64_t looks_ = 0;
+  std::uint64_t now_ms_ = 0;  ///< of the last due()
 };
 
 }  // namespace weir::broker

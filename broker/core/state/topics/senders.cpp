@@ -1,7 +1,8 @@
 #include "broker/core/state/topics/senders.hpp"
 
 #include <utility>
-#include <vector>
+
+#include "broker/core/state/topics/settings_saving.hpp"
 
 namespace weir::broker {
 namespace {
@@ -9,33 +10,10 @@ namespace {
 /// The least that the settings of a topic take in the saved state, without any text.
 constexpr std::size_t kSavedSendersBytesMin = 2 + 1 + 2 + 2;
 
-void save_sender_text(ImageWriter& image, std::string_view text) {
-  image.number(static_cast<std::uint16_t>(text.size()));
-  image.text(text);
-}
-
 /// Members compare digests of this (RowTotals).
 void save_senders(ImageWriter& image, const std::string& topic, const wire::SenderSettings& settings) {
-  save_sender_text(image, topic);
-  image.number(static_cast<std::uint8_t>(settings.lines));
-  for (const auto* texts : {&settings.id_from, &settings.keep}) {
-    image.number(static_cast<std::uint16_t>(texts->size()));
-    for (const std::string& text : *texts) { save_sender_text(image, text); }
-  }
-}
-
-[[nodiscard]] std::vector<std::string> restore_sender_texts(ImageReader& image) {
-  std::vector<std::string> texts;
-  for (unsigned left = image.u16(); left > 0 && !image.at_end(); --left) {
-    texts.emplace_back(image.text(image.u16()));
-  }
-  return texts;
-}
-
-[[nodiscard]] bool makes_sense(const wire::SenderSettings& settings) {
-  return (settings.lines == wire::LineForm::events || settings.lines == wire::LineForm::data) &&
-         settings.id_from.size() <= wire::kIdPlacesMax && settings.keep.size() <= wire::kKeptNamesMax &&
-         settings != wire::SenderSettings{};
+  image.sized_text(topic);
+  save_settings(image, settings);
 }
 
 [[nodiscard]] ImageWriter saved_senders(const std::string& topic, const wire::SenderSettings& settings) {
@@ -46,54 +24,56 @@ void save_senders(ImageWriter& image, const std::string& topic, const wire::Send
 
 }  // namespace
 
+wire::SenderSettings SenderTable::own(std::string_view topic) const {
+  const auto known = topics.find(topic);
+  return known == topics.end() ? wire::SenderSettings{} : known->second;
+}
+
 const std::shared_ptr<const SenderTable>& Senders::table() const {
-  if (!table_) { table_ = std::make_shared<const SenderTable>(topics_); }
+  if (!table_) { table_ = std::make_shared<const SenderTable>(own_); }
   return table_;
 }
 
-wire::SenderSettings Senders::of(std::string_view topic) const {
-  const auto known = topics_.find(topic);
-  return known == topics_.end() ? wire::SenderSettings{} : known->second;
+void Senders::take(const Defaults& defaults) {
+  if (own_.defaults.digest() == defaults.digest()) { return; }
+  own_.defaults = defaults;
+  table_.reset();
 }
 
 wire::SenderSettings Senders::after(const wire::TopicChange& asked) const {
-  wire::SenderSettings settings;
-  if (asked.action == wire::TopicAction::change) { settings = of(asked.topic); }
-  settings.lines = asked.senders.lines.value_or(settings.lines);
-  if (asked.senders.id_from) { settings.id_from = *asked.senders.id_from; }
-  if (asked.senders.keep) { settings.keep = *asked.senders.keep; }
-  return settings;
+  return asked.senders.applied_to(asked.action == wire::TopicAction::change ? of(asked.topic) : wire::SenderSettings{});
 }
 
 bool Senders::has_room(const wire::TopicChange& asked) const {
-  return topics_.size() < kSenderTopicsMax || topics_.contains(asked.topic) || after(asked) == wire::SenderSettings{};
+  return own_.topics.size() < kSenderTopicsMax || own_.topics.contains(asked.topic) ||
+         after(asked) == wire::SenderSettings{};
 }
 
 void Senders::set(const std::string& topic, const wire::SenderSettings& settings) {
-  const auto known = topics_.find(topic);
-  if (known != topics_.end()) {
+  const auto known = own_.topics.find(topic);
+  if (known != own_.topics.end()) {
     totals_.take_out(saved_senders(topic, known->second).content());
     saving_.before_change(topic, [&](ImageWriter& image) { save_senders(image, topic, known->second); });
     saving_.removed(topic);
-    topics_.erase(known);
+    own_.topics.erase(known);
     table_.reset();
   }
   if (settings == wire::SenderSettings{}) { return; }
   totals_.add(saved_senders(topic, settings).content());
   saving_.before_adding(topic);
-  topics_.emplace(topic, settings);
+  own_.topics.emplace(topic, settings);
   table_.reset();
 }
 
 // --- checkpoints
 
 void Senders::save(ImageWriter& image) const {
-  image.number(static_cast<std::uint32_t>(topics_.size()));
-  for (const auto& [topic, settings] : topics_) { save_senders(image, topic, settings); }
+  image.number(static_cast<std::uint32_t>(own_.topics.size()));
+  for (const auto& [topic, settings] : own_.topics) { save_senders(image, topic, settings); }
 }
 
 bool Senders::go_on_saving(std::size_t& looks, ImageWriter& image) {
-  return saving_.go_on(topics_, looks, image, [](ImageWriter& to, const SenderTable::value_type& row) {
+  return saving_.go_on(own_.topics, looks, image, [](ImageWriter& to, const SenderTable::Own::value_type& row) {
     save_senders(to, row.first, row.second);
     return 1 + row.second.id_from.size() + row.second.keep.size();
   });
@@ -103,14 +83,11 @@ bool Senders::restore(ImageReader& image) {
   for (std::uint32_t left = image.count(kSavedSendersBytesMin); left > 0; --left) {
     if (image.at_end()) { return false; }
     const std::string topic(image.text(image.u16()));
-    wire::SenderSettings settings;
-    settings.lines = wire::LineForm{image.u8()};
-    settings.id_from = restore_sender_texts(image);
-    settings.keep = restore_sender_texts(image);
-    if (topics_.contains(topic) || !makes_sense(settings)) { return false; }
-    set(topic, settings);
+    const auto settings = restore_sender_settings(image);
+    if (own_.topics.contains(topic) || !settings || *settings == wire::SenderSettings{}) { return false; }
+    set(topic, *settings);
   }
-  return topics_.size() <= kSenderTopicsMax;
+  return own_.topics.size() <= kSenderTopicsMax;
 }
 
 }  // namespace weir::broker

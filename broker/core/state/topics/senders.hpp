@@ -14,6 +14,7 @@
 #include "broker/core/state/saving/row_totals.hpp"
 #include "broker/core/state/saving/state_image.hpp"
 #include "broker/core/state/saving/table_saving.hpp"
+#include "broker/core/state/topics/defaults.hpp"
 #include "wire/outcome.hpp"
 #include "wire/topic.hpp"
 
@@ -23,29 +24,40 @@ namespace weir::broker {
 /// few MiB.
 inline constexpr std::size_t kSenderTopicsMax = 1024;
 
-/// By name of the topic. One without such settings has no entry.
-using SenderTable = std::map<std::string, wire::SenderSettings, std::less<>>;
+struct SenderTable {
+  /// By name of the topic. One without such settings has no entry.
+  using Own = std::map<std::string, wire::SenderSettings, std::less<>>;
+  Own topics;
+  Defaults defaults;
+
+  [[nodiscard]] wire::SenderSettings own(std::string_view topic) const;
+  [[nodiscard]] wire::SenderSettings in_force(std::string_view topic) const {
+    return defaults.in_force(topic, own(topic));
+  }
+};
 
 class Senders {
  public:
   /// Never null. Replaced, not changed, by each change.
   [[nodiscard]] const std::shared_ptr<const SenderTable>& table() const;
-  [[nodiscard]] bool empty() const { return topics_.empty(); }
+  [[nodiscard]] bool empty() const { return own_.topics.empty() && own_.defaults.rows().empty(); }
   /// Covers the whole table; 0 while it is empty.
   [[nodiscard]] std::uint64_t digest() const { return totals_.digest(); }
 
   /// The defaults if the topic has no settings of its own.
-  [[nodiscard]] wire::SenderSettings of(std::string_view topic) const;
+  [[nodiscard]] wire::SenderSettings of(std::string_view topic) const { return own_.own(topic); }
   /// What the topic has after this change, which must not be a removal.
   [[nodiscard]] wire::SenderSettings after(const wire::TopicChange& asked) const;
   /// Whether there is room for what the change asks.
   [[nodiscard]] bool has_room(const wire::TopicChange& asked) const;
   void set(const std::string& topic, const wire::SenderSettings& settings);
+  /// The tables also carry the defaults, which Topics keeps and saves.
+  void take(const Defaults& defaults);
 
   // --- checkpoints
   void save(ImageWriter& image) const;
   /// Saves in steps. The result is that of save() at this moment, whatever changes before the last step.
-  void begin_saving() { saving_.begin(topics_.size()); }
+  void begin_saving() { saving_.begin(own_.topics.size()); }
   /// True = nothing is left to write.
   [[nodiscard]] bool go_on_saving(std::size_t& looks, ImageWriter& image);
   /// How much save() writes, without the count.
@@ -54,8 +66,8 @@ class Senders {
   [[nodiscard]] bool restore(ImageReader& image);
 
  private:
-  SenderTable topics_;
-  /// A copy of `topics_`, made when somebody asks for it; null = nobody has since the last change.
+  SenderTable own_;
+  /// A copy of `own_`, made when somebody asks for it; null = nobody has since the last change.
   mutable std::shared_ptr<const SenderTable> table_;
   RowTotals totals_;
   TableSaving<std::string> saving_;

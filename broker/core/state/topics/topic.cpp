@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "broker/core/state/topics/internal_topics.hpp"
+#include "broker/core/state/topics/script.hpp"
+#include "values/utf8.hpp"
 
 namespace weir::broker {
 namespace {
@@ -18,20 +20,41 @@ namespace {
   }
 }
 
-[[nodiscard]] bool is_level_character(char c) {
+constexpr std::size_t kNarrowLevelBytesMax = 64;
+
+[[nodiscard]] bool is_narrow_character(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '_' ||
          c == '~' || c == '-';
+}
+
+[[nodiscard]] bool is_ascii(char c) {
+  return static_cast<unsigned char>(c) < 0x80;
+}
+
+[[nodiscard]] bool is_level_byte(char c) {
+  return is_narrow_character(c) || std::string_view("@:|=,").contains(c) || !is_ascii(c);
+}
+
+constexpr std::string_view kOtherCharacter = "has a character other than letters, digits and . _ ~ - @ : | = ,";
+
+/// Checks the characters outside ASCII.
+[[nodiscard]] std::expected<void, std::string> check_scripts(std::string_view text) {
+  while (!text.empty()) {
+    const std::size_t size = is_ascii(text.front()) ? 1 : values::character_size(text);
+    if (size == 0) { return std::unexpected("is not UTF-8"); }
+    if (size > 1 && !is_of_a_script(text.substr(0, size))) { return std::unexpected(std::string(kOtherCharacter)); }
+    text.remove_prefix(size);
+  }
+  return {};
 }
 
 [[nodiscard]] std::expected<void, std::string> check_level(std::string_view level) {
   if (level.empty()) {
     return std::unexpected("has an empty level; levels are split by single slashes, with none at either end");
   }
-  if (level.size() > kTopicLevelBytesMax) { return std::unexpected("has a level above 64 bytes"); }
+  if (level.size() > kTopicLevelBytesMax) { return std::unexpected("has a level above 249 bytes"); }
   if (level == "." || level == "..") { return std::unexpected("has a level '.' or '..'"); }
-  if (!std::ranges::all_of(level, is_level_character)) {
-    return std::unexpected("has a character outside A-Z a-z 0-9 . _ ~ -");
-  }
+  if (!std::ranges::all_of(level, is_level_byte)) { return std::unexpected(std::string(kOtherCharacter)); }
   return {};
 }
 
@@ -50,6 +73,7 @@ std::expected<void, std::string> check_topic(std::string_view name) {
   if (name == "$sys" || name.starts_with("$sys/")) {
     return std::unexpected("topics below $sys/ belong to the broker");
   }
+  if (auto checked = check_scripts(name); !checked) { return std::unexpected("the topic " + checked.error()); }
   while (true) {
     const auto slash = name.find('/');
     if (auto checked = check_level(name.substr(0, slash)); !checked) {
@@ -60,7 +84,21 @@ std::expected<void, std::string> check_topic(std::string_view name) {
   }
 }
 
+bool is_wide(std::string_view name) {
+  std::size_t level_bytes = 0;
+  for (const char c : name) {
+    level_bytes = c == '/' ? 0 : level_bytes + 1;
+    if (level_bytes > kNarrowLevelBytesMax || (is_level_byte(c) && !is_narrow_character(c))) { return true; }
+  }
+  return false;
+}
+
 std::expected<Pattern, std::string> Pattern::parse(std::string_view text) {
+  if (auto checked = check_scripts(text); !checked) { return std::unexpected("the pattern " + checked.error()); }
+  return parse_stored(text);
+}
+
+std::expected<Pattern, std::string> Pattern::parse_stored(std::string_view text) {
   const auto levels = split_levels(text);
   if (auto sized = check_size(text, levels.size()); !sized) { return std::unexpected("the pattern " + sized.error()); }
   Pattern pattern;

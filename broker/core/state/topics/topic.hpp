@@ -11,17 +11,21 @@ namespace weir::broker {
 
 inline constexpr std::size_t kTopicBytesMax = 255;
 inline constexpr std::size_t kTopicLevelsMax = 16;
-inline constexpr std::size_t kTopicLevelBytesMax = 64;
+inline constexpr std::size_t kTopicLevelBytesMax = 249;
 
-/// Checks the grammar: 1-16 levels split by '/', each [A-Za-z0-9._~-]{1,64}, not "." or "..", at most 255 bytes. The
-/// error says which rule and what to do.
+/// Checks the grammar: 1-16 levels split by '/', at most 255 bytes. A level has 1 to 249 bytes of letters and digits of
+/// any script and `._~-@:|=,`, and is not "." or "..". The error says which rule and what to do.
 [[nodiscard]] std::expected<void, std::string> check_topic(std::string_view name);
+/// Whether a valid name or pattern needs Level::wide_names: a level that is no wildcard is not [A-Za-z0-9._~-]{1,64}.
+[[nodiscard]] bool is_wide(std::string_view name);
 
 /// A topic, or a pattern. `*` and `+` stand for one level. `**` and `#` stand for the rest, which is one level or more,
 /// and may only come last.
 class Pattern {
  public:
   [[nodiscard]] static std::expected<Pattern, std::string> parse(std::string_view text);
+  /// For a pattern from the log. It takes any character outside ASCII, so that all builds agree.
+  [[nodiscard]] static std::expected<Pattern, std::string> parse_stored(std::string_view text);
   /// Names a topic of the broker's own (internal_topics.hpp).
   [[nodiscard]] static Pattern internal(std::string topic);
 

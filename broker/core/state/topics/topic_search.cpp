@@ -137,6 +137,11 @@ std::optional<Position> RemovedSearch::go_on(std::size_t& looks) {
   return result_;
 }
 
+Position RemovedSearch::lost_to(TopicId topic) const {
+  const Topic& lost = state_.topics()[topic];
+  return std::max(lost.removed_to, lost.tombstones_to > baseline_ ? lost.tombstones_to : Position{});
+}
+
 bool RemovedSearch::walk_down(std::size_t& looks) {
   const auto& removals = state_.topics().removals();
   auto place = last_ ? removals.lower_bound(*last_) : removals.end();
@@ -145,7 +150,7 @@ bool RemovedSearch::walk_down(std::size_t& looks) {
     --looks;
     last_ = *--place;
     if (last_->first <= known_) { break; }
-    if (matches(state_, selector_, last_->second)) {
+    if (last_->first == lost_to(last_->second) && matches(state_, selector_, last_->second)) {
       result_ = last_->first;
       return true;
     }
@@ -155,9 +160,8 @@ bool RemovedSearch::walk_down(std::size_t& looks) {
 }
 
 bool RemovedSearch::walk_topics(std::size_t& looks) {
-  const bool at_end = walk_.go_on(state_, selector_, looks, [this](TopicId topic) {
-    highest_ = std::max(highest_, state_.topics()[topic].removed_to);
-  });
+  const bool at_end =
+      walk_.go_on(state_, selector_, looks, [this](TopicId topic) { highest_ = std::max(highest_, lost_to(topic)); });
   if (at_end) { result_ = std::max(known_, highest_); }
   return at_end;
 }

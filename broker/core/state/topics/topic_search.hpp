@@ -99,18 +99,21 @@ class RowSearch {
 /// Finds the position up to which matching events were removed.
 class RemovedSearch {
  public:
-  RemovedSearch(const StateMachine& state, const Selector& selector, Position known)
-      : state_(state), selector_(selector), known_(known) {}
+  /// Tombstones that compaction has removed count too, if they are behind `baseline`.
+  RemovedSearch(const StateMachine& state, const Selector& selector, Position known, Position baseline = {})
+      : state_(state), selector_(selector), known_(known), baseline_(baseline) {}
   /// The highest such position, or `known` if that is higher; nullopt = not known yet.
   std::optional<Position> go_on(std::size_t& looks);
 
  private:
   bool walk_down(std::size_t& looks);
   bool walk_topics(std::size_t& looks);
+  [[nodiscard]] Position lost_to(TopicId topic) const;
 
   const StateMachine& state_;
   const Selector& selector_;
   Position known_;
+  Position baseline_;
   std::optional<Topics::Removal> last_;  ///< the latest one that the way down from the highest has looked at
   Position highest_;                     ///< the highest that the way along the topics has found
   TopicWalk walk_;

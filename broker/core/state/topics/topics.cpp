@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "broker/core/state/topics/internal_topics.hpp"
+#include "broker/core/state/topics/settings_saving.hpp"
 #include "raft/check.hpp"
 #include "values/checksum.hpp"
 
@@ -13,15 +14,15 @@ namespace {
 
 using SettingKind = wire::Setting::Kind;
 
-[[nodiscard]] wire::Setting changed(const wire::Setting& from, const wire::Setting& to) {
-  return to.kind == SettingKind::keep ? from : to;
-}
+constexpr unsigned kCompactIsInherited = 16;
 
-[[nodiscard]] wire::TopicSettings changed(const wire::TopicSettings& from, const wire::TopicSettings& to) {
-  return {.age_ms = changed(from.age_ms, to.age_ms),
-          .bytes = changed(from.bytes, to.bytes),
-          .count = changed(from.count, to.count),
-          .dedup_ms = changed(from.dedup_ms, to.dedup_ms)};
+/// For Topic::inherited.
+[[nodiscard]] std::uint8_t inherited_of(const wire::TopicSettings& own, const wire::TopicSettings& in_force) {
+  unsigned bits = own.compact == in_force.compact ? 0 : kCompactIsInherited;
+  for (std::size_t i = 0; i < own.in_order().size(); ++i) {
+    bits |= own.in_order()[i] == in_force.in_order()[i] ? 0 : 1U << i;
+  }
+  return static_cast<std::uint8_t>(bits);
 }
 
 [[nodiscard]] wire::Refused refused_change(wire::RefusalKind kind, std::string detail) {
@@ -29,6 +30,16 @@ using SettingKind = wire::Setting::Kind;
 }
 
 }  // namespace
+
+wire::TopicSettings Topic::own_settings() const {
+  auto all = settings.in_order();
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    if ((inherited & (1U << i)) != 0) { all[i] = {}; }
+  }
+  wire::TopicSettings own = wire::TopicSettings::from(all);
+  if ((inherited & kCompactIsInherited) == 0) { own.compact = settings.compact; }
+  return own;
+}
 
 std::optional<TopicId> Topics::find(std::string_view name) const {
   const auto place = by_name_.find(name);
@@ -52,13 +63,18 @@ TopicInfo Topics::info(TopicId topic) const {
           .first_offset = known.first_offset,
           .next_offset = events_.next_offset(topic),
           .last_time_ms = known.last_time_ms,
-          .settings = known.settings,
+          .settings = known.own_settings(),
           .bytes = known.bytes};
 }
 
 wire::Setting Topics::dedup(std::string_view name) const {
   const auto known = has_dedup_settings() ? find(name) : std::nullopt;
   return known ? topics_[known->value].settings.dedup_ms : wire::Setting{};
+}
+
+wire::Setting Topics::dedup_of_new(std::string_view name) const {
+  return defaults_.rows().empty() || find_live(name) ? dedup(name)
+                                                     : defaults_.in_force(name, wire::TopicSettings{}).dedup_ms;
 }
 
 std::optional<TopicId> Topics::find_forever(std::string_view name) const {
@@ -95,11 +111,11 @@ TopicLoss Topics::loss(TopicId topic, Position known) const {
 
 // --- changes
 
-TopicId Topics::find_or_create(std::string_view name) {
+TopicId Topics::find_or_create(std::string_view name, raft::Index index) {
   if (const auto known = find(name)) {
     if (Topic& topic = topics_[known->value]; topic.removed) {
       topic.deleted_to = topic.removed_to;
-      amend(*known, {}, Presence::live, {});
+      amend(*known, {}, Presence::live, {.index = index});
     }
     return *known;
   }
@@ -114,23 +130,51 @@ TopicId Topics::find_or_create(std::string_view name) {
                      .forever_from = {}});
   by_name_.emplace(name, created);
   name_bytes_ += name.size();
+  if (!defaults_.rows().empty()) { amend(created, {}, Presence::live, {.index = index}); }
   return created;
 }
 
 wire::Outcome Topics::change(const wire::TopicChange& asked, When when) {
+  if (asked.is_of_pattern()) {
+    const std::string prefix = asked.topic.substr(0, asked.topic.find('*'));
+    const std::uint64_t before = defaults_.digest();
+    wire::Outcome outcome = defaults_.change(asked);
+    if (defaults_.digest() != before) { unfollowed_.push_back({.prefix = prefix, .next = prefix}); }
+    return outcome;
+  }
   const auto known = find_live(asked.topic);
   if (!known && (asked.action == wire::TopicAction::remove || asked.action == wire::TopicAction::change)) {
     return refused_change(wire::RefusalKind::no_topic, "topic '" + asked.topic + "' not found");
   }
   if (asked.action == wire::TopicAction::remove) { return remove(*known, when); }
-  if (!known) { return set(find_or_create(asked.topic), asked.settings, wire::TopicWhat::created, when); }
-  const wire::TopicSettings& before = topics_[known->value].settings;
-  const wire::TopicSettings after = changed(before, asked.settings);
+  if (!known) { return set(find_or_create(asked.topic, when.index), asked.settings, wire::TopicWhat::created, when); }
+  const wire::TopicSettings before = topics_[known->value].own_settings();
+  const wire::TopicSettings after = asked.applied_to(before);
   if (before == after) { return set(*known, after, wire::TopicWhat::unchanged, when); }
   if (asked.action == wire::TopicAction::create) {
     return refused_change(wire::RefusalKind::conflict, "topic '" + asked.topic + "' exists with other settings");
   }
   return set(*known, after, wire::TopicWhat::changed, when);
+}
+
+bool Topics::follow_defaults(When when, std::size_t looks, const std::function<void(TopicId)>& forever_ended) {
+  for (; !unfollowed_.empty(); unfollowed_.pop_back()) {
+    auto& [prefix, next] = unfollowed_.back();
+    for (auto each = by_name_.lower_bound(next); each != by_name_.end() && each->first.starts_with(prefix); ++each) {
+      if (looks-- == 0) {
+        next = each->first;
+        return false;
+      }
+      const Topic& topic = topics_[each->second.value];
+      const wire::TopicSettings own = topic.own_settings();
+      if (!topic.removed && defaults_.in_force(topic.name, own) != topic.settings) {
+        const bool was_forever = topic.forever_from != raft::Index{};
+        amend(each->second, own, Presence::live, when);
+        if (was_forever && topic.forever_from == raft::Index{}) { forever_ended(each->second); }
+      }
+    }
+  }
+  return true;
 }
 
 wire::TopicChanged Topics::set(TopicId topic, const wire::TopicSettings& settings, wire::TopicWhat what, When when) {
@@ -164,9 +208,10 @@ wire::TopicChanged Topics::remove(TopicId topic, When when) {
           .last_time_ms = 0};
 }
 
-void Topics::amend(TopicId topic, const wire::TopicSettings& settings, Presence presence, When when) {
+void Topics::amend(TopicId topic, const wire::TopicSettings& own, Presence presence, When when) {
   before_new_rule(topic);
   Topic& amended = topics_[topic.value];
+  const wire::TopicSettings settings = presence == Presence::live ? defaults_.in_force(amended.name, own) : own;
   if (settings.dedup_ms.kind != SettingKind::forever) {
     amended.forever_from = {};
   } else if (amended.forever_from == raft::Index{}) {
@@ -175,6 +220,8 @@ void Topics::amend(TopicId topic, const wire::TopicSettings& settings, Presence 
   count_settings(amended, ~std::uint64_t{0});
   if (settings.dedup_ms != amended.settings.dedup_ms) { amended.ids_from_ms = amended.rule().ids_from(when.time_ms); }
   amended.settings = settings;
+  amended.inherited = inherited_of(own, settings);
+  amended.has_holes = amended.has_holes || settings.compact == true;
   amended.removed = presence == Presence::removed;
   count_settings(amended, 1);
 }
@@ -183,7 +230,10 @@ void Topics::amend(TopicId topic, const wire::TopicSettings& settings, Presence 
 void Topics::count_settings(const Topic& topic, std::uint64_t more) {
   removed_count_ += topic.removed ? more : 0;
   dedup_set_count_ += topic.settings.dedup_ms.kind != SettingKind::unset ? more : 0;
-  std::array<std::uint64_t, 9> numbers{topic.removed ? 1U : 0U};
+  compacted_count_ += topic.settings.compact == true ? more : 0;
+  has_holes_ = has_holes_ || topic.has_holes;
+  std::array<std::uint64_t, 9> numbers{(topic.removed ? 1U : 0U) | (unsigned{topic.inherited} << 1U) |
+                                       (unsigned{compact_number(topic.settings.compact)} << 8U)};
   std::size_t next = 1;
   for (const auto& setting : topic.settings.in_order()) {
     numbers[next++] = static_cast<std::uint64_t>(setting.kind);
@@ -237,7 +287,7 @@ void Topics::raise_floor(TopicId topic, const wire::Floor& floor) {
   raised.first_offset = floor.first_offset;
   raised.bytes -= floor.first_offset == next ? raised.bytes : std::min(raised.bytes, floor.bytes);
   events_.raise_floor(topic, floor.first_offset);
-  set_removed(topic, floor.removed_to);
+  set_loss(topic, &Topic::removed_to, floor.removed_to);
 }
 
 void Topics::before_new_rule(TopicId topic) {
@@ -245,10 +295,20 @@ void Topics::before_new_rule(TopicId topic) {
   history_.before_change(topic, topics_[topic.value].rule());
 }
 
-void Topics::set_removed(TopicId topic, Position to) {
-  removals_.erase({topics_[topic.value].removed_to, topic});
-  topics_[topic.value].removed_to = to;
-  if (to != Position{}) { removals_.emplace(to, topic); }
+void Topics::lose_tombstone(TopicId topic, Position position) {
+  const Position before = topics_[topic.value].tombstones_to;
+  if (position <= before) { return; }
+  before_change(topic);
+  tombstone_sum_ += position - before;
+  set_loss(topic, &Topic::tombstones_to, position);
+}
+
+void Topics::set_loss(TopicId topic, Position Topic::* loss, Position to) {
+  Topic& lost = topics_[topic.value];
+  removals_.erase({std::exchange(lost.*loss, to), topic});
+  for (const Position position : {lost.removed_to, lost.tombstones_to}) {
+    if (position != Position{}) { removals_.emplace(position, topic); }
+  }
 }
 
 }  // namespace weir::broker

@@ -17,6 +17,7 @@
 
 #include "broker/core/reading.hpp"
 #include "broker/core/state/saving/state_image.hpp"
+#include "broker/core/state/topics/defaults.hpp"
 #include "broker/core/state/topics/event_index.hpp"
 #include "broker/core/state/topics/topic_rules.hpp"
 #include "wire/entry.hpp"
@@ -33,8 +34,11 @@ struct Topic {
   /// Events of this topic up to here are gone; 0 = none is. Where the entry with the first retained event has several
   /// topics, events of this one may still be retained there.
   Position removed_to;
-  wire::TopicSettings settings;
+  wire::TopicSettings settings;  ///< in force: its own, and those from defaults
   bool removed = false;
+  /// Which of the settings are not its own: a bit for each of in_order(), then one for `compact`.
+  std::uint8_t inherited = 0;
+  bool has_holes = false;     ///< it is or was compacted, so offsets may be missing
   raft::Index claims_before;  ///< ids that were claimed by entries before this one went with the topic
   raft::Index forever_from;   ///< ids that entries from this one on stored are remembered forever; 0 = none are
   /// removed_to when the topic last came back after a deletion. It only explains gaps, and is neither saved nor
@@ -43,7 +47,9 @@ struct Topic {
   Position last_position = {};    ///< of the last event, retained or not
   std::uint64_t bytes = 0;        ///< of the bodies that are retained, in packs and in the log
   std::uint64_t ids_from_ms = 0;  ///< ids from before this log time had left a window that the topic once had
+  Position tombstones_to = {};    ///< the last tombstone of a deleted key that compaction has removed
 
+  [[nodiscard]] wire::TopicSettings own_settings() const;
   [[nodiscard]] TopicRule rule() const {
     return {.first_offset = first_offset,
             .claims_before = claims_before,
@@ -68,16 +74,24 @@ class Topics {
   /// Without those that were removed, and those of the broker itself.
   [[nodiscard]] std::size_t live_count() const;
   /// Covers all settings and removals; 0 while there are none.
-  [[nodiscard]] std::uint64_t settings_digest() const { return settings_digest_; }
+  [[nodiscard]] std::uint64_t settings_digest() const { return settings_digest_ ^ defaults_.digest(); }
+  [[nodiscard]] const Defaults& defaults() const { return defaults_; }
+  [[nodiscard]] bool has_compacted() const { return compacted_count_ != 0; }
+  /// Whether any topic has Topic::has_holes.
+  [[nodiscard]] bool has_holes() const { return has_holes_; }
 
   // --- how long they remember ids (docs/design/ids.md#how-long-an-id-is-remembered)
   /// Unset for a topic that does not exist.
   [[nodiscard]] wire::Setting dedup(std::string_view name) const;
-  [[nodiscard]] bool remembers_ids(std::string_view name) const { return dedup(name).kind != wire::Setting::Kind::off; }
+  /// The same for an id that comes now: if the topic does not exist, the setting that it will get.
+  [[nodiscard]] wire::Setting dedup_of_new(std::string_view name) const;
+  [[nodiscard]] bool remembers_ids(std::string_view name) const {
+    return dedup_of_new(name).kind != wire::Setting::Kind::off;
+  }
   /// The topic, if it remembers ids forever.
   [[nodiscard]] std::optional<TopicId> find_forever(std::string_view name) const;
   /// False = all topics remember an id as long as its event.
-  [[nodiscard]] bool has_dedup_settings() const { return dedup_set_count_ != 0; }
+  [[nodiscard]] bool has_dedup_settings() const { return dedup_set_count_ != 0 || !defaults_.rows().empty(); }
 
   // --- their events
   [[nodiscard]] const EventIndex& events() const { return events_; }
@@ -88,7 +102,7 @@ class Topics {
 
   // --- what retention took
   using Removal = std::pair<Position, TopicId>;
-  /// Topic::removed_to of each topic that has lost events, ascending.
+  /// Topic::removed_to and Topic::tombstones_to of each topic, unless they are 0; ascending.
   [[nodiscard]] const std::set<Removal>& removals() const { return removals_; }
   /// The highest of them; 0 = there is none.
   [[nodiscard]] Position some_removed_to() const { return removals_.empty() ? Position{} : removals_.rbegin()->first; }
@@ -97,6 +111,8 @@ class Topics {
   /// How many events have been removed. What was found out about removals holds while this stays the same, even if a
   /// snapshot has replaced the state.
   [[nodiscard]] std::uint64_t removal_count() const;
+  /// The same, but it also changes when tombstones are removed.
+  [[nodiscard]] std::uint64_t loss_count() const { return removal_count() + tombstone_sum_; }
 
   // --- rules as of earlier entries
   /// RuleHistory::keep.
@@ -110,9 +126,14 @@ class Topics {
     std::uint64_t time_ms = 0;  ///< 0 below Level::packs, where a longer window brings ids back
   };
   /// The topic that events for this name go to. Creates it, or brings it back, if need be.
-  TopicId find_or_create(std::string_view name);
+  TopicId find_or_create(std::string_view name, raft::Index index);
   /// Does what a TOPIC entry asks.
   wire::Outcome change(const wire::TopicChange& asked, When when);
+  /// Gives topics the defaults that change() has set for their patterns. Calls `forever_ended` for each that no longer
+  /// remembers ids forever. False: `looks` did not suffice.
+  [[nodiscard]] bool follow_defaults(When when, std::size_t looks, const std::function<void(TopicId)>& forever_ended);
+  /// Compaction has removed the tombstone of a deleted key.
+  void lose_tombstone(TopicId topic, Position position);
   /// For events that are about to be added (EventIndex::make_room).
   void make_room(TopicId topic) { events_.make_room(topic); }
   /// An entry stored events. Requires a row that EventIndex::add accepts.
@@ -144,9 +165,9 @@ class Topics {
   [[nodiscard]] bool restore(const EntryRow& row);
   /// Requires that the rows are whole (EventIndex::is_whole).
   void finish_restore();
-  /// The rules as of earlier entries, which are saved with this node's packs.
-  void save_history(ImageWriter& image) const { history_.save(image); }
-  void restore_history(ImageReader& image) { history_.restore(image); }
+  /// The defaults, and the rules as of earlier entries. They are saved behind the packs.
+  void save_rules(ImageWriter& image) const;
+  [[nodiscard]] bool restore_rules(ImageReader& image);
 
  private:
   enum class Presence : std::uint8_t { live = 1, removed = 2 };
@@ -161,10 +182,10 @@ class Topics {
   wire::TopicChanged set(TopicId topic, const wire::TopicSettings& settings, wire::TopicWhat what, When when);
   wire::TopicChanged remove(TopicId topic, When when);
   /// The only function that changes settings or presence, and with them what is counted over all topics.
-  void amend(TopicId topic, const wire::TopicSettings& settings, Presence presence, When when);
+  void amend(TopicId topic, const wire::TopicSettings& own, Presence presence, When when);
   void count_settings(const Topic& topic, std::uint64_t more);
-  /// The only function that changes Topic::removed_to.
-  void set_removed(TopicId topic, Position to);
+  /// The only function that changes Topic::removed_to and Topic::tombstones_to.
+  void set_loss(TopicId topic, Position Topic::* loss, Position to);
   /// Called before anything changes that is saved of a topic.
   void before_change(TopicId topic);
   /// The same if its rule changes too.
@@ -179,6 +200,16 @@ class Topics {
   std::uint64_t settings_digest_ = 0;
   std::size_t removed_count_ = 0;
   std::size_t dedup_set_count_ = 0;
+  std::size_t compacted_count_ = 0;
+  bool has_holes_ = false;
+  std::uint64_t tombstone_sum_ = 0;  ///< of Topic::tombstones_to
+  Defaults defaults_;
+  /// While an entry is applied: topics whose names begin with `prefix` may lack their defaults from `next` on.
+  struct Unfollowed {
+    std::string prefix;
+    std::string next;
+  };
+  std::vector<Unfollowed> unfollowed_;
   std::size_t name_bytes_ = 0;  ///< of all topics
   RuleHistory history_;
   bool has_totals_ = true;  ///< false while a state is restored that has no Topic::bytes and last_position

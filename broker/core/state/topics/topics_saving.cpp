@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/core/state/topics/settings_saving.hpp"
 #include "broker/core/state/topics/topics.hpp"
 
 namespace weir::broker {
@@ -9,7 +10,7 @@ namespace {
 
 /// What the record of a topic takes without its name.
 constexpr std::size_t kTopicRecordMin = 2 + 4 * 8;
-constexpr std::size_t kTopicRecordMax = 120;
+constexpr std::size_t kTopicRecordMax = 128;
 
 /// Bits of the byte that says what follows a topic. The lowest four stand for its settings.
 constexpr unsigned kHasClaimsBefore = 16;
@@ -36,7 +37,37 @@ void restore_settings(Topic& topic, ImageReader& image) {
   topic.removed = (flags & kIsRemoved) != 0;
 }
 
+/// The byte that ends the record in version 9: Topic::inherited, then two bits for `compact`, then Topic::has_holes.
+constexpr unsigned kCompactShift = 5;
+constexpr unsigned kHasHoles = 128;
+
+void save_compaction(const Topic& topic, ImageWriter& image) {
+  image.number(static_cast<std::uint8_t>(topic.inherited |
+                                         (unsigned{compact_number(topic.settings.compact)} << kCompactShift) |
+                                         (topic.has_holes ? kHasHoles : 0)));
+  if (topic.has_holes) { image.number(topic.tombstones_to.value); }
+}
+
+/// Returns Topic::tombstones_to.
+[[nodiscard]] Position restore_compaction(Topic& topic, ImageReader& image) {
+  const unsigned bits = image.u8();
+  topic.inherited = static_cast<std::uint8_t>(bits % (1U << kCompactShift));
+  topic.settings.compact = compact_of((bits & ~kHasHoles) >> kCompactShift);
+  topic.has_holes = (bits & kHasHoles) != 0;
+  return Position{topic.has_holes ? image.u64() : 0};
+}
+
 }  // namespace
+
+void Topics::save_rules(ImageWriter& image) const {
+  history_.save(image);
+  defaults_.save(image);
+}
+
+bool Topics::restore_rules(ImageReader& image) {
+  history_.restore(image);
+  return defaults_.restore(image);
+}
 
 void Topics::save(ImageWriter& image, std::uint16_t version) const {
   image.number(static_cast<std::uint32_t>(topics_.size()));
@@ -104,6 +135,7 @@ void Topics::save(TopicId id, ImageWriter& image, std::uint16_t version) const {
   if (version >= kVersionWithPacks) {
     image.number(topic.last_position.value);
     image.number(topic.bytes);
+    save_compaction(topic, image);
   }
 }
 
@@ -123,15 +155,18 @@ bool Topics::restore(ImageReader& image, Position last_position) {
     next_offsets.emplace_back(image.u64());
     kept_event_count_ += next_offsets.back() - topic.first_offset;
     if (image.version() >= 2) { restore_settings(topic, image); }
+    Position tombstones_to;
     if (has_totals_) {
       topic.last_position = Position{image.u64()};
       topic.bytes = image.u64();
+      tombstones_to = restore_compaction(topic, image);
     }
     count_settings(topic, 1);
     by_name_.emplace(topic.name, TopicId{topics_.size()});
     name_bytes_ += topic.name.size();
     topics_.push_back(std::move(topic));
-    set_removed(TopicId{topics_.size() - 1}, removed_to);
+    set_loss(TopicId{topics_.size() - 1}, &Topic::removed_to, removed_to);
+    lose_tombstone(TopicId{topics_.size() - 1}, tombstones_to);
   }
   events_.resume(last_position, next_offsets);
   return by_name_.size() == topics_.size();

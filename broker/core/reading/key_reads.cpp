@@ -1,0 +1,213 @@
+#include "broker/core/reading/key_reads.hpp"
+
+#include <algorithm>
+#include <deque>
+#include <utility>
+
+namespace weir::broker {
+namespace {
+
+/// A batch is looked through in one turn, which takes about a millisecond.
+constexpr ReadLimits kScanLimits{.events_max = 1024, .bytes_max = std::size_t{4} << 20U};
+/// A search goes backwards in stretches of positions, each this many times as long as the one before.
+constexpr std::uint64_t kFirstStretch = 256;
+constexpr std::uint64_t kStretchGrowth = 4;
+
+/// Events that are gone need no gap: they are no part of the state.
+[[nodiscard]] ReadState scan_after(Position after) {
+  ReadState from;
+  from.after = after;
+  from.gap_told = Position{kNumberLimit};
+  return from;
+}
+
+[[nodiscard]] Position passed_by(const ReadBatch& batch) {
+  return batch.up_to_date ? std::max(batch.next.after, batch.applied) : batch.next.after;
+}
+
+}  // namespace
+
+/// Looks for the last events of a key. Each stretch (begin, end] is read forwards.
+struct KeyReads::Search {
+  Selector selector;
+  FromKey missing;  ///< its count falls with each stretch
+  ReadStart start;  ///< before the first event that was found so far
+  LogReader::StartDone done;
+  Position begin = start.last_position;
+  Position end = begin;
+  Position read_to = begin;
+  std::deque<Position> found = {};  ///< the last ones in this stretch
+
+  void take(const ReadBatch& batch) {
+    for (const ReadEvent& event : batch.events) {
+      if (event.position > end || event.view().key != missing.key) { continue; }
+      found.push_back(event.position);
+      if (found.size() > missing.count) { found.pop_front(); }
+    }
+    read_to = passed_by(batch);
+  }
+
+  /// False: the search is over. No event up to `removed_to` is retained.
+  [[nodiscard]] bool take_next_stretch(Position removed_to) {
+    if (!found.empty()) { start.state.after = found.front().prev(); }
+    missing.count -= std::exchange(found, {}).size();
+    if (missing.count == 0 || begin <= removed_to) { return false; }
+    const std::uint64_t length = std::max(kFirstStretch, (end - begin) * kStretchGrowth);
+    end = begin;
+    read_to = begin = Position{end.value - std::min(end.value, length)};
+    return true;
+  }
+};
+
+KeyReads::~KeyReads() {
+  for (Cached& cached : tables_) {
+    for (auto& [end, done] : cached.waiting) { done(std::unexpected(ReadError::stopping)); }
+  }
+}
+
+void KeyReads::start(Selector selector, FromKey from, ReadStart start, LogReader::StartDone done) {
+  const auto name = selector.single_topic();
+  const auto topic = name ? state_.topics().find(*name) : std::nullopt;
+  const bool has_table = topic && from.count == 1 && state_.topics()[*topic].settings.compact == true;
+  auto asked = std::make_unique<Search>(std::move(selector), std::move(from), std::move(start), std::move(done));
+  if (!has_table) {
+    search(std::move(asked));
+    return;
+  }
+  const Search& held = *asked;
+  with_table(held.selector, held.end,
+             [this, asked = std::move(asked)](const std::expected<TablePtr, ReadError>& table) mutable {
+               if (!table && table.error() != ReadError::too_many_keys) {
+                 asked->done(std::unexpected(StartError::unreadable));
+                 return;
+               }
+               const auto latest =
+                   table ? (*table)->latest(*asked->selector.single_topic(), asked->missing.key) : std::nullopt;
+               if (latest) { asked->start.state.after = latest->prev(); }
+               const bool is_known = latest || (table && !asked->missing.wants_tombstone);
+               is_known ? asked->done(std::move(asked->start)) : search(std::move(asked));
+             });
+}
+
+void KeyReads::search(std::unique_ptr<Search> search) {
+  if (search->read_to >= search->end && !search->take_next_stretch(state_.removed_to())) {
+    search->done(std::move(search->start));
+    return;
+  }
+  const Search& held = *search;
+  const ReadLimits limits{.events_max = std::min<std::size_t>(kScanLimits.events_max, held.end - held.read_to),
+                          .bytes_max = kScanLimits.bytes_max};
+  reader_.read(held.selector, scan_after(held.read_to), limits,
+               [this, alive = std::weak_ptr(alive_),
+                search = std::move(search)](const std::expected<ReadBatch, ReadError>& batch) mutable {
+                 if (alive.expired() || !batch) {
+                   search->done(std::unexpected(StartError::unreadable));
+                   return;
+                 }
+                 search->take(*batch);
+                 later([this, search = std::move(search)]() mutable { this->search(std::move(search)); });
+               });
+}
+
+void KeyReads::read_state(const Selector& selector, ReadState from, ReadLimits limits, LogReader::BatchDone done) {
+  const Position as_of = from.baseline.position;
+  with_table(selector, as_of,
+             [this, selector, from, limits, as_of,
+              done = std::move(done)](const std::expected<TablePtr, ReadError>& table) mutable {
+               if (!table) {
+                 done(std::unexpected(table.error()));
+                 return;
+               }
+               from.gap_told = std::max(from.gap_told, as_of);
+               from.after = (*table)->next(from.after, as_of).value_or(as_of.next()).prev();
+               reader_.read(
+                   selector, from, limits,
+                   [table = *table, as_of, done = std::move(done)](std::expected<ReadBatch, ReadError> batch) mutable {
+                     if (batch) {
+                       std::erase_if(batch->events, [&](const ReadEvent& event) {
+                         return event.position <= as_of && !table->has(event.position, as_of);
+                       });
+                       batch->complete_at = std::max(batch->complete_at, table->complete_at(as_of));
+                     }
+                     done(std::move(batch));
+                   });
+             });
+}
+
+// --- tables
+
+void KeyReads::with_table(const Selector& selector, Position end, TableDone done) {
+  const auto [place, is_new] = places_.try_emplace(selector.text());
+  if (is_new) { place->second = tables_.insert(tables_.begin(), Cached{.selector = selector}); }
+  const Place cached = place->second;
+  tables_.splice(tables_.begin(), tables_, cached);
+  if (!is_new && cached->table->end() >= end) {
+    done(cached->table);
+    return;
+  }
+  cached->waiting.emplace(end, std::move(done));
+  if (cached->waiting.size() == 1) { fill(cached); }
+}
+
+void KeyReads::fill(Place cached) {
+  reader_.read(cached->selector, scan_after(cached->table->end()), kScanLimits,
+               [this, alive = std::weak_ptr(alive_), cached](const std::expected<ReadBatch, ReadError>& batch) {
+                 if (!alive.expired()) { take(cached, batch); }
+               });
+}
+
+void KeyReads::take(Place cached, const std::expected<ReadBatch, ReadError>& batch) {
+  if (batch) {
+    for (const ReadEvent& event : batch->events) { cached->table->add(event.view(), event.position); }
+    cached->table->pass(passed_by(*batch));
+  }
+  const bool fits = make_room(cached);
+  if (!fits && std::exchange(cached->was_used, false)) {
+    let_go(disk_, std::exchange(cached->table, std::make_shared<KeyTable>()));
+  } else if (!fits || !batch) {
+    auto refused = std::exchange(cached->waiting, {});
+    if (!fits) { forget(cached); }
+    for (auto& [end, done] : refused) { done(std::unexpected(batch ? ReadError::too_many_keys : batch.error())); }
+    return;
+  }
+  // Those who are answered may ask again at once, and so push this table out.
+  const TablePtr table = cached->table;
+  std::vector<TableDone> reached;
+  while (!cached->waiting.empty() && cached->waiting.begin()->first <= table->end()) {
+    reached.push_back(std::move(cached->waiting.extract(cached->waiting.begin()).mapped()));
+  }
+  cached->was_used = cached->was_used || !reached.empty();
+  if (!cached->waiting.empty()) {
+    later([this, cached] { fill(cached); });
+  }
+  for (TableDone& done : reached) { done(table); }
+}
+
+bool KeyReads::make_room(Place cached) {
+  bytes_ -= std::exchange(cached->bytes, cached->table->bytes());
+  bytes_ += cached->bytes;
+  for (auto other = tables_.end(); bytes_ > bytes_max_ && other != tables_.begin();) {
+    const Place oldest = std::prev(other);
+    if (oldest->waiting.empty()) {
+      forget(oldest);
+    } else {
+      other = oldest;
+    }
+  }
+  return bytes_ <= bytes_max_;
+}
+
+void KeyReads::forget(Place cached) {
+  bytes_ -= cached->bytes;
+  let_go(disk_, std::move(cached->table));
+  places_.erase(cached->selector.text());
+  tables_.erase(cached);
+}
+
+void KeyReads::later(std::move_only_function<void()> work) {
+  turns_.later([alive = std::weak_ptr(alive_), work = std::move(work)]() mutable {
+    if (!alive.expired()) { work(); }
+  });
+}
+
+}  // namespace weir::broker

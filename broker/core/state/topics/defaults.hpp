@@ -1,0 +1,57 @@
+// Settings for all topics that match a pattern (docs/api.md#defaults-for-a-pattern).
+// A value whose copies share their rows: no thread rule. Deterministic.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "broker/core/state/saving/state_image.hpp"
+#include "broker/core/state/topics/topic.hpp"
+#include "wire/outcome.hpp"
+#include "wire/topic.hpp"
+
+namespace weir::broker {
+
+/// Each new topic is compared with all patterns.
+inline constexpr std::size_t kDefaultsMax = 256;
+/// How long a compacted topic remembers ids unless it says otherwise. Its events are retained for ever, and so would be
+/// the ids of all that were replaced.
+inline constexpr std::uint64_t kCompactedDedupMs = std::uint64_t{60} * 60 * 1000;
+
+class Defaults {
+ public:
+  struct Row {
+    Pattern pattern;
+    wire::TopicSettings settings;
+    wire::SenderSettings senders;
+  };
+
+  /// The most specific pattern comes first.
+  [[nodiscard]] const std::vector<Row>& rows() const { return *rows_; }
+  /// Null if this pattern has no defaults.
+  [[nodiscard]] const Row* find(std::string_view pattern) const;
+  /// 0 while there are none.
+  [[nodiscard]] std::uint64_t digest() const { return digest_; }
+
+  // --- A topic's settings in force: each that it does not set itself comes from the first pattern that does.
+  [[nodiscard]] wire::TopicSettings in_force(std::string_view topic, const wire::TopicSettings& own) const;
+  [[nodiscard]] wire::SenderSettings in_force(std::string_view topic, wire::SenderSettings own) const;
+
+  /// Does what a TOPIC entry asks of a pattern.
+  wire::Outcome change(const wire::TopicChange& asked);
+
+  void save(ImageWriter& image) const;
+  /// False = what was saved makes no sense.
+  [[nodiscard]] bool restore(ImageReader& image);
+
+ private:
+  void replace(std::vector<Row> rows);
+
+  std::shared_ptr<const std::vector<Row>> rows_ = std::make_shared<const std::vector<Row>>();
+  std::uint64_t digest_ = 0;
+};
+
+}  // namespace weir::broker

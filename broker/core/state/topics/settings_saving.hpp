@@ -1,0 +1,23 @@
+// Settings as bytes, in the saved state (state_image.hpp). Members compare digests of them. Pure: no thread rule.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "broker/core/state/saving/state_image.hpp"
+#include "wire/topic.hpp"
+
+namespace weir::broker {
+
+/// 0 not set, 1 off, 2 on.
+[[nodiscard]] std::uint8_t compact_number(std::optional<bool> compact);
+[[nodiscard]] std::optional<bool> compact_of(unsigned number);
+
+void save_settings(ImageWriter& image, const wire::TopicSettings& settings);
+void save_settings(ImageWriter& image, const wire::SenderSettings& settings);
+
+// --- Empty = what was saved makes no sense.
+[[nodiscard]] std::optional<wire::TopicSettings> restore_topic_settings(ImageReader& image);
+[[nodiscard]] std::optional<wire::SenderSettings> restore_sender_settings(ImageReader& image);
+
+}  // namespace weir::broker

@@ -1,0 +1,41 @@
+#include "broker/core/writing/request_level.hpp"
+
+#include <algorithm>
+#include <variant>
+
+#include "broker/core/state/topics/internal_topics.hpp"
+#include "broker/core/state/topics/topic.hpp"
+
+namespace weir::broker {
+namespace {
+
+using wire::Level;
+
+[[nodiscard]] Level with_names(Level level, bool are_wide) {
+  return are_wide ? std::max(level, Level::wide_names) : level;
+}
+
+struct LevelOfRequest {
+  Level operator()(const wire::TokenChange& change) const {
+    return with_names(change.level(), std::ranges::any_of(change.grants, is_wide, &wire::Grant::pattern));
+  }
+  Level operator()(const wire::IdClaim& claim) const { return with_names(claim.level(), is_wide(claim.topic)); }
+  Level operator()(const wire::TopicChange& change) const { return with_names(change.level(), is_wide(change.topic)); }
+  Level operator()(const wire::GroupChange& change) const {
+    return with_names(change.level(), std::ranges::any_of(change.patterns, is_wide) ||
+                                          (change.dead_letters && is_wide(change.dead_letters->topic)));
+  }
+  Level operator()(const wire::PublishView& events) const {
+    if (events.has_takes() || std::ranges::any_of(events.topics(), is_internal)) { return Level::schedule; }
+    return with_names(events.has_differing() ? Level::webhooks : Level::first,
+                      std::ranges::any_of(events.topics(), is_wide));
+  }
+};
+
+}  // namespace
+
+wire::Level level_of(const WriteRequest& request) {
+  return std::visit(LevelOfRequest{}, request);
+}
+
+}  // namespace weir::broker

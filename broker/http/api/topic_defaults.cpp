@@ -1,0 +1,47 @@
+#include "broker/http/api/topic_defaults.hpp"
+
+#include <utility>
+
+#include "broker/http/api/topic_settings.hpp"
+#include "broker/http/text/json_text.hpp"
+#include "broker/service/access/authorize.hpp"
+
+namespace weir::broker::http {
+
+std::expected<std::string, Failure> parse_topic_or_pattern(std::string_view name) {
+  auto checked = check_topic(name);
+  if (checked) { return std::string(name); }
+  if (name.find_first_of("*+#") == std::string_view::npos || name.starts_with('$')) {
+    return std::unexpected(bad_request(std::move(checked.error())));
+  }
+  auto pattern = Pattern::parse(name);
+  if (!pattern) { return std::unexpected(bad_request(std::move(pattern.error()))); }
+  std::string text;
+  for (const std::string& level : pattern->levels()) {
+    if (!text.empty()) { text += '/'; }
+    text +=
+        Pattern::is_any(level) || Pattern::is_rest(level) ? std::string(Pattern::is_rest(level) ? 2 : 1, '*') : level;
+  }
+  if (text.size() > kTopicBytesMax) { return std::unexpected(bad_request("the pattern is longer than 255 bytes")); }
+  return text;
+}
+
+std::string defaults_json(std::string_view pattern, const wire::TopicSettings& settings,
+                          const wire::SenderSettings& senders) {
+  std::string json;
+  JsonObject object(json);
+  object.text("pattern", pattern).raw("settings", settings_json(settings, senders)).end();
+  return json;
+}
+
+std::string all_defaults_json(const Defaults& defaults, const Caller& caller) {
+  std::string rows;
+  for (const Defaults::Row& row : defaults.rows()) {
+    if (!authorize_topic(caller, row.pattern.text())) { continue; }
+    if (!rows.empty()) { rows += ','; }
+    rows += defaults_json(row.pattern.text(), row.settings, row.senders);
+  }
+  return R"({"defaults":[)" + rows + "]}";
+}
+
+}  // namespace weir::broker::http

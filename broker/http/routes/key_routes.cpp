@@ -1,0 +1,98 @@
+#include "broker/http/routes/key_routes.hpp"
+
+#include <utility>
+
+#include "broker/http/api/answers.hpp"
+#include "broker/http/api/event_json.hpp"
+#include "broker/http/api/read_query.hpp"
+#include "broker/http/routes/publish_route.hpp"
+#include "broker/http/routes/route_parts.hpp"
+#include "broker/runtime/hop.hpp"
+#include "broker/service/read/subscription.hpp"
+
+namespace weir::broker::http {
+
+namespace {
+
+/// The event is the first that is read, unless it has gone since it was found.
+constexpr ReadTurns::Size kFoundEvent{.events = 1, .bytes = 1};
+constexpr ReadTurns::Size kLaterEvents{.events = 1000, .bytes = std::size_t{1} << 20U};
+
+/// Empty if the reader reaches the end without an event.
+boost::asio::awaitable<std::expected<std::optional<ReadEvent>, Failure>> first_event(
+    std::shared_ptr<Connection> connection, std::shared_ptr<Subscription> subscription) {
+  for (ReadTurns::Size size = kFoundEvent;; size = kLaterEvents) {
+    const ReadTurns::Place place = co_await ReadTurns::take(connection->thread().turns(), subscription->turn());
+    FindRoom room = [connection](const ReadBatch& /*batch*/) { return connection->queued().room_for_answer(); };
+    auto step = co_await result_of(*subscription, &Subscription::read, size, BatchEnd::anywhere, std::move(room));
+    if (!step) { co_return std::unexpected(std::move(step.error())); }
+    if (!step->events.empty()) { co_return step->events.front(); }
+    if (step->full) {
+      co_return std::unexpected(overloaded("too many answers wait for clients that do not read them"));
+    }
+    if (step->caught_up) { co_return std::nullopt; }
+  }
+}
+
+Answer key_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {
+  auto query = parse_key_read(*request, topic, connection->thread().limits());
+  if (!query) { co_return to_response(query.error()); }
+  const std::string key = *query->key;
+  const DataForm data = query->data;
+  ReadPlan plan = *std::move(query);
+  auto opened = co_await open_read(connection->session(), std::move(plan));
+  if (!opened) { co_return to_response(opened.error()); }
+  const auto subscription = std::make_shared<Subscription>(*std::move(opened));
+  const auto event = co_await first_event(connection, subscription);
+  if (!event) { co_return to_response(event.error()); }
+  if (!*event || wire::is_tombstone((*event)->view().content_type, (*event)->view().body)) {
+    co_return to_response(not_found("topic '" + topic + "' has no current event " +
+                                    (key.empty() ? std::string("without a key") : "with this key")));
+  }
+  Response response = json_response({});
+  append_event_json(response.body, **event, {subscription->epoch(), data, ShowCursor::yes});
+  response.body += '\n';
+  response.add_header("Weir-Applied", std::to_string(subscription->applied().value));
+  co_return response;
+}
+
+Answer key_delete_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {
+  const auto query = Query::parse(request->query, {"key", "id", "source", "expect", "timeout"});
+  if (!query) { co_return to_response(bad_request(query.error())); }
+  if (!request->body.empty()) { co_return to_response(bad_request("this route takes no body")); }
+  auto tombstone = std::make_shared<Request>(*request);
+  std::erase_if(tombstone->fields, [](const Field& field) { return field.name == "content-type"; });
+  tombstone->fields.push_back({"content-type", std::string(wire::kTombstoneType)});
+  Response response = co_await kPublishOperation.handle(std::move(connection), std::move(tombstone), std::move(topic));
+  co_return response;
+}
+
+}  // namespace
+
+constexpr Operation kKeyOperation{
+    .handle = key_route,
+    .description = R"json({
+  "summary": "Get the latest event of a key",
+  "parameters": ["current_key", "data", "consistency", "min_position", "timeout"],
+  "headers": ["Weir-Applied"],
+  "responses": {"200": {"description": "The event.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Event"}}}}},
+  "problems": [404]
+})json",
+};
+
+constexpr Operation kKeyDeleteOperation{
+    .handle = key_delete_route,
+    .description = R"json({
+  "summary": "Delete a key",
+  "description": "Publishes a tombstone.",
+  "parameters": ["current_key", "id", "idempotency_key", "source", "expect", "timeout"],
+  "headers": ["Weir-Durability", "Weir-Offset", "Weir-Duplicate"],
+  "responses": {
+    "200": {"description": "A tombstone with this id was stored before.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/PublishedEvent"}}}},
+    "201": {"description": "Stored.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/PublishedEvent"}}}}
+  },
+  "problems": [404, 409, 412, 422, 504, 507]
+})json",
+};
+
+}  // namespace weir::broker::http
