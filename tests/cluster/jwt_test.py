@@ -106,7 +106,7 @@ class SignedTokens(unittest.TestCase):
         return answer.json()["allow"]
 
     def publish(self, user, text):
-        answer = request(self.broker, signed(sub=user), f"/v1/events/users/{user}/inbox", "POST", text)
+        answer = request(self.broker, signed(sub=user), f"/v1/events/users/{quote(user)}/inbox", "POST", text)
         self.assertEqual(answer.status, 201, answer)
 
     def test_each_algorithm_reaches_the_topics_of_its_subject_alone(self):
@@ -152,10 +152,30 @@ class SignedTokens(unittest.TestCase):
                 self.assertIn(reason, answer.json()["detail"])
 
     def test_a_claim_is_one_level_or_gives_no_right(self):
-        for value in ("*", "**", "+", "#", "a/b", "", "..", "$sys", "a*", "{team}", "a\r\nb", ["a"], True, None):
+        patterns = ("*", "**", "+", "#", "a/b", "a*", "a,sub:**", "ann+news@example.com", "\uff0a", "a\uff0fb")
+        for value in (*patterns, "", "..", "$sys", "{team}", "a\r\nb", "a\0", "\u202ea", "a" * 250, ["a"], True, None):
             with self.subTest(value):
                 self.assertEqual(self.rights(signed(sub=value, team=value)), [])
         self.assertEqual(self.rights(signed(sub=7, team="red")), ["sub:users/7/**", "pub:users/7/**", "group:red"])
+
+    def test_a_subject_may_be_an_address_or_in_any_script(self):
+        users = ("ann@example.com", "Ann@example.com", "auth0|5f7c", "urn:a=b,c", "Zoë", "Zoe", "анна", "山田", "علي")
+        wait_until(
+            lambda: request(self.broker, signed(sub="é"), "/v1/events/users/%C3%A9/a", "POST", "1").status == 201,
+            30,
+            "feature level 5",
+        )
+        for user, other in zip(users, users[1:] + users[:1]):
+            with self.subTest(user):
+                token = signed(sub=user, team=user)
+                session = request(self.broker, token, "/v1/session").json()
+                self.assertEqual(session["name"], f"jwt:{user}")
+                self.assertEqual(session["allow"][:2], [f"sub:users/{user}/**", f"pub:users/{user}/**"])
+                self.assertEqual(f"group:{user}" in session["allow"], user == "Zoe")
+                self.publish(user, "hello")
+                (event,) = request(self.broker, token, f"/v1/events/users/{quote(user)}/**?from=earliest").lines()
+                self.assertEqual((event["topic"], event["data"]), (f"users/{user}/inbox", "hello"))
+                self.assertEqual(request(self.broker, token, f"/v1/events/users/{quote(other)}/**").status, 403)
 
     def test_a_token_gives_itself_rights_only_within_the_bound(self):
         asked = ["admin", "metrics", "sub:**", "sub:*/1", "pub:rooms/1", "sub:rooms/1/*", "nonsense", 3]
@@ -225,6 +245,7 @@ class Keys(unittest.TestCase):
             ("--jwt-keys-file", b'{"keys":[]}', [], "1 to 32"),
             ("--jwt-secret-file", secret, ["--jwt-allow", "admin"], "never an admin"),
             ("--jwt-secret-file", secret, ["--jwt-allow", "sub:u-{sub}"], "whole level"),
+            ("--jwt-secret-file", secret, ["--jwt-allow", "sub:team:{sub}"], "whole level"),
             ("--jwt-secret-file", secret, ["--jwt-allow", "group:{sub}*"], "whole level"),
             ("--jwt-issuer", b"", [], "need a key"),
         ]:
