@@ -21,6 +21,8 @@ constexpr std::array kTargets{
     Target{"compressed_body", run_compressed_body, compressed_body_seeds},
     Target{"compressed_message", run_compressed_message, compressed_message_seeds},
     Target{"token", run_token, token_seeds},
+    Target{"jwt", run_jwt, jwt_seeds},
+    Target{"jwt_keys", run_jwt_keys, jwt_keys_seeds, 300},
     Target{"token_request", run_token_request, token_request_seeds},
     Target{"right", run_right, right_seeds},
     Target{"member_secret", run_member_secret, member_secret_seeds},

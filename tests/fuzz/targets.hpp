@@ -69,6 +69,12 @@ std::vector<std::string> compressed_message_seeds();
 // What clients show to prove who they are: tokens, alone, in Authorization and in the cookies of sessions.
 void run_token(std::string_view bytes);
 std::vector<std::string> token_seeds();
+// The header and the claims of a JWT, a line each, which the target signs: no claim widens a right.
+void run_jwt(std::string_view bytes);
+std::vector<std::string> jwt_seeds();
+// Key files, and what a key server sends.
+void run_jwt_keys(std::string_view bytes);
+std::vector<std::string> jwt_keys_seeds();
 // Bodies of PUT /v1/tokens and POST /v1/session: every node can read the token that one node has taken.
 void run_token_request(std::string_view bytes);
 std::vector<std::string> token_request_seeds();
