@@ -8,8 +8,9 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
 from broker_client import Unreachable  # noqa: E402  (the path comes first)
-from cluster import Cluster, wait_until  # noqa: E402
+from cluster import Cluster, free_ports, wait_until  # noqa: E402
 from manual import DOCS  # noqa: E402
+from secrets_in_output import new_token  # noqa: E402
 from tls_test import Authority, SecureClient  # noqa: E402
 
 ROWS = re.findall(r"^\| `(\w+)(?:\{(.*?)\})?` \| (\w+) \|", (DOCS / "reference/metrics.md").read_text(), re.M)
@@ -24,7 +25,7 @@ def is_ready(broker):
 
 
 def scrape():
-    """/metrics of a broker that has what some metrics depend on: certificates, a topic and a group."""
+    """/metrics of a broker that has what some metrics depend on: certificates, a key server, a topic and a group."""
     with Cluster(1, start=False) as cluster:
         (broker,) = cluster
         authority = Authority(cluster.folder / "ca")
@@ -33,6 +34,17 @@ def scrape():
         broker.extra += ["--raft-tls-cert", str(certificate), "--raft-tls-key", str(key)]
         broker.extra += ["--raft-tls-ca", str(authority.certificate)]
         client = broker.client = SecureClient(broker.client.port, authority)
+        client.token = new_token("admin")
+        (cluster.folder / "admin").write_text(client.token)
+        broker.extra += [
+            "--admin-token-file",
+            str(cluster.folder / "admin"),
+            "--jwt-issuer",
+            "a",
+            "--jwt-audience",
+            "b",
+        ]
+        broker.extra += ["--jwt-keys-url", f"http://127.0.0.1:{free_ports(1)[0]}/"]
         broker.start()
         wait_until(lambda: is_ready(broker), 30, "the broker is ready", every_s=0.05)
         client.publish("orders/new", "one", "o-1")
