@@ -285,7 +285,7 @@ class Cluster:
         wait_until(created, 20, lambda: f"the token {name} is created: {answers[-1]!r}", every_s=0.05)
         return token
 
-    def show_token(self, token):
+    def show_token(self, token: str | None) -> None:
         """From now on, the clients of all brokers show `token`."""
         for broker in self.brokers:
             broker.client.token = token
@@ -359,6 +359,6 @@ class Cluster:
 
         wait_until(reached, bound_s, f"position {position} on every node", ASK_ALL_EVERY_S)
 
-    def follower(self):
+    def follower(self) -> Broker:
         leader = self.wait_for_leader()
         return next(broker for broker in self.running() if broker is not leader)
