@@ -65,11 +65,15 @@ class Where(unittest.TestCase):
         self.assertEqual(self.settings(WEIR_TOKEN="weir_b_other", WEIR_TOKEN_FILE=path).token, "weir_b_other")
         self.assertEqual(self.settings(WEIR_TOKEN=" ", WEIR_TOKEN_FILE=path).token, TOKEN)
 
+    def test_a_file_holds_the_longest_jwt(self):
+        token = "eyJ".ljust(8192, "a")
+        self.assertEqual(self.settings(token_file=self.file(f"{token}\n".encode())).token, token)
+
     def test_no_error_shows_a_token(self):
         for content in (
             f"{TOKEN} {TOKEN}".encode(),
             TOKEN.encode("utf-16"),
-            TOKEN.encode() * 200,
+            TOKEN.encode() * 2000,
             b"\xff" + TOKEN.encode(),
         ):
             with self.assertRaises(ValueError) as caught:

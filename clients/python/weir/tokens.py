@@ -10,8 +10,8 @@ from weir.addresses import bare
 Callback = Callable[[], str | Awaitable[str]]
 FilePath = str | os.PathLike[str]
 
-# Far more than a token has: a larger file is another file.
-TOKEN_FILE_BYTES_MAX = 4096
+# Twice the longest JWT: a larger file is another file.
+TOKEN_FILE_BYTES_MAX = 16 * 1024
 
 
 class Token:
@@ -123,5 +123,5 @@ def checked(text: object, origin: str) -> str:
     if not token:
         raise ValueError(f"{origin} is empty; it must hold a token")
     if not all("!" <= character <= "~" for character in token):
-        raise ValueError(f"{origin} holds more than a token, which is one word that begins with weir_")
+        raise ValueError(f"{origin} holds more than a token, which is one word")
     return token
