@@ -3,10 +3,12 @@
 import {EncodedEvents} from "./encoding.js";
 import {WeirError, olderMembers} from "./error.js";
 import {Group} from "./groups.js";
+import {getKey, keyText} from "./keys.js";
 import {PublishQueue} from "./publish_queue.js";
 import {batchWrite, cancelWrite, checkTopic, topicWrite} from "./publishing.js";
 import {Requests} from "./requests.js";
 import {Subscription} from "./subscription.js";
+import {Table} from "./table.js";
 
 const kIgnoresIds = /its dedup is off/;
 
@@ -76,6 +78,16 @@ class Client {
     }
   }
 
+  /** @param {string} topic @param {string | number} key @param {import("./weir.js").GetKeyOptions} options */
+  getKey(topic, key, options = {}) {
+    return getKey(this.#requests, topic, key, options);
+  }
+
+  /** @param {string} topic @param {string | number} key @param {import("./weir.js").DeleteKeyOptions} options */
+  async deleteKey(topic, key, options = {}) {
+    return this.publish(topic, null, {...options, key: keyText(key) || undefined, tombstone: true});
+  }
+
   ready() {
     return this.#queue.ready();
   }
@@ -83,6 +95,11 @@ class Client {
   /** @param {string | string[]} topics @param {import("./weir.js").SubscribeOptions} options */
   subscribe(topics, options = {}) {
     return new Subscription(this.#requests, topics, options).events();
+  }
+
+  /** @param {string | string[]} topics @param {import("./weir.js").TableOptions} options */
+  table(topics, options = {}) {
+    return new Table(this.#requests, topics, options);
   }
 
   /** @param {string} name */

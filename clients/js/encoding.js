@@ -114,9 +114,18 @@ function jsonPayload(json) {
   return {member: `"data":${json}`, size: utf8Size(json)};
 }
 
+/** @param {unknown} data @param {string} name @returns {Payload} */
+function tombstonePayload(data, name) {
+  // One that was read has no bytes.
+  const isEmpty = data === undefined || data === null || bytesOf(data)?.length === 0;
+  if (!isEmpty) throw badArgument(`${name} must be null or left out: a tombstone has none`);
+  return {member: '"tombstone":true', size: 0};
+}
+
 /** @param {NewEvent} event @param {string | undefined} contentType @param {string} name @returns {Payload} */
 function payloadOf(event, contentType, name) {
   const {data} = event;
+  if (event.tombstone) return tombstonePayload(data, name);
   const bytes = bytesOf(data);
   if (bytes) return bytesPayload(bytes);
   if (!contentType) return jsonPayload(encodeJson(data, name));
@@ -163,7 +172,8 @@ export class EncodedEvents {
   lines = [];
   /** @type {{topic: string | undefined, id: string, isOwnId: boolean}[]} */
   names = [];
-  hasDelayed = false;
+  /** Whether there are delayed events or tombstones, which older brokers refuse. */
+  needsNewBrokers = false;
   #size = 0;
   #due;
 
@@ -186,7 +196,7 @@ export class EncodedEvents {
       source: textOf(event.source, `${path}source`),
       key: textOf(event.key, `${path}key`),
       headers: headersOf(event.headers, `${path}headers`),
-      content_type: textOf(event.contentType, `${path}contentType`),
+      content_type: event.tombstone ? undefined : textOf(event.contentType, `${path}contentType`),
     };
     const due = dueOf(event, path) ?? this.#due;
     if (due) Object.assign(about, due);
@@ -195,7 +205,7 @@ export class EncodedEvents {
     if (this.#size + size > kBatchBytesMax) throw tooLarge("a batch holds at most 8 MiB of payload");
     if (this.lines.length === kBatchEventsMax) throw tooLarge(`a batch holds at most ${kBatchEventsMax} events`);
     this.#size += size;
-    this.hasDelayed ||= due !== undefined;
+    this.needsNewBrokers ||= due !== undefined || Boolean(event.tombstone);
     this.lines.push(`${JSON.stringify(about).slice(0, -1)},${member}}`);
     this.names.push({topic: about.topic, id: about.id, isOwnId: ownId !== undefined});
     return this;

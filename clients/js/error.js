@@ -9,6 +9,8 @@ const kUnknownToOlder = /^(there is no route |this route does not know |the body
 // The same for the order of a group, and for a delayed event and its cancellation.
 const kNoOrder = /^(unknown parameter|the body has an unknown member) '(order|lanes)'/;
 const kNoDelay = /'(delay|deliver_at)' is not a member of an event|^DELETE takes no lease=, and needs the owner=/;
+// The same for a tombstone.
+const kNoTombstone = /'tombstone' is not a member of an event/;
 // After a broker has refused the newer form of a request, the client asks again this much later.
 export const kAskAgainMs = 60_000;
 export const kUnknownTitle = "It is not known whether this was carried out";
@@ -140,7 +142,7 @@ export function unknownAnswer(context, text) {
  */
 export function olderMembers(error) {
   if (!(error instanceof WeirError)) return null;
-  if (![kUnknownToOlder, kNoOrder, kNoDelay].some((words) => words.test(error.detail))) return null;
+  if (![kUnknownToOlder, kNoOrder, kNoDelay, kNoTombstone].some((words) => words.test(error.detail))) return null;
   const detail = `a broker is too old for this, so finish the upgrade; it said: ${error.detail}`;
   return new WeirError("older-members", detail, {status: error.status, safeToRetry: true, problem: error.problem});
 }

@@ -59,6 +59,7 @@ export class WeirEvent {
     this.id = event.id;
     this.source = event.source;
     this.key = event.key;
+    this.tombstone = event.tombstone === true;
     this.headers = event.headers ?? {};
     this.contentType = contentType ?? (base64 === undefined ? "application/json" : "application/octet-stream");
     const {data, text} = base64 === undefined ?

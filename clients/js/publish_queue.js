@@ -58,7 +58,7 @@ function isResultOf(result, {topic, events: {names: [{id}]}}) {
  * @returns {error is WeirError}
  */
 function isRefusal(error) {
-  // Only the delayed events of a request need the whole cluster to be upgraded.
+  // Only the delayed events and tombstones of a request need the whole cluster to be upgraded.
   if (error instanceof WeirError && error.code === "older-members") return true;
   if (!(error instanceof WeirError) || error.safeToRetry || error.code === "outcome-unknown") return false;
   return error.status !== null && error.status >= 400 && error.status < 500 && error.status !== 401;
@@ -233,7 +233,7 @@ export class PublishQueue {
     };
     const path = performance.now() < this.#atomicUntil ? "/v1/batch" : "/v1/batch?atomic=false";
     const headers = {"Content-Type": "application/json"};
-    const giveUpOn = calls.some(({events}) => events.hasDelayed) ? "older-members" : undefined;
+    const giveUpOn = calls.some(({events}) => events.needsNewBrokers) ? "older-members" : undefined;
     const request = requestOf("POST", path, {headers, compose, repeat: true, giveUpOn});
     const {text, body} = await this.#fly(request, calls);
     const results = body?.results;

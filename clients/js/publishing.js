@@ -31,9 +31,9 @@ function areResultsOf(results, {names}) {
  * @param {EncodedEvents} events
  * @param {unknown} [body] of the request
  */
-export function explain(thrown, {names, hasDelayed}, body) {
+export function explain(thrown, {names, needsNewBrokers}, body) {
   if (!(thrown instanceof WeirError)) return thrown;
-  let error = (hasDelayed && olderMembers(thrown)) || thrown;
+  let error = (needsNewBrokers && olderMembers(thrown)) || thrown;
   const {code, status, problem} = error;
   if (code === "too-large" && typeof body === "string" && utf8Size(body) > kBatchBytesMax) {
     const size = `with ids, headers and base64 for bytes, the request has ${utf8Size(body)} bytes`;
@@ -68,7 +68,7 @@ export function renameDueTime(result) {
 }
 
 /** @param {string} topic */
-const escaped = (topic) => topic.split("/").map(encodeURIComponent).join("/");
+export const escaped = (topic) => topic.split("/").map(encodeURIComponent).join("/");
 
 /** @param {string} topic */
 export const pathOf = (topic) => `/v1/events/${escaped(topic)}`;

@@ -86,6 +86,19 @@ export interface Weir {
    */
   cancel(topic: string, id: string | number, options?: CancelOptions): Promise<boolean>;
   /**
+   * The latest event of a key; null if it has none or is deleted. The key `""` stands for the events without a key.
+   *
+   * @example const price = (await weir.getKey("prices", "tea"))?.data;
+   */
+  getKey<T = any>(topic: string, key: string | number, options?: GetKeyOptions): Promise<WeirEvent<T> | null>;
+  /**
+   * Deletes a key by publishing a tombstone, in the order of the calls. The key need not exist.
+   *
+   * @example await weir.deleteKey("prices", "tea");
+   */
+  deleteKey(topic: string, key: string | number, options?: DeleteKeyOptions & Undelayed): Promise<Published>;
+  deleteKey(topic: string, key: string | number, options?: DeleteKeyOptions): Promise<Published | Scheduled>;
+  /**
    * Backpressure for a loop that does not await each publish: resolves when less than `queueBytes` are queued.
    *
    * @example for (const row of rows) { await weir.ready(); weir.publish("rows", row).catch(console.error); }
@@ -98,6 +111,12 @@ export interface Weir {
    * @example for await (const event of weir.subscribe("orders/**", {from: "earliest"})) console.log(event.data);
    */
   subscribe<T = any>(topics: string | string[], options?: SubscribeOptions): AsyncGenerator<WeirEvent<T>, void, void>;
+  /**
+   * The latest event of each key of these topics and patterns, kept current until it is closed. It starts at once.
+   *
+   * @example const prices = weir.table("prices", {onChange: () => render([...prices])});
+   */
+  table<T = any>(topics: string | string[], options?: TableOptions<T>): Table<T>;
   /**
    * A consumer group, whose workers share events. Nothing is sent. Keep the object: it creates the group at most once.
    *
@@ -146,7 +165,16 @@ export interface EventOptions extends DelayOptions {
    * text and is stored as it is. With any other type, `data` must be a string, which is stored as UTF-8, or bytes.
    */
   contentType?: string;
+  /** The event deletes its key. Its `data` is null. */
+  tombstone?: boolean;
 }
+
+export interface GetKeyOptions extends CallOptions {
+  /** `linear`: the result reflects every write that was acknowledged before the call. Default: a broker may lag. */
+  consistency?: "linear";
+}
+
+export interface DeleteKeyOptions extends PublishOptions, Pick<EventOptions, "id" | "source" | "headers"> {}
 
 export interface NewEvent extends EventOptions {
   /** A JSON value, or bytes: an ArrayBuffer or a view of one. */
@@ -214,14 +242,17 @@ export interface BatchStored<Delayed = never> {
 
 export interface WeirEvent<T = any> {
   topic: string;
+  /** Rises within the topic, with holes after compaction and in a read of the state. */
   offset: number;
   position: number;
-  /** Everything up to this event: `{from: "after:" + cursor}` goes on behind it. */
+  /** Everything up to this event: `{from: "after:" + cursor}` resumes after it. Opaque text. */
   cursor: string;
   time: string;
   id: string | null;
   source?: string;
   key?: string;
+  /** Whether the event deletes its key. Then `data` is an empty Uint8Array. */
+  tombstone: boolean;
   headers: Record<string, string>;
   contentType: string;
   /** The JSON value; a string for UTF-8 text; a Uint8Array for everything else. */
@@ -231,7 +262,10 @@ export interface WeirEvent<T = any> {
 }
 
 export interface SubscribeOptions extends CallOptions {
-  /** `earliest`, `latest` (default), an offset, `-10`, a time, `after:CURSOR` or `group:NAME`. */
+  /**
+   * `earliest`, `latest` (default), an offset, `-10`, a time, `after:CURSOR` or `group:NAME`. `state`: the latest event
+   * of each key that is not deleted, then all changes; not with `until`.
+   */
   from?: string | number | Date;
   /** The loop ends behind this offset, cursor or time. `latest`: behind the last event that exists when it begins. */
   until?: string | number | Date;
@@ -253,6 +287,46 @@ export type Notice =
   | {kind: "resumed"; cursor: string | undefined; server: string};
 
 export type Missing = {topic: string; from: number; to: number} | {from_position: number; to_position: number};
+
+export interface TableOptions<T = any> {
+  /**
+   * Called after the rows have changed: first with the whole state, even if it is empty; then for each event; after a
+   * reload, with all differences at once. If it throws, the table stops.
+   */
+  onChange?: (changes: Change<T>[]) => void;
+  /** Called when `isLive` changes. */
+  onLive?: (isLive: boolean) => void;
+  /** How long to look for a broker at the start. Default: the client's `deadline`. */
+  deadline?: number;
+  /** How long to look for a broker after that. Default: for ever. */
+  reconnectFor?: number;
+  /** Closes the table. */
+  signal?: AbortSignal;
+}
+
+export interface Change<T = any> {
+  topic: string;
+  /** Empty for the events without a key. */
+  key: string;
+  /** Undefined if the row was removed. */
+  event: WeirEvent<T> | undefined;
+  /** Undefined if the row is new. */
+  previous: WeirEvent<T> | undefined;
+}
+
+/** Empty until it is ready, and never half-loaded. Iterates over a snapshot of its events, in log order. */
+export interface Table<T = any> extends Iterable<WeirEvent<T>> {
+  get(topic: string, key: string | number): WeirEvent<T> | undefined;
+  readonly size: number;
+  /** Whether it is connected and has caught up. If not, it keeps the rows that it had. */
+  readonly isLive: boolean;
+  /** Resolves once the state is loaded. Rejects if the table fails or is closed before that. */
+  ready(): Promise<void>;
+  /** Resolves after `close()`. Rejects if the table cannot continue, for instance without a valid token. */
+  readonly closed: Promise<void>;
+  /** Stops following. The rows stay readable. */
+  close(): void;
+}
 
 export interface Group {
   readonly name: string;

@@ -9,8 +9,8 @@ if(NOT TARGET weir OR NOT WEIR_NODE OR node_version LESS 20)
 endif()
 
 math(EXPR timeout "180 * ${time_factor}")
-foreach(name claims cluster faults frames group node order package page pipeline publish queue socket stream token
-             values worker)
+foreach(name claims cluster faults frames group keys node order package page pipeline publish queue released_client
+             socket stream table token values worker)
   add_test(NAME clients_js_${name}
            COMMAND ${WEIR_NODE} --test-reporter=spec ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.js)
   set_tests_properties(

@@ -10,6 +10,9 @@ import {test} from "node:test";
 
 import {all, kBoundMs, startCluster, temporaryFolder, waitUntil} from "./cluster.js";
 
+const kReleased = process.env.WEIR_RELEASED_BINARY;
+const kWideName = "ann@example.com/日本語/a|b=c,d:e";
+
 const kPage = `<!doctype html><title>weir</title><script type="module">
 import {connect} from "./weir-client/weir.js";
 
@@ -221,6 +224,23 @@ async function checkSubscriptions(t, binary) {
     await page("return quiet.return()");
   });
 
+  /** Returns the rows of a table in the page, and how many of its events came on a WebSocket. */
+  const tableOf = (topic) => inPage(async (weir, topic) => {
+    await weir.publishAll(topic, ["gone", "old", "old"].map((key, data) => ({key, data})));
+    const table = weir.table(topic, {onChange: () => table.get(topic, "new") && table.close()});
+    await table.ready();
+    await weir.deleteKey(topic, "gone");
+    await weir.publish(topic, 3, {key: "new"});
+    await table.closed;
+    return [[...table].map(({topic, key, data}) => [topic, key, data]), sockets[0]?.events ?? 0];
+  }, topic);
+  const rowsOf = (topic) => [[topic, "old", 2], [topic, "new", 3]];
+  const needsState = {skip: binary === kReleased && "that release has no state"};
+
+  await t.test("fill a table of a wide name", needsState, async () => {
+    assert.deepEqual(await tableOf(`socket/${kWideName}`), [rowsOf(`socket/${kWideName}`), 4]);
+  });
+
   await t.test("use HTTP where WebSockets are not allowed", async () => {
     const outcome = await inPage(async (weir) => {
       const policy = {httpEquiv: "Content-Security-Policy", content: "connect-src http://127.0.0.1:*"};
@@ -229,10 +249,13 @@ async function checkSubscriptions(t, binary) {
     });
     assert.deepEqual(outcome, [[0, 1, 2, 3], 0]);
   });
+
+  await t.test("fill a table of a wide name over HTTP, too", needsState, async () => {
+    assert.deepEqual(await tableOf(`http/${kWideName}`), [rowsOf(`http/${kWideName}`), 0]);
+  });
 }
 
 test("a page's subscriptions", (t) => checkSubscriptions(t, process.env.WEIR_BINARY));
 
-const kReleased = process.env.WEIR_RELEASED_BINARY;
 test("a page's subscriptions to a released broker", {skip: !kReleased && "WEIR_RELEASED_BINARY names no binary"},
     (t) => checkSubscriptions(t, kReleased));

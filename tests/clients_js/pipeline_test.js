@@ -121,6 +121,21 @@ test("groups", async (t) => {
     assert.deepEqual(dataOf((await group.claim(null)).events), ["b", "a"]);
   });
 
+  await t.test("a worker's WebSocket carries wide names and tombstones", async (t) => {
+    const [topic, stop] = ["wide/ann@example.com/日本語/a|b=c,d:e", new AbortController()];
+    let isOnSocket = false;
+    const proxy = await startProxy(t, cluster.servers[0], (text) => (isOnSocket ||= text.includes('"claim":'), true));
+    const copy = (events, tx) => events.forEach((event) => tx.publish(`copy/${event.topic}`, event.data, event));
+    const group = cluster.connect(proxy).group("wide");
+    const worker = group.run(topic, copy, {signal: stop.signal, onError: (error) => stop.abort(error)});
+    await waitUntil(async () => (await weir.publish(topic, 1, {key: "k"}), isOnSocket), "a claim on the WebSocket");
+    await weir.deleteKey(topic, "k");
+    await waitUntil(async () => (await all(weir, `copy/${topic}`)).at(-1)?.tombstone, "the tombstone is copied");
+    assert.ifError(stop.signal.reason);
+    stop.abort();
+    await worker;
+  });
+
   await t.test("a worker's WebSocket has its token, and the worker ends when that is removed", async (t) => {
     const create = async (client, name, allow) =>
       (await client.request("PUT", `/v1/tokens/${name}`, {body: {allow}})).body.token;

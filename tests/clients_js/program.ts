@@ -34,6 +34,10 @@ export async function main(signal: AbortSignal): Promise<void> {
   await group.run("a", (_, tx) => tx.signal.throwIfAborted(), {order: "key", lanes: 64, concurrency: 16});
   const following = (await (await group.claim("a"))?.commit([], {next: 10}))?.next;
   console.log(following?.events, (await group.info()).oldest_waiting?.[0].reason, (await group.replay()).replayed);
+  const table = weir.table<Order>("orders/*", {onChange: ([change]) => console.log(change.event?.data.sku), signal});
+  await table.ready();
+  console.log([...table][0].tombstone, table.get("orders/new", 1)?.data.sku, table.isLive, await table.closed);
+  console.log((await weir.getKey<Order>("a", "k"))?.data.sku, (await weir.deleteKey("a", "k")).offset + 1);
   // @ts-expect-error: an event needs data
   await weir.publishAll("orders/new", [{id: "o-2"}]);
   try {

@@ -1,0 +1,38 @@
+// The latest event of one key.
+
+import {textOf} from "./encoding.js";
+import {WeirError, badArgument, olderMembers, unknownAnswer} from "./error.js";
+import {WeirEvent} from "./events.js";
+import {checkTopic, escaped} from "./publishing.js";
+
+/**
+ * A key as text. A missing one is refused: it would silently mean the events without a key.
+ * @param {unknown} key
+ */
+export function keyText(key) {
+  const text = textOf(key, "key");
+  if (text === undefined) throw badArgument('a key is needed; "" stands for the events that have none');
+  return text;
+}
+
+/**
+ * @param {import("./requests.js").Requests} requests
+ * @param {string} topic
+ * @param {unknown} key
+ * @param {import("./weir.js").GetKeyOptions} options
+ */
+export async function getKey(requests, topic, key, {consistency, deadline, signal}) {
+  checkTopic(topic);
+  const path = `/v1/keys/${escaped(topic)}`;
+  const query = {key: keyText(key) || undefined, consistency, data: "base64"};
+  try {
+    const {text, body} = await requests.send("GET", path, {query, deadline, signal});
+    if (body?.topic !== topic) throw unknownAnswer(`GET ${path}`, text);
+    return new WeirEvent(body);
+  } catch (thrown) {
+    // A broker without this route responds with 404, too.
+    const error = olderMembers(thrown) ?? thrown;
+    if (error instanceof WeirError && error.code === "not-found") return null;
+    throw error;
+  }
+}

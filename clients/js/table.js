@@ -1,0 +1,199 @@
+// A live table: the latest event of each topic and key. It loads the state into a second map, which replaces the
+// visible one only when it is complete.
+
+import {WeirError, gapError} from "./error.js";
+import {keyText} from "./keys.js";
+import {pauseAfter} from "./members.js";
+import {onAbort, pause} from "./span.js";
+import {Subscription} from "./subscription.js";
+
+/**
+ * @typedef {import("./weir.js").WeirEvent} WeirEvent
+ * @typedef {import("./weir.js").Change} Change
+ * @typedef {Map<string, WeirEvent>} Rows
+ * @typedef {import("./weir.js").Table} Promised
+ */
+
+/**
+ * Unambiguous, because no topic has a blank.
+ * @param {{topic: string, key?: string}} row
+ */
+const nameOf = ({topic, key = ""}) => `${topic} ${key}`;
+
+/** @param {WeirEvent | undefined} event @param {WeirEvent | undefined} previous @returns {Change} */
+function changeOf(event, previous) {
+  const {topic, key = ""} = /** @type {WeirEvent} */ (event ?? previous);
+  return {topic, key, event, previous};
+}
+
+/**
+ * Returns the change; nothing for the tombstone of an unknown key.
+ * @param {Rows} rows
+ * @param {WeirEvent} event
+ */
+function apply(rows, event) {
+  const name = nameOf(event);
+  const previous = rows.get(name);
+  // Also before a set(), which keeps the rows in log order: the same as after a reload.
+  rows.delete(name);
+  if (event.tombstone) return previous && changeOf(undefined, previous);
+  rows.set(name, event);
+  return changeOf(event, previous);
+}
+
+/** @param {Rows} before @param {Rows} after */
+function changesBetween(before, after) {
+  const changes = [];
+  for (const [name, previous] of before) {
+    if (!after.has(name)) changes.push(changeOf(undefined, previous));
+  }
+  for (const [name, event] of after) {
+    const previous = before.get(name);
+    // In another epoch, another event may have the same position.
+    if (previous?.position !== event.position || previous.time !== event.time) changes.push(changeOf(event, previous));
+  }
+  return changes;
+}
+
+/** @param {unknown} error */
+const needsReload = (error) => error instanceof WeirError && (error.code === "gap" || error.code === "epoch-changed");
+
+/** @implements {Promised} */
+export class Table {
+  #requests;
+  #topics;
+  #options;
+  #stop = new AbortController();
+  /** @type {Rows} */
+  #rows = new Map();
+  /**
+   * The next rows, while the state loads.
+   * @type {Rows | undefined}
+   */
+  #loading;
+  #isReady = false;
+  #isLive = false;
+  /** How many loads in a row have not completed. */
+  #failures = 0;
+  /** @type {Promise<void> | undefined} */
+  #ready;
+  #becomeReady = () => {};
+  /** @type {(error: unknown) => void} */
+  #failReady = () => {};
+  /** @type {{error: unknown} | undefined} */
+  #end;
+
+  /**
+   * @param {import("./requests.js").Requests} requests
+   * @param {string | string[]} topics
+   * @param {import("./weir.js").TableOptions} options
+   */
+  constructor(requests, topics, options) {
+    this.#requests = requests;
+    this.#topics = [topics].flat();
+    this.#options = options;
+    this.closed = this.#run();
+  }
+
+  get size() {
+    return this.#rows.size;
+  }
+
+  get isLive() {
+    return this.#isLive;
+  }
+
+  /** @param {string} topic @param {string | number} key */
+  get(topic, key) {
+    return this.#rows.get(nameOf({topic, key: keyText(key)}));
+  }
+
+  [Symbol.iterator]() {
+    // A copy: a loop that awaits would meet a row again each time that it changes.
+    return [...this.#rows.values()].values();
+  }
+
+  ready() {
+    if (this.#isReady) return Promise.resolve();
+    return this.#ready ??= new Promise((resolve, reject) => {
+      [this.#becomeReady, this.#failReady] = [resolve, reject];
+      if (this.#end) this.#rejectReady(this.#end.error);
+    });
+  }
+
+  close() {
+    this.#stop.abort();
+  }
+
+  async #run() {
+    const {signal} = this.#stop;
+    const unwatch = onAbort(this.#options.signal, () => this.#stop.abort(this.#options.signal?.reason));
+    try {
+      while (!signal.aborted) await this.#follow();
+      this.#end = {error: signal.reason};
+    } catch (error) {
+      this.#end = {error};
+      throw error;
+    } finally {
+      unwatch();
+      if (this.#ready && !this.#isReady) this.#rejectReady(this.#end?.error);
+      this.#loading = undefined;
+      this.#setLive(false);
+    }
+  }
+
+  /** @param {unknown} error */
+  #rejectReady(error) {
+    this.#failReady(error);
+    // The caller of ready() gets the error, so it is not unhandled.
+    this.closed.catch(() => {});
+  }
+
+  /** Loads the state and follows it. Returns when the table is closed, or must be loaded again. */
+  async #follow() {
+    const {signal} = this.#stop;
+    const {reconnectFor = Infinity} = this.#options;
+    const deadline = this.#isReady || this.#failures > 0 ? reconnectFor : this.#options.deadline;
+    const options = {from: "state", deadline, reconnectFor, signal, onNotice: this.#notice.bind(this)};
+    this.#loading = new Map();
+    try {
+      for await (const event of new Subscription(this.#requests, this.#topics, options).events()) {
+        if (signal.aborted) return;
+        const change = apply(this.#loading ?? this.#rows, event);
+        if (change && !this.#loading) this.#options.onChange?.([change]);
+      }
+    } catch (error) {
+      if (!needsReload(error)) throw error;
+      this.#setLive(false);
+      await pause(pauseAfter(this.#failures++), signal);
+    }
+  }
+
+  /** @param {import("./weir.js").Notice} notice */
+  #notice(notice) {
+    if (notice.kind === "gap") throw gapError("GET /v1/events", notice);
+    if (notice.kind === "lost") this.#setLive(false);
+    if (notice.kind !== "caught-up") return;
+    if (this.#loading) this.#swap(this.#loading);
+    this.#setLive(true);
+  }
+
+  /** @param {Rows} rows */
+  #swap(rows) {
+    const changes = changesBetween(this.#rows, rows);
+    const isFirst = !this.#isReady;
+    this.#rows = rows;
+    this.#loading = undefined;
+    this.#failures = 0;
+    if (isFirst || changes.length > 0) this.#options.onChange?.(changes);
+    this.#isReady = true;
+    this.#becomeReady();
+  }
+
+  /** @param {boolean} isLive */
+  #setLive(isLive) {
+    if (this.#isLive === isLive) return;
+    this.#isLive = isLive;
+    this.#options.onLive?.(isLive);
+  }
+}
