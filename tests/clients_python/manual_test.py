@@ -80,11 +80,13 @@ class Installed(unittest.TestCase):
             text = README.replace("localhost:7400", first).replace("localhost:7402", second)
             examples = re.findall(r"```python\n(.*?)```", text, re.S)
             ran = (self.run_example(one, installed) for one in examples)
-            publish, producer, delay, subscribe, notices, pack, share, dead_letters, replay, stop, rest, mail, aio = ran
+            publish, producer, delay, subscribe, notices, keys, table, *others = ran
+            pack, share, dead_letters, replay, stop, rest, mail, aio = others
             orders = [("orders/new", {"sku": sku}) for sku in ("B7", "C3", "D4")]
             expected = [("orders/new", {"sku": "A1", "n": 2}), *orders]
             self.assertEqual(publish, ([], ["0 False"]))
             self.assertEqual(producer, ([], ["999"]))
+            self.assertEqual((keys, table), (([], ["3 None"]), ([], ["tea 3", "3 1"])))
             self.assertEqual(delay, ([], ["True None True"]))
             self.assertEqual((pack, len(cluster.brokers[0].client.events("parcels"))), (([], []), 4))
             self.assertEqual(replay, ([], ["0 Replayed(matched=0, replayed=0, duplicates=0)"]))

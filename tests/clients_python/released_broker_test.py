@@ -58,6 +58,8 @@ class Groups:
             lambda: self.done(self.client.publish(self.name, 1, delay=1)),
             lambda: self.done(self.client.publish(self.name, 1, deliver_at="2027-01-01T00:00:00Z")),
             lambda: self.done(self.client.cancel(self.name, "a")),
+            lambda: self.done(self.client.get_key(self.name, "a")),
+            lambda: self.done(self.client.delete_key(self.name, "a")),
         ]:
             with self.assertRaisesRegex(weir.WeirError, "^older-members: .*finish the upgrade"):
                 call()

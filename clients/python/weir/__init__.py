@@ -11,17 +11,20 @@ Only the names below and those of weir.aio are for users; the modules behind the
 """
 
 from weir.blocking_groups import Batch, Claim, Group
+from weir.blocking_table import Table
 from weir.client import Client, Subscription
 from weir.errors import EpochChangedError, ExpectationFailedError, GapError, LeaseLostError, WeirError
 from weir.events import CaughtUp, Event, Gap, Lost, Notice, OutgoingEvent, Published, Resumed
 from weir.named_group import Order, Replayed
 from weir.producer import Producer
+from weir.rows import Change
 from weir.transport import Answer
 
 __all__ = [
     "Answer",
     "Batch",
     "CaughtUp",
+    "Change",
     "Claim",
     "Client",
     "EpochChangedError",
@@ -40,5 +43,6 @@ __all__ = [
     "Replayed",
     "Resumed",
     "Subscription",
+    "Table",
     "WeirError",
 ]

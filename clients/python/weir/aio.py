@@ -17,11 +17,14 @@ from typing import Any, TypeVar
 
 from weir.aio_groups import Batch, Claim, Group
 from weir.aio_publisher import Publisher
+from weir.aio_table import Table
 from weir.asynchronous import AsyncTransport
-from weir.events import Event, Notice, OutgoingEvent, Published
+from weir.events import Event, Notice, OutgoingEvent, Published, tombstone_of
+from weir.keys import key_request, latest_event
 from weir.leases import Leases
 from weir.outgoing import Outgoing
 from weir.process import PerProcess
+from weir.rows import OnChange, OnLive
 from weir.scheduled import cancel_event, cancel_request
 from weir.session import Session, any_request, sessions
 from weir.settings import Settings
@@ -30,7 +33,7 @@ from weir.tokens import FilePath
 from weir.transport import Answer, Request
 from weir.values import Delay, Moment, Name, Start
 
-__all__ = ["Batch", "Claim", "Client", "Group", "Subscription"]
+__all__ = ["Batch", "Claim", "Client", "Group", "Subscription", "Table"]
 
 E = TypeVar("E")
 T = TypeVar("T")
@@ -178,6 +181,36 @@ class Client:
         ticket = next(self._tickets)
         return _encoded_now(lambda: Outgoing.all(topic, events), lambda outgoing: self._store(ticket, outgoing))
 
+    def get_key(self, topic: str, key: Name, *, linear: bool = False) -> Coroutine[Any, Any, Event | None]:
+        """Returns the latest event of a key, or None if it has none or is deleted.
+
+        Example::
+
+            if event := await client.get_key("prices", "tea"):
+                print(event.data)
+
+        Args:
+            key: "" stands for the events without a key.
+            linear: The result reflects every write that was acknowledged before the call. Otherwise a broker may lag.
+        """
+        return _encoded_now(
+            lambda: key_request(topic, key, linear=linear), lambda request: latest_event(self._session, request)
+        )
+
+    def delete_key(
+        self, topic: str, key: Name, *, id: Name | None = None, source: Name | None = None, expect: int | None = None
+    ) -> Coroutine[Any, Any, Published]:
+        """Deletes a key, which need not exist, by publishing a tombstone. The other arguments are those of publish().
+
+        Example::
+
+            await client.delete_key("prices", "tea")
+        """
+        ticket = next(self._tickets)
+        return _encoded_now(
+            lambda: Outgoing.one(topic, tombstone_of(key, id, source), expect), lambda one: self._store_one(ticket, one)
+        )
+
     def cancel(self, topic: str, id: Name, *, source: Name | None = None) -> Coroutine[Any, Any, bool]:
         """Cancels the delayed event with this id, which is then free again. Returns whether it cancelled one: False if
         the id is unknown, or its event was delivered or cancelled before. Publishes in flight go first.
@@ -220,10 +253,28 @@ class Client:
 
         Args:
             from_: "earliest", "latest", an offset, -10 for the last ten events, "after:" and a cursor, a datetime, or a
-                timedelta for that long ago.
+                timedelta for that long ago. "state": the latest event of each key that is not deleted, then changes.
             key: Only events with this key.
         """
         return Subscription(Reader(self._session, topics, from_, key))
+
+    def table(self, *topics: str, on_change: OnChange | None = None, on_live: OnLive | None = None) -> Table:
+        """Returns a live table: the latest event of each key of these topics and patterns.
+
+        Example::
+
+            async with client.table("prices", on_change=print) as prices:
+                print(prices["prices", "tea"].data)
+
+        Args:
+            on_change: Gets a list of Change after the rows have changed: first the whole state, even if it is empty;
+                then one for each event; after a reload, all differences at once.
+            on_live: Gets `is_live` when that changes.
+
+        Callbacks may be async. The table reads no event while one runs.
+        An exception in a callback stops the table.
+        """
+        return Table(Reader(self._session, topics, "state", None), on_change, on_live)
 
     def group(self, name: str) -> "Group":
         """Returns the consumer group of this name, without sending a request.

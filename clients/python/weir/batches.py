@@ -4,7 +4,7 @@ import uuid
 from collections.abc import Mapping
 from typing import Any
 
-from weir.events import Event, OutgoingEvent, Published
+from weir.events import Event, OutgoingEvent, Published, tombstone_of
 from weir.groups import Claimed
 from weir.leases import LOG
 from weir.outgoing import Outgoing
@@ -53,6 +53,11 @@ class Contents:
         """
         self._check_open()
         self._outgoing.add(topic, OutgoingEvent(data, id, source, key, headers, content_type, delay, deliver_at))
+
+    def delete_key(self, topic: str, key: Name, *, id: Name | None = None, source: Name | None = None) -> None:
+        """Adds a tombstone, with the arguments of Client.delete_key()."""
+        self._check_open()
+        self._outgoing.add(topic, tombstone_of(key, id, source))
 
     def expect(self, topic: str, next: int) -> None:
         """Stores the batch only if `next` is the next offset of the topic; otherwise ExpectationFailedError."""

@@ -11,10 +11,13 @@ from typing import Any
 
 from weir.blocking import BlockingTransport, complete
 from weir.blocking_groups import Batch, Group
-from weir.events import Event, Notice, OutgoingEvent, Published
+from weir.blocking_table import Table
+from weir.events import Event, Notice, OutgoingEvent, Published, tombstone_of
+from weir.keys import key_request, latest_event
 from weir.leases import Leases
 from weir.outgoing import Outgoing
 from weir.producer import QUEUE_BYTES, Producer
+from weir.rows import OnChange, OnLive
 from weir.scheduled import cancel_event, cancel_request
 from weir.session import Session, any_request, sessions
 from weir.settings import Settings
@@ -159,6 +162,31 @@ class Client:
         """
         return complete(self._session.store(Outgoing.all(topic, events)))
 
+    def get_key(self, topic: str, key: Name, *, linear: bool = False) -> Event | None:
+        """Returns the latest event of a key, or None if it has none or is deleted.
+
+        Example::
+
+            if event := client.get_key("prices", "tea"):
+                print(event.data)
+
+        Args:
+            key: "" stands for the events without a key.
+            linear: The result reflects every write that was acknowledged before the call. Otherwise a broker may lag.
+        """
+        return complete(latest_event(self._session, key_request(topic, key, linear=linear)))
+
+    def delete_key(
+        self, topic: str, key: Name, *, id: Name | None = None, source: Name | None = None, expect: int | None = None
+    ) -> Published:
+        """Deletes a key, which need not exist, by publishing a tombstone. The other arguments are those of publish().
+
+        Example::
+
+            client.delete_key("prices", "tea")
+        """
+        return complete(self._session.store(Outgoing.one(topic, tombstone_of(key, id, source), expect)))[0]
+
     def cancel(self, topic: str, id: Name, *, source: Name | None = None) -> bool:
         """Cancels the delayed event with this id, which is then free again. Returns whether it cancelled one: False if
         the id is unknown, or its event was delivered or cancelled before.
@@ -217,10 +245,28 @@ class Client:
 
         Args:
             from_: "earliest", "latest", an offset, -10 for the last ten events, "after:" and a cursor, a datetime, or a
-                timedelta for that long ago.
+                timedelta for that long ago. "state": the latest event of each key that is not deleted, then changes.
             key: Only events with this key.
         """
         return Subscription(Reader(self._session, topics, from_, key))
+
+    def table(self, *topics: str, on_change: OnChange | None = None, on_live: OnLive | None = None) -> Table:
+        """Returns a live table: the latest event of each key of these topics and patterns.
+
+        Example::
+
+            with client.table("prices", on_change=print) as prices:
+                print(prices["prices", "tea"].data)
+
+        Args:
+            on_change: Gets a list of Change after the rows have changed: first the whole state, even if it is empty;
+                then one for each event; after a reload, all differences at once.
+            on_live: Gets `is_live` when that changes.
+
+        The first calls run on the thread that begins the `with` block, all others on the table's own.
+        An exception in a callback stops the table.
+        """
+        return Table(Reader(self._session, topics, "state", None), on_change, on_live, self._session.timeout_s)
 
     def group(self, name: str) -> "Group":
         """Returns the consumer group of this name, without sending a request.

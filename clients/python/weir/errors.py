@@ -11,8 +11,8 @@ RETRY_LATER = (408, 429, 503)
 # What older brokers answer to requests that came later: a route, its method, a parameter, or a member of the body.
 UNKNOWN_TO_OLDER = re.compile(
     r"there is no route |this route does not know |the body has a member .* that has no place"
-    r"|unknown parameter '|the body has an unknown member '|.*'(delay|deliver_at)' is not a member of an event"
-    r"|DELETE takes no lease=, and needs the owner="
+    r"|unknown parameter '|the body has an unknown member '|DELETE takes no lease=, and needs the owner="
+    r"|.*'(delay|deliver_at|tombstone)' is not a member of an event"
 )
 
 
@@ -53,8 +53,8 @@ class WeirError(Exception):
 
 
 class GapError(WeirError):
-    """Events were removed before they were read, by retention or with their topic: `missing` has their range. Resume
-    with the same iterator to get the events after them."""
+    """Events were removed before they were read, by retention, compaction or with their topic: `missing` has their
+    range. Resume with the same iterator to get the events after them."""
 
     @property
     def missing(self) -> Mapping[str, Any]:

@@ -40,6 +40,13 @@ class OutgoingEvent:
     content_type: str | None = None
     delay: Delay | None = None
     deliver_at: Moment | None = None
+    tombstone: bool = False  #: the event deletes its key; `data` is None
+
+
+def tombstone_of(key: Name, event_id: Name | None, source: Name | None) -> OutgoingEvent:
+    if key is None:
+        raise TypeError('a key is needed; "" stands for the events that have none')
+    return OutgoingEvent(None, event_id, source, key, tombstone=True)
 
 
 @dataclass(frozen=True)
@@ -94,6 +101,7 @@ class Event:
     source: str | None = None
     key: str | None = None
     headers: Mapping[str, str] = field(default_factory=dict)
+    tombstone: bool = False  #: the event deletes its key, and `raw` is empty
 
     @property
     def data(self) -> Any:
@@ -116,7 +124,8 @@ class Event:
     @classmethod
     def from_json(cls, line: Mapping[str, Any]) -> "Event":
         """Reads an event that was asked for with data=base64."""
-        optional = {name: line[name] for name in ("content_type", "source", "key", "headers") if name in line}
+        names = ("content_type", "source", "key", "headers", "tombstone")
+        optional = {name: line[name] for name in names if name in line}
         return cls(
             topic=line["topic"],
             offset=line["offset"],
@@ -144,7 +153,7 @@ class Gap:
 
     missing: Mapping[str, Any]
     cursor: str = ""  #: where a subscription resumes
-    cause: str = "unknown"  #: or "retention", or "deleted" with their topic
+    cause: str = "unknown"  #: or "retention", "compaction", or "deleted" with their topic
     detail: str = ""  #: all of it in a sentence
 
     @classmethod

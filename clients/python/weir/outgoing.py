@@ -41,19 +41,21 @@ class Encoded:
     is_id_generated: bool
     size: int  #: of the payload
     json: bytes  #: an element of `publish` in POST /v1/batch
-    is_delayed: bool
+    needs_new_brokers: bool  #: it is delayed or a tombstone
 
 
 def encode_event(topic: str, event: OutgoingEvent) -> Encoded:
     if not isinstance(topic, str):
         raise TypeError(f"topic must be a str, not {type(topic).__name__}")
-    payload, content_type = encode(event.data, event.content_type)
+    if event.tombstone and event.data not in (None, b""):
+        raise ValueError("a tombstone has no data; pass None")
+    payload, content_type = (b"", "") if event.tombstone else encode(event.data, event.content_type)
     if len(payload) > EVENT_BYTES_MAX:
         raise too_large(f"the payload has {len(payload)} bytes, and an event holds at most {EVENT_BYTES_MAX}")
     event_id = str(uuid.uuid4()) if event.id is None else name_text(event.id, "id")
     if not event_id:
         raise ValueError("id is empty; leave it out to have one generated")
-    head = f'"topic":{ascii_json(topic)},"id":{ascii_json(event_id)},"content_type":{ascii_json(content_type)}'
+    head = f'"topic":{ascii_json(topic)},"id":{ascii_json(event_id)}'
     for name, value in (("source", event.source), ("key", event.key)):
         if value is not None and (text := name_text(value, name)):
             head += f',"{name}":{ascii_json(text)}'
@@ -65,6 +67,9 @@ def encode_event(topic: str, event: OutgoingEvent) -> Encoded:
         head += f',"headers":{ascii_json(headers)}'
     schedule = schedule_member(event)
     head += schedule
+    if event.tombstone:
+        return Encoded(topic, event_id, event.id is None, 0, b'{%b,"tombstone":true}' % head.encode(), True)
+    head += f',"content_type":{ascii_json(content_type)}'
     is_own_json = not isinstance(event.data, (str, bytes, bytearray, memoryview))
     data = b'"data":' + payload if is_own_json else payload_member(payload, content_type)
     return Encoded(topic, event_id, event.id is None, len(payload), b"{%b,%b}" % (head.encode(), data), bool(schedule))
@@ -142,8 +147,8 @@ class Outgoing:
         self.expect |= other.expect
 
     @property
-    def has_delayed(self) -> bool:
-        return any(event.is_delayed for event in self.events)
+    def needs_new_brokers(self) -> bool:
+        return any(event.needs_new_brokers for event in self.events)
 
     def body(self, commit: Mapping[str, str] | None) -> bytes:
         members = [b'"publish":[%b]' % b",".join(event.json for event in self.events)]
@@ -164,7 +169,7 @@ class Outgoing:
 
     def own_error(self, error: WeirError) -> WeirError:
         """Returns a copy of the error of a request with these events, with what it means for them."""
-        own = copy.copy(self.has_delayed and older_members(error) or error)
+        own = copy.copy(self.needs_new_brokers and older_members(error) or error)
         own.__cause__ = error.__cause__
         # The caller can repeat the ids that it gave, not those that were made here.
         if error.code == "outcome-unknown" and any(event.is_id_generated for event in self.events):

@@ -13,7 +13,7 @@ from typing import Any
 
 from weir.blocking import complete, start_daemon
 from weir.errors import WeirError, closed
-from weir.events import OutgoingEvent, Published
+from weir.events import OutgoingEvent, Published, tombstone_of
 from weir.leases import LOG
 from weir.outgoing import Outgoing
 from weir.process import PerProcess
@@ -99,6 +99,12 @@ class Producer:
         """
         event = OutgoingEvent(data, id, source, key, headers, content_type, delay, deliver_at)
         return self._sender.get().publish(Outgoing.one(topic, event, expect))
+
+    def delete_key(
+        self, topic: str, key: Name, *, id: Name | None = None, source: Name | None = None
+    ) -> Future[Published]:
+        """Queues a tombstone as publish() queues an event, with the arguments of Client.delete_key()."""
+        return self._sender.get().publish(Outgoing.one(topic, tombstone_of(key, id, source), None))
 
     def flush(self, timeout: float | None = None) -> None:
         """Waits until every event that was published before is stored or has failed.

@@ -148,14 +148,14 @@ class PublishQueue(Generic[F]):
         error = reply.results
         for call in batch.calls:
             call.may_be_stored |= reply.may_be_stored
-        is_about_delay = isinstance(error, WeirError) and error.code == "older-members" and batch.outgoing.has_delayed
-        if isinstance(error, WeirError) and (error.status is None or error.safe_to_retry) and not is_about_delay:
+        is_too_new = isinstance(error, WeirError) and error.code == "older-members" and batch.outgoing.needs_new_brokers
+        if isinstance(error, WeirError) and (error.status is None or error.safe_to_retry) and not is_too_new:
             self._outage = (self._outage[0] if self._outage else batch.began, error)
         else:
             self._outage = None
         if reply.is_withdrawn:
             return []
-        if len(batch.calls) == 1 or not (is_about_delay or may_concern_one_call(error)):
+        if len(batch.calls) == 1 or not (is_too_new or may_concern_one_call(error)):
             return self._without([(call, error_for(call, error)) for call in batch.calls])
         if not batch.is_atomic and isinstance(error, WeirError) and error.status == 400:
             self._atomic_until = now + ATOMIC_FOR_S

@@ -20,7 +20,7 @@ async def send(session: Session, batch: SharedBatch[Any], is_wanted: Callable[[]
         {"Content-Type": JSON},
         takes_timeout=True,
         # Waiting for the end of an upgrade would hold up the ordinary events in the queue.
-        final=("older-members",) if batch.outgoing.has_delayed else (),
+        final=("older-members",) if batch.outgoing.needs_new_brokers else (),
         is_named_by=batch.outgoing.is_named_by,
         is_wanted=is_wanted,
     )

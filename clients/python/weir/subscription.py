@@ -86,6 +86,14 @@ class Reader:
         if self._stream is None and not self._closed:
             await self._connect()
 
+    def restart(self) -> None:
+        """Forgets the cursor and what has arrived. After a pause, the next connection reads from the start again."""
+        self._drop()
+        self._ready.clear()
+        self.cursor = self._received = ""
+        self._position = 0
+        self._tries = Tries(self._session.members, READ, self._session.reconnect_s)
+
     def close(self) -> None:
         self._closed = True
         if tries := self._tries:

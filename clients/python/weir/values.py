@@ -13,7 +13,7 @@ from typing import Any
 
 #: An id, a source, a key or the value of a header. Numbers and UUIDs are stored as their text.
 Name = str | int | uuid.UUID
-#: Where to start reading: "earliest", "latest", a cursor, an offset, a point in time, or a time ago.
+#: Where to start reading: "earliest", "latest", "state", a cursor, an offset, a point in time, or a time ago.
 Start = str | int | datetime | date | timedelta
 #: How long an event waits before it is delivered: seconds, or a timedelta.
 Delay = float | timedelta
