@@ -10,7 +10,7 @@ endforeach()
 
 if(TARGET weir)
   set(names api api_rows broken_cluster browser console console_groups console_rights cookie docker documents
-            event_source example_log manual metrics pipeline proxy readme recipes tools tutorial)
+            event_source example_log manual metrics pipeline proxy readme recipes signed_in tools tutorial)
   if(WEIR_SANITIZE)
     list(REMOVE_ITEM names docker)  # a container has another build, with other libraries
   endif()
