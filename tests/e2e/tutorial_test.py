@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Follows docs/tutorial.md: its commands, its page in Chromium and its worker, as written but on free ports."""
+"""Follows docs/tutorial.md: its commands, its pages in Chromium and its programs, as written but on free ports."""
 
 import json
 import os
@@ -46,10 +46,11 @@ class Tutorial(unittest.TestCase):
         return output if process.returncode == 0 else None
 
     def start(self, command):
-        """Returns the process, and a function that reads what it has printed."""
+        """Returns the process of the last line, and a function that reads what it has printed."""
+        *before, last = command.rstrip("& \n").splitlines()
         log = Path(tempfile.mkdtemp(dir=self.root)) / "output"
         with log.open("wb") as out:
-            process = self.terminal("exec env " + command.rstrip("& \n"), stdout=out, stderr=out)
+            process = self.terminal("\n".join([*before, f"exec env {last}"]), stdout=out, stderr=out)
         self.addCleanup(process.stdin.close)
         self.addCleanup(process.wait, 30 * TIME_FACTOR)
         self.addCleanup(process.terminate)
@@ -62,16 +63,20 @@ class Tutorial(unittest.TestCase):
         for part in re.split(r"^\$ ", self.block(step, "console"), flags=re.M)[1:]:
             command, *expected = part.splitlines()
             output = self.output_of(command)
-            self.assertTrue(output and matches(expected, output), f"$ {command}\n{output}")
+            self.assertTrue(output is not None and matches(expected, output), f"$ {command}\n{output}")
 
     def expect_board(self, browser, *rows):
         def shown():
-            return browser.run("return [...document.querySelectorAll('li')].map((item) => item.textContent)")
+            return browser.run(
+                """return [...document.querySelectorAll("li, tr")].map(({cells, textContent}) =>
+                    cells ? `${cells[0].textContent}: ${cells[1].textContent}` : textContent)"""
+            )
 
         self.wait(lambda: shown() == list(rows), lambda: f"the page shows {rows}, not {shown()}")
 
     def order(self, browser, drink):
-        browser.run("document.forms[0].drink.value = arguments[0]; document.querySelector('button').click()", drink)
+        browser.fill("[name=drink]", drink)
+        browser.press("button", "Order")
 
     def expect_prompt(self, worker, drink):
         _, printed = worker
@@ -82,29 +87,45 @@ class Tutorial(unittest.TestCase):
         process, _ = worker
         os.write(process.stdin.fileno(), b"\n")
 
-    def start_cluster(self):
-        dev, printed = self.start(self.block("1. Start a cluster").strip() + " --port 0")
+    def start_cluster(self, step):
+        dev, printed = self.start(self.block(step).strip() + " --port 0")
         self.wait(lambda: "Ctrl-C" in printed() or dev.poll() is not None, lambda: f"weir dev is ready:\n{printed()}")
         self.assertIsNone(dev.poll(), printed())
-        members = json.loads(self.output_of("weir cluster status -o json"))["members"]
+        members = json.loads(self.as_admin("weir cluster status -o json"))["members"]
         self.ports["7400"] = next(member["http"] for member in members if member["node"] == "n1").split(":")[-1]
-        # The harder case of step 6: the node that is killed is the one that the page uses.
+        # The harder case: the node that is killed is the one that the page uses.
         self.wait(self.n1_leads, "n1 leads")
 
+    def as_admin(self, command):
+        token = self.shop / "cluster/credentials/admin.token"
+        return self.output_of(f"{command} --token-file {token}" if token.exists() else command)
+
     def n1_leads(self):
-        self.output_of("weir cluster transfer n1")
-        return json.loads(self.output_of("weir cluster status -o json") or "{}").get("leader") == "n1"
+        self.as_admin("weir cluster transfer n1")
+        return json.loads(self.as_admin("weir cluster status -o json") or "{}").get("leader") == "n1"
+
+    def served_page(self):
+        page = f"http://localhost:{self.ports['8000']}"
+        self.wait(lambda: self.output_of(f"curl -f {page}"), "the page is served")
+        return page
+
+    def sign_in(self, name, password, browser=None):
+        browser = browser or self.enterContext(Browser(tempfile.mkdtemp(dir=self.root)))
+        browser.open(self.served_page())
+        browser.wait_for_text("#login:not([hidden])", "Sign in")
+        browser.fill("[name=user]", f"{name}@example.com")
+        browser.fill("[name=password]", password)
+        browser.press("button", "Sign in")
+        return browser
 
     def test_every_order_is_served_once(self):
-        self.start_cluster()
+        self.start_cluster("1. Start a cluster")
         self.check_console("2. Publish an order")
 
         (self.shop / "index.html").write_text(self.block("3. Show the orders live", "html"))
         self.start(self.block("3. Show the orders live"))
-        page = f"http://localhost:{self.ports['8000']}"
-        self.wait(lambda: self.output_of(f"curl -f {page}"), "the page is served")
         browser = self.enterContext(Browser(self.root))
-        browser.open(page)
+        browser.open(self.served_page())
         self.expect_board(browser, "espresso: ordered")
         self.order(browser, "latte")
         self.expect_board(browser, "espresso: ordered", "latte: ordered")
@@ -127,6 +148,45 @@ class Tutorial(unittest.TestCase):
         self.make(worker, "tea")
         self.expect_board(browser, "espresso: ready", "latte: ready", "mocha: ready", "tea: ready")
         self.check_console("6. Kill the leader")
+
+    def test_customers_sign_in_and_see_only_their_own_orders(self):
+        self.start_cluster("7. Require tokens")
+        self.check_console("7. Require tokens")
+        login = self.block("8. Add a login service", "python")
+        # Tokens expire during the test.
+        (self.shop / "login.py").write_text(login.replace("+ 300", f"+ {5 * TIME_FACTOR}"))
+        self.start(self.block("8. Add a login service"))
+        self.wait((self.shop / "public").exists, "the page has its directory")
+        step = "9. Show each customer a live table"
+        (self.shop / "public/index.html").write_text(self.block(step, "html"))
+        (self.shop / "barista.py").write_text(self.block(step, "python"))
+        worker = self.start(self.block(step))
+
+        ann = self.sign_in("ann", "bob")
+        ann.wait_for_text("body", "Wrong address or password")
+        self.assertIsNone(self.output_of(f"curl -f {self.served_page()}/jwt.secret"))
+        ann, bob = self.sign_in("ann", "ann", ann), self.sign_in("bob", "bob")
+        ann.wait_for_text("main", "Orders of ann@example.com")
+        bob.wait_for_text("main", "Orders of bob@example.com")
+        for browser, drink in [(ann, "latte"), (ann, "tea"), (bob, "mocha")]:
+            self.order(browser, drink)
+            browser.wait_for_text("table", f"{drink} ordered")
+            self.make(worker, drink)
+        self.expect_board(ann, "latte: ready", "tea: ready")
+        ann.press("button", "Pick up")
+        self.expect_board(ann, "tea: ready")
+        self.expect_board(bob, "mocha: ready")
+
+        sessions = "return performance.getEntriesByName(`${location.origin}/session`).length"
+        self.wait(lambda: ann.run(sessions) > 1, "the page has renewed its token")
+        self.check_console("10. Check the rights")
+        self.assertIsNotNone(self.output_of(self.block("10. Check the rights")))
+        self.order(ann, "espresso")
+        self.expect_board(ann, "tea: ready", "espresso: ordered")
+        self.make(worker, "espresso")
+        ann.open(self.served_page())
+        self.expect_board(ann, "tea: ready", "espresso: ready")
+        self.expect_board(bob, "mocha: ready")
 
 
 if __name__ == "__main__":
