@@ -15,8 +15,8 @@
 namespace weir::client {
 namespace {
 
-/// Far more than a token has, in any encoding: a larger file is another file.
-constexpr std::size_t kTokenFileBytesMax = 4096;
+/// More than the longest JWT, of 8 KiB, has in any encoding: a larger file is another file.
+constexpr std::size_t kTokenFileBytesMax = 32'768;
 
 }  // namespace
 
@@ -24,7 +24,7 @@ Result<std::string> parse_token(std::string_view text, const std::string& origin
   const std::string_view token = values::bare(text);
   if (token.empty()) { return failure(errc::bad_argument, origin + " is empty; it must hold a token"); }
   if (!std::ranges::all_of(token, [](char c) { return c > ' ' && c <= '~'; })) {
-    return failure(errc::bad_argument, origin + " holds more than a token, which is one word that begins with weir_");
+    return failure(errc::bad_argument, origin + " holds more than a token, which is one word");
   }
   return std::string(token);
 }

@@ -10,6 +10,7 @@
 #include <iterator>
 
 #include "clients/cli/cli.hpp"
+#include "clients/cpp/token_source.hpp"
 #include "tests/clients/fake_broker.hpp"
 #include "tests/clients/run_cli.hpp"
 #include "values/secret.hpp"
@@ -120,6 +121,12 @@ TEST(CliTokenShown, AFileIsReadAsPeopleSaveIt) {
   EXPECT_THAT(broker.authorizations(), Each(kAppBearer));
 }
 
+TEST(CliTokenShown, AFileMayHoldTheLongestJwt) {
+  const std::string jwt(8192, 'x');
+  const InputFile file(jwt + "\n");
+  EXPECT_EQ(client::read_token_file(file.name()).value_or("refused"), jwt);
+}
+
 TEST(CliTokenShown, AFileWithoutATokenIsNamedAndNotQuoted) {
   const FakeBroker broker([](const FakeRequest&) { return FakeAnswer{.status = 404}; });
   std::string wide = "\xFF\xFE";
@@ -128,7 +135,7 @@ TEST(CliTokenShown, AFileWithoutATokenIsNamedAndNotQuoted) {
       {wide, "iconv -f UTF-16"},
       {"", "is empty"},
       {std::string(kAppToken) + "\n" + kAppToken, "holds more than a token"},
-      {std::string(5000, 'x'), "is too large"}};
+      {std::string(40'000, 'x'), "is too large"}};
   for (const auto& [text, reason] : files) {
     const InputFile file(text);
     const Ran ran = run_cli_at(broker.endpoint(), "topic", {"ls", "--token-file", file.name()});
