@@ -44,11 +44,13 @@ Result<wire::PublishView> encode_batch(std::string_view topic, std::span<const O
     if (event.delay || !event.deliver_at.empty()) {
       return failure(errc::bad_argument, "a BatchPublisher cannot delay events; use Client::publish_batch");
     }
+    const auto type = stated_type(event);
+    if (!type) { return std::unexpected(type.error()); }
     wire::EventView view{.topic = topic,
                          .id = event.id,
                          .source = event.source,
                          .key = event.key,
-                         .content_type = event.content_type,
+                         .content_type = *type,
                          .headers = {},
                          .body = event.data};
     if (view.content_type.empty()) {

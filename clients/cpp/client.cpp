@@ -33,7 +33,7 @@ bool waits_for_leader(const HttpRequest& request) {
   const auto is_below = [&request](std::string_view route) { return request.target.starts_with(route); };
   return request.method != "GET" && request.target.find("timeout=") == std::string::npos &&
          (is_below("/v1/events/") || is_below("/v1/topics/") || is_below("/v1/groups/") || is_below("/v1/ids/") ||
-          is_below("/v1/batch"));
+          is_below("/v1/keys/") || is_below("/v1/batch"));
 }
 
 /// Adds a timeout, so that the broker gives up while the client still listens. The broker then says why, and that
@@ -81,8 +81,10 @@ Result<HttpRequest> publish_request(std::string_view topic, const OutgoingEvent&
   add_parameter(request.target, "id", event.id);
   add_parameter(request.target, "source", event.source);
   add_parameter(request.target, "key", event.key);
-  if (!is_header_safe(event.content_type)) { return failure(errc::bad_argument, "the content type has a line break"); }
-  if (!event.content_type.empty()) { request.headers.emplace_back("Content-Type", event.content_type); }
+  const auto type = stated_type(event);
+  if (!type) { return std::unexpected(type.error()); }
+  if (!is_header_safe(*type)) { return failure(errc::bad_argument, "the content type has a line break"); }
+  if (!type->empty()) { request.headers.emplace_back("Content-Type", *type); }
   for (const auto& [name, value] : event.headers) {
     if (!is_header_name(name)) { return failure(errc::bad_argument, "'" + name + "' is not a header name"); }
     if (!is_header_safe(value)) { return failure(errc::bad_argument, "header '" + name + "' has a line break"); }

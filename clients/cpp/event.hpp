@@ -16,6 +16,9 @@ namespace weir::client {
 
 using Headers = std::vector<std::pair<std::string, std::string>>;
 
+/// The content type of an event that deletes its key. Its payload is empty.
+inline constexpr std::string_view kTombstoneType = "application/vnd.weir.tombstone";
+
 // NOLINTBEGIN(readability-redundant-member-init): without them g++ warns of every field a caller leaves out.
 struct OutgoingEvent {
   std::string data = {};          ///< any bytes
@@ -27,6 +30,7 @@ struct OutgoingEvent {
   /// Either of these schedules the event, up to 366 days ahead: readers get it when it is due.
   std::optional<std::chrono::milliseconds> delay = {};
   std::string deliver_at = {};  ///< RFC 3339
+  bool tombstone = false;       ///< it deletes `key`, and has neither data nor a content type
 };
 // NOLINTEND(readability-redundant-member-init)
 template <>
@@ -83,11 +87,17 @@ struct ReceivedEvent {
   std::string cursor;  ///< empty if the line had none
   std::optional<std::string> id;
   std::string time;
-  std::string data;  ///< the payload; JSON as it was shown
-  std::string json;  ///< the whole event as one JSON object, `data` byte for byte as received
+  std::string data;        ///< the payload; JSON as it was shown
+  std::string json;        ///< the whole event as one JSON object, `data` byte for byte as received
+  std::string key = {};    ///< empty: it has none
+  bool tombstone = false;  ///< it deletes `key`; `data` is empty
 };
+template <>
+inline constexpr auto kBound<ReceivedEvent> =
+    std::tuple(&ReceivedEvent::topic, &ReceivedEvent::offset, &ReceivedEvent::position, &ReceivedEvent::cursor,
+               &ReceivedEvent::id, &ReceivedEvent::time, &ReceivedEvent::data, &ReceivedEvent::json);
 
-/// Returns the position in a cursor `<epoch>.<position>`: the part after the last dot. The rest stays opaque.
+/// Returns the position in a cursor `<epoch>.<position>`. A cursor may carry more, so resume with the whole of it.
 [[nodiscard]] std::optional<std::uint64_t> cursor_position(std::string_view cursor);
 
 }  // namespace weir::client

@@ -38,10 +38,9 @@ bool is_json(std::string_view text) {
 
 /// The type that a broker gives to an event without one (docs/api.md), so that an event is the same whether it is
 /// published alone or in a batch.
-std::string type_of(const OutgoingEvent& event) {
-  if (!event.content_type.empty()) { return event.content_type; }
-  if (is_json(event.data)) { return "application/json"; }
-  return is_utf8(event.data) ? "text/plain" : "application/octet-stream";
+std::string_view guessed_type(std::string_view data) {
+  if (is_json(data)) { return "application/json"; }
+  return is_utf8(data) ? "text/plain" : "application/octet-stream";
 }
 
 bool has_outer_blank(std::string_view text) {
@@ -99,13 +98,22 @@ std::string delay_text(const OutgoingEvent& event) {
 }  // namespace
 
 std::optional<std::uint64_t> cursor_position(std::string_view cursor) {
-  const auto dot = cursor.rfind('.');
-  if (dot == std::string_view::npos) { return std::nullopt; }
-  const auto digits = cursor.substr(dot + 1, cursor.find('~', dot) - dot - 1);
+  // `<epoch>.[<baseline>_]<position>[~<gap told>][-<events left>]`
+  if (!cursor.contains('.')) { return std::nullopt; }
+  const auto before = cursor.find_last_of("._");
+  const auto digits = cursor.substr(before + 1, cursor.find_first_of("~-", before) - before - 1);
   std::uint64_t position = 0;
   const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), position);
   if (digits.empty() || error != std::errc{} || end != digits.data() + digits.size()) { return std::nullopt; }
   return position;
+}
+
+Result<std::string_view> stated_type(const OutgoingEvent& event) {
+  if (!event.tombstone) { return std::string_view(event.content_type); }
+  if (!event.data.empty() || !(event.content_type.empty() || event.content_type == kTombstoneType)) {
+    return failure(errc::bad_argument, "a tombstone has neither data nor a content type");
+  }
+  return kTombstoneType;
 }
 
 Result<std::string> encode_line(const OutgoingEvent& event) {
@@ -113,13 +121,15 @@ Result<std::string> encode_line(const OutgoingEvent& event) {
   if (!is_utf8(event.source)) { return not_utf8("the source"); }
   if (!is_utf8(event.key)) { return not_utf8("the key"); }
   if (auto valid = check_schedule(event); !valid) { return std::unexpected(std::move(valid.error())); }
+  const auto stated = stated_type(event);
+  if (!stated) { return std::unexpected(stated.error()); }
   std::string line = "{";
   add_member(line, "id", event.id);
   add_member(line, "source", event.source);
   add_member(line, "key", event.key);
   add_member(line, "delay", delay_text(event));
   add_member(line, "deliver_at", event.deliver_at);
-  const auto content_type = type_of(event);
+  const std::string_view content_type = stated->empty() ? guessed_type(event.data) : *stated;
   add_member(line, "content_type", content_type);
   if (!event.headers.empty()) {
     line += line.size() == 1 ? "\"headers\":{" : ",\"headers\":{";
@@ -216,7 +226,9 @@ Result<ReceivedEvent> decode_event(std::string_view line) {
                        .id = json_text(*object, "id"),
                        .time = json_text(*object, "time").value_or(""),
                        .data = std::move(*data),
-                       .json = json_without_frame_fields(line)};
+                       .json = json_without_frame_fields(line),
+                       .key = text_or(*object, "key"),
+                       .tombstone = json_bool(*object, "tombstone").value_or(false)};
 }
 
 Problem decode_problem(unsigned status, std::string_view retry_after, std::string_view body) {

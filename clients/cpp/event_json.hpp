@@ -13,6 +13,9 @@ namespace weir::client {
 /// `data_base64`.
 [[nodiscard]] Result<std::string> encode_line(const OutgoingEvent& event);
 
+/// Returns the content type that the event asks for: its own, which may be empty, or that of a tombstone.
+[[nodiscard]] Result<std::string_view> stated_type(const OutgoingEvent& event);
+
 /// Returns "delay=…" or "deliver_at=…" for a URL; empty if the event is not delayed.
 [[nodiscard]] Result<std::string> schedule_query(const OutgoingEvent& event);
 

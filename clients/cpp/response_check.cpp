@@ -17,7 +17,8 @@ struct NamedRoute {
   std::string_view name_ends;  ///< at one of these characters
 };
 constexpr std::array kNamedRoutes = {NamedRoute{"/v1/events/", "topic", "?"}, NamedRoute{"/v1/topics/", "topic", "?"},
-                                     NamedRoute{"/v1/ids/", "topic", "?"}, NamedRoute{"/v1/groups/", "group", "/?"}};
+                                     NamedRoute{"/v1/ids/", "topic", "?"}, NamedRoute{"/v1/keys/", "topic", "?"},
+                                     NamedRoute{"/v1/groups/", "group", "/?"}};
 
 /// Compares a string member of `body`, if there is one, with a part of a URL.
 bool differs(std::string_view body, std::string_view member, std::string_view encoded, Slash slash) {

@@ -22,8 +22,6 @@ constexpr milliseconds kSubscribeTimeout{10'000};
 constexpr milliseconds kSendTimeout{5'000};
 /// The pause between two rounds over all members.
 constexpr milliseconds kRoundPause{100};
-/// The number of topics whose offsets are checked for jumps. For further topics only positions are checked.
-constexpr std::size_t kTopicsTracked = 10'000;
 
 std::string_view epoch_of(std::string_view cursor) {
   return cursor.substr(0, cursor.rfind('.'));
@@ -88,6 +86,8 @@ Deadline Subscription::wait_until(Deadline deadline) const {
 
 /// Tries members until one accepts the connection or the time is up; `socket_` is empty in the second case.
 Result<void> Subscription::connect(Deadline deadline) {
+  // A broker closes a WebSocket whose text is not UTF-8, which would look like an outage.
+  if (!is_utf8(options_.pattern)) { return failure(errc::bad_argument, "the topic or pattern is not UTF-8"); }
   if (!lost_at_) { lost_at_ = Clock::now(); }
   while (true) {
     const bool round_done = attempts_ > 0 && attempts_ % client_.members().all().size() == 0;
@@ -211,29 +211,11 @@ Result<void> Subscription::on_event(const std::string& frame) {
     ++duplicates_dropped_;
     return {};
   }
-  check_offset(*event);
+  // Offsets are not checked: compaction leaves holes in them, and only the broker can tell a hole from a loss.
+  if (resuming_) { finish_resuming(0); }
   if (auto advanced = advance(event->cursor); !advanced) { return advanced; }
   pending_.emplace_back(std::move(*event));
   return {};
-}
-
-/// Offsets have no holes while events are retained: a jump that no gap announced is a defect, and is reported.
-void Subscription::check_offset(const ReceivedEvent& event) {
-  const auto known = next_offsets_.find(event.topic);
-  const bool jumped = known != next_offsets_.end() && event.offset > known->second;
-  const std::uint64_t missed = jumped ? event.offset - known->second : 0;
-  if (resuming_) { finish_resuming(missed); }
-  if (jumped) {
-    pending_.emplace_back(Gap{.source = Gap::Source::offsets,
-                              .missed = missed,
-                              .detail = event.topic + " went from offset " + std::to_string(known->second - 1) +
-                                        " to " + std::to_string(event.offset)});
-  }
-  if (known != next_offsets_.end()) {
-    known->second = event.offset + 1;
-  } else if (next_offsets_.size() < kTopicsTracked) {
-    next_offsets_.emplace(event.topic, event.offset + 1);
-  }
 }
 
 Result<void> Subscription::on_gap(const std::string& frame) {
@@ -241,7 +223,6 @@ Result<void> Subscription::on_gap(const std::string& frame) {
   if (!object) { return failure(errc::bad_answer, "a gap is not JSON"); }
   const auto missed = count_missing(*object);
   if (resuming_) { finish_resuming(missed); }
-  next_offsets_.clear();  // the jump that follows has been announced
   pending_.emplace_back(Gap{.source = Gap::Source::broker, .missed = missed, .detail = gap_text(*object, frame)});
   return advance(json_text(*object, "resume").value_or(""));
 }

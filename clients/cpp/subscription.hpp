@@ -5,7 +5,6 @@
 #include <deque>
 #include <optional>
 #include <string>
-#include <unordered_map>
 #include <variant>
 
 #include "clients/cpp/client.hpp"
@@ -15,7 +14,7 @@ namespace weir::client {
 
 struct SubscribeOptions {
   std::string pattern;  ///< a topic or a pattern
-  std::string from;     ///< like `from=` in docs/api.md; empty: the broker's default, latest
+  std::string from;     ///< like `from=` in docs/api.md, such as "earliest" or "state"; empty: latest
   Payload payload = Payload::shown;
   /// How long to look for a broker: at the start, and after a subscription was lost.
   std::chrono::milliseconds connect_for{10'000};
@@ -31,7 +30,7 @@ struct Lost {
 struct Resumed {
   std::string cursor;
   std::string server;
-  std::optional<std::uint64_t> missed;  ///< 0 unless a gap or an offset shows more; nothing: a gap of unknown size
+  std::optional<std::uint64_t> missed;  ///< 0 unless a Gap follows; nothing: a gap of unknown size
 };
 
 /// Everything stored so far has been delivered.
@@ -39,11 +38,11 @@ struct CaughtUp {
   std::string cursor;
 };
 
-/// Events are missing.
+/// Events are missing. The holes that compaction leaves in a topic's offsets are no gap.
 struct Gap {
   enum class Source {
-    broker,  ///< the broker announced it: retention removed them, or their topic was deleted
-    offsets  ///< a topic's offsets jumped without an announcement: a defect
+    broker,  ///< the broker announced it: retention, a deleted topic, or a tombstone that compaction removed
+    offsets  ///< never reported; kept for programs that name it
   };
   Source source = Source::broker;
   std::optional<std::uint64_t> missed;  ///< nothing: their number is unknown
@@ -82,7 +81,6 @@ class Subscription {
   Result<void> on_event(const std::string& frame);
   Result<void> on_gap(const std::string& frame);
   void finish_resuming(std::optional<std::uint64_t> missed);
-  void check_offset(const ReceivedEvent& event);
   Result<void> give_credit();
   Result<void> advance(const std::string& cursor);
   [[nodiscard]] std::string subscribe_frame() const;
@@ -94,13 +92,12 @@ class Subscription {
   bool was_subscribed_ = false;
   std::deque<Notice> pending_;  // at most a few: those of one frame, taken before the next is read
   std::string cursor_;
-  std::optional<std::uint64_t> position_;                        // of cursor_
-  std::unordered_map<std::string, std::uint64_t> next_offsets_;  // per topic; at most kTopicsTracked
-  bool resuming_ = false;              // reconnected, and no frame has shown yet whether events are missing
-  Deadline resumed_at_;                // when `subscribed` came; valid while resuming_
-  std::optional<Deadline> answer_by_;  // `sub` was sent, `subscribed` has not come
-  std::optional<Deadline> lost_at_;    // when the subscription was lost
-  std::size_t attempts_ = 0;           // failed attempts since then
+  std::optional<std::uint64_t> position_;  // of cursor_
+  bool resuming_ = false;                  // reconnected, and no frame has shown yet whether events are missing
+  Deadline resumed_at_;                    // when `subscribed` came; valid while resuming_
+  std::optional<Deadline> answer_by_;      // `sub` was sent, `subscribed` has not come
+  std::optional<Deadline> lost_at_;        // when the subscription was lost
+  std::size_t attempts_ = 0;               // failed attempts since then
   std::uint64_t uncredited_ = 0;
   std::uint64_t duplicates_dropped_ = 0;
 };

@@ -6,9 +6,14 @@
 #include <utility>
 
 #include "clients/cpp/text.hpp"
+#include "values/quantity.hpp"
 
 namespace weir::client {
 namespace {
+
+/// The status codes of HTTP.
+constexpr std::uint64_t kStatusMin = 100;
+constexpr std::uint64_t kStatusMax = 599;
 
 void add(boost::json::object& object, const char* name, const std::string& value) {
   if (value == "default") {
@@ -33,51 +38,103 @@ std::string body_of(const TopicSettings& settings) {
     body["id_from"] = boost::json::array(settings.id_from.begin(), settings.id_from.end());
   }
   add(body, "keep", settings.keep);
+  add(body, "id_reuse", settings.id_reuse);
+  add(body, "status", settings.status);
+  add(body, "body", settings.body);
+  add(body, "query", settings.query);
+  add(body, "compact", settings.compact);
+  // These are no strings in JSON. Any other text is sent as it is, and the broker names the valid values.
+  if (const auto status = values::parse_count(settings.status, kStatusMin, kStatusMax)) { body["status"] = *status; }
+  if (settings.compact == "true" || settings.compact == "on") { body["compact"] = true; }
+  if (settings.compact == "false" || settings.compact == "off") { body["compact"] = false; }
   return boost::json::serialize(body);
 }
 
-std::string topic_target(std::string_view topic) {
-  return "/v1/topics/" + percent_encode(topic, Slash::keep);
-}
-
-Result<TopicAnswer> topic_answer(Result<HttpResponse> response) {
-  if (!response) { return std::unexpected(std::move(response.error())); }
-  auto topic = decode_topic(response->body);
-  if (!topic) { return std::unexpected(std::move(topic.error())); }
-  return TopicAnswer{.topic = *std::move(topic), .json = std::move(response->body)};
-}
-
-HttpRequest request_of(std::string_view method, std::string_view topic, const TopicSettings& settings) {
-  HttpRequest request{.method = std::string(method), .target = topic_target(topic), .body = body_of(settings)};
+HttpRequest settings_request(std::string_view method, std::string_view name, std::string body = {}) {
+  HttpRequest request{.method = std::string(method),
+                      .target = "/v1/topics/" + percent_encode(name, Slash::keep),
+                      .body = std::move(body)};
   request.headers.emplace_back("Accept", "application/json");
-  request.headers.emplace_back("Content-Type", "application/json");
+  if (!request.body.empty()) { request.headers.emplace_back("Content-Type", "application/json"); }
   return request;
+}
+
+HttpRequest creation_request(std::string_view name, const TopicSettings& settings) {
+  HttpRequest request = settings_request("PUT", name, body_of(settings));
+  request.headers.emplace_back("If-None-Match", "*");
+  return request;
+}
+
+Result<HttpResponse> send_settings_request(Client& client, const HttpRequest& request) {
+  return request.method == "GET" ? client.ask_twice(request) : client.ask_leader(request);
+}
+
+// Topics and defaults share their routes. Without the checks below, remove_defaults("a") would remove a topic.
+
+Result<TopicAnswer> topic_answer(Client& client, std::string_view topic, const HttpRequest& request) {
+  if (is_pattern(topic)) { return failure(errc::bad_argument, std::string(topic) + " is a pattern, not a topic"); }
+  auto response = send_settings_request(client, request);
+  if (!response) { return std::unexpected(std::move(response.error())); }
+  auto view = decode_topic(response->body);
+  if (!view) { return std::unexpected(std::move(view.error())); }
+  return TopicAnswer{.topic = *std::move(view), .json = std::move(response->body)};
+}
+
+Result<DefaultsAnswer> defaults_answer(Client& client, std::string_view pattern, const HttpRequest& request) {
+  if (!is_pattern(pattern)) { return failure(errc::bad_argument, std::string(pattern) + " has neither * nor **"); }
+  auto response = send_settings_request(client, request);
+  if (!response) { return std::unexpected(std::move(response.error())); }
+  auto view = decode_defaults(response->body);
+  if (!view) { return std::unexpected(std::move(view.error())); }
+  return DefaultsAnswer{.defaults = *std::move(view), .json = std::move(response->body)};
 }
 
 }  // namespace
 
 Result<TopicAnswer> create_topic(Client& client, std::string_view topic, const TopicSettings& settings) {
-  HttpRequest request = request_of("PUT", topic, settings);
-  request.headers.emplace_back("If-None-Match", "*");
-  return topic_answer(client.ask_leader(request));
+  return topic_answer(client, topic, creation_request(topic, settings));
 }
 
 Result<TopicAnswer> put_topic(Client& client, std::string_view topic, const TopicSettings& settings) {
-  return topic_answer(client.ask_leader(request_of("PUT", topic, settings)));
+  return topic_answer(client, topic, settings_request("PUT", topic, body_of(settings)));
 }
 
 Result<TopicAnswer> change_topic(Client& client, std::string_view topic, const TopicSettings& settings) {
-  return topic_answer(client.ask_leader(request_of("PATCH", topic, settings)));
+  return topic_answer(client, topic, settings_request("PATCH", topic, body_of(settings)));
 }
 
 Result<TopicAnswer> topic_info(Client& client, std::string_view topic) {
-  return topic_answer(client.get(topic_target(topic), "application/json"));
+  return topic_answer(client, topic, settings_request("GET", topic));
 }
 
 Result<TopicAnswer> remove_topic(Client& client, std::string_view topic) {
-  HttpRequest request{.method = "DELETE", .target = topic_target(topic)};
-  request.headers.emplace_back("Accept", "application/json");
-  return topic_answer(client.ask_leader(request));
+  return topic_answer(client, topic, settings_request("DELETE", topic));
+}
+
+Result<DefaultsAnswer> create_defaults(Client& client, std::string_view pattern, const TopicSettings& settings) {
+  return defaults_answer(client, pattern, creation_request(pattern, settings));
+}
+
+Result<DefaultsAnswer> put_defaults(Client& client, std::string_view pattern, const TopicSettings& settings) {
+  return defaults_answer(client, pattern, settings_request("PUT", pattern, body_of(settings)));
+}
+
+Result<DefaultsAnswer> change_defaults(Client& client, std::string_view pattern, const TopicSettings& settings) {
+  return defaults_answer(client, pattern, settings_request("PATCH", pattern, body_of(settings)));
+}
+
+Result<DefaultsAnswer> defaults_info(Client& client, std::string_view pattern) {
+  return defaults_answer(client, pattern, settings_request("GET", pattern));
+}
+
+Result<DefaultsAnswer> remove_defaults(Client& client, std::string_view pattern) {
+  return defaults_answer(client, pattern, settings_request("DELETE", pattern));
+}
+
+Result<std::vector<DefaultsView>> list_defaults(Client& client) {
+  const auto response = client.get("/v1/defaults", "application/json");
+  if (!response) { return std::unexpected(response.error()); }
+  return decode_defaults_list(response->body);
 }
 
 }  // namespace weir::client

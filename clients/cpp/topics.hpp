@@ -10,22 +10,27 @@
 #include "clients/cpp/client.hpp"
 #include "clients/cpp/views.hpp"
 
-/// Creates, changes and removes topics. A lost answer is errc::outcome_unknown: repeating the request is harmless
-/// unless somebody else has changed the topic since.
+/// Creates, changes and removes topics, and the defaults of patterns. A lost answer is errc::outcome_unknown: repeating
+/// the request is harmless unless somebody else has changed the topic since.
 namespace weir::client {
 
-/// Settings as people write them: "7d", "1GiB", "1000", "off", or "default" for the broker's own setting. Empty: not
-/// given.
+/// Settings as people write them: "7d", "1GiB", "1000", "off", or "default" for that of a pattern or of the broker.
+/// Empty: not given.
 struct TopicSettings {
-  std::string age;
-  std::string bytes;
-  std::string count;
-  std::string dedup;
   // NOLINTBEGIN(readability-redundant-member-init): without them g++ warns of every field a caller leaves out.
+  std::string age = {};
+  std::string bytes = {};
+  std::string count = {};
+  std::string dedup = {};
   /// How requests of other programs are read (docs/api.md#events-from-other-tools): "data" if their lines are payloads.
   std::string lines = {};
-  std::vector<std::string> id_from = {};  ///< where events have their ids: "header:NAME" or "json:/PATH"
+  std::vector<std::string> id_from = {};  ///< where events have their ids: "header:NAME", "json:/PATH" or "form:NAME"
   std::string keep = {};                  ///< request headers that are stored with events, separated by commas
+  std::string id_reuse = {};              ///< "duplicate": a known id with other content is a duplicate, not an error
+  std::string status = {};                ///< "200": the status of a successful publish
+  std::string body = {};                  ///< "verbatim": a form keeps its content type
+  std::string query = {};    ///< "ignore": a publish ignores URL parameters, also the id and key of Client::publish
+  std::string compact = {};  ///< "true": keep only the latest event of each key; or "false"
   // NOLINTEND(readability-redundant-member-init)
 
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;
@@ -50,5 +55,32 @@ struct TopicAnswer {
 [[nodiscard]] Result<TopicAnswer> topic_info(Client& client, std::string_view topic);
 /// Removes a topic with all its events and ids. If it is created again, its offsets continue at `topic.next_offset`.
 [[nodiscard]] Result<TopicAnswer> remove_topic(Client& client, std::string_view topic);
+
+/// The broker's response about the defaults of a pattern, decoded and as it came.
+struct DefaultsAnswer {
+  DefaultsView defaults;
+  std::string json;
+};
+
+/// Whether a name has a wildcard. The functions below take only such names, and those above only others.
+[[nodiscard]] inline bool is_pattern(std::string_view name) {
+  return name.find_first_of("*+#") != std::string_view::npos;
+}
+
+/// Sets defaults for all topics that match, present and future. If the pattern has other defaults: errc::refused.
+[[nodiscard]] Result<DefaultsAnswer> create_defaults(Client& client, std::string_view pattern,
+                                                     const TopicSettings& settings);
+/// Replaces all defaults of the pattern, or creates them.
+[[nodiscard]] Result<DefaultsAnswer> put_defaults(Client& client, std::string_view pattern,
+                                                  const TopicSettings& settings);
+/// Changes only the defaults that are given.
+[[nodiscard]] Result<DefaultsAnswer> change_defaults(Client& client, std::string_view pattern,
+                                                     const TopicSettings& settings);
+/// Returns the defaults of exactly this pattern.
+[[nodiscard]] Result<DefaultsAnswer> defaults_info(Client& client, std::string_view pattern);
+/// Removes the defaults of the pattern, and no topic.
+[[nodiscard]] Result<DefaultsAnswer> remove_defaults(Client& client, std::string_view pattern);
+/// Returns the defaults of all patterns.
+[[nodiscard]] Result<std::vector<DefaultsView>> list_defaults(Client& client);
 
 }  // namespace weir::client

@@ -27,12 +27,6 @@ MemberView member_from(const object& in) {
                     .why = json_text(in, "why").value_or("")};
 }
 
-/// A text, or a number as its digits.
-std::string value_from(const object& in, std::string_view name) {
-  if (const auto number = json_u64(in, name)) { return std::to_string(*number); }
-  return json_text(in, name).value_or("");
-}
-
 object object_from(const object& in, std::string_view name) {
   const auto* found = json_at(in, name);
   return found != nullptr && found->is_object() ? found->get_object() : object{};
@@ -48,26 +42,38 @@ std::vector<std::string> texts_from(const object& in, std::string_view name) {
   return out;
 }
 
+/// A setting as people write it. Empty if it is missing.
+std::string value_from(const object& in, std::string_view name) {
+  if (const auto number = json_u64(in, name)) { return std::to_string(*number); }
+  if (const auto flag = json_bool(in, name)) { return *flag ? "true" : "false"; }
+  std::string value = text_or(in, name);
+  for (const std::string& text : texts_from(in, name)) { value += (value.empty() ? "" : ", ") + text; }
+  return value;
+}
+
 std::vector<TopicSettingView> settings_from(const object& in) {
   const object own = object_from(in, "settings");
   const object in_force = object_from(in, "in_force");
   std::vector<TopicSettingView> settings;
+  const auto add = [&settings](std::string_view prefix, std::string_view name, const object& set, const object& valid) {
+    std::string value = value_from(json_at(valid, name) != nullptr ? valid : set, name);
+    if (value.empty()) { return; }
+    settings.push_back({.name = std::string(prefix).append(name),
+                        .value = std::move(value),
+                        .of_topic = json_at(set, name) != nullptr});
+  };
   for (const std::string_view name : {"age", "bytes", "count"}) {
-    settings.push_back({.name = "retention." + std::string(name),
-                        .value = value_from(object_from(in_force, "retention"), name),
-                        .of_topic = json_at(object_from(own, "retention"), name) != nullptr});
+    add("retention.", name, object_from(own, "retention"), object_from(in_force, "retention"));
   }
-  settings.push_back(
-      {.name = "dedup", .value = value_from(in_force, "dedup"), .of_topic = json_at(own, "dedup") != nullptr});
-  if (const auto lines = json_text(own, "lines")) {
-    settings.push_back({.name = "lines", .value = *lines, .of_topic = true});
-  }
-  for (const std::string_view name : {"id_from", "keep"}) {
-    std::string value;
-    for (const std::string& text : texts_from(own, name)) { value += (value.empty() ? "" : ", ") + text; }
-    if (!value.empty()) { settings.push_back({.name = std::string(name), .value = value, .of_topic = true}); }
+  for (const std::string_view name :
+       {"dedup", "compact", "lines", "id_from", "keep", "id_reuse", "status", "body", "query"}) {
+    add("", name, own, in_force);
   }
   return settings;
+}
+
+DefaultsView defaults_from(const object& in) {
+  return DefaultsView{.pattern = text_or(in, "pattern"), .settings = settings_from(in)};
 }
 
 TopicView topic_from(const object& in) {
@@ -151,6 +157,18 @@ Result<std::vector<TopicView>> decode_topics(std::string_view body) {
   const auto object = json_object(body);
   if (!object || json_at(*object, "topics") == nullptr) { return not_a("a list of topics", body); }
   return list_from<TopicView>(*object, "topics", topic_from);
+}
+
+Result<DefaultsView> decode_defaults(std::string_view body) {
+  const auto object = json_object(body);
+  if (!object || json_at(*object, "pattern") == nullptr) { return not_a("a pattern's defaults", body); }
+  return defaults_from(*object);
+}
+
+Result<std::vector<DefaultsView>> decode_defaults_list(std::string_view body) {
+  const auto object = json_object(body);
+  if (!object || json_at(*object, "defaults") == nullptr) { return not_a("a list of defaults", body); }
+  return list_from<DefaultsView>(*object, "defaults", defaults_from);
 }
 
 Result<std::vector<RaftEntryView>> decode_raft_log(std::string_view body) {

@@ -73,10 +73,10 @@ struct PurgedView {
 
 /// One setting of a topic, as it holds.
 struct TopicSettingView {
-  std::string name;       ///< "retention.age", "retention.bytes", "retention.count", "dedup"; also what it has of
-                          ///< "lines", "id_from" and "keep"
+  std::string name;       ///< "retention.age", "retention.bytes", "retention.count", "dedup"; others, such as
+                          ///< "compact" and "id_from", only if they are set
   std::string value;      ///< "7d", "1073741824", "off"
-  bool of_topic = false;  ///< set on the topic; else the broker's default
+  bool of_topic = false;  ///< set on the topic; else a default, of a pattern or of the broker
 };
 
 /// GET /v1/topics/{topic}, and one row of GET /v1/topics.
@@ -88,6 +88,12 @@ struct TopicView {
   std::string last_time;
   std::uint64_t bytes = 0;  ///< of bodies
   std::vector<TopicSettingView> settings;
+};
+
+/// GET /v1/topics/{pattern}, and one row of GET /v1/defaults.
+struct DefaultsView {
+  std::string pattern;
+  std::vector<TopicSettingView> settings;  ///< only those that the pattern sets
 };
 
 struct RaftEventView {
@@ -112,6 +118,8 @@ struct RaftEntryView {
 [[nodiscard]] Result<ClusterView> decode_cluster(std::string_view body);
 [[nodiscard]] Result<TopicView> decode_topic(std::string_view body);
 [[nodiscard]] Result<std::vector<TopicView>> decode_topics(std::string_view body);
+[[nodiscard]] Result<DefaultsView> decode_defaults(std::string_view body);
+[[nodiscard]] Result<std::vector<DefaultsView>> decode_defaults_list(std::string_view body);
 [[nodiscard]] Result<std::vector<RaftEntryView>> decode_raft_log(std::string_view body);
 
 /// GET /v1/ids/{topic}.

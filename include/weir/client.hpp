@@ -6,6 +6,7 @@
 #include "clients/cpp/client.hpp"
 #include "clients/cpp/groups.hpp"
 #include "clients/cpp/ids.hpp"
+#include "clients/cpp/keys.hpp"
 #include "clients/cpp/replay.hpp"
 #include "clients/cpp/subscription.hpp"
 #include "clients/cpp/topics.hpp"

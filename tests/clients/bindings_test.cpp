@@ -38,7 +38,7 @@ TEST(Bindings, NameTheMembersOfTheFirstRelease) {
   EXPECT_EQ(data + id + source + key + type, "d");
   EXPECT_TRUE(headers.empty());
   static_assert(std::tuple_size_v<Published> == 7 && std::tuple_size_v<BatchPublished> == 4);
-  static_assert(std::tuple_size_v<ClaimOptions> == 6);
+  static_assert(std::tuple_size_v<ClaimOptions> == 6 && std::tuple_size_v<ReceivedEvent> == 8);
 
   ClusterView cluster;
   cluster.leader = "n2";

@@ -101,6 +101,12 @@ TEST(CursorPosition, IsBehindTheLastDot) {
   EXPECT_FALSE(cursor_position("ek3f9q2ma.9x"));
 }
 
+TEST(CursorPosition, IsFoundBetweenABaselineAndSuffixes) {
+  for (const char* cursor : {"e1.5~7", "e1.100_5", "e1.s100_5", "e1.5-2", "e1.s100_5~7-2"}) {
+    EXPECT_EQ(cursor_position(cursor), 5U) << cursor;
+  }
+}
+
 TEST(JsonSlices, ValuesEndWhereTheyEnd) {
   const auto members = json_members(R"( { "a" : [1,{"b":"]}"}] , "c":"x\"y" ,"d":null } )");
   ASSERT_TRUE(members);

@@ -83,10 +83,7 @@ std::vector<std::string> follow(Subscription& subscription, const std::string& l
       return "resumed " + resumed.cursor + " " + (resumed.missed ? std::to_string(*resumed.missed) : "?");
     }
     std::string operator()(const CaughtUp&) { return "caught-up"; }
-    std::string operator()(const Gap& gap) {
-      return std::string(gap.source == Gap::Source::broker ? "gap " : "hole ") +
-             (gap.missed ? std::to_string(*gap.missed) : "?");
-    }
+    std::string operator()(const Gap& gap) { return "gap " + (gap.missed ? std::to_string(*gap.missed) : "?"); }
   };
   std::vector<std::string> words;
   while (words.empty() || words.back() != last) {
@@ -158,15 +155,39 @@ TEST(Subscription, GapAfterResumeIsCounted) {
               ElementsAre("event 0 d0", "event 1 d1", "lost", "resumed e7.2 10", "gap 10", "event 12 d12"));
 }
 
-TEST(Subscription, HoleThatNobodyAnnouncedIsSaid) {
+TEST(Subscription, HolesInOffsetsAreNoGap) {
   Asked asked;
-  FakeBroker second(no_route, script(asked, {subscribed("e7.2"), event_frame(9, 4)}, Afterwards::stay));
+  FakeBroker second(no_route, script(asked, {subscribed("e7.3"), event_frame(9, 6)}, Afterwards::stay));
   FakeBroker first(no_route,
-                   script(asked, {subscribed("e7.0"), event_frame(1, 0), event_frame(2, 1)}, Afterwards::cut));
+                   script(asked, {subscribed("e7.0"), event_frame(1, 0), event_frame(3, 2)}, Afterwards::cut));
   first.set_members({second.endpoint()});
   Subscription subscription(to({first.endpoint()}), pattern("earliest"));
-  EXPECT_THAT(follow(subscription, "event 4 d4"),
-              ElementsAre("event 0 d0", "event 1 d1", "lost", "resumed e7.2 2", "hole 2", "event 4 d4"));
+  EXPECT_THAT(follow(subscription, "event 6 d6"),
+              ElementsAre("event 0 d0", "event 2 d2", "lost", "resumed e7.3 0", "event 6 d6"));
+}
+
+TEST(Subscription, StateResumesWithTheWholeCursorAndReportsALostTombstone) {
+  Asked first_asked;
+  Asked second_asked;
+  FakeBroker second(
+      no_route,
+      script(
+          second_asked,
+          {subscribed("e7.s100_5"),
+           R"({"op":"gap","sid":1,"missing":{"from_position":6,"to_position":104},"cause":"compaction","resume":"e7.104"})",
+           event_frame(105, 9)},
+          Afterwards::stay));
+  FakeBroker first(no_route,
+                   script(first_asked,
+                          {subscribed("e7.s100_0"),
+                           R"({"op":"event","sid":1,"cursor":"e7.s100_5","topic":"demo/a","offset":4,"data":1})"},
+                          Afterwards::cut));
+  first.set_members({second.endpoint()});
+  Subscription subscription(to({first.endpoint()}), pattern("state"));
+  EXPECT_THAT(follow(subscription, "event 9 d9"),
+              ElementsAre("event 4 1", "lost", "resumed e7.s100_5 ?", "gap ?", "event 9 d9"));
+  EXPECT_THAT(first_asked.frames(), ElementsAre(HasSubstr(R"("from":"state")")));
+  EXPECT_THAT(second_asked.frames(), ElementsAre(HasSubstr(R"("from":"after:e7.s100_5")")));
 }
 
 TEST(Subscription, EventSeenBeforeIsDroppedAndCounted) {

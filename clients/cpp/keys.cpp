@@ -1,0 +1,41 @@
+#include "clients/cpp/keys.hpp"
+
+#include <string>
+#include <utility>
+
+#include "clients/cpp/event_json.hpp"
+#include "clients/cpp/text.hpp"
+
+namespace weir::client {
+namespace {
+
+std::string key_target(std::string_view topic, std::string_view key) {
+  std::string target = "/v1/keys/" + percent_encode(topic, Slash::keep);
+  add_parameter(target, "key", key);
+  return target;
+}
+
+}  // namespace
+
+Result<ReceivedEvent> get_key(Client& client, std::string_view topic, std::string_view key,
+                              const GetKeyOptions& options) {
+  std::string target = key_target(topic, key);
+  if (options.linearizable) { add_parameter(target, "consistency", "linear"); }
+  if (options.payload == Payload::exact) { add_parameter(target, "data", "base64"); }
+  auto response = client.get(target, "application/json");
+  if (!response) { return std::unexpected(std::move(response.error())); }
+  return decode_event(response->body);
+}
+
+Result<Published> delete_key(Client& client, std::string_view topic, std::string_view key, std::string_view id) {
+  HttpRequest request{.method = "DELETE", .target = key_target(topic, key)};
+  add_parameter(request.target, "id", id);
+  request.headers.emplace_back("Accept", "application/json");
+  auto response = id.empty() ? client.ask_leader(request) : client.ask_twice(request);
+  if (!response) { return std::unexpected(std::move(response.error())); }
+  auto published = decode_published(response->body);
+  if (!published) { published.error().code = errc::outcome_unknown; }
+  return published;
+}
+
+}  // namespace weir::client
