@@ -14,6 +14,7 @@
 #include "clients/cli/group.hpp"
 #include "clients/cli/health.hpp"
 #include "clients/cli/invocation.hpp"
+#include "clients/cli/key.hpp"
 #include "clients/cli/members.hpp"
 #include "clients/cli/mirror.hpp"
 #include "clients/cli/pub.hpp"
@@ -48,6 +49,7 @@ struct Command {
   SubOptions sub;
   PushOptions push;
   ReadOptions read;
+  KeyOptions keys;
   TopicOptions topics;
   GroupOptions groups;
   TokenOptions tokens;
@@ -69,6 +71,7 @@ void add_verbs(CLI::App& root, Command& command, const ServerCommands& server) {
                         .cluster = add_parent(root, "cluster", "The cluster and its members"),
                         .raft = add_parent(root, "raft", "The Raft log, and how the members agree on it")};
   add_reading(root, parents, command.invocation, command.read);
+  add_keys(add_parent(root, "key", "The latest event of each key"), command.invocation, command.keys);
   add_topics(parents, command.invocation, command.topics);
   add_groups(parents, command.invocation, command.groups);
   add_cluster(parents, command.invocation, command.raft_log);

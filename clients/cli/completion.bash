@@ -13,6 +13,21 @@ _weir_listed() {
   weir $1 --output ndjson --timeout 1 "${asked[@]}" 2>/dev/null </dev/null | sed -n 's/^{"[a-z]*":"\([^"]*\)".*/\1/p'
 }
 
+# Offers the words in $1 that continue $2. Bash replaces only $3, the part of $2 after a quote or one of : = @.
+_weir_offer() {
+  local begun=${2#[\'\"]} name
+  local kept=${begun%"$3"}
+  local -a names
+  read -rd '' -a names <<<"$1"
+  COMPREPLY=()
+  for name in "${names[@]}"; do
+    # Of the characters of a name, only | means something to the shell.
+    [[ $begun == "$2" ]] && name=${name//|/'\|'}
+    [[ $name == "$begun"* ]] && COMPREPLY+=("${name#"$kept"}")
+  done
+  return 0
+}
+
 _weir() {
   # Not COMP_WORDS: they are cut at the colon of an address.
   local line=${COMP_LINE:0:COMP_POINT}
@@ -37,7 +52,7 @@ _weir() {
   elif [[ $before != -* && $arguments == 0 && -n ${_weir_listings[$command]-} ]]; then
     offered=$(_weir_listed "${_weir_listings[$command]}")
   fi
-  mapfile -t COMPREPLY < <(compgen -W "$offered" -- "$word")
+  _weir_offer "$offered" "$word" "${2-$word}"
 }
 # Where nothing is known, the names of files.
 complete -o default -F _weir weir

@@ -103,7 +103,7 @@ void add_mirror(CLI::App& root, Invocation& invocation, MirrorOptions& options) 
   verb->add_option("--name", rules.name, "Tells apart the mirrors that write to one target")
       ->check(check_mirror_name, "", "")
       ->capture_default_str();
-  verb->add_option("--start", rules.start, "Where a new mirror begins: earliest, latest, a time, after:CURSOR")
+  verb->add_option("--start", rules.start, "Where a new mirror begins: earliest, latest, state, a time, after:CURSOR")
       ->check(check_not_empty, "", "")
       ->capture_default_str();
   verb->add_flag("--skip-gaps", rules.skips_gaps, "Continue if the source has removed events that were not copied");

@@ -16,8 +16,10 @@ namespace {
 constexpr std::string_view kCreatedHeader = "created";
 /// The epochs of the clusters that the event has passed, oldest first, separated by commas.
 constexpr std::string_view kRouteHeader = "weir-mirrored-from";
-/// Every other member is copied byte for byte, also one that a later release adds.
-constexpr std::array<std::string_view, 5> kMembersNotCopied = {"offset", "position", "cursor", "time", "headers"};
+/// Every other member is copied byte for byte, also one that a later release adds. The content type alone makes a
+/// tombstone, in a form that older targets accept too.
+constexpr std::array<std::string_view, 6> kMembersNotCopied = {"offset", "position", "cursor",
+                                                               "time",   "headers",  "tombstone"};
 
 using JsonMembers = std::vector<std::pair<std::string_view, std::string_view>>;
 

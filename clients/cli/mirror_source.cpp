@@ -119,8 +119,6 @@ void MirrorSource::add_gap(const client::Gap& gap, MirrorBatch& batch) const {
     return;
   }
   say("source: skipping a gap: " + escape(gap.detail));
-  // After a jump of offsets, the subscription's cursor already covers the event that follows.
-  if (gap.source != client::Gap::Source::broker) { return; }
   batch.needs_checkpoint = true;
   add_step({.cursor = subscription_->cursor()}, batch);
 }

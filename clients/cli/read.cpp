@@ -9,6 +9,7 @@
 #include "clients/cpp/ids.hpp"
 #include "clients/cpp/json_slices.hpp"
 #include "clients/cpp/text.hpp"
+#include "values/quantity.hpp"
 
 namespace weir::cli {
 namespace {
@@ -19,18 +20,21 @@ using client::percent_encode;
 using client::Result;
 using client::Slash;
 
-/// Reports that the offset has no event. Beyond the end, Weir-Next only repeats the offset, so the topic is asked.
-ExitCode no_such_offset(const ReadOptions& options, const Invocation& invocation, std::string_view next) {
+std::optional<std::uint64_t> offset_header(const HttpResponse& response, std::string_view name) {
+  const auto offset = values::parse_count(response.header(name), 0, UINT64_MAX);
+  return offset ? std::optional(*offset) : std::nullopt;
+}
+
+/// Reports that the offset has no event, after a read that got as far as `reached`. A read passes over an offset only
+/// if it was compacted; after retention, it is refused. Beyond the end, it stays at the offset, so the topic is asked.
+ExitCode no_such_offset(const ReadOptions& options, const Invocation& invocation,
+                        std::optional<std::uint64_t> reached) {
   std::string text = options.topic + " has no event " + std::to_string(options.offset);
-  if (next == std::to_string(options.offset)) {
-    const auto answer =
-        fetch(invocation, "/v1/topics/" + percent_encode(options.topic, Slash::keep), "application/json");
-    const auto topic = answer ? client::decode_topic(answer->body) : std::unexpected(answer.error());
-    if (topic) { text += "; its next offset is " + std::to_string(topic->next_offset); }
-  } else if (!next.empty()) {
-    text += "; its next offset is " + std::string(next);
-  }
-  return report(client::Error{.code = errc::refused, .text = std::move(text), .problem = std::nullopt});
+  if (reached > options.offset) { return refuse(text + "; compaction has removed it"); }
+  const auto answer = fetch(invocation, "/v1/topics/" + percent_encode(options.topic, Slash::keep), "application/json");
+  const auto topic = answer ? client::decode_topic(answer->body) : std::unexpected(answer.error());
+  if (topic) { text += "; its next offset is " + std::to_string(topic->next_offset); }
+  return refuse(text);
 }
 
 /// Prints the exact bytes. A broker without this event answers 204, 404 or with the next event that it has.
@@ -38,9 +42,10 @@ ExitCode get_raw(const ReadOptions& options, const Invocation& invocation) {
   const auto target = client::events_target(options.topic) + "?limit=1&from=" + std::to_string(options.offset);
   const auto response = fetch(invocation, target, "application/octet-stream");
   if (!response) { return report(response.error()); }
-  const auto next = response->header("Weir-Next");
-  const bool other = !next.empty() && next != std::to_string(options.offset + 1);
-  if (response->status != 200 || other) { return no_such_offset(options, invocation, next); }
+  const auto offset = offset_header(*response, "Weir-Offset");
+  const auto next = offset_header(*response, "Weir-Next");
+  const bool is_other = offset ? offset != options.offset : next && next != options.offset + 1;
+  if (response->status != 200 || is_other) { return no_such_offset(options, invocation, offset ? offset : next); }
   print_data(response->body);
   return ExitCode::ok;
 }
@@ -52,10 +57,10 @@ ExitCode run_get(const ReadOptions& options, const Invocation& invocation) {
   const auto response = fetch(invocation, target, "application/x-ndjson");
   if (!response) { return report(response.error()); }
   const auto line = std::string_view(response->body).substr(0, response->body.find('\n'));
-  if (line.empty()) { return no_such_offset(options, invocation, response->header("Weir-Next")); }
+  if (line.empty()) { return no_such_offset(options, invocation, offset_header(*response, "Weir-Next")); }
   const auto event = client::decode_event(line);
   if (!event) { return report(event.error()); }
-  if (event->offset != options.offset) { return no_such_offset(options, invocation, ""); }
+  if (event->offset != options.offset) { return no_such_offset(options, invocation, event->offset); }
   print_data(format == Format::table ? event_line(*event) : event->json + "\n");
   return ExitCode::ok;
 }

@@ -10,6 +10,7 @@
 #include "clients/cli/sub_group.hpp"
 #include "clients/cli/text_format.hpp"
 #include "clients/cpp/subscription.hpp"
+#include "values/typed.hpp"
 
 namespace weir::cli {
 namespace {
@@ -25,11 +26,11 @@ std::string count_text(std::optional<std::uint64_t> missed) {
 /// Prints what happens; counts events.
 class Printer {
  public:
-  explicit Printer(Format format) : format_(format) {}
+  Printer(Format format, Label label) : format_(format), label_(label) {}
 
   void operator()(const client::ReceivedEvent& event) {
     ++events_;
-    print_data(event_text(event, format_));
+    print_data(event_text(event, format_, label_));
   }
   void operator()(const client::Lost& lost) const {
     say("connection lost (" + escape(lost.why) + "), going on elsewhere");
@@ -38,22 +39,19 @@ class Printer {
     say("resumed at " + escape(resumed.cursor) + ", " + count_text(resumed.missed));
   }
   void operator()(const client::CaughtUp&) const {}
-  void operator()(const client::Gap& gap) const {
-    const bool announced = gap.source == client::Gap::Source::broker;
-    say(std::string(announced ? "gap: " : "weir: a gap that the broker did not announce: ") + count_text(gap.missed) +
-        ": " + escape(gap.detail));
-  }
+  void operator()(const client::Gap& gap) const { say("gap: " + count_text(gap.missed) + ": " + escape(gap.detail)); }
 
   [[nodiscard]] std::uint64_t events() const { return events_; }
 
  private:
   Format format_;
+  Label label_;
   std::uint64_t events_ = 0;
 };
 
 /// Prints events until there were as many as asked for.
 ExitCode print_events(client::Subscription& subscription, const SubOptions& options, Format format) {
-  Printer printer(format);
+  Printer printer(format, values::word(options.from) == "state" ? Label::key : Label::id);
   bool unflushed = false;
   while (options.count == 0 || printer.events() < options.count) {
     // Events that have already arrived share one write; all output is flushed before waiting.
@@ -83,8 +81,8 @@ ExitCode run_sub(const SubOptions& options, const Invocation& invocation) {
 
 }  // namespace
 
-std::string event_text(const client::ReceivedEvent& event, Format format) {
-  if (format == Format::table) { return event_line(event); }
+std::string event_text(const client::ReceivedEvent& event, Format format, Label label) {
+  if (format == Format::table) { return event_line(event, label); }
   return (format == Format::raw ? event.data : event.json) + "\n";
 }
 
@@ -92,8 +90,8 @@ void add_sub(CLI::App& root, Invocation& invocation, SubOptions& options) {
   auto* verb = root.add_subcommand("sub", "Print events as they are stored, one line each");
   verb->add_option("PATTERN", options.pattern, "A topic or pattern; * matches one level, ** the rest")->required();
   verb->add_option("--from", options.from,
-                   "earliest, latest (default), an offset, -10 (the last ten), a time, after:CURSOR; for a new group, "
-                   "earliest is the default")
+                   "earliest, latest (default), an offset, -10 (the last ten), a time, after:CURSOR, or state (the "
+                   "latest event of each key, then changes); for a new group, earliest is the default")
       ->check(check_not_empty, "", "");
   verb->add_option("--group", options.group,
                    "Share the events with the other members of this group, which is created if it does not exist")
@@ -102,8 +100,9 @@ void add_sub(CLI::App& root, Invocation& invocation, SubOptions& options) {
       ->transform(CLI::Validator(read_whole_number, ""));
   add_shared_options(*verb, invocation);
   verb->footer(
-      "A line is TOPIC OFFSET ID DATA, with control characters escaped. -o raw prints each payload unchanged,\n"
-      "followed by a line break; -o ndjson or json prints one object per event.");
+      "A line is TOPIC OFFSET ID DATA, with control characters escaped; with --from state, TOPIC OFFSET KEY DATA.\n"
+      "A tombstone has (deleted: KEY) for DATA. -o raw prints each payload unchanged, followed by a line break;\n"
+      "-o ndjson or json prints one object per event.");
   verb->callback([&] { invocation.exit_code = run_sub(options, invocation); });
 }
 

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "clients/cli/invocation.hpp"
+#include "clients/cli/text_format.hpp"
 
 namespace weir::cli {
 
@@ -17,6 +18,6 @@ struct SubOptions {
 void add_sub(CLI::App& root, Invocation& invocation, SubOptions& options);
 
 /// What is printed of an event, with the line break.
-[[nodiscard]] std::string event_text(const client::ReceivedEvent& event, Format format);
+[[nodiscard]] std::string event_text(const client::ReceivedEvent& event, Format format, Label label = Label::id);
 
 }  // namespace weir::cli

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <clocale>
+#include <cwchar>
 #include <system_error>
 
 #include "clients/cpp/text.hpp"
@@ -42,6 +44,37 @@ std::string escaped_point(char32_t point) {
       std::to_chars(digits.data(), digits.data() + digits.size(), static_cast<std::uint32_t>(point), 16).ptr;
   return "\\u{" + std::string(digits.data(), end) + "}";
 }
+
+/// Measures text in the columns of a terminal: two for a Chinese character, none for a combining mark. While it exists,
+/// this thread has a UTF-8 locale, which wcwidth() needs. If the system has none, every character is one column.
+class TerminalRuler {
+ public:
+  TerminalRuler() : utf8_(::newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr)), before_(::uselocale(utf8_)) {}
+  ~TerminalRuler() {
+    ::uselocale(before_);
+    if (utf8_ != nullptr) { ::freelocale(utf8_); }
+  }
+  TerminalRuler(const TerminalRuler&) = delete;
+  TerminalRuler& operator=(const TerminalRuler&) = delete;
+
+  [[nodiscard]] std::size_t width(std::string_view text) const {
+    std::size_t columns = 0;
+    while (!text.empty()) {
+      const auto character = text.substr(0, std::max<std::size_t>(utf8_character(text), 1));
+      const int known = ::wcwidth(static_cast<wchar_t>(code_point(character)));
+      columns += known < 0 ? 1 : static_cast<std::size_t>(known);
+      text.remove_prefix(character.size());
+    }
+    return columns;
+  }
+
+ private:
+  locale_t utf8_;
+  locale_t before_;
+};
+
+/// A wider cell does not widen its column: one name of 255 bytes would make every row wrap.
+constexpr std::size_t kColumnWidthMax = 64;
 
 std::string or_dash(std::string_view text) {
   return text.empty() ? "-" : escape(text);
@@ -116,9 +149,10 @@ std::string published_json(const client::Published& published) {
          ",\"duplicate\":" + (published.duplicate ? "true" : "false") + "}\n";
 }
 
-std::string event_line(const client::ReceivedEvent& event) {
-  return escape(event.topic) + " " + std::to_string(event.offset) + " " + or_dash(event.id.value_or("")) + " " +
-         escape(event.data) + "\n";
+std::string event_line(const client::ReceivedEvent& event, Label label) {
+  const std::string name = or_dash(label == Label::key ? event.key : event.id.value_or(""));
+  const std::string data = event.tombstone ? "(deleted: " + or_dash(event.key) + ")" : escape(event.data);
+  return escape(event.topic) + " " + std::to_string(event.offset) + " " + name + " " + data + "\n";
 }
 
 void Table::add(std::vector<std::string> cells, Paint paint) {
@@ -126,17 +160,20 @@ void Table::add(std::vector<std::string> cells, Paint paint) {
 }
 
 std::string Table::text() const {
+  const TerminalRuler ruler;
   std::vector<std::size_t> widths;
   for (std::size_t c = 0; c < columns_.size(); ++c) {
     std::size_t width = columns_[c].name.size();
-    for (const auto& row : rows_) { width = std::max(width, row.cells[c].size()); }
+    for (const auto& row : rows_) {
+      if (const auto own = ruler.width(row.cells[c]); own <= kColumnWidthMax) { width = std::max(width, own); }
+    }
     widths.push_back(width);
   }
   const auto line = [&](const auto& cell) {
     std::string out;
     for (std::size_t c = 0; c < columns_.size(); ++c) {
       const std::string& text = cell(c);
-      const std::string space(widths[c] - text.size(), ' ');
+      const std::string space(widths[c] - std::min(widths[c], ruler.width(text)), ' ');
       if (c > 0) { out += "  "; }
       out += columns_[c].align == Align::right ? space + text : text + space;
     }

@@ -36,10 +36,13 @@ namespace weir::cli {
 /// The same result as one JSON object, for -o json.
 [[nodiscard]] std::string published_json(const client::Published& published);
 
-/// "topic offset id data", `-` for no id.
-[[nodiscard]] std::string event_line(const client::ReceivedEvent& event);
+/// What the third word of an event's line is.
+enum class Label { id, key };
+/// "topic offset label data", `-` for no label. A tombstone has "(deleted: KEY)" for data.
+[[nodiscard]] std::string event_line(const client::ReceivedEvent& event, Label label = Label::id);
 
-/// Aligns columns, with two spaces between them and none at line ends. Colour codes do not count as width.
+/// Aligns columns, with two spaces between them and none at line ends. Widths are those of a terminal. A very
+/// wide cell shifts the rest of its row instead of widening the table.
 class Table {
  public:
   enum class Align { left, right };

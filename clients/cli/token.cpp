@@ -35,6 +35,7 @@ std::string creation_body(const TokenOptions& options, const std::string& digest
   for (const auto& right : options.allow) { allow.emplace_back(right); }
   boost::json::object body{{"allow", std::move(allow)}};
   if (!options.expires.empty()) { body["expires"] = options.expires; }
+  if (options.in_url) { body["in_url"] = true; }
   body["digest"] = digest;
   return boost::json::serialize(body);
 }
@@ -110,8 +111,9 @@ ExitCode run_token_ls(const Invocation& invocation) {
     if (!one.is_object()) { continue; }
     const auto& token = one.get_object();
     const auto text = [&token](std::string_view name) { return client::json_text(token, name); };
+    const bool in_url = client::json_bool(token, "in_url").value_or(false);
     table.add({escape(text("name").value_or("-")), escape(text("created").value_or("-")),
-               escape(text("expires").value_or("never")), rights_of(token)});
+               escape(text("expires").value_or("never")), rights_of(token) + (in_url ? " (also in URLs)" : "")});
   }
   print_data(table.text());
   return ExitCode::ok;
@@ -142,6 +144,9 @@ void add_tokens(CLI::App& parent, Invocation& invocation, TokenOptions& options)
       ->check(check_not_empty, "", "");
   create->add_option("--expires", options.expires, "How long it is valid, such as 90d (default: until it is removed)")
       ->check(check_not_empty, "", "");
+  create->add_flag("--in-url", options.in_url,
+                   "Accept it also as ?access_token=, for senders that cannot set a header. Proxies may log URLs, so "
+                   "allow it little");
   create
       ->add_option("--out", options.out,
                    "Write the token to this new file, which only you can read; '-' is standard output")

@@ -12,6 +12,7 @@ struct TokenOptions {
   std::vector<std::string> allow;  ///< rights: "pub:sensors/**"
   std::string expires;             ///< "90d"; empty: never
   std::string out;                 ///< the file for the new token; empty: standard output
+  bool in_url = false;             ///< it is accepted as ?access_token=
 };
 
 /// `token create`, `ls` and `rm`, as subcommands of `parent`.

@@ -9,11 +9,11 @@
 namespace weir::cli {
 
 struct TopicOptions {
-  std::string topic;
+  std::string topic;  ///< or a pattern, for its defaults
   client::TopicSettings settings;
 };
 
-/// `topic create`, `info`, `set` and `rm`.
+/// `topic create`, `info`, `set`, `rm` and `defaults`.
 void add_topics(const Parents& parents, Invocation& invocation, TopicOptions& options);
 
 }  // namespace weir::cli

@@ -43,9 +43,9 @@ TEST(CliTopic, CreateSendsWhatIsNamedAndShowsWhatHolds) {
   EXPECT_EQ(broker.requests()[0].body, R"({"retention":{"age":"7d","count":"off"}})");
   EXPECT_THAT(ran.out, ContainsRegex("a/b +2 +5 +3 +17 +-\n"));
   EXPECT_THAT(ran.out, ContainsRegex("retention.age +7d +topic\n"));
-  EXPECT_THAT(ran.out, ContainsRegex("retention.bytes +1073741824 +broker\n"));
+  EXPECT_THAT(ran.out, ContainsRegex("retention.bytes +1073741824 +default\n"));
   EXPECT_THAT(ran.out, ContainsRegex("retention.count +off +topic\n"));
-  EXPECT_THAT(ran.out, ContainsRegex("dedup +retained +broker\n"));
+  EXPECT_THAT(ran.out, ContainsRegex("dedup +retained +default\n"));
 }
 
 TEST(CliTopic, SetChangesWhatIsNamedAndDefaultUnsetsIt) {
@@ -77,6 +77,17 @@ TEST(CliTopic, SettingsForSendersAreSentAndShown) {
   EXPECT_EQ(broker.requests()[1].body, R"({"id_from":null})");
 }
 
+TEST(CliTopic, CompactAndStatusAreSentWithTheirJsonTypes) {
+  const FakeBroker broker(good);
+  for (const char* option : {"--compact", "--no-compact", "--compact=default", "--status=200", "--status=default"}) {
+    EXPECT_EQ(topic(broker, {"set", option, "a/b"}).code, 0) << option;
+  }
+  EXPECT_EQ(topic(broker, {"set", "a/b", "--compact", "--no-compact"}).code, 2);
+  std::string bodies;
+  for (const FakeRequest& request : broker.requests()) { bodies += request.body; }
+  EXPECT_EQ(bodies, R"({"compact":true}{"compact":false}{"compact":null}{"status":200}{"status":null})");
+}
+
 TEST(CliTopic, InfoShowsAndRmSaysWhereItWouldGoOn) {
   const FakeBroker broker([](const FakeRequest& request) {
     return request.method == "DELETE" ? FakeAnswer{.body = R"({"topic":"a/b","removed":true,"next_offset":5})"}
@@ -96,6 +107,21 @@ TEST(CliTopic, ARefusalIsSaidAndIsNoTableOfNothing) {
   EXPECT_EQ(ran.code, 1);
   EXPECT_EQ(ran.out, "");
   EXPECT_THAT(ran.err, HasSubstr("it differs"));
+}
+
+TEST(ClientTopics, DefaultsAndTopicsAreNeverTakenForEachOther) {
+  const FakeBroker broker([](const FakeRequest&) {
+    return FakeAnswer{.body = R"({"defaults":[{"pattern":"a/**","settings":{"dedup":null,"compact":true}}]})"};
+  });
+  client::Client client({.servers = {broker.endpoint()}});
+  EXPECT_EQ(client::remove_defaults(client, "a").error().code, client::errc::bad_argument);
+  EXPECT_EQ(client::remove_topic(client, "a/**").error().code, client::errc::bad_argument);
+  EXPECT_THAT(broker.requests(), SizeIs(0));
+  const auto all = client::list_defaults(client);
+  ASSERT_TRUE(all) << all.error().text;
+  ASSERT_THAT(all->at(0).settings, SizeIs(1));
+  EXPECT_EQ(all->at(0).pattern + " " + all->at(0).settings[0].name + " " + all->at(0).settings[0].value,
+            "a/** compact true");
 }
 
 TEST(ClientTopics, ALostAnswerToAChangeIsUnknownAndNotAskedAgain) {

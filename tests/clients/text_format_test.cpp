@@ -150,5 +150,14 @@ TEST(TopicsTable, OneRowPerTopic) {
             "empty           0     0       0      0  -\n");
 }
 
+TEST(Table, AlignsByTerminalColumnsAndIsNotWidenedByOneLongCell) {
+  Table table({{"NAME"}, {"N"}});
+  const std::string long_name(249, 'x');
+  for (const std::string& name : std::vector<std::string>{"注文表", "müde", "cafe\u0301", long_name}) {
+    table.add({name, "1"});
+  }
+  EXPECT_EQ(table.text(), "NAME    N\n注文表  1\nmüde    1\ncafe\u0301    1\n" + long_name + "  1\n");
+}
+
 }  // namespace
 }  // namespace weir::cli

@@ -47,6 +47,11 @@ GET    /v1/events/orders/there?limit=1         401     401    401      403      
 HEAD   /v1/events/orders/there                 401     401    401      403        200     403     200
 GET    /v1/events?topic=orders/there&limit=1   401     401    401      403        200     403     200
 HEAD   /v1/events?topic=orders/there           401     401    401      403        200     403     200
+DELETE /v1/keys/orders/there?key=k             401     401    401      403        403     403     201
+GET    /v1/keys/orders/there                   401     401    401      403        200     403     200
+GET    /v1/defaults                            401     401    401      200        200     200     200
+HEAD   /v1/defaults                            401     401    401      200        200     200     200
+PUT    /v1/topics/there/*                      401     401    401      403        403     403     201
 GET    /v1/ids/orders/there?id=first           401     401    401      403        200     403     200
 PUT    /v1/ids/orders/there?id=claimed         401     401    401      403        403     403     201
 DELETE /v1/ids/orders/there?id=free&owner=w    401     401    401      403        403     403     200
@@ -165,6 +170,10 @@ get orders/there OFFSET                           401     401    401      403   
 id orders/there first                             401     401    401      403        0       403     0
 id orders/there free --cancel                     401     401    401      403        403     403     1
 pub orders/there x --delay 1h                     401     401    401      403        403     403     0
+key rm orders/there k                             401     401    401      403        403     403     0
+key get orders/there k                            401     401    401      403        1       403     1
+topic defaults                                    401     401    401      0          0       0       0
+topic create there/** --compact                   401     401    401      403        403     403     0
 topic ls                                          401     401    401      0          0       0       0
 topic create orders/there                         401     401    401      403        403     403     0
 topic info orders/there                           401     401    401      403        0       403     0
@@ -189,6 +198,7 @@ raft watch --since never                          401     401    401      403   
 backup -                                          401     401    401      403        403     403     0
 token ls                                          401     401    401      403        403     403     0
 token create there --allow metrics                401     401    401      403        403     403     1
+token create there --allow metrics --in-url       401     401    401      403        403     403     1
 token rm there                                    401     401    401      403        403     403     0
 bench pub --events 1 --warm-up 0                  401     401    401      403        403     403     0
 bench sub --events 1                              401     401    401      403        403     403     0

@@ -22,6 +22,7 @@ EXAMPLES = re.findall(r"```cpp\n(.*?)```", (ROOT / "clients/README.md").read_tex
 # What the examples leave to their reader. A handler that gets an event ends its loop, which has no other end.
 SOURCE = """\
 #include <cstdlib>
+#include <map>
 {head}
 namespace {{
 
@@ -65,6 +66,10 @@ void run_worker(const ClientOptions& options) {{
 void work(Client& client) {{
 {work}}}
 
+void load_cart(Client& client) {{
+{cart}  for (const auto& [sku, count] : cart) {{ std::printf("cart %s %s\\n", sku.c_str(), count.c_str()); }}
+}}
+
 void remind(Client& client) {{
 {remind}  std::puts(cancelled ? cancelled->id.state.c_str() : cancelled.error().text.c_str());
 }}
@@ -89,6 +94,7 @@ int main() {{
   // In the manual, the worker comes first and creates the group so.
   if (!create_group(client, "billing", {{"orders/new"}}, "", Order::key)) {{ return 1; }}
   work(client);
+  load_cart(client);
   remind(client);
   mail(client);
   publish_batches(options, {{{{.data = "4"}}}});
@@ -101,6 +107,7 @@ int main() {{
 PRINTS = """\
 0
 orders/new {"sku":"A1"}
+cart B2 1
 TIME
 cancelled
 mail
@@ -130,7 +137,7 @@ class Examples(unittest.TestCase):
         address, credentials = self.start_cluster()
         connect, *others = EXAMPLES
         head, connect = connect.split("\n\n", 2)[:2], connect.split("\n\n", 2)[2]
-        names = ("connect", "batches", "worker", "work", "remind", "mail")
+        names = ("connect", "batches", "worker", "work", "cart", "remind", "mail")
         text = SOURCE.format(head="\n\n".join(head), **dict(zip(names, (connect, *others), strict=True)))
         (self.folder / "program/program.cpp").write_text(text.replace("https://10.0.0.1:7400", address))
         build = self.folder / "build"

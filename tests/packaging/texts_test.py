@@ -80,6 +80,9 @@ class Texts(unittest.TestCase):
         self.assertEqual(self.complete("weir serve --if-damaged "), ["rejoin", "stop"])
         self.assertEqual(self.complete("weir sub --server 127.0.0.1:7400 d"), ["demo/hello"])
         self.assertEqual(self.complete("weir topic create "), [])
+        self.assertEqual(self.complete("weir key "), ["get", "rm"])
+        self.assertEqual(self.complete("weir key get d"), ["demo/hello"])
+        self.assertEqual(self.complete("weir topic set a --com"), ["--compact"])
         self.assertEqual(self.complete("weir restore "), [])
 
 
