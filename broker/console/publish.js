@@ -1,6 +1,6 @@
 // The form that publishes an event and can send the same request again, and the request as a command.
 import {html, put} from "./draw.js";
-import {clock, count} from "./text.js";
+import {clock, count, inText} from "./text.js";
 import {Refusal} from "./weir.js";
 
 /** @typedef {{topic: string, offset: number, id: string | null, time: string, duplicate: boolean}} Stored */
@@ -85,7 +85,7 @@ export function publishForm(weir, {topic, onstored = () => {}}) {
     try {
       const answer = await weir.request("POST", path(asked), {body: asked.data, headers});
       const stored = /** @type {Stored} */ (JSON.parse(answer.text));
-      const place = `${stored.topic} ${count(stored.offset)}`;
+      const place = `${inText(stored.topic)} ${count(stored.offset)}`;
       said.className = "answer good";
       put(
         said,

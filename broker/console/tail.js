@@ -10,8 +10,7 @@ import {clock, count, list, things} from "./text.js";
 
 const kRowsMax = 200;
 const kDrawEveryMs = 100;
-/** Which event a line holds. Finding this is cheaper than taking every line apart. */
-const kPlace = /^\{"topic":("(?:[^"\\]|\\.)*"),"offset":(\d+)/;
+const kTombstone = "tombstone: the key is deleted";
 
 export class Tail {
   #weir;
@@ -31,11 +30,8 @@ export class Tail {
   #lines = [];
   #count = 0;
   #missed = 0;
-  /**
-   * The offset that comes next in each topic.
-   * @type {Map<string, number>}
-   */
-  #next = new Map();
+  /** Compaction has removed tombstones that were not read. Nobody knows how many. */
+  #missedDeletions = false;
   #isHeld = false;
 
   #from = html("input", {"aria-label": "From", value: "-20", list: "places", size: 12, spellcheck: "false"});
@@ -55,6 +51,7 @@ export class Tail {
     const places = [
       ["-20", "the last 20"],
       ["earliest", "the first that is kept"],
+      ["state", "the latest of each key"],
       ["latest", "only new ones"],
       ["1h", "the last hour"],
     ];
@@ -99,8 +96,7 @@ export class Tail {
     this.stop();
     this.#pattern = pattern;
     this.#from.value = from;
-    [this.#lines, this.#count, this.#missed] = [[], 0, 0];
-    this.#next.clear();
+    [this.#lines, this.#count, this.#missed, this.#missedDeletions] = [[], 0, 0, false];
     put(this.#rows);
     say(this.#read, "");
     this.#pause(false);
@@ -133,21 +129,15 @@ export class Tail {
   }
 
   /**
-   * Counts what has come, and what should have come before it: offsets leave no number out.
+   * Counts events, and those that a gap names. Holes in offsets are no loss: compaction leaves them.
    * @param {string} line
    */
   #follow(line) {
-    const place = kPlace.exec(line);
-    if (place) {
-      const [topic, offset] = [place[1], Number(place[2])];
-      this.#count++;
-      this.#missed += Math.max(0, offset - (this.#next.get(topic) ?? offset));
-      this.#next.set(topic, offset + 1);
-    } else if (line.startsWith('{"control":"gap"')) {
-      // Of which topics they were is not said.
-      this.#missed += gone(JSON.parse(line)).count;
-      this.#next.clear();
-    }
+    if (line.startsWith('{"topic":')) this.#count++;
+    if (!line.startsWith('{"control":"gap"')) return;
+    const gap = JSON.parse(line);
+    if (gap.cause === "compaction") this.#missedDeletions = true;
+    else this.#missed += gone(gap).count;
   }
 
   /** @param {boolean} isHeld */
@@ -171,7 +161,8 @@ export class Tail {
     const rows = lines.map((line) => this.#row(line)).reverse();
     this.#rows.prepend(...rows.flatMap((row) => row ?? []));
     while (this.#rows.children.length > kRowsMax) this.#rows.lastChild?.remove();
-    say(this.#read, `${count(this.#count)} read · ${count(this.#missed)} missed`);
+    const missed = this.#missedDeletions ? `at least ${count(this.#missed + 1)}` : count(this.#missed);
+    say(this.#read, `${count(this.#count)} read · ${missed} missed`);
   }, kDrawEveryMs);
 
   /** @param {string} line */
@@ -189,7 +180,7 @@ export class Tail {
       html("td", {class: "mono"}, count(event.offset)),
       html("td", {class: "mono id", title: event.id}, event.id ?? ""),
       html("td", {class: "mono key", title: event.key}, event.key ?? ""),
-      html("td", {class: "mono value"}, data),
+      html("td", {class: "mono value"}, event.tombstone ? html("i", {class: "soft"}, kTombstone) : data),
     );
   }
   /** @param {any} message */
@@ -197,7 +188,10 @@ export class Tail {
     if (message.control === "caught-up") this.#tell("", false);
     if (message.control === "problem") this.#tell(message.detail ?? message.title, true);
     if (message.control !== "gap") return null;
-    const text = message.detail ?? `${gone(message).what} are gone.`;
+    const text =
+      message.cause === "compaction"
+        ? "Compaction has removed tombstones that were not read here. Read from “state” to see which keys exist."
+        : (message.detail ?? `${gone(message).what} are gone.`);
     return html("tr", {class: "missing"}, html("td", {colspan: 6}, text));
   }
 }

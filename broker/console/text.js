@@ -80,6 +80,13 @@ export function clock(time, unit = "ms") {
 }
 
 /**
+ * A topic's name before a number. After a name that may be written from right to left, a left-to-right mark keeps the
+ * number from moving in front of it.
+ * @param {string} topic
+ */
+export const inText = (topic) => (/[\u0590-\uffff]/.test(topic) ? topic + "\u200e" : topic);
+
+/**
  * "n1", "n1 and n2", "n1, n2 and n3"
  * @param {string[]} names
  */

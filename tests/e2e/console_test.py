@@ -51,6 +51,42 @@ def publish_some(broker):
     broker.client.request("PUT", "/v1/groups/billing", '{"max_deliveries":5,"dead_letter":"dead"}')
 
 
+class CompactedTopic(unittest.TestCase):
+    def test_holes_are_no_loss_and_a_lost_tombstone_is_one(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory(ignore_cleanup_errors=True))
+        cluster = self.enterContext(Cluster(1, start=False))
+        broker = cluster["n1"]
+        broker.extra = ["--compact-tombstones", "1s"]
+        cluster.start_all()
+        cluster.wait_for_leader()
+        cluster.wait_for_level()
+        client, browser = broker.client, self.enterContext(Browser(folder))
+        client.request("PUT", "/v1/topics/cart", '{"compact":true}')
+        cursor = client.publish("cart", "kept", key="a").json()["cursor"]
+        for value in ("old", "new"):
+            client.publish("cart", value, key="b")
+        client.request("POST", "/v1/cluster/purge")
+        browser.open(page_of(broker) + "#topics/cart")
+        browser.wait_for_text("[aria-label=Events]", "Compacted: the latest event of each key is kept")
+        browser.wait_for_text(".read", "^2 read · 0 missed$")
+        client.request("DELETE", "/v1/keys/cart?key=b")
+        browser.wait_for_text("#events tr", "3 b tombstone: the key is deleted$")
+
+        def is_removed():
+            client.request("POST", "/v1/cluster/purge")
+            return client.pull("cart", f"after:{cursor}").status == 410
+
+        wait_until(is_removed, 60, "the tombstone is removed", every_s=0.2)
+        browser.fill("[aria-label=From]", f"after:{cursor}")
+        browser.press(".seek button", "Go")
+        browser.wait_for_text("#events .missing", "Compaction has removed tombstones")
+        browser.wait_for_text(".read", "at least 1 missed")
+        browser.fill("[aria-label=From]", "state")
+        browser.press(".seek button", "Go")
+        browser.wait_for_text(".read", "^1 read · 0 missed$")
+        self.assertEqual(browser.complaints(), [])
+
+
 class Console(unittest.TestCase):
     @classmethod
     def setUpClass(cls):

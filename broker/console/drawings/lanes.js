@@ -2,7 +2,7 @@
 // The window moves on by several entries at a time, so a cell stays where it is while somebody points at it.
 // On a narrow page the lines stand upright, and an entry is a row that says what it is.
 import {set, svg} from "../draw.js";
-import {count} from "../text.js";
+import {count, inText} from "../text.js";
 
 /** @typedef {import("../raft.js").Raft} Raft */
 /** @typedef {import("../raft.js").RaftNode} RaftNode */
@@ -243,9 +243,9 @@ export class Lanes {
     const more = entry.event_count > 1 ? " +" + (entry.event_count - 1) : "";
     if (!first) return entry.command + more + (entry.detail ? " " + entry.detail.split(" ")[0] : "");
     const offset = first.offset === null ? "" : " " + count(first.offset);
-    const {topic} = first;
+    const letters = [...first.topic];
     const room = kUpright.texts - offset.length;
-    return (topic.length > room ? "…" + topic.slice(1 - room) : topic) + offset + more;
+    return inText(letters.length > room ? "…" + letters.slice(1 - room).join("") : first.topic) + offset + more;
   }
 
   /**

@@ -1,5 +1,6 @@
 // Consumer groups: whether each is moving, who holds events, and what was given up. `#groups/NAME` adds what holds
 // that group up, and the forms for seek and replay.
+import {linkTo} from "../cards/level.js";
 import {groupPath, replayCard, seekCard} from "../cards/redeliver.js";
 import {waitingCard} from "../cards/waiting.js";
 import {card, html, put, say, svg} from "../draw.js";
@@ -173,7 +174,7 @@ function cellsOf(group, points, letters) {
   const topic = group.dead_letter;
   const events = letters.get(topic ?? "");
   let given = /** @type {Node | string} */ (topic ? `to ${topic}` : "–");
-  if (events !== undefined) given = html("a", {href: "#topics/" + topic}, `${things(events, "event")} in ${topic}`);
+  if (events !== undefined) given = html("a", {href: linkTo(topic ?? "")}, `${things(events, "event")} in ${topic}`);
   const soft = (/** @type {any[]} */ ...parts) => html("div", {class: "soft"}, ...parts);
   const tries = group.max_deliveries && things(group.max_deliveries, "redelivery").replace("ys", "ies");
   const {state, tone, why} = progressOf(group, Date.now());

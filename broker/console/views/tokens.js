@@ -6,12 +6,14 @@ import {clock, count} from "../text.js";
 export const title = "Tokens";
 
 /** @typedef {import("../weir.js").Weir} Weir */
-/** @typedef {{name: string, allow: string[], created: string, expires: string | null}} Token */
+/** @typedef {{name: string, allow: string[], created: string, expires: string | null, in_url?: boolean}} Token */
 
 /** A cluster may have 10,000 tokens. The others are found by searching. */
 const kRowsMax = 200;
 
 const pathOf = (/** @type {string} */ name) => "/v1/tokens/" + encodeURIComponent(name);
+/** Spaces separate rights. A comma without one may be part of a topic's name. */
+const rightsIn = (/** @type {string} */ text) => text.split(/,?\s+/).filter(Boolean);
 
 /**
  * @param {HTMLElement} root
@@ -72,7 +74,7 @@ function tokenList(weir) {
 }
 
 /** @param {Token} token @param {boolean} isOwn @param {(name: string) => void} remove */
-function row({name, allow, created, expires}, isOwn, remove) {
+function row({name, allow, created, expires, in_url}, isOwn, remove) {
   const hasExpired = expires !== null && new Date(expires).getTime() <= Date.now();
   const end = expires === null ? "never" : (hasExpired ? "expired " : "") + clock(expires, "s");
   const button = {type: "button", class: "plain small", "aria-label": `Remove ${name}`, onclick: () => remove(name)};
@@ -80,7 +82,7 @@ function row({name, allow, created, expires}, isOwn, remove) {
     "tr",
     {},
     html("th", {scope: "row"}, html("b", {}, name), isOwn && html("span", {class: "soft"}, " (this login)")),
-    html("td", {"data-name": "Rights", class: "mono rights"}, allow.join(" ")),
+    html("td", {"data-name": "Rights", class: "mono rights"}, allow.join(" ") + (in_url ? " (also in URLs)" : "")),
     html("td", {"data-name": "Created"}, clock(created, "s")),
     html("td", {"data-name": "Expires", class: hasExpired ? "bad" : null}, end),
     html("td", {class: "actions"}, html("button", button, "Remove…")),
@@ -97,7 +99,7 @@ function creation(weir, created) {
   const said = html("div", {class: "answer", role: "status"});
   const create = async (/** @type {Event} */ event) => {
     event.preventDefault();
-    const wanted = {allow: allow.value.split(/[\s,]+/).filter(Boolean), expires: expires.value.trim() || null};
+    const wanted = {allow: rightsIn(allow.value), expires: expires.value.trim() || null};
     try {
       const {token} = await weir.send("PUT", pathOf(name.value.trim()), wanted);
       const copy = copyButton("Copy", () => token);

@@ -10,7 +10,8 @@ export const title = "Topics";
 /** @typedef {import("../weir.js").Weir} Weir */
 /**
  * @typedef {{topic: string, first_offset: number, next_offset: number, events: number, last_time: string | null,
- *   bytes: number, in_force: {retention: {age: string, bytes: string, count: string | number}, dedup: string}}} Topic
+ *   bytes: number, in_force: {retention: {age: string, bytes: string, count: string | number}, dedup: string,
+ *   compact?: boolean}}} Topic
  */
 
 const kEveryMs = 2000;
@@ -81,7 +82,7 @@ const isPattern = (pattern) => /[*+#]/.test(pattern);
 
 /** @param {Topic} topic */
 function describe(topic) {
-  const {retention, dedup} = topic.in_force;
+  const {retention, dedup, compact} = topic.in_force;
   const limits = [retention.age, retention.bytes, retention.count].filter((limit) => limit !== "off");
   const ids =
     dedup === "retained"
@@ -91,7 +92,8 @@ function describe(topic) {
         : dedup === "forever"
           ? "Ids are remembered for ever"
           : `Ids are remembered for ${dedup}`;
-  const kept = limits.length === 0 ? "Events are kept for ever" : `Events are kept up to ${limits.join(", ")}`;
+  const which = compact ? "Compacted: the latest event of each key is" : "Events are";
+  const kept = `${which} kept ${limits.length === 0 ? "for ever" : "up to " + limits.join(", ")}`;
   const [first, last] = [topic.first_offset, topic.next_offset - 1].map(count);
   const range = topic.events === 0 ? "Empty." : `Offsets ${first} to ${last}, the last at ${clock(topic.last_time)}.`;
   return `${range} ${kept}. ${ids}.`;
