@@ -17,9 +17,9 @@ UNDER_WAY = 10_000
 REFUSALS = {300: "bad-request", 301: "id-reuse"}
 
 
-def start_publisher(output, *arguments):
+def start_publisher(output, *arguments, topic="numbers"):
     program = Path(binary()).with_name("numbered_publisher")
-    command = [program, *map(str, arguments)]
+    command = [program, topic, *map(str, arguments)]
     return subprocess.Popen(command, stdin=subprocess.PIPE, stdout=output, preexec_fn=die_with_parent)
 
 

@@ -1,6 +1,6 @@
-// Publishes numbered events to the topic `numbers` through a BatchPublisher, for cpp_publisher_test.py:
+// Publishes numbered events to a topic through a BatchPublisher, for cpp_publisher_test.py:
 //
-//     numbered_publisher UNDER_WAY PAYLOAD_BYTES DEADLINE_MS SERVER...
+//     numbered_publisher TOPIC UNDER_WAY PAYLOAD_BYTES DEADLINE_MS SERVER...
 //
 // It keeps UNDER_WAY calls under way until its standard input ends. Each outcome is a line: the number, and the offset
 // or the reason of the failure.
@@ -44,16 +44,17 @@ std::string text_of(const Result<BatchPublished>& published) {
 
 int main(int count, char** arguments) {
   const std::vector<std::string> words(arguments + 1, arguments + count);
-  const std::size_t under_way = std::stoul(words.at(0));
-  const std::size_t payload_bytes = std::stoul(words.at(1));
+  const std::string& topic = words.at(0);
+  const std::size_t under_way = std::stoul(words.at(1));
+  const std::size_t payload_bytes = std::stoul(words.at(2));
   ClientOptions options;
-  options.deadline = std::chrono::milliseconds(std::stoul(words.at(2)));
-  for (std::size_t i = 3; i < words.size(); ++i) { options.servers.push_back(parse_endpoint(words[i]).value()); }
+  options.deadline = std::chrono::milliseconds(std::stoul(words.at(3)));
+  for (std::size_t i = 4; i < words.size(); ++i) { options.servers.push_back(parse_endpoint(words[i]).value()); }
   BatchPublisher publisher(options);
   std::uint64_t published = 0;
   do {
     while (publisher.under_way() < under_way && (published < under_way || !has_input_ended())) {
-      published = publisher.publish("numbers", std::array{event_of(published + 1, payload_bytes)}).value();
+      published = publisher.publish(topic, std::array{event_of(published + 1, payload_bytes)}).value();
     }
     if (const auto outcome = publisher.next(std::chrono::seconds(1))) {
       std::cout << outcome->number << ' ' << text_of(outcome->published) << '\n';
