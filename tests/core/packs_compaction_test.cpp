@@ -111,6 +111,16 @@ TEST_F(Compaction, OnlyWhoMissedATombstoneGetsAGap) {
   }
 }
 
+TEST_F(Compaction, ANodeThatLagsLowersTheBaselineOfACursor) {
+  put("a", "1");
+  put("a", "");
+  std::optional<Baseline> baseline;
+  one.node->start_read(selector_of({"t"}), after(0, {.position = Position{2}}),
+                       [&baseline](const auto& start) { baseline = start.value().state.baseline; });
+  one.pass_ms(10);
+  EXPECT_EQ(baseline, Baseline{}) << "the reader gets the value here, so it needs the tombstone";
+}
+
 TEST_F(Compaction, ATopicWhoseKeysAreAllDeletedKeepsItsOffsets) {
   put("a", "1");
   put("a", "");

@@ -1,0 +1,185 @@
+// LogReader: where a read begins.
+#include <algorithm>
+#include <utility>
+
+#include "broker/core/reading/log_reader.hpp"
+#include "broker/core/state/topics/topic_search.hpp"
+
+namespace weir::broker {
+
+/// A read that is about to begin.
+struct LogReader::Starting {
+  Starting(const StateMachine& state, Selector wanted, From asked)
+      : selector(std::move(wanted)),
+        from(std::move(asked)),
+        removed(state, selector, {}, Position{kNumberLimit}),
+        shelf(state.shelf()) {
+    if (const auto* of = std::get_if<FromLast>(&from)) { last.emplace(state, selector, of->count); }
+  }
+
+  Selector selector;
+  From from;
+  std::string epoch;
+  StartDone done;
+  RemovedSearch removed;
+  std::optional<Position> removed_to;
+  ShelfPtr shelf;  ///< as it was when `last` began
+  std::optional<LastSearch> last;
+  ReadState last_start;
+  TopicWalk walk;
+  bool meets_holes = false;  ///< a topic matches that is or was compacted
+
+  /// Only such readers get a baseline, which released C++ clients cannot read. False: `looks` did not suffice.
+  [[nodiscard]] bool look_for_holes(const StateMachine& state, std::size_t& looks) {
+    const bool needs_none = std::holds_alternative<FromCursor>(from) || std::holds_alternative<FromState>(from) ||
+                            std::holds_alternative<FromLatest>(from) || state.packs().cleaned_to() == Position{};
+    const auto look = [&](TopicId topic) { meets_holes = meets_holes || state.topics()[topic].has_holes; };
+    return needs_none || meets_holes || walk.go_on(state, selector, looks, look) || meets_holes;
+  }
+};
+
+void LogReader::start(Selector selector, From from, const std::string& epoch, StartDone done) {
+  if (const auto* cursor = std::get_if<FromCursor>(&from)) {
+    if (cursor->epoch != epoch) {
+      done(std::unexpected(StartError::epoch_changed));
+      return;
+    }
+    if (std::max(cursor->position, cursor->baseline.position) > state_.last_position()) {
+      done(std::unexpected(StartError::beyond_log));
+      return;
+    }
+  }
+  auto starting = std::make_unique<Starting>(state_, std::move(selector), std::move(from));
+  starting->done = std::move(done);
+  turns_.begin([self = std::weak_ptr(self_), starting = std::move(starting)](std::size_t looks) {
+    const auto alive = self.lock();
+    return !alive || (*alive)->go_on(*starting, looks);
+  });
+}
+
+bool LogReader::go_on(Starting& starting, std::size_t looks) {
+  // A cursor itself says which removals the reader knows of.
+  if (!std::holds_alternative<FromCursor>(starting.from) && !starting.removed_to) {
+    starting.removed_to = starting.removed.go_on(looks);
+    if (!starting.removed_to) { return false; }
+  }
+  if (!starting.look_for_holes(state_, looks)) { return false; }
+  if (starting.last) {
+    if (starting.shelf->last_position != state_.shelf()->last_position) {
+      // Rows that were not counted yet may be gone.
+      starting.shelf = state_.shelf();
+      starting.last.emplace(state_, starting.selector, std::get<FromLast>(starting.from).count);
+    }
+    const auto found = starting.last->go_on(looks);
+    if (!found) { return false; }
+    starting.last_start = *found;
+  }
+  finish(starting, started(starting));
+  return true;
+}
+
+void LogReader::finish(Starting& starting, ReadStart start) {
+  const auto* const at = std::get_if<FromOffset>(&starting.from);
+  const auto* const time = std::get_if<FromTime>(&starting.from);
+  const auto name = starting.selector.single_topic();
+  const bool is_packed_offset = at != nullptr && name && at->offset >= start.first_offset &&
+                                at->offset < start.next_offset &&
+                                !state_.events().part_at(*state_.topics().find(*name), at->offset);
+  const bool is_packed_time = time != nullptr && state_.shelf()->reaches(time->time_ms);
+  const bool is_packed_last = starting.last && starting.last->missing() > 0 && !starting.shelf->packs.empty();
+  if (!is_packed_offset && !is_packed_time && !is_packed_last) {
+    starting.done(std::move(start));
+    return;
+  }
+  auto begin = [start = std::move(start),
+                done = std::move(starting.done)](const std::expected<ReadState, ReadError>& found) mutable {
+    if (!found) {
+      done(std::unexpected(StartError::unreadable));
+      return;
+    }
+    start.state.after = found->after;
+    start.state.skip = found->skip;
+    done(std::move(start));
+  };
+  if (is_packed_last) {
+    packs_.last(starting.shelf, starting.selector, starting.last->missing(), std::move(begin));
+    return;
+  }
+  auto begin_at = [begin = std::move(begin)](const std::expected<Position, ReadError>& first) mutable {
+    ReadState found;
+    found.after = first ? first->prev() : Position{};
+    begin(first ? std::expected<ReadState, ReadError>(found) : std::unexpected(first.error()));
+  };
+  if (is_packed_time) {
+    packs_.position_at(time->time_ms, std::move(begin_at));
+  } else {
+    packs_.position_of(std::string(*name), at->offset, std::move(begin_at));
+  }
+}
+
+ReadStart LogReader::started(const Starting& starting) const {
+  ReadStart start;
+  start.last_position = state_.last_position();
+  std::optional<TopicId> topic;
+  if (const auto name = starting.selector.single_topic()) {
+    topic = state_.topics().find(*name);
+    if (topic) {
+      const TopicInfo info = state_.topics().info(*topic);
+      start.topic_exists = !state_.topics()[*topic].removed;
+      start.first_offset = info.first_offset;
+      start.next_offset = info.next_offset;
+    }
+  }
+  const From& from = starting.from;
+  if (std::holds_alternative<FromLatest>(from)) {
+    start.state.after = state_.last_position();
+  } else if (const auto* at = std::get_if<FromOffset>(&from)) {
+    start.state = start_at_offset(topic, at->offset);
+    if (topic && at->offset < start.first_offset) { start.loss = state_.topics().loss(*topic, {}); }
+  } else if (std::holds_alternative<FromLast>(from)) {
+    start.state = starting.last_start;
+  } else if (const auto* time = std::get_if<FromTime>(&from)) {
+    start.state.after = state_.events().first_at(time->time_ms).prev();
+    start.state.time_floor_ms = time->time_ms;
+  } else if (const auto* cursor = std::get_if<FromCursor>(&from)) {
+    start.state.after = cursor->position;
+    start.state.gap_told = cursor->gap_told;
+    start.state.baseline = cursor->baseline;
+    // This node may still have values of deleted keys that the node where the read began had lost.
+    if (!cursor->baseline.is_state) {
+      start.state.baseline.position = std::min(cursor->baseline.position, state_.packs().cleaned_to());
+    }
+    return start;
+  }
+  if (std::holds_alternative<FromState>(from)) {
+    start.state.baseline = {.position = state_.last_position(), .is_state = true};
+  } else if (starting.meets_holes) {
+    start.state.baseline = {.position = state_.packs().cleaned_to()};
+  }
+  // Removed events are a gap only for a reader that asked for them, which means by a cursor or by an offset below the
+  // first.
+  const auto* offset = std::get_if<FromOffset>(&from);
+  if (offset == nullptr || offset->offset >= start.first_offset) { start.state.gap_told = *starting.removed_to; }
+  return start;
+}
+
+bool LogReader::has_holes(const Selector& selector) const {
+  const auto name = state_.topics().has_holes() ? selector.single_topic() : std::nullopt;
+  const auto topic = name ? state_.topics().find(*name) : std::nullopt;
+  return topic && state_.topics()[*topic].has_holes;
+}
+
+ReadState LogReader::start_at_offset(std::optional<TopicId> topic, Offset offset) const {
+  if (topic && offset < state_.topics()[*topic].first_offset) {
+    return {.after = {}, .skip = 0, .offset_floor = offset, .time_floor_ms = 0, .gap_told = {}};
+  }
+  const auto row = topic ? state_.events().part_at(*topic, offset) : std::nullopt;
+  // If the offset does not exist yet, the reader waits for it. It never gets anything older instead (FAULTS 68).
+  return {.after = row ? row->first_position.prev() : state_.last_position(),
+          .skip = 0,
+          .offset_floor = offset,
+          .time_floor_ms = 0,
+          .gap_told = {}};
+}
+
+}  // namespace weir::broker
