@@ -103,7 +103,11 @@ constexpr std::array kFields{Field{"elections", &Coverage::elections},
                              Field{"topics removed", &Coverage::topic_removals},
                              Field{"damaged packs", &Coverage::damaged_packs},
                              Field{"packs repaired", &Coverage::repaired_packs},
-                             Field{"purges", &Coverage::purges}};
+                             Field{"purges", &Coverage::purges},
+                             Field{"compacted", &Coverage::compacted},
+                             Field{"lost tombstones", &Coverage::lost_tombstones},
+                             Field{"tombstone gaps", &Coverage::tombstone_gaps},
+                             Field{"tables compared", &Coverage::tables_compared}};
 
 }  // namespace
 

@@ -94,6 +94,7 @@ Simulation::Simulation(const Settings& settings)
   };
   world_.on_cuts_overtaken = [this](SimNode& node) { faults_.cuts_overtaken(node); };
   draw_clients();
+  draw_key_clients();
 }
 
 void Simulation::draw_clients() {
@@ -110,6 +111,20 @@ void Simulation::draw_clients() {
   for (std::size_t i = 0; i < kWorkers; ++i) { workers_.push_back(std::make_unique<Worker>(world_, dice_.split())); }
 }
 
+/// Every third run has compacted topics.
+void Simulation::draw_key_clients() {
+  if (world_.settings.seed % 3 != 0) { return; }
+  Dice dice = dice_.split();
+  world_.packs.tombstones_ms = dice.between(200, 8'000);
+  // The least is too little for any table and for one pass of a survey, and the next for all tables at once.
+  constexpr std::array<std::size_t, 4> kKeyBytes{1'000, 20'000, 1'000'000, 1'000'000};
+  world_.packs.key_bytes = kKeyBytes[dice.below(kKeyBytes.size())];
+  key_writer_.emplace(world_, dice.split());
+  table_readers_.push_back(std::make_unique<TableReader>(world_, "k/*", broker::FromState{}, dice.split()));
+  table_readers_.push_back(std::make_unique<TableReader>(world_, "k/2", broker::FromState{}, dice.split()));
+  table_readers_.push_back(std::make_unique<TableReader>(world_, "k/1", broker::FromEarliest{}, dice.split()));
+}
+
 Result Simulation::run() {
   world_.history.note("seed", world_.settings.seed, world_.nodes.size());
   for (const auto& node : world_.nodes) {
@@ -120,6 +135,8 @@ Result Simulation::run() {
   for (const auto& publisher : publishers_) { publisher->start(); }
   for (const auto& subscriber : subscribers_) { subscriber->start(); }
   for (const auto& worker : workers_) { worker->start(); }
+  for (const auto& reader : table_readers_) { reader->start(); }
+  if (key_writer_) { key_writer_->start(); }
   look_ups_.start();
   operator_.start();
   seeker_.start();
@@ -185,6 +202,7 @@ void Simulation::run_healed() {
   }
   for (const auto& publisher : publishers_) { publisher->retire(); }
   seeker_.retire();
+  for (const auto& reader : table_readers_) { reader->retire(); }
   finish_events();
   for (const auto& worker : workers_) { worker->retire(); }
   come_together();

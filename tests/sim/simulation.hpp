@@ -4,10 +4,12 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "tests/sim/faults.hpp"
+#include "tests/sim/workload/key_clients.hpp"
 #include "tests/sim/workload/look_ups.hpp"
 #include "tests/sim/workload/operator.hpp"
 #include "tests/sim/workload/publisher.hpp"
@@ -38,6 +40,7 @@ class Simulation {
 
  private:
   void draw_clients();
+  void draw_key_clients();
   void change_tokens();
   void run_faults();
   void run_healed();
@@ -76,6 +79,8 @@ class Simulation {
   TopicAdmin topic_admin_;
   Scheduler scheduler_;
   std::vector<std::unique_ptr<Worker>> workers_;
+  std::optional<KeyWriter> key_writer_;
+  std::vector<std::unique_ptr<TableReader>> table_readers_;
   std::size_t open_reads_ = 0;
 };
 

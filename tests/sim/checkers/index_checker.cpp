@@ -15,7 +15,7 @@ void check_indexes(SimNode& node, Verdict& verdict) {
   std::uint64_t kept_events = 0;
   for (std::size_t i = 0; i < state.topics().size(); ++i) {
     const TopicId topic{i};
-    removed_to = std::max(removed_to, state.topics()[topic].removed_to);
+    removed_to = std::max({removed_to, state.topics()[topic].removed_to, state.topics()[topic].tombstones_to});
     kept_events += state.events().next_offset(topic) - state.topics()[topic].first_offset;
     if (const auto oldest = state.events().part_at(topic, state.topics()[topic].first_offset)) {
       first_kept = std::min(first_kept.value_or(oldest->log_index), oldest->log_index);

@@ -54,6 +54,9 @@ class Model {
 
   /// The event at position p is at index p - 1, even if retention has removed it.
   [[nodiscard]] const std::vector<ModelEvent>& events() const { return events_; }
+  /// The positions of the events below `k/`, by topic and key.
+  using Keys = std::map<std::pair<std::string, std::string>, std::vector<std::uint64_t>>;
+  [[nodiscard]] const Keys& keys() const { return keys_; }
   [[nodiscard]] bool is_stored(const std::string& body) const { return bodies_.contains(body); }
   [[nodiscard]] std::uint64_t next_offset(const std::string& topic) const;
   /// Returns the first retained offset.
@@ -149,6 +152,9 @@ class Model {
   void cut(raft::Index last);
   void follow_floors();
 
+  // --- compaction (model_compaction.cpp)
+  void compact(const wire::PackEntry& entry);
+
   Verdict& verdict_;
   GroupModel& groups_;
   Coverage& coverage_;
@@ -159,6 +165,7 @@ class Model {
   wire::Level level_ = wire::Level::first;
   std::vector<ModelEvent> events_;
   std::vector<KnownId*> event_ids_;  ///< like events_; null = no id was remembered
+  Keys keys_;
   IdModel ids_;
   std::map<std::string, Topic> topics_;
   std::set<std::string> bodies_;          ///< clients never use a body twice, except to repeat an event

@@ -20,6 +20,9 @@ struct ModelEvent {
   std::uint64_t time_ms = 0;
   raft::Index log_index;
   std::optional<raft::Index> removed_by = {};
+  bool is_tombstone = false;
+  bool is_compacted = false;  ///< that is what has removed it
+  bool is_needed = true;      ///< a reader that misses it must be told
 
   /// Returns whether it had been removed when this entry was applied.
   [[nodiscard]] bool is_gone(raft::Index as_of) const { return removed_by && *removed_by <= as_of; }

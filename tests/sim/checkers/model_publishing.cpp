@@ -53,7 +53,8 @@ void Model::apply(const wire::PublishView& entry, const wire::RequestView& reque
     // Clients repeat a delayed event only with the same content, and never in a batch with a key.
     if (find_delayed(broker::destination(event), event.id) != nullptr) { continue; }
     // Only an id or a key makes a request safe to repeat.
-    if (known == nullptr && !bodies_.emplace(event.body).second && event.id.empty() && key.empty()) {
+    if (known == nullptr && !bodies_.emplace(event.body).second && event.id.empty() && key.empty() &&
+        !wire::is_tombstone(event.content_type, event.body)) {
       verdict_.fail("stored twice: '" + std::string(event.body) + "' of topic " + std::string(event.topic));
     }
     if (known == nullptr && event.topic == broker::kScheduleTopic) {
@@ -152,7 +153,9 @@ std::uint64_t Model::store(const wire::EventView& event) {
                      .offset = topic.positions.size(),
                      .position = position,
                      .time_ms = time_ms_,
-                     .log_index = applied_index_});
+                     .log_index = applied_index_,
+                     .is_tombstone = wire::is_tombstone(event.content_type, event.body)});
+  if (event.topic.starts_with("k/")) { keys_[{events_.back().topic, events_.back().key}].push_back(position); }
   event_ids_.push_back(
       event.id.empty() || event.topic == broker::kScheduleTopic ? nullptr : ids_.add_event(id_of(event), position));
   topic.is_removed = false;

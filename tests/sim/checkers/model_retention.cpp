@@ -85,7 +85,7 @@ std::string Model::topic_beyond_limits() const {
 void Model::raise_floor(Topic& topic, std::uint64_t first_offset) {
   for (; topic.first_offset < first_offset; ++topic.first_offset) {
     ModelEvent& event = events_[topic.positions[topic.first_offset] - 1];
-    event.removed_by = applied_index_;
+    event.removed_by = event.removed_by.value_or(applied_index_);
     if (KnownId* const known = event_ids_[event.position - 1]) { ids_.remove_event(event.topic, *known); }
   }
 }
@@ -127,6 +127,7 @@ void Model::apply(const wire::PackEntry& entry) {
     const auto place = packs_.erase(first, last + 1);
     if (entry.action == wire::PackAction::merge) {
       ++coverage_.merges;
+      compact(entry);
       const Pack merged{.number = applied_index_.value, .first = entry.first, .last = entry.last};
       ordered_[merged.number] = *packs_.insert(place, merged);
     } else {

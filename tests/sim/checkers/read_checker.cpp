@@ -11,6 +11,7 @@ void ReadChecker::read(std::string reader, broker::Selector selector, const brok
             .selector = std::move(selector),
             .from = from.after.value,
             .gap_told = std::max(from.gap_told, batch.next.gap_told).value,
+            .baseline = from.baseline.position.value,
             .removed = batch.removed,
             .applied_index = applied,
             .next = batch.next.after.value,
@@ -66,7 +67,7 @@ void ReadChecker::check(const Read& read) {
       ++given;
     } else if (is_missing(read, event)) {
       return fail(read, "is not given", position);
-    } else if (position > read.gap_told) {
+    } else if (event.is_needed && position > std::max(read.gap_told, event.is_compacted ? read.baseline : 0)) {
       return fail(read, "is not told that retention took", position);
     }
   }

@@ -35,6 +35,7 @@ class ReadChecker {
     broker::Selector selector;
     std::uint64_t from = 0;
     std::uint64_t gap_told = 0;  ///< the reader knows of all gaps up to here
+    std::uint64_t baseline = 0;  ///< it needs no tombstone up to here
     std::optional<broker::RemovedRange> removed;
     raft::Index applied_index;
     std::uint64_t next = 0;

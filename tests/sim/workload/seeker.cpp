@@ -32,7 +32,8 @@ constexpr const char* kLateGroup = "late";
   return event.log_index <= from && !event.is_gone(to);
 }
 [[nodiscard]] bool was_ever_there(const ModelEvent& event, raft::Index from, raft::Index to) {
-  return event.log_index <= to && !event.is_gone(from);
+  // A compacted event is counted until the node has rewritten its pack.
+  return event.log_index <= to && (!event.is_gone(from) || event.is_compacted);
 }
 
 [[nodiscard]] raft::Index applied_at(SimNode& node) {

@@ -1,0 +1,119 @@
+#include "tests/sim/workload/key_clients.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <vector>
+
+#include "tests/sim/checkers/checkers.hpp"
+#include "tests/sim/sim_node.hpp"
+
+namespace weir::sim {
+
+void KeyWriter::start() {
+  if (world_.timeline.now_us() >= world_.settings.faults_us) { return; }
+  world_.timeline.after(dice_.between(5, 120) * kMillisecond, [this] {
+    SimNode& node = *world_.nodes[dice_.below(world_.nodes.size())];
+    if (node.running()) {
+      node.later(0, [&node, request = draw()] { node.node().write(request, 1'000, [](const wire::Outcome&) {}); });
+    }
+    start();
+  });
+}
+
+broker::WriteRequest KeyWriter::draw() {
+  const auto topic = [this] { return dice_.chance(1, 2) ? "k/1" : "k/2"; };
+  if (dice_.chance(1, 300)) {
+    return wire::TopicChange{.topic = "k/2", .action = wire::TopicAction::remove, .settings = {}};
+  }
+  if (dice_.chance(1, 20)) {
+    // The model knows the bytes below a floor exactly, and with holes a leader only estimates them.
+    constexpr wire::Setting kOff{.kind = wire::Setting::Kind::off, .value = 0};
+    return wire::TopicChange{
+        .topic = topic(), .settings = {.age_ms = kOff, .bytes = kOff, .count = kOff, .dedup_ms = {}, .compact = true}};
+  }
+  wire::PublishBuilder builder;
+  for (std::size_t left = 1 + dice_.below(4); left > 0; --left) {
+    // The higher keys are rare, so they stay deleted for long.
+    const std::string key(dice_.below(1 + dice_.below(1 + dice_.below(24))), 'k');
+    const bool deletes = dice_.chance(1, 3);
+    const std::string body = deletes ? "" : "value " + std::to_string(++written_);
+    builder.add({.topic = topic(), .key = key, .content_type = deletes ? wire::kTombstoneType : "", .body = body});
+  }
+  return broker::to_write_request(builder.finish().value()).value();
+}
+
+TableReader::TableReader(World& world, const std::string& pattern, broker::From beginning, Dice dice)
+    : world_(world),
+      selector_(broker::selector_of(std::vector{pattern})),
+      beginning_(std::move(beginning)),
+      dice_(dice) {}
+
+void TableReader::start() {
+  const std::uint64_t pause_ms = dice_.chance(1, 60) ? dice_.between(1'000, 10'000) : dice_.between(5, 100);
+  world_.timeline.after(pause_ms * kMillisecond, [this] {
+    if (is_retired_) { return; }
+    if (const auto as_of = std::exchange(caught_up_, std::nullopt)) { compare(as_of->first, as_of->second); }
+    if (dice_.chance(1, 80)) { state_.reset(); }
+    ++attempt_;
+    SimNode& node = *world_.nodes[dice_.below(world_.nodes.size())];
+    if (node.ready()) {
+      node.later(0, [this, &node] { read(node); });
+    }
+    start();
+  });
+}
+
+void TableReader::read(SimNode& node) {
+  broker::From from = beginning_;
+  if (state_) {
+    from = broker::FromCursor{
+        .epoch = node.node().status().epoch, .position = state_->after, .gap_told = {}, .baseline = state_->baseline};
+  }
+  node.node().start_read(selector_, from, [this, &node, attempt = ++attempt_](const auto& started) {
+    if (!started) { return; }
+    node.node().read(selector_, started->state, {.events_max = 1 + dice_.below(30)},
+                     [this, &node, attempt](const auto& batch) {
+                       if (batch && attempt == attempt_) { take(*batch, node.node().state().applied_index()); }
+                     });
+  });
+}
+
+void TableReader::take(const broker::ReadBatch& batch, raft::Index applied) {
+  caught_up_.reset();
+  if (!state_) { table_.clear(); }
+  // One node may have left out an event whose successor another has yet to apply.
+  seen_to_ = std::max(state_ ? seen_to_ : Position{}, batch.applied);
+  state_ = batch.next;
+  if (batch.removed) {
+    world_.history.coverage.tombstone_gaps += batch.removed->last.cause == broker::LossCause::compaction ? 1 : 0;
+    state_.reset();
+    return;
+  }
+  for (const broker::ReadEvent& event : batch.events) {
+    const wire::EventView view = event.view();
+    const std::pair key{std::string(view.topic), std::string(view.key)};
+    table_[key] = event.position.value;
+    if (wire::is_tombstone(view.content_type, view.body)) { table_.erase(key); }
+  }
+  if (batch.up_to_date && batch.applied == seen_to_) { caught_up_.emplace(batch.applied, applied); }
+}
+
+void TableReader::compare(Position end, raft::Index applied) {
+  ++world_.history.coverage.tables_compared;
+  const Model& model = world_.checkers->model;
+  for (const auto& [key, positions] : model.keys()) {
+    const auto behind = std::ranges::upper_bound(positions, end.value);
+    if (behind == positions.begin() || !selector_.matches(key.first)) { continue; }
+    const ModelEvent& latest = model.events()[*std::prev(behind) - 1];
+    // Retention leaves no tombstone.
+    if (latest.is_gone(applied) && !latest.is_compacted) { continue; }
+    const auto row = table_.find(key);
+    const std::uint64_t has = row == table_.end() ? 0 : row->second;
+    if (has != (latest.is_tombstone ? 0 : latest.position)) {
+      return world_.checkers->verdict.fail("a table of " + selector_.text() + "has position " + std::to_string(has) +
+                                           " for a key whose latest event is at " + std::to_string(latest.position));
+    }
+  }
+}
+
+}  // namespace weir::sim

@@ -1,0 +1,56 @@
+// Clients of compacted topics: one writes and deletes a few keys, and others keep a table of them. Whenever such a
+// reader has caught up, its table must be the model's, unless it was told of a gap. One thread.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "broker/core/node.hpp"
+#include "tests/sim/dice.hpp"
+#include "tests/sim/world.hpp"
+
+namespace weir::sim {
+
+class KeyWriter {
+ public:
+  KeyWriter(World& world, Dice dice) : world_(world), dice_(dice) {}
+  /// It writes until the faults end.
+  void start();
+
+ private:
+  [[nodiscard]] broker::WriteRequest draw();
+
+  World& world_;
+  Dice dice_;
+  std::uint64_t written_ = 0;
+};
+
+/// Reads each batch from another node, with nothing but a cursor.
+class TableReader {
+ public:
+  /// `beginning`: where it begins, and begins again after a gap.
+  TableReader(World& world, const std::string& pattern, broker::From beginning, Dice dice);
+  void start();
+  void retire() { is_retired_ = true; }
+
+ private:
+  void read(SimNode& node);
+  void take(const broker::ReadBatch& batch, raft::Index applied);
+  void compare(Position end, raft::Index applied);
+
+  World& world_;
+  broker::Selector selector_;
+  broker::From beginning_;
+  Dice dice_;
+  std::optional<broker::ReadState> state_;                              ///< empty = it has yet to begin
+  std::map<std::pair<std::string, std::string>, std::uint64_t> table_;  ///< positions, by topic and key
+  std::optional<std::pair<Position, raft::Index>> caught_up_;           ///< as of then, and not compared yet
+  Position seen_to_;           ///< the longest log that the table was read from
+  std::uint64_t attempt_ = 0;  ///< responses to earlier ones are ignored
+  bool is_retired_ = false;
+};
+
+}  // namespace weir::sim
