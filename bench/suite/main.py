@@ -17,7 +17,7 @@ from pathlib import Path
 from broker_client import Unreachable
 
 from . import chart, clients, compare, console, curves, delays, groups, history, memory, neighbours, overload, programs
-from . import rates, scale, speed, start, tables
+from . import keys, rates, scale, speed, start, tables, users
 from .packages import ROOT
 from .plan import Benchmark, Failed, Run, Step, Table, Trial, in_turn
 
@@ -32,12 +32,14 @@ BENCHMARKS = (
     groups.GROUPS,
     delays.DELAYS,
     memory.MEMORY,
+    users.USERS,
     programs.FAILOVER,
     neighbours.NEIGHBOURS,
     overload.OVERLOAD,
     console.CONSOLE,
     start.START,
     history.HISTORY,
+    keys.KEYS,
     scale.SCALE,
     programs.STORAGE,
 )

@@ -102,6 +102,14 @@ class Figures(unittest.TestCase):
         self.assertGreater(one["a broker, MiB"], 0.5)
         self.assertGreater(one["a subscriber, KiB"], 0.1)
 
+    def test_users(self):
+        rows = self.take("users", "--users", "50", "--seconds", "0.1")[1]["users"]
+        self.assertEqual([one["subscribers"] for (one,) in rows.values()], [50, 50, 50])
+
+    def test_keys(self):
+        rows = self.take("keys", "--keys", "100", "--writes", "3", "--only", "3 times")[1]["state"]
+        self.assertLess(rows["3 times"][0]["events left"], 300)
+
     def test_catching_up(self):
         (one,) = self.take("rates", "--only", "catch-up, ndjson")[1]["work"]["catch-up, ndjson"]
         self.assertGreater(one["events/s"], 0)
