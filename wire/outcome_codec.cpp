@@ -60,13 +60,12 @@ struct OutcomeEncoder {
     const SenderSettings& senders = changed.senders;
     const auto id_from = senders.id_from.empty() ? 0 : builder.CreateVectorOfStrings(senders.id_from);
     const auto keep = senders.keep.empty() ? 0 : builder.CreateVectorOfStrings(senders.keep);
-    const auto& compact = changed.settings.compact;
-    return {fbs::Outcome::TopicChanged,
-            fbs::CreateTopicChanged(builder, static_cast<fbs::TopicWhat>(changed.what), vector,
-                                    changed.first_offset.value, changed.next_offset.value, changed.bytes,
-                                    changed.last_time_ms, senders.lines == LineForm::data, id_from, keep, senders.flags,
-                                    compact ? flatbuffers::Optional<bool>(*compact) : flatbuffers::nullopt)
-                .Union()};
+    return {
+        fbs::Outcome::TopicChanged,
+        fbs::CreateTopicChanged(builder, static_cast<fbs::TopicWhat>(changed.what), vector, changed.first_offset.value,
+                                changed.next_offset.value, changed.bytes, changed.last_time_ms,
+                                senders.lines == LineForm::data, id_from, keep, senders.flags, changed.settings.compact)
+            .Union()};
   }
   Encoded operator()(const GroupChanged& changed) const {
     const HandedOut none;
@@ -156,7 +155,7 @@ TopicChanged decode_outcome(const fbs::TopicChanged& table, Rules& rules) {
   }
   rules.that(table.flags() <= kSenderFlags, "flags: known ones");
   TopicSettings all = TopicSettings::from(settings);
-  if (const auto compact = table.compact()) { all.compact = *compact; }
+  all.compact = table.compact();
   return {.what = static_cast<TopicWhat>(table.what()),
           .settings = all,
           .first_offset = Offset{table.first_offset()},

@@ -47,7 +47,7 @@ TopicChange decode_change(const fbs::TopicChange& table, std::string_view topic,
                                   .dedup_ms = decode_setting(table.dedup(), forever, rules)},
                      .senders = decode_senders(table, rules),
                      .unsets_compact = table.unsets_compact()};
-  if (const auto compact = table.compact()) { change.settings.compact = *compact; }
+  change.settings.compact = table.compact();
   const auto settings = change.settings.in_order();
   rules.that(table.action() >= fbs::TopicAction::put && table.action() <= fbs::TopicAction::remove,
              "action: a known one");
@@ -74,11 +74,9 @@ raft::Bytes encode(const TopicEntry& entry) {
     const auto lines = static_cast<fbs::LineForm>(change.senders.lines.value_or(LineForm{}));
     const auto id_from = change.senders.id_from ? builder.CreateVectorOfStrings(*change.senders.id_from) : 0;
     const auto keep = change.senders.keep ? builder.CreateVectorOfStrings(*change.senders.keep) : 0;
-    const auto compact =
-        change.settings.compact ? flatbuffers::Optional<bool>(*change.settings.compact) : flatbuffers::nullopt;
     changes.push_back(fbs::CreateTopicChange(builder, topic, static_cast<fbs::TopicAction>(change.action), &age, &bytes,
                                              &count, &dedup, lines, id_from, keep, change.senders.flags_on,
-                                             change.senders.flags_off, compact, change.unsets_compact));
+                                             change.senders.flags_off, change.settings.compact, change.unsets_compact));
   }
   builder.Finish(fbs::CreateTopicEntry(builder, entry.time_ms, builder.CreateVector(changes)));
   return release(builder);
