@@ -58,7 +58,7 @@ ExitCode run_topic_verb(const std::string& name, const Invocation& invocation, T
                         OfPattern of_pattern, const Settings&... settings) {
   auto options = client_options(invocation);
   if (!options) { return report(options.error()); }
-  Client broker(std::move(*options));
+  Client broker(std::move(*options));  // NOLINT(misc-const-correctness): the calls below change it
   const auto print = [&](const auto& answer) {
     if (!answer) { return report(answer.error()); }
     print_data(invocation.output() == Format::table ? answer_text(*answer, change) : answer->json);

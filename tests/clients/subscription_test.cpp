@@ -157,7 +157,7 @@ TEST(Subscription, GapAfterResumeIsCounted) {
 
 TEST(Subscription, HolesInOffsetsAreNoGap) {
   Asked asked;
-  FakeBroker second(no_route, script(asked, {subscribed("e7.3"), event_frame(9, 6)}, Afterwards::stay));
+  const FakeBroker second(no_route, script(asked, {subscribed("e7.3"), event_frame(9, 6)}, Afterwards::stay));
   FakeBroker first(no_route,
                    script(asked, {subscribed("e7.0"), event_frame(1, 0), event_frame(3, 2)}, Afterwards::cut));
   first.set_members({second.endpoint()});
@@ -169,7 +169,7 @@ TEST(Subscription, HolesInOffsetsAreNoGap) {
 TEST(Subscription, StateResumesWithTheWholeCursorAndReportsALostTombstone) {
   Asked first_asked;
   Asked second_asked;
-  FakeBroker second(
+  const FakeBroker second(
       no_route,
       script(
           second_asked,
