@@ -330,7 +330,7 @@ class Cluster:
     def wait_for_leader(self, among=None, bound_s=LEADER_BOUND_S) -> Broker:
         return wait_until(lambda: self.agreed_leader(among), bound_s, "one leader that all know", ASK_ALL_EVERY_S)
 
-    def wait_for_level(self):
+    def wait_for_level(self) -> None:
         """A new cluster takes what only this release knows once all members have said that they know it."""
 
         def raised():
