@@ -241,7 +241,7 @@ def tables(_: Namespace) -> list[Table]:
 
 def add_options(parser: ArgumentParser) -> None:
     parser.add_argument("--users", type=int, default=50_000, help="fewer are used if `ulimit -Hn` is lower")
-    parser.add_argument("--memory", default="1GiB", help="limits.memory of each broker")
+    parser.add_argument("--memory", default="2GiB", help="limits.memory of each broker")
 
 
 USERS = Benchmark("users", "subscribers with a JWT and a topic each, through a restart", tables, add_options, seconds=2)
