@@ -219,14 +219,16 @@ void Node::run_applied() {
 
 /// Raft has adopted the configuration in this entry, and the node follows.
 void Node::configuration_adopted(raft::Index index) {
-  if (index != parts_->replica.raft().configuration_index()) {
-    return;  // another one followed in the same turn
+  const raft::Raft& raft = parts_->replica.raft();
+  // If another one followed in the same turn, Raft may still fall back to this one.
+  const bool is_in_force = index == raft.configuration_index();
+  auto taken = parts_->members.remember_from(raft, index);
+  if (taken && is_in_force) { taken = parts_->members.follow(index, parts_->state.applied_index()); }
+  if (!taken) {
+    parts_->life.fail(taken.error());
+  } else if (is_in_force) {
+    members_changed();
   }
-  if (const auto followed = parts_->members.follow(parts_->replica.raft(), parts_->state.applied_index()); !followed) {
-    parts_->life.fail(followed.error());
-    return;
-  }
-  members_changed();
 }
 
 void Node::members_changed() {

@@ -152,6 +152,30 @@ TEST(NodeMembers, OneThatMovedIsDialledWhereConfigSaysItIsNow) {
   EXPECT_EQ(three.network.moves["n3"], "elsewhere:7401");
 }
 
+TEST(NodeMembers, Fault034ItFallsBackToAConfigurationThatCameTogetherWithTheNext) {
+  NodeFixture three;
+  three.adapt = [](NodeConfig& config) { config.entry_cache_bytes = 1; };  // Raft keeps no applied entry
+  three.restart();
+  three.join();
+  three.follow(raft::Term{2}, 1, 1);
+  std::vector<raft::Entry> entries;
+  for (const char* address : {"first:7401", "second:7401"}) {
+    wire::ConfigEntry moved = config_of(kThree);
+    moved.members[2].raft_address = address;
+    entries.push_back(config_entry(3 + entries.size(), 2, moved));
+  }
+  three.receive("n2", raft::Term{2},
+                raft::AppendEntries{.prev_log_index = raft::Index{2},
+                                    .prev_log_term = raft::Term{2},
+                                    .leader_commit = raft::Index{3},
+                                    .entries = entries,
+                                    .read_context = {}});
+  three.disk.finish_all();
+  EXPECT_EQ(three.network.moves["n3"], "second:7401");
+  three.follow(raft::Term{3}, 3, 2);
+  EXPECT_EQ(three.network.moves["n3"], "first:7401") << three.node->status().why;
+}
+
 TEST(NodeMembers, AWriteToANodeThatWaitsIsRefusedAtOnceWithTheReason) {
   NodeFixture wiped;
   wiped.make_empty("n1", 900);

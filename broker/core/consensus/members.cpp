@@ -18,14 +18,16 @@ std::expected<void, std::string> Members::remember_founding(raft::Bytes data) {
   return {};
 }
 
-std::expected<void, std::string> Members::follow(const raft::Raft& raft, raft::Index applied) {
-  const raft::Index index = raft.configuration_index();
+std::expected<void, std::string> Members::remember_from(const raft::Raft& raft, raft::Index index) {
   const auto entries = raft.tail(index, index, 1);
-  if (!entries.empty()) {
-    auto config = wire::decode_config(entries.front().data);
-    if (!config) { return std::unexpected("log entry " + std::to_string(index.value) + ": " + config.error().text); }
-    remember(index, *std::move(config));
-  }
+  if (entries.empty() || entries.front().command != raft::Command::config) { return {}; }
+  auto config = wire::decode_config(entries.front().data);
+  if (!config) { return std::unexpected("log entry " + std::to_string(index.value) + ": " + config.error().text); }
+  remember(index, *std::move(config));
+  return {};
+}
+
+std::expected<void, std::string> Members::follow(raft::Index index, raft::Index applied) {
   const auto known = by_index_.find(index);
   if (known == by_index_.end()) {
     return std::unexpected("log entry " + std::to_string(index.value) +

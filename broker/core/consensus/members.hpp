@@ -32,8 +32,10 @@ class Members {
   }
   /// The log has been read, and this is its latest configuration.
   void begin(wire::ConfigEntry latest) { in_force_ = std::move(latest); }
-  /// Adopts the configuration that Raft now uses. The error says why that is impossible.
-  [[nodiscard]] std::expected<void, std::string> follow(const raft::Raft& raft, raft::Index applied);
+  /// Remembers this entry, if Raft has it in memory and it is a CONFIG.
+  [[nodiscard]] std::expected<void, std::string> remember_from(const raft::Raft& raft, raft::Index index);
+  /// Adopts the configuration of this entry, which Raft now uses. The error says why that is impossible.
+  [[nodiscard]] std::expected<void, std::string> follow(raft::Index index, raft::Index applied);
 
   // --- once the log is read
   [[nodiscard]] bool are_known() const { return in_force_.has_value(); }
