@@ -194,6 +194,16 @@ class FetchedKeys(KeysCase):
             self.publish("later")
             self.assertEqual(socket.next_op("event")["data"], "later")
 
+    def test_the_wait_for_a_key_does_not_lengthen_a_token(self) -> None:
+        self.broker.env["WEIR_LIMITS_PUBLISH_TIMEOUT_MS"] = "60000"
+        self.start_with(OLD).stop()
+        with WebSocket(
+            self.broker.http_port, f"{INBOX}?access_token={signed(OLD, exp=int(time.time()) + 4)}"
+        ) as socket:
+            socket.next_op("subscribed")
+            socket.send_json({"op": "auth", "rid": 1, "token": token(NEW)})
+            self.assertEqual(socket.close_code(), 1008)
+
     def test_known_keys_work_while_the_server_is_down(self) -> None:
         self.broker.env["WEIR_LIMITS_PUBLISH_TIMEOUT_MS"] = "200"
         self.start_with(OLD).stop()

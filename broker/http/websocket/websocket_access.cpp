@@ -68,7 +68,9 @@ bool WebSocket::check_feed(const std::shared_ptr<Feed>& feed) {
 }
 
 void WebSocket::check_visitor(Clock::time_point now) {
-  if (close_code_ || ended_ || sign_in_.is_checked) { return; }
+  if (close_code_ || ended_) { return; }
+  // Anybody can name a key that takes long to fetch, so a signed token ends on time even while the next is checked.
+  if (sign_in_.is_checked && !(visitor().caller() && visitor().caller()->is_signed)) { return; }
   if (visitor().has_to_leave(now) || (!visitor().is_admitted() && now >= sign_in_.until)) { turn_out(); }
 }
 
