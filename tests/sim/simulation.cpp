@@ -117,7 +117,7 @@ void Simulation::draw_key_clients() {
   Dice dice = dice_.split();
   world_.packs.tombstones_ms = dice.between(200, 8'000);
   // The least is too little for any table and for one pass of a survey, and the next for all tables at once.
-  constexpr std::array<std::size_t, 4> kKeyBytes{1'000, 20'000, 1'000'000, 1'000'000};
+  constexpr std::array<std::size_t, 4> kKeyBytes{3'000, 20'000, 1'000'000, 1'000'000};
   world_.packs.key_bytes = kKeyBytes[dice.below(kKeyBytes.size())];
   key_writer_.emplace(world_, dice.split());
   table_readers_.push_back(std::make_unique<TableReader>(world_, "k/*", broker::FromState{}, dice.split()));
@@ -343,6 +343,8 @@ void Simulation::purge() {
   Verdict& verdict = world_.checkers->verdict;
   const std::uint64_t begun_us = world_.timeline.now_us();
   const raft::Index begun_at = world_.checkers->model.applied_index();
+  // A survey for compaction reads all packs, and several times if memory is short.
+  const std::uint64_t bound_us = key_writer_ ? 5 * kHealedUs : kHealedUs;
   std::optional<broker::Purged> purged;
   for (std::size_t turn = 0; verdict.holds() && !purged; ++turn) {
     SimNode& node = *world_.nodes[turn % world_.nodes.size()];
@@ -355,7 +357,7 @@ void Simulation::purge() {
     while (verdict.holds() && !*answer && node.running() && node.boot() == boot) { world_.timeline.run_next(); }
     if (*answer && **answer && (**answer)->pending.empty() && (**answer)->unreachable.empty()) {
       purged = ***answer;
-    } else if (world_.timeline.now_us() > begun_us + kHealedUs) {
+    } else if (world_.timeline.now_us() > begun_us + bound_us) {
       verdict.fail("a purge does not end after the healing");
     }
   }

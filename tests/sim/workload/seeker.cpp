@@ -148,14 +148,16 @@ void Seeker::check_last(const Seek& seek, std::uint64_t first, raft::Index ended
   const std::uint64_t count = std::get<broker::FromLast>(seek.from).count;
   std::uint64_t at_least = 0;
   std::uint64_t at_most = 0;
+  std::uint64_t holes_before = 0;  // the read may have begun with these
   bool has_more = false;
   for (const ModelEvent* const event : matching(model(), seek.selector, 0)) {
     const bool is_there = was_always_there(*event, seek.begun_at, ended_at);
     has_more = has_more || (is_there && event->position < first);
+    if (event->position < first) { holes_before = is_there ? 0 : holes_before + (event->is_compacted ? 1 : 0); }
     at_least += is_there && event->position >= first ? 1 : 0;
     at_most += event->position >= first && was_ever_there(*event, seek.begun_at, ended_at) ? 1 : 0;
   }
-  if (at_least > count || (has_more && at_most < count)) {
+  if (at_least > count || (has_more && at_most + holes_before < count)) {
     world_.checkers->verdict.fail("a reader of the last " + std::to_string(count) + " of " + seek.selector.text() +
                                   "begins at position " + std::to_string(first) + ", and gets " +
                                   std::to_string(at_least) + " to " + std::to_string(at_most));
