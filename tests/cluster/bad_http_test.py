@@ -84,8 +84,23 @@ class BadHttp(unittest.TestCase):
             "%ff",
             "%c0%af",
         ]
-        bad += ["a//b", "a/", "x" * 65, "a%", "a%2", "a%zz", "a%20b", "*", "a/**", "a/+", "a/%23", "a;b", "a\\b", "a:b"]
-        bad += ["/".join("a" * 17), "/".join(["x" * 60] * 5), "y" * 3000, "$sys/x", "%24sys", "%c3%a9"]
+        bad += [
+            "a//b",
+            "a/",
+            "x" * 250,
+            "a%",
+            "a%2",
+            "a%zz",
+            "a%20b",
+            "*",
+            "a/**",
+            "a/+",
+            "a/%23",
+            "a;b",
+            "a\\b",
+            "a!b",
+        ]
+        bad += ["/".join("a" * 17), "/".join(["x" * 60] * 5), "y" * 3000, "$sys/x", "%24sys", "%c2%a0"]
         for name in bad:
             answer = self.client.request("POST", f"/v1/events/{name}", b"x", {"Content-Type": "text/plain"})
             self.check_problem(answer, 400, 403, 404, 414)

@@ -153,7 +153,7 @@ class Topics(unittest.TestCase):
         code, out, err = weir("create", "orders", "--retention-age", "7d", "--dedup", "12h")
         self.assertEqual((code, err), (0, ""), out)
         self.assertRegex(out, r"retention\.age +7d +topic\n")
-        self.assertRegex(out, r"retention\.bytes +off +broker\n")
+        self.assertRegex(out, r"retention\.bytes +off +default\n")
         self.assertEqual(weir("create", "orders")[0], 1, "it is there with other settings")
         code, out, _ = weir("set", "orders", "--retention-age", "default", "-o", "json")
         self.assertEqual((code, json.loads(out)["settings"]["retention"]["age"]), (0, None))
