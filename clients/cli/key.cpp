@@ -59,7 +59,9 @@ void add_keys(CLI::App& parent, Invocation& invocation, KeyOptions& options) {
   rm->add_option("KEY", options.key)->required()->check(check_not_empty, "", "");
   rm->add_option("--id", options.id, "The tombstone's id, which makes a retry safe")->check(check_not_empty, "", "");
   add_shared_options(*rm, invocation);
-  rm->footer("The earlier events of the key stay until the topic is compacted, which 'weir purge' does at once.");
+  rm->footer(
+      "The earlier events of the key stay, unless the topic has the setting compact. Then they go in the\n"
+      "background, or at once with 'weir purge'.");
   rm->callback([&] { invocation.exit_code = run_key_rm(options, invocation); });
 }
 
