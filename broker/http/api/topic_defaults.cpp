@@ -19,8 +19,11 @@ std::expected<std::string, Failure> parse_topic_or_pattern(std::string_view name
   std::string text;
   for (const std::string& level : pattern->levels()) {
     if (!text.empty()) { text += '/'; }
-    text +=
-        Pattern::is_any(level) || Pattern::is_rest(level) ? std::string(Pattern::is_rest(level) ? 2 : 1, '*') : level;
+    if (Pattern::is_rest(level)) {
+      text += "**";
+    } else {
+      text += Pattern::is_any(level) ? "*" : level;
+    }
   }
   if (text.size() > kTopicBytesMax) { return std::unexpected(bad_request("the pattern is longer than 255 bytes")); }
   return text;
