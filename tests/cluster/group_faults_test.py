@@ -9,9 +9,10 @@ import json
 import multiprocessing
 import os
 import random
+import signal
 import time
 import unittest
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -89,12 +90,17 @@ class Worker:
         self.ask(f"{GROUP}/nack?lease={lease}&delay={self.dice.choice((0, 20))}ms&count={count}")
         return None
 
+    def claim(self) -> Json:
+        claim = None
+        while not claim:
+            query = f"max={self.dice.randint(1, 40)}&lease={LEASE}&wait=1s&claim_id={self.claim_id}"
+            claim = self.ask(f"{GROUP}/claim?{query}")[1]
+        return claim
+
     def run(self) -> None:
         claim = None
         while True:
-            while not claim:
-                query = f"max={self.dice.randint(1, 40)}&lease={LEASE}&wait=1s&claim_id={self.claim_id}"
-                claim = self.ask(f"{GROUP}/claim?{query}")[1]
+            claim = claim or self.claim()
             self.draw_claim_id()
             # The work: a round trip, during which the lease is certainly held.
             self.broker.ask("/healthz", method="GET")
@@ -104,6 +110,12 @@ class Worker:
 def work(ports: Sequence[int], journal: Path, seed: int) -> None:
     die_with_parent()
     Worker(ports, journal, seed).run()
+
+
+def die_with_lease(ports: Sequence[int], journal: Path, seed: int) -> None:
+    die_with_parent()
+    Worker(ports, journal, seed).claim()
+    os.kill(os.getpid(), signal.SIGKILL)
 
 
 def orders(dice: random.Random) -> list[Json]:
@@ -171,11 +183,15 @@ class Faults(unittest.TestCase):
         self.workers: list[multiprocessing.Process] = []
         self.addCleanup(self.kill_workers, WORKERS)
 
+    def start(self, job: Callable[[Sequence[int], Path, int], None]) -> multiprocessing.Process:
+        arguments = (self.ports, self.journal, self.dice.getrandbits(64))
+        worker = multiprocessing.get_context("fork").Process(target=job, args=arguments)
+        worker.start()
+        return worker
+
     def start_workers(self) -> None:
         while len(self.workers) < WORKERS:
-            arguments = (self.ports, self.journal, self.dice.getrandbits(64))
-            self.workers.append(multiprocessing.get_context("fork").Process(target=work, args=arguments))
-            self.workers[-1].start()
+            self.workers.append(self.start(work))
 
     def kill_workers(self, count: int) -> None:
         for worker in self.dice.sample(self.workers, min(count, len(self.workers))):
@@ -198,11 +214,13 @@ class Faults(unittest.TestCase):
         created = self.broker.ask(GROUP, json.dumps({"pattern": ORDERS, "order": "key"}), method="PUT")
         self.assertIn(created.status, (200, 201), repr(created))
         events = orders(self.dice)
-        self.start_workers()
         part = len(events) // LEADER_KILLS
         for first in range(0, len(events), part):
             published = self.broker.ask("/v1/batch", json.dumps({"publish": events[first : first + part]}))
             self.assertIn(published.status, (200, 201), repr(published))
+            if first == 0:  # the later kills may all hit idle workers
+                self.start(die_with_lease).join(90)
+                self.start_workers()
             # Killed workers keep their lanes for a while, so the others may be some parts behind.
             self.wait_for_results(max(first - part // 2, 1))
             self.group()
