@@ -35,6 +35,8 @@ endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # g++ copies small structs in one load right after it has written them field by field. The processor stalls on that.
   target_compile_options(weir_options INTERFACE -fno-tree-slp-vectorize)
+  # With code hoisting, g++ 12 confuses the value and the error of a std::expected, and frees a string that was moved.
+  target_compile_options(weir_options INTERFACE -fno-code-hoisting)
 endif()
 if(WEIR_SANITIZE)
   target_compile_options(weir_options INTERFACE -fsanitize=${WEIR_SANITIZE} -fno-omit-frame-pointer)
