@@ -237,6 +237,10 @@ raft::Index LmdbLogStore::snapshot_index() const {
   return files_.snapshot_index();
 }
 
+bool LmdbLogStore::is_filling_up() const {
+  return files_.segment_files()->is_filling_up();
+}
+
 std::expected<SnapshotData, Error> LmdbLogStore::read_snapshot(std::uint64_t number, std::uint64_t offset,
                                                                std::size_t bytes_max) {
   return snapshots_.read(number, offset, bytes_max);

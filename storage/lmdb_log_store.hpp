@@ -85,6 +85,11 @@ class LmdbLogStore final : public LogStore {
   [[nodiscard]] raft::Index snapshot_index() const override;
   [[nodiscard]] std::expected<SnapshotData, Error> read_snapshot(std::uint64_t number, std::uint64_t offset,
                                                                  std::size_t bytes_max) override;
+  [[nodiscard]] std::expected<raft::Snapshot, Error> begin_snapshot(std::span<const std::uint64_t> packs) override {
+    return snapshots_.begin(packs);
+  }
+  void end_snapshot() override { snapshots_.end(); }
+  [[nodiscard]] bool is_filling_up() const override;
   [[nodiscard]] std::expected<PieceAnswer, Error> receive(const raft::SnapshotPiece& piece) override;
 
   [[nodiscard]] std::shared_ptr<PackStore> packs() const override;

@@ -136,6 +136,8 @@ class LogStore {
                                                                             std::size_t bytes_max) const = 0;
   /// Whether the disk has room for `bytes` of events, including those that are under way. From any thread; cheap.
   [[nodiscard]] virtual DiskSpace space(std::uint64_t bytes) const = 0;
+  /// Whether 80 % of the disk is used, or events will soon be refused. From any thread; asks the file system.
+  [[nodiscard]] virtual bool is_filling_up() const { return space(0) != DiskSpace::enough; }
 
   // --- checkpoints
 
@@ -167,6 +169,13 @@ class LogStore {
   /// error is `gone` while one of its packs is damaged. From any thread, but one call at a time.
   [[nodiscard]] virtual std::expected<SnapshotData, Error> read_snapshot(std::uint64_t number, std::uint64_t offset,
                                                                          std::size_t bytes_max) = 0;
+  /// Begins the newest snapshot with only these packs, which are ascending. read_snapshot() then knows its number.
+  /// Index 0 = there is none. Thread rule as read_snapshot().
+  [[nodiscard]] virtual std::expected<raft::Snapshot, Error> begin_snapshot(std::span<const std::uint64_t> /*packs*/) {
+    return raft::Snapshot{};
+  }
+  /// Lets go of that snapshot, and so of the files that were dropped meanwhile. Thread rule as read_snapshot().
+  virtual void end_snapshot() {}
   /// Takes the next piece of a leader's snapshot. A piece with offset 0 begins a snapshot, and removes what was
   /// received of another. An error leaves the store usable.
   [[nodiscard]] virtual std::expected<PieceAnswer, Error> receive(const raft::SnapshotPiece& piece) = 0;

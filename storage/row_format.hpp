@@ -31,6 +31,8 @@ enum class Magic : std::uint32_t {
   checkpoint = 0x504b4357,    // WCKP
   snapshot = 0x504e5357,      // WSNP
   pack = 0x4b415057,          // WPAK
+  eviction = 0x43564557,      // WEVC
+  object = 0x4a424f57,        // WOBJ
 };
 
 // Every row and chunk begins with: checksum (of everything after it), magic, version, two zero bytes.

@@ -156,10 +156,12 @@ std::uint64_t block_checksum(std::string_view block, std::uint64_t number, std::
   return xxh3(block, snapshot_number + number);
 }
 
-std::expected<std::unique_ptr<SnapshotSource>, Error> SnapshotSource::make(const CurrentFiles& files,
-                                                                           std::uint64_t incarnation) {
-  const auto [segments, records, index, packs] = files_at_once(files);
+std::expected<std::unique_ptr<SnapshotSource>, Error> SnapshotSource::make(
+    const CurrentFiles& files, std::uint64_t incarnation, std::optional<std::span<const std::uint64_t>> only) {
+  auto [segments, records, index, packs] = files_at_once(files);
   if (index == raft::Index{}) { return nullptr; }
+  std::erase_if(
+      packs, [&only](const DiskPackPtr& pack) { return only && !std::ranges::binary_search(*only, pack->number()); });
   SnapshotManifest manifest{.index = index, .term = {}, .checkpoints = {}, .segments = {}};
   for (const CheckpointRecord& record : records) {
     if (record.index > index) { break; }

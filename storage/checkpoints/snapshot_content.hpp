@@ -67,8 +67,9 @@ class SnapshotSource {
  public:
   /// Uses the newest checkpoint that ends before the active segment, and all packs; nullptr if there is no such
   /// checkpoint. `gone` if its file has been removed meanwhile. Requires that no other generation is switched to.
-  [[nodiscard]] static std::expected<std::unique_ptr<SnapshotSource>, Error> make(const CurrentFiles& files,
-                                                                                  std::uint64_t incarnation);
+  /// `only`: the numbers of the packs to take, ascending.
+  [[nodiscard]] static std::expected<std::unique_ptr<SnapshotSource>, Error> make(
+      const CurrentFiles& files, std::uint64_t incarnation, std::optional<std::span<const std::uint64_t>> only = {});
 
   [[nodiscard]] const raft::Snapshot& snapshot() const { return snapshot_; }
   /// At most bytes_max bytes from `offset` on. Requires offset <= snapshot().size and bytes_max > 0. A pack that is

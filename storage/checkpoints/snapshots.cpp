@@ -46,9 +46,11 @@ std::expected<SnapshotData, Error> Snapshots::read(std::uint64_t number, std::ui
     return std::ranges::find(sending_, wanted, [](const Sending& each) { return each.source->snapshot().number; });
   };
   auto found = with_number(number);
+  // Its reader has no use for another.
+  if (number == begun_ && found == sending_.end()) { return SnapshotData{}; }
   // The pack that was dropped may be the damaged one for which this snapshot was refused.
-  const auto is_outdated = [offset](const SnapshotSource& source) {
-    return (offset == 0 || source.has_bad_pack()) && source.has_dropped_pack();
+  const auto is_outdated = [&](const SnapshotSource& source) {
+    return number != begun_ && (offset == 0 || source.has_bad_pack()) && source.has_dropped_pack();
   };
   if (found == sending_.end() || offset > found->source->snapshot().size || is_outdated(*found->source)) {
     auto made = SnapshotSource::make(files_, incarnation_);
@@ -66,6 +68,25 @@ std::expected<SnapshotData, Error> Snapshots::read(std::uint64_t number, std::ui
   auto data = found->source->read(offset, bytes_max);
   if (!data) { return std::unexpected(std::move(data.error())); }
   return SnapshotData{.snapshot = found->source->snapshot(), .offset = offset, .data = *std::move(data)};
+}
+
+std::expected<raft::Snapshot, Error> Snapshots::begin(std::span<const std::uint64_t> packs) {
+  end();
+  const std::scoped_lock lock(sending_mutex_);
+  // Even with all packs it has a number of its own, so that end() takes no snapshot from a follower.
+  auto made = SnapshotSource::make(files_, ~incarnation_, packs);
+  if (!made) { return std::unexpected(std::move(made.error())); }
+  if (*made == nullptr) { return raft::Snapshot{}; }
+  raft::Snapshot snapshot = (*made)->snapshot();
+  begun_ = snapshot.number;
+  if (sending_.size() == kSendingMax) { sending_.erase(sending_.begin()); }
+  sending_.push_back({*std::move(made), std::chrono::steady_clock::now()});
+  return snapshot;
+}
+
+void Snapshots::end() {
+  const std::scoped_lock lock(sending_mutex_);
+  std::erase_if(sending_, [this](const Sending& each) { return each.source->snapshot().number == begun_; });
 }
 
 void Snapshots::forget_unused() {

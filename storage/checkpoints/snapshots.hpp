@@ -11,6 +11,8 @@
 #include <expected>
 #include <memory>
 #include <mutex>
+#include <optional>
+#include <span>
 #include <thread>
 #include <vector>
 
@@ -38,6 +40,10 @@ class Snapshots {
   /// See LogStore::read_snapshot.
   [[nodiscard]] std::expected<SnapshotData, Error> read(std::uint64_t number, std::uint64_t offset,
                                                         std::size_t bytes_max);
+  /// See LogStore::begin_snapshot.
+  [[nodiscard]] std::expected<raft::Snapshot, Error> begin(std::span<const std::uint64_t> packs);
+  /// See LogStore::end_snapshot.
+  void end();
 
   // --- the writing thread
   /// See LogStore::receive.
@@ -73,9 +79,10 @@ class Snapshots {
   const std::chrono::milliseconds idle_;
   std::unique_ptr<SnapshotInbox> inbox_;  ///< the snapshot that is being received
   std::chrono::steady_clock::time_point last_received_;
-  std::mutex saving_mutex_;       // held while a checkpoint's file is written; taken before sending_mutex_
-  std::mutex sending_mutex_;      // protects sending_ (docs/design/log.md#locks)
-  std::vector<Sending> sending_;  ///< the one that began first comes first
+  std::mutex saving_mutex_;             // held while a checkpoint's file is written; taken before sending_mutex_
+  std::mutex sending_mutex_;            // protects sending_ (docs/design/log.md#locks)
+  std::vector<Sending> sending_;        ///< the one that began first comes first
+  std::optional<std::uint64_t> begun_;  ///< the number of the last one from begin(); under sending_mutex_ too
   std::atomic<bool> is_erasing_ = false;
   std::jthread eraser_;  ///< of erase_old_states(); declared last, so that it ends first
 };

@@ -153,6 +153,13 @@ DiskSpace SegmentFiles::space(std::uint64_t bytes) const {
   return fits && !lacks_room_.load(std::memory_order_relaxed) ? DiskSpace::enough : DiskSpace::nearly_full;
 }
 
+bool SegmentFiles::is_filling_up() const {
+  constexpr std::uint64_t kFreeShare = 5;
+  std::error_code code;
+  const std::filesystem::space_info disk = std::filesystem::space(options_.folder, code);
+  return (!code && disk.available < disk.capacity / kFreeShare) || space(options_.segment_bytes) != DiskSpace::enough;
+}
+
 void SegmentFiles::took(std::uint64_t bytes) {
   const std::uint64_t before = free_bytes_.load(std::memory_order_relaxed);
   free_bytes_.store(before - std::min(bytes, before), std::memory_order_relaxed);

@@ -90,6 +90,8 @@ class SegmentFiles {
   /// that are under way, and for members whose disks are a little fuller. Also nearly_full while there is no room for
   /// the next file or the reserve.
   [[nodiscard]] DiskSpace space(std::uint64_t bytes) const;
+  /// See LogStore::is_filling_up.
+  [[nodiscard]] bool is_filling_up() const;
   /// Reports that the log has taken `bytes` of disk space.
   void took(std::uint64_t bytes);
 

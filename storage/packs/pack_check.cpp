@@ -100,7 +100,7 @@ class PackCheck::Walk {
       if (!block) { return std::unexpected(std::move(block.error())); }
       directory_totals_.add(*block);
       slices_ = *std::move(block);
-      next_slice_ = 0;
+      next_slice_ = pack_.eviction() ? slices_.rows.size() : 0;
       return {};
     }
     if (next_id_block_ < ids_.block_count()) {
@@ -111,7 +111,7 @@ class PackCheck::Walk {
     }
     is_done_ = true;
     if (auto ok = directory_totals_.compare(pack_.trailer().section(SectionKind::directory)); !ok) { return ok; }
-    if (auto ok = events_.finish(); !ok) { return ok; }
+    if (auto ok = pack_.eviction() ? Checked() : events_.finish(); !ok) { return ok; }
     return id_totals_.compare(pack_.trailer().section(SectionKind::ids));
   }
 

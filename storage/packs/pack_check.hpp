@@ -12,7 +12,8 @@
 namespace weir::storage::packs {
 
 /// Reads every byte of the sections that this build knows. Checks checksums, the order of all rows, that the directory
-/// lists exactly the events, and the digests that make up the content digest. Errors as PackReader.
+/// lists exactly the events, and the digests that make up the content digest. An evicted pack has no
+/// events to check. Errors as PackReader.
 [[nodiscard]] std::expected<void, Error> check_pack(const PackReader& pack);
 
 /// check_pack in steps, for a thread that has other work as well.

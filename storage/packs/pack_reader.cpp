@@ -10,17 +10,22 @@ namespace weir::storage::packs {
 namespace {
 
 template <class Row>
+std::expected<Rows<Row>, Error> decode_block(const BlockHandle& handle, std::string_view stored) {
+  auto raw = decompress_block(handle, stored);
+  if (!raw) { return std::unexpected(std::move(raw.error())); }
+  auto rows = read_rows<Row>(raw->view());
+  if (!rows) { return std::unexpected(std::move(rows.error())); }
+  return Rows<Row>{.rows = *std::move(rows), .blocks = {*std::move(raw)}};
+}
+
+template <class Row>
 std::expected<Rows<Row>, Error> read_block(const ReadAt& read_at, const Section& section, const BlockHandle& handle) {
   const bool is_inside = handle.place >= section.begin && handle.place <= section.end &&
                          handle.stored_size <= std::min(section.end - handle.place, kBlockBytesMax);
   if (!is_inside) { return damaged("a block lies outside of its section"); }
   std::string stored(handle.stored_size, '\0');
   if (auto read = read_at(handle.place, stored); !read) { return std::unexpected(std::move(read.error())); }
-  auto raw = decompress_block(handle, stored);
-  if (!raw) { return std::unexpected(std::move(raw.error())); }
-  auto rows = read_rows<Row>(raw->view());
-  if (!rows) { return std::unexpected(std::move(rows.error())); }
-  return Rows<Row>{.rows = *std::move(rows), .blocks = {*std::move(raw)}};
+  return decode_block<Row>(handle, stored);
 }
 
 /// Whether the keys rise, and the blocks and the index itself fill the section.
@@ -34,7 +39,35 @@ bool is_index_of(const std::vector<IndexRow>& index, const Section& section) {
          std::ranges::is_sorted(index, {}, &IndexRow::last_key);
 }
 
+/// What ends a file: a trailer, or the note of an evicted pack.
+struct Ending {
+  std::string bytes;
+  std::uint64_t place = 0;
+  bool is_note = false;
+};
+
+std::expected<Ending, Error> read_ending(const ReadAt& read_at, std::uint64_t file_size) {
+  std::array<char, kTrailerSizeBytes> size_bytes{};
+  if (file_size < size_bytes.size()) { return damaged("the pack is cut off"); }
+  const std::uint64_t end = file_size - size_bytes.size();
+  if (auto read = read_at(end, size_bytes); !read) { return std::unexpected(std::move(read.error())); }
+  const auto word = load<std::uint32_t>(size_bytes.data());
+  const std::uint64_t size = word & ~kNoteFlag;
+  if (size > std::min<std::uint64_t>(end, kTrailerBytesMax)) { return damaged("the pack does not end with a trailer"); }
+  Ending ending{.bytes = std::string(size, '\0'), .place = end - size, .is_note = (word & kNoteFlag) != 0};
+  if (auto read = read_at(ending.place, ending.bytes); !read) { return std::unexpected(std::move(read.error())); }
+  return ending;
+}
+
 }  // namespace
+
+ReadAt reading(std::string_view bytes) {
+  return [bytes](std::uint64_t offset, std::span<char> out) -> std::expected<void, Error> {
+    if (offset > bytes.size() || out.size() > bytes.size() - offset) { return damaged("the file is cut off"); }
+    bytes.copy(out.data(), out.size(), offset);
+    return {};
+  };
+}
 
 template <class Row>
 std::expected<SortedReader<Row>, Error> SortedReader<Row>::open(ReadAt read_at, const Section& section) {
@@ -86,17 +119,35 @@ template class SortedReader<Slice>;
 template class SortedReader<Id>;
 
 std::expected<PackReader, Error> PackReader::open(ReadAt read_at, std::uint64_t file_size) {
-  std::array<char, kTrailerSizeBytes> size_bytes{};
-  if (file_size < size_bytes.size()) { return damaged("the pack is cut off"); }
-  const std::uint64_t end = file_size - size_bytes.size();
-  if (auto read = read_at(end, size_bytes); !read) { return std::unexpected(std::move(read.error())); }
-  const std::uint64_t size = load<std::uint32_t>(size_bytes.data());
-  if (size > std::min<std::uint64_t>(end, kTrailerBytesMax)) { return damaged("the pack does not end with a trailer"); }
-  std::string bytes(size, '\0');
-  if (auto read = read_at(end - size, bytes); !read) { return std::unexpected(std::move(read.error())); }
-  auto trailer = decode_trailer(bytes, end - size);
+  const auto ending = read_ending(read_at, file_size);
+  if (!ending) { return std::unexpected(ending.error()); }
+  if (ending->is_note) {
+    auto note = decode_note(ending->bytes, ending->place);
+    if (!note) { return std::unexpected(std::move(note.error())); }
+    return open_evicted(std::move(read_at), *std::move(note));
+  }
+  auto trailer = decode_trailer(ending->bytes, ending->place);
   if (!trailer) { return std::unexpected(std::move(trailer.error())); }
   return PackReader(std::move(read_at), *std::move(trailer));
+}
+
+/// All places in a pack are those of the whole file.
+std::expected<PackReader, Error> PackReader::open_evicted(ReadAt read_at, EvictionNote note) {
+  ReadAt shifted = [read_at = std::move(read_at), left_out = note.body_bytes](
+                       std::uint64_t offset, std::span<char> out) -> std::expected<void, Error> {
+    if (offset < left_out) { return damaged("the pack refers to bytes that were evicted"); }
+    return read_at(offset - left_out, out);
+  };
+  const auto ending = read_ending(shifted, note.body_bytes + note.rest_bytes);
+  if (!ending) { return std::unexpected(ending.error()); }
+  auto trailer = decode_trailer(ending->bytes, ending->place);
+  if (!trailer) { return std::unexpected(std::move(trailer.error())); }
+  if (ending->is_note || trailer->section(SectionKind::events).end != note.body_bytes) {
+    return damaged("the note of an evicted pack does not fit its trailer");
+  }
+  PackReader reader(std::move(shifted), *std::move(trailer));
+  reader.eviction_ = std::move(note);
+  return reader;
 }
 
 std::expected<SortedReader<Slice>, Error> PackReader::directory() const {
@@ -108,7 +159,12 @@ std::expected<SortedReader<Id>, Error> PackReader::ids() const {
 }
 
 std::expected<Rows<Event>, Error> PackReader::event_block(const BlockHandle& handle) const {
+  if (eviction_) { return std::unexpected(Error{Errc::evicted, "the events are in the object " + eviction_->key}); }
   return read_block<Event>(read_at_, trailer_.section(SectionKind::events), handle);
+}
+
+std::expected<Rows<Event>, Error> decode_event_block(const BlockHandle& handle, std::string_view stored) {
+  return decode_block<Event>(handle, stored);
 }
 
 std::expected<Rows<Event>, Error> PackReader::events(const Slice& slice) const {

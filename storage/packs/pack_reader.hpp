@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <expected>
 #include <functional>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -17,6 +18,7 @@
 #include "raft/types.hpp"
 #include "storage/error.hpp"
 #include "storage/packs/block.hpp"
+#include "storage/packs/eviction_note.hpp"
 #include "storage/packs/rows.hpp"
 #include "storage/packs/trailer.hpp"
 
@@ -24,6 +26,9 @@ namespace weir::storage::packs {
 
 /// Fills `out` with the file's bytes from `offset` on, like File::read_at.
 using ReadAt = std::function<std::expected<void, Error>(std::uint64_t offset, std::span<char> out)>;
+
+/// Reads bytes that are in memory, and outlive the result.
+[[nodiscard]] ReadAt reading(std::string_view bytes);
 
 /// Rows, and the uncompressed blocks that their texts point into.
 template <class Row>
@@ -62,6 +67,8 @@ class PackReader {
   [[nodiscard]] static std::expected<PackReader, Error> open(ReadAt read_at, std::uint64_t file_size);
 
   [[nodiscard]] const Trailer& trailer() const { return trailer_; }
+  /// Set if the file has no events. Reading them then fails with `evicted`.
+  [[nodiscard]] const std::optional<EvictionNote>& eviction() const { return eviction_; }
   [[nodiscard]] std::expected<SortedReader<Slice>, Error> directory() const;
   [[nodiscard]] std::expected<SortedReader<Id>, Error> ids() const;
 
@@ -73,9 +80,15 @@ class PackReader {
  private:
   PackReader(ReadAt read_at, Trailer trailer) : read_at_(std::move(read_at)), trailer_(std::move(trailer)) {}
 
+  [[nodiscard]] static std::expected<PackReader, Error> open_evicted(ReadAt read_at, EvictionNote note);
+
   ReadAt read_at_;
   Trailer trailer_;
+  std::optional<EvictionNote> eviction_;
 };
+
+/// The events of a block whose stored bytes are at hand.
+[[nodiscard]] std::expected<Rows<Event>, Error> decode_event_block(const BlockHandle& handle, std::string_view stored);
 
 /// The slice's events among those of its block. damaged if they are not what the slice says.
 [[nodiscard]] std::expected<std::span<const Event>, Error> events_in(std::span<const Event> block, const Slice& slice);

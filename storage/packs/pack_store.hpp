@@ -15,6 +15,7 @@
 #include "raft/entry.hpp"
 #include "storage/error.hpp"
 #include "storage/ids/id_run.hpp"
+#include "storage/packs/fetched_blocks.hpp"
 #include "storage/packs/pack_reader.hpp"
 #include "values/shared_map.hpp"
 
@@ -32,6 +33,11 @@ class PackFile {
   [[nodiscard]] virtual std::uint64_t size() const = 0;
   /// Fills `out`. Errors: damaged if the bytes are missing or the disk cannot return them; io.
   [[nodiscard]] virtual std::expected<void, Error> read_at(std::uint64_t offset, std::span<char> out) const = 0;
+  /// Empty unless the pack is evicted.
+  [[nodiscard]] const std::shared_ptr<FetchedBlocks>& fetched() const { return fetched_; }
+
+ private:
+  const std::shared_ptr<FetchedBlocks> fetched_ = std::make_shared<FetchedBlocks>();
 };
 using PackFilePtr = std::shared_ptr<const PackFile>;
 /// By number.
