@@ -16,12 +16,15 @@ constexpr std::uint32_t kSnapshot = 2;
 constexpr std::uint32_t kPiece = 3;
 constexpr std::uint32_t kEntries = 4;
 constexpr std::uint32_t kEnd = 5;
+constexpr std::uint32_t kPack = 6;
 
 /// Readable as text. The next byte is the version.
 constexpr std::string_view kMagic = "WEIRBAK";
 constexpr char kVersion = 1;
 constexpr std::size_t kFrameHeadBytes = 16;
 constexpr std::size_t kFileNameBytesMax = 255;
+/// A restore holds a pack in memory. This is several times the largest.
+constexpr std::uint64_t kPackBytesMax = std::uint64_t{1} << 30U;
 
 std::unexpected<Error> bad_backup(std::string text) {
   return std::unexpected(Error{Errc::malformed, "the backup " + std::move(text)});
@@ -94,6 +97,32 @@ std::uint64_t frame_checksum(std::uint64_t before, std::uint32_t kind, std::stri
 
 }  // namespace
 
+std::string encode_entries(std::span<const raft::Entry> entries) {
+  std::string bytes;
+  for (const raft::Entry& entry : entries) { put_entry(bytes, entry); }
+  return bytes;
+}
+
+std::expected<std::vector<raft::Entry>, Error> decode_entries(std::string_view bytes) {
+  std::vector<raft::Entry> entries;
+  Fields fields(bytes);
+  while (!fields.at_end()) {
+    raft::Entry entry = fields.entry();
+    const bool follows =
+        entries.empty() || (entry.index == entries.back().index.next() && entry.term >= entries.back().term);
+    if (!fields.whole() || !follows || entry.term == raft::Term{}) {
+      return bad_backup("has an entry that does not follow the one before it");
+    }
+    if (!checksum_holds(entry)) {
+      return std::unexpected(Error{Errc::bad_checksum, "the backup's entry " + std::to_string(entry.index.value) +
+                                                           " does not match its checksum; take another backup"});
+    }
+    entries.push_back(std::move(entry));
+  }
+  if (entries.empty()) { return bad_backup("has a frame without entries"); }
+  return entries;
+}
+
 std::string BackupWriter::frame(std::uint32_t kind, std::string_view payload) {
   WEIR_CHECK(payload.size() <= kBackupFrameBytesMax, payload.size());
   checksum_ = frame_checksum(checksum_, kind, payload);
@@ -133,9 +162,15 @@ std::string BackupWriter::piece(std::string_view bytes) {
 }
 
 std::string BackupWriter::entries(std::span<const raft::Entry> entries) {
+  return frame(kEntries, encode_entries(entries));
+}
+
+std::string BackupWriter::pack(std::uint64_t number, std::uint64_t size, std::string_view bytes) {
   std::string payload;
-  for (const raft::Entry& entry : entries) { put_entry(payload, entry); }
-  return frame(kEntries, payload);
+  little_endian::append(payload, number);
+  little_endian::append(payload, size);
+  put_text(payload, bytes);
+  return frame(kPack, payload);
 }
 
 std::string BackupWriter::end() {
@@ -204,6 +239,8 @@ BackupReader::Part BackupReader::take(std::uint32_t kind, std::string_view paylo
       return take_piece(payload);
     case kEntries:
       return take_entries(payload);
+    case kPack:
+      return take_pack(payload);
     case kEnd:
       return take_end(payload);
     default:
@@ -263,27 +300,34 @@ BackupReader::Part BackupReader::take_piece(std::string_view payload) {
 BackupReader::Part BackupReader::take_entries(std::string_view payload) {
   if (snapshot_left_ > 0) { return bad_backup("has entries before its snapshot is complete"); }
   begun_ = true;
-  BackupEntries entries;
-  Fields fields(payload);
-  while (!fields.at_end()) {
-    raft::Entry entry = fields.entry();
-    const bool fits = fields.whole() && entry.index == reached_.next() && entry.index <= head_->index &&
-                      entry.term >= term_ && entry.term <= head_->term && entry.term != raft::Term{};
-    if (!fits) { return bad_backup("has an entry that does not follow the one before it"); }
-    if (!checksum_holds(entry)) {
-      return std::unexpected(Error{Errc::bad_checksum, "the backup's entry " + std::to_string(entry.index.value) +
-                                                           " does not match its checksum; take another backup"});
-    }
-    reached_ = entry.index;
-    term_ = entry.term;
-    entries.push_back(std::move(entry));
+  auto entries = decode_entries(payload);
+  if (!entries) { return std::unexpected(std::move(entries.error())); }
+  const raft::Entry& first = entries->front();
+  const raft::Entry& last = entries->back();
+  if (first.index != reached_.next() || last.index > head_->index || first.term < term_ || last.term > head_->term) {
+    return bad_backup("has an entry that does not follow the one before it");
   }
-  if (entries.empty()) { return bad_backup("has a frame without entries"); }
-  return entries;
+  reached_ = last.index;
+  term_ = last.term;
+  return *std::move(entries);
+}
+
+BackupReader::Part BackupReader::take_pack(std::string_view payload) {
+  Fields fields(payload);
+  BackupPack piece{.number = fields.u64(), .size = fields.u64(), .bytes = fields.text()};
+  const bool follows = pack_left_ == 0 ? piece.number > pack_ : piece.number == pack_;
+  if (pack_left_ == 0) { pack_left_ = piece.size; }
+  const bool fits = fields.whole() && fields.at_end() && follows && snapshot_left_ == 0 && reached_ == head_->index &&
+                    piece.size <= kPackBytesMax && !piece.bytes.empty() && piece.bytes.size() <= pack_left_;
+  if (!fits) { return bad_backup("has an invalid or misplaced pack"); }
+  pack_ = piece.number;
+  pack_left_ -= piece.bytes.size();
+  piece.is_last = pack_left_ == 0;
+  return piece;
 }
 
 BackupReader::Part BackupReader::take_end(std::string_view payload) {
-  if (!payload.empty() || snapshot_left_ > 0 || reached_ != head_->index || term_ != head_->term) {
+  if (!payload.empty() || snapshot_left_ > 0 || pack_left_ > 0 || reached_ != head_->index || term_ != head_->term) {
     return bad_backup("ends before it is complete");
   }
   ended_ = true;

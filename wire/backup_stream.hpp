@@ -44,9 +44,21 @@ struct BackupPiece {
 };
 /// Contiguous entries. They follow the snapshot; without one, they begin at index 1.
 using BackupEntries = std::vector<raft::Entry>;
+/// The next bytes of a whole pack that replaces an evicted one of the snapshot. Packs follow the entries.
+struct BackupPack {
+  std::uint64_t number = 0;
+  std::uint64_t size = 0;  ///< of the pack
+  std::string_view bytes;  ///< as in BackupPiece
+  bool is_last = false;    ///< of this pack
+};
 /// The backup is complete.
 struct BackupEnd {};
-using BackupPart = std::variant<BackupHead, raft::Snapshot, BackupPiece, BackupEntries, BackupEnd>;
+using BackupPart = std::variant<BackupHead, raft::Snapshot, BackupPiece, BackupEntries, BackupPack, BackupEnd>;
+
+/// Entries as backups and the bucket's log have them.
+[[nodiscard]] std::string encode_entries(std::span<const raft::Entry> entries);
+/// Checks that there are some, that they are contiguous, and their checksums.
+[[nodiscard]] std::expected<std::vector<raft::Entry>, Error> decode_entries(std::string_view bytes);
 
 class BackupWriter {
  public:
@@ -55,6 +67,8 @@ class BackupWriter {
   /// At most kBackupFrameBytesMax bytes.
   [[nodiscard]] std::string piece(std::string_view bytes);
   [[nodiscard]] std::string entries(std::span<const raft::Entry> entries);
+  /// The next bytes of a pack of `size` bytes; at most 16 MiB.
+  [[nodiscard]] std::string pack(std::uint64_t number, std::uint64_t size, std::string_view bytes);
   [[nodiscard]] std::string end();
 
  private:
@@ -83,12 +97,15 @@ class BackupReader {
   [[nodiscard]] Part take_snapshot(std::string_view payload);
   [[nodiscard]] Part take_piece(std::string_view payload);
   [[nodiscard]] Part take_entries(std::string_view payload);
+  [[nodiscard]] Part take_pack(std::string_view payload);
   [[nodiscard]] Part take_end(std::string_view payload);
 
   std::string bytes_;
   std::size_t taken_ = 0;
   std::uint64_t checksum_ = 0;  ///< of the previous frame
   std::optional<BackupHead> head_;
+  std::uint64_t pack_ = 0;  ///< the number of the last one
+  std::uint64_t pack_left_ = 0;
   std::uint64_t snapshot_left_ = 0;
   raft::Index reached_;  ///< the last entry received
   raft::Term term_;      ///< of that entry

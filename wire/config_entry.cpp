@@ -34,6 +34,21 @@ bool all_different(const std::vector<Member>& members, Field field) {
   return true;
 }
 
+std::vector<Ancestor> decode_ancestors(const fbs::ConfigEntry& table, Rules& rules) {
+  const auto epochs = texts_of(table.ancestor_epoch());
+  const auto* const positions = table.ancestor_position();
+  rules.that(positions == nullptr || well_placed(positions->Data(), kAlignment), "ancestors: aligned");
+  rules.that(epochs.size() == (positions == nullptr ? 0 : positions->size()), "ancestors: a position for each epoch");
+  rules.that(epochs.size() <= kAncestorsMax, "ancestors: at most 16");
+  std::vector<Ancestor> ancestors;
+  for (flatbuffers::uoffset_t i = 0; i < epochs.size() && rules.hold(); ++i) {
+    rules.visible(epochs[i], kClusterIdBytesMax, "ancestors: epochs of at most 64 visible bytes");
+    rules.number(positions->Get(i), "ancestors: positions below 2^62");
+    ancestors.push_back({.epoch = std::string(epochs[i]), .position = Position{positions->Get(i)}});
+  }
+  return ancestors;
+}
+
 }  // namespace
 
 raft::Bytes encode(const ConfigEntry& entry) {
@@ -48,7 +63,16 @@ raft::Bytes encode(const ConfigEntry& entry) {
   }
   const auto cluster_id = builder.CreateString(entry.cluster_id);
   const auto epoch = builder.CreateString(entry.epoch);
-  builder.Finish(fbs::CreateConfigEntry(builder, cluster_id, epoch, builder.CreateVector(members)));
+  const auto all_members = builder.CreateVector(members);
+  std::vector<std::string> epochs;
+  std::vector<std::uint64_t> positions;
+  for (const Ancestor& ancestor : entry.ancestors) {
+    epochs.push_back(ancestor.epoch);
+    positions.push_back(ancestor.position.value);
+  }
+  const auto ancestor_epoch = epochs.empty() ? 0 : builder.CreateVectorOfStrings(epochs);
+  const auto ancestor_position = positions.empty() ? 0 : builder.CreateVector(positions);
+  builder.Finish(fbs::CreateConfigEntry(builder, cluster_id, epoch, all_members, ancestor_epoch, ancestor_position));
   return release(builder);
 }
 
@@ -71,6 +95,7 @@ std::expected<ConfigEntry, Error> decode_config(const raft::Bytes& data) {
   if (!rules.hold()) { return rules.error(); }
   entry.cluster_id = cluster_id;
   entry.epoch = epoch;
+  entry.ancestors = decode_ancestors(*table, rules);
   for (const auto* member : *table->members()) { entry.members.push_back(decode_member(*member, rules)); }
   rules.that(std::ranges::find(entry.members, MemberKind::voter, &Member::kind) != entry.members.end(),
              "members: at least one voter");

@@ -21,6 +21,7 @@
 #include "wire/event.hpp"
 #include "wire/group.hpp"
 #include "wire/level.hpp"
+#include "wire/pack_copy.hpp"
 #include "wire/position_set.hpp"
 #include "wire/token.hpp"
 #include "wire/topic.hpp"
@@ -247,6 +248,7 @@ enum class PackAction : std::uint8_t {
   drop = 3,   ///< the packs from `first` to `last` retain nothing, and go
   mark = 4,   ///< changes nothing; a member needs an entry to take a checkpoint
   erase = 5,  ///< what was removed up to entry `last` must leave all disks
+  store = 6,  ///< the pack from `first` to `last` has a verified copy in the bucket
 };
 
 /// The last tombstone of a deleted key that a topic loses.
@@ -271,6 +273,7 @@ struct PackEntry {
   raft::Index first = {};
   raft::Index last = {};
   Compaction compaction = {};
+  PackCopy copy = {};  ///< of `store`
   friend bool operator==(const PackEntry&, const PackEntry&) = default;
 };
 
@@ -318,10 +321,18 @@ struct Member {
   MemberKind kind = MemberKind::voter;
   friend bool operator==(const Member&, const Member&) = default;
 };
+/// An epoch of the log that this one was restored or recovered from.
+struct Ancestor {
+  std::string epoch;
+  Position position;  ///< both have the same events up to here
+  friend bool operator==(const Ancestor&, const Ancestor&) = default;
+};
+inline constexpr std::size_t kAncestorsMax = 16;
 struct ConfigEntry {
   std::string cluster_id;
   std::string epoch;  ///< 'e' + 8 base32 characters; the first half of every cursor
   std::vector<Member> members;
+  std::vector<Ancestor> ancestors = {};  ///< oldest first
   friend bool operator==(const ConfigEntry&, const ConfigEntry&) = default;
 };
 [[nodiscard]] raft::Bytes encode(const ConfigEntry& entry);

@@ -71,26 +71,27 @@ struct Claimed {
 
 /// Numbers are on the wire: never re-used.
 enum class RefusalKind : std::uint8_t {
-  id_reuse = 1,            ///< 422; `offset` of the original, `event` = ordinal in the request
-  expectation_failed = 2,  ///< 412; `offset` = the topic's next offset
-  id_claimed = 3,          ///< 409
-  no_topic = 4,            ///< 404: topics are not created by publishing here
-  not_leader = 5,          ///< between brokers only: nothing was appended; try the leader
-  no_leader = 6,           ///< 503
-  overloaded = 7,          ///< 503
-  draining = 8,            ///< 503
-  disk_full = 9,           ///< 507
-  too_large = 10,          ///< 413
-  outcome_unknown = 11,    ///< 504: may or may not be stored; repeat the same request with its ids
-  malformed = 12,          ///< 400
-  unfit = 13,              ///< 503: the replicas disagree; no member takes writes until an operator acts
-  conflict = 14,           ///< 409: what is named exists with other settings, or its settings do not allow this
-  no_group = 15,           ///< 404
-  lease_lost = 16,         ///< 409: the lease has expired, or its range is no longer held
-  quota = 17,              ///< 429: the limit for groups, leases, tokens or ids kept for ever is reached
-  moved_on = 18,           ///< only inside a broker: the state has changed since a claim or a delivery was planned
-  level_too_low = 19,      ///< 503: this needs a feature level that some member does not know yet
-  no_token = 20,           ///< 404
+  id_reuse = 1,             ///< 422; `offset` of the original, `event` = ordinal in the request
+  expectation_failed = 2,   ///< 412; `offset` = the topic's next offset
+  id_claimed = 3,           ///< 409
+  no_topic = 4,             ///< 404: topics are not created by publishing here
+  not_leader = 5,           ///< between brokers only: nothing was appended; try the leader
+  no_leader = 6,            ///< 503
+  overloaded = 7,           ///< 503
+  draining = 8,             ///< 503
+  disk_full = 9,            ///< 507
+  too_large = 10,           ///< 413
+  outcome_unknown = 11,     ///< 504: may or may not be stored; repeat the same request with its ids
+  malformed = 12,           ///< 400
+  unfit = 13,               ///< 503: the replicas disagree; no member takes writes until an operator acts
+  conflict = 14,            ///< 409: what is named exists with other settings, or its settings do not allow this
+  no_group = 15,            ///< 404
+  lease_lost = 16,          ///< 409: the lease has expired, or its range is no longer held
+  quota = 17,               ///< 429: the limit for groups, leases, tokens or ids kept for ever is reached
+  moved_on = 18,            ///< only inside a broker: the state has changed since a claim or a delivery was planned
+  level_too_low = 19,       ///< 503: this needs a feature level that some member does not know yet
+  no_token = 20,            ///< 404
+  bucket_unavailable = 21,  ///< 503; from Level::packs on: it needs evicted events, which the bucket does not give
 };
 
 struct Refused {

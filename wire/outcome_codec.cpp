@@ -121,7 +121,7 @@ Claimed decode_outcome(const fbs::Claimed& table, Rules& rules) {
 
 Refused decode_outcome(const fbs::Refused& table, Rules& rules) {
   const auto detail = text_of(table.detail());
-  rules.that(table.kind() >= fbs::RefusalKind::id_reuse && table.kind() <= fbs::RefusalKind::no_token,
+  rules.that(table.kind() >= fbs::RefusalKind::id_reuse && table.kind() <= fbs::RefusalKind::bucket_unavailable,
              "kind: a known one");
   rules.number(table.offset(), "offset: below 2^62");
   rules.that(detail.size() <= kDetailBytesMax, "detail: at most 4096 bytes");

@@ -11,6 +11,7 @@ namespace {
 
 /// PackPiece and its request.
 constexpr VerifyLimits kPackMessageLimits{.depth = 2, .tables = 2};
+constexpr std::size_t kCopyWhyBytesMax = 4096;
 
 flatbuffers::Offset<fbs::PackRequest> create_request(flatbuffers::FlatBufferBuilder& builder,
                                                      const PackRequest& request) {
@@ -59,6 +60,16 @@ EncodedFrame encode_pack_message(const PackDigest& digest) {
   flatbuffers::FlatBufferBuilder builder;
   builder.FinishSizePrefixed(fbs::CreatePackDigest(builder, digest.pack, digest.digest), kFrameIdentifier);
   return seal(FrameType::pack_digest, finished(builder), {});
+}
+
+EncodedFrame encode_pack_message(const CopyMessage& message) {
+  flatbuffers::FlatBufferBuilder builder;
+  const raft::Bytes copy = encode(message.copy);
+  const auto why = builder.CreateString(std::string_view(message.why).substr(0, kCopyWhyBytesMax));
+  builder.FinishSizePrefixed(fbs::CreateCopyMessage(builder, static_cast<fbs::CopyStep>(message.step), message.order,
+                                                    static_cast<std::uint32_t>(copy.size()), why),
+                             kFrameIdentifier);
+  return seal(FrameType::copy, finished(builder), {copy});
 }
 
 std::expected<PackReport, Error> decode_pack_report(const Payload& payload) {
@@ -115,6 +126,21 @@ std::expected<PackDigest, Error> decode_pack_digest(const Payload& payload) {
   const auto* table = verified_prefixed<fbs::PackDigest>(payload.table(), kFrameIdentifier, kPackMessageLimits);
   if (table == nullptr) { return malformed("PackDigest: not a FlatBuffer of this schema"); }
   return PackDigest{.pack = table->pack(), .digest = table->digest()};
+}
+
+std::expected<CopyMessage, Error> decode_copy_message(Payload& payload) {
+  const auto* table = verified_prefixed<fbs::CopyMessage>(payload.table(), kFrameIdentifier, kPackMessageLimits);
+  if (table == nullptr) { return malformed("CopyMessage: not a FlatBuffer of this schema"); }
+  Rules rules("CopyMessage");
+  const auto step = static_cast<CopyStep>(table->step());
+  const auto why = text_of(table->why());
+  rules.that(step >= CopyStep::upload && step <= CopyStep::bad, "step: a known one");
+  rules.that(why.size() <= kCopyWhyBytesMax, "why: at most 4,096 bytes");
+  if (!rules.hold()) { return rules.error(); }
+  const auto data = payload.take(table->copy_size());
+  auto copy = data ? decode_pack_copy(*data) : std::unexpected(data.error());
+  if (!copy) { return std::unexpected(std::move(copy.error())); }
+  return CopyMessage{.step = step, .order = table->order(), .copy = *std::move(copy), .why = std::string(why)};
 }
 
 }  // namespace weir::wire

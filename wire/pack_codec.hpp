@@ -12,11 +12,13 @@ namespace weir::wire {
 [[nodiscard]] EncodedFrame encode_pack_message(const PackRequest& request);
 [[nodiscard]] EncodedFrame encode_pack_message(const PackPiece& piece);
 [[nodiscard]] EncodedFrame encode_pack_message(const PackDigest& digest);
+[[nodiscard]] EncodedFrame encode_pack_message(const CopyMessage& message);
 
 [[nodiscard]] std::expected<PackReport, Error> decode_pack_report(const Payload& payload);
 [[nodiscard]] std::expected<PackPoll, Error> decode_pack_poll(const Payload& payload);
 [[nodiscard]] std::expected<PackRequest, Error> decode_pack_request(const Payload& payload);
 [[nodiscard]] std::expected<PackPiece, Error> decode_pack_piece(Payload& payload);
 [[nodiscard]] std::expected<PackDigest, Error> decode_pack_digest(const Payload& payload);
+[[nodiscard]] std::expected<CopyMessage, Error> decode_copy_message(Payload& payload);
 
 }  // namespace weir::wire

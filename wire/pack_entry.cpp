@@ -1,4 +1,6 @@
 // The data of a PACK entry.
+#include <algorithm>
+
 #include "wire/entry.hpp"
 #include "wire/entry_generated.h"
 #include "wire/flat.hpp"
@@ -34,10 +36,55 @@ Compaction decode_compaction(const fbs::PackEntry& table, Rules& rules) {
   return compaction;
 }
 
+PackCopy decode_copy(const fbs::PackEntry& table, Rules& rules) {
+  const auto* const bytes = table.copy();
+  rules.that((bytes != nullptr) == (table.action() == fbs::PackAction::store), "copy: of a store");
+  if (bytes == nullptr) { return {}; }
+  auto copy = decode_pack_copy(raft::Bytes::own(std::string(bytes->begin(), bytes->end())));
+  rules.that(copy && copy->body_bytes < copy->bytes, "copy: a valid one");
+  return std::move(copy).value_or(PackCopy{});
+}
+
 }  // namespace
+
+raft::Bytes encode(const PackCopy& copy) {
+  flatbuffers::FlatBufferBuilder builder;
+  const auto key = builder.CreateString(copy.key);
+  const auto facts = builder.CreateVector(copy.facts.data(), copy.facts.size());
+  builder.Finish(fbs::CreatePackCopy(builder, copy.pack, key, copy.begun.value, copy.bytes, copy.body_bytes,
+                                     copy.rest_checksum, facts));
+  return release(builder);
+}
+
+std::expected<PackCopy, Error> decode_pack_copy(const raft::Bytes& data) {
+  const auto bytes = aligned(data);
+  const auto* table = verified<fbs::PackCopy>(bytes.view(), VerifyLimits{.depth = 1, .tables = 1});
+  if (table == nullptr) { return malformed("PackCopy: not a FlatBuffer of this schema"); }
+  Rules rules("PackCopy");
+  const auto key = text_of(table->key());
+  rules.that(table->pack() != 0 && !key.empty(), "pack and key: present");
+  rules.visible(key, kObjectKeyBytesMax, "key: at most 255 visible bytes");
+  for (const std::uint64_t each : {table->pack(), table->begun(), table->bytes()}) {
+    rules.number(each, "numbers: below 2^62");
+  }
+  rules.that(table->body_bytes() <= table->bytes(), "body bytes: at most all bytes");
+  rules.that(table->facts()->size() == kPackFactCount && well_placed(table->facts()->Data(), kAlignment), "facts: 9");
+  if (!rules.hold()) { return rules.error(); }
+  PackCopy copy{.pack = table->pack(),
+                .key = std::string(key),
+                .begun = raft::Index{table->begun()},
+                .bytes = table->bytes(),
+                .body_bytes = table->body_bytes(),
+                .rest_checksum = table->rest_checksum()};
+  std::copy(table->facts()->begin(), table->facts()->end(), copy.facts.begin());
+  return copy;
+}
 
 raft::Bytes encode(const PackEntry& entry) {
   flatbuffers::FlatBufferBuilder builder;
+  const raft::Bytes nested = entry.action == PackAction::store ? encode(entry.copy) : raft::Bytes();
+  const std::vector<std::uint8_t> nested_bytes(nested.view().begin(), nested.view().end());
+  const auto copy = nested_bytes.empty() ? 0 : builder.CreateVector(nested_bytes);
   std::vector<fbs::PositionWord> words;
   for (const auto& word : entry.compaction.events.words()) { words.emplace_back(word.number, word.bits); }
   std::vector<std::string> topics;
@@ -51,7 +98,7 @@ raft::Bytes encode(const PackEntry& entry) {
   const auto tombstone_position = positions.empty() ? 0 : builder.CreateVector(positions);
   builder.Finish(fbs::CreatePackEntry(builder, entry.time_ms, static_cast<fbs::PackAction>(entry.action),
                                       entry.first.value, entry.last.value, compacted, tombstone_topic,
-                                      tombstone_position, entry.compaction.cleaned_to.value));
+                                      tombstone_position, entry.compaction.cleaned_to.value, copy));
   return release(builder);
 }
 
@@ -67,13 +114,15 @@ std::expected<PackEntry, Error> decode_pack(const raft::Bytes& data) {
                   .action = static_cast<PackAction>(table->action()),
                   .first = raft::Index{table->first()},
                   .last = raft::Index{table->last()},
-                  .compaction = decode_compaction(*table, rules)};
-  const bool names_packs = entry.action == PackAction::merge || entry.action == PackAction::drop;
+                  .compaction = decode_compaction(*table, rules),
+                  .copy = decode_copy(*table, rules)};
+  const bool names_packs =
+      entry.action == PackAction::merge || entry.action == PackAction::drop || entry.action == PackAction::store;
   rules.that(table->time_ms().has_value(), "time: present");
   rules.number(entry.time_ms, "time: below 2^62");
   rules.number(entry.last.value, "last: below 2^62");
-  rules.that(entry.action >= PackAction::cut && entry.action <= PackAction::erase, "action: a known one");
-  rules.that(names_packs == (entry.first != raft::Index{}), "first: of a merge or a drop");
+  rules.that(entry.action >= PackAction::cut && entry.action <= PackAction::store, "action: a known one");
+  rules.that(names_packs == (entry.first != raft::Index{}), "first: of a merge, a drop or a store");
   rules.that((entry.action == PackAction::mark) == (entry.last == raft::Index{}), "last: of all but a mark");
   rules.that(entry.first <= entry.last, "first: at most last");
   rules.that(entry.action == PackAction::merge || entry.compaction == Compaction{}, "compaction: of a merge");

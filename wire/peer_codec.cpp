@@ -64,6 +64,7 @@ struct Encoder {
   EncodedFrame operator()(const PackRequest& request) const { return encode_pack_message(request); }
   EncodedFrame operator()(const PackPiece& piece) const { return encode_pack_message(piece); }
   EncodedFrame operator()(const PackDigest& digest) const { return encode_pack_message(digest); }
+  EncodedFrame operator()(const CopyMessage& message) const { return encode_pack_message(message); }
 
  private:
   template <class Table>
@@ -205,6 +206,8 @@ std::expected<PeerMessage, Error> decode(const FrameHeader& header, raft::Bytes 
       return whole(decode_pack_piece(*opened), *opened);
     case FrameType::pack_digest:
       return whole(decode_pack_digest(*opened), *opened);
+    case FrameType::copy:
+      return whole(decode_copy_message(*opened), *opened);
   }
   return std::unexpected(Error{Errc::unknown_type, "frame type " + std::to_string(static_cast<unsigned>(header.type))});
 }

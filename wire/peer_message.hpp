@@ -23,6 +23,7 @@
 #include "wire/error.hpp"
 #include "wire/level.hpp"
 #include "wire/outcome.hpp"
+#include "wire/pack_copy.hpp"
 
 namespace weir::wire {
 
@@ -133,8 +134,27 @@ struct PackDigest {
   friend bool operator==(const PackDigest&, const PackDigest&) = default;
 };
 
+enum class CopyStep : std::uint8_t {
+  // From the leader, until it has the result:
+  upload = 1,  ///< store this pack under this key
+  verify = 2,  ///< read this copy back
+  // To the leader:
+  working = 3,
+  done = 4,    ///< `copy` is complete
+  unable = 5,  ///< this member cannot do it now
+  bad = 6,     ///< the copy is missing or wrong; also without an order
+};
+/// One step on a pack's way into the bucket (docs/design/bucket.md#upload).
+struct CopyMessage {
+  CopyStep step = CopyStep::working;
+  std::uint64_t order = 0;  ///< chosen by the leader, and returned in the response; 0 = none
+  PackCopy copy = {};
+  std::string why = {};  ///< of unable and bad, for people
+  friend bool operator==(const CopyMessage&, const CopyMessage&) = default;
+};
+
 using PeerMessage = std::variant<Hello, Welcome, FirstConfig, raft::Message, Forward, ForwardReply, PackReport,
-                                 PackPoll, PackRequest, PackPiece, PackDigest>;
+                                 PackPoll, PackRequest, PackPiece, PackDigest, CopyMessage>;
 
 /// Numbers are on the wire: never re-used.
 enum class FrameType : std::uint8_t {
@@ -149,6 +169,7 @@ enum class FrameType : std::uint8_t {
   pack_request = 9,
   pack_piece = 10,
   pack_digest = 11,
+  copy = 12,
 };
 
 struct FrameHeader {

@@ -150,9 +150,12 @@ std::vector<std::string> removal_entries_seeds() {
                                  .claims_before = raft::Index{5},
                                  .claims_before_ms = 6};
   std::vector<std::string> seeds{std::string(wire::encode(retain).view())};
-  for (const wire::PackEntry& entry : {wire::PackEntry{7, wire::PackAction::cut, {}, raft::Index{9}},
-                                       wire::PackEntry{7, wire::PackAction::merge, raft::Index{2}, raft::Index{9}},
-                                       wire::PackEntry{7, wire::PackAction::mark}}) {
+  for (const wire::PackEntry& entry :
+       {wire::PackEntry{7, wire::PackAction::cut, {}, raft::Index{9}},
+        wire::PackEntry{7, wire::PackAction::merge, raft::Index{2}, raft::Index{9}},
+        wire::PackEntry{
+            7, wire::PackAction::store, raft::Index{2}, raft::Index{9}, {}, {.pack = 10, .key = "k", .bytes = 9}},
+        wire::PackEntry{7, wire::PackAction::mark}}) {
     seeds.emplace_back(wire::encode(entry).view());
   }
   return seeds;

@@ -60,6 +60,7 @@ struct Read {
   std::vector<std::size_t> kinds;  ///< of the parts, as indexes of BackupPart
   std::string pieces;
   std::vector<raft::Entry> entries;
+  std::string packs;  ///< each is followed by its number
   std::expected<void, Error> result;
 };
 
@@ -81,6 +82,9 @@ Read read(std::string_view bytes, std::size_t step) {
     }
     read.kinds.push_back((*part)->index());
     if (const auto* piece = std::get_if<BackupPiece>(&**part)) { read.pieces += piece->bytes; }
+    if (const auto* pack = std::get_if<BackupPack>(&**part)) {
+      read.packs += std::string(pack->bytes) + (pack->is_last ? std::to_string(pack->number) : "");
+    }
     if (const auto* entries = std::get_if<BackupEntries>(&**part)) {
       read.entries.insert(read.entries.end(), entries->begin(), entries->end());
     }
@@ -94,7 +98,7 @@ TEST(BackupStream, WhatWasWrittenIsRead) {
   for (const std::size_t step : {std::size_t{1}, std::size_t{7}, bytes.size()}) {
     const Read got = read(bytes, step);
     ASSERT_TRUE(got.result) << got.result.error().text;
-    EXPECT_EQ(got.kinds, (std::vector<std::size_t>{0, 1, 2, 2, 3, 4}));
+    EXPECT_EQ(got.kinds, (std::vector<std::size_t>{0, 1, 2, 2, 3, 5}));
     EXPECT_EQ(got.pieces, "0123456789");
     ASSERT_EQ(got.entries.size(), 2U);
     EXPECT_EQ(got.entries[1], make_entry(9, 3, raft::Command::publish, "event"));
@@ -103,6 +107,29 @@ TEST(BackupStream, WhatWasWrittenIsRead) {
   reader.feed(bytes);
   ASSERT_TRUE(reader.next());
   EXPECT_EQ(reader.head(), make_head());
+}
+
+TEST(BackupStream, PacksFollowTheEntriesWholeAndInOrder) {
+  const auto with = [](const std::vector<BackupPack>& pieces, bool after_entries = true) {
+    BackupWriter writer;
+    std::string bytes = writer.head(make_head());
+    bytes += writer.snapshot(make_snapshot());
+    bytes += writer.piece("0123456789");
+    const std::vector entries{make_entry(8, 3, raft::Command::noop, ""), make_entry(9, 3, raft::Command::noop, "")};
+    if (after_entries) { bytes += writer.entries(entries); }
+    for (const BackupPack& piece : pieces) { bytes += writer.pack(piece.number, piece.size, piece.bytes); }
+    if (!after_entries) { bytes += writer.entries(entries); }
+    return read(bytes + writer.end(), 7);
+  };
+  const Read got = with({{4, 3, "ab"}, {4, 3, "c"}, {6, 1, "d"}});
+  EXPECT_TRUE(got.result);
+  EXPECT_EQ(got.packs, "abc4d6");
+  EXPECT_FALSE(with({{4, 1, "a"}}, false).result);
+  EXPECT_FALSE(with({{4, 3, "ab"}}).result);
+  EXPECT_FALSE(with({{4, 3, "ab"}, {6, 1, "d"}}).result);
+  EXPECT_FALSE(with({{4, 1, "ab"}}).result);
+  EXPECT_FALSE(with({{6, 1, "a"}, {4, 1, "b"}}).result);
+  EXPECT_FALSE(with({{4, 0, ""}}).result);
 }
 
 /// Backups of years ago must be read.

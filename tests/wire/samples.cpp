@@ -152,6 +152,10 @@ raft::Message asking(const raft::AppendEntries& heartbeat) {
 
 }  // namespace
 
+PackCopy sample_copy() {
+  return {31, "k7m2qxa4/packs/31", raft::Index{40}, 9000, 8000, 0x5f3a'0000'0000'0003, {1, 2, 3, 4, 5, 6, 7, 8, 9}};
+}
+
 std::map<std::string, PeerMessage> every_message() {
   const raft::ReadContext context{raft::NodeId{1}, 0xfeedfacecafebeef, 7};
   const EventResult result{Offset{41}, Position{1042}, 1'700'000'000'000, Storing::duplicate};
@@ -208,6 +212,7 @@ std::map<std::string, PeerMessage> every_message() {
       {"pack-request", PackRequest{31, 0xfeedfacecafebeef, 4096}},
       {"pack-piece", PackPiece{{31, 7, 4096}, PackAnswer::piece, 9000, raft::Bytes::copy_of("twelve bytes")}},
       {"pack-digest", PackDigest{31, 0x5f3a'0000'0000'0002}},
+      {"copy-bad", CopyMessage{CopyStep::bad, 7, sample_copy(), "it is missing"}},
       {"pack-replaced", PackPiece{{31, 7, 0}, PackAnswer::replaced}},
   };
 }

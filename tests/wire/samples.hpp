@@ -38,6 +38,7 @@ namespace weir::wire::test {
 [[nodiscard]] raft::Entry entry(std::uint64_t index, std::uint64_t term, raft::Command command, std::string_view data);
 [[nodiscard]] raft::Message message(std::uint64_t term, decltype(raft::Message::body) body);
 [[nodiscard]] Hello hello();
+[[nodiscard]] PackCopy sample_copy();
 /// One of each frame and of each raft body, every field set, by name.
 [[nodiscard]] raft::InstallSnapshot install_snapshot();
 [[nodiscard]] std::map<std::string, PeerMessage> every_message();

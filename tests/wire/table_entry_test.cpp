@@ -448,6 +448,7 @@ TEST(PackEntry, ComesBackAsItWasMade) {
                                        {7, PackAction::merge, raft::Index{2}, raft::Index{9}},
                                        {7, PackAction::merge, raft::Index{2}, raft::Index{9}, compaction()},
                                        {7, PackAction::drop, raft::Index{9}, raft::Index{9}},
+                                       {7, PackAction::store, raft::Index{2}, raft::Index{9}, {}, sample_copy()},
                                        {0, PackAction::mark},
                                        {7, PackAction::erase, {}, raft::Index{9}}};
   for (const PackEntry& entry : entries) {
@@ -469,7 +470,15 @@ TEST(PackEntry, Fault088LiesAreRefused) {
   EXPECT_TRUE(refused(PackAction::cut, 0, 9, kNumberLimit));
   EXPECT_TRUE(refused(PackAction::cut, 0, kNumberLimit));
   EXPECT_TRUE(refused(PackAction{0}, 0, 9));
-  EXPECT_TRUE(refused(PackAction{6}, 0, 9));
+  EXPECT_TRUE(refused(PackAction{7}, 0, 9));
+  for (const auto spoil :
+       {+[](PackCopy& copy) { copy.pack = 0; }, +[](PackCopy& copy) { copy.key = ""; },
+        +[](PackCopy& copy) { copy.key = "a\nb"; }, +[](PackCopy& copy) { copy.key.resize(256, 'k'); },
+        +[](PackCopy& copy) { copy.body_bytes = copy.bytes; }}) {
+    PackEntry entry{7, PackAction::store, raft::Index{2}, raft::Index{9}, {}, sample_copy()};
+    spoil(entry.copy);
+    EXPECT_FALSE(decode_pack(encode(entry)));
+  }
   EXPECT_TRUE(refused(PackAction::mark, 0, 9));
   EXPECT_FALSE(decode_pack(encode(PackEntry{7, PackAction::drop, raft::Index{2}, raft::Index{9}, compaction()})));
   for (const PackAction action : {PackAction::cut, PackAction::erase}) {
@@ -547,6 +556,20 @@ TEST(ConfigEntry, ComesBackAsItWasMade) {
   EXPECT_EQ(decode_config(encode(config())).value(), config());
   const auto bytes = encode(config());
   for (std::size_t shift = 0; shift < 8; ++shift) { EXPECT_TRUE(decode_config(tight(bytes.view(), shift))) << shift; }
+}
+
+TEST(ConfigEntry, KeepsUpToSixteenAncestors) {
+  ConfigEntry restored = config();
+  for (std::uint64_t life = 0; life < kAncestorsMax; ++life) {
+    restored.ancestors.push_back({"e" + std::to_string(life), Position{life * 100}});
+  }
+  EXPECT_EQ(decode_config(encode(restored)).value(), restored);
+  restored.ancestors.push_back({"e16", Position{1600}});
+  EXPECT_FALSE(decode_config(encode(restored)));
+  for (const Ancestor& wrong : {Ancestor{"e 1", Position{1}}, Ancestor{"e1", Position{kNumberLimit}}}) {
+    restored.ancestors = {wrong};
+    EXPECT_FALSE(decode_config(encode(restored)));
+  }
 }
 
 TEST(ConfigEntry, Fault088LiesAreRefused) {
