@@ -86,6 +86,8 @@ void Node::peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage mess
     if (parts_->writes.receive(peer, *forward)) { settle_soon(); }
   } else if (auto* reply = std::get_if<wire::ForwardReply>(&message)) {
     parts_->writes.receive(peer, std::move(*reply));
+  } else if (const auto* copy = std::get_if<wire::CopyMessage>(&message)) {
+    parts_->tiering.receive(peer, *copy);
   } else {
     parts_->packing.receive(peer, message, parts_->writes.room());
   }
@@ -163,6 +165,12 @@ void Node::read_backup_snapshot(std::uint64_t number, std::uint64_t offset, std:
 void Node::read_backup_entries(raft::Index first, raft::Index last, std::size_t bytes_max, Disk::ReadDone done) {
   parts_->backup.read_entries(first, last, bytes_max, std::move(done));
 }
+void Node::list_evicted(Disk::Done<std::vector<EvictedPack>> done) {
+  parts_->tiering.list_evicted(std::move(done));
+}
+void Node::download_pack(EvictedPack pack, Disk::Done<raft::Bytes> done) {
+  parts_->tiering.download_pack(std::move(pack), std::move(done));
+}
 
 // --- members
 
@@ -188,7 +196,15 @@ void Node::verify(std::uint32_t timeout_ms, VerifyDone done) {
 }
 
 void Node::purge(raft::Index index, std::uint32_t timeout_ms, PurgeDone done) {
-  parts_->packing.purge(index, timeout_ms, std::move(done));
+  parts_->packing.purge(index, timeout_ms,
+                        [this, done = std::move(done)](std::expected<Purged, ChangeRefusal> purged) mutable {
+                          if (purged) { purged->bucket_by_ms = parts_->tiering.lets_go_by_ms(); }
+                          done(std::move(purged));
+                        });
+}
+
+void Node::give_up_pack(std::uint64_t number, GiveUp how, GiveUpDone done) {
+  parts_->tiering.give_up_pack(number, how, std::move(done));
 }
 
 TopicPage Node::topics(const TopicQuery& query) const {
@@ -206,7 +222,7 @@ void Node::groups(std::string_view from, std::size_t count_max,
 }
 void Node::log_outline(raft::Index from, std::uint32_t limit,
                        std::move_only_function<void(std::expected<LogOutline, ReadError>)> done) {
-  parts_->outlines.read(from, limit, std::move(done));
+  parts_->fetching.outlines.read(from, limit, std::move(done));
 }
 
 void Node::is_spelt_with_plus(const wire::IdClaim& id, SpellingDone done) {

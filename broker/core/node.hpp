@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/core/bucket/evicted_pack.hpp"
 #include "broker/core/life.hpp"
 #include "broker/core/members/membership.hpp"
 #include "broker/core/node_config.hpp"
@@ -119,6 +120,11 @@ class Node {
   void read_backup_snapshot(std::uint64_t number, std::uint64_t offset, std::size_t bytes_max, Disk::SnapshotDone done);
   /// Like Disk::read, but returns at least one entry.
   void read_backup_entries(raft::Index first, raft::Index last, std::size_t bytes_max, Disk::ReadDone done);
+  /// The packs that this node has only in the bucket, ascending by number. They may change at any time, so a backup
+  /// asks before and after it begins its snapshot.
+  void list_evicted(Disk::Done<std::vector<EvictedPack>> done);
+  /// Downloads and verifies such a pack.
+  void download_pack(EvictedPack pack, Disk::Done<raft::Bytes> done);
 
   // --- members (leader only; other nodes answer not_leader)
   void change_members(const MemberChange& change, std::uint32_t timeout_ms, ChangeDone done);
@@ -132,6 +138,8 @@ class Node {
   /// Has all members erase what was removed up to `index`, or up to now if that is 0. Answers when all that can be
   /// reached have done so, after timeout_ms at the latest. They continue after that.
   void purge(raft::Index index, std::uint32_t timeout_ms, PurgeDone done);
+  /// Turns a pack whose object is lost into a gap. Refused (conflict) if this node can still read it.
+  void give_up_pack(std::uint64_t number, GiveUp how, GiveUpDone done);
   /// Takes this node out of service for maintenance, or puts it back; a restart also puts it back. A drained node
   /// accepts no writes and leads only while nobody else can. It still votes and serves reads.
   [[nodiscard]] std::expected<void, ChangeRefusal> set_duty(Duty duty);

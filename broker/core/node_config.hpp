@@ -30,6 +30,22 @@ struct CheckpointLimits {
   std::size_t ids_bytes = SIZE_MAX;
 };
 
+/// How a node uses its bucket, if it has one (docs/design/bucket.md).
+struct BucketLimits {
+  /// Events that are stored in the bucket leave the disk at this age, or earlier if it fills up.
+  std::uint64_t keep_local_ms = std::uint64_t{24} * 60 * 60 * 1000;
+  /// Memory for blocks that were fetched from the bucket.
+  std::size_t cache_bytes = std::size_t{256} << 20U;
+  /// New log entries go to the bucket this often.
+  std::uint64_t tail_every_ms = 60'000;
+  /// How long an object stays once nothing needs it.
+  std::uint64_t delete_after_ms = std::uint64_t{24} * 60 * 60 * 1000;
+  /// Nothing is uploaded, evicted or deleted.
+  bool is_read_only = false;
+  /// The usual size of an object with log entries, or with a part of a state. Tests set it low.
+  std::size_t object_bytes = std::size_t{8} << 20U;
+};
+
 /// When old events move into packs (docs/design/packs.md). The leader's values decide what is packed. Each member's own
 /// size its cache and bound its backlog.
 struct PackLimits {
@@ -53,6 +69,7 @@ struct PackLimits {
   std::size_t key_bytes = std::size_t{512} << 20U;
   /// How long a compacted topic keeps the tombstone of a deleted key.
   std::uint64_t tombstones_ms = std::uint64_t{24} * 60 * 60 * 1000;
+  BucketLimits bucket = {};
 };
 
 /// Limits for writes that are accepted here and not yet answered (FAULTS, default limits). Beyond them: 503 overloaded.

@@ -34,6 +34,7 @@ void Node::tick() {
                                parts_->members.founding_data());
     }
     parts_->packing.tick(parts_->writes.room());
+    parts_->tiering.tick();
     parts_->replica.tick();
   }
   if (ticks_ % kTicksPerCare == 0) {
@@ -157,6 +158,7 @@ void Node::role_changed(const raft::RoleChanged& changed) {
   parts_->levels.begin_anew();
   parts_->agreement.begin_anew();
   parts_->packing.role_changed();
+  parts_->tiering.role_changed();
   if (changed.role == raft::Role::leader) {
     ++counters_.leader_changes;
     parts_->chores.retention.begin_anew();
@@ -189,6 +191,7 @@ void Node::applied(const DecodedEntry& entry, Applied& applied) {
                           ": older releases of weir can no longer join");
   }
   parts_->trimming.applied(entry);
+  parts_->tiering.applied(entry);
   parts_->agreement.applied(entry, applied);
   if (parts_->life.has_failed()) {
     return;  // the state is wrong, so it must be neither saved nor used for answers
@@ -284,6 +287,7 @@ void Node::stopped(const std::string& why) {
   const std::string text = "this node stopped: " + why;
   parts_->agreement.abandon(text);
   parts_->packing.abandon(text);
+  parts_->tiering.abandon(text);
   parts_->writes.abandon(text);
   parts_->dispatcher.abandon(text);
   parts_->reads.abandon();

@@ -30,21 +30,7 @@ Node::Parts::Parts(Node& node, NodeConfig config, storage::Identity identity, ra
                                    raft::Recovered read) { node.joined(std::move(latest), std::move(read)); },
                 .skipped = [&node](raft::Index reached,
                                    raft::Entry in_force) { node.skipped(reached, std::move(in_force)); }}),
-      packing({.self = self,
-               .life = life,
-               .members = members,
-               .log_time = log_time,
-               .state = state,
-               .turns = turns,
-               .replica = replica,
-               .checkpoints = checkpoints,
-               .roster = roster,
-               .levels = levels,
-               .trimming = trimming,
-               .recovery = recovery,
-               .disk = disk,
-               .network = network,
-               .clock = clock}),
+      packing(for_packs(disk, network, clock)),
       fetching(*this, disk),
       reads(self, members, state, replica, fetching.log, fetching.keys, turns, clock, life),
       writes(self, state, replica, levels, agreement, changes, roster, fetching.log, fetching.packs, packing.backlog(),
@@ -53,18 +39,38 @@ Node::Parts::Parts(Node& node, NodeConfig config, storage::Identity identity, ra
                  {.write = own_write(node), .give_back = [this](WriteJob job) { writes.give_back(std::move(job)); }}),
       chores(*this, clock, own_write(node)),
       listings(state, log_time, clock, turns, fetching.packs),
-      outlines(state, replica, disk),
-      backup(self, members, state, replica, agreement, disk, life) {}
+      backup(self, members, state, replica, agreement, disk, life),
+      tiering(for_packs(disk, network, clock), packing, backup) {}
+
+Packing::Uses Node::Parts::for_packs(Disk& disk, PeerNetwork& network, const Clock& clock) {
+  return {.self = self,
+          .life = life,
+          .members = members,
+          .log_time = log_time,
+          .state = state,
+          .turns = turns,
+          .replica = replica,
+          .checkpoints = checkpoints,
+          .roster = roster,
+          .levels = levels,
+          .trimming = trimming,
+          .recovery = recovery,
+          .disk = disk,
+          .network = network,
+          .clock = clock};
+}
 
 Node::Parts::Fetching::Fetching(Parts& parts, Disk& disk)
     : pace(parts.self.config().old_reads_bytes_per_s),
-      packs(parts.state, disk, parts.turns, parts.self.config().packs.cache_bytes, parts.packing.trouble()),
+      packs(parts.state, disk, parts.packing.bucket(), parts.turns, parts.self.config().packs.cache_bytes,
+            parts.packing.trouble()),
       log(parts.state, parts.applier.cache(), disk, packs, pace, parts.turns,
           [&parts](const storage::Error& error) {
             // While a snapshot is being installed, readers may ask for entries that the new log no longer has.
             if (!parts.recovery.is_installing()) { parts.life.fail(error); }
           }),
-      keys(parts.state, log, disk, parts.turns, parts.self.config().packs.key_bytes) {}
+      keys(parts.state, log, disk, parts.turns, parts.self.config().packs.key_bytes),
+      outlines(parts.state, parts.replica, disk) {}
 
 Node::Parts::Chores::Chores(Parts& parts, const Clock& clock, const OwnWrite& write)
     : retention(parts.self, parts.state, parts.replica, parts.fetching.packs, parts.packing.sweep(), parts.log_time,
@@ -88,6 +94,7 @@ Replica::Hooks Node::Parts::replica_hooks(Node& node) {
       .installing =
           [this](const raft::Snapshot& snapshot) {
             packing.installing();
+            tiering.installing();
             recovery.installing(snapshot);
           },
       .installed = [this] { recovery.installed(); }};

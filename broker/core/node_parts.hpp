@@ -30,6 +30,7 @@
 #include "broker/core/self.hpp"
 #include "broker/core/state/log_time.hpp"
 #include "broker/core/state/state_machine.hpp"
+#include "broker/core/tiering/tiering.hpp"
 #include "broker/core/turns.hpp"
 #include "broker/core/writing/dead_letter_writer.hpp"
 #include "broker/core/writing/retention_proposals.hpp"
@@ -48,6 +49,7 @@ struct Node::Parts {
     PackReads packs;
     LogReader log;
     KeyReads keys;
+    LogOutlines outlines;
   };
 
   /// What a leader writes without being asked.
@@ -90,10 +92,13 @@ struct Node::Parts {
   Dispatcher dispatcher;
   Chores chores;
   Listings listings;
-  LogOutlines outlines;
+
+  // --- copies elsewhere
   BackupSource backup;
+  Tiering tiering;
 
  private:
+  [[nodiscard]] Packing::Uses for_packs(Disk& disk, PeerNetwork& network, const Clock& clock);
   [[nodiscard]] static OwnWrite own_write(Node& node);
   [[nodiscard]] Replica::Hooks replica_hooks(Node& node);
   [[nodiscard]] Applier::Hooks applier_hooks(Node& node);

@@ -53,30 +53,32 @@ NodeStatus Node::status() const {
   status.compared_index = parts_->agreement.digest().compared_index();
   status.level = parts_->levels.status();
   status.writes_refused = parts_->agreement.dispute_text();
-  status.no_leader_because = parts_->roster.no_leader_because();
+  status.contact.missing_because = parts_->roster.no_leader_because();
   status.plain_peers = parts_->roster.plain_peers();
   if (parts_->writes.room() == storage::DiskSpace::nearly_full) {
     status.disk = "the disk is full: this node takes no more events until there is room";
   } else if (parts_->replica.has_begun() && parts_->replica.disk_is_stalled()) {
     status.disk = "the disk hangs: " + parts_->replica.write_under_way_text();
   }
+  status.bucket = parts_->tiering.status();
   if (status.phase == Phase::forming) { append(status.why, parts_->roster.dialled_in_vain_text()); }
   if (!parts_->replica.has_begun()) { return status; }
   const raft::Raft& raft = parts_->replica.raft();
   status.epoch = parts_->members.epoch();
+  if (!status.epoch.empty()) { status.ancestors = parts_->members.config().ancestors; }
   status.role = raft.role();
   status.term = raft.current_term();
   if (const auto leader = parts_->members.name_of(raft.leader()); !leader.empty()) { status.leader = leader; }
-  if (!status.leader && status.no_leader_because.empty()) {
+  if (!status.leader && status.contact.missing_because.empty()) {
     const std::string unreached = parts_->roster.unreached_text();
-    status.no_leader_because = unreached.substr(std::min(unreached.size(), std::string_view("; ").size()));
+    status.contact.missing_because = unreached.substr(std::min(unreached.size(), std::string_view("; ").size()));
   }
-  if (!status.leader) { append(status.no_leader_because, parts_->roster.dialled_in_vain_text()); }
+  if (!status.leader) { append(status.contact.missing_because, parts_->roster.dialled_in_vain_text()); }
   status.commit_index = raft.commit_index();
   status.first_index = disk_.first_index();
   status.last_index = raft.last_index();
   status.durable_index = raft.durable_index();
-  if (raft.role() != raft::Role::leader) { status.leader_silent_ms = (clock_.steady_us() - leader_heard_us_) / 1000; }
+  if (raft.role() != raft::Role::leader) { status.contact.silent_ms = (clock_.steady_us() - leader_heard_us_) / 1000; }
   for (const auto& member : parts_->members.all()) { status.members.push_back(member_status(member)); }
   return status;
 }

@@ -8,4 +8,8 @@ void Disk::work(Lane /*lane*/, Step /*step*/, std::move_only_function<void()> /*
   WEIR_CHECK(false, "this disk has no lanes");
 }
 
+void Disk::begin_snapshot(std::vector<std::uint64_t> /*packs*/, Done<raft::Snapshot> /*done*/) {
+  WEIR_CHECK(false, "this disk has no bucket");
+}
+
 }  // namespace weir::broker

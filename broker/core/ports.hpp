@@ -15,6 +15,7 @@
 #include "raft/entry.hpp"
 #include "raft/output.hpp"
 #include "raft/types.hpp"
+#include "storage/bucket/object_store.hpp"
 #include "storage/error.hpp"
 #include "storage/log_store.hpp"
 #include "wire/peer_message.hpp"
@@ -35,11 +36,14 @@ struct Scrubbed {
   std::uint64_t passes = 0;  ///< complete ones, over all data
 };
 
-/// Work on packs has three queues, so that each kind never waits behind a less urgent one.
+/// Work on packs has several queues, so that each kind never waits behind a less urgent one.
 enum class Lane : std::uint8_t {
   lookups = 1,   ///< of ids, for which apply waits
   reads = 2,     ///< for clients and for retention
   building = 3,  ///< of low priority; the only lane that writes
+  // Only these two may wait for the bucket. Their jobs run side by side, in no order.
+  fetches = 4,    ///< blocks of evicted packs
+  transfers = 5,  ///< everything else
 };
 
 /// The storage threads. Writes are carried out in the order given and may share one commit. The queue needs no bound of
@@ -76,6 +80,9 @@ class Disk {
   [[nodiscard]] virtual raft::Index snapshot_index() const = 0;
   /// Runs in parallel with writes and reads.
   virtual void read_snapshot(std::uint64_t number, std::uint64_t offset, std::size_t bytes_max, SnapshotDone done) = 0;
+  /// Both run in order with read_snapshot().
+  virtual void begin_snapshot(std::vector<std::uint64_t> packs, Done<raft::Snapshot> done);
+  virtual void end_snapshot() {}
   /// Queued with the writes: the store forbids both at once, and the `install` of a snapshot must follow its last
   /// piece.
   virtual void receive(raft::SnapshotPiece piece, PieceDone done) = 0;
@@ -86,6 +93,8 @@ class Disk {
   // --- packs
   /// Null for a disk that has none.
   [[nodiscard]] virtual std::shared_ptr<storage::PackStore> packs() const { return nullptr; }
+  /// Null for a node that has none.
+  [[nodiscard]] virtual std::shared_ptr<storage::ObjectStore> bucket() const { return nullptr; }
   /// True: the work is finished. False: it goes on after the others in its lane have had a step.
   using Step = std::move_only_function<bool(const storage::LogStore& store)>;
   /// Runs the steps on the lane's thread, in parallel with everything else. `done` follows the last one. It comes

@@ -92,7 +92,8 @@ enum class StartError : std::uint8_t {
   /// The cursor's position is not applied here. Either this node is behind the one that issued the cursor or, if that
   /// is still so after a barrier, the cursor is from another log or made up.
   beyond_log = 2,
-  unreadable = 3,  ///< the start lies in a pack that cannot be read here at the moment: try again in a while
+  unreadable = 3,          ///< the start lies in a pack that cannot be read here at the moment: try again in a while
+  bucket_unavailable = 4,  ///< as that of ReadError
 };
 
 /// Why events are gone. `unknown`: the topic was deleted once and came back, and either that or retention took them.
@@ -170,7 +171,14 @@ enum class ReadError : std::uint8_t {
   stopping = 2,       ///< the node is shutting down
   mending = 3,        ///< a pack, or ids on disk, are being repaired: try again in a while
   too_many_keys = 4,  ///< the keys of a state do not fit into the memory for them
+  /// The events are evicted, and the bucket is down or has a bad object (BucketStatus): try again in a while.
+  bucket_unavailable = 5,
 };
+
+/// For a start that could not be read.
+[[nodiscard]] inline StartError start_error_of(ReadError error) {
+  return error == ReadError::bucket_unavailable ? StartError::bucket_unavailable : StartError::unreadable;
+}
 
 struct TopicInfo {
   std::string name;

@@ -51,6 +51,43 @@ struct LevelStatus {
   std::vector<HeldBack> held_back;         ///< why in_force is below known, as far as this node can tell
 };
 
+struct LeaderContact {
+  std::string missing_because;  ///< why this node has no leader; empty = it has one, or the reason is not known
+  std::uint64_t silent_ms = 0;  ///< how long ago this node last heard from a leader; 0 on the leader
+};
+
+/// What a node knows of its bucket (docs/design/bucket.md). All is 0 without one.
+struct BucketStatus {
+  bool is_configured = false;
+  bool is_read_only = false;
+  bool is_down = false;  ///< reads of evicted events fail
+  std::string trouble;   ///< why the bucket is down, or an upload or a deletion has failed; empty = nothing has
+  /// Packs whose object is missing or wrong, and is not repaired yet; at most 16 of them.
+  std::vector<std::uint64_t> bad_packs;
+
+  // --- this node's packs
+  std::uint64_t stored_packs = 0;   ///< with a verified copy in the bucket
+  std::uint64_t waiting_packs = 0;  ///< without one
+  std::uint64_t waiting_bytes = 0;
+  std::uint64_t evicted_packs = 0;
+  std::uint64_t evicted_bytes = 0;  ///< of their events, which this node only has in the bucket
+  std::uint64_t cache_bytes = 0;
+
+  // --- only on the leader, unless the bucket is read-only
+  bool is_archiving = false;
+  raft::Index safe_index;  ///< a restore from the bucket would reach this entry; 0 = none is known to work
+  /// The age of the newest safe entry, or 0 if all that is applied is safe. While none is: how long this node has led.
+  std::uint64_t safe_age_ms = 0;
+
+  // --- since the start
+  std::uint64_t uploaded_bytes = 0;
+  std::uint64_t fetched_bytes = 0;  ///< of evicted events
+  std::uint64_t failures = 0;       ///< transfers that have failed after their retries
+  std::uint64_t repaired_objects = 0;
+  std::uint64_t deleted_objects = 0;
+  std::uint64_t sweeps = 0;
+};
+
 struct NodeStatus {
   Phase phase = Phase::forming;
   /// Since its start, the node has applied everything that was committed when it first heard of a leader. If it falls
@@ -61,8 +98,9 @@ struct NodeStatus {
   raft::NodeId node;
   raft::Role role = raft::Role::follower;
   raft::Term term;
-  std::optional<std::string> leader;  ///< its name
-  std::string epoch;                  ///< empty while forming
+  std::optional<std::string> leader;      ///< its name
+  std::string epoch;                      ///< empty while forming
+  std::vector<wire::Ancestor> ancestors;  ///< earlier epochs whose cursors still hold, up to a position
   std::string cluster_id;
   raft::Index commit_index;
   raft::Index applied_index;
@@ -73,11 +111,11 @@ struct NodeStatus {
   std::vector<MemberStatus> members;
   raft::Index compared_index;  ///< the latest index as of which replicas were compared; 0 = none yet
   LevelStatus level;
-  std::string writes_refused;     ///< why no member accepts writes; empty = they are accepted
-  std::string no_leader_because;  ///< why this node has no leader; empty = it has one, or the reason is not known
-  std::string disk;               ///< what is wrong with this node's disk; empty = nothing that is known
+  std::string writes_refused;            ///< why no member accepts writes; empty = they are accepted
+  std::string disk;                      ///< what is wrong with this node's disk; empty = nothing that is known
   std::vector<std::string> plain_peers;  ///< who speaks to this node without a proof, although it has one
-  std::uint64_t leader_silent_ms = 0;    ///< how long ago this node last heard from a leader; 0 on the leader
+  LeaderContact contact;
+  BucketStatus bucket;
 };
 
 /// What a node's disk has done, and how large the log is.

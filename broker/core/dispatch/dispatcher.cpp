@@ -172,7 +172,9 @@ void Dispatcher::read(const RoundPtr& round) {
   reads_.read(round->selector, next->from, next->limits,
               guarded([round](Dispatcher& self, const std::expected<ReadBatch, ReadError>& batch) {
                 if (!batch) {
-                  answer_all(*round->desk, wire::refusal(wire::RefusalKind::unfit,
+                  const bool is_evicted = batch.error() == ReadError::bucket_unavailable;
+                  answer_all(*round->desk, wire::refusal(is_evicted ? wire::RefusalKind::bucket_unavailable
+                                                                    : wire::RefusalKind::unfit,
                                                          "the group's events cannot be read at the moment; try again"));
                   return self.end(round->desk, 0);
                 }

@@ -66,8 +66,20 @@ struct Purged {
   std::vector<std::string> erased = {};       ///< members whose files hold none of it
   std::vector<std::string> pending = {};      ///< members that are still at work
   std::vector<std::string> unreachable = {};  ///< members that could not be asked
+  /// The time by which the bucket will have let go of it, if the bucket works; empty without one.
+  std::optional<std::uint64_t> bucket_by_ms = {};
 };
 using PurgeDone = std::move_only_function<void(std::expected<Purged, ChangeRefusal>)>;
+
+enum class GiveUp : std::uint8_t { look = 1, go = 2 };
+/// What it takes to give up a pack whose object is lost: its topics then begin behind it.
+struct GivenUp {
+  std::uint64_t pack = 0;
+  std::uint64_t topics = 0;
+  std::uint64_t events = 0;                   ///< that go: those of the pack, and all older ones of its topics
+  std::vector<std::string> some_topics = {};  ///< the first 16
+};
+using GiveUpDone = std::move_only_function<void(std::expected<GivenUp, ChangeRefusal>)>;
 
 /// The index of the CONFIG entry, once it is committed and applied.
 using ChangeDone = std::move_only_function<void(std::expected<raft::Index, ChangeRefusal>)>;

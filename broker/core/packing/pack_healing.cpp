@@ -29,14 +29,7 @@ constexpr std::uint64_t kFileOverheadBytes = std::uint64_t{1} << 20U;
 /// Members' bytes may differ, but not their content. PackStore::put verifies that the content matches the digest.
 [[nodiscard]] PackResult<storage::PackFilePtr> put_copy(storage::PackStore& store, const BuiltPack& pack,
                                                         const std::string& bytes) {
-  const auto read_at = [&bytes](std::uint64_t offset, std::span<char> out) -> std::expected<void, storage::Error> {
-    if (offset > bytes.size() || out.size() > bytes.size() - offset) {
-      return std::unexpected(storage::Error{storage::Errc::damaged, "the file is cut off"});
-    }
-    bytes.copy(out.data(), out.size(), offset);
-    return {};
-  };
-  const auto reader = storage::packs::PackReader::open(read_at, bytes.size());
+  const auto reader = storage::packs::PackReader::open(storage::packs::reading(bytes), bytes.size());
   if (!reader) { return failed_in(nullptr, reader.error()); }
   if (reader->trailer().content_digest() != pack.facts.content_digest) { return failed_in(nullptr, other_content()); }
   auto file = store.put(pack.row.number, bytes);
@@ -68,6 +61,15 @@ void PackHealing::found(const storage::PackFilePtr& file, const storage::Error& 
   damage->second.file = file;
   damage->second.blocks = std::max(damage->second.blocks, blocks);
   if (is_new) { life_.notice(pack_text(file->number()) + " is damaged, and is being replaced: " + error.text); }
+}
+
+std::set<std::uint64_t> PackHealing::without_copy() const {
+  std::set<std::uint64_t> numbers;
+  for (const auto& [number, damage] : damaged_) {
+    const bool is_current = disk_.packs()->find(number) == damage.file.lock();
+    if (damage.failed_rounds > 0 && is_current) { numbers.insert(number); }
+  }
+  return numbers;
 }
 
 void PackHealing::abandon() {
@@ -213,6 +215,8 @@ void PackHealing::verify_own_copy() {
                 if (!self) { return; }
                 PackHealing& healing = **self;
                 const BuiltPack pack = healing.round_->pack;
+                // An eviction may have replaced it meanwhile.
+                if (healing.disk_.packs()->find(pack.row.number) != pack.file) { return healing.round_.reset(); }
                 if (!digest || *digest != pack.facts.content_digest) {
                   healing.round_failed(digest ? other_content() : digest.error().error);
                   return;

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -43,6 +44,8 @@ class PackHealing {
   void abandon();
 
   [[nodiscard]] std::size_t damaged() const { return damaged_.size(); }
+  /// The damaged packs for which no member has had a copy.
+  [[nodiscard]] std::set<std::uint64_t> without_copy() const;
   /// Since the start.
   [[nodiscard]] std::uint64_t healed() const { return healed_; }
 

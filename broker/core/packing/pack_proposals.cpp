@@ -34,12 +34,14 @@ std::uint64_t unpacked_bytes(const Disk& disk, raft::Index packed_to) {
 }
 
 PackProposals::PackProposals(const PackLimits& limits, const StateMachine& state, Replica& replica, LogTime& log_time,
-                             Disk& disk, Turns& turns, const Clock& clock, Life& life, PackTrouble trouble)
+                             Disk& disk, BlockFetches& fetches, Turns& turns, const Clock& clock, Life& life,
+                             PackTrouble trouble)
     : limits_(limits),
       state_(state),
       replica_(replica),
       log_time_(log_time),
       disk_(disk),
+      fetches_(fetches),
       turns_(turns),
       clock_(clock),
       life_(life),
@@ -180,8 +182,10 @@ void PackProposals::measure(const CutLimits& limits) {
 // --- merges and drops
 
 void PackProposals::begin_survey() {
-  if (is_erasure_due()) {
-    const bool compacts = state_.topics().has_compacted() && compacted_.erase_to < wanted_.erase_to;
+  const bool compacts = state_.topics().has_compacted() && compacted_.erase_to < wanted_.erase_to;
+  // While compaction waits for the bucket, other packs must still be dropped.
+  const bool waits = compacts && has_compaction_failed_ && clock_.steady_us() < compact_at_us_;
+  if (is_erasure_due() && !waits) {
     compacts ? compact(Rewrite::any_gone) : survey(Rewrite::any_gone);
   } else if (is_survey_due()) {
     survey(Rewrite::half_gone);
@@ -267,8 +271,8 @@ void PackProposals::compact(Rewrite rewrite) {
                             .erase_to = rewrite == Rewrite::any_gone ? wanted_.erase_to : compacted_.erase_to};
   with_rules([this, rewrite, looked_at](RuleCopy rules) {
     CompactionSurvey survey(state_.shelf(), std::move(rules), limits_, rewrite, now_ms());
-    in_lane<CompactionResult>(
-        disk_, Lane::building, [survey = std::move(survey)](const storage::LogStore&) mutable { return survey.step(); },
+    fetches_.run<CompactionResult>(
+        Lane::building, [survey = std::move(survey)](const storage::LogStore&) mutable { return survey.step(); },
         [self = std::weak_ptr(self_), looked_at](PackResult<CompactionResult> result) {
           if (const auto alive = self.lock()) { (*alive)->compacted(std::move(result), looked_at); }
         });
@@ -278,6 +282,7 @@ void PackProposals::compact(Rewrite rewrite) {
 void PackProposals::compacted(PackResult<CompactionResult> result, Compacted looked_at) {
   is_surveying_ = false;
   compact_at_us_ = clock_.steady_us() + pause_us(result ? result->survey.rows : 0);
+  has_compaction_failed_ = !result;
   if (!result) {
     trouble_(result.error());
     return;

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 
+#include "broker/core/bucket/block_fetches.hpp"
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/life.hpp"
 #include "broker/core/packs/compaction_survey.hpp"
@@ -21,7 +22,7 @@ namespace weir::broker {
 class PackProposals {
  public:
   PackProposals(const PackLimits& limits, const StateMachine& state, Replica& replica, LogTime& log_time, Disk& disk,
-                Turns& turns, const Clock& clock, Life& life, PackTrouble trouble);
+                BlockFetches& fetches, Turns& turns, const Clock& clock, Life& life, PackTrouble trouble);
 
   /// This node's role has changed. All wishes are forgotten.
   void begin_anew();
@@ -90,6 +91,7 @@ class PackProposals {
   Replica& replica_;
   LogTime& log_time_;
   Disk& disk_;
+  BlockFetches& fetches_;
   Turns& turns_;
   const Clock& clock_;
   Life& life_;
@@ -104,6 +106,7 @@ class PackProposals {
   std::uint64_t survey_at_us_ = 0;
   Compacted compacted_;
   std::uint64_t compact_at_us_ = 0;
+  bool has_compaction_failed_ = false;
   std::uint64_t room_at_us_ = 0;
   std::uint64_t removals_at_room_ = 0;    ///< Topics::removal_count() when packs were last ordered again
   std::deque<wire::PackEntry> changes_;   ///< that the last survey has found, and that are not proposed yet

@@ -4,8 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "broker/core/packs/log_stretch.hpp"
-#include "broker/core/packs/pack_content.hpp"
+#include "broker/core/bucket/pack_objects.hpp"
 #include "broker/core/packs/pack_keys.hpp"
 
 namespace weir::broker {
@@ -14,10 +13,6 @@ namespace {
 /// The pause after a failure doubles between these.
 constexpr std::uint64_t kBuildPauseUs = 250'000;
 constexpr std::uint64_t kBuildPauseMaxUs = 4'000'000;
-/// On a nearly full disk, a pack takes room that is kept for freeing space. So it must be small, or replace this many
-/// times its size.
-constexpr std::uint64_t kFreedPerByte = 4;
-constexpr std::uint64_t kSmallPackBytes = std::uint64_t{16} << 10U;
 
 /// Whatever is in a later pack is in an earlier one too, unless it was cut since.
 [[nodiscard]] std::vector<BuiltPack> packs_of_both(const Shelf& earlier, const Shelf& later) {
@@ -30,11 +25,12 @@ constexpr std::uint64_t kSmallPackBytes = std::uint64_t{16} << 10U;
 
 }  // namespace
 
-Packer::Packer(StateMachine& state, Checkpoints& checkpoints, Disk& disk, Turns& turns, const Clock& clock, Life& life,
-               PackTrouble trouble)
+Packer::Packer(StateMachine& state, Checkpoints& checkpoints, Disk& disk, BucketLink& bucket, Turns& turns,
+               const Clock& clock, Life& life, PackTrouble trouble)
     : state_(state),
       checkpoints_(checkpoints),
       disk_(disk),
+      bucket_(bucket),
       turns_(turns),
       clock_(clock),
       life_(life),
@@ -53,14 +49,18 @@ void Packer::abandon() {
   self_ = std::make_shared<Packer*>(this);
   is_busy_ = false;
   built_.reset();
+  without_input_.clear();
 }
 
 /// After a failure the others have a turn: a merge may make the room that a cut lacks.
 const PackJob* Packer::next_job() {
   const LocalPacks& local = state_.local_packs();
   const PackJob* next = nullptr;
+  std::erase_if(without_input_, [&local](const auto& each) { return local.job(each.first) == nullptr; });
   for (const PackJob& job : local.jobs()) {
-    if (!local.can_build(job)) { continue; }
+    const auto waiting = without_input_.find(job.row.number);
+    const bool waits = waiting != without_input_.end() && !waiting->second.is_over(clock_.steady_us());
+    if (waits || !local.can_build(job)) { continue; }
     // A cut needs the deltas. A merge in its place puts fewer keys into the runs, so no start may replay what is before
     // it.
     const raft::Index needed = job.source == PackSource::log ? job.row.last_index : raft::Index{job.row.number};
@@ -91,77 +91,72 @@ void Packer::copy_rules(const PackJob& job) {
   });
 }
 
+/// A pack that has a copy is not built if its inputs are evicted, or if the disk fills up. The objects of those inputs
+/// may even be gone. Either way can fail, so after a failure the other one is taken.
 void Packer::build(const PackJob& job, RuleCopy rules) {
-  in_lane<Built>(
-      disk_, Lane::building,
-      [job, rules = std::move(rules), shelf = state_.shelf(),
-       store = disk_.packs()](const storage::LogStore& log) mutable {
-        return build(log, *store, job, *shelf, PackRules(std::move(rules)));
-      },
-      [self = std::weak_ptr(self_), number = job.row.number](PackResult<Built> built) {
+  using Relief = PackBuild::Relief;
+  const bool has_bucket = disk_.bucket() != nullptr && !bucket_.health().is_down();
+  const StoredPack* const stored = has_bucket ? state_.packs().stored().find(job.row.number) : nullptr;
+  const auto waiting = without_input_.find(job.row.number);
+  const bool takes_other_way = waiting != without_input_.end() && waiting->second.failures() % 2 == 1;
+  const bool adopts = stored != nullptr && bucket_.keys().is_own(stored->copy.key) != takes_other_way;
+  const auto without_copy = has_bucket && !bucket_.limits().is_read_only ? Relief::eviction : Relief::none;
+  PackBuild steps(job.row, state_.shelf(), std::move(rules), disk_.packs(), adopts ? Relief::copy : without_copy);
+  auto done = [self = std::weak_ptr(self_), row = job.row,
+               copy = adopts ? std::optional(stored->copy) : std::nullopt](PackResult<FinishedJob> finished) {
+    const auto alive = self.lock();
+    if (!alive) { return; }
+    const bool has_missed = copy && !finished && finished.error().error.code == storage::Errc::evicted;
+    has_missed ? (*alive)->adopt(row, *copy) : (*alive)->ended(row.number, std::move(finished));
+  };
+  if (adopts) {
+    in_lane<FinishedJob>(disk_, Lane::building, std::move(steps), std::move(done));
+  } else {
+    bucket_.fetches().run<FinishedJob>(Lane::building, std::move(steps), std::move(done));
+  }
+}
+
+void Packer::adopt(const PackRow& row, const wire::PackCopy& copy) {
+  auto done = [self = std::weak_ptr(self_), number = row.number](PackResult<FinishedJob> finished) {
+    if (const auto alive = self.lock()) { (*alive)->ended(number, std::move(finished)); }
+  };
+  with_bucket<std::string>(
+      disk_, [copy](storage::ObjectStore& bucket) { return fetch_evicted_file(bucket, copy); },
+      [self = std::weak_ptr(self_), row, facts = PackFacts::of(copy), done](BucketResult<std::string> file) {
         const auto alive = self.lock();
         if (!alive) { return; }
         Packer& packer = **alive;
-        // If the pack was dropped meanwhile, its entries may have gone too.
-        const bool is_wanted = packer.state_.local_packs().job(number) != nullptr;
-        packer.is_busy_ = built && is_wanted;
-        if (packer.is_busy_) {
-          packer.built_ = *std::move(built);
-        } else if (is_wanted) {
-          packer.failed_job_ = number;
-          packer.failed("pack " + std::to_string(number) + " was not built", built.error());
-        } else {
-          packer.discard(number);
-        }
+        if (!file) { packer.bucket_.health().failed(BucketUse::reading, file.error()); }
+        if (!file) { return done(failed_in(nullptr, std::move(file.error()))); }
+        // It may have been erased meanwhile, and must not come back.
+        if (packer.state_.local_packs().job(row.number) == nullptr) { return done(FinishedJob{}); }
+        in_lane<FinishedJob>(
+            packer.disk_, Lane::building,
+            [row, facts, file = *std::move(file), shelf = packer.state_.shelf(), store = packer.disk_.packs()](
+                const storage::LogStore&) { return adopt_pack(row, facts, file, *shelf, *store); },
+            done);
       });
 }
 
-/// The part of the stretch that is on the shelf comes from its packs, and the rest from the log.
-PackResult<std::optional<BuiltPack>> Packer::write(const storage::LogStore& log, storage::PackStore& store,
-                                                   const PackRow& row, const Shelf& shelf, const PackRules& rules) {
-  PackContent content(rules);
-  std::uint64_t replaced = 0;
-  for (const BuiltPack& pack : shelf.packs) {
-    if (!pack.row.lies_in(row.first_index, row.last_index)) { continue; }
-    if (auto added = content.add_pack(pack); !added) { return std::unexpected(std::move(added.error())); }
-    replaced += pack.file->size();
+void Packer::ended(std::uint64_t number, PackResult<FinishedJob> finished) {
+  // If the pack was dropped meanwhile, its entries may have gone too.
+  const bool is_wanted = state_.local_packs().job(number) != nullptr;
+  const std::string what = "pack " + std::to_string(number) + " was not built";
+  is_busy_ = finished && is_wanted;
+  if (is_busy_) {
+    built_ = *std::move(finished);
+  } else if (!is_wanted) {
+    discard(number);
+  } else if (finished.error().is_of_bucket()) {
+    if (!lacks_input(number)) { life_.notice(what + ", it waits for the bucket: " + finished.error().error.text); }
+    without_input_[number].fail(clock_.steady_us());
+  } else {
+    failed_job_ = number;
+    failed(what, finished.error());
   }
-  if (row.last_index > shelf.last_index) {
-    PackRow rest = row;
-    rest.first_index = shelf.last_index.next();
-    rest.after = shelf.last_position;
-    const auto added = add_stretch(log, rest, content);
-    if (!added) { return failed_in(nullptr, added.error()); }
-    replaced += *added;
-  }
-  return content.write(row, store, [&log, replaced](std::uint64_t bytes) {
-    return bytes <= std::max(replaced / kFreedPerByte, kSmallPackBytes) ||
-           log.space(bytes) == storage::DiskSpace::enough;
-  });
 }
 
-PackResult<Packer::Built> Packer::build(const storage::LogStore& log, storage::PackStore& store, const PackJob& job,
-                                        const Shelf& shelf, const PackRules& rules) {
-  auto written = write(log, store, job.row, shelf, rules);
-  if (!written) { return std::unexpected(std::move(written.error())); }
-  Built built{.number = job.row.number, .pack = *std::move(written), .runs = shelf.runs};
-  // The keys of what was on the shelf are in the runs already.
-  if (built.pack && job.row.last_index > shelf.last_index) {
-    std::vector<BuiltPack> packs(shelf.packs.begin(), shelf.packs.end());
-    std::erase_if(packs, [&job](const BuiltPack& pack) { return pack.row.first_index >= job.row.first_index; });
-    packs.push_back(*built.pack);
-    auto runs = index_packs(store, packs, shelf.last_index, storage::OldKeys::keep);
-    if (!runs) {
-      // Runs are derived, so their damage is not that of the node.
-      if (runs.error().file == nullptr) { runs.error().error.code = storage::Errc::io; }
-      return std::unexpected(std::move(runs.error()));
-    }
-    built.runs = *std::move(runs);
-  }
-  return built;
-}
-
-std::optional<BuiltPack> Packer::take_into_use(Built built) {
+std::optional<BuiltPack> Packer::take_into_use(FinishedJob built) {
   is_busy_ = false;
   if (state_.local_packs().job(built.number) == nullptr) {
     discard(built.number);

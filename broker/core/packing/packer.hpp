@@ -4,12 +4,13 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 
+#include "broker/core/bucket/bucket_link.hpp"
 #include "broker/core/life.hpp"
-#include "broker/core/packs/pack_rules.hpp"
-#include "broker/core/packs/pack_work.hpp"
+#include "broker/core/packs/pack_build.hpp"
 #include "broker/core/recovery/checkpoints.hpp"
 #include "broker/core/turns.hpp"
 
@@ -17,8 +18,8 @@ namespace weir::broker {
 
 class Packer {
  public:
-  Packer(StateMachine& state, Checkpoints& checkpoints, Disk& disk, Turns& turns, const Clock& clock, Life& life,
-         PackTrouble trouble);
+  Packer(StateMachine& state, Checkpoints& checkpoints, Disk& disk, BucketLink& bucket, Turns& turns,
+         const Clock& clock, Life& life, PackTrouble trouble);
 
   /// being_freed: the disk is nearly full, and what earlier packs have replaced must go before the next is written.
   enum class Room : std::uint8_t { usable = 1, being_freed = 2 };
@@ -29,29 +30,22 @@ class Packer {
   void abandon();
   /// Whether the last attempt has failed for want of disk space.
   [[nodiscard]] bool lacks_room() const { return lacks_room_; }
+  /// Whether the last attempt to build this pack has failed because the bucket did not give its inputs.
+  [[nodiscard]] bool lacks_input(std::uint64_t number) const { return without_input_.contains(number); }
 
   // --- since the start
   [[nodiscard]] std::uint64_t packs_built() const { return packs_built_; }
   [[nodiscard]] std::uint64_t bytes_written() const { return bytes_written_; }
 
  private:
-  /// What a job has left for the shelf.
-  struct Built {
-    std::uint64_t number = 0;
-    std::optional<BuiltPack> pack;
-    storage::IdRuns runs;
-  };
-
   /// Null if none can be begun now.
   [[nodiscard]] const PackJob* next_job();
   void copy_rules(const PackJob& job);
   void build(const PackJob& job, RuleCopy rules);
-  [[nodiscard]] static PackResult<Built> build(const storage::LogStore& log, storage::PackStore& store,
-                                               const PackJob& job, const Shelf& shelf, const PackRules& rules);
-  [[nodiscard]] static PackResult<std::optional<BuiltPack>> write(const storage::LogStore& log,
-                                                                  storage::PackStore& store, const PackRow& row,
-                                                                  const Shelf& shelf, const PackRules& rules);
-  [[nodiscard]] std::optional<BuiltPack> take_into_use(Built built);
+  /// Takes the directory and the ids of the pack's copy in the bucket, in place of building it.
+  void adopt(const PackRow& row, const wire::PackCopy& copy);
+  void ended(std::uint64_t number, PackResult<FinishedJob> finished);
+  [[nodiscard]] std::optional<BuiltPack> take_into_use(FinishedJob built);
   /// Removes the file of a pack that was merged or dropped while it was being built.
   void discard(std::uint64_t number);
   /// True: it has begun to.
@@ -61,13 +55,15 @@ class Packer {
   StateMachine& state_;
   Checkpoints& checkpoints_;
   Disk& disk_;
+  BucketLink& bucket_;
   Turns& turns_;
   const Clock& clock_;
   Life& life_;
   PackTrouble trouble_;
   bool is_busy_ = false;
   bool lacks_room_ = false;
-  std::optional<Built> built_;  ///< waits for a moment at which no entry is being applied
+  std::optional<FinishedJob> built_;                ///< waits for a moment at which no entry is being applied
+  std::map<std::uint64_t, Backoff> without_input_;  ///< these jobs wait, and the others go on
   std::uint64_t failed_job_ = 0;
   std::uint64_t retry_at_us_ = 0;
   std::uint64_t retry_pause_us_ = 0;

@@ -6,9 +6,11 @@ namespace weir::broker {
 
 Packing::Packing(const Uses& uses)
     : node_(uses),
-      packer_(uses.state, uses.checkpoints, uses.disk, uses.turns, uses.clock, uses.life, trouble(Blocks::node)),
-      proposals_(uses.self.config().packs, uses.state, uses.replica, uses.log_time, uses.disk, uses.turns, uses.clock,
-                 uses.life, trouble()),
+      bucket_(uses.self, uses.state, uses.disk, uses.clock, uses.life),
+      packer_(uses.state, uses.checkpoints, uses.disk, bucket_, uses.turns, uses.clock, uses.life,
+              trouble(Blocks::node)),
+      proposals_(uses.self.config().packs, uses.state, uses.replica, uses.log_time, uses.disk, bucket_.fetches(),
+                 uses.turns, uses.clock, uses.life, trouble()),
       backlog_(uses.self.config().packs),
       reports_(uses.state, uses.replica, proposals_, uses.network, uses.clock),
       comparison_(uses.self, uses.members, uses.state, uses.network, uses.life),
@@ -69,8 +71,11 @@ void Packing::installing() {
 PackTrouble Packing::trouble(Blocks blocks) {
   return [this, blocks](const PackError& failure) {
     const storage::Errc code = failure.error.code;
-    // A snapshot replaces all files.
-    if (code == storage::Errc::gone || node_.recovery.is_installing()) { return; }
+    // A snapshot replaces all files. What is wrong with the bucket is known to its own parts.
+    if (code == storage::Errc::gone || failure.is_of_bucket() || code == storage::Errc::evicted ||
+        node_.recovery.is_installing()) {
+      return;
+    }
     if (failure.file != nullptr && code != storage::Errc::version) {
       healing_.found(failure.file, failure.error, blocks);
     } else if (code != storage::Errc::damaged) {  // the packer makes damaged runs again

@@ -61,6 +61,7 @@ class Packing {
   /// The same as Node::purge.
   void purge(raft::Index index, std::uint32_t timeout_ms, PurgeDone done);
 
+  [[nodiscard]] BucketLink& bucket() { return bucket_; }
   [[nodiscard]] const Packer& packer() const { return packer_; }
   [[nodiscard]] const PackBacklog& backlog() const { return backlog_; }
   [[nodiscard]] const PackComparison& comparison() const { return comparison_; }
@@ -74,6 +75,7 @@ class Packing {
   [[nodiscard]] wire::PackReport report(storage::DiskSpace room) const;
 
   Uses node_;
+  BucketLink bucket_;
   Packer packer_;
   PackProposals proposals_;
   PackBacklog backlog_;

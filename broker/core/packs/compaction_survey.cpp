@@ -47,10 +47,11 @@ std::optional<PackResult<CompactionResult>> CompactionSurvey::step() {
     packs_left_ = shelf_->packs.size();
   }
   Finding given_up;
-  const std::size_t pack = --packs_left_;
+  const std::size_t pack = packs_left_ - 1;
   if (auto looked = look_at(shelf_->packs[pack], pack < findings_.size() ? findings_[pack] : given_up); !looked) {
     return std::unexpected(std::move(looked.error()));
   }
+  packs_left_ = pack;
   if (key_bytes_ > limits_.key_bytes && passes_ < kPassesMax) { divide_keys(); }
   limit_findings();
   return std::nullopt;
@@ -59,13 +60,16 @@ std::optional<PackResult<CompactionResult>> CompactionSurvey::step() {
 PackResult<void> CompactionSurvey::look_at(const BuiltPack& pack, Finding& finding) {
   auto open = OpenPack::open(pack);
   if (!open) { return std::unexpected(std::move(open.error())); }
-  const auto slices = open->all_slices();
+  auto slices = open->all_slices();
   if (!slices) { return std::unexpected(slices.error()); }
   result_.survey.rows += kRowsToOpen + slices->rows.size();
+  std::erase_if(slices->rows, [this](const OpenPack::Slice& slice) {
+    return !rules_->is_compacted(slice.topic) || slice.last_offset < rules_->first_offset(slice.topic);
+  });
+  if (auto needed = open->need(slices->rows); !needed) { return needed; }
   Found found;
   for (const OpenPack::Slice& slice : slices->rows | std::views::reverse) {
     const Offset first = rules_->first_offset(slice.topic);
-    if (!rules_->is_compacted(slice.topic) || slice.last_offset < first) { continue; }
     const auto events = open->events(slice);
     if (!events) { return std::unexpected(events.error()); }
     result_.survey.rows += events->size() / kEventsPerSurveyRow;

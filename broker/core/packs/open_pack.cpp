@@ -13,6 +13,11 @@ namespace {
   return *std::move(reader);
 }
 
+[[nodiscard]] std::unexpected<PackError> missed(WantedBlocks wanted) {
+  return std::unexpected(PackError{.error = {storage::Errc::evicted, "the events are in the object " + wanted.key},
+                                   .wanted = std::make_shared<const WantedBlocks>(std::move(wanted))});
+}
+
 }  // namespace
 
 storage::Error other_content() {
@@ -79,9 +84,32 @@ PackResult<OpenPack::Slices> OpenPack::all_slices() const {
   return added ? PackResult<Slices>(std::move(found)) : std::unexpected(std::move(added.error()));
 }
 
+WantedBlocks OpenPack::blocks_of(std::span<const Slice> slices) const {
+  WantedBlocks wanted{.pack = file_->number(), .key = eviction()->key, .file = file_->fetched(), .blocks = {}};
+  for (const Slice& slice : slices) {
+    if (wanted.blocks.empty() || wanted.blocks.back() != slice.block) { wanted.blocks.push_back(slice.block); }
+  }
+  std::ranges::sort(wanted.blocks, {}, &storage::packs::BlockHandle::place);
+  wanted.blocks.erase(std::ranges::unique(wanted.blocks).begin(), wanted.blocks.end());
+  return wanted;
+}
+
+PackResult<void> OpenPack::need(std::span<const Slice> slices) {
+  if (!eviction()) { return {}; }
+  WantedBlocks wanted = blocks_of(slices);
+  for (const storage::packs::BlockHandle& block : wanted.blocks) {
+    auto& held = needed_[block.place];
+    if (held == nullptr) { held = wanted.file->find(block.place); }
+    if (held == nullptr) { return missed(std::move(wanted)); }
+  }
+  return {};
+}
+
 PackResult<std::span<const OpenPack::Event>> OpenPack::events(const Slice& slice) {
   if (handle_ != slice.block) {
-    auto block = reader_.event_block(slice.block);
+    if (auto needed = need({&slice, 1}); !needed) { return std::unexpected(std::move(needed.error())); }
+    auto block = eviction() ? storage::packs::decode_event_block(slice.block, *needed_.at(slice.block.place))
+                            : reader_.event_block(slice.block);
     if (!block) { return failed_in(file_, std::move(block.error())); }
     block_ = *std::move(block);
     handle_ = slice.block;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -36,7 +37,14 @@ class OpenPack {
   [[nodiscard]] PackResult<Slices> slices(const Selector& selector) const;
   [[nodiscard]] PackResult<Slices> slices_of(std::string_view topic) const;
   [[nodiscard]] PackResult<Slices> all_slices() const;
-  /// Valid until the next call. Their texts point into block().
+  /// Set if the events are only in the bucket.
+  [[nodiscard]] const std::optional<storage::packs::EvictionNote>& eviction() const { return reader_.eviction(); }
+  /// Requires an evicted pack.
+  [[nodiscard]] WantedBlocks blocks_of(std::span<const Slice> slices) const;
+  /// Fails with `evicted` unless the events of all these slices are at hand, so that they are fetched together.
+  /// They then stay at hand for as long as this object lives.
+  [[nodiscard]] PackResult<void> need(std::span<const Slice> slices);
+  /// Valid until the next call. Their texts point into block(). Fails like need().
   [[nodiscard]] PackResult<std::span<const Event>> events(const Slice& slice);
   [[nodiscard]] const raft::Bytes& block() const { return block_.blocks.front(); }
 
@@ -54,6 +62,7 @@ class OpenPack {
   storage::packs::SortedReader<Slice> directory_;
   std::optional<storage::packs::BlockHandle> handle_;  ///< of block_
   Block block_;
+  std::map<std::uint64_t, storage::FetchedBlocks::Block> needed_;  ///< by their places
 };
 
 /// A file's content digest is not that of the pack that was built.

@@ -75,11 +75,13 @@ storage::packs::Event PackContent::held_copy(storage::packs::Event event) {
 PackResult<void> PackContent::add_pack(const BuiltPack& pack) {
   auto open = OpenPack::open(pack);
   if (!open) { return std::unexpected(std::move(open.error())); }
-  const auto slices = open->all_slices();
+  auto slices = open->all_slices();
   if (!slices) { return std::unexpected(slices.error()); }
+  std::erase_if(slices->rows,
+                [this](const OpenPack::Slice& slice) { return slice.last_offset < rules_.first_offset(slice.topic); });
+  if (auto needed = open->need(slices->rows); !needed) { return needed; }
   std::optional<storage::packs::BlockHandle> held;
   for (const OpenPack::Slice& slice : slices->rows) {
-    if (slice.last_offset < rules_.first_offset(slice.topic)) { continue; }
     const auto events = open->events(slice);
     if (!events) { return std::unexpected(events.error()); }
     const wire::PositionSet& compacted = rules_.compacted();

@@ -29,7 +29,7 @@ class PackContent {
   void hold(raft::Bytes bytes) { held_.push_back(std::move(bytes)); }
   [[nodiscard]] std::string_view hold(std::string text);
 
-  /// Adds all rows of a pack.
+  /// Adds all rows of a pack. After `evicted` it has added none.
   [[nodiscard]] PackResult<void> add_pack(const BuiltPack& pack);
 
   /// Puts the pack into the store. Empty if nothing is retained. The error is disk_full unless `fits` accepts the size

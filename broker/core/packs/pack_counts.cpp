@@ -19,13 +19,19 @@ constexpr std::size_t kCountsMax = std::size_t{1} << 18U;
 [[nodiscard]] PackResult<PackedCount> count_slices(OpenPack& pack, const OpenPack::Slices& slices,
                                                    const TopicFloors& floors, Position after) {
   PackedCount count;
+  std::vector<OpenPack::Slice> divided;
   for (const OpenPack::Slice& slice : slices.rows) {
     const Offset first = floor_in(floors, slice.topic);
     if (slice.last_position <= after || slice.last_offset < first) { continue; }
     if (slice.first_position > after && slice.first_offset >= first) {
       count.add({.events = slice.count, .oldest_ms = slice.first_time_ms});
-      continue;
+    } else {
+      divided.push_back(slice);
     }
+  }
+  if (auto needed = pack.need(divided); !needed) { return std::unexpected(std::move(needed.error())); }
+  for (const OpenPack::Slice& slice : divided) {
+    const Offset first = floor_in(floors, slice.topic);
     const auto events = pack.events(slice);
     if (!events) { return std::unexpected(events.error()); }
     const auto counted = std::ranges::partition_point(*events, [first, after](const OpenPack::Event& event) {

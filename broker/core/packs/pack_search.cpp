@@ -32,6 +32,10 @@ class FloorWalk {
         remove(slice.last_offset, slice.last_position, hole_bytes(slice.last_offset, slice.count) + slice.body_bytes);
         continue;
       }
+      if (stays_whole(slice)) {
+        found_.oldest_ms = slice.first_time_ms;
+        return true;
+      }
       const auto events = open->events(slice);
       if (!events) { return std::unexpected(events.error()); }
       for (const OpenPack::Event& event : *events) {
@@ -52,6 +56,11 @@ class FloorWalk {
     return slice.first_offset >= limits_.from &&
            (slice.last_offset < first_kept_ || slice.last_time_ms < limits_.before_ms ||
             found_.floor.bytes + hole_bytes(slice.last_offset, slice.count) + slice.body_bytes < limits_.excess_bytes);
+  }
+  /// Only while nothing goes, because the slice may begin with the rest of an entry.
+  [[nodiscard]] bool stays_whole(const OpenPack::Slice& slice) const {
+    return found_.floor.first_offset == limits_.from && slice.first_offset >= limits_.from &&
+           !goes({.offset = slice.first_offset, .time_ms = slice.first_time_ms});
   }
   [[nodiscard]] bool goes(const OpenPack::Event& event) const {
     const bool entry_goes = found_.floor.first_offset > limits_.from && event.entry_offset < found_.floor.first_offset;
@@ -109,14 +118,18 @@ PackResult<Position> find_time(const Shelf& shelf, std::uint64_t time_ms) {
   for (auto pack = shelf.packs.first_with(&PackRow::last_time_ms, time_ms); pack < shelf.packs.size(); ++pack) {
     auto open = OpenPack::open(shelf.packs[pack]);
     if (!open) { return std::unexpected(std::move(open.error())); }
-    const auto slices = open->all_slices();
+    auto slices = open->all_slices();
     if (!slices) { return std::unexpected(slices.error()); }
     Position first = behind;
     for (const OpenPack::Slice& slice : slices->rows) {
       if (slice.first_time_ms >= time_ms) { first = std::min(first, slice.first_position); }
     }
+    std::erase_if(slices->rows, [&](const OpenPack::Slice& slice) {
+      return slice.last_time_ms < time_ms || slice.first_position >= first;
+    });
+    if (auto needed = open->need(slices->rows); !needed) { return std::unexpected(std::move(needed.error())); }
     for (const OpenPack::Slice& slice : slices->rows) {
-      if (slice.last_time_ms < time_ms || slice.first_position >= first) { continue; }
+      if (slice.first_position >= first) { continue; }
       const auto events = open->events(slice);
       if (!events) { return std::unexpected(events.error()); }
       first = std::min(first, std::ranges::lower_bound(*events, time_ms, {}, &OpenPack::Event::time_ms)->position);

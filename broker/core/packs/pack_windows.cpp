@@ -42,7 +42,10 @@ PackResult<PackedEvents> PackWindows::read(const Shelf& shelf, const Selector& s
       break;
     }
     const auto next = window(shelf.packs[number], selector, found.passed, found.fetched_bytes);
+    // The next read waits for the bucket.
+    if (!next && next.error().wanted != nullptr && found.passed > after) { break; }
     if (!next) { return std::unexpected(next.error()); }
+    found.are_evicted = found.are_evicted || (*next)->is_evicted;
     const std::vector<ReadEvent>& events = (*next)->events;
     for (auto event = std::ranges::upper_bound(events, found.passed, {}, &ReadEvent::position); event != events.end();
          ++event) {

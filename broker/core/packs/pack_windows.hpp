@@ -20,6 +20,7 @@ struct PackedEvents {
   std::vector<ReadEvent> events;  ///< in order; some may have been removed since they were packed
   Position passed;                ///< no others match up to here
   std::size_t fetched_bytes = 0;  ///< that were decompressed
+  bool are_evicted = false;       ///< some of the packs that it has passed
 };
 
 class PackWindows {

@@ -7,16 +7,32 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "broker/core/ports.hpp"
 #include "broker/core/state/packs/shelf.hpp"
 
 namespace weir::broker {
 
+/// Blocks of an evicted pack that some work needs at the same time.
+struct WantedBlocks {
+  std::uint64_t pack = 0;
+  std::string key;  ///< of its object
+  std::shared_ptr<storage::FetchedBlocks> file;
+  std::vector<storage::packs::BlockHandle> blocks;  ///< ascending
+};
+
 struct PackError {
   storage::Error error;
   storage::PackFilePtr file = nullptr;  ///< the pack that could not be read; null if something else has failed
+  std::shared_ptr<const WantedBlocks> wanted = nullptr;  ///< with the error `evicted`
+
+  /// The bucket has failed, and nothing of this node.
+  [[nodiscard]] bool is_of_bucket() const {
+    return error.code == storage::Errc::bucket_down || error.code == storage::Errc::bad_object;
+  }
 };
 template <class Value>
 using PackResult = std::expected<Value, PackError>;

@@ -87,12 +87,15 @@ PackResult<WindowBuild> WindowBuild::begin(const BuiltPack& pack, const Selector
   const Position last = end_window(slices->rows).value_or(pack.row.last_position);
   std::ranges::sort(slices->rows, {},
                     [](const PackedSlice& slice) { return std::pair(slice.block.place, slice.first_row); });
+  if (auto needed = open->need(slices->rows); !needed) { return std::unexpected(std::move(needed.error())); }
+  const bool is_evicted = open->eviction().has_value();
   WindowBuild build(pack.file, *std::move(open), *std::move(slices),
                     {.pack = pack.row.number,
                      .selector = selector.text(),
                      .after = after,
                      .last = last,
-                     .bytes = kWindowOverheadBytes});
+                     .bytes = kWindowOverheadBytes,
+                     .is_evicted = is_evicted});
   std::uint64_t rows = 0;
   for (const PackedSlice& slice : build.slices_.rows) { rows += slice.count; }
   build.rows_.reserve(std::min(rows, pack.facts.events));

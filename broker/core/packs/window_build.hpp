@@ -21,6 +21,7 @@ struct PackWindow {
   std::vector<ReadEvent> events = {};
   std::size_t bytes = 0;          ///< of memory
   std::size_t fetched_bytes = 0;  ///< that were decompressed for it
+  bool is_evicted = false;
 
   /// Whether it has the position behind this one.
   [[nodiscard]] bool continues(std::uint64_t number, const std::string& text, Position position) const {

@@ -78,7 +78,7 @@ void KeyReads::start(Selector selector, FromKey from, ReadStart start, LogReader
   with_table(held.selector, held.end,
              [this, asked = std::move(asked)](const std::expected<TablePtr, ReadError>& table) mutable {
                if (!table && table.error() != ReadError::too_many_keys) {
-                 asked->done(std::unexpected(StartError::unreadable));
+                 asked->done(std::unexpected(start_error_of(table.error())));
                  return;
                }
                const auto latest =
@@ -101,7 +101,7 @@ void KeyReads::search(std::unique_ptr<Search> search) {
                [this, alive = std::weak_ptr(alive_),
                 search = std::move(search)](const std::expected<ReadBatch, ReadError>& batch) mutable {
                  if (alive.expired() || !batch) {
-                   search->done(std::unexpected(StartError::unreadable));
+                   search->done(std::unexpected(batch ? StartError::unreadable : start_error_of(batch.error())));
                    return;
                  }
                  search->take(*batch);

@@ -35,6 +35,8 @@ void outline_changes(const std::vector<Change>& changes, std::string Change::* n
       return "drop " + stretch;
     case wire::PackAction::erase:
       return "erase to " + last;
+    case wire::PackAction::store:
+      return "store " + stretch;
     case wire::PackAction::mark:
       break;
   }

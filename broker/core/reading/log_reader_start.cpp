@@ -94,7 +94,7 @@ void LogReader::finish(Starting& starting, ReadStart start) {
   auto begin = [start = std::move(start),
                 done = std::move(starting.done)](const std::expected<ReadState, ReadError>& found) mutable {
     if (!found) {
-      done(std::unexpected(StartError::unreadable));
+      done(std::unexpected(start_error_of(found.error())));
       return;
     }
     start.state.after = found->after;

@@ -9,22 +9,27 @@
 
 namespace weir::broker {
 
-PackReads::PackReads(const StateMachine& state, Disk& disk, Turns& turns, std::size_t cache_bytes, PackTrouble trouble)
+PackReads::PackReads(const StateMachine& state, Disk& disk, BucketLink& bucket, Turns& turns, std::size_t cache_bytes,
+                     PackTrouble trouble)
     : state_(state),
       disk_(disk),
+      fetches_(bucket.fetches()),
       turns_(turns),
       trouble_(std::move(trouble)),
-      caches_(std::make_shared<Caches>(Caches{.windows = PackWindows(cache_bytes)})),
+      caches_(std::make_shared<Caches>(
+          Caches{.windows = PackWindows(cache_bytes), .ahead = ReadAhead(bucket.limits().cache_bytes)})),
       self_(std::make_shared<PackReads*>(this)) {}
 
 template <class Value, class Step>
 void PackReads::ask(Step step, Done<Value> done) {
-  in_lane<Value>(
-      disk_, Lane::reads, [step = std::move(step)](const storage::LogStore&) mutable { return step(); },
+  fetches_.run<Value>(
+      Lane::reads, [step = std::move(step)](const storage::LogStore&) mutable { return step(); },
       [self = std::weak_ptr(self_), done = std::move(done)](PackResult<Value> result) mutable {
         const auto alive = self.lock();
         if (!alive || (!result && result.error().error.code == storage::Errc::gone)) {
           done(std::unexpected(ReadError::stopping));
+        } else if (!result && result.error().is_of_bucket()) {
+          done(std::unexpected(ReadError::bucket_unavailable));
         } else if (!result) {
           (*alive)->trouble_(result.error());
           done(std::unexpected(ReadError::mending));
@@ -36,9 +41,19 @@ void PackReads::ask(Step step, Done<Value> done) {
 }
 
 void PackReads::events(Selector selector, Position after, ReadLimits limits, Done<PackedEvents> done) {
-  ask<PackedEvents>([caches = caches_, shelf = state_.shelf(), selector = std::move(selector), after,
-                     limits] { return caches->windows.read(*shelf, selector, after, limits); },
-                    std::move(done));
+  auto ahead = std::make_shared<std::vector<WantedBlocks>>();
+  ask<PackedEvents>(
+      [caches = caches_, shelf = state_.shelf(), selector = std::move(selector), after, limits, ahead] {
+        auto found = caches->windows.read(*shelf, selector, after, limits);
+        if (found && found->are_evicted) { *ahead = caches->ahead.follow(*shelf, selector, after, found->passed); }
+        return found;
+      },
+      [this, ahead, done = std::move(done)](std::expected<PackedEvents, ReadError> found) mutable {
+        if (found) {
+          for (const WantedBlocks& wanted : *ahead) { fetches_.fetch_ahead(wanted); }
+        }
+        done(std::move(found));
+      });
 }
 
 void PackReads::prepare(Selector selector, Position after, ReadLimits limits) {
@@ -120,17 +135,25 @@ void PackReads::last(ShelfPtr shelf, Selector selector, std::uint64_t count, Don
 }
 
 void PackReads::floors(std::vector<PackedLimits> limits, Done<std::vector<PackedFloor>> done) {
+  find_floors(std::make_shared<FloorSearch>(FloorSearch{.limits = std::move(limits)}), std::move(done));
+}
+
+void PackReads::find_floors(const std::shared_ptr<FloorSearch>& search, Done<std::vector<PackedFloor>> done) {
   using Floors = std::vector<PackedFloor>;
   ask<Floors>(
-      [shelf = state_.shelf(), limits = std::move(limits),
-       floors = Floors()]() mutable -> std::optional<PackResult<Floors>> {
-        if (floors.size() == limits.size()) { return std::move(floors); }
-        auto floor = find_floor(*shelf, limits[floors.size()]);
+      [shelf = state_.shelf(), search]() -> std::optional<PackResult<Floors>> {
+        if (search->floors.size() == search->limits.size()) { return std::move(search->floors); }
+        auto floor = find_floor(*shelf, search->limits[search->floors.size()]);
         if (!floor) { return std::unexpected(std::move(floor.error())); }
-        floors.push_back(*std::move(floor));
+        search->floors.push_back(*std::move(floor));
         return std::nullopt;
       },
-      std::move(done));
+      [this, search, done = std::move(done)](std::expected<Floors, ReadError> floors) mutable {
+        if (floors || floors.error() != ReadError::bucket_unavailable) { return done(std::move(floors)); }
+        const PackedLimits& stuck = search->limits[search->floors.size()];
+        search->floors.push_back({.floor = {.topic = stuck.topic, .first_offset = stuck.from, .from = stuck.from}});
+        find_floors(search, std::move(done));
+      });
 }
 
 void PackReads::ids(std::vector<PackedName> names, Done<PackedIds> done) {

@@ -11,8 +11,10 @@
 #include <string>
 #include <vector>
 
+#include "broker/core/bucket/bucket_link.hpp"
 #include "broker/core/packs/pack_counts.hpp"
 #include "broker/core/packs/pack_windows.hpp"
+#include "broker/core/packs/read_ahead.hpp"
 #include "broker/core/state/state_machine.hpp"
 #include "broker/core/state/topics/retention.hpp"
 #include "broker/core/turns.hpp"
@@ -24,7 +26,8 @@ class PackReads {
   template <class Value>
   using Done = std::move_only_function<void(std::expected<Value, ReadError>)>;
 
-  PackReads(const StateMachine& state, Disk& disk, Turns& turns, std::size_t cache_bytes, PackTrouble trouble);
+  PackReads(const StateMachine& state, Disk& disk, BucketLink& bucket, Turns& turns, std::size_t cache_bytes,
+            PackTrouble trouble);
 
   /// PackWindows::read.
   void events(Selector selector, Position after, ReadLimits limits, Done<PackedEvents> done);
@@ -38,6 +41,7 @@ class PackReads {
   void count(ShelfPtr shelf, Selector selector, Position after, Done<PackedCount> done);
   /// Where the last `count` of them begin.
   void last(ShelfPtr shelf, Selector selector, std::uint64_t count, Done<ReadState> done);
+  /// A topic keeps its floor, with nothing known, while the bucket does not give the events that decide it.
   void floors(std::vector<PackedLimits> limits, Done<std::vector<PackedFloor>> done);
   void ids(std::vector<PackedName> names, Done<PackedIds> done);
 
@@ -45,17 +49,24 @@ class PackReads {
   /// Used in the lane of reads only.
   struct Caches {
     PackWindows windows;
+    ReadAhead ahead;
     PackCounts counts = {};
+  };
+  struct FloorSearch {
+    std::vector<PackedLimits> limits;
+    std::vector<PackedFloor> floors = {};  ///< of the first ones
   };
 
   template <class Value, class Step>
   void ask(Step step, Done<Value> done);
+  void find_floors(const std::shared_ptr<FloorSearch>& search, Done<std::vector<PackedFloor>> done);
   /// Finds the floors of the matching topics that have lost events after the position, in turns.
   void with_floors(ShelfPtr shelf, Selector selector, Position after,
                    std::move_only_function<void(PackCounts::Question)> next);
 
   const StateMachine& state_;
   Disk& disk_;
+  BlockFetches& fetches_;
   Turns& turns_;
   PackTrouble trouble_;
   bool is_preparing_ = false;

@@ -1,5 +1,6 @@
 #include "broker/core/recovery/log_contents.hpp"
 
+#include <algorithm>
 #include <deque>
 #include <functional>
 #include <map>
@@ -91,6 +92,7 @@ class Replay {
   EntryCache cache_{kCacheBytes};
   raft::Term term_;
   wire::ConfigEntry config_;
+  Position committed_;
 };
 
 std::expected<void, storage::Error> Replay::take_config(const raft::Bytes& data) {
@@ -111,6 +113,7 @@ std::expected<void, storage::Error> Replay::load_checkpoints() {
   if (!*loaded) { return {}; }
   state_ = std::move((*loaded)->state);
   term_ = (*loaded)->term;
+  committed_ = state_.last_position();
   if (auto digest = digest_.restore((*loaded)->digest_data.view()); !digest) {
     return std::unexpected(not_understood(digest.error()));
   }
@@ -151,6 +154,11 @@ std::expected<void, storage::Error> Replay::apply(const raft::Entry& entry) {
   digest_.applied(**decoded, applied, state_);
   cache_.put(*decoded);
   term_ = entry.term;
+  // Members report only what they have applied.
+  const auto* const compared = std::get_if<wire::DigestEntry>(&(*decoded)->content);
+  if (compared != nullptr && compared->index >= state_.first_needed()) {
+    committed_ = std::max(committed_, state_.events().position_before(compared->index.next()));
+  }
   return entry.command == raft::Command::config ? take_config(entry.data) : Done{};
 }
 
@@ -185,7 +193,10 @@ LogContents Replay::contents() const {
                        .forever_ids = state_.ids().forever().size(),
                        .time_ms = state_.time_ms(),
                        .digest = digest_.value(),
-                       .config = config_};
+                       .config = config_,
+                       .committed = committed_,
+                       .packs = {}};
+  for (const PackRow& row : state_.packs().rows()) { contents.packs.insert(row.number); }
   for (std::uint64_t i = 0; i < state_.topics().size(); ++i) {
     if (!state_.topics()[TopicId{i}].removed) {
       const TopicInfo topic = state_.topics().info(TopicId{i});

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <set>
 #include <string>
 
 #include "raft/types.hpp"
@@ -26,6 +27,8 @@ struct LogContents {
   std::uint64_t time_ms = 0;      ///< log time
   std::uint64_t digest = 0;       ///< equal on all nodes that have applied the same entries
   wire::ConfigEntry config;       ///< in force
+  Position committed;             ///< the log itself shows that it was committed up to this event
+  std::set<std::uint64_t> packs;  ///< the numbers of those that the log has in use
 };
 
 /// Applies what the store holds up to `last`, beginning with its newest checkpoint. Requires that nothing writes to it.

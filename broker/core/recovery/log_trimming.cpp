@@ -132,7 +132,11 @@ void LogTrimming::remove_packs(const StateNeeds& needs) {
 std::uint64_t LogTrimming::bytes_beyond(const StateNeeds& needs) const {
   std::uint64_t bytes = 0;
   for (const storage::LogFile& file : disk_.log_files()) { bytes += file.end <= needs.first_index ? file.bytes : 0; }
-  for (const storage::PackFilePtr& file : packs_beyond(*disk_.packs(), needs)) { bytes += file->size(); }
+  // However small its file is, a pack that was evicted must leave the snapshot before its object is deleted.
+  const std::uint64_t least = disk_.bucket() == nullptr ? 0 : kPackedBytesToFree;
+  for (const storage::PackFilePtr& file : packs_beyond(*disk_.packs(), needs)) {
+    bytes += std::max(file->size(), least);
+  }
   return bytes;
 }
 

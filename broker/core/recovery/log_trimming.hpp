@@ -34,6 +34,8 @@ class LogTrimming {
   void trim();
   /// As Node::hold_log.
   [[nodiscard]] std::shared_ptr<const raft::Index> hold();
+  /// The same for the entries from this one on.
+  [[nodiscard]] std::shared_ptr<const raft::Index> hold_from(raft::Index first) { return holds_.hold(first); }
 
   // --- every few ticks, unless a snapshot is being installed
   /// Frees what was kept for holds that have ended.

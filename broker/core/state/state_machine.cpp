@@ -303,6 +303,9 @@ void StateMachine::pack(const wire::PackEntry& entry) {
     case wire::PackAction::erase:
       packs_.erase(entry.last, applied_index_, time_ms_);
       return;
+    case wire::PackAction::store:
+      packs_.store(entry.first, {.copy = entry.copy, .stored_at = applied_index_});
+      return;
     case wire::PackAction::mark:
       return;
   }

@@ -270,7 +270,8 @@ void Writes::submit_with_position(WriteJob job) {
   packs_.position_at(time_ms, [this, alive = std::weak_ptr(alive_),
                                job = std::move(job)](const std::expected<Position, ReadError>& first) mutable {
     if (alive.expired() || !first || life_.has_failed()) {
-      job.refuse(wire::RefusalKind::overloaded,
+      const bool is_evicted = !first && first.error() == ReadError::bucket_unavailable;
+      job.refuse(is_evicted ? wire::RefusalKind::bucket_unavailable : wire::RefusalKind::overloaded,
                  "the events of that time cannot be read at the moment; nothing was changed, try again");
       return;
     }

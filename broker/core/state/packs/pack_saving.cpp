@@ -7,7 +7,11 @@
 namespace weir::broker {
 
 PackSaving::PackSaving(std::string before, const PackTable& table, const LocalPacks& local, const std::string& after)
-    : head_(std::move(before)), rows_(table.rows()), packs_(local.shelf()->packs) {
+    : head_(std::move(before)),
+      rows_(table.rows()),
+      stored_(table.stored()),
+      stored_bytes_(table.stored_bytes()),
+      packs_(local.shelf()->packs) {
   ImageWriter head;
   table.save_head(head);
   head_ += head.content();
@@ -17,20 +21,25 @@ PackSaving::PackSaving(std::string before, const PackTable& table, const LocalPa
 }
 
 std::size_t PackSaving::bytes() const {
-  return head_.size() + (rows_.size() * PackRow::kSavedBytes) + sizeof(std::uint32_t) +
+  return head_.size() + (rows_.size() * PackRow::kSavedBytes) + (2 * sizeof(std::uint32_t)) + stored_bytes_ +
          (packs_.size() * BuiltPack::kSavedBytes) + tail_.size();
 }
 
 bool PackSaving::go_on(std::size_t looks, ImageWriter& image) {
   image.text(std::exchange(head_, {}));
-  const std::size_t all = rows_.size() + 1 + packs_.size();
+  const std::size_t stored_end = rows_.size() + 1 + stored_.size();
+  const std::size_t all = stored_end + 1 + packs_.size();
   for (const std::size_t end = written_ + std::min(looks, all - written_); written_ < end; ++written_) {
     if (written_ < rows_.size()) {
       rows_[written_].save(image);
     } else if (written_ == rows_.size()) {
+      image.number(static_cast<std::uint32_t>(stored_.size()));
+    } else if (written_ < stored_end) {
+      stored_[written_ - rows_.size() - 1].save(image);
+    } else if (written_ == stored_end) {
       image.number(static_cast<std::uint32_t>(packs_.size()));
     } else {
-      packs_[written_ - rows_.size() - 1].save(image);
+      packs_[written_ - stored_end - 1].save(image);
     }
   }
   if (written_ < all) { return false; }

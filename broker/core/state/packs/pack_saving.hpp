@@ -22,9 +22,11 @@ class PackSaving {
  private:
   std::string head_;  ///< cleared once it is written
   PackRows rows_;
+  StoredPacks stored_;
+  std::size_t stored_bytes_;
   BuiltPacks packs_;
   std::string tail_;
-  std::size_t written_ = 0;  ///< rows, then the number of packs, then packs
+  std::size_t written_ = 0;  ///< rows, then copies, then packs; the last two behind their counts
 };
 
 }  // namespace weir::broker

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 namespace weir::broker {
 namespace {
 
-[[nodiscard]] std::string saved_form(const PackRow& row) {
+template <class Row>
+[[nodiscard]] std::string saved_form(const Row& row) {
   ImageWriter image;
   row.save(image);
   return std::string(image.content());
@@ -30,6 +32,27 @@ PackRow PackRow::restore(ImageReader& image) {
           .last_time_ms = image.u64()};
 }
 
+void StoredPack::save(ImageWriter& image) const {
+  for (const std::uint64_t each :
+       {stored_at.value, copy.pack, copy.begun.value, copy.bytes, copy.body_bytes, copy.rest_checksum}) {
+    image.number(each);
+  }
+  for (const std::uint64_t each : copy.facts) { image.number(each); }
+  image.sized_text(copy.key);
+}
+
+StoredPack StoredPack::restore(ImageReader& image) {
+  const raft::Index stored_at{image.u64()};
+  wire::PackCopy copy{.pack = image.u64(),
+                      .begun = raft::Index{image.u64()},
+                      .bytes = image.u64(),
+                      .body_bytes = image.u64(),
+                      .rest_checksum = image.u64()};
+  for (std::uint64_t& each : copy.facts) { each = image.u64(); }
+  copy.key = image.text(image.u16());
+  return {.copy = std::move(copy), .stored_at = stored_at};
+}
+
 const PackRow* PackTable::first_at(std::uint64_t time_ms) const {
   const std::size_t place = rows_.partition_point([time_ms](const PackRow& row) { return row.last_time_ms < time_ms; });
   return place == rows_.size() ? nullptr : &rows_[place];
@@ -40,7 +63,7 @@ std::size_t PackTable::count_before(raft::Index index) const {
 }
 
 std::uint64_t PackTable::digest() const {
-  return totals_.digest() + packed_to_.value + replaced_to_.value + cleaned_to_.value;
+  return totals_.digest() + stored_totals_.digest() + packed_to_.value + replaced_to_.value + cleaned_to_.value;
 }
 
 void PackTable::cut(PackRow row) {
@@ -69,6 +92,27 @@ bool PackTable::drop(raft::Index first, raft::Index last) {
   return take_out(first, last).has_value();
 }
 
+void PackTable::store(raft::Index first, const StoredPack& stored) {
+  const PackRow* const row = rows_.find(first.value);
+  const StoredPack* const before = stored_.find(stored.copy.pack);
+  if (row == nullptr || row->number != stored.copy.pack) { return; }
+  if (before != nullptr && stored.copy.begun < before->stored_at) { return; }
+  forget_copy(stored.copy.pack);
+  insert(stored);
+}
+
+void PackTable::insert(const StoredPack& stored) {
+  stored_totals_.add(saved_form(stored));
+  stored_.put(stored.copy.pack, stored);
+}
+
+void PackTable::forget_copy(std::uint64_t number) {
+  if (const StoredPack* const stored = stored_.find(number)) {
+    stored_totals_.take_out(saved_form(*stored));
+    stored_.erase(number);
+  }
+}
+
 void PackTable::insert(const PackRow& row) {
   totals_.add(saved_form(row));
   rows_.put(row.first_index.value, row);
@@ -85,6 +129,7 @@ std::optional<PackRow> PackTable::take_out(raft::Index first, raft::Index last) 
   whole.after = rows_[front].after;
   for (std::size_t left = back - front + 1; left > 0; --left) {
     totals_.take_out(saved_form(rows_[front]));
+    forget_copy(rows_[front].number);
     rows_.erase(rows_[front].first_index.value);
   }
   return whole;
@@ -128,7 +173,10 @@ bool PackTable::restore(ImageReader& image) {
     reached = row.last_index;
     insert(row);
   }
-  return reached <= packed_to_;
+  for (std::uint32_t left = image.count(sizeof(std::uint64_t)); left > 0; --left) {
+    insert(StoredPack::restore(image));
+  }
+  return reached <= packed_to_ && stored_.size() <= rows_.size();
 }
 
 }  // namespace weir::broker

@@ -12,6 +12,7 @@
 #include "raft/entry.hpp"
 #include "values/number.hpp"
 #include "values/shared_map.hpp"
+#include "wire/pack_copy.hpp"
 
 namespace weir::broker {
 
@@ -35,10 +36,25 @@ struct PackRow {
 /// By the first index.
 using PackRows = values::SharedMap<PackRow>;
 
+/// A pack's verified copy in the bucket.
+struct StoredPack {
+  wire::PackCopy copy;
+  raft::Index stored_at;  ///< the entry that recorded it
+  friend bool operator==(const StoredPack&, const StoredPack&) = default;
+
+  void save(ImageWriter& image) const;
+  [[nodiscard]] static StoredPack restore(ImageReader& image);
+};
+
+/// By the number of the pack.
+using StoredPacks = values::SharedMap<StoredPack>;
+
 class PackTable {
  public:
   /// In log order. Between them lie stretches of which nothing is retained.
   [[nodiscard]] const PackRows& rows() const { return rows_; }
+  /// Of those rows that have a copy.
+  [[nodiscard]] const StoredPacks& stored() const { return stored_; }
   /// Entries up to this one have been cut; 0 = none.
   [[nodiscard]] raft::Index packed_to() const { return packed_to_; }
   /// The last position of those entries.
@@ -73,6 +89,9 @@ class PackTable {
   void compact(Position cleaned_to);
   /// False if no rows begin and end there.
   bool drop(raft::Index first, raft::Index last);
+  /// Ignored unless the pack begins at `first`, and the upload was ordered after its last copy was recorded. A sweep
+  /// relies on that.
+  void store(raft::Index first, const StoredPack& stored);
   /// The entry at `index` has removed events or claims.
   void note_removal(raft::Index index, std::uint64_t time_ms);
   void erase(raft::Index last, raft::Index index, std::uint64_t time_ms);
@@ -80,16 +99,22 @@ class PackTable {
   // --- checkpoints
   /// What stands before the rows.
   void save_head(ImageWriter& image) const;
+  /// The size of the copies, which follow the rows behind their count.
+  [[nodiscard]] std::size_t stored_bytes() const { return stored_totals_.bytes(); }
   /// Requires an empty object. False = what was saved makes no sense.
   [[nodiscard]] bool restore(ImageReader& image);
 
  private:
   void insert(const PackRow& row);
+  void insert(const StoredPack& stored);
+  void forget_copy(std::uint64_t number);
   /// Removes the rows from `first` to `last`, and returns what they covered together.
   std::optional<PackRow> take_out(raft::Index first, raft::Index last);
 
   PackRows rows_;
   RowTotals totals_;
+  StoredPacks stored_;
+  RowTotals stored_totals_;
   raft::Index packed_to_;
   Position last_position_;
   std::uint64_t last_time_ms_ = 0;

@@ -3,6 +3,8 @@
 // A shelf never changes once it is shared: any thread. Neither a copy nor a query walks along its packs.
 #pragma once
 
+#include <array>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -25,6 +27,11 @@ struct PackFacts {
   std::uint64_t last_claim_ms = 0;   ///< 0 = it has no claims
   std::uint64_t loose_ids = 0;       ///< of events that compaction has removed
   friend bool operator==(const PackFacts&, const PackFacts&) = default;
+
+  /// In the order of the fields.
+  using Numbers = std::array<std::uint64_t, wire::kPackFactCount>;
+  [[nodiscard]] Numbers numbers() const { return std::bit_cast<Numbers>(*this); }
+  [[nodiscard]] static PackFacts of(const wire::PackCopy& copy) { return std::bit_cast<PackFacts>(copy.facts); }
 };
 
 struct BuiltPack {

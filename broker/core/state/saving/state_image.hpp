@@ -53,7 +53,8 @@
 //     before it, last position, time of the last event}, a u64 each:
 //        claims before u64 (log time, ms); packed to u64, last position u64, last time u64, erase to u64, index of the
 //        ERASE entry u64, index of the last removal u64, unerased since u64, replaced to u64, cleaned to u64
-//        (PackTable); count of rows u32, then rows
+//        (PackTable); count of rows u32, then rows; count of copies in the bucket u32, then so many {index of its
+//        entry, pack, begun, bytes, bytes of events, checksum of the rest, PackFacts: 15 u64; size u16, key}
 //     and what only this node knows of them (LocalPacks, RuleHistory):
 //        count of built packs u32, then so many {row, PackFacts: 9 u64}; count of jobs u32, then so many {row, u8 1
 //        from the log 2 from packs, Horizon: 3 u64, count u32, then so many words of compacted positions: 2 u64}; count
