@@ -1,0 +1,219 @@
+#include "broker/s3/bucket_address.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "values/typed.hpp"
+
+namespace weir::broker::s3 {
+namespace {
+
+constexpr std::string_view kUrlForms = "https://HOST/BUCKET/PREFIX or s3://BUCKET/PREFIX";
+/// Keys have at most 1024 bytes, and weir's own part needs some of them.
+constexpr std::size_t kUrlBytesMax = 768;
+constexpr std::size_t kRegionBytesMax = 64;
+
+using Words = std::vector<std::string>;
+
+/// A URL before the environment is applied.
+struct BucketUrl {
+  std::optional<WebAddress> server;  ///< none: s3://
+  std::string bucket;
+  bool is_virtual_hosted = false;
+  std::string prefix;
+};
+
+/// Leaves out empty parts.
+Words split_at(std::string_view text, char separator) {
+  Words parts;
+  while (!text.empty()) {
+    const std::size_t end = std::min(text.find(separator), text.size());
+    if (end > 0) { parts.emplace_back(text.substr(0, end)); }
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  return parts;
+}
+
+bool is_name_character(char c) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
+}
+
+bool is_control(char c) {
+  return static_cast<unsigned char>(c) < ' ' || c == '\x7f';
+}
+
+std::optional<std::string> percent_decoded(std::string_view text) {
+  std::string decoded;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (text[i] != '%') {
+      decoded += text[i];
+      continue;
+    }
+    unsigned char byte = 0;
+    const char* digits = text.data() + i + 1;
+    if (text.size() - i < 3 || std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2) { return std::nullopt; }
+    decoded += static_cast<char>(byte);
+    i += 2;
+  }
+  return decoded;
+}
+
+/// The last label of a host that is `s3`, or begins with `s3-` as in AWS's older names; npos if there is none.
+std::size_t service_label(const Words& labels) {
+  // The last two labels are the domain.
+  for (std::size_t i = labels.size() < 2 ? 0 : labels.size() - 2; i-- > 0;) {
+    if (labels[i] == "s3" || labels[i].starts_with("s3-")) { return i; }
+  }
+  return std::string::npos;
+}
+
+/// What stands before `.s3.`; empty for a path-style host.
+std::string bucket_in_host(const std::string& host) {
+  const Words labels = split_at(host, '.');
+  const std::size_t service = service_label(labels);
+  std::string bucket;
+  for (std::size_t i = 0; service != std::string::npos && i < service; ++i) {
+    bucket += (i == 0 ? "" : ".") + labels[i];
+  }
+  return bucket;
+}
+
+std::string region_in_host(const std::string& host) {
+  if (!host.ends_with(".amazonaws.com") && !host.ends_with(".amazonaws.com.cn")) { return {}; }
+  const Words labels = split_at(host, '.');
+  for (std::size_t i = service_label(labels); i < labels.size(); ++i) {
+    const std::string name = labels[i].starts_with("s3-") ? labels[i].substr(3) : labels[i];
+    if (std::ranges::count(name, '-') >= 2 && name.back() >= '0' && name.back() <= '9') { return name; }
+  }
+  return {};
+}
+
+/// `origin` is a scheme and an authority.
+std::optional<WebAddress> server_at(std::string_view origin) {
+  if (!origin.contains("://") || origin.contains('@')) { return std::nullopt; }
+  const auto server = parse_web_address(values::lower(origin));
+  if (!server || server->endpoint.port == 0) { return std::nullopt; }
+  const bool is_host = is_address(server->endpoint) || std::ranges::all_of(server->endpoint.host, is_name_character);
+  return is_host ? std::optional(*server) : std::nullopt;
+}
+
+std::expected<BucketUrl, std::string> parse_bucket_url(std::string_view url) {
+  const auto malformed = std::unexpected("must be a URL such as " + std::string(kUrlForms));
+  if (url.find_first_of("@?#") != std::string_view::npos) {
+    return std::unexpected("must have no user, query or fragment; give the access key with --bucket-credentials-file");
+  }
+  const std::size_t scheme_end = url.find("://");
+  if (scheme_end == std::string_view::npos || url.size() > kUrlBytesMax) { return malformed; }
+  const std::size_t path_begin = std::min(url.find('/', scheme_end + 3), url.size());
+  BucketUrl parsed;
+  std::optional<std::string> path(url.substr(path_begin));
+  if (values::lower(url.substr(0, scheme_end)) == "s3") {
+    parsed.bucket = url.substr(scheme_end + 3, path_begin - scheme_end - 3);
+    if (parsed.bucket.empty()) { return malformed; }
+  } else {
+    parsed.server = server_at(url.substr(0, path_begin));
+    if (!parsed.server) { return malformed; }
+    parsed.bucket = bucket_in_host(parsed.server->endpoint.host);
+    parsed.is_virtual_hosted = !parsed.bucket.empty();
+    path = percent_decoded(*path);
+  }
+  if (!path || std::ranges::any_of(*path, is_control)) { return malformed; }
+  for (const std::string& segment : split_at(*path, '/')) {
+    if (segment == "." || segment == "..") { return std::unexpected("must have no . or .. in its path"); }
+    if (parsed.bucket.empty()) {
+      parsed.bucket = segment;
+    } else {
+      parsed.prefix += segment + '/';
+    }
+  }
+  if (parsed.bucket.empty() || !std::ranges::all_of(parsed.bucket, is_name_character)) {
+    return std::unexpected("must name a bucket, as in " + std::string(kUrlForms));
+  }
+  return parsed;
+}
+
+std::expected<std::string, std::string> choose_region(const BucketSettings& settings, const BucketUrl& url,
+                                                      const values::Environment& environment) {
+  if (!settings.region.empty()) { return settings.region; }
+  if (std::string named = url.server ? region_in_host(url.server->endpoint.host) : ""; !named.empty()) { return named; }
+  for (const std::string name : {"AWS_REGION", "AWS_DEFAULT_REGION"}) {
+    std::string region = aws_variable(environment, name);
+    if (is_region(region)) { return region; }
+    if (!region.empty()) { return std::unexpected(name + " must be the name of a region, such as eu-west-1"); }
+  }
+  return "us-east-1";
+}
+
+/// Finds the server for s3://.
+std::expected<void, std::string> choose_server(BucketUrl& url, const std::string& region,
+                                               const values::Environment& environment) {
+  for (const std::string name : {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}) {
+    const std::string origin = aws_variable(environment, name);
+    if (origin.empty()) { continue; }
+    url.server = server_at(origin);
+    if (url.server) { return {}; }
+    return std::unexpected(name + " must be a URL without a path, such as https://s3.example:9000");
+  }
+  // AWS's certificate covers one label in front of `s3`.
+  url.is_virtual_hosted = !url.bucket.contains('.');
+  const std::string domain = region.starts_with("cn-") ? ".amazonaws.com.cn" : ".amazonaws.com";
+  const std::string host = (url.is_virtual_hosted ? url.bucket + '.' : "") + "s3." + region + domain;
+  url.server = WebAddress{.endpoint = {host, 443}, .scheme = Scheme::https};
+  return {};
+}
+
+std::string authority_of(const WebAddress& server) {
+  const std::string text = server.endpoint.text();
+  const bool is_default_port = server.endpoint.port == (server.scheme == Scheme::https ? 443 : 80);
+  return is_default_port ? text.substr(0, text.rfind(':')) : text;
+}
+
+}  // namespace
+
+std::expected<void, std::string> check_bucket_url(std::string_view url) {
+  const auto parsed = parse_bucket_url(url);
+  if (!parsed) { return std::unexpected(parsed.error()); }
+  return {};
+}
+
+bool is_region(std::string_view name) {
+  return !name.empty() && name.size() <= kRegionBytesMax && std::ranges::all_of(name, is_name_character);
+}
+
+std::expected<BucketAddress, std::string> locate_bucket(const BucketSettings& settings,
+                                                        const values::Environment& environment) {
+  auto url = parse_bucket_url(settings.url);
+  if (!url) { return std::unexpected("bucket.url " + url.error()); }
+  const auto region = choose_region(settings, *url, environment);
+  if (!region) { return std::unexpected(region.error()); }
+  if (!url->server) {
+    if (const auto chosen = choose_server(*url, *region, environment); !chosen) {
+      return std::unexpected(chosen.error());
+    }
+  }
+  const WebAddress& server = *url->server;
+  const bool is_local = is_loopback(server.endpoint) || server.endpoint.host == "localhost";
+  if (server.scheme == Scheme::http && !is_local && !settings.allow_http) {
+    return std::unexpected("bucket.url would send events unencrypted to " + server.endpoint.host +
+                           "; use https://, or add --bucket-allow-http");
+  }
+  if (server.scheme == Scheme::http && !settings.ca_file.empty()) {
+    return std::unexpected("bucket.ca needs a bucket.url with https://");
+  }
+  return BucketAddress{.server = server,
+                       .authority = authority_of(server),
+                       .bucket = url->bucket,
+                       .root = url->is_virtual_hosted ? "" : '/' + url->bucket,
+                       .prefix = url->prefix,
+                       .region = *region};
+}
+
+std::string aws_variable(const values::Environment& environment, const std::string& name) {
+  const std::string value = environment ? environment(name).value_or("") : "";
+  return std::string(values::bare(value));
+}
+
+}  // namespace weir::broker::s3

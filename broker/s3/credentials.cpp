@@ -1,0 +1,151 @@
+#include "broker/s3/credentials.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <map>
+#include <system_error>
+#include <utility>
+
+#include "broker/s3/bucket_address.hpp"
+#include "values/text_file.hpp"
+#include "values/typed.hpp"
+
+namespace weir::broker::s3 {
+namespace {
+
+/// Room for dozens of profiles with session tokens.
+constexpr std::size_t kCredentialsBytesMax = std::size_t{64} << 10U;
+
+using Profiles = std::map<std::string, Credentials>;
+
+/// A comment begins with `#` or `;`, at the start of the line or after a blank.
+std::string_view without_comment(std::string_view line) {
+  for (std::size_t i = 0; i < line.size(); ++i) {
+    const bool is_mark = line[i] == '#' || line[i] == ';';
+    if (is_mark && (i == 0 || line[i - 1] == ' ' || line[i - 1] == '\t')) { return line.substr(0, i); }
+  }
+  return line;
+}
+
+/// AWS's `config` file writes `[profile NAME]`.
+std::string profile_name(std::string_view heading) {
+  constexpr std::string_view kWord = "profile ";
+  std::string_view name = values::bare(heading.substr(1, heading.find(']') - 1));
+  if (name.starts_with(kWord)) { name = values::bare(name.substr(kWord.size())); }
+  return std::string(name);
+}
+
+/// Lines before the first heading count as `default`, and unknown lines are ignored.
+Profiles profiles_in(std::string_view text) {
+  Profiles profiles;
+  std::string profile = "default";
+  while (!text.empty()) {
+    const std::size_t end = std::min(text.find_first_of("\r\n"), text.size());
+    const std::string_view line = values::bare(without_comment(text.substr(0, end)));
+    text.remove_prefix(std::min(end + 1, text.size()));
+    if (line.starts_with('[')) { profile = profile_name(line); }
+    const std::size_t equals = line.find('=');
+    if (equals == std::string_view::npos) { continue; }
+    const std::string name = values::lower(values::bare(line.substr(0, equals)));
+    const std::string_view value = values::bare(line.substr(equals + 1));
+    if (name == "aws_access_key_id") { profiles[profile].key_id = value; }
+    if (name == "aws_secret_access_key") { profiles[profile].secret = value; }
+    if (name == "aws_session_token" || name == "aws_security_token") { profiles[profile].session_token = value; }
+  }
+  return profiles;
+}
+
+/// The key's id and the token go into headers.
+bool fits_headers(const Credentials& credentials) {
+  const auto is_visible = [](char c) { return c > ' ' && c <= '~'; };
+  return std::ranges::all_of(credentials.key_id, is_visible) &&
+         std::ranges::all_of(credentials.session_token, is_visible);
+}
+
+std::expected<Credentials, std::string> read_credentials(const std::string& file, const std::string& profile) {
+  std::ifstream in(file, std::ios::binary);
+  std::string text(kCredentialsBytesMax + 1, '\0');
+  in.read(text.data(), static_cast<std::streamsize>(text.size()));
+  if (!in.is_open() || in.bad()) {
+    return std::unexpected(file + " cannot be read: " + std::generic_category().message(errno));
+  }
+  text.resize(static_cast<std::size_t>(in.gcount()));
+  if (text.size() > kCredentialsBytesMax) { return std::unexpected(file + " is larger than 64 KiB"); }
+  auto credentials = parse_credentials(text, profile);
+  if (!credentials) { return std::unexpected(file + ": " + credentials.error()); }
+  return credentials;
+}
+
+std::expected<Credentials, std::string> credentials_in(const values::Environment& environment) {
+  Credentials credentials{.key_id = aws_variable(environment, "AWS_ACCESS_KEY_ID"),
+                          .secret = aws_variable(environment, "AWS_SECRET_ACCESS_KEY"),
+                          .session_token = aws_variable(environment, "AWS_SESSION_TOKEN")};
+  if (credentials.key_id.empty() || credentials.secret.empty()) {
+    return std::unexpected(
+        "bucket.url needs an access key; add --bucket-credentials-file FILE, or set both AWS_ACCESS_KEY_ID and "
+        "AWS_SECRET_ACCESS_KEY");
+  }
+  if (!fits_headers(credentials)) {
+    return std::unexpected("AWS_ACCESS_KEY_ID and AWS_SESSION_TOKEN must be ASCII without blanks or line breaks");
+  }
+  return credentials;
+}
+
+}  // namespace
+
+std::expected<Credentials, std::string> parse_credentials(std::string_view text, const std::string& profile) {
+  if (std::string why = values::foreign_encoding(text); !why.empty()) { return std::unexpected(std::move(why)); }
+  const Profiles profiles = profiles_in(text.substr(values::mark_size(text)));
+  if (profiles.empty()) {
+    return std::unexpected("has no access key; write the lines aws_access_key_id = ID and aws_secret_access_key = KEY");
+  }
+  const std::string wanted = profile.empty() ? "default" : profile;
+  const auto found = profile.empty() && profiles.size() == 1 ? profiles.begin() : profiles.find(wanted);
+  if (found == profiles.end()) {
+    return std::unexpected("has no access key in a profile " + values::quoted(wanted) + "; AWS_PROFILE selects one");
+  }
+  const Credentials& credentials = found->second;
+  const std::string name = "the profile " + values::quoted(found->first);
+  if (credentials.key_id.empty()) { return std::unexpected(name + " has no aws_access_key_id"); }
+  if (credentials.secret.empty()) { return std::unexpected(name + " has no aws_secret_access_key"); }
+  if (!fits_headers(credentials)) {
+    return std::unexpected(name + " must have only ASCII without blanks in aws_access_key_id and aws_session_token");
+  }
+  return credentials;
+}
+
+std::expected<std::unique_ptr<CredentialSource>, std::string> CredentialSource::open(
+    const BucketSettings& settings, const values::Environment& environment) {
+  std::string file = settings.credentials_file;
+  std::string origin = "bucket.credentials_file";
+  if (file.empty() && aws_variable(environment, "AWS_ACCESS_KEY_ID").empty()) {
+    origin = "AWS_SHARED_CREDENTIALS_FILE";
+    file = aws_variable(environment, origin);
+  }
+  auto source = std::make_unique<CredentialSource>();
+  source->profile_ = aws_variable(environment, "AWS_PROFILE");
+  auto credentials = file.empty() ? credentials_in(environment) : read_credentials(file, source->profile_);
+  if (!credentials) { return std::unexpected((file.empty() ? "" : origin + ": ") + credentials.error()); }
+  source->credentials_ = *std::move(credentials);
+  // A pipe can be read only once.
+  if (std::error_code ignored; std::filesystem::is_regular_file(file, ignored)) { source->file_ = file; }
+  return source;
+}
+
+Credentials CredentialSource::current() {
+  const std::scoped_lock lock(mutex_);
+  if (file_.empty()) { return credentials_; }
+  auto read = read_credentials(file_, profile_);
+  complaint_ = read ? "" : read.error();
+  if (read) { credentials_ = *std::move(read); }
+  return credentials_;
+}
+
+std::string CredentialSource::complaint() const {
+  const std::scoped_lock lock(mutex_);
+  return complaint_;
+}
+
+}  // namespace weir::broker::s3

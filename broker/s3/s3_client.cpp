@@ -1,0 +1,187 @@
+#include "broker/s3/s3_client.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/s3/bucket_address.hpp"
+#include "broker/s3/documents.hpp"
+#include "broker/s3/ranged_read.hpp"
+#include "broker/s3/transport.hpp"
+
+namespace weir::broker {
+namespace s3 {
+namespace {
+
+/// A server may return empty pages while it skips delete markers. This bounds one that never gets further.
+constexpr int kEmptyPagesMax = 100;
+
+template <class T>
+using Stored = std::expected<T, storage::Error>;
+
+/// For requests whose success has no body. S3 can report an error after it has sent the status 200.
+Attempted<std::string> read_result(const Response& response) {
+  auto document = response.connection.read_document();
+  if (!document || document->empty()) { return document; }
+  const auto error = parse_error(*document);
+  if (error) { return std::unexpected(failure_of(response.head, *error, response.request)); }
+  return document;
+}
+
+Attempted<void> read_no_result(const Response& response) {
+  const auto document = read_result(response);
+  if (!document) { return std::unexpected(document.error()); }
+  return {};
+}
+
+Attempted<void> read_copy_result(const Response& response) {
+  const auto document = read_result(response);
+  if (!document) { return std::unexpected(document.error()); }
+  if (is_copy_result(*document)) { return {}; }
+  return std::unexpected(Failure{Cause::server, "the response does not confirm the copy"});
+}
+
+class Client final : public storage::ObjectStore {
+ public:
+  Client(BucketAddress address, tls::SharedContext trust, std::unique_ptr<CredentialSource> credentials)
+      : address_(std::move(address)), transport_(address_, std::move(trust), std::move(credentials)) {}
+
+  Stored<void> put(const std::string& key, std::string_view bytes) override {
+    const auto done = transport_.call({.method = "PUT", .path = path_of(key), .body = bytes}, read_no_result);
+    if (!done) { return failed("PUT", key, done.error()); }
+    return {};
+  }
+
+  Stored<std::string> get(const std::string& key, std::uint64_t offset, std::uint64_t size) override {
+    std::string bytes;
+    const auto read = [&](const Response& response) -> Attempted<void> {
+      auto range = read_range(response.head, response.connection, offset, size);
+      if (!range) { return std::unexpected(range.error()); }
+      bytes = *std::move(range);
+      return {};
+    };
+    const auto done = transport_.call(
+        {.method = "GET", .path = path_of(key), .headers = {{"range", range_header(offset, size)}}}, read, size);
+    if (!done) { return failed("GET", key, done.error()); }
+    return bytes;
+  }
+
+  Stored<std::uint64_t> size_of(const std::string& key) override {
+    std::uint64_t bytes = 0;
+    const auto read = [&bytes](const Response& response) -> Attempted<void> {
+      if (!response.head.content_length) { return std::unexpected(Failure{Cause::server, "the response has no size"}); }
+      bytes = *response.head.content_length;
+      return {};
+    };
+    const Request head{.method = "HEAD", .path = path_of(key)};
+    auto done = transport_.call(head, read);
+    if (!done && done.error().cause == Cause::refused) {
+      // The response to a HEAD has no body, so a missing key looks like a missing bucket. That to a GET says which.
+      if (const auto first = get(key, 0, 1); !first) { return std::unexpected(first.error()); }
+      done = transport_.call(head, read);
+    }
+    if (!done) { return failed("HEAD", key, done.error()); }
+    return bytes;
+  }
+
+  Stored<void> remove(const std::string& key) override {
+    const auto done = transport_.call({.method = "DELETE", .path = path_of(key)}, read_no_result);
+    if (!done && done.error().cause != Cause::bad_object) { return failed("DELETE", key, done.error()); }
+    return {};
+  }
+
+  Stored<void> copy(const std::string& from, const std::string& to) override {
+    const std::string source = encode_path('/' + address_.bucket + '/' + address_.prefix + from);
+    const auto done = transport_.call(
+        {.method = "PUT", .path = path_of(to), .headers = {{"x-amz-copy-source", source}}}, read_copy_result);
+    if (done) { return {}; }
+    if (done.error().cause == Cause::refused) {
+      // SeaweedFS calls a missing source an invalid argument.
+      const auto size = size_of(from);
+      if (!size && size.error().code == storage::Errc::bad_object) { return std::unexpected(size.error()); }
+    }
+    return failed("copy of", from, done.error());
+  }
+
+  Stored<storage::ObjectPage> list(const std::string& prefix, const std::string& after) override {
+    Fields query{{"list-type", "2"}, {"prefix", address_.prefix + prefix}};
+    // Garage lists nothing if start-after sorts before the prefix.
+    if (!after.empty() && after >= prefix) { query["start-after"] = address_.prefix + after; }
+    for (int pages = 0; pages < kEmptyPagesMax; ++pages) {
+      const auto document = list_once(query);
+      // Only objects can be bad: NoSuchKey means that the server took the bucket's name for a key.
+      if (!document) { return failed("list of", prefix, {Cause::refused, document.error().text}); }
+      storage::ObjectPage page = page_of(*document, prefix, after);
+      if (!page.objects.empty() || !page.has_more) { return page; }
+      if (document->next_token.empty()) { break; }
+      query["continuation-token"] = document->next_token;
+    }
+    return failed("list of", prefix, {Cause::refused, "the server announces more objects, and returns none"});
+  }
+
+  void close() override { transport_.close(); }
+
+ private:
+  [[nodiscard]] std::string path_of(const std::string& key) const {
+    return address_.root + '/' + address_.prefix + key;
+  }
+
+  [[nodiscard]] std::unexpected<storage::Error> failed(const std::string& action, const std::string& key,
+                                                       const Failure& failure) const {
+    const std::string scheme = address_.server.scheme == Scheme::https ? "https://" : "http://";
+    return std::unexpected(storage::Error{
+        .code = failure.cause == Cause::bad_object ? storage::Errc::bad_object : storage::Errc::bucket_down,
+        .text = action + ' ' + scheme + address_.authority + path_of(key) + ": " + failure.text});
+  }
+
+  [[nodiscard]] Attempted<ListDocument> list_once(const Fields& query) {
+    ListDocument list;
+    const auto read = [&list](const Response& response) -> Attempted<void> {
+      const auto text = response.connection.read_document();
+      if (!text) { return std::unexpected(text.error()); }
+      auto parsed = parse_list(*text);
+      if (!parsed) { return std::unexpected(Failure{Cause::server, "the response lists no bucket; check bucket.url"}); }
+      list = *std::move(parsed);
+      return {};
+    };
+    const std::string path = address_.root.empty() ? "/" : address_.root;
+    const auto done = transport_.call({.method = "GET", .path = path, .query = query}, read);
+    if (!done) { return std::unexpected(done.error()); }
+    return list;
+  }
+
+  /// Keeps the contract of list() even if the server has ignored a parameter.
+  [[nodiscard]] storage::ObjectPage page_of(const ListDocument& document, const std::string& prefix,
+                                            const std::string& after) const {
+    storage::ObjectPage page{.objects = {}, .has_more = document.is_truncated};
+    for (const storage::ObjectInfo& object : document.objects) {
+      if (!object.key.starts_with(address_.prefix + prefix)) { continue; }
+      std::string key = object.key.substr(address_.prefix.size());
+      if (key > after) { page.objects.push_back({.key = std::move(key), .bytes = object.bytes}); }
+    }
+    std::ranges::sort(page.objects, {}, &storage::ObjectInfo::key);
+    return page;
+  }
+
+  BucketAddress address_;
+  Transport transport_;
+};
+
+}  // namespace
+}  // namespace s3
+
+std::expected<std::shared_ptr<storage::ObjectStore>, std::string> open_bucket(const BucketSettings& settings,
+                                                                              const values::Environment& environment) {
+  auto address = s3::locate_bucket(settings, environment);
+  if (!address) { return std::unexpected(address.error()); }
+  auto credentials = s3::CredentialSource::open(settings, environment);
+  if (!credentials) { return std::unexpected(credentials.error()); }
+  tls::SharedContext trust;
+  if (address->server.scheme == Scheme::https) {
+    const auto context = tls::client_context(settings.ca_file);
+    if (!context) { return std::unexpected("bucket.ca: " + context.error()); }
+    trust = *context;
+  }
+  return std::make_shared<s3::Client>(*std::move(address), std::move(trust), *std::move(credentials));
+}
+
+}  // namespace weir::broker
