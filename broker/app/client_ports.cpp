@@ -34,8 +34,8 @@ http::HttpConfig http_config_of(const Config& config) {
           .port = config.http.port,
           .origins = config.origins,
           // Proxies pass on the name that clients use. What a foreign name in Host can do, a token prevents.
-          .loopback_only = is_loopback(config.http) && !(config.behind_proxy && config.admin),
-          .behind_proxy = config.behind_proxy,
+          .loopback_only = is_loopback(config.http) && !(config.waivers.behind_proxy && config.admin),
+          .behind_proxy = config.waivers.behind_proxy,
           .advertised = config.node.http_address,
           .playground = values::process_environment("WEIR_PLAYGROUND").value_or("")};
 }

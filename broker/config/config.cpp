@@ -10,6 +10,7 @@
 #include "broker/process/process_memory.hpp"
 #include "broker/process/processors.hpp"
 #include "broker/runtime/web_address.hpp"
+#include "broker/s3/bucket_address.hpp"
 #include "values/quantity.hpp"
 #include "values/typed.hpp"
 
@@ -183,6 +184,7 @@ class Completion {
     follow("limits.entry_cache_bytes", node.entry_cache_bytes, part_of(memory, 16, 0, node.entry_cache_bytes));
     follow("dedup.memory_bytes", node.checkpoints.ids_bytes, part_of(memory, 8, 0, node.checkpoints.ids_bytes));
     follow("pack.cache_bytes", node.packs.cache_bytes, part_of(memory, 8, 0, node.packs.cache_bytes));
+    follow("bucket.cache_bytes", node.packs.bucket.cache_bytes, part_of(memory, 8, 0, node.packs.bucket.cache_bytes));
     follow("compact.key_bytes", node.packs.key_bytes, part_of(memory, 8, 0, node.packs.key_bytes));
     node.packs.pack_bytes = part_of(memory, 16, 0, node.packs.pack_bytes);
   }
@@ -271,6 +273,12 @@ Checked check_timing(const NodeConfig& node) {
   return {};
 }
 
+Checked check_bucket(const BucketSettings& bucket, const values::Environment& environment) {
+  if (bucket.url.empty()) { return {}; }
+  const auto address = s3::locate_bucket(bucket, environment);
+  return address ? Checked() : std::unexpected(address.error());
+}
+
 Checked check(const Config& config) {
   if (auto checked = check_listen("http.listen", "http", config.http); !checked) { return checked; }
   if (auto checked = check_listen("raft.listen", "raft", config.raft); !checked) { return checked; }
@@ -311,6 +319,9 @@ std::expected<LoadedConfig, std::string> load_config(const ConfigSources& source
     return std::unexpected(completed.error());
   }
   if (auto checked = check(loaded.config); !checked) { return std::unexpected(checked.error()); }
+  if (auto checked = check_bucket(loaded.config.bucket, sources.environment); !checked) {
+    return std::unexpected(checked.error());
+  }
   for (std::string& remark : remarks_on(sources)) { loaded.config.remarks.push_back(std::move(remark)); }
   for (const Setting& setting : settings()) {
     const std::string key(setting.key);

@@ -20,6 +20,7 @@
 #include "broker/runtime/endpoint.hpp"
 #include "broker/runtime/log.hpp"
 #include "broker/runtime/web_address.hpp"
+#include "broker/s3/bucket_settings.hpp"
 #include "broker/service/certificates.hpp"
 #include "broker/service/thread/service_config.hpp"
 #include "storage/lmdb_log_store.hpp"
@@ -56,6 +57,12 @@ struct TokenSettings {
   JwtRules jwt;  ///< with the keys in those two files
 };
 
+/// Why a broker may listen beyond loopback without some of its own protection (protection.hpp).
+struct Waivers {
+  bool behind_proxy = false;  ///< something in front of the HTTP port encrypts
+  bool insecure = false;
+};
+
 struct Config {
   std::string data = "./weir-data";
   storage::Durability durability = storage::Durability::one_flush;
@@ -67,10 +74,9 @@ struct Config {
   Endpoint http{"127.0.0.1", 7400};
   Endpoint raft{"127.0.0.1", 7401};
   CertificateFiles certificate;  ///< for clients; without names, the HTTP port is not encrypted
-  bool behind_proxy = false;     ///< something in front of the HTTP port encrypts
   tls::MemberFiles member_files;
   ProofRule proof_rule = ProofRule::require;  ///< applies if there are member_files
-  bool insecure = false;
+  Waivers waivers;
   LogLevel log_level = LogLevel::info;
   LogFormat log_format = LogFormat::text;
   /// 0 = one less than there are processors, because the core strand needs one.
@@ -80,6 +86,7 @@ struct Config {
   /// The memory that this process may use, in bytes. Other limits follow from it unless they are set.
   std::uint64_t memory_max = 0;
   NodeConfig node;  ///< members and seeds are filled in by the app
+  BucketSettings bucket;
   HttpLimits limits;
   std::vector<std::string> origins;
   TokenSettings tokens;
@@ -118,6 +125,8 @@ struct Setting {
 [[nodiscard]] std::vector<Setting> limit_settings();
 /// The settings of packs. Their table is in config_packs.cpp.
 [[nodiscard]] std::vector<Setting> pack_settings();
+/// The settings of the bucket. Their table is in config_bucket.cpp.
+[[nodiscard]] std::vector<Setting> bucket_settings();
 /// The settings for encryption, and for what protects a broker. Their table is in config_encryption.cpp.
 [[nodiscard]] std::vector<Setting> encryption_settings();
 /// The settings for signed tokens. Their table is in config_jwt.cpp.

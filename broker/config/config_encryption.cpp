@@ -56,7 +56,7 @@ constexpr std::array kEncryption = row::section(
         file<[](auto& c) -> auto& { return c.certificate.key; }>(
             "http.tls_key", "http-tls-key", "File with the private key of `http.tls_cert`", "A PEM file",
             "Only the broker's user should be able to read it."),
-        row::toggle<[](auto& c) -> auto& { return c.behind_proxy; }>(
+        row::toggle<[](auto& c) -> auto& { return c.waivers.behind_proxy; }>(
             "http.behind_proxy", "behind-proxy", SettingShape::toggle,
             {.help = "A proxy in front of the HTTP port encrypts the connections of clients",
              .advice = "Only the proxy and members may reach the port. The proxy must send `X-Forwarded-Proto`. Set "

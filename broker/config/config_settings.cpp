@@ -289,7 +289,7 @@ constexpr std::array kAddresses = row::section(
              .preset = "this node's address in `peers`"},
             [](Config& c, std::string_view t) { return set_advertised(c.node.raft_address, t); },
             [](const Config& c) { return c.node.raft_address; }),
-        row::toggle<[](auto& c) -> auto& { return c.insecure; }>(
+        row::toggle<[](auto& c) -> auto& { return c.waivers.insecure; }>(
             "insecure", "insecure", SettingShape::toggle,
             {.help = "Listen on addresses other than loopback, although something is missing that protects the broker",
              .advice =
@@ -429,10 +429,11 @@ std::span<const Setting> settings() {
     const std::vector<Setting> jwt = jwt_settings();
     const std::vector<Setting> encryption = encryption_settings();
     const std::vector<Setting> packs = pack_settings();
+    const std::vector<Setting> bucket = bucket_settings();
     for (const std::span<const Setting> part :
          {std::span<const Setting>(kCluster), std::span<const Setting>(kAddresses), std::span<const Setting>(kAccess),
           std::span<const Setting>(jwt), std::span<const Setting>(encryption), std::span<const Setting>(kDisks),
-          std::span<const Setting>(kRetention), std::span<const Setting>(packs)}) {
+          std::span<const Setting>(kRetention), std::span<const Setting>(packs), std::span<const Setting>(bucket)}) {
       all.insert(all.end(), part.begin(), part.end());
     }
     const std::vector<Setting> limits = limit_settings();

@@ -19,7 +19,7 @@ std::vector<Missing> missing(const Config& config) {
   const bool raft_is_open = !is_loopback(config.raft);
   // The data folder may know tokens, but it is not open yet.
   if ((http_is_open || raft_is_open) && !config.admin) { all.push_back({"an admin", "--admin-token-file FILE"}); }
-  if (http_is_open && config.certificate.certificate.empty() && !config.behind_proxy) {
+  if (http_is_open && config.certificate.certificate.empty() && !config.waivers.behind_proxy) {
     all.push_back({"encryption for clients", "--http-tls-cert FILE --http-tls-key FILE, or --behind-proxy"});
   }
   if (raft_is_open && !has_proof(config)) { all.push_back({"proof among the members", "--raft-secret-file FILE"}); }
@@ -71,7 +71,7 @@ std::expected<void, std::string> check_files(const Config& config) {
 
 std::expected<void, std::string> check_protection(const Config& config) {
   const std::vector<Missing> all = missing(config);
-  if (all.empty() || config.insecure) { return {}; }
+  if (all.empty() || config.waivers.insecure) { return {}; }
   std::vector<std::string> open;
   if (!is_loopback(config.http)) { open.push_back("http.listen " + config.http.text()); }
   if (!is_loopback(config.raft)) { open.push_back("raft.listen " + config.raft.text()); }
