@@ -15,6 +15,11 @@ add_executable(numbered_publisher numbered_publisher.cpp)
 target_compile_options(numbered_publisher PRIVATE -O0 -g0)
 target_link_libraries(numbered_publisher PRIVATE weir_options weir_client)
 
+# s3_driven.py uses the broker's S3 client through it.
+add_executable(s3_driver s3_driver.cpp)
+target_compile_options(s3_driver PRIVATE -O0 -g0)
+target_link_libraries(s3_driver PRIVATE weir_options weir_broker)
+
 # tests/README.md says how it is made.
 set(WEIR_RELEASED_BINARY "" CACHE FILEPATH "weir of the last release: a cluster of it is upgraded (upgrade_test.py)")
 file(GLOB tests CONFIGURE_DEPENDS *_test.py)

@@ -1,0 +1,102 @@
+#include "broker/s3/credentials.hpp"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <fstream>
+#include <string>
+
+#include "tests/broker/s3/environment.hpp"
+
+namespace weir::broker::s3 {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+std::string text_of(const Credentials& credentials) {
+  return credentials.key_id + ' ' + credentials.secret + ' ' + credentials.session_token;
+}
+
+std::string parsed(const std::string& text, const std::string& profile = "") {
+  const auto credentials = parse_credentials(text, profile);
+  return credentials ? text_of(*credentials) : credentials.error();
+}
+
+std::string opened(const std::string& file, const Variables& variables) {
+  const auto source = CredentialSource::open({.credentials_file = file}, environment_of(variables));
+  return source ? text_of((*source)->current()) : source.error();
+}
+
+std::string key_lines(const std::string& id) {
+  return "aws_access_key_id = " + id + "\naws_secret_access_key = hush\n";
+}
+
+TEST(Credentials, AreReadAsEditorsAndConsolesSaveThem) {
+  EXPECT_EQ(parsed("\xEF\xBB\xBF[default]\r\naws_access_key_id=ID\r\naws_secret_access_key=a/b+c==\r\n"),
+            "ID a/b+c== ");
+  EXPECT_EQ(parsed("# M\xFCller\n; old\n[ default ] # ours\n\tAWS_ACCESS_KEY_ID = \"ID\" ; new\nregion = x\n"
+                   "#aws_access_key_id = OLD\naws_secret_access_key = a#b;c\naws_session_token = T="),
+            "ID a#b;c T=");
+  EXPECT_EQ(parsed(key_lines("ID")), "ID hush ");
+}
+
+TEST(Credentials, TheProfileIsTheNamedOneOrDefaultOrTheOnlyOne) {
+  const std::string others = "[a]\n" + key_lines("A") + "[profile b]\n" + key_lines("B");
+  EXPECT_EQ(parsed(others + "[default]\n" + key_lines("D")), "D hush ");
+  EXPECT_EQ(parsed(others, "b"), "B hush ");
+  EXPECT_EQ(parsed("[123_Admin]\n" + key_lines("A")), "A hush ");
+  EXPECT_THAT(parsed(others), AllOf(HasSubstr("default"), HasSubstr("AWS_PROFILE")));
+  EXPECT_THAT(parsed("[a]\n" + key_lines("A"), "c"), HasSubstr("AWS_PROFILE"));
+}
+
+TEST(Credentials, AnErrorNamesWhatIsMissingAndRepeatsNoValue) {
+  const auto says = [](const char* text) { return AllOf(HasSubstr(text), Not(HasSubstr("hush"))); };
+  EXPECT_THAT(parsed(""), says("has no access key"));
+  EXPECT_THAT(parsed("Access key ID,Secret access key\nID,hush\n"), says("aws_access_key_id = ID"));
+  EXPECT_THAT(parsed("aws_secret_access_key = hush"), says("no aws_access_key_id"));
+  EXPECT_THAT(parsed("aws_access_key_id = hush"), says("no aws_secret_access_key"));
+  EXPECT_THAT(parsed(key_lines("hush hush")), says("without blanks"));
+  EXPECT_THAT(parsed(std::string("\xFF\xFE[\0d\0e\0", 8)), says("UTF-16"));
+}
+
+class CredentialsFile : public ::testing::Test {
+ protected:
+  void TearDown() override { std::filesystem::remove(file_); }
+  void save(const std::string& text) const { std::ofstream(file_) << text; }
+
+  const std::string file_ = ::testing::TempDir() + "weir_credentials_" + std::to_string(::getpid());
+};
+
+TEST_F(CredentialsFile, WinsOverTheVariablesIfItIsTheSetting) {
+  save(key_lines("FILE"));
+  Variables variables{{"AWS_SHARED_CREDENTIALS_FILE", file_}};
+  EXPECT_EQ(opened("", variables), "FILE hush ");
+  variables.insert({{"AWS_ACCESS_KEY_ID", "ID"}, {"AWS_SECRET_ACCESS_KEY", "S\n"}, {"AWS_SESSION_TOKEN", "T"}});
+  EXPECT_EQ(opened("", variables), "ID S T");
+  EXPECT_EQ(opened(file_, variables), "FILE hush ");
+}
+
+TEST_F(CredentialsFile, OrBothVariablesMustExist) {
+  EXPECT_THAT(opened(file_, {}), HasSubstr("bucket.credentials_file: " + file_ + " cannot be read"));
+  EXPECT_THAT(opened(::testing::TempDir(), {}), HasSubstr("cannot be read"));
+  EXPECT_THAT(opened("", {}), HasSubstr("--bucket-credentials-file"));
+  EXPECT_THAT(opened("", {{"AWS_ACCESS_KEY_ID", "ID"}}), HasSubstr("AWS_SECRET_ACCESS_KEY"));
+}
+
+TEST_F(CredentialsFile, IsReadAgainAndTheLastGoodKeyStays) {
+  save(key_lines("OLD"));
+  const auto source = CredentialSource::open({.credentials_file = file_}, environment_of({})).value();
+  save("");
+  EXPECT_EQ(source->current().key_id, "OLD");
+  EXPECT_THAT(source->complaint(), HasSubstr(file_));
+  save(key_lines("NEW"));
+  EXPECT_EQ(source->current().key_id, "NEW");
+  EXPECT_EQ(source->complaint(), "");
+}
+
+}  // namespace
+}  // namespace weir::broker::s3
