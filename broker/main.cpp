@@ -11,6 +11,8 @@
 #include "broker/process/process.hpp"
 #include "broker/runtime/endpoint.hpp"
 #include "broker/runtime/web_address.hpp"
+#include "broker/s3/bucket_probe.hpp"
+#include "broker/s3/s3_client.hpp"
 #include "broker/service/certificates.hpp"
 #include "clients/cli/cli.hpp"
 #include "dev/dev.hpp"
@@ -36,6 +38,16 @@ LocalBroker::Certificate examine_for_clients(const weir::broker::Config& config)
   return found;
 }
 
+std::expected<std::string, std::string> try_bucket(const weir::broker::Config& config) {
+  using weir::broker::BucketAccess;
+  const auto bucket = weir::broker::open_bucket(config.bucket);
+  if (!bucket) { return std::unexpected(bucket.error()); }
+  const BucketAccess access =
+      config.node.packs.bucket.is_read_only ? BucketAccess::read_only : BucketAccess::read_write;
+  const auto probed = weir::broker::probe_bucket(**bucket, access);
+  return probed ? config.bucket.url + ": " + *probed : probed;
+}
+
 /// For `weir doctor`, which knows nothing of the broker's settings.
 std::expected<LocalBroker, std::string> local_broker(const std::string& config_file) {
   std::map<std::string, std::string, std::less<>> flags;
@@ -52,14 +64,17 @@ std::expected<LocalBroker, std::string> local_broker(const std::string& config_f
                      .certificates = {}};
   const auto& clients = config.certificate;
   const auto& members = config.member_files;
-  for (const std::string& file :
-       {config.tokens.admin_file, config.tokens.jwt_secret_file, members.secret, members.key, clients.key}) {
+  for (const std::string& file : {config.tokens.admin_file, config.tokens.jwt_secret_file, members.secret, members.key,
+                                  clients.key, config.bucket.credentials_file}) {
     if (!file.empty()) { broker.secrets.push_back(file); }
   }
   if (!clients.certificate.empty()) { broker.certificates.push_back(examine_for_clients(config)); }
   if (!members.certificate.empty()) {
     weir::broker::MemberCredential credential(config, nullptr);
     broker.certificates.push_back(examine(credential, members.certificate));
+  }
+  if (!config.bucket.url.empty()) {
+    broker.try_bucket = [config] { return try_bucket(config); };
   }
   return broker;
 }

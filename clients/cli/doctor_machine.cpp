@@ -171,6 +171,11 @@ Finding examine_certificate(const LocalBroker::Certificate& certificate) {
   return {"certificate", Verdict::ok, certificate.file};
 }
 
+Finding examine_bucket(const LocalBroker& broker) {
+  const auto tried = broker.try_bucket();
+  return tried ? Finding{"bucket access", Verdict::ok, *tried} : Finding{"bucket access", Verdict::care, tried.error()};
+}
+
 /// Before the first start, the folder does not exist yet, but the disk does.
 fs::path existing_part(const std::string& folder) {
   std::error_code code;
@@ -186,6 +191,7 @@ Findings examine_machine(const LocalBroker& broker) {
   Findings findings{examine_flushes(folder), examine_room(folder), examine_ports(broker)};
   if (!broker.secrets.empty()) { findings.push_back(examine_secrets(broker.secrets)); }
   for (const auto& certificate : broker.certificates) { findings.push_back(examine_certificate(certificate)); }
+  if (broker.try_bucket) { findings.push_back(examine_bucket(broker)); }
   return findings;
 }
 
