@@ -8,6 +8,10 @@
 # http://localhost:3000 shows the dashboard, http://localhost:9090/alerts the alerts. To leave both out, name what you
 # want: `up --build n1 n2 n3`.
 #
+# To try a bucket, write this file before `up`. It adds an S3 server, and has the brokers use it:
+#   printf 'COMPOSE_PROFILES=bucket\nBUCKET_SECRET=%s\n' "$(openssl rand -hex 32)" > docker/.env
+# That server shares the brokers' machine, so it does not protect against the loss of it.
+#
 # Settings may also be variables, such as WEIR_RETENTION_AGE: 7d. One that is empty counts as not set.
 name: weir
 
@@ -33,6 +37,10 @@ x-broker: &broker
     WEIR_ADMIN_TOKEN_FILE: /etc/weir/admin.token
     WEIR_HTTP_TLS_CERT: /etc/weir/weir.pem
     WEIR_HTTP_TLS_KEY: /etc/weir/weir.key
+    WEIR_BUCKET_URL: ${BUCKET_SECRET:+http://s3:8333/weir}
+    WEIR_BUCKET_ALLOW_HTTP: ${BUCKET_SECRET:+true}
+    AWS_ACCESS_KEY_ID: compose
+    AWS_SECRET_ACCESS_KEY: ${BUCKET_SECRET:-}
     # For `weir` commands in these containers.
     WEIR_SERVER: https://n1:7400,https://n2:7400,https://n3:7400
     WEIR_CA: /etc/weir/weir.pem
@@ -75,6 +83,32 @@ services:
     environment: { <<: *settings, WEIR_NODE: n3, WEIR_ADVERTISE_HTTP: "n3:7400" }
     ports: ["127.0.0.1:7413:7400"]
     volumes: ["n3:/var/lib/weir", "credentials:/etc/weir:ro"]
+
+  # SeaweedFS. Only its S3 gateway listens beyond the container's loopback, and only the network `brokers` reaches that.
+  s3:
+    image: chrislusf/seaweedfs:4.18
+    profiles: [bucket]
+    restart: unless-stopped
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    networks: [brokers]
+    environment:
+      AWS_ACCESS_KEY_ID: compose
+      AWS_SECRET_ACCESS_KEY: ${BUCKET_SECRET:-}
+    volumes: ["s3:/var/lib/s3"]
+    entrypoint: ["sh", "-eu", "-c"]
+    command:
+      - |
+        # Without a key, SeaweedFS would let everybody in.
+        [ -n "$$AWS_SECRET_ACCESS_KEY" ] || { echo "BUCKET_SECRET is not set; see the top of compose.yaml" >&2; exit 2; }
+        administer() { echo "$$1" | weed shell -master=127.0.0.1:9333; }
+        for _ in $$(seq 120); do
+          administer s3.bucket.list | grep -qw weir && break
+          administer "s3.bucket.create -name weir" || true
+          sleep 1
+        done &
+        exec weed server -s3 -dir=/var/lib/s3 -ip=127.0.0.1 -s3.ip.bind=0.0.0.0 -s3.port.iceberg=0 \
+          -master.peers=none -master.telemetry=false -master.volumeSizeLimitMB=1024 -volume.max=0
 
   # Gives Prometheus a token that allows nothing else, the first time.
   watcher:
@@ -137,6 +171,7 @@ volumes:
   n1: {}
   n2: {}
   n3: {}
+  s3: {}
   watcher: {}
   prometheus: {}
   grafana: {}

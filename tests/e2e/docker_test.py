@@ -5,6 +5,7 @@ the settings that it gives, and the libraries it installs are exactly those the 
 import json
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -15,8 +16,9 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/cluster"))
 from broker_client import BrokerClient  # noqa: E402  (the path comes first)
-from cluster import Cluster, wait_until  # noqa: E402
+from cluster import LOOPBACK, Cluster, free_ports, wait_until  # noqa: E402
 from prometheus import Prometheus  # noqa: E402
+from s3_servers import SeaweedFs, program, write_credentials  # noqa: E402
 from secrets_in_output import new_token  # noqa: E402
 
 DOCKERFILE = ROOT / "docker" / "Dockerfile"
@@ -45,8 +47,14 @@ def variables_of_the_image():
     return dict(word.split("=", 1) for line in of_kind("ENV", 1) for word in line.split())
 
 
-def variables_of_compose():
-    return dict(re.findall(r"^    (WEIR_\w+): (.+)$", COMPOSE.read_text(), re.M))
+def variables_of_compose(bucket_secret=""):
+    text = re.sub(r"\$\{BUCKET_SECRET:\+(.*)\}", r"\1" if bucket_secret else "", COMPOSE.read_text())
+    return dict(re.findall(r"^    (WEIR_\w+): (.+)$", text, re.M))
+
+
+def script_of(service: str) -> str:
+    section = COMPOSE.read_text().split(f"\n  {service}:\n")[1]
+    return re.search(r"command:\n      - \|\n((?: {8}.*\n)+)", section)[1].replace("$$", "$")
 
 
 def own_variables_of_nodes():
@@ -59,8 +67,7 @@ def own_variables_of_nodes():
 def run_script(service, folder, *places, **variables):
     """Runs what a service of compose.yaml does when it starts. `places` are folders of the container, and those in
     `folder` that take their place."""
-    section = COMPOSE.read_text().split(f"\n  {service}:\n")[1]
-    script = re.search(r"command:\n      - \|\n((?: {8}.*\n)+)", section)[1].replace("$$", "$")
+    script = script_of(service)
     for place, own in places:
         script = script.replace(place, str(folder / own))
     if not (folder / "weir").exists():
@@ -145,7 +152,7 @@ class Docker(unittest.TestCase):
 
     def test_variables_are_settings_of_serve(self):
         reference = weir("config", "reference", variables={})[1]
-        variables = {**variables_of_the_image(), **variables_of_compose(), **own_variables_of_nodes()[0]}
+        variables = {**variables_of_the_image(), **variables_of_compose("set"), **own_variables_of_nodes()[0]}
         for name in variables.keys() - OF_CLIENTS:
             self.assertIn(f"`{name}`", reference)
 
@@ -254,6 +261,51 @@ class Docker(unittest.TestCase):
         script = compose.split("  watcher:\n")[1].split("  prometheus:\n")[0]
         for name in re.findall(r"/etc/weir/([\w.]+)", (COMPOSE.parent / "prometheus/prometheus.yml").read_text()):
             self.assertRegex(script, rf"chmod 0444 .*\b{re.escape(name)}\b")
+
+
+class SeaweedFsOfCompose(SeaweedFs):
+    """The script of the service `s3`, with other ports and only on loopback."""
+
+    def configure(self) -> None:
+        super().configure()
+        moved = [word for word in self.command if re.match(r"-\w+\.(port(\.grpc)?|localSocket)=", word)]
+        script = script_of("s3").replace("server -s3", " ".join(["server -s3", *moved]))
+        script = script.replace(":9333", f":{self.ports[0]}.{self.ports[1]}").replace("0.0.0.0", LOOPBACK)
+        variables = [f"PATH={Path(program('weed')).parent}:{os.environ['PATH']}", f"HOME={self.folder}"]
+        variables += [f"AWS_ACCESS_KEY_ID={self.key_id}", f"AWS_SECRET_ACCESS_KEY={self.secret}"]
+        self.command = ["env", *variables, "sh", "-eu", "-c", script.replace("/var/lib/s3", str(self.folder))]
+
+    def create_bucket(self) -> None:
+        self.wait_for(lambda: self.request("GET", "/weir?list-type=2") is not None)
+
+
+class ComposeBucket(unittest.TestCase):
+    def test_the_brokers_have_a_bucket_only_with_the_secret(self) -> None:
+        for secret, url in (("", ""), ("set", "http://s3:8333/weir")):
+            variables = {name: value for name, value in variables_of_compose(secret).items() if "BUCKET" in name}
+            code, said = weir("config", "show", "-o", "json", variables=variables)
+            self.assertEqual(code, 0, said)
+            self.assertEqual(json.loads(said)["bucket.url"]["value"], url)
+
+    def test_the_server_does_not_start_without_the_secret(self) -> None:
+        line = [shutil.which("sh"), "-eu", "-c", script_of("s3")]
+        variables = {"AWS_SECRET_ACCESS_KEY": "", "PATH": os.devnull}
+        ran = subprocess.run(line, env=variables, capture_output=True, text=True, timeout=20, check=False)
+        self.assertEqual((ran.returncode, ran.stderr.split(";")[0]), (2, "BUCKET_SECRET is not set"))
+
+    @unittest.skipUnless(os.environ.get("WEIR_S3_SERVER") == "seaweedfs", "`make s3` runs it")
+    def test_the_server_creates_the_bucket_and_requires_the_key(self) -> None:
+        with SeaweedFsOfCompose() as server:
+            variables = {
+                "WEIR_BUCKET_URL": f"http://{LOOPBACK}:{server.port}/weir",
+                "WEIR_BUCKET_CREDENTIALS_FILE": str(server.credentials_file),
+                "WEIR_DATA": str(server.folder),
+                "WEIR_HTTP": f"{LOOPBACK}:{free_ports(1)[0]}",
+                "WEIR_RAFT": f"{LOOPBACK}:{free_ports(1)[0]}",
+            }
+            self.assertIn("copy and delete work", weir("doctor", "--timeout", "0.1", variables=variables)[1])
+            write_credentials(server.credentials_file, server.key_id, "another")
+            self.assertIn("status 403", weir("doctor", "--timeout", "0.1", variables=variables)[1])
 
 
 if __name__ == "__main__":
