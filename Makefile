@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help run test build install package machines check fmt bench sim mutants san soak fuzz tools tools-test tools-check
+.PHONY: help run test build install package machines check fmt bench sim mutants san soak s3 fuzz tools tools-test tools-check
 
 # Processors for tests. `make test` runs three times as many tests at a time, because those that start brokers mostly wait.
 TEST_JOBS ?= 2
@@ -11,6 +11,8 @@ SEEDS ?= 1000
 SOAK_SECONDS ?= 900
 SOAK_KILLS ?= 100
 FUZZ_SECONDS ?= 60
+# make s3: the real servers to test against.
+S3_SERVERS ?= garage seaweedfs
 release := build/release
 # make install: where to. DESTDIR is put before it.
 PREFIX ?= /usr/local
@@ -24,7 +26,7 @@ run install package: WERROR ?= $(if $(wildcard $(release)/CMakeCache.txt),,OFF)
 configure = cmake --preset release $(if $(WERROR),-DWEIR_WERROR=$(WERROR))
 
 help: ## list what there is
-	@awk -F ':.*## ' '/^[a-z]+:.*## / {printf "  make %-8s %s\n", $$1, $$2}' Makefile
+	@awk -F ':.*## ' '/^[a-z0-9]+:.*## / {printf "  make %-8s %s\n", $$1, $$2}' Makefile
 
 run: tools build ## build, start three brokers, show the example log, serve until Ctrl-C
 	@exec docs/example_log.sh $(release)/weir
@@ -91,6 +93,11 @@ san: tools-check ## build and test under asan+ubsan, then under tsan
 soak: tools build ## hurt a real cluster for a while: make soak SOAK_SECONDS=900 SOAK_KILLS=100
 	WEIR_BINARY=$(release)/weir PYTHONDONTWRITEBYTECODE=1 \
 	  python3 tests/cluster/soak.py --seconds $(SOAK_SECONDS) --kills $(SOAK_KILLS)
+
+s3: tools-test ## the bucket against real S3 servers; needs micromamba: make s3 S3_SERVERS=garage
+	$(configure) >/dev/null
+	cmake --build --preset release --target weir s3_driver
+	WEIR_BINARY=$(release)/weir .ci/s3 $(S3_SERVERS)
 
 fuzz: tools tools-check ## libFuzzer on everything that reads strangers' bytes: make fuzz FUZZ_SECONDS=60
 	cmake --preset fuzz
