@@ -28,6 +28,7 @@
 #include "broker/runtime/turn_end.hpp"
 #include "broker/runtime/turn_times.hpp"
 #include "broker/runtime/web_address.hpp"
+#include "broker/s3/s3_client.hpp"
 #include "broker/service/gateway.hpp"
 #include "storage/lmdb_log_store.hpp"
 #include "storage/random_id.hpp"
@@ -95,7 +96,7 @@ class App {
   enum class Stage : std::uint8_t { serving = 1, draining = 2, closing_clients = 3 };
 
   void open_peer_port();
-  void open_store();
+  void open_store(std::shared_ptr<storage::ObjectStore> bucket);
   void build_node();
   void open_client_ports(std::shared_ptr<Certificates> certificates);
   void start();
@@ -166,8 +167,10 @@ App::~App() {
 int App::run() {
   auto certificates = open_certificates(config_, log_);
   member_credential_ = open_member_credential(config_, log_);
+  auto bucket = config_.bucket.url.empty() ? nullptr : open_bucket(config_.bucket);
+  if (!bucket) { throw std::runtime_error(bucket.error()); }
   open_peer_port();
-  open_store();
+  open_store(*std::move(bucket));
   build_node();
   open_client_ports(std::move(certificates));
   start();
@@ -203,7 +206,7 @@ void App::open_peer_port() {
   }
 }
 
-void App::open_store() {
+void App::open_store(std::shared_ptr<storage::ObjectStore> bucket) {
   // Each log file needs a descriptor.
   static_cast<void>(raise_descriptor_limit());
   fit_to_disk(config_, storage::LmdbLogStore::segment_bytes_for(config_.data));
@@ -214,7 +217,7 @@ void App::open_store() {
                                             .rejoin = may_rejoin(config_)});
   if (!store) { fail_start(store.error()); }
   store_ = std::move(*store);
-  disk_ = std::make_unique<DiskThread>(*store_, core_.context.get_executor());
+  disk_ = std::make_unique<DiskThread>(*store_, core_.context.get_executor(), std::move(bucket));
 }
 
 void App::build_node() {

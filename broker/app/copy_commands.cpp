@@ -11,15 +11,20 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <stdexcept>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "broker/app/backup_input.hpp"
+#include "broker/app/bucket_restore.hpp"
 #include "broker/app/restore.hpp"
 #include "broker/config/config.hpp"
 #include "broker/process/process.hpp"
 #include "broker/runtime/time_text.hpp"
+#include "broker/s3/s3_client.hpp"
+#include "values/time.hpp"
 
 namespace weir::broker {
 namespace {
@@ -68,7 +73,44 @@ class RestoreProgress {
   std::chrono::steady_clock::time_point next_ = std::chrono::steady_clock::now() + kProgressEvery;
 };
 
-void restore(const std::string& file, RestoreOptions options, const std::function<void(int exit_code)>& report) {
+/// The arguments of `weir restore`.
+struct RestoreCall {
+  std::string file;
+  std::string from_bucket;
+  std::string cluster;
+  std::string until;
+  bool refers = false;
+  std::vector<const CLI::Option*> settings;
+};
+
+using GivenFlags = std::map<std::string, std::string, std::less<>>;
+
+GivenFlags given_among(std::span<const CLI::Option* const> flags) {
+  GivenFlags given;
+  for (const CLI::Option* flag : flags) {
+    if (flag->count() > 0) { given.emplace(flag->get_lnames().front(), flag->results().back()); }
+  }
+  return given;
+}
+
+RestoreOptions restore_options(const RestoreCall& call) {
+  GivenFlags given = given_among(call.settings);
+  if (!call.from_bucket.empty()) { given.emplace("bucket-url", call.from_bucket); }
+  const auto config =
+      load_settings(sources_of(std::move(given)), {"data", "node", "disk.segment_bytes", "bucket.url", "bucket.region",
+                                                   "bucket.ca", "bucket.credentials_file", "bucket.allow_http"});
+  if (!config) { throw std::runtime_error(config.error()); }
+  RestoreOptions options{.folder = config->data, .node = config->node.name, .segment_bytes = config->segment_bytes};
+  options.warn = [](const std::string& text) { say(stderr, "warning: " + text); };
+  options.copies_objects = !call.refers;
+  if (config->bucket.url.empty()) { return options; }
+  auto bucket = open_bucket(config->bucket);
+  if (!bucket) { throw std::runtime_error(bucket.error()); }
+  options.bucket = *std::move(bucket);
+  return options;
+}
+
+std::expected<NewCluster, storage::Error> restore_file(const std::string& file, RestoreOptions options) {
   BackupInput input(file);
   RestoreProgress progress;
   const BackupSource source = [&input, &progress](std::size_t bytes_max) {
@@ -80,15 +122,63 @@ void restore(const std::string& file, RestoreOptions options, const std::functio
     say(stderr, "a backup of cluster " + head.cluster_id + ", written by " + head.node + " at position " +
                     std::to_string(head.position.value) + ", its newest event of " + format_time(head.time_ms));
   };
-  const auto life = restore_backup(source, options);
+  return restore_backup(source, options);
+}
+
+std::expected<NewCluster, storage::Error> restore_bucket(const RestoreCall& call, RestoreOptions options) {
+  const auto until_ms = values::parse_time(call.until);
+  if (!call.until.empty() && !until_ms) {
+    throw std::runtime_error("--until must be a time such as 2026-11-20T22:50:00Z, not " +
+                             values::quoted_time(call.until));
+  }
+  options.begun = [](const wire::BackupHead& head) {
+    say(stderr, "a state of cluster " + head.cluster_id + " at position " + std::to_string(head.position.value) +
+                    ", of " + format_time(head.time_ms) + ", and the log behind it");
+  };
+  auto life = restore_from_bucket({.cluster_id = call.cluster, .until_ms = until_ms}, options);
+  if (life) { say(stderr, "the restored log ends at " + format_time(life->before.time_ms)); }
+  return life;
+}
+
+void restore(const RestoreCall& call, const std::function<void(int exit_code)>& report) {
+  if (call.file.empty() == call.from_bucket.empty()) {
+    throw std::runtime_error("FILE is required, or --from-bucket URL in its place");
+  }
+  const RestoreOptions options = restore_options(call);
+  const auto life = call.file.empty() ? restore_bucket(call, options) : restore_file(call.file, options);
   if (!life) { return fail(life.error(), report); }
   print_new_life(*life);
   say(stderr, "restored; start it with: weir serve --data " + options.folder + " --node " + options.node +
-                  "; cursors of the old cluster are refused (410 epoch-changed)");
+                  (options.bucket == nullptr ? "" : " and the same settings for the bucket") +
+                  (call.refers ? ", and --bucket-read-only" : "") + "; cursors of the old cluster behind position " +
+                  std::to_string(life->before.position.value) + " are refused (410 epoch-changed)");
   say(stderr,
       "soon after this start, events that are older than their retention are deleted; "
       "to keep them, start with --retention-age off "
       "(this does not change topics that have a retention age of their own)");
+}
+
+void add_restore(CLI::App& root, const std::function<void(int exit_code)>& report) {
+  auto call = std::make_shared<RestoreCall>();
+  CLI::App* verb =
+      root.add_subcommand("restore", "Create a new cluster of one node from a backup or a bucket, offline");
+  verb->add_option("FILE", call->file,
+                   "The backup file, plain or compressed with gzip or zstd; '-' reads standard input");
+  CLI::Option* from =
+      verb->add_option("--from-bucket", call->from_bucket, "Restore from the bucket at this URL, in place of FILE");
+  verb->add_option("--cluster", call->cluster, "The cluster's id, if the bucket has several")->needs(from);
+  verb->add_option("--until", call->until, "Leave out what was written after this time")->needs(from);
+  verb->add_flag("--refer", call->refers, "For a drill: use the old cluster's objects in place of copying them");
+  call->settings = {
+      verb->add_option("--data", "Folder for the node's log: empty, or new; default: as for 'weir serve'"),
+      verb->add_option("--node", "The node's name; default: as for 'weir serve'"),
+      verb->add_option("--bucket-url", "For a backup that refers to the bucket; default: as for 'weir serve'")
+          ->excludes(from),
+      verb->add_option("--bucket-region", "As for 'weir serve'"),
+      verb->add_option("--bucket-ca", "As for 'weir serve'"),
+      verb->add_option("--bucket-credentials-file", "As for 'weir serve'"),
+      verb->add_flag("--bucket-allow-http")->description("As for 'weir serve'")};
+  verb->callback([call, report] { restore(*call, report); });
 }
 
 void recover(const std::string& folder, Recover how, const std::function<void(int exit_code)>& report) {
@@ -105,7 +195,7 @@ void recover(const std::string& folder, Recover how, const std::function<void(in
                   place_text(life->before));
   say(stderr,
       "This would make the folder a new cluster of one. Events that this node did not have are lost, even if they were "
-      "acknowledged. Events that it had are kept, even if they were never committed. All cursors become invalid. If "
+      "acknowledged. Events that it had are kept, even if they were never committed. Recent cursors become invalid. If "
       "several nodes are left, choose the one with the highest term, and among these the one with the highest entry. "
       "Never do this while a majority can come back. To do it, add --yes");
   report(kRefused);
@@ -114,28 +204,13 @@ void recover(const std::string& folder, Recover how, const std::function<void(in
 }  // namespace
 
 Config offline_config(std::initializer_list<const CLI::Option*> flags) {
-  std::map<std::string, std::string, std::less<>> given;
-  for (const CLI::Option* flag : flags) {
-    if (flag->count() > 0) { given.emplace(flag->get_lnames().front(), flag->results().back()); }
-  }
-  auto config = load_settings(sources_of(std::move(given)), {"data", "node", "disk.segment_bytes"});
+  auto config = load_settings(sources_of(given_among(flags)), {"data", "node", "disk.segment_bytes"});
   if (!config) { throw std::runtime_error(config.error()); }
   return std::move(*config);
 }
 
 void add_copy_commands(CLI::App& root, const std::function<void(int exit_code)>& report) {
-  auto file = std::make_shared<std::string>();
-  CLI::App* restoring = root.add_subcommand("restore", "Create a new cluster of one node from a backup, offline");
-  restoring
-      ->add_option("FILE", *file, "The backup file, plain or compressed with gzip or zstd; '-' reads standard input")
-      ->required();
-  const CLI::Option* folder =
-      restoring->add_option("--data", "Folder for the node's log: empty, or new; default: as for 'weir serve'");
-  const CLI::Option* node = restoring->add_option("--node", "The node's name; default: as for 'weir serve'");
-  restoring->callback([file, folder, node, report] {
-    const Config config = offline_config({folder, node});
-    restore(*file, {.folder = config.data, .node = config.node.name, .segment_bytes = config.segment_bytes}, report);
-  });
+  add_restore(root, report);
 
   CLI::App* recovering =
       root.add_subcommand("recover", "If a majority is lost for good: make this stopped node a new cluster of one");

@@ -22,6 +22,11 @@ constexpr std::chrono::milliseconds kPauseToTidyUp{500};
 /// An idle store lets go of snapshots that nobody reads any more, and with them of dropped files.
 constexpr std::chrono::milliseconds kTidyUpAgain{30'000};
 
+/// With 50 ms for a request of 2 MiB, these fetch up to 640 MiB/s.
+constexpr std::size_t kFetchThreads = 16;
+/// About one for each job that the core can have there at a time, so that the log never waits behind packs.
+constexpr std::size_t kTransferThreads = 14;
+
 [[nodiscard]] std::size_t data_bytes(const std::vector<raft::Entry>& entries) {
   std::size_t bytes = 0;
   for (const raft::Entry& entry : entries) { bytes += entry.data.size(); }
@@ -30,8 +35,13 @@ constexpr std::chrono::milliseconds kTidyUpAgain{30'000};
 
 }  // namespace
 
-DiskThread::DiskThread(storage::LogStore& store, boost::asio::any_io_executor core)
-    : store_(store), core_(std::move(core)) {
+DiskThread::DiskThread(storage::LogStore& store, boost::asio::any_io_executor core,
+                       std::shared_ptr<storage::ObjectStore> bucket)
+    : store_(store), core_(std::move(core)), bucket_(std::move(bucket)) {
+  if (bucket_ != nullptr) {
+    fetches_.emplace("weir-fetch", kFetchThreads, store_, core_);
+    transfers_.emplace("weir-bucket", kTransferThreads, store_, core_);
+  }
   writer_ = std::jthread([this] { run_writer(); });
   reader_ = std::jthread([this] { run_reader(); });
   background_ = std::jthread([this] { run_background(); });
@@ -46,11 +56,19 @@ DiskThread::DiskThread(storage::LogStore& store, boost::asio::any_io_executor co
 }
 
 DiskThread::~DiskThread() {
+  close_bucket();
   writer_jobs_.close();
   reader_jobs_.close();
   background_jobs_.close();
   pack_read_jobs_.close();
   building_jobs_.close();
+}
+
+void DiskThread::close_bucket() {
+  if (bucket_ == nullptr) { return; }
+  fetches_->close();
+  transfers_->close();
+  bucket_->close();
 }
 
 void DiskThread::write(DiskWrite write, WriteDone done) {
@@ -85,6 +103,8 @@ void DiskThread::work(Lane lane, Step step, std::move_only_function<void()> done
   WorkJob job{.step = std::move(step), .done = std::move(done)};
   if (building_jobs_.is_closed()) {
     boost::asio::post(core_, std::move(job.done));
+  } else if (lane == Lane::fetches || lane == Lane::transfers) {
+    (lane == Lane::fetches ? fetches_ : transfers_)->work(std::move(job.step), std::move(job.done));
   } else if (lane == Lane::lookups) {
     reader_jobs_.push(std::move(job));
   } else {
@@ -122,7 +142,21 @@ void DiskThread::read_snapshot(std::uint64_t number, std::uint64_t offset, std::
   });
 }
 
+void DiskThread::begin_snapshot(std::vector<std::uint64_t> packs, Done<raft::Snapshot> done) {
+  background_jobs_.push([this, packs = std::move(packs), done = std::move(done)]() mutable -> Answer {
+    return [result = store_.begin_snapshot(packs), done = std::move(done)]() mutable { done(std::move(result)); };
+  });
+}
+
+void DiskThread::end_snapshot() {
+  background_jobs_.push([this]() -> Answer {
+    store_.end_snapshot();
+    return [] {};
+  });
+}
+
 void DiskThread::stop(std::move_only_function<void()> stopped) {
+  close_bucket();
   // The last job in each queue reports that the queue is done. The last thread to finish calls `stopped`.
   struct All {
     std::move_only_function<void()> stopped;

@@ -1,6 +1,7 @@
 // The storage threads behind the core's Disk (core/ports.hpp). One writes, and one reads in parallel. The third
 // has the work that may take long, so that the others need not wait for it: checkpoints, and the snapshots that are
-// sent. Two more read packs and build them; ids in packs are looked up by the one that reads the log.
+// sent. Two more read packs and build them; ids in packs are looked up by the one that reads the log. With a bucket,
+// two pools of threads wait for it.
 // Everything is called on the core strand. The store outlives this object, which outlives the core's last use of it.
 #pragma once
 
@@ -20,6 +21,7 @@
 #include <variant>
 #include <vector>
 
+#include "broker/app/lane_pool.hpp"
 #include "broker/core/ports.hpp"
 #include "broker/runtime/histogram.hpp"
 #include "storage/log_store.hpp"
@@ -82,8 +84,9 @@ class JobQueue {
 
 class DiskThread final : public Disk {
  public:
-  /// Every `done` runs on `core`.
-  DiskThread(storage::LogStore& store, boost::asio::any_io_executor core);
+  /// Every `done` runs on `core`. `bucket` may be null.
+  DiskThread(storage::LogStore& store, boost::asio::any_io_executor core,
+             std::shared_ptr<storage::ObjectStore> bucket = nullptr);
   /// Does what stop() does, and waits for the threads.
   ~DiskThread() override;
   DiskThread(const DiskThread&) = delete;
@@ -102,12 +105,15 @@ class DiskThread final : public Disk {
   void move_ids(raft::Index up_to, storage::IdsOf ids_of, IdRunsDone done) override;
   void find_ids(storage::IdRuns runs, std::vector<storage::IdKey> keys, PlacesDone done) override;
   void read_snapshot(std::uint64_t number, std::uint64_t offset, std::size_t bytes_max, SnapshotDone done) override;
+  void begin_snapshot(std::vector<std::uint64_t> packs, Done<raft::Snapshot> done) override;
+  void end_snapshot() override;
   void receive(raft::SnapshotPiece piece, PieceDone done) override;
   void drop_before(raft::Index index, WriteDone done) override;
   [[nodiscard]] std::vector<storage::LogFile> log_files() const override { return store_.log_files(); }
   [[nodiscard]] std::uint64_t log_bytes() const override { return store_.log_bytes(); }
   [[nodiscard]] raft::Index hollow_to() const override { return store_.hollow_to(); }
   [[nodiscard]] std::shared_ptr<storage::PackStore> packs() const override { return store_.packs(); }
+  [[nodiscard]] std::shared_ptr<storage::ObjectStore> bucket() const override { return bucket_; }
   void work(Lane lane, Step step, std::move_only_function<void()> done) override;
   [[nodiscard]] raft::Index snapshot_index() const override { return store_.snapshot_index(); }
   [[nodiscard]] raft::Index first_index() const override { return store_.first_index(); }
@@ -177,6 +183,7 @@ class DiskThread final : public Disk {
   /// A job for the third thread. What it returns is posted to the core.
   using BackgroundJob = std::move_only_function<Answer()>;
 
+  void close_bucket();
   void run_writer();
   void run_reader();
   void run_background();
@@ -210,6 +217,9 @@ class DiskThread final : public Disk {
   std::atomic<bool> waits_for_room_ = false;
   FineHistogram flush_times_;
   std::function<Scrubbed()> scrubbed_;
+  std::shared_ptr<storage::ObjectStore> bucket_;
+  std::optional<LanePool> fetches_;
+  std::optional<LanePool> transfers_;
   std::jthread writer_;
   std::jthread reader_;
   std::jthread background_;

@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "broker/app/restored_packs.hpp"
+#include "broker/core/bucket/pack_objects.hpp"
 #include "broker/core/consensus/configuration.hpp"
 #include "broker/core/members/bootstrap.hpp"
 #include "broker/core/state/digest.hpp"
@@ -29,10 +31,27 @@ std::unexpected<storage::Error> failure(storage::Errc code, std::string text) {
   return std::unexpected(storage::Error{code, std::move(text)});
 }
 
+/// The cursors of `before` stay valid up to `common`.
+wire::ConfigEntry successor_of(const wire::ConfigEntry& before, Position common, const storage::Identity& identity) {
+  wire::ConfigEntry config = config_of_new_life(identity.node, identity.incarnation, storage::random_id());
+  config.ancestors = before.ancestors;
+  config.ancestors.push_back({.epoch = before.epoch, .position = common});
+  if (config.ancestors.size() > wire::kAncestorsMax) { config.ancestors.erase(config.ancestors.begin()); }
+  return config;
+}
+
+/// The last event of a node's log that the rest of its cluster has too, or would have got.
+Position committed_in(const LogContents& log, const storage::Identity& identity) {
+  const bool is_only_voter = std::ranges::all_of(log.config.members, [&identity](const wire::Member& member) {
+    return (member.kind == wire::MemberKind::voter) == (member.name == identity.node);
+  });
+  return is_only_voter ? log.position : log.committed;
+}
+
 /// Appends the CONFIG entry of the new cluster after the last entry, in a new term.
-Done begin_life(storage::LmdbLogStore& store, raft::Index last_index, raft::Term current_term) {
+Done begin_life(storage::LmdbLogStore& store, const wire::ConfigEntry& config, raft::Index last_index,
+                raft::Term current_term) {
   const storage::Identity& identity = store.identity();
-  const wire::ConfigEntry config = config_of_new_life(identity.node, identity.incarnation, storage::random_id());
   raft::Proposal proposal = to_proposal(config, {.node = wire::node_id(identity.node), .incarnation = 0});
   const raft::Entry entry{.index = last_index.next(),
                           .term = current_term.next(),
@@ -48,12 +67,16 @@ class Restore {
   explicit Restore(storage::LmdbLogStore& store) : store_(store) {}
 
   [[nodiscard]] Done take(const BackupSource& source, const RestoreOptions& options);
-  [[nodiscard]] std::expected<NewCluster, storage::Error> finish();
+  [[nodiscard]] std::expected<NewCluster, storage::Error> finish(const RestoreOptions& options,
+                                                                 const CompleteRestore& complete);
 
  private:
   [[nodiscard]] Done put(const wire::BackupPart& part, const RestoreOptions& options);
   [[nodiscard]] Done put_piece(std::string_view bytes);
   [[nodiscard]] Done put_entries(const std::vector<raft::Entry>& entries);
+  [[nodiscard]] Done put_pack(const wire::BackupPack& piece);
+  [[nodiscard]] Done provide_objects(const RestoreOptions& options, const LogContents& log,
+                                     const std::string& cluster_id);
   /// Saved with the first write, because a log must not contain a term that its node does not know.
   [[nodiscard]] std::optional<raft::HardState> first_hard_state();
 
@@ -61,6 +84,7 @@ class Restore {
   wire::BackupReader reader_;
   raft::Snapshot snapshot_;
   std::uint64_t snapshot_bytes_ = 0;  ///< received so far
+  std::string pack_;                  ///< likewise
   bool term_known_ = false;
 };
 
@@ -90,6 +114,8 @@ Done Restore::put(const wire::BackupPart& part, const RestoreOptions& options) {
     return put_piece(piece->bytes);
   } else if (const auto* entries = std::get_if<wire::BackupEntries>(&part)) {
     return put_entries(*entries);
+  } else if (const auto* pack = std::get_if<wire::BackupPack>(&part)) {
+    return put_pack(*pack);
   }
   return {};
 }
@@ -120,20 +146,44 @@ Done Restore::put_entries(const std::vector<raft::Entry>& entries) {
   return store_.append({&write, 1});
 }
 
-/// Checks the restored data against the digest of the node that wrote the backup, then starts the new cluster.
-std::expected<NewCluster, storage::Error> Restore::finish() {
+/// The snapshot may not have such a pack, because the backup's node has listed its evicted packs at other times.
+Done Restore::put_pack(const wire::BackupPack& piece) {
+  pack_ += piece.bytes;
+  if (!piece.is_last) { return {}; }
+  const std::string whole = std::exchange(pack_, {});
+  if (store_.packs()->find(piece.number) == nullptr) { return {}; }
+  const auto put = store_.packs()->put(piece.number, whole);
+  return put ? Done{} : std::unexpected(put.error());
+}
+
+Done Restore::provide_objects(const RestoreOptions& options, const LogContents& log, const std::string& cluster_id) {
+  if (options.bucket != nullptr) {
+    const NewHome home{.keys = ObjectKeys(cluster_id), .begun = log.index.next()};
+    return options.copies_objects ? copy_objects(*options.bucket, home, log.packs, *store_.packs()) : Done{};
+  }
+  const std::size_t evicted = evicted_among(store_.packs()->files()).size();
+  if (evicted == 0) { return {}; }
+  return failure(storage::Errc::setup, "the backup refers to the bucket for the events of " + std::to_string(evicted) +
+                                           " packs; give --bucket-url");
+}
+
+/// Checks the restored data against the digest of the node that wrote it, then starts the new cluster.
+std::expected<NewCluster, storage::Error> Restore::finish(const RestoreOptions& options,
+                                                          const CompleteRestore& complete) {
   const wire::BackupHead& head = *reader_.head();
-  auto before = contents_of_log(store_, head.index);
+  const auto end = complete ? complete(store_, head) : RestoreEnd{head.index, head.term, head.digest};
+  auto before = end ? contents_of_log(store_, end->index) : std::unexpected(end.error());
   if (!before) { return std::unexpected(std::move(before.error())); }
-  if (before->digest != head.digest || before->position != head.position) {
+  const std::uint64_t digest = end->digest.value_or(before->digest);
+  if (before->digest != digest || (end->index == head.index && before->position != head.position)) {
     return failure(storage::Errc::damaged, "what was restored is not what was copied: digest " +
-                                               digest_text(before->digest) + " instead of " + digest_text(head.digest) +
+                                               digest_text(before->digest) + " instead of " + digest_text(digest) +
                                                "; take another backup, from another node");
   }
-  if (auto begun = begin_life(store_, head.index, head.term); !begun) {
-    return std::unexpected(std::move(begun.error()));
-  }
-  auto after = contents_of_log(store_, head.index.next());
+  const wire::ConfigEntry config = successor_of(before->config, before->position, store_.identity());
+  auto begun = provide_objects(options, *before, config.cluster_id);
+  if (begun) { begun = begin_life(store_, config, end->index, end->term); }
+  auto after = begun ? contents_of_log(store_, end->index.next()) : std::unexpected(std::move(begun.error()));
   if (!after) { return std::unexpected(std::move(after.error())); }
   return NewCluster{.before = *std::move(before), .after = *std::move(after)};
 }
@@ -155,7 +205,8 @@ Done expect_empty(const std::string& folder) {
 }
 
 std::expected<NewCluster, storage::Error> restore_into(const std::string& begun, const BackupSource& source,
-                                                       const RestoreOptions& options, storage::DataFolder& folder) {
+                                                       const RestoreOptions& options, const CompleteRestore& complete,
+                                                       storage::DataFolder& folder) {
   const std::uint64_t segment_bytes =
       options.segment_bytes == 0 ? storage::LmdbLogStore::segment_bytes_for(begun) : options.segment_bytes;
   auto store =
@@ -163,7 +214,7 @@ std::expected<NewCluster, storage::Error> restore_into(const std::string& begun,
   if (!store) { return std::unexpected(std::move(store.error())); }
   Restore restore(**store);
   if (auto taken = restore.take(source, options); !taken) { return std::unexpected(std::move(taken.error())); }
-  auto life = restore.finish();
+  auto life = restore.finish(options, complete);
   if (!life) { return life; }
   const std::string generation = fs::path((*store)->segment_paths().back()).parent_path().string();
   store->reset();
@@ -173,12 +224,13 @@ std::expected<NewCluster, storage::Error> restore_into(const std::string& begun,
 
 }  // namespace
 
-std::expected<NewCluster, storage::Error> restore_backup(const BackupSource& source, const RestoreOptions& options) {
+std::expected<NewCluster, storage::Error> restore_backup(const BackupSource& source, const RestoreOptions& options,
+                                                         const CompleteRestore& complete) {
   if (auto empty = expect_empty(options.folder); !empty) { return std::unexpected(std::move(empty.error())); }
   auto folder = storage::DataFolder::open(options.folder);
   if (!folder) { return std::unexpected(std::move(folder.error())); }
   const std::string begun = options.folder + storage::kRestoringName;
-  auto life = restore_into(begun, source, options, *folder);
+  auto life = restore_into(begun, source, options, complete, *folder);
   if (!life) {
     // Leaves the folder as it was found. If something cannot be removed, the next attempt reports it.
     std::error_code ignored;
@@ -207,7 +259,9 @@ std::expected<NewCluster, storage::Error> recover_folder(const std::string& fold
   if (!before) { return std::unexpected(std::move(before.error())); }
   NewCluster life{.before = *before, .after = *std::move(before)};
   if (how == Recover::look) { return life; }
-  if (auto begun = begin_life(**store, found.last_index, found.hard_state.current_term); !begun) {
+  const wire::ConfigEntry config =
+      successor_of(life.before.config, committed_in(life.before, *identity), (*store)->identity());
+  if (auto begun = begin_life(**store, config, found.last_index, found.hard_state.current_term); !begun) {
     return std::unexpected(std::move(begun.error()));
   }
   auto after = contents_of_log(**store, found.last_index.next());

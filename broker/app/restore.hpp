@@ -5,9 +5,12 @@
 #include <cstdint>
 #include <expected>
 #include <functional>
+#include <memory>
+#include <optional>
 #include <string>
 
 #include "broker/core/recovery/log_contents.hpp"
+#include "storage/bucket/object_store.hpp"
 #include "storage/error.hpp"
 #include "storage/log_store.hpp"
 #include "wire/backup_stream.hpp"
@@ -19,7 +22,7 @@ struct NewCluster {
   LogContents after;   ///< with the CONFIG entry of the new cluster
 };
 
-/// Returns the next bytes of a backup, at most `bytes_max`; empty at the end.
+/// Returns the next bytes of a backup, about `bytes_max` at most; empty at the end.
 using BackupSource = std::function<std::expected<std::string, storage::Error>(std::size_t bytes_max)>;
 
 struct RestoreOptions {
@@ -28,11 +31,28 @@ struct RestoreOptions {
   std::uint64_t segment_bytes = 0;  ///< 0 = chosen to fit the disk
   /// Called with the backup's description of itself, as soon as that has been read.
   std::function<void(const wire::BackupHead&)> begun = [](const wire::BackupHead&) {};
+  std::function<void(const std::string&)> warn = [](const std::string&) {};
+  /// Has the objects of evicted packs. Without it, the backup must be whole.
+  std::shared_ptr<storage::ObjectStore> bucket = nullptr;
+  /// Whether the new cluster gets its own copies of those objects now. Otherwise it depends on the old cluster's.
+  bool copies_objects = true;
 };
+
+/// The last entry of a restored log.
+struct RestoreEnd {
+  raft::Index index;
+  raft::Term term;
+  std::optional<std::uint64_t> digest;  ///< that the old cluster had there, if it is known
+};
+/// Adds to a store what the backup with this head lacks.
+using CompleteRestore =
+    std::function<std::expected<RestoreEnd, storage::Error>(storage::LogStore& store, const wire::BackupHead& head)>;
+
 /// Verifies and applies everything before it puts the data into place. So the folder holds either the whole backup or
 /// nothing that a node would start with.
 [[nodiscard]] std::expected<NewCluster, storage::Error> restore_backup(const BackupSource& source,
-                                                                       const RestoreOptions& options);
+                                                                       const RestoreOptions& options,
+                                                                       const CompleteRestore& complete = nullptr);
 
 enum class Recover : std::uint8_t {
   look = 1,  ///< only report what was found; `after` equals `before`

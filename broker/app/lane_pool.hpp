@@ -1,0 +1,41 @@
+// The threads of a lane whose jobs wait for the bucket, and so run side by side (core/ports.hpp).
+// Called on the core strand. The store outlives this object.
+#pragma once
+
+#include <atomic>
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/io_context.hpp>
+#include <cstddef>
+#include <functional>
+#include <thread>
+#include <vector>
+
+#include "broker/core/ports.hpp"
+
+namespace weir::broker {
+
+class LanePool {
+ public:
+  /// `name` is a literal, for the threads. Every `done` runs on `core`.
+  LanePool(const char* name, std::size_t threads, const storage::LogStore& store, boost::asio::any_io_executor core);
+  /// Does what close() does, and waits for the steps that are running.
+  ~LanePool();
+  LanePool(const LanePool&) = delete;
+  LanePool& operator=(const LanePool&) = delete;
+
+  /// See Disk::work.
+  void work(Disk::Step step, std::move_only_function<void()> done);
+  /// No further step begins.
+  void close() { is_closed_ = true; }
+
+ private:
+  const storage::LogStore& store_;
+  boost::asio::any_io_executor core_;
+  std::atomic<bool> is_closed_ = false;
+  boost::asio::io_context context_;
+  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> keep_ = make_work_guard(context_);
+  std::vector<std::jthread> threads_;
+};
+
+}  // namespace weir::broker

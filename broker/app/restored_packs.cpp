@@ -1,0 +1,94 @@
+#include "broker/app/restored_packs.hpp"
+
+#include <atomic>
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "broker/core/bucket/pack_objects.hpp"
+#include "storage/bucket/sealed_object.hpp"
+
+namespace weir::broker {
+namespace {
+
+constexpr std::size_t kRestoreRequests = 8;
+
+struct MadeFile {
+  std::uint64_t number = 0;
+  std::string bytes;
+};
+using Made = BucketResult<std::optional<MadeFile>>;
+
+/// Calls `make` for each number below `count`, and stores the files. Stops at the first error.
+[[nodiscard]] BucketResult<void> store_all(std::size_t count, const std::function<Made(std::size_t)>& make,
+                                           storage::PackStore& store) {
+  std::atomic<std::size_t> next = 0;
+  std::mutex mutex;  // the store takes one file at a time
+  BucketResult<void> result;
+  const auto work = [&] {
+    for (std::size_t own = next++; own < count; own = next++) {
+      const Made made = make(own);
+      const std::scoped_lock lock(mutex);
+      if (!result) { return; }
+      if (!made) {
+        result = std::unexpected(made.error());
+      } else if (*made) {
+        const auto put = store.put((*made)->number, (*made)->bytes);
+        if (!put) { result = std::unexpected(put.error()); }
+      }
+    }
+  };
+  std::vector<std::jthread> threads;
+  while (threads.size() < std::min(count, kRestoreRequests)) { threads.emplace_back(work); }
+  threads.clear();
+  return result;
+}
+
+[[nodiscard]] Made copy_object(storage::ObjectStore& bucket, const NewHome& home, const storage::PackFilePtr& file) {
+  const auto reader = storage::open_pack(file);
+  if (!reader) { return std::unexpected(reader.error()); }
+  const auto& note = reader->eviction();
+  if (!note) { return std::nullopt; }
+  const std::string key = home.keys.of(
+      PackKey{.number = file->number(), .first_index = reader->trailer().name.first_index, .begun = home.begun});
+  const auto copied = bucket.copy(note->key, key);
+  const auto size = copied ? bucket.size_of(key) : std::unexpected(copied.error());
+  if (!size) { return std::unexpected(size.error()); }
+  if (*size != note->body_bytes + note->rest_bytes) { return storage::bad_object(note->key, "it has another size"); }
+  std::string rest(note->rest_bytes, '\0');
+  if (auto read = file->read_at(0, rest); !read) { return std::unexpected(std::move(read.error())); }
+  return MadeFile{.number = file->number(),
+                  .bytes = storage::packs::evicted_file(std::move(rest), key, note->body_bytes)};
+}
+
+}  // namespace
+
+BucketResult<void> add_evicted_packs(storage::ObjectStore& bucket, std::span<const wire::PackCopy> copies,
+                                     storage::PackStore& store) {
+  const auto fetch = [&](std::size_t place) -> Made {
+    auto file = fetch_evicted_file(bucket, copies[place]);
+    if (!file) { return std::unexpected(std::move(file.error())); }
+    return MadeFile{.number = copies[place].pack, .bytes = *std::move(file)};
+  };
+  return store_all(copies.size(), fetch, store);
+}
+
+BucketResult<void> copy_objects(storage::ObjectStore& bucket, const NewHome& home,
+                                const std::set<std::uint64_t>& in_use, storage::PackStore& store) {
+  // Only the numbers, so that each file goes when it is replaced.
+  std::vector<std::uint64_t> numbers;
+  for (const storage::PackFilePtr& file : store.files()) { numbers.push_back(file->number()); }
+  const auto copy = [&](std::size_t place) -> Made {
+    Made made = copy_object(bucket, home, store.find(numbers[place]));
+    const bool is_needless =
+        !made && made.error().code == storage::Errc::bad_object && !in_use.contains(numbers[place]);
+    return is_needless ? std::nullopt : std::move(made);
+  };
+  return store_all(numbers.size(), copy, store);
+}
+
+}  // namespace weir::broker
