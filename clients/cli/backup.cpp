@@ -172,12 +172,12 @@ std::string json_of(const Taking& taken) {
 }
 
 /// Downloads the backup from the first server that sends one.
-Result<void> download(const client::ClientOptions& options, Taking& taking) {
+Result<void> download(const client::ClientOptions& options, const std::string& target, Taking& taking) {
   client::Error last{.code = errc::unreachable, .text = "no server", .problem = std::nullopt};
   const client::Trust trust(options.ca_file);
   for (const client::Endpoint& server : options.servers) {
     client::HttpConnection connection(server, options.token, trust);
-    const auto answer = connection.download({.target = "/v1/backup"}, kSilenceMax,
+    const auto answer = connection.download({.target = target}, kSilenceMax,
                                             [&taking](std::string_view bytes) { return taking.take(bytes); });
     if (taking.bytes() > 0 || !taking.problem().empty()) {
       return {};  // finish() reports what is wrong
@@ -207,7 +207,9 @@ ExitCode run_backup(const BackupOptions& options, const Invocation& invocation) 
   if (!found) { return report(found.error()); }
   if (auto opened = target.open(); !opened) { return refuse(opened.error()); }
   Taking taking(target);
-  if (auto done = download(*found, taking); !done) { return report(done.error()); }
+  if (auto done = download(*found, options.refers ? "/v1/backup?refer=true" : "/v1/backup", taking); !done) {
+    return report(done.error());
+  }
   if (!taking.finish()) { return refuse(taking.problem()); }
   const std::string words = line_of(options.file, taking);
   if (target.to_stdout()) {
@@ -224,6 +226,8 @@ void add_backup(CLI::App& root, Invocation& invocation, BackupOptions& options) 
   auto* verb = root.add_subcommand("backup", "Write a consistent copy of everything to a file");
   verb->add_option("FILE", options.file, "The file to write; '-' is standard output")->required();
   verb->add_flag("--force", options.force, "Replace FILE if it exists");
+  verb->add_flag("--refer", options.refers,
+                 "Leave out the events that are only in the bucket; a restore then needs it");
   add_shared_options(*verb, invocation);
   verb->footer(
       "Contains every event, id and setting acknowledged before the start. 'weir restore' founds a cluster from it.");

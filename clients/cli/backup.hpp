@@ -9,6 +9,7 @@ namespace weir::cli {
 struct BackupOptions {
   std::string file;  ///< "-": stdout
   bool force = false;
+  bool refers = false;  ///< to the bucket, for evicted events
 };
 
 /// Adds `backup FILE`. It verifies the data as it arrives; FILE appears only once the backup is complete and on disk.

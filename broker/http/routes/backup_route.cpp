@@ -1,12 +1,16 @@
 // GET /v1/backup: streams everything that this node had applied when the request was answered (wire/README.md).
 #include "broker/http/routes/backup_route.hpp"
 
+#include <map>
 #include <utility>
 
 #include "broker/http/api/answers.hpp"
+#include "broker/http/api/publish_request.hpp"
 #include "broker/http/connection/body_writer.hpp"
+#include "broker/http/message/query.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/service/session/barrier.hpp"
+#include "values/typed.hpp"
 
 namespace weir::broker::http {
 
@@ -33,12 +37,17 @@ class BackupPlace {
   const bool taken_;
 };
 
-/// What both halves of a backup share.
+/// By number.
+using EvictedPacks = std::map<std::uint64_t, EvictedPack>;
+
+/// What the parts of a backup share.
 struct Backup {
   std::shared_ptr<Connection> connection;
   BodyWriter writer;
   wire::BackupWriter text;
   wire::BackupHead head;
+  EvictedPacks evicted;  ///< to be downloaded
+  std::shared_ptr<const raft::Index> hold;
 
   /// A stopping broker does not wait for backups: the client can take another one.
   [[nodiscard]] bool abandoned() const {
@@ -88,6 +97,33 @@ asio::awaitable<bool> write_entries(std::shared_ptr<Backup> backup, raft::Index 
   co_return true;
 }
 
+asio::awaitable<bool> write_packs(std::shared_ptr<Backup> backup) {
+  for (const auto& each : backup->evicted) {
+    const auto pack = co_await backup->connection->thread().gateway().download_pack(each.second);
+    if (!pack) { co_return false; }
+    for (std::size_t sent = 0; sent < pack->size(); sent += kPartBytes) {
+      std::string bytes = backup->text.pack(each.first, pack->size(), pack->view().substr(sent, kPartBytes));
+      const bool written = co_await backup->write(std::move(bytes));
+      if (!written || backup->abandoned()) { co_return false; }
+    }
+  }
+  co_return true;
+}
+
+/// Adds the packs that are evicted now.
+asio::awaitable<std::expected<EvictedPacks, Failure>> with_evicted(std::shared_ptr<NetThread> thread,
+                                                                   EvictedPacks known) {
+  const auto packs = co_await thread->gateway().list_evicted();
+  if (!packs) { co_return std::unexpected(unfit(packs.error().text)); }
+  for (const EvictedPack& pack : *packs) { known.insert_or_assign(pack.number, pack); }
+  const NodeStatus status = co_await thread->gateway().status();
+  if (!known.empty() && (!status.bucket.is_configured || status.bucket.is_down)) {
+    co_return std::unexpected(bucket_unavailable(
+        "a whole backup needs the events that are only in the bucket; try again later, or let it refer to the bucket"));
+  }
+  co_return known;
+}
+
 asio::awaitable<void> write_backup(std::shared_ptr<Backup> backup, storage::SnapshotData snapshot) {
   std::string begin =
       backup->writer.head(backup_head(backup->head)) + backup->writer.piece(backup->text.head(backup->head));
@@ -97,6 +133,8 @@ asio::awaitable<void> write_backup(std::shared_ptr<Backup> backup, storage::Snap
     whole = co_await write_snapshot(backup, std::move(snapshot));
   }
   if (whole) { whole = co_await write_entries(backup, first); }
+  backup->hold.reset();
+  if (whole) { whole = co_await write_packs(backup); }
   if (!whole) {
     co_return;  // without the end mark, nobody accepts it as a backup
   }
@@ -105,7 +143,11 @@ asio::awaitable<void> write_backup(std::shared_ptr<Backup> backup, storage::Snap
 }
 
 Answer backup_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
-  const auto timeout_ms = timeout_of(*request, connection->thread());
+  const auto query = Query::parse(request->query, {"timeout", "refer"});
+  if (!query) { co_return to_response(bad_request(query.error())); }
+  const auto refers = values::parse_bool(query->get("refer").value_or("false"));
+  if (!refers) { co_return to_response(bad_request("refer must be true or false")); }
+  const auto timeout_ms = parse_timeout(query->get("timeout"), connection->thread().limits().publish_timeout_ms);
   if (!timeout_ms) { co_return to_response(timeout_ms.error()); }
   const BackupPlace place(connection->http().metrics().backups_open);
   if (!place.taken()) {
@@ -116,14 +158,22 @@ Answer backup_route(std::shared_ptr<Connection> connection, SharedRequest reques
   if (!confirmed) { co_return to_response(confirmed.error()); }
   Gateway& gateway = connection->thread().gateway();
   // Otherwise the entries behind the snapshot would be packed and removed while it is sent.
-  [[maybe_unused]] const auto hold = co_await gateway.hold_log();
+  auto hold = co_await gateway.hold_log();
+  std::expected<EvictedPacks, Failure> evicted;
+  if (!*refers) { evicted = co_await with_evicted(connection->thread_ptr(), *evicted); }
   // Read the snapshot first: the state applied when the head is taken then includes it.
   auto snapshot = co_await gateway.read_backup_snapshot(0, 0, kPartBytes);
   if (!snapshot) { co_return to_response(unfit("the newest snapshot cannot be read: " + snapshot.error().text)); }
+  if (!*refers && evicted) { evicted = co_await with_evicted(connection->thread_ptr(), *evicted); }
+  if (!evicted) { co_return to_response(evicted.error()); }
   auto head = co_await gateway.backup_head();
   if (!head) { co_return to_response(unfit(std::move(head.error()))); }
-  auto backup = std::make_shared<Backup>(
-      Backup{.connection = connection, .writer = BodyWriter(connection, request), .text = {}, .head = *head});
+  auto backup = std::make_shared<Backup>(Backup{.connection = connection,
+                                                .writer = BodyWriter(connection, request),
+                                                .text = {},
+                                                .head = *head,
+                                                .evicted = *std::move(evicted),
+                                                .hold = std::move(hold)});
   connection->watch();
   co_await write_backup(backup, *std::move(snapshot));
   connection->end_watch();
@@ -136,7 +186,7 @@ constexpr Operation kBackupOperation{
     .handle = backup_route,
     .description = R"json({
   "summary": "Download a consistent copy of everything",
-  "parameters": ["timeout"],
+  "parameters": ["timeout", "refer"],
   "headers": ["Weir-Epoch", "Weir-Applied"],
   "responses": {"200": {"description": "A stream for `weir restore`.", "content": {"application/octet-stream": {"schema": {"type": "string"}}}}}
 })json",
