@@ -11,6 +11,8 @@ namespace {
 
 /// File descriptors reserved for files, members, and connections that are just being accepted (FAULTS 55, 82).
 constexpr std::size_t kDescriptorsReserved = 256;
+/// More of them with a bucket: each of its 30 threads has a connection, which takes four.
+constexpr std::size_t kDescriptorsOfBucket = 128;
 
 /// Adds what the service must know of its surroundings, and logs it.
 ServiceConfig fitted(ServiceConfig service, const Config& config) {
@@ -19,8 +21,8 @@ ServiceConfig fitted(ServiceConfig service, const Config& config) {
     service.warnings.push_back(std::move(notice));
   }
   const std::size_t descriptors = raise_descriptor_limit();
-  const std::size_t for_http =
-      descriptors > 2 * kDescriptorsReserved ? descriptors - kDescriptorsReserved : descriptors / 2;
+  const std::size_t reserved = kDescriptorsReserved + (config.bucket.url.empty() ? 0 : kDescriptorsOfBucket);
+  const std::size_t for_http = descriptors > 2 * reserved ? descriptors - reserved : descriptors / 2;
   if (for_http < service.limits.connections_max) {
     service.log->warn("fewer HTTP connections than configured: the limit of open files is low (ulimit -n)",
                       {{"open_files", descriptors}, {"connections", for_http}});
