@@ -57,6 +57,7 @@ std::span<const Route> route_table() {
       {"transfer", post, "/v1/cluster/transfer", Needs::admin, &kTransferOperation, kByLeader},
       {"verify", post, "/v1/cluster/verify", Needs::admin, &kVerifyOperation, kByLeader},
       {"purge", post, "/v1/cluster/purge", Needs::admin, &kPurgeOperation, kByLeader},
+      {"give_up", post, "/v1/cluster/packs/{pack}/give-up", Needs::admin, &kGiveUpOperation, kByLeader},
       {"drain", post, "/v1/cluster/drain", Needs::admin, &kDrainOperation},
       {"drain_end", delete_, "/v1/cluster/drain", Needs::admin, &kDrainEndOperation},
       {"raft_log", get, "/v1/raft/log", Needs::admin, &kRaftLogOperation, kWithHead},

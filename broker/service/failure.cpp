@@ -85,6 +85,10 @@ Failure behind(std::string detail) {
   return retriable(FailureKind::behind, std::move(detail), kAfterElectionMs);
 }
 
+Failure bucket_unavailable(std::string detail) {
+  return retriable(FailureKind::bucket_unavailable, std::move(detail), kAfterOverloadMs);
+}
+
 Failure unfit(std::string detail) {
   return retriable(FailureKind::unfit, std::move(detail), kAfterElectionMs);
 }
@@ -119,6 +123,8 @@ Failure failure_of(const wire::Refused& refused, Retry retry) {
     case Kind::no_leader:
       return no_leader(
           detail_or("no leader accepted the request in time; it stored nothing, but an earlier attempt may have"));
+    case Kind::bucket_unavailable:
+      return bucket_unavailable(refused.detail);
     case Kind::overloaded:
       return overloaded(detail_or("too much is waiting to be stored; nothing of this request was stored"));
     case Kind::draining:
@@ -159,10 +165,20 @@ Failure failure_of(ReadError error) {
               .detail =
                   "the keys of these topics do not fit into this node's memory for keys; read fewer topics, read "
                   "from earliest, or raise compact.key_bytes"};
+    case ReadError::bucket_unavailable:
+      return bucket_unavailable(
+          "these events are only in the bucket, which is unavailable or has a bad object; nothing is skipped: try "
+          "again later");
     case ReadError::mending:
       break;
   }
   return unfit("this node is repairing a damaged pack, or its ids on disk; ask another node, or try again later");
+}
+
+Failure failure_of(StartError error) {
+  if (error == StartError::bucket_unavailable) { return failure_of(ReadError::bucket_unavailable); }
+  if (error == StartError::unreadable) { return failure_of(ReadError::mending); }
+  return overloaded("the log has just changed; try again");
 }
 
 }  // namespace weir::broker

@@ -46,6 +46,7 @@ enum class FailureKind : std::uint8_t {
   draining,
   behind,
   unfit,
+  bucket_unavailable,
   older_members,
   /// The only kind after which a write may have been stored.
   outcome_unknown,
@@ -112,11 +113,15 @@ inline constexpr std::string_view kTokenErrorFact = "error";
 [[nodiscard]] Failure behind(std::string detail);
 /// This node cannot serve the request, for example because its data is damaged or it is stopping.
 [[nodiscard]] Failure unfit(std::string detail);
+/// The request needs events that are only in the bucket, which does not give them now.
+[[nodiscard]] Failure bucket_unavailable(std::string detail);
 /// The request needs a feature that some member does not know, because it runs an older release.
 [[nodiscard]] Failure older_members(std::string detail);
 
 /// `retry`: whether the request can safely be retried if its outcome is unknown.
 [[nodiscard]] Failure failure_of(const wire::Refused& refused, Retry retry);
 [[nodiscard]] Failure failure_of(ReadError error);
+/// For a start that is no cursor, or one that was checked.
+[[nodiscard]] Failure failure_of(StartError error);
 
 }  // namespace weir::broker

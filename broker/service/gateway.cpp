@@ -113,6 +113,21 @@ asio::awaitable<std::expected<std::vector<raft::Entry>, storage::Error>> Gateway
       });
 }
 
+asio::awaitable<std::expected<std::vector<EvictedPack>, storage::Error>> Gateway::list_evicted() {
+  return hop_and_wait<std::expected<std::vector<EvictedPack>, storage::Error>>(
+      core_, [&node = node_](auto done) { node.list_evicted(std::move(done)); });
+}
+
+asio::awaitable<std::expected<raft::Bytes, storage::Error>> Gateway::download_pack(EvictedPack pack) {
+  return hop_and_wait<std::expected<raft::Bytes, storage::Error>>(
+      core_, [&node = node_, pack = std::move(pack)](auto done) { node.download_pack(pack, std::move(done)); });
+}
+
+asio::awaitable<std::expected<GivenUp, ChangeRefusal>> Gateway::give_up_pack(std::uint64_t number, GiveUp how) {
+  return hop_and_wait<std::expected<GivenUp, ChangeRefusal>>(
+      core_, [&node = node_, number, how](auto done) { node.give_up_pack(number, how, std::move(done)); });
+}
+
 asio::awaitable<Gateway::Changed> Gateway::change_members(MemberChange change, std::uint32_t timeout_ms) {
   return hop_and_wait<Changed>(core_, [&node = node_, change = std::move(change), timeout_ms](auto done) mutable {
     node.change_members(change, timeout_ms, std::move(done));

@@ -68,6 +68,8 @@ class Gateway {
       std::uint64_t number, std::uint64_t offset, std::size_t bytes_max);
   boost::asio::awaitable<std::expected<std::vector<raft::Entry>, storage::Error>> read_backup_entries(
       raft::Index first, raft::Index last, std::size_t bytes_max);
+  boost::asio::awaitable<std::expected<std::vector<EvictedPack>, storage::Error>> list_evicted();
+  boost::asio::awaitable<std::expected<raft::Bytes, storage::Error>> download_pack(EvictedPack pack);
 
   using Changed = std::expected<raft::Index, ChangeRefusal>;
   boost::asio::awaitable<Changed> change_members(MemberChange change, std::uint32_t timeout_ms);
@@ -75,6 +77,7 @@ class Gateway {
 
   boost::asio::awaitable<std::expected<Verified, ChangeRefusal>> verify(std::uint32_t timeout_ms);
   boost::asio::awaitable<std::expected<Purged, ChangeRefusal>> purge(raft::Index index, std::uint32_t timeout_ms);
+  boost::asio::awaitable<std::expected<GivenUp, ChangeRefusal>> give_up_pack(std::uint64_t number, GiveUp how);
   boost::asio::awaitable<std::expected<void, ChangeRefusal>> set_duty(Duty duty);
 
   boost::asio::awaitable<NodeStatus> status();

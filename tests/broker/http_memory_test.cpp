@@ -139,6 +139,31 @@ TEST(ReadTurns, MemoryDoesNotWaitForTheDisk) {
   EXPECT_EQ(slow.size(), 2U);
 }
 
+TEST(ReadTurns, ABoundedNumberOfReadsMayWaitForTheBucketWithoutHoldingUpOthers) {
+  boost::asio::io_context net;
+  const auto turns = std::make_shared<ReadTurns>(net.get_executor());
+  turns->expect_slow_reads();
+  std::vector<ReadTurns::Place> hanging;
+  const auto ask = [&](int count) {
+    for (int i = 0; i < count; ++i) {
+      turns->ask(ReadTurn::disk, [&](ReadTurns::Place place) { hanging.push_back(std::move(place)); });
+    }
+  };
+  ask(40);
+  EXPECT_EQ(hanging.size(), 2U);
+  while (hanging.size() < 34) { ASSERT_EQ(net.run_one(), 1U); }
+  for (int check = 0; check < 4; ++check) { net.run_one(); }
+  EXPECT_EQ(hanging.size(), 34U);
+
+  hanging.clear();
+  while (turns->waiting() > 0) {
+    net.run_one();
+    hanging.clear();
+  }
+  ask(3);
+  EXPECT_EQ(hanging.size(), 2U) << "two at a time again";
+}
+
 TEST(ReadTurns, ThousandsWhoComeAtOnceWaitForEachOtherAlone) {
   boost::asio::io_context net;
   const auto turns = std::make_shared<ReadTurns>(net.get_executor());

@@ -490,9 +490,9 @@ TEST(Cluster, ShowsWhatThisNodeKnows) {
   status.caught_up = true;
   EXPECT_EQ(ready_response(status).status, 200U);
   status.leader.reset();
-  status.no_leader_because = "n3 refuses this node: an older copy";
+  status.contact.missing_because = "n3 refuses this node: an older copy";
   EXPECT_EQ(ready_response(status).status, 503U);
-  EXPECT_TRUE(ready_response(status).body.contains(status.no_leader_because));
+  EXPECT_TRUE(ready_response(status).body.contains(status.contact.missing_because));
   status.phase = Phase::forming;
   EXPECT_TRUE(ready_response(status).body.contains("urn:weir:problem:forming"));
 }

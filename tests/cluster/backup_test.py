@@ -74,8 +74,15 @@ class Backup(unittest.TestCase):
             answer = broker.client.publish(TOPIC, json.dumps(BODY), f"id-{number}", "application/json")
             self.assertEqual((answer.status, answer.json()["offset"]), (200, number), repr(answer))
 
+    def check_cursor_holds(self, broker, cursor):
+        """`cursor` is the old epoch's, behind the first event."""
+        self.assertEqual(json.loads(broker.client.pull(TOPIC, f"after:{cursor}", limit=1).body)["offset"], 1)
+
     def check_cursor_is_refused(self, broker, cursor):
-        answer = broker.client.get(f"/v1/events/{TOPIC}?from=after:{cursor}")
+        """One of the same epoch as `cursor`, but beyond what the broker has, is refused."""
+        beyond = f"{cursor.split('.')[0]}.{broker.status()['position'] + 1}"
+        self.publish(broker, 1)
+        answer = broker.client.get(f"/v1/events/{TOPIC}?from=after:{beyond}")
         self.assertEqual(answer.status, 410, repr(answer))
         problem = answer.json()
         self.assertEqual(problem["type"], "urn:weir:problem:epoch-changed")
@@ -135,8 +142,8 @@ class Backup(unittest.TestCase):
         self.assertLessEqual(set(acknowledged), here, "acknowledged before the backup, and not in it")
         self.stored -= BATCH
         self.check_ids_are_known(node, self.stored)
+        self.check_cursor_holds(node, cursor)
         self.check_cursor_is_refused(node, cursor)
-        self.publish(node, 1)
         self.check_members_can_be_added(restored, node, members)
         return restored, node
 
@@ -222,12 +229,20 @@ class Backup(unittest.TestCase):
         self.assertIn("is not empty", weir("restore", path, "--data", folder, code=2))
 
     def test_one_of_three_goes_on_alone(self):
-        cluster = self.started()
+        cluster = self.started("--digest-every-entries", "4")
         self.publish(cluster.wait_for_leader(), 2)
         cluster.wait_for_position(self.stored)
         node, lost, other = cluster["n2"], cluster["n1"], cluster["n3"]
         expected = node.client.read_all(TOPIC)
         cursor = node.client.pull(TOPIC, limit=1).headers["weir-cursor"]
+        # A comparison's entry is what shows in one member's log that those before it are committed.
+        applied = node.status()["applied_index"]
+
+        def is_compared():
+            cluster.wait_for_leader().client.publish("ticks", "x")
+            return node.status()["compared_index"] >= applied
+
+        wait_until(is_compared, 30, "the members are compared", every_s=0.05)
         self.assertIn("in use", weir("recover", "--data", node.data, code=2))
         for broker in cluster:
             broker.kill()
@@ -240,8 +255,8 @@ class Backup(unittest.TestCase):
         cluster.wait_for_leader([node])
         self.assertTrue(node.client.read_all(TOPIC) == expected, "other events than before")
         self.check_ids_are_known(node, self.stored)
+        self.check_cursor_holds(node, cursor)
         self.check_cursor_is_refused(node, cursor)
-        self.publish(node, 1)
         # A returning node of the old cluster is a stranger: it may join only with an empty folder.
         lost.start()
         wait_until(lambda: "another cluster" in lost.log_text(), 20, "n1 is told that it is of another cluster")

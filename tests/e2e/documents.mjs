@@ -51,6 +51,7 @@ const REFUSED = {
   group_nack: 409,
   member_add: 503,
   member_remove: 404,
+  give_up: 409,
   drain: 409,
   token_remove: 409,
   websocket: 426,

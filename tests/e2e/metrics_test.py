@@ -10,6 +10,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
 from broker_client import Unreachable  # noqa: E402  (the path comes first)
 from cluster import Cluster, free_ports, wait_until  # noqa: E402
 from manual import DOCS  # noqa: E402
+from s3_stand_in import StandIn  # noqa: E402
 from secrets_in_output import new_token  # noqa: E402
 from tls_test import Authority, SecureClient  # noqa: E402
 
@@ -25,8 +26,9 @@ def is_ready(broker):
 
 
 def scrape():
-    """/metrics of a broker that has what some metrics depend on: certificates, a key server, a topic and a group."""
-    with Cluster(1, start=False) as cluster:
+    """/metrics of a broker that has what some metrics depend on: certificates, a key server, a bucket, a topic and a
+    group."""
+    with StandIn() as bucket, Cluster(1, start=False) as cluster:
         (broker,) = cluster
         authority = Authority(cluster.folder / "ca")
         certificate, key = authority.issue(broker.name, f"DNS:{broker.name},IP:127.0.0.1")
@@ -45,10 +47,12 @@ def scrape():
             "b",
         ]
         broker.extra += ["--jwt-keys-url", f"http://127.0.0.1:{free_ports(1)[0]}/"]
+        broker.extra += bucket.flags
         broker.start()
         wait_until(lambda: is_ready(broker), 30, "the broker is ready", every_s=0.05)
         client.publish("orders/new", "one", "o-1")
         client.request("PUT", "/v1/groups/billing", '{"pattern":"orders/new"}')
+        wait_until(lambda: b"weir_bucket_safe_index" in client.get("/metrics").body, 30, "it archives", every_s=0.05)
         return client.get("/metrics").body.decode()
 
 

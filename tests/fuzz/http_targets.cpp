@@ -28,6 +28,10 @@ namespace http = broker::http;
 constexpr std::string_view kEpoch = "eabcdefgh";
 constexpr std::size_t kBodyMax = 1 << 16;
 
+broker::Lineage lineage() {
+  return {.epoch = std::string(kEpoch), .ancestors = {{.epoch = "eold", .position = Position{10}}}};
+}
+
 void promise_storable(const http::PublishRequest& request) {
   if (request.invalid.size() == request.ids.size()) { return; }
   const auto view = wire::PublishView::verify(request.bytes);
@@ -133,7 +137,7 @@ void run_state_request(std::string_view bytes) {
   const auto match = http::find_route(request);
   if (!match) { return; }
   if (match->route->name == "group_claim") {
-    if (const auto claim = http::parse_claim(request, match->name, kEpoch, limits, kNowMs)) {
+    if (const auto claim = http::parse_claim(request, match->name, lineage(), limits, kNowMs)) {
       promise_readable(*claim);
     }
   }
@@ -141,18 +145,18 @@ void run_state_request(std::string_view bytes) {
     [[maybe_unused]] const auto replay = http::parse_replay(request, match->name, limits);
   }
   if (match->route->name == "group_put") {
-    const auto put = http::parse_group_put(request, match->name, kEpoch, kNowMs);
+    const auto put = http::parse_group_put(request, match->name, lineage(), kNowMs);
     if (put) { promise_readable(put->change); }
   }
   if (match->route->name == "group_commit") {
-    const auto commit = http::parse_group_commit(request, match->name, kEpoch, limits);
+    const auto commit = http::parse_group_commit(request, match->name, lineage(), limits);
     if (commit) { promise_readable(commit->change); }
     if (commit && commit->next) { promise_readable(*commit->next); }
   }
   if (match->route->name == "group_renew") { promise_readable(http::parse_group_renew(request, match->name)); }
   if (match->route->name == "group_nack") { promise_readable(http::parse_group_nack(request, match->name)); }
   if (match->route->name == "batch") {
-    if (const auto batch = http::parse_batch(request, kEpoch, limits)) { promise_readable(*batch); }
+    if (const auto batch = http::parse_batch(request, lineage(), limits)) { promise_readable(*batch); }
   }
   if (match->route->name == "topic_put") {
     if (const auto settings = http::parse_settings(request.body, {})) {
@@ -220,7 +224,7 @@ std::vector<std::string> chunked_seeds() {
 
 void run_ws_frame(std::string_view bytes) {
   const broker::HttpLimits limits;
-  const auto operation = http::parse_operation(bytes, limits, kNowMs, kEpoch);
+  const auto operation = http::parse_operation(bytes, limits, kNowMs, lineage());
   if (const auto* publish = std::get_if<http::WsPublish>(&operation)) { promise_storable(*publish); }
   if (const auto* subscribe = std::get_if<http::WsSubscribe>(&operation)) {
     promise(subscribe->plan.selector != nullptr, "a subscription selects something");

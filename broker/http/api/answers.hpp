@@ -56,6 +56,7 @@ struct Tally {
 [[nodiscard]] std::string raft_log_json(const NodeStatus& status, const LogOutline& outline);
 [[nodiscard]] std::string verified_json(const Verified& verified);
 [[nodiscard]] std::string purged_json(const Purged& purged);
+[[nodiscard]] std::string given_up_json(const GivenUp& given_up, GiveUp how);
 /// Returns 200, or 503 with the reasons. `warnings`: what operators must know besides; it is in both.
 [[nodiscard]] Response ready_response(const NodeStatus& status, const std::vector<std::string>& warnings = {});
 /// The value of the Weir-Node header: `n2; leader=n1; term=3`.

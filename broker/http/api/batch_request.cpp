@@ -68,7 +68,7 @@ Taken add_events(BatchRequest& batch, wire::PublishBuilder& builder, const std::
   return {};
 }
 
-std::expected<wire::GroupChange, Failure> parse_commit(std::string_view value, std::string_view epoch) {
+std::expected<wire::GroupChange, Failure> parse_commit(std::string_view value, const Lineage& lineage) {
   if (json_kind(value) != JsonKind::object) {
     return refuse(R"('commit' must be an object {"group":…,"lease":…,"cursor":…}, or an array of them)");
   }
@@ -83,11 +83,11 @@ std::expected<wire::GroupChange, Failure> parse_commit(std::string_view value, s
     (member.name == "group" ? group : member.name == "cursor" ? cursor : lease) = json_unquoted(member.value);
   }
   if (auto checked = check_group(group); !checked) { return refuse("commit: " + checked.error()); }
-  return commit_of(std::move(group), cursor, lease, epoch);
+  return commit_of(std::move(group), cursor, lease, lineage);
 }
 
 std::expected<std::vector<wire::GroupChange>, Failure> commits_of(BatchRequest& batch, std::string_view value,
-                                                                  std::string_view epoch) {
+                                                                  const Lineage& lineage) {
   const bool several = json_kind(value) == JsonKind::array;
   batch.commits = several ? CommitShape::several : CommitShape::one;
   const auto elements = several ? json_elements(value) : std::vector<std::string_view>{value};
@@ -96,12 +96,12 @@ std::expected<std::vector<wire::GroupChange>, Failure> commits_of(BatchRequest& 
   }
   std::vector<wire::GroupChange> commits;
   for (const std::string_view element : elements) {
-    auto commit = parse_commit(element, epoch);
+    auto commit = parse_commit(element, lineage);
     if (!commit) { return std::unexpected(commit.error()); }
     if (std::ranges::find(commits, commit->group, &wire::GroupChange::group) != commits.end()) {
       return refuse("a batch can commit only once for each group");
     }
-    batch.committed.push_back(format_cursor(epoch, commit->to));
+    batch.committed.push_back(format_cursor(lineage.epoch, commit->to));
     commits.push_back(*std::move(commit));
   }
   return commits;
@@ -174,7 +174,7 @@ std::expected<BatchRequest, Failure> non_atomic_batch(std::string_view body, con
   return batch;
 }
 
-std::expected<BatchRequest, Failure> atomic_batch(const Request& request, std::string_view epoch,
+std::expected<BatchRequest, Failure> atomic_batch(const Request& request, const Lineage& lineage,
                                                   const EventInput& shared, const ClaimTexts& next,
                                                   const HttpLimits& limits) {
   const auto members = members_of_body(request.body, limits.json_depth_max + kLevelsAbovePayload);
@@ -187,7 +187,7 @@ std::expected<BatchRequest, Failure> atomic_batch(const Request& request, std::s
   }
   auto key = key_of(request, limits);
   if (!key) { return std::unexpected(std::move(key.error())); }
-  return batch_of(*members, *std::move(key), epoch, limits, shared, next);
+  return batch_of(*members, *std::move(key), lineage, limits, shared, next);
 }
 
 }  // namespace
@@ -197,7 +197,7 @@ bool BatchRequest::is_known_again() const {
 }
 
 std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& members, std::string key,
-                                              std::string_view epoch, const HttpLimits& limits,
+                                              const Lineage& lineage, const HttpLimits& limits,
                                               const EventInput& shared, const ClaimTexts& next) {
   BatchRequest batch;
   batch.timeout_ms = limits.publish_timeout_ms;
@@ -213,7 +213,7 @@ std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& mem
       taken = add_expectations(builder, member.value);
       expects = true;
     } else if (member.name == "commit") {
-      auto parsed = commits_of(batch, member.value, epoch);
+      auto parsed = commits_of(batch, member.value, lineage);
       if (!parsed) { return std::unexpected(std::move(parsed.error())); }
       commits = *std::move(parsed);
     }
@@ -234,7 +234,7 @@ std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& mem
   return batch;
 }
 
-std::expected<BatchRequest, Failure> parse_batch(const Request& request, std::string_view epoch,
+std::expected<BatchRequest, Failure> parse_batch(const Request& request, const Lineage& lineage,
                                                  const HttpLimits& limits) {
   const auto query = Query::parse(request.query, {"timeout", "key", "source", "atomic", "delay", "deliver_at", "next",
                                                   "next_lease", "claim_id", "max_bytes", "data"});
@@ -249,7 +249,7 @@ std::expected<BatchRequest, Failure> parse_batch(const Request& request, std::st
   if (const auto none = *atomic == Atomic::no ? next_of({}, next, limits) : std::nullopt; !none) {
     return std::unexpected(none.error());
   }
-  auto batch = *atomic == Atomic::yes ? atomic_batch(request, epoch, *shared, next, limits)
+  auto batch = *atomic == Atomic::yes ? atomic_batch(request, lineage, *shared, next, limits)
                                       : non_atomic_batch(request.body, *shared, limits);
   if (batch) { batch->timeout_ms = *timeout; }
   return batch;

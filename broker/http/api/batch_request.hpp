@@ -49,13 +49,13 @@ struct BatchRequest {
   }
 };
 
-/// `epoch`: this log's epoch, for cursors.
-[[nodiscard]] std::expected<BatchRequest, Failure> parse_batch(const Request& request, std::string_view epoch,
+/// `lineage`: for the cursors of commits.
+[[nodiscard]] std::expected<BatchRequest, Failure> parse_batch(const Request& request, const Lineage& lineage,
                                                                const HttpLimits& limits);
 /// Builds a batch from the members `publish`, `commit` and `expect` of a checked frame or body; ignores all others.
 /// `shared`: see event_from_json(). `next`: see next_of().
 [[nodiscard]] std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& members, std::string key,
-                                                            std::string_view epoch, const HttpLimits& limits,
+                                                            const Lineage& lineage, const HttpLimits& limits,
                                                             const EventInput& shared = {}, const ClaimTexts& next = {});
 
 }  // namespace weir::broker::http

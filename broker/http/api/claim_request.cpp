@@ -63,10 +63,10 @@ std::expected<void, Failure> take_claim(ClaimQuery& claim, const ClaimTexts& tex
   return {};
 }
 
-std::expected<void, Failure> take_creation(wire::GroupChange& begin, const ClaimTexts& texts, std::string_view epoch,
+std::expected<void, Failure> take_creation(wire::GroupChange& begin, const ClaimTexts& texts, const Lineage& lineage,
                                            std::uint64_t now_ms) {
   if (const auto from = claim_text(texts, "from")) {
-    if (auto taken = take_start(begin, *from, epoch, now_ms); !taken) { return taken; }
+    if (auto taken = take_start(begin, *from, lineage, now_ms); !taken) { return taken; }
   }
   const auto order = claim_text(texts, "order");
   const auto lanes = claim_text(texts, "lanes");
@@ -96,7 +96,7 @@ ClaimTexts claim_texts(const Query& query) {
 }
 
 std::expected<ClaimQuery, Failure> claim_of(std::string group, const std::vector<std::string>& topics,
-                                            const ClaimTexts& texts, std::string_view epoch, const HttpLimits& limits,
+                                            const ClaimTexts& texts, const Lineage& lineage, const HttpLimits& limits,
                                             std::uint64_t now_ms) {
   if (auto checked = check_group(group); !checked) { return refuse(std::move(checked.error())); }
   ClaimQuery claim;
@@ -104,7 +104,7 @@ std::expected<ClaimQuery, Failure> claim_of(std::string group, const std::vector
   for (const std::string& topic : topics) {
     if (auto taken = take_pattern(claim.begin.patterns, topic); !taken) { return std::unexpected(taken.error()); }
   }
-  auto taken = take_creation(claim.begin, texts, epoch, now_ms);
+  auto taken = take_creation(claim.begin, texts, lineage, now_ms);
   if (taken) { taken = take_claim(claim, texts, "max", "lease", limits); }
   if (!taken) { return std::unexpected(std::move(taken.error())); }
   if (const auto wait = claim_text(texts, "wait")) {
@@ -117,7 +117,7 @@ std::expected<ClaimQuery, Failure> claim_of(std::string group, const std::vector
   return claim;
 }
 
-std::expected<ClaimQuery, Failure> parse_claim(const Request& request, std::string group, std::string_view epoch,
+std::expected<ClaimQuery, Failure> parse_claim(const Request& request, std::string group, const Lineage& lineage,
                                                const HttpLimits& limits, std::uint64_t now_ms) {
   if (!trim(request.body).empty()) { return refuse("a claim takes no body; put its parameters into the URL"); }
   const auto query = Query::parse(
@@ -128,7 +128,7 @@ std::expected<ClaimQuery, Failure> parse_claim(const Request& request, std::stri
   for (const Query::Parameter& parameter : query->parameters()) {
     if (parameter.name == "topic") { topics.push_back(parameter.value); }
   }
-  return claim_of(std::move(group), topics, claim_texts(*query), epoch, limits, now_ms);
+  return claim_of(std::move(group), topics, claim_texts(*query), lineage, limits, now_ms);
 }
 
 std::expected<std::optional<ClaimQuery>, Failure> next_of(const std::vector<wire::GroupChange>& commits,

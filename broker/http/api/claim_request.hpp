@@ -17,6 +17,7 @@
 #include "broker/service/groups/claim.hpp"
 #include "broker/service/groups/replay.hpp"
 #include "broker/service/limits.hpp"
+#include "broker/service/read/lineage.hpp"
 
 namespace weir::broker::http {
 
@@ -28,13 +29,13 @@ struct ClaimQuery : ClaimRequest {
 using ClaimTexts = std::map<std::string, std::string, std::less<>>;
 [[nodiscard]] ClaimTexts claim_texts(const Query& query);
 
-/// `epoch`: this log's epoch, for from=after:.
+/// `lineage`: for from=after:.
 [[nodiscard]] std::expected<ClaimQuery, Failure> parse_claim(const Request& request, std::string group,
-                                                             std::string_view epoch, const HttpLimits& limits,
+                                                             const Lineage& lineage, const HttpLimits& limits,
                                                              std::uint64_t now_ms);
 /// The same from values that the caller has extracted.
 [[nodiscard]] std::expected<ClaimQuery, Failure> claim_of(std::string group, const std::vector<std::string>& topics,
-                                                          const ClaimTexts& texts, std::string_view epoch,
+                                                          const ClaimTexts& texts, const Lineage& lineage,
                                                           const HttpLimits& limits, std::uint64_t now_ms);
 
 /// The claim that follows a commit: `next`, with `next_lease`, `claim_id`, `max_bytes` and `data`. Nothing without

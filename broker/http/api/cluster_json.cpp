@@ -55,6 +55,29 @@ void append_held_back(std::string& out, JsonObject& object, const LevelStatus& l
   out += ']';
 }
 
+std::string bucket_json(const BucketStatus& bucket) {
+  std::string bad_packs;
+  for (const std::uint64_t pack : bucket.bad_packs) {
+    bad_packs += (bad_packs.empty() ? "" : ",") + std::to_string(pack);
+  }
+  std::string json;
+  JsonObject object(json);
+  object.raw("read_only", bucket.is_read_only ? "true" : "false").raw("down", bucket.is_down ? "true" : "false");
+  object.text_or_null("trouble", bucket.trouble).raw("bad_packs", '[' + bad_packs + ']');
+  object.number("stored_packs", bucket.stored_packs);
+  object.number("waiting_packs", bucket.waiting_packs).number("waiting_bytes", bucket.waiting_bytes);
+  object.number("evicted_packs", bucket.evicted_packs).number("evicted_bytes", bucket.evicted_bytes);
+  object.number("cache_bytes", bucket.cache_bytes);
+  object.number("uploaded_bytes", bucket.uploaded_bytes).number("fetched_bytes", bucket.fetched_bytes);
+  object.number("failures", bucket.failures).number("repaired_objects", bucket.repaired_objects);
+  object.number("deleted_objects", bucket.deleted_objects).number("sweeps", bucket.sweeps);
+  if (bucket.is_archiving) {
+    object.number("safe_index", bucket.safe_index.value).number("safe_age_ms", bucket.safe_age_ms);
+  }
+  object.end();
+  return json;
+}
+
 void append_outline_event(std::string& out, const OutlineEvent& event) {
   JsonObject object(out);
   object.text("topic", event.topic);
@@ -85,7 +108,7 @@ std::string cluster_json(const NodeStatus& status, const Counters& counters) {
   object.text("node", status.name).text("role", raft::to_string(status.role)).number("term", status.term.value);
   object.text_or_null("leader", status.leader.value_or("")).text_or_null("epoch", status.epoch);
   object.text_or_null("cluster_id", status.cluster_id).text("phase", to_string(status.phase));
-  const std::string& why = status.phase == Phase::running ? status.no_leader_because : status.why;
+  const std::string& why = status.phase == Phase::running ? status.contact.missing_because : status.why;
   if (status.phase != Phase::running || !why.empty()) { object.text("why", why); }
   object.number("commit_index", status.commit_index.value).number("applied_index", status.applied_index.value);
   object.number("last_index", status.last_index.value).number("position", status.position.value);
@@ -94,6 +117,7 @@ std::string cluster_json(const NodeStatus& status, const Counters& counters) {
   if (!status.level.held_back.empty()) { append_held_back(json, object, status.level); }
   if (!status.writes_refused.empty()) { object.text("writes_refused", status.writes_refused); }
   if (!status.disk.empty()) { object.text("disk", status.disk); }
+  if (status.bucket.is_configured) { object.raw("bucket", bucket_json(status.bucket)); }
   object.raw("members", "[");
   for (std::size_t i = 0; i < status.members.size(); ++i) {
     if (i > 0) { json += ','; }
@@ -122,6 +146,17 @@ std::string purged_json(const Purged& purged) {
   JsonObject object(json);
   object.number("index", purged.index.value).raw("erased", json_array(purged.erased));
   object.raw("pending", json_array(purged.pending)).raw("unreachable", json_array(purged.unreachable));
+  if (purged.bucket_by_ms) { object.text("bucket_by", format_time(*purged.bucket_by_ms)); }
+  object.end();
+  json += '\n';
+  return json;
+}
+
+std::string given_up_json(const GivenUp& given_up, GiveUp how) {
+  std::string json;
+  JsonObject object(json);
+  object.number("pack", given_up.pack).number("topics", given_up.topics).number("events", given_up.events);
+  object.raw("some_topics", json_array(given_up.some_topics)).raw("dry_run", how == GiveUp::look ? "true" : "false");
   object.end();
   json += '\n';
   return json;
@@ -146,7 +181,7 @@ std::string raft_log_json(const NodeStatus& status, const LogOutline& outline) {
 Response ready_response(const NodeStatus& status, const std::vector<std::string>& warnings) {
   const auto not_ready = [&](std::string_view type, std::string detail) {
     if (!status.why.empty()) { detail += ": " + status.why; }
-    if (!status.no_leader_because.empty()) { detail += "; " + status.no_leader_because; }
+    if (!status.contact.missing_because.empty()) { detail += "; " + status.contact.missing_because; }
     if (!status.disk.empty()) { detail += "; " + status.disk; }
     for (const std::string& warning : warnings) { detail += "; " + warning; }
     return to_response(Problem{.status = 503,
@@ -174,7 +209,7 @@ Response ready_response(const NodeStatus& status, const std::vector<std::string>
   }
   if (!status.leader) {
     return not_ready("no-leader", "no leader at the moment; last heard of one " +
-                                      std::to_string(status.leader_silent_ms) + " ms ago");
+                                      std::to_string(status.contact.silent_ms) + " ms ago");
   }
   if (!status.caught_up) {
     return not_ready("catching-up", "applying the log: at entry " + std::to_string(status.applied_index.value) +

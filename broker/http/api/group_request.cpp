@@ -11,7 +11,6 @@
 #include "broker/http/api/read_query.hpp"
 #include "broker/http/message/query.hpp"
 #include "broker/http/text/json_text.hpp"
-#include "broker/service/read/subscription.hpp"
 #include "values/quantity.hpp"
 #include "values/time.hpp"
 #include "values/typed.hpp"
@@ -31,7 +30,7 @@ using Change = std::expected<wire::GroupChange, Failure>;
 
 /// Sets where `change` puts the group. Offsets are refused, as they count within one topic. `text`: `from` as written.
 std::expected<void, Failure> start_at(wire::GroupChange& change, const From& from, std::string_view text,
-                                      std::string_view epoch) {
+                                      const Lineage& lineage) {
   if (std::holds_alternative<FromEarliest>(from)) {
     change.start = wire::GroupStart::earliest;
   } else if (std::holds_alternative<FromLatest>(from)) {
@@ -40,7 +39,12 @@ std::expected<void, Failure> start_at(wire::GroupChange& change, const From& fro
     change.start = wire::GroupStart::time;
     change.time_ms = time->time_ms;
   } else if (const auto* cursor = std::get_if<FromCursor>(&from)) {
-    if (cursor->epoch != epoch) { return std::unexpected(wrong_epoch(epoch)); }
+    Decision holds = check_cursor({.epoch = cursor->epoch,
+                                   .position = cursor->position,
+                                   .gap_told = cursor->gap_told,
+                                   .baseline = cursor->baseline},
+                                  lineage);
+    if (!holds) { return holds; }
     change.start = wire::GroupStart::position;
     change.to = cursor->position;
   } else {
@@ -206,35 +210,35 @@ std::string format_lease(std::uint64_t lease) {
   return 'L' + std::to_string(lease);
 }
 
-Change commit_of(std::string group, std::string_view cursor, std::string_view lease, std::string_view epoch) {
+Change commit_of(std::string group, std::string_view cursor, std::string_view lease, const Lineage& lineage) {
   if (cursor.empty()) { return refuse("a commit needs the cursor up to which everything is finished"); }
-  const auto position = position_of(cursor, epoch);
-  if (!position) { return std::unexpected(position.error()); }
-  wire::GroupChange change{.group = std::move(group), .action = wire::GroupAction::commit, .to = *position};
+  const auto parsed = parse_cursor(cursor);
+  if (!parsed) { return refuse("'" + std::string(cursor) + "' is not a valid cursor"); }
+  if (auto holds = check_cursor(*parsed, lineage); !holds) { return std::unexpected(std::move(holds.error())); }
+  wire::GroupChange change{.group = std::move(group), .action = wire::GroupAction::commit, .to = parsed->position};
   if (!lease.empty()) {
     const auto number = parse_lease(lease);
     if (!number) { return refuse("lease must be one that a claim returned, such as L7"); }
+    // The numbers of the leases that a restore has lost are issued again, for other events.
+    if (parsed->epoch != lineage.epoch) {
+      return std::unexpected(
+          Failure{FailureKind::lease_lost, "the lease is of an earlier epoch; nothing was stored; claim again"});
+    }
     change.lease = *number;
   }
   return change;
 }
 
-std::expected<Position, Failure> position_of(std::string_view text, std::string_view epoch) {
-  const auto cursor = parse_cursor(text);
-  if (!cursor) { return refuse("'" + std::string(text) + "' is not a valid cursor"); }
-  if (cursor->epoch != epoch) { return std::unexpected(wrong_epoch(epoch)); }
-  return cursor->position;
-}
-
-std::expected<void, Failure> take_start(wire::GroupChange& change, std::string_view text, std::string_view epoch,
+std::expected<void, Failure> take_start(wire::GroupChange& change, std::string_view text, const Lineage& lineage,
                                         std::uint64_t now_ms) {
   const auto cursor = parse_cursor(text);
   if (cursor) {
-    return start_at(change, FromCursor{.epoch = cursor->epoch, .position = cursor->position}, text, epoch);
+    return start_at(change, FromCursor{cursor->epoch, cursor->position, cursor->gap_told, cursor->baseline}, text,
+                    lineage);
   }
   const auto from = parse_from(text, now_ms);
   if (!from) { return refuse(std::string(kStartForms) + values::quoted_time(text)); }
-  return start_at(change, *from, text, epoch);
+  return start_at(change, *from, text, lineage);
 }
 
 std::expected<void, Failure> take_pattern(std::vector<std::string>& patterns, std::string_view text) {
@@ -263,7 +267,7 @@ std::expected<wire::GroupOrder, Failure> order_of(std::string_view by, std::opti
                           .lanes = static_cast<std::uint32_t>(count.value_or(0))};
 }
 
-std::expected<GroupPut, Failure> parse_group_put(const Request& request, std::string group, std::string_view epoch,
+std::expected<GroupPut, Failure> parse_group_put(const Request& request, std::string group, const Lineage& lineage,
                                                  std::uint64_t now_ms) {
   if (auto checked = check_group(group); !checked) { return refuse(std::move(checked.error())); }
   const auto none_match = request.field("if-none-match");
@@ -280,7 +284,7 @@ std::expected<GroupPut, Failure> parse_group_put(const Request& request, std::st
       if (auto taken = take_patterns(change.patterns, member); !taken) { return std::unexpected(taken.error()); }
     } else if (member.name == "cursor") {
       if (json_kind(member.value) != JsonKind::string) { return refuse("'cursor' must be a string"); }
-      auto taken = take_start(change, json_unquoted(member.value), epoch, now_ms);
+      auto taken = take_start(change, json_unquoted(member.value), lineage, now_ms);
       if (!taken) { return std::unexpected(taken.error()); }
     } else if (member.name == "max_deliveries" || member.name == "dead_letter" || member.name == "offset" ||
                member.name == "topic" || member.name == "order" || member.name == "lanes") {
@@ -343,7 +347,7 @@ Change nack_of(std::string group, std::string_view lease, std::string_view delay
 }
 
 std::expected<GroupCommit, Failure> parse_group_commit(const Request& request, std::string group,
-                                                       std::string_view epoch, const HttpLimits& limits) {
+                                                       const Lineage& lineage, const HttpLimits& limits) {
   if (auto checked = check_group(group); !checked) { return refuse(std::move(checked.error())); }
   const auto query = Query::parse(
       request.query, {"cursor", "lease", "timeout", "next", "next_lease", "claim_id", "max_bytes", "data"});
@@ -360,7 +364,7 @@ std::expected<GroupCommit, Failure> parse_group_commit(const Request& request, s
     }
     (member.name == "cursor" ? cursor : lease) = json_unquoted(member.value);
   }
-  auto change = commit_of(std::move(group), cursor, lease, epoch);
+  auto change = commit_of(std::move(group), cursor, lease, lineage);
   if (!change) { return std::unexpected(std::move(change.error())); }
   auto next = next_of({*change}, claim_texts(parameters), limits);
   if (!next) { return std::unexpected(std::move(next.error())); }

@@ -12,7 +12,7 @@
 #include "broker/http/api/problem.hpp"
 #include "broker/http/message/request.hpp"
 #include "broker/service/limits.hpp"
-#include "broker/service/read/cursor.hpp"
+#include "broker/service/read/lineage.hpp"
 #include "wire/group.hpp"
 
 namespace weir::broker::http {
@@ -38,7 +38,7 @@ inline constexpr std::uint32_t kMaxDeliveriesMax = 1000;
 [[nodiscard]] std::expected<void, Failure> take_pattern(std::vector<std::string>& patterns, std::string_view text);
 /// Sets where `change` puts the group: earliest, latest, a cursor or a time.
 [[nodiscard]] std::expected<void, Failure> take_start(wire::GroupChange& change, std::string_view text,
-                                                      std::string_view epoch, std::uint64_t now_ms);
+                                                      const Lineage& lineage, std::uint64_t now_ms);
 /// `by`: key or topic.
 [[nodiscard]] std::expected<wire::GroupOrder, Failure> order_of(std::string_view by,
                                                                 std::optional<std::string_view> lanes);
@@ -57,7 +57,7 @@ struct GroupPut {
 /// {"offset":42,"topic":"orders/new"}, and {"max_deliveries":5,"dead_letter":"orders-dead"}, and
 /// {"order":"key","lanes":64}.
 [[nodiscard]] std::expected<GroupPut, Failure> parse_group_put(const Request& request, std::string group,
-                                                               std::string_view epoch, std::uint64_t now_ms);
+                                                               const Lineage& lineage, std::uint64_t now_ms);
 
 struct GroupCommit {
   wire::GroupChange change;
@@ -65,7 +65,7 @@ struct GroupCommit {
 };
 /// Parses `?cursor=&lease=`, or a body with these members, and `?next=`.
 [[nodiscard]] std::expected<GroupCommit, Failure> parse_group_commit(const Request& request, std::string group,
-                                                                     std::string_view epoch, const HttpLimits& limits);
+                                                                     const Lineage& lineage, const HttpLimits& limits);
 
 /// Parses `?lease=L7&for=30s`, or a body with these members.
 [[nodiscard]] std::expected<wire::GroupChange, Failure> parse_group_renew(const Request& request, std::string group);
@@ -79,11 +79,8 @@ struct GroupCommit {
 [[nodiscard]] std::expected<wire::GroupChange, Failure> nack_of(std::string group, std::string_view lease,
                                                                 std::string_view delay, std::string_view reason,
                                                                 std::string_view count);
-/// An empty `lease` means a commit without a lease.
+/// An empty `lease` means a commit without a lease. With one, the cursor must be of the present epoch.
 [[nodiscard]] std::expected<wire::GroupChange, Failure> commit_of(std::string group, std::string_view cursor,
-                                                                  std::string_view lease, std::string_view epoch);
-
-/// The position of a cursor of this epoch. Fails with 400, or with 410 epoch-changed for a cursor of another epoch.
-[[nodiscard]] std::expected<Position, Failure> position_of(std::string_view cursor, std::string_view epoch);
+                                                                  std::string_view lease, const Lineage& lineage);
 
 }  // namespace weir::broker::http

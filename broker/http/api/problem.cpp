@@ -47,6 +47,7 @@ constexpr auto kMappings = std::to_array<Mapping>({
     {FailureKind::draining, 503, "draining", "This node takes no writes"},
     {FailureKind::behind, 503, "behind", "This node is behind"},
     {FailureKind::unfit, 503, "unfit", "This node cannot serve"},
+    {FailureKind::bucket_unavailable, 503, "bucket-unavailable", "The bucket is unavailable"},
     {FailureKind::older_members, 503, "older-members", "Not all members know this yet"},
     {FailureKind::outcome_unknown, 504, "outcome-unknown", "Outcome unknown"},
 });

@@ -33,6 +33,7 @@ R"json({
   "topics": {"name": "topic", "in": "query", "required": true, "description": "Topics and patterns.", "schema": {"type": "array", "items": {"type": "string"}}, "example": ["orders/new"]},
   "group": {"name": "group", "in": "path", "required": true, "schema": {"type": "string"}, "example": "billing"},
   "node": {"name": "node", "in": "path", "required": true, "schema": {"type": "string"}, "example": "n4"},
+  "pack": {"name": "pack", "in": "path", "required": true, "description": "A number from `bucket.bad_packs` of GET /v1/cluster.", "schema": {"type": "integer", "minimum": 0}, "example": 7},
   "token": {"name": "name", "in": "path", "required": true, "description": "1 to 32 of a-z, 0-9 and '-'.", "schema": {"type": "string"}, "example": "ops"},
   "schema_file": {"name": "file", "in": "path", "required": true, "schema": {"enum": ["client.fbs", "entry.fbs"]}, "example": "client.fbs"},
   "console_file": {"name": "file", "in": "path", "required": true, "schema": {"type": "string"}, "example": "style.css"},
@@ -110,6 +111,8 @@ R"json({
   "dry_run": {"name": "dry_run", "in": "query", "description": "Count the matching dead letters and replay none.", "schema": {"type": "boolean", "default": false}, "example": true},
   "purge_timeout": {"name": "timeout", "in": "query", "description": "How long to wait for the members: at most `60s`, which is the default.", "schema": {"type": "string"}, "example": "5s"},
   "purge_index": {"name": "index", "in": "query", "description": "Keep waiting for the purge that returned this index.", "schema": {"type": "integer", "minimum": 0}, "example": 1},
+  "give_up_dry_run": {"name": "dry_run", "in": "query", "description": "Only report what would be lost.", "schema": {"type": "boolean", "default": false}, "example": true},
+  "refer": {"name": "refer", "in": "query", "description": "Leave out the events that are only in the bucket.", "schema": {"type": "boolean"}, "example": false},
   "log_from": {"name": "from", "in": "query", "description": "A log index.", "schema": {"type": "integer"}, "example": 1},
   "log_limit": {"name": "limit", "in": "query", "schema": {"type": "integer", "minimum": 1, "maximum": 1000}, "example": 10},
   "since": {"name": "since", "in": "query", "description": "Begin with what happened since this time, or this long ago.", "schema": {"type": "string"}, "example": "10m"},
@@ -286,14 +289,31 @@ R"json({
     "last_index": {"type": "integer"}, "compared_index": {"type": "integer"},
     "level": {"type": "integer", "description": "The feature level in force."}, "level_known": {"type": "integer"},
     "level_held_back": {"type": "array", "items": {"type": "object", "properties": {"node": {"type": "string"}, "why": {"type": "string"}}}},
-    "writes_refused": {"type": "string"}, "disk": {"type": "string"},
+    "writes_refused": {"type": "string"}, "disk": {"type": "string"}, "bucket": {"$ref": "#/components/schemas/Bucket"},
     "members": {"type": "array", "items": {"$ref": "#/components/schemas/Member"}}
   }},
   "Member": {"type": "object", "description": "`null` where the responding node does not know.", "required": ["node"], "properties": {
     "node": {"type": "string"}, "role": {"type": ["string", "null"]}, "term": {"type": ["integer", "null"]},
     "last_index": {"type": ["integer", "null"]}, "commit_index": {"type": ["integer", "null"]}, "applied_index": {"type": ["integer", "null"]}, "match_index": {"type": ["integer", "null"]},
     "healthy": {"type": ["boolean", "null"]}, "connected": {"type": ["boolean", "null"]}, "why": {"type": "string"}, "http": {"type": ["string", "null"]}, "raft": {"type": ["string", "null"]},
-    "fsync_p99_us": {"type": ["integer", "null"]}, "disk_bytes": {"type": ["integer", "null"]}, "packs": {"type": ["integer", "null"]}, "pack_bytes": {"type": ["integer", "null"]}, "uptime_ms": {"type": ["integer", "null"]}
+    "fsync_p99_us": {"type": ["integer", "null"]}, "disk_bytes": {"type": ["integer", "null"]}, "packs": {"type": ["integer", "null"]}, "pack_bytes": {"type": ["integer", "null"]}, "uptime_ms": {"type": ["integer", "null"]},
+    "bucket": {"description": "With `all=true`: what the member reports of its bucket, if it has one.", "$ref": "#/components/schemas/Bucket"}
+  }},
+  "Bucket": {"type": "object", "description": "What a node knows of its bucket. Counters begin at its start.", "required": ["read_only", "down", "trouble", "bad_packs"], "properties": {
+    "read_only": {"type": "boolean"}, "down": {"type": "boolean", "description": "Evicted events cannot be read."},
+    "trouble": {"type": ["string", "null"], "description": "Why the bucket is down, or an upload or a deletion has failed."},
+    "bad_packs": {"type": "array", "items": {"type": "integer"}, "description": "Up to 16 packs whose object is missing or wrong."},
+    "stored_packs": {"type": "integer"}, "waiting_packs": {"type": "integer"}, "waiting_bytes": {"type": "integer"},
+    "evicted_packs": {"type": "integer"}, "evicted_bytes": {"type": "integer"}, "cache_bytes": {"type": "integer"},
+    "uploaded_bytes": {"type": "integer"}, "fetched_bytes": {"type": "integer"}, "failures": {"type": "integer"},
+    "repaired_objects": {"type": "integer"}, "deleted_objects": {"type": "integer"}, "sweeps": {"type": "integer"},
+    "safe_index": {"type": "integer", "description": "On the leader: the log index that a restore from the bucket would reach."},
+    "safe_age_ms": {"type": "integer", "description": "On the leader: the age of that entry; 0 if all entries are safe."}
+  }},
+  "GivenUp": {"type": "object", "required": ["pack", "topics", "events", "some_topics", "dry_run"], "properties": {
+    "pack": {"type": "integer"}, "topics": {"type": "integer"}, "dry_run": {"type": "boolean"},
+    "events": {"type": "integer", "description": "Those of the pack, and all older ones of its topics."},
+    "some_topics": {"type": "array", "items": {"type": "string"}, "description": "The first 16."}
   }},
   "Verified": {"type": "object", "required": ["digest", "agree", "differ", "unreachable"], "properties": {
     "index": {"type": "integer"}, "position": {"type": "integer"}, "digest": {"type": "string"},
@@ -301,6 +321,7 @@ R"json({
   }},
   "Purged": {"type": "object", "required": ["index", "erased", "pending", "unreachable"], "properties": {
     "index": {"type": "integer"},
+    "bucket_by": {"type": "string", "format": "date-time", "description": "With a bucket: when it will hold none of it, if it works until then."},
     "erased": {"type": "array", "items": {"type": "string"}}, "pending": {"type": "array", "items": {"type": "string"}}, "unreachable": {"type": "array", "items": {"type": "string"}}
   }},
   "RaftLog": {"type": "object", "required": ["node", "entries"], "properties": {

@@ -24,9 +24,11 @@ Answer batch_route(std::shared_ptr<Connection> connection, SharedRequest request
   const auto before = co_await thread->status();
   std::expected<BatchRequest, Failure> batch;
   if (request->body.size() < kLongTextBytes) {
-    batch = parse_batch(*request, before->epoch, thread->limits());
+    batch = parse_batch(*request, lineage_of(*before), thread->limits());
   } else {
-    auto parse = [&, limits = limits_for_later(*thread)] { return parse_batch(*request, before->epoch, *limits); };
+    auto parse = [&, limits = limits_for_later(*thread)] {
+      return parse_batch(*request, lineage_of(*before), *limits);
+    };
     batch = co_await offload<std::expected<BatchRequest, Failure>>(*thread, std::move(parse));
   }
   if (!batch) { co_return to_response(batch.error()); }

@@ -20,7 +20,7 @@ Claimant claimant_of(const std::shared_ptr<Connection>& connection, std::shared_
 Answer group_claim_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string group) {
   const auto status = co_await connection->thread().status();
   const auto asked =
-      parse_claim(*request, std::move(group), status->epoch, connection->thread().limits(), wall_clock_ms());
+      parse_claim(*request, std::move(group), lineage_of(*status), connection->thread().limits(), wall_clock_ms());
   if (!asked) { co_return to_response(asked.error()); }
   Claimant claimant = claimant_of(connection, std::shared_ptr<Signal>(connection, &connection->interrupted()));
   ClaimRequest claim = *asked;

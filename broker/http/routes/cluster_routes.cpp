@@ -50,6 +50,18 @@ Answer raft_log_route(std::shared_ptr<Connection> connection, SharedRequest requ
   co_return json_response(raft_log_json(*status, *outline));
 }
 
+/// Publishing and local reads go on, so these do not make a node unready.
+void add_bucket_warnings(std::vector<std::string>& warnings, const BucketStatus& bucket) {
+  if (bucket.is_down) {
+    warnings.push_back("the bucket is down, so evicted events cannot be read: " + bucket.trouble);
+  } else if (!bucket.trouble.empty()) {
+    warnings.push_back("a request to the bucket has failed: " + bucket.trouble);
+  }
+  for (const std::uint64_t pack : bucket.bad_packs) {
+    warnings.push_back("the bucket's object of pack " + std::to_string(pack) + " is missing or wrong");
+  }
+}
+
 Answer ready_route(std::shared_ptr<Connection> connection, SharedRequest /*request*/, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
   const NodeStatus status = co_await thread->gateway().status();
@@ -61,6 +73,7 @@ Answer ready_route(std::shared_ptr<Connection> connection, SharedRequest /*reque
   for (const std::string& peer : status.plain_peers) {
     warnings.push_back("the connection with " + peer + " is not encrypted, and proves nothing");
   }
+  add_bucket_warnings(warnings, status.bucket);
   co_return ready_response(status, warnings);
 }
 

@@ -90,7 +90,7 @@ asio::awaitable<std::expected<Position, Failure>> position_before(std::shared_pt
   if (!selector) { co_return std::unexpected(bad_request(selector.error())); }
   const From from = FromOffset{offset};
   const auto start = co_await thread->gateway().start_read(*selector, from);
-  if (!start) { co_return std::unexpected(overloaded("the log has just changed; try again")); }
+  if (!start) { co_return std::unexpected(failure_of(start.error())); }
   if (auto refused = refuse_offset(offset, topic, *start)) { co_return std::unexpected(*std::move(refused)); }
   if (offset == start->next_offset) { co_return start->last_position; }
   const ReadLimits one{.events_max = 1};
@@ -173,7 +173,7 @@ Answer group_put_route(std::shared_ptr<Connection> connection, SharedRequest req
   const auto timeout = timeout_of(*request, *thread);
   if (!timeout) { co_return to_response(timeout.error()); }
   const auto status = co_await thread->status();
-  auto put = parse_group_put(*request, std::move(group), status->epoch, wall_clock_ms());
+  auto put = parse_group_put(*request, std::move(group), lineage_of(*status), wall_clock_ms());
   if (!put) { co_return to_response(put.error()); }
   if (const auto decision = authorize(request->caller, put->change); !decision) {
     co_return to_response(decision.error());
@@ -198,7 +198,7 @@ Answer group_remove_route(std::shared_ptr<Connection> connection, SharedRequest 
 Answer group_commit_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string group) {
   const auto& thread = connection->thread_ptr();
   const auto status = co_await thread->status();
-  auto asked = parse_group_commit(*request, std::move(group), status->epoch, thread->limits());
+  auto asked = parse_group_commit(*request, std::move(group), lineage_of(*status), thread->limits());
   if (!asked) { co_return to_response(asked.error()); }
   Response response = co_await change_lease(connection, request, std::move(asked->change));
   if (asked->next) { response = co_await with_next(connection, std::move(response), *std::move(asked->next)); }

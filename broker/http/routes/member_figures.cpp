@@ -81,10 +81,17 @@ std::string_view report_on(const std::vector<std::string>& bodies, std::string_v
   return "null";
 }
 
-std::string completed_members(std::string_view members, std::string_view leader,
-                              const std::vector<std::string>& others) {
+/// What `node` says of its bucket. "null" if it has none, or has not responded.
+std::string_view bucket_of(std::string_view node, const std::string& own, const std::vector<std::string>& others) {
+  const auto body = std::ranges::find(others, node, [](const std::string& other) { return figure_of(other, "node"); });
+  if (body != others.end()) { return figure_of(*body, "bucket"); }
+  return figure_of(own, "node") == node ? figure_of(own, "bucket") : "null";
+}
+
+std::string completed_members(const std::string& own, const std::vector<std::string>& others) {
+  const std::string_view leader = figure_of(own, "leader");
   std::string json = "[";
-  for (const std::string_view member : json_elements(members)) {
+  for (const std::string_view member : json_elements(figure_of(own, "members"))) {
     if (json.size() > 1) { json += ','; }
     const std::string_view node = figure_of(member, "node");
     const std::string_view by_itself = report_on(others, node, node);
@@ -95,6 +102,9 @@ std::string completed_members(std::string_view members, std::string_view leader,
       if (value == "null") { value = figure_of(by_itself, figure.name); }
       if (value == "null") { value = figure_of(by_leader, figure.name); }
       object.raw(figure.name, value);
+    }
+    if (const std::string_view bucket = bucket_of(node, own, others); bucket != "null") {
+      object.raw("bucket", bucket);
     }
     object.end();
   }
@@ -127,7 +137,7 @@ std::string with_member_figures(const std::string& own, const std::vector<std::s
   JsonObject object(json);
   for (const JsonMember& part : json_members(own)) {
     if (part.name == "members") {
-      object.raw(part.name, completed_members(part.value, figure_of(own, "leader"), others));
+      object.raw(part.name, completed_members(own, others));
     } else {
       object.raw(part.name, part.value);
     }

@@ -19,7 +19,7 @@ namespace weir::broker::http {
                                                                            std::vector<Field> credentials);
 
 /// `own` and `others` are bodies of GET /v1/cluster. Returns `own` with the nulls in `members` filled in: by the member
-/// itself, or else by the leader.
+/// itself, or else by the leader. Each member also gets its own `bucket`.
 [[nodiscard]] std::string with_member_figures(const std::string& own, const std::vector<std::string>& others);
 
 }  // namespace weir::broker::http

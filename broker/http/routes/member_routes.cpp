@@ -1,5 +1,5 @@
-// Adds, removes, compares, purges and drains members, and hands leadership over. What only the leader can do, other
-// nodes forward to it.
+// Adds, removes, compares, purges and drains members, hands leadership over, and gives up lost packs. What only the
+// leader can do, other nodes forward to it.
 #include "broker/http/routes/member_routes.hpp"
 
 #include <algorithm>
@@ -12,6 +12,7 @@
 #include "broker/http/routes/leader_route.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/http/text/json_text.hpp"
+#include "values/typed.hpp"
 
 namespace weir::broker::http {
 
@@ -153,6 +154,26 @@ Answer purge_route(std::shared_ptr<Connection> connection, SharedRequest request
   co_return node_response(purged_json(*purged), status);
 }
 
+Answer give_up_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string pack) {
+  const auto& thread = connection->thread_ptr();
+  const auto number = parse_unsigned(pack);
+  if (!number) { co_return to_response(bad_request("name a pack by its number, as in bad_packs of GET /v1/cluster")); }
+  // A dry_run in the body must not be overlooked.
+  if (!request->body.empty()) { co_return to_response(bad_request("this route takes no body")); }
+  const auto query = Query::parse(request->query, {"dry_run"});
+  if (!query) { co_return to_response(bad_request(query.error())); }
+  const auto is_dry_run = values::parse_bool(query->get("dry_run").value_or("false"));
+  if (!is_dry_run) { co_return to_response(bad_request("dry_run must be " + is_dry_run.error())); }
+  const GiveUp how = *is_dry_run ? GiveUp::look : GiveUp::go;
+  const NodeStatus status = co_await thread->gateway().status();
+  if (auto elsewhere = co_await pass_to_leader(thread, request, status)) { co_return *std::move(elsewhere); }
+  const auto given_up = co_await thread->gateway().give_up_pack(*number, how);
+  if (given_up) { co_return node_response(given_up_json(*given_up, how), status); }
+  Problem problem = problem_of_change(given_up.error());
+  if (given_up.error().kind == ChangeRefusalKind::conflict) { problem.title = "The pack stays"; }
+  co_return to_response(problem);
+}
+
 Answer drain_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
   if (!request->query.empty()) { co_return to_response(bad_request("this route takes no parameters")); }
@@ -216,6 +237,17 @@ constexpr Operation kPurgeOperation{
   "parameters": ["purge_timeout", "purge_index"],
   "responses": {"200": {"description": "Who has erased it, who is still at work, and who cannot be asked.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Purged"}}}}},
   "problems": [504]
+})json",
+};
+
+constexpr Operation kGiveUpOperation{
+    .handle = give_up_route,
+    .description = R"json({
+  "summary": "Give up a pack whose object in the bucket is lost",
+  "description": "Each topic of the pack then begins behind it. This cannot be undone.",
+  "parameters": ["give_up_dry_run"],
+  "responses": {"200": {"description": "What is lost, or would be.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/GivenUp"}}}}},
+  "problems": [409, 504]
 })json",
 };
 

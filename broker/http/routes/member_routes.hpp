@@ -10,6 +10,7 @@ extern const Operation kMemberRemoveOperation;
 extern const Operation kTransferOperation;
 extern const Operation kVerifyOperation;
 extern const Operation kPurgeOperation;
+extern const Operation kGiveUpOperation;
 extern const Operation kDrainOperation;
 extern const Operation kDrainEndOperation;
 

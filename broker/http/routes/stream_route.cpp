@@ -67,6 +67,7 @@ struct Piece {
   std::string text = {};
   bool caught_up = false;
   Ending ending = Ending::none;
+  bool lacks_bucket = false;  ///< the next events are only in the bucket, which does not give them now
 };
 
 /// `left`: how many events a bounded stream has yet to send.
@@ -137,8 +138,8 @@ StreamText text_of(const HttpSubscription& subscription) {
   return {rendering.format, subscription.epoch(), rendering.data, rendering.cursor, rendering.baseline};
 }
 
-/// Ends a stream whose caller is no longer admitted. What was read for them is dropped, so no cursor is sent: the
-/// client goes on after the last event that it got. A replay is left incomplete.
+/// Ends a stream with a problem, as when its caller is no longer admitted. What was read is dropped, so no cursor is
+/// sent: the client goes on after the last event that it got. A replay is left incomplete.
 Piece last_piece(const HttpSubscription& subscription, const StreamText& text, const Failure& refusal) {
   const ReadPlan& plan = subscription.delivery().plan();
   const bool is_cut = plan.mode == Mode::replay || subscription.rendering().format == Format::text;
@@ -179,9 +180,21 @@ asio::awaitable<Piece> next_piece(std::shared_ptr<Connection> connection,
   const ReadTurns::Place place = co_await ReadTurns::take(connection->thread().turns(), subscription->turn());
   FindRoom room = [connection](const ReadBatch& /*batch*/) { return connection->queued().room(); };
   auto step = co_await result_of(*subscription, &Subscription::read, kPerWrite, BatchEnd::anywhere, std::move(room));
+  if (!step && step.error().kind == FailureKind::bucket_unavailable) {
+    Piece piece = piece_of(Step{}, *connection, *subscription, *text, *caught_up);
+    piece.lacks_bucket = true;
+    co_return piece;
+  }
   // The client resumes on another node after its last event.
   if (!step) { co_return Piece{.ending = Ending::cut}; }
   co_return piece_of(*step, *connection, *subscription, *text, *caught_up);
+}
+
+/// A replay has no heartbeats, and so cannot tell whether its client is still there. It waits for the bucket only as
+/// long as it would for the client.
+bool ends_without_bucket(Connection& connection, Clock::time_point stalled_at) {
+  const std::chrono::milliseconds patience(connection.thread().limits().stalled_write_ms);
+  return connection.draining() || Clock::now() - stalled_at >= patience;
 }
 
 /// `bytes`: finished text that is written before `piece`.
@@ -191,6 +204,7 @@ asio::awaitable<void> write_stream(std::shared_ptr<Connection> connection, BodyW
   const StreamText text = text_of(*subscription);
   const bool is_replay = subscription->delivery().plan().mode == Mode::replay;
   auto heard_at = Clock::now();
+  auto read_at = heard_at;
   while (!connection->gone()) {
     bytes += writer.piece(std::move(piece.text));
     if (piece.ending == Ending::whole) { bytes += writer.end(); }
@@ -202,11 +216,20 @@ asio::awaitable<void> write_stream(std::shared_ptr<Connection> connection, BodyW
     // Events with another key than this client wants end a pause, or take long to pass, but the client hears nothing.
     const auto due = heard_at + std::chrono::milliseconds(connection->thread().limits().heartbeat_ms);
     if (piece.caught_up) { co_await wait_for_events(connection, subscription, due); }
+    if (piece.lacks_bucket) {
+      const auto again_at = Clock::now() + kBucketPause;
+      co_await connection->interrupted().wait(is_replay ? again_at : std::min(again_at, due));
+    }
     if (const auto now = Clock::now(); now >= due && !is_replay) {
       heard_at = now;
       text.append_heartbeat(heartbeat);
     }
     piece = co_await next_piece(connection, subscription, &text, &caught_up);
+    if (!piece.lacks_bucket) {
+      read_at = Clock::now();
+    } else if (is_replay && ends_without_bucket(*connection, read_at)) {
+      piece = last_piece(*subscription, text, failure_of(ReadError::bucket_unavailable));
+    }
     piece.text.insert(0, heartbeat);
   }
 }

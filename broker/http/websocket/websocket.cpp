@@ -91,7 +91,7 @@ void WebSocket::configure(const Request& request) {
 asio::awaitable<void> WebSocket::run(std::shared_ptr<const Request> request, std::optional<std::string> name) {
   const Self self = shared_from_this();
   const auto status = co_await thread_->status();
-  epoch_ = status->epoch;
+  lineage_ = lineage_of(*status);
   node_name_ = status->name;
   count_for_caller();
   if (subprotocol_ == Subprotocol::cloud_events) { cloud_.emplace(*request, name); }
@@ -119,9 +119,9 @@ asio::awaitable<void> WebSocket::read_frames(Self self) {
       co_await may_read_.wait();
       ping_.sent = Clock::time_point::min();  // its pong may have arrived, but was not read
     }
-    if (epoch_.empty()) {
+    if (lineage_.epoch.empty()) {
       const auto status = co_await thread_->status();
-      epoch_ = status->epoch;
+      lineage_ = lineage_of(*status);
     }
     if (!handle_waiting_messages()) { continue; }
     const bool read = co_await read_message(self, buffer);
@@ -133,8 +133,8 @@ asio::awaitable<void> WebSocket::read_frames(Self self) {
     if (!visitor().is_admitted()) {
       handle_stranger(message, kind);
     } else if (kind == FrameKind::text && !cloud_ && message.size() >= kLongTextBytes) {
-      auto parse = [message, limits = limits_for_later(*thread_), epoch = epoch_] {
-        return parse_operation(message, *limits, wall_clock_ms(), epoch);
+      auto parse = [message, limits = limits_for_later(*thread_), lineage = lineage_] {
+        return parse_operation(message, *limits, wall_clock_ms(), lineage);
       };
       WsOperation operation = co_await offload<WsOperation>(*thread_, std::move(parse));
       if (!ended_) { perform(std::move(operation)); }
@@ -329,7 +329,7 @@ bool WebSocket::reading_pauses() const {
 void WebSocket::handle_message(std::string_view message, FrameKind kind) {
   if (kind == FrameKind::text) {
     perform(cloud_ ? cloud_->parse(message, thread_->limits())
-                   : parse_operation(message, thread_->limits(), wall_clock_ms(), epoch_));
+                   : parse_operation(message, thread_->limits(), wall_clock_ms(), lineage_));
   } else if (subprotocol_ == Subprotocol::bin) {
     handle_binary(raft::Bytes::copy_of(message));
   } else {
@@ -385,10 +385,11 @@ void WebSocket::acknowledge_with_next(std::string ack, const wire::Outcome& outc
 }
 
 void WebSocket::begin_claim(WsClaim operation, std::string ack) {
-  claims_.begin(std::move(operation), std::move(ack), epoch_, [self = shared_from_this()](std::string_view frame) {
-    self->answer(frame);
-    self->leave_if_answered();
-  });
+  claims_.begin(std::move(operation), std::move(ack), lineage_.epoch,
+                [self = shared_from_this()](std::string_view frame) {
+                  self->answer(frame);
+                  self->leave_if_answered();
+                });
 }
 
 void WebSocket::handle(const WsPublish& operation) {

@@ -110,7 +110,7 @@ void WebSocket::stop_feeds() {
 }
 
 void WebSocket::go_on(const std::shared_ptr<Feed>& feed) {
-  if (feed->stopped || ended_ || feed->reading || !feed->subscription) { return; }
+  if (feed->stopped || ended_ || feed->reading || feed->pause || !feed->subscription) { return; }
   // Without credit, nothing is read: the log is the buffer.
   if (feed->credit == 0U) { return; }
   feed->waiting.reset();
@@ -176,6 +176,10 @@ void WebSocket::deliver(const std::shared_ptr<Feed>& feed, const std::expected<S
     turn_out();
     return;
   }
+  if (!step && step.error().kind == FailureKind::bucket_unavailable) {
+    wait_for_bucket(feed);
+    return;
+  }
   if (!step) {
     answer(error_frame(std::nullopt, feed->sid, step.error()));
     remove(feed);
@@ -202,6 +206,18 @@ void WebSocket::deliver(const std::shared_ptr<Feed>& feed, const std::expected<S
   } else if (!feed->reading) {
     line_up(feed);
   }
+}
+
+void WebSocket::wait_for_bucket(const std::shared_ptr<Feed>& feed) {
+  feed->was_caught_up = false;
+  feed->pause.emplace(thread_->executor(), kBucketPause);
+  feed->pause->async_wait([weak = weak_from_this(), weak_feed = std::weak_ptr(feed)](boost::system::error_code) {
+    const auto self = weak.lock();
+    const auto paused = weak_feed.lock();
+    if (!self || !paused) { return; }
+    paused->pause.reset();
+    self->go_on(paused);
+  });
 }
 
 void WebSocket::subscribe_from_url(const Request& request, const std::string& name) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/websocket/stream.hpp>
 #include <cstddef>
@@ -54,6 +55,7 @@ struct Feed {
   void stop() {
     stopped = true;
     waiting.reset();
+    pause.reset();
   }
 
   const std::uint64_t sid;
@@ -61,6 +63,7 @@ struct Feed {
   std::shared_ptr<HttpSubscription> subscription;  ///< null until it is open
   std::optional<OpenCount> counted;                ///< as long as it is open
   std::optional<Tail::Waiting> waiting;            ///< for more events, when it has caught up
+  std::optional<asio::steady_timer> pause;         ///< while the bucket does not give the next events
   bool reading = false;
   bool lines_up = false;  ///< it is in WebSocket::waiting_feeds_
   bool was_caught_up = false;
@@ -186,6 +189,8 @@ class WebSocket : public Client, public std::enable_shared_from_this<WebSocket> 
   /// Continues with the feeds in the queue. Called when the client has taken data or a read has ended.
   void go_on_with_waiting();
   void deliver(const std::shared_ptr<Feed>& feed, const std::expected<Step, Failure>& step);
+  /// Reads again for this feed after a pause. The others go on.
+  void wait_for_bucket(const std::shared_ptr<Feed>& feed);
   void remove(const std::shared_ptr<Feed>& feed);
   void stop_feeds();
   void push_events(const std::shared_ptr<Feed>& feed, const Step& step);
@@ -203,13 +208,13 @@ class WebSocket : public Client, public std::enable_shared_from_this<WebSocket> 
   template <class Operation>
   [[nodiscard]] ClientSession::Done responder(Operation operation);
   void acknowledge(const WsReceipt& operation, const wire::Outcome& outcome) {
-    answer(ack_frame(operation, outcome, epoch_));
+    answer(ack_frame(operation, outcome, lineage_.epoch));
   }
   void acknowledge(const WsCommit& operation, const wire::Outcome& outcome) {
-    acknowledge_with_next(ack_frame(operation, outcome, epoch_), outcome, operation.next);
+    acknowledge_with_next(ack_frame(operation, outcome, lineage_.epoch), outcome, operation.next);
   }
   void acknowledge(const WsBatch& operation, const wire::Outcome& outcome) {
-    acknowledge_with_next(ack_frame(operation, outcome, epoch_), outcome, operation.batch.next);
+    acknowledge_with_next(ack_frame(operation, outcome, lineage_.epoch), outcome, operation.batch.next);
   }
   void acknowledge(const wire::PublishMessage& message, const wire::Outcome& outcome);
   void acknowledge_with_next(std::string ack, const wire::Outcome& outcome, const std::optional<ClaimQuery>& next);
@@ -236,7 +241,7 @@ class WebSocket : public Client, public std::enable_shared_from_this<WebSocket> 
   BudgetShare message_share_;  ///< holds memory for the message that is being read
   BudgetShare feeds_share_;    ///< holds memory for subscriptions; it never shrinks
   SignIn sign_in_;
-  std::string epoch_;
+  Lineage lineage_;
   std::string node_name_;
   std::unordered_map<std::uint64_t, std::shared_ptr<Feed>> feeds_;
   WsClaims claims_;

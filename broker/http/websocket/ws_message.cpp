@@ -166,7 +166,7 @@ std::expected<ClaimTexts, std::string> next_members(const Frame& frame) {
   return claim_members(frame, {"next", "next_lease", "claim_id", "max_bytes", "data"});
 }
 
-WsOperation parse_claim(const Frame& frame, std::string_view epoch, const HttpLimits& limits, std::uint64_t now_ms) {
+WsOperation parse_claim(const Frame& frame, const Lineage& lineage, const HttpLimits& limits, std::uint64_t now_ms) {
   const auto known =
       only_members(frame, " op rid group topic from order lanes max max_bytes lease wait claim_id data ");
   if (!known) { return frame.refuse(bad_request(known.error())); }
@@ -174,12 +174,12 @@ WsOperation parse_claim(const Frame& frame, std::string_view epoch, const HttpLi
       frame, {"group", "from", "order", "lanes", "max", "max_bytes", "lease", "wait", "claim_id", "data"});
   const auto topics = frame.raw("topic") ? topics_of(frame) : std::vector<std::string>();
   if (!texts || !topics) { return frame.refuse(bad_request(texts ? topics.error() : texts.error())); }
-  auto claim = claim_of((*texts)["group"], *topics, *texts, epoch, limits, now_ms);
+  auto claim = claim_of((*texts)["group"], *topics, *texts, lineage, limits, now_ms);
   if (!claim) { return frame.refuse(std::move(claim.error())); }
   return WsClaim{frame.rid, *std::move(claim)};
 }
 
-WsOperation parse_commit(const Frame& frame, std::string_view epoch, const HttpLimits& limits) {
+WsOperation parse_commit(const Frame& frame, const Lineage& lineage, const HttpLimits& limits) {
   const auto known = only_members(frame, " op rid group cursor lease next next_lease claim_id max_bytes data ");
   if (!known) { return frame.refuse(bad_request(known.error())); }
   auto group = text_of(frame, "group");
@@ -190,7 +190,7 @@ WsOperation parse_commit(const Frame& frame, std::string_view epoch, const HttpL
   }
   if (!*group || !*cursor) { return frame.refuse(bad_request("commit needs 'group' and 'cursor'")); }
   if (auto checked = check_group(**group); !checked) { return frame.refuse(bad_request(std::move(checked.error()))); }
-  auto change = commit_of(*std::move(*group), **cursor, lease->value_or(""), epoch);
+  auto change = commit_of(*std::move(*group), **cursor, lease->value_or(""), lineage);
   if (!change) { return frame.refuse(std::move(change.error())); }
   const auto texts = next_members(frame);
   if (!texts) { return frame.refuse(bad_request(texts.error())); }
@@ -227,7 +227,7 @@ WsOperation parse_lease(const Frame& frame, std::string_view op, const HttpLimit
   return WsCommit{frame.rid, *std::move(change), limits.publish_timeout_ms};
 }
 
-WsOperation parse_batch(const Frame& frame, std::string_view epoch, const HttpLimits& limits) {
+WsOperation parse_batch(const Frame& frame, const Lineage& lineage, const HttpLimits& limits) {
   const auto known =
       only_members(frame, " op rid publish commit expect idempotency_key next next_lease claim_id max_bytes data ");
   if (!known) { return frame.refuse(bad_request(known.error())); }
@@ -238,7 +238,7 @@ WsOperation parse_batch(const Frame& frame, std::string_view epoch, const HttpLi
   }
   const auto next = next_members(frame);
   if (!next) { return frame.refuse(bad_request(next.error())); }
-  auto batch = batch_of(frame.members, key->value_or(""), epoch, limits, {}, *next);
+  auto batch = batch_of(frame.members, key->value_or(""), lineage, limits, {}, *next);
   if (!batch) { return frame.refuse(std::move(batch.error())); }
   return WsBatch{frame.rid, *std::move(batch)};
 }
@@ -303,7 +303,7 @@ ReadQuery websocket_plan(const HttpLimits& limits) {
 }
 
 WsOperation parse_operation(std::string_view frame_text, const HttpLimits& limits, std::uint64_t now_ms,
-                            std::string_view epoch) {
+                            const Lineage& lineage) {
   const auto frame = take_apart(frame_text, limits.json_depth_max + kLevelsAboveData);
   if (!frame) { return frame.error(); }
   const auto op = text_of(*frame, "op");
@@ -318,10 +318,10 @@ WsOperation parse_operation(std::string_view frame_text, const HttpLimits& limit
     if (!frame->sid) { return frame->refuse(bad_request("unsub needs a 'sid'")); }
     return WsUnsubscribe{*frame->sid};
   }
-  if (*op == "commit") { return parse_commit(*frame, epoch, limits); }
-  if (*op == "claim") { return parse_claim(*frame, epoch, limits, now_ms); }
+  if (*op == "commit") { return parse_commit(*frame, lineage, limits); }
+  if (*op == "claim") { return parse_claim(*frame, lineage, limits, now_ms); }
   if (*op == "renew" || *op == "nack") { return parse_lease(*frame, **op, limits); }
-  if (*op == "batch") { return parse_batch(*frame, epoch, limits); }
+  if (*op == "batch") { return parse_batch(*frame, lineage, limits); }
   if (*op == "auth") { return parse_auth(*frame); }
   return frame->refuse(bad_request(
       "unknown op; this version knows sub, credit, pub, batch, claim, commit, renew, nack, unsub and auth"));

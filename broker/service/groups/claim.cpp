@@ -95,8 +95,10 @@ asio::awaitable<Claimed> read_claimed(const Claim& claim, wire::GroupChanged lea
     Leased leased{.lease = std::move(lease), .range = *std::move(range)};
     co_return leased;
   }
-  // A client with a claim id may have got this lease by now, through another connection.
-  if (claim.asked.claim_id == 0) {
+  // A client with a claim id may have got this lease by now, through another connection. One that still waits
+  // here has not, and an outage of the bucket must not use up the deliveries of its events.
+  const bool lacks_bucket = !range && range.error().kind == FailureKind::bucket_unavailable && !claim.has_left();
+  if (claim.asked.claim_id == 0 || lacks_bucket) {
     claim.write_unanswered({.group = claim.group(),
                             .action = wire::GroupAction::nack,
                             .lease = lease.lease,

@@ -33,7 +33,7 @@ boost::asio::awaitable<std::expected<Letters, Failure>> read_letters(std::shared
   const auto selector = std::make_shared<const Selector>(selector_of(topics));
   const From from = FromOffset{asked.from};
   const auto start = co_await thread->gateway().start_read(selector, from);
-  if (!start) { co_return std::unexpected(failure_of(ReadError::mending)); }
+  if (!start) { co_return std::unexpected(failure_of(start.error())); }
   result.until = std::min(asked.until.value_or(start->next_offset), start->next_offset);
   ReadState state = start->state;
   state.gap_told = Position{kNumberLimit};

@@ -125,6 +125,38 @@ void add_packs(MetricsText& out, const PackCounters& packs) {
                     packs.erase_within_ms * 1000);
 }
 
+void add_bucket(MetricsText& out, const BucketStatus& bucket) {
+  out.gauge("weir_bucket_configured", "1 if this node has a bucket. Without one, it shows no other metric of it.",
+            bucket.is_configured ? 1 : 0);
+  if (!bucket.is_configured) { return; }
+  out.gauge("weir_bucket_read_only", "1 if this node only reads from the bucket.", bucket.is_read_only ? 1 : 0);
+  out.gauge("weir_bucket_down", "1 while the bucket is down: evicted events cannot be read.", bucket.is_down ? 1 : 0);
+  out.gauge("weir_bucket_failing", "1 while the bucket is down, or uploads or deletions fail.",
+            bucket.trouble.empty() ? 0 : 1);
+  out.gauge("weir_bucket_bad_packs", "Packs whose object is missing or wrong; counts up to 16.",
+            bucket.bad_packs.size());
+  out.gauge("weir_bucket_stored_packs", "Packs with a verified copy in the bucket.", bucket.stored_packs);
+  out.gauge("weir_bucket_waiting_packs", "Packs that are only on the members' disks.", bucket.waiting_packs);
+  out.gauge("weir_bucket_waiting_bytes", "Size of the packs that are only on the members' disks.",
+            bucket.waiting_bytes);
+  out.gauge("weir_bucket_evicted_packs", "Packs whose events this node only has in the bucket.", bucket.evicted_packs);
+  out.gauge("weir_bucket_evicted_bytes", "Size of the events that this node only has in the bucket.",
+            bucket.evicted_bytes);
+  out.gauge("weir_bucket_cache_bytes", "Size of the fetched blocks in the cache.", bucket.cache_bytes);
+  out.counter("weir_bucket_uploaded_bytes_total", "Bytes uploaded.", bucket.uploaded_bytes);
+  out.counter("weir_bucket_fetched_bytes_total", "Bytes of evicted events downloaded.", bucket.fetched_bytes);
+  out.counter("weir_bucket_failures_total", "Transfers that failed after their retries.", bucket.failures);
+  out.counter("weir_bucket_repaired_objects_total", "Bad objects replaced by a new upload.", bucket.repaired_objects);
+  out.counter("weir_bucket_deleted_objects_total", "Objects deleted by sweeps.", bucket.deleted_objects);
+  out.counter("weir_bucket_sweeps_total", "Sweeps for obsolete objects.", bucket.sweeps);
+  if (!bucket.is_archiving) { return; }
+  out.gauge("weir_bucket_safe_index", "Log index that a restore from the bucket would reach. Only the leader shows it.",
+            bucket.safe_index.value);
+  out.gauge_seconds("weir_bucket_safe_age_seconds",
+                    "Age of the newest entry that is safe in the bucket; 0 if all are. Only the leader shows it.",
+                    bucket.safe_age_ms * 1000);
+}
+
 /// Only the leader knows how far the others are.
 void add_members(MetricsText& out, const NodeStatus& status) {
   out.begin("weir_member_up", "gauge", "1 for each member that the leader hears. Only the leader shows it.");
@@ -166,6 +198,7 @@ std::string ServiceMetrics::text(const Scrape& scrape) const {
   add_members(out, scrape.status);
   add_counters(out, scrape.counters);
   add_packs(out, scrape.counters.packs);
+  add_bucket(out, scrape.status.bucket);
   if (!scrape.shell.data.empty()) { add_disk_room(out, scrape.shell.data); }
   if (scrape.shell.flush_times != nullptr) {
     out.begin("weir_disk_flush_seconds", "histogram", "Time of each durable write, from its first byte to its flush.");

@@ -4,7 +4,7 @@
 
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/access/authorize.hpp"
-#include "broker/service/read/cursor.hpp"
+#include "broker/service/read/lineage.hpp"
 #include "broker/service/session/barrier.hpp"
 
 namespace weir::broker {
@@ -12,14 +12,6 @@ namespace weir::broker {
 namespace asio = boost::asio;
 
 namespace {
-
-Failure epoch_changed(std::string detail, std::string_view epoch) {
-  return Failure{FailureKind::epoch_changed, std::move(detail)}.with("earliest", format_cursor(epoch, Position{0}));
-}
-
-Failure not_running() {
-  return no_leader("this node is not part of a running cluster yet; /readyz says why");
-}
 
 /// Waits until this node has applied what min_position and consistency=linear require.
 asio::awaitable<std::expected<void, Failure>> meet_consistency(std::shared_ptr<NetThread> thread, ReadPlan plan) {
@@ -37,9 +29,19 @@ asio::awaitable<std::expected<void, Failure>> meet_consistency(std::shared_ptr<N
   co_return std::expected<void, Failure>{};
 }
 
-bool is_of_other_life(const ReadPlan& plan, std::string_view epoch) {
-  const auto* until = std::get_if<UntilCursor>(&plan.until);
-  return until != nullptr && until->epoch != epoch;
+/// Checks the cursors of `plan`, and makes the one to start from a cursor of the present epoch.
+Decision adopt_cursors(ReadPlan& plan, const Lineage& lineage) {
+  if (const auto* until = std::get_if<UntilCursor>(&plan.until)) {
+    Decision holds = check_cursor({.epoch = until->epoch, .position = until->position}, lineage);
+    if (!holds) { return std::unexpected(std::move(holds.error()).at("until is a cursor of another epoch: ")); }
+  }
+  auto* const from = std::get_if<FromCursor>(&plan.from);
+  if (from == nullptr) { return {}; }
+  return check_cursor({.epoch = std::exchange(from->epoch, lineage.epoch),
+                       .position = from->position,
+                       .gap_told = from->gap_told,
+                       .baseline = from->baseline},
+                      lineage);
 }
 
 /// True if the read starts after a position that this node has not applied.
@@ -85,8 +87,7 @@ asio::awaitable<std::expected<ReadStart, Failure>> find_start(std::shared_ptr<Ne
     co_return std::unexpected(bad_request(check_offsets(plan, start->next_offset).error()));
   }
   if (start) { co_return *start; }
-  if (start.error() == StartError::unreadable) { co_return std::unexpected(failure_of(ReadError::mending)); }
-  co_return std::unexpected(wrong_epoch(epoch));
+  co_return std::unexpected(failure_of(start.error()));
 }
 
 /// A linear read, so that a node that lags behind does not return events that the group has finished.
@@ -101,11 +102,6 @@ asio::awaitable<std::expected<FromCursor, Failure>> find_group(std::shared_ptr<N
 
 }  // namespace
 
-Failure wrong_epoch(std::string_view epoch) {
-  if (epoch.empty()) { return not_running(); }
-  return epoch_changed("the log is in epoch " + std::string(epoch) + "; start again from earliest", epoch);
-}
-
 asio::awaitable<std::expected<OpenedRead, Failure>> open_read(std::shared_ptr<ClientSession> session, ReadPlan plan) {
   if (!session->visitor().is_admitted()) { co_return std::unexpected(session->visitor().refusal()); }
   if (auto allowed = authorize(session->caller(), plan); !allowed) {
@@ -116,8 +112,9 @@ asio::awaitable<std::expected<OpenedRead, Failure>> open_read(std::shared_ptr<Cl
   if (!met) { co_return std::unexpected(std::move(met.error())); }
   const auto status = co_await thread->status();
   if (status->epoch.empty()) { co_return std::unexpected(not_running()); }
-  if (is_of_other_life(plan, status->epoch)) {
-    co_return std::unexpected(epoch_changed("until is a cursor of another epoch", status->epoch));
+  if (status->bucket.is_configured) { thread->turns()->expect_slow_reads(); }
+  if (auto adopted = adopt_cursors(plan, lineage_of(*status)); !adopted) {
+    co_return std::unexpected(std::move(adopted.error()));
   }
   if (const auto* group = std::get_if<FromGroup>(&plan.from)) {
     auto cursor = co_await find_group(thread, group->name, plan.timeout_ms, status->epoch);

@@ -3,12 +3,12 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
+#include <chrono>
 #include <cstdint>
 #include <expected>
 #include <functional>
 #include <memory>
 #include <string>
-#include <string_view>
 
 #include "broker/service/failure.hpp"
 #include "broker/service/gateway.hpp"
@@ -17,6 +17,9 @@
 #include "broker/service/thread/net_thread.hpp"
 
 namespace weir::broker {
+
+/// A stream whose read fails as bucket_unavailable keeps its place, and reads again after this pause.
+inline constexpr std::chrono::seconds kBucketPause{1};
 
 /// What a reader must wait for before its first read.
 [[nodiscard]] ReadTurn first_turn(const ReadStart& start);
@@ -30,7 +33,7 @@ struct OpenedRead {
 };
 
 /// The way in for every read: authorizes the plan, establishes its consistency, and finds the start. Fails as
-/// epoch_changed for a cursor of another epoch, and transiently if this node cannot tell yet.
+/// epoch_changed for a cursor that does not hold here (check_cursor), and transiently if this node cannot tell yet.
 boost::asio::awaitable<std::expected<OpenedRead, Failure>> open_read(std::shared_ptr<ClientSession> session,
                                                                      ReadPlan plan);
 
@@ -79,8 +82,5 @@ class Subscription : public std::enable_shared_from_this<Subscription> {
   std::string epoch_;
   Position applied_;
 };
-
-/// For a cursor of another epoch than this one. Transient while this node has none.
-[[nodiscard]] Failure wrong_epoch(std::string_view epoch);
 
 }  // namespace weir::broker

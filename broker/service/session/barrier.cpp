@@ -11,8 +11,8 @@ boost::asio::awaitable<std::expected<void, Failure>> pass_barrier(std::shared_pt
   if (confirmed) { co_return std::expected<void, Failure>{}; }
   const auto status = co_await thread->status();
   std::string why = "no leader confirmed to " + status->name + " in time what is committed; last contact " +
-                    std::to_string(status->leader_silent_ms) + " ms ago";
-  if (!status->no_leader_because.empty()) { why += "; " + status->no_leader_because; }
+                    std::to_string(status->contact.silent_ms) + " ms ago";
+  if (!status->contact.missing_because.empty()) { why += "; " + status->contact.missing_because; }
   co_return std::unexpected(no_leader(std::move(why)));
 }
 

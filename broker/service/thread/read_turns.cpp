@@ -18,6 +18,10 @@ constexpr std::size_t kAtOnce = 2;
 constexpr ReadTurns::Size kSmall{.events = 256, .bytes = std::size_t{64} << 10U};
 /// How soon a reader that waits for room checks again. Room can become free on any thread.
 constexpr auto kRoomPause = std::chrono::milliseconds(20);
+/// A turn is overdue after one to two times this. Local reads take far less.
+constexpr auto kOverdueCheck = std::chrono::milliseconds(25);
+/// In each queue. This bounds what is read at one time when the bucket responds again.
+constexpr std::size_t kOverdueMax = 32;
 
 }  // namespace
 
@@ -37,6 +41,7 @@ void ReadTurns::ask(ReadTurn turn, Go go) {
   if (turn != ReadTurn::room) {
     line_of(turn).waiting.push_back(std::move(go));
     post_next();
+    watch_turns();
     return;
   }
   without_room_.push_back(std::move(go));
@@ -48,6 +53,7 @@ void ReadTurns::ask(ReadTurn turn, Go go) {
     std::ranges::move(std::exchange(self->without_room_, {}),
                       std::back_inserter(self->line_of(ReadTurn::room).waiting));
     self->next();
+    self->watch_turns();
   });
 }
 
@@ -78,9 +84,32 @@ std::size_t ReadTurns::waiting() const {
   return lines_[0].waiting.size() + lines_[1].waiting.size() + without_room_.size();
 }
 
-void ReadTurns::give_back(ReadTurn turn) {
-  --line_of(turn).taken;
+void ReadTurns::give_back(ReadTurn turn, std::uint64_t round) {
+  Line& line = line_of(turn);
+  --(round == line.round ? line.taken : line.overdue);
+  line.is_stuck = false;
   post_next();
+}
+
+void ReadTurns::watch_turns() {
+  const bool has_waiting = waiting() > 0 || !starting_.waiting.empty();
+  if (!has_slow_reads_ || !has_waiting || std::exchange(is_watching_, true)) { return; }
+  overdue_check_.expires_after(kOverdueCheck);
+  overdue_check_.async_wait([weak = weak_from_this()](boost::system::error_code) {
+    const auto self = weak.lock();
+    if (!self) { return; }
+    for (const ReadTurn turn : {ReadTurn::start, ReadTurn::memory, ReadTurn::disk}) {
+      Line& line = self->line_of(turn);
+      if (line.is_stuck && line.overdue + line.taken <= kOverdueMax) {
+        line.overdue += std::exchange(line.taken, 0);
+        ++line.round;
+      }
+      line.is_stuck = line.taken == kAtOnce;
+    }
+    self->is_watching_ = false;
+    self->next();
+    self->watch_turns();
+  });
 }
 
 void ReadTurns::post_next() {

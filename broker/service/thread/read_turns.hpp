@@ -28,28 +28,31 @@ enum class ReadTurn : std::uint8_t {
 
 class ReadTurns : public std::enable_shared_from_this<ReadTurns> {
  public:
-  explicit ReadTurns(const boost::asio::any_io_executor& net) : net_(net), pause_(net) {}
+  explicit ReadTurns(const boost::asio::any_io_executor& net) : net_(net), pause_(net), overdue_check_(net) {}
 
   /// One turn, from the read until its events are encoded. Destroying it gives the next reader its turn.
   class Place {
    public:
     Place() = default;
-    Place(std::shared_ptr<ReadTurns> turns, ReadTurn turn) : turns_(std::move(turns)), turn_(turn) {}
+    Place(std::shared_ptr<ReadTurns> turns, ReadTurn turn)
+        : turns_(std::move(turns)), turn_(turn), round_(turns_->line_of(turn).round) {}
     Place(Place&& other) noexcept = default;
     Place& operator=(Place&& other) noexcept {
       std::swap(turns_, other.turns_);
       std::swap(turn_, other.turn_);
+      std::swap(round_, other.round_);
       return *this;
     }
     Place(const Place&) = delete;
     Place& operator=(const Place&) = delete;
     ~Place() {
-      if (turns_) { turns_->give_back(turn_); }
+      if (turns_) { turns_->give_back(turn_, round_); }
     }
 
    private:
     std::shared_ptr<ReadTurns> turns_;
     ReadTurn turn_ = ReadTurn::none;
+    std::uint64_t round_ = 0;
   };
   using Go = std::move_only_function<void(Place)>;
 
@@ -58,6 +61,10 @@ class ReadTurns : public std::enable_shared_from_this<ReadTurns> {
   void ask(ReadTurn turn, Go go);
   /// The same for a coroutine.
   static boost::asio::awaitable<Place> take(std::shared_ptr<ReadTurns> turns, ReadTurn turn);
+
+  /// A read may wait for a bucket for seconds. From now on, turns that take long are overdue: the queue moves on
+  /// without them, so that those who read local events do not wait too.
+  void expect_slow_reads() { has_slow_reads_ = true; }
 
   /// How much one turn may read. size() allows less than `most` while others wait.
   struct Size {
@@ -71,7 +78,10 @@ class ReadTurns : public std::enable_shared_from_this<ReadTurns> {
   /// The queue for one kind of read. Reads from memory do not wait for the disk, and new readers for neither.
   struct Line {
     std::deque<Go> waiting;
-    std::size_t taken = 0;
+    std::size_t taken = 0;    ///< turns of this round
+    std::size_t overdue = 0;  ///< turns of earlier rounds that have not ended
+    std::uint64_t round = 0;
+    bool is_stuck = false;  ///< no turn has ended since the last check
   };
 
   [[nodiscard]] Line& line_of(ReadTurn turn) {
@@ -79,7 +89,9 @@ class ReadTurns : public std::enable_shared_from_this<ReadTurns> {
   }
   /// Takes a turn if one is free and nobody is waiting for it.
   [[nodiscard]] std::optional<Place> take_at_once(ReadTurn turn);
-  void give_back(ReadTurn turn);
+  void give_back(ReadTurn turn, std::uint64_t round);
+  /// Checks for overdue turns from time to time, as long as somebody waits.
+  void watch_turns();
   /// Posts next(), so that everything that is ready runs first.
   void post_next();
   void next();
@@ -89,7 +101,10 @@ class ReadTurns : public std::enable_shared_from_this<ReadTurns> {
   Line starting_;
   std::deque<Go> without_room_;
   boost::asio::steady_timer pause_;
+  boost::asio::steady_timer overdue_check_;
   bool posted_ = false;
+  bool has_slow_reads_ = false;
+  bool is_watching_ = false;
 };
 
 }  // namespace weir::broker
