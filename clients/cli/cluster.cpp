@@ -3,6 +3,7 @@
 #include <CLI/Formatter.hpp>
 #include <algorithm>
 
+#include "clients/cli/bucket_text.hpp"
 #include "clients/cli/read.hpp"
 #include "clients/cli/text_format.hpp"
 
@@ -48,6 +49,15 @@ StatusRow ask(const MemberView& member, const client::Client& broker) {
   return silent;
 }
 
+std::string bucket_lines(const MemberView& member) {
+  if (!member.bucket) { return {}; }
+  std::string lines = escape(member.node + " " + bucket_summary(*member.bucket)) + "\n";
+  for (const std::string& complaint : bucket_complaints(*member.bucket)) {
+    lines += escape(member.node + " " + complaint) + "\n";
+  }
+  return lines;
+}
+
 void say_level(const ClusterView& view) {
   if (view.level == 0) { return; }
   std::string text = "feature level " + std::to_string(view.level);
@@ -84,6 +94,7 @@ ExitCode run_status(const Invocation& invocation) {
       if (!what.empty()) { text += escape(row.member.node + ": " + what) + "\n"; }
     }
   }
+  for (const StatusRow& row : rows) { text += bucket_lines(row.member); }
   print_data(text);
   if (const std::string left_out = broker.members().left_out(); !left_out.empty()) { say("weir: " + escape(left_out)); }
   say_level(*view);

@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 
+#include "clients/cli/bucket_text.hpp"
 #include "clients/cli/text_format.hpp"
 #include "clients/cli/token_file.hpp"
 #include "clients/cpp/views.hpp"
@@ -63,6 +64,14 @@ MemberExam ask_member(const std::string& node, const client::Endpoint& endpoint,
   }
   exam.metrics = "\n" + answer->body;
   exam.clock_ahead_s = metric(exam, "weir_clock_seconds").value_or(middle_s) - middle_s;
+  if (metric(exam, "weir_bucket_configured") != 1) { return exam; }
+  const auto status = client.get("/v1/cluster", "application/json");
+  const auto view = status ? client::decode_cluster(status->body) : std::unexpected(status.error());
+  if (view) {
+    exam.bucket = view->self.bucket;
+  } else {
+    exam.fault = view.error().text;
+  }
   return exam;
 }
 
@@ -206,6 +215,27 @@ void judge_packs(Findings& findings, const Members& members) {
   });
 }
 
+void judge_buckets(Findings& findings, const Members& members) {
+  const auto some = std::ranges::find_if(members, [](const MemberExam& member) { return member.bucket.has_value(); });
+  if (some == members.end()) { return; }
+  const std::size_t before = findings.size();
+  const MemberExam* shown = &*some;
+  for (const MemberExam& member : members) {
+    if (!member.bucket) {
+      findings.push_back({"bucket", Verdict::care,
+                          member.node + " has no bucket, but " + some->node + " has; give all the same bucket.url"});
+      continue;
+    }
+    if (member.bucket->safe_index) { shown = &member; }
+    for (const std::string& complaint : bucket_complaints(*member.bucket)) {
+      findings.push_back({"bucket", Verdict::care, member.node + " " + complaint});
+    }
+  }
+  if (findings.size() == before) {
+    findings.push_back({"bucket", Verdict::ok, shown->node + " " + bucket_summary(*shown->bucket)});
+  }
+}
+
 }  // namespace
 
 client::Result<Members> examine_members(client::Client& broker) {
@@ -244,6 +274,7 @@ Findings judge_members(const Members& members) {
   check_each(findings, "certificates", known, "none ends soon", complain_of_certificates);
   judge_resources(findings, known);
   judge_packs(findings, known);
+  judge_buckets(findings, known);
   return findings;
 }
 

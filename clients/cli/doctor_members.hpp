@@ -1,10 +1,12 @@
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "clients/cli/doctor_report.hpp"
 #include "clients/cpp/client.hpp"
+#include "clients/cpp/views.hpp"
 
 /// The part of `weir doctor` that examines the members of a cluster, by what their /metrics say.
 namespace weir::cli {
@@ -12,10 +14,11 @@ namespace weir::cli {
 /// What a member has answered.
 struct MemberExam {
   std::string node;
-  std::string fault = {};      ///< why the rest is not known; empty: it is
-  bool refuses_token = false;  ///< the fault is that it does not know the token
-  std::string metrics = {};    ///< the text of /metrics
-  double clock_ahead_s = 0;    ///< of this machine's clock
+  std::string fault = {};                         ///< why the rest is not known; empty: it is
+  bool refuses_token = false;                     ///< the fault is that it does not know the token
+  std::string metrics = {};                       ///< the text of /metrics
+  double clock_ahead_s = 0;                       ///< of this machine's clock
+  std::optional<client::BucketView> bucket = {};  ///< from its /v1/cluster
 };
 
 /// Asks all members that `broker` knows, with the same token.

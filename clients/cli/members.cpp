@@ -265,6 +265,9 @@ ExitCode show_purged(const Invocation& invocation, const std::string& body, cons
   } else if (!purged.erased.empty()) {
     print_data(escape(names_text(purged.erased)) + " erased what was removed up to log entry " +
                std::to_string(purged.index) + "\n");
+    if (!purged.bucket_by.empty()) {
+      print_data("the bucket will have let go of it by " + escape(purged.bucket_by) + "\n");
+    }
   }
   for (const auto& name : purged.unreachable) { say(name + " could not be reached; it erases when it is back"); }
   for (const auto& name : purged.pending) { say(name + " did not finish in time; it continues"); }
@@ -292,6 +295,30 @@ ExitCode run_purge(const MemberOptions& options, const Invocation& invocation) {
     index = purged->index;
     progress.show("waiting for " + escape(names_text(purged->pending)));
   }
+}
+
+std::string loss_text(const client::GivenUpView& loss) {
+  const auto counted = [](std::uint64_t count, const std::string& noun) {
+    return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
+  };
+  std::string text = counted(loss.events, "event") + " of " + counted(loss.topics, "topic");
+  if (loss.some_topics.empty()) { return text; }
+  return text + ": " + names_text(loss.some_topics) + (loss.topics > loss.some_topics.size() ? " and others" : "");
+}
+
+ExitCode run_give_up(const MemberOptions& options, const Invocation& invocation) {
+  const auto how = client_options(invocation);
+  if (!how) { return report(how.error()); }
+  const std::string pack = std::to_string(options.pack);
+  const std::string target = "/v1/cluster/packs/" + pack + "/give-up";
+  Client client(*how);
+  const auto response = options.yes ? client.ask_leader(request_of("POST", target))
+                                    : client.ask_twice(request_of("POST", target + "?dry_run=true"));
+  const auto loss = response ? client::decode_given_up(response->body) : std::unexpected(response.error());
+  if (!loss) { return fail(loss.error()); }
+  if (options.yes) { return answer(invocation, response->body, "gave up pack " + pack + " and " + loss_text(*loss)); }
+  answer(invocation, response->body, "giving up pack " + pack + " loses " + loss_text(*loss));
+  return refuse("nothing was changed; --yes gives the pack up, which cannot be undone");
 }
 
 CLI::App& add_verb(const Parents& parents, Invocation& invocation, const char* name, const char* what) {
@@ -338,6 +365,17 @@ void add_purge(CLI::App& root, Invocation& invocation, MemberOptions& options) {
   add_time_option(purge, "--wait", options.wait_s, "How long to wait for the members");
   purge.footer("Exits with 3 if a member could not be reached, and with 4 if one did not finish in time.");
   purge.callback([&] { invocation.exit_code = run_purge(options, invocation); });
+}
+
+void add_give_up(CLI::App& root, Invocation& invocation, MemberOptions& options) {
+  auto& verb = *root.add_subcommand("give-up", "Give up a pack whose object in the bucket is lost");
+  verb.add_option("pack", options.pack, "Its number, as 'weir cluster status' shows it")
+      ->required()
+      ->transform(CLI::Validator(read_whole_number, ""));
+  verb.add_flag("--yes", options.yes, "Do it; without this, only show what would be lost, and exit with 1");
+  add_shared_options(verb, invocation);
+  verb.footer("Each topic of the pack then begins behind it: its older events go too, and readers are told of a gap.");
+  verb.callback([&] { invocation.exit_code = run_give_up(options, invocation); });
 }
 
 }  // namespace weir::cli

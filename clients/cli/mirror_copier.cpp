@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "clients/cli/invocation.hpp"
-#include "clients/cli/mirror_event.hpp"
 #include "clients/cli/text_format.hpp"
 
 namespace weir::cli {
@@ -46,6 +45,19 @@ client::Error refusal_of_step(const MirrorBatch::Step& step, client::Error error
   return error;
 }
 
+std::string how_to_reset(const MirrorTarget& target) {
+  return "; give this mirror another --name, or remove the topic " + target.topic() + " to reset it";
+}
+
+/// The source decides whether a checkpoint of an earlier epoch holds.
+client::Error explained_stop(client::Error error, const MirrorRules& rules, const MirrorTarget& target) {
+  if (has_problem(error, "epoch-changed") && target.checkpoint()) {
+    error.text = "the mirror '" + rules.name + "' is at " + target.checkpoint()->cursor +
+                 ", in another cluster or among the events that a restore has lost" + how_to_reset(target);
+  }
+  return error;
+}
+
 }  // namespace
 
 MirrorCopier::MirrorCopier(client::ClientOptions source, client::ClientOptions target, MirrorRules rules,
@@ -69,7 +81,7 @@ client::Result<void> MirrorCopier::run() {
       if (batch.is_idle) { complete_until_ = std::chrono::system_clock::now(); }
       on_progress_(progress());
     }
-    if (batch.stop) { return from_cluster("source", *std::move(batch.stop)); }
+    if (batch.stop) { return from_cluster("source", explained_stop(*std::move(batch.stop), rules_, target_)); }
     if (batch.is_last) {
       complete_until_ = std::chrono::system_clock::now();
       return {};
@@ -89,9 +101,8 @@ MirrorProgress MirrorCopier::progress() const {
 client::Result<void> MirrorCopier::open() {
   auto epoch = source_.open();
   if (!epoch) { return from_cluster("source", std::move(epoch.error())); }
-  source_epoch_ = *std::move(epoch);
   if (auto loaded = target_.load(); !loaded) { return from_cluster("target", std::move(loaded.error())); }
-  if (source_epoch_ == target_.epoch()) {
+  if (*epoch == target_.epoch()) {
     return client::failure(client::errc::bad_argument, "--from and --to name the same cluster");
   }
   if (auto found = seek_to_checkpoint(); !found) { return from_cluster("target", std::move(found.error())); }
@@ -100,13 +111,9 @@ client::Result<void> MirrorCopier::open() {
 
 client::Result<void> MirrorCopier::seek_to_checkpoint() {
   const auto& last = target_.checkpoint();
-  const std::string cure = "; give this mirror another --name, or remove the topic " + target_.topic() + " to reset it";
   if (last && last->pattern != rules_.pattern) {
-    return client::failure(client::errc::refused, "the mirror '" + rules_.name + "' copies " + last->pattern + cure);
-  }
-  if (last && epoch_of_cursor(last->cursor) != source_epoch_) {
-    return client::failure(client::errc::refused, "the mirror '" + rules_.name + "' is at " + last->cursor +
-                                                      ", in another cluster or before a restore of the source" + cure);
+    return client::failure(client::errc::refused,
+                           "the mirror '" + rules_.name + "' copies " + last->pattern + how_to_reset(target_));
   }
   source_.seek(last ? "after:" + last->cursor : rules_.start);
   return {};

@@ -52,7 +52,6 @@ class MirrorCopier {
   MirrorTarget target_;
   std::function<void(const MirrorProgress&)> on_progress_;
   std::string writer_;
-  std::string source_epoch_;
   /// Until then, another writer's checkpoint may be the last batch of a process that was killed.
   bool is_only_writer_ = false;
   bool is_target_failing_ = false;

@@ -180,6 +180,8 @@ Result<void> Subscription::handle(const std::string& frame) {
     attempts_ = 0;
     resumed_at_ = Clock::now();
     if (cursor_.empty()) { return advance(cursor); }
+    // A broker that has accepted the cursor has the same events up to it, also if it was restored meanwhile.
+    if (!cursor.empty()) { cursor_.replace(0, epoch_of(cursor_).size(), epoch_of(cursor)); }
   } else if (op == "caught-up") {
     if (resuming_) { finish_resuming(0); }
     if (auto advanced = advance(cursor); !advanced) { return advanced; }

@@ -9,6 +9,26 @@ namespace {
 
 using boost::json::object;
 
+std::optional<BucketView> bucket_from(const object& node) {
+  const auto* found = json_at(node, "bucket");
+  if (found == nullptr || !found->is_object()) { return std::nullopt; }
+  const object& in = found->get_object();
+  BucketView bucket{.read_only = json_bool(in, "read_only").value_or(false),
+                    .down = json_bool(in, "down").value_or(false),
+                    .trouble = text_or(in, "trouble"),
+                    .stored_packs = json_u64(in, "stored_packs").value_or(0),
+                    .waiting_packs = json_u64(in, "waiting_packs").value_or(0),
+                    .evicted_bytes = json_u64(in, "evicted_bytes").value_or(0),
+                    .safe_index = json_u64(in, "safe_index"),
+                    .safe_age_ms = json_u64(in, "safe_age_ms").value_or(0)};
+  const auto* bad = json_at(in, "bad_packs");
+  if (bad == nullptr || !bad->is_array()) { return bucket; }
+  for (const auto& pack : bad->get_array()) {
+    if (pack.is_int64()) { bucket.bad_packs.push_back(static_cast<std::uint64_t>(pack.get_int64())); }
+  }
+  return bucket;
+}
+
 MemberView member_from(const object& in) {
   return MemberView{.node = json_text(in, "node").value_or(""),
                     .role = json_text(in, "role").value_or(""),
@@ -24,7 +44,8 @@ MemberView member_from(const object& in) {
                     .uptime_ms = json_u64(in, "uptime_ms"),
                     .healthy = json_bool(in, "healthy"),
                     .disk = json_text(in, "disk").value_or(""),
-                    .why = json_text(in, "why").value_or("")};
+                    .why = json_text(in, "why").value_or(""),
+                    .bucket = bucket_from(in)};
 }
 
 object object_from(const object& in, std::string_view name) {
@@ -194,7 +215,16 @@ Result<PurgedView> decode_purged(std::string_view body) {
   return PurgedView{.index = json_u64(*object, "index").value_or(0),
                     .erased = texts_from(*object, "erased"),
                     .pending = texts_from(*object, "pending"),
-                    .unreachable = texts_from(*object, "unreachable")};
+                    .unreachable = texts_from(*object, "unreachable"),
+                    .bucket_by = text_or(*object, "bucket_by")};
+}
+
+Result<GivenUpView> decode_given_up(std::string_view body) {
+  const auto object = json_object(body);
+  if (!object || json_at(*object, "some_topics") == nullptr) { return not_a("the loss of a pack", body); }
+  return GivenUpView{.topics = json_u64(*object, "topics").value_or(0),
+                     .events = json_u64(*object, "events").value_or(0),
+                     .some_topics = texts_from(*object, "some_topics")};
 }
 
 Result<IdView> decode_id(std::string_view body) {

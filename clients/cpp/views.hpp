@@ -13,6 +13,19 @@
 /// The answers of the routes that describe a cluster, as values. What an answer leaves out is nullopt or empty.
 namespace weir::client {
 
+/// What a node knows of its bucket.
+struct BucketView {
+  bool read_only = false;
+  bool down = false;
+  std::string trouble = {};  ///< why it is down, or a request has failed; empty = none has
+  std::vector<std::uint64_t> bad_packs = {};
+  std::uint64_t stored_packs = 0;
+  std::uint64_t waiting_packs = 0;
+  std::uint64_t evicted_bytes = 0;
+  std::optional<std::uint64_t> safe_index = {};  ///< this and its age: only from the leader
+  std::uint64_t safe_age_ms = 0;
+};
+
 struct MemberView {
   std::string node;
   std::string role;
@@ -29,6 +42,7 @@ struct MemberView {
   std::optional<bool> healthy;
   std::string disk;  ///< of the node that answered: what is wrong with its disk; empty = nothing is known to be
   std::string why;   ///< why it does not serve as a member does; empty = it does
+  std::optional<BucketView> bucket = {};  ///< of the node that answered
 };
 template <>
 inline constexpr auto kBound<MemberView> =
@@ -68,8 +82,17 @@ struct PurgedView {
   std::vector<std::string> erased;
   std::vector<std::string> pending;
   std::vector<std::string> unreachable;
+  std::string bucket_by = {};  ///< when the bucket will hold none of it; empty = there is no bucket
 };
 [[nodiscard]] Result<PurgedView> decode_purged(std::string_view body);
+
+/// POST /v1/cluster/packs/{pack}/give-up: what is lost with a pack.
+struct GivenUpView {
+  std::uint64_t topics = 0;
+  std::uint64_t events = 0;
+  std::vector<std::string> some_topics;
+};
+[[nodiscard]] Result<GivenUpView> decode_given_up(std::string_view body);
 
 /// One setting of a topic, as it holds.
 struct TopicSettingView {

@@ -102,6 +102,20 @@ TEST(Doctor, TellsWhenPacksAreUnavailableOrBehind) {
   EXPECT_THAT(judged(5, 0, 61), HasSubstr("n1 has removed events that were not erased within pack.erase_within"));
 }
 
+TEST(Doctor, TellsWhatIsWrongWithTheBucket) {
+  const auto judged = [](const client::BucketView& bucket) {
+    MemberExam member = examined("n1");
+    member.bucket = bucket;
+    return findings_table(cares(judge_members({member})));
+  };
+  EXPECT_THAT(judged({.safe_index = 9, .safe_age_ms = 600'000}), Not(HasSubstr("care")));
+  EXPECT_THAT(judged({.safe_index = 9, .safe_age_ms = 660'000}), HasSubstr("n1 has archived nothing for 11 min"));
+  EXPECT_THAT(judged({.trouble = "403 \x1b[2J"}),
+              AllOf(HasSubstr("n1 has trouble with the bucket: 403"), Not(HasSubstr("\x1b"))));
+  EXPECT_THAT(judged({.down = true, .trouble = "refused", .bad_packs = {3, 8}}),
+              AllOf(HasSubstr("cannot read evicted events: refused"), HasSubstr("no good object for packs 3 8;")));
+}
+
 TEST(Doctor, TellsWhoseClockIsWrong) {
   std::vector<MemberExam> members{examined("n1"), examined("n2"), examined("n3")};
   members[2].clock_ahead_s = 3.5;

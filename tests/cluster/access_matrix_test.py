@@ -85,6 +85,7 @@ DELETE /v1/cluster/members/there               401     401    401      403      
 POST   /v1/cluster/transfer                    401     401    401      403        403     403     202
 POST   /v1/cluster/verify                      401     401    401      403        403     403     200
 POST   /v1/cluster/purge?timeout=1ms            401     401    401      403        403     403     200
+POST   /v1/cluster/packs/7/give-up             401     401    401      403        403     403     409
 POST   /v1/cluster/drain                       401     401    401      403        403     403     409
 DELETE /v1/cluster/drain                       401     401    401      403        403     403     200
 GET    /v1/raft/log                            401     401    401      403        403     403     200
@@ -193,6 +194,7 @@ cluster transfer --timeout 0.1                    401     401    401      403   
 cluster drain --end                               401     401    401      403        403     403     0
 cluster verify                                    401     401    401      403        403     403     0
 purge                                             401     401    401      403        403     403     0
+give-up 7                                         401     401    401      403        403     403     1
 raft log                                          401     401    401      403        403     403     0
 raft watch --since never                          401     401    401      403        403     403     1
 backup -                                          401     401    401      403        403     403     0
