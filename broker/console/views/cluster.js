@@ -1,4 +1,5 @@
 // The members with their logs and disks, whether all have the same data, and what people do to run them.
+import {bucketCard} from "../cards/bucket.js";
 import {ask, card, drawnLater, html, put, say} from "../draw.js";
 import {age, count, duration, list, size} from "../text.js";
 import {consoleOf} from "../weir.js";
@@ -10,7 +11,8 @@ export const title = "Cluster";
 /**
  * @typedef {{node: string, role: string | null, match_index: number | null, healthy: boolean | null, why?: string,
  *   http: string | null, raft: string | null, fsync_p99_us: number | null, disk_bytes: number | null,
- *   packs?: number | null, pack_bytes?: number | null, uptime_ms: number | null}} Member
+ *   packs?: number | null, pack_bytes?: number | null, uptime_ms: number | null,
+ *   bucket?: import("../cards/bucket.js").Bucket}} Member
  */
 
 /**
@@ -19,7 +21,7 @@ export const title = "Cluster";
  * @returns {() => void}
  */
 export function start(root, weir) {
-  const parts = [members(weir), service(weir)];
+  const parts = [members(weir), bucketCard(weir), service(weir)];
   root.append(...parts.map((part) => part.element));
   if (weir.rights?.isAdmin) root.append(digests(weir));
   const draw = drawnLater(() => weir.cluster && parts.forEach((part) => part.draw()), 500);
