@@ -50,6 +50,28 @@ groups:
         expr: weir_packs_differing_total > 0
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} and another member have built a pack with different content" }
+      - alert: WeirBucketDown
+        expr: weir_bucket_down == 1
+        for: 5m
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.instance }} cannot read evicted events, as its bucket is down" }
+      - alert: WeirBucketBadObject
+        expr: weir_bucket_bad_packs > 0
+        for: 5m
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.instance }} finds a missing or wrong object in the bucket" }
+      # A backlog that is being uploaded changes the number of stored packs.
+      - alert: WeirBucketUploadsStuck
+        expr: weir_bucket_waiting_packs > 0 and changes(weir_bucket_stored_packs[5m]) == 0 and weir_bucket_read_only == 0
+        for: 30m
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $value }} packs of {{ $labels.instance }} do not reach the bucket" }
+      # Ten times the default of bucket.tail_every.
+      - alert: WeirBucketArchiveBehind
+        expr: max(weir_bucket_safe_age_seconds) > 600
+        for: 5m
+        labels: { severity: page }
+        annotations: { summary: "A restore from the bucket would lose the last {{ $value | humanizeDuration }}" }
       # The oldest unfinished event stays the same, and the group is not just working through a burst.
       - alert: WeirGroupStuck
         expr: max by (group) (deriv(weir_group_oldest_unfinished_seconds[5m]) > 0.9 and delta(weir_group_lag[5m]) >= 0)

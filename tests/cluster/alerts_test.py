@@ -13,6 +13,7 @@ import unittest
 from broker_client import BrokerClient, Unreachable
 from cluster import LOOPBACK, Cluster, free_ports, wait_until
 from prometheus import DOCKER, Prometheus
+from s3_stand_in import StandIn
 
 CONNECTIONS = 20
 # More events than a group finishes while the test waits for an alert.
@@ -29,6 +30,10 @@ STATES = {
     "WeirPackingBehind": ("weir_log_unpacked_bytes", lambda: 10**15),
     "WeirPackDamaged": ("weir_packs_damaged", lambda: 1),
     "WeirPacksDiffer": ("weir_packs_differing_total", lambda: 1),
+    "WeirBucketDown": ("weir_bucket_down", lambda: 1),
+    "WeirBucketBadObject": ("weir_bucket_bad_packs", lambda: 1),
+    "WeirBucketUploadsStuck": ("weir_bucket_waiting_packs", lambda: 1),
+    "WeirBucketArchiveBehind": ("weir_bucket_safe_age_seconds", lambda: 3600),
     "WeirErasureLate": ("weir_erasure_waiting_seconds", lambda: 10**9),
     "WeirScheduledOverdue": ("weir_scheduled_overdue_seconds", lambda: 600),
     "WeirMemoryShort": ("weir_memory_bytes", lambda: 10**15),
@@ -99,9 +104,10 @@ def questions():
 
 class Alerts(unittest.TestCase):
     def setUp(self):
+        bucket = self.enterContext(StandIn())
         self.cluster = self.enterContext(Cluster(3, start=False))
         for broker in self.cluster:
-            broker.extra = ["--limit-connections", str(CONNECTIONS)]
+            broker.extra = ["--limit-connections", str(CONNECTIONS), *bucket.flags]
         self.cluster.start_all()
         self.cluster.wait_for_leader()
         admin = self.cluster.create_token("admin", "admin")
@@ -154,7 +160,8 @@ class Alerts(unittest.TestCase):
     def check_double(self):
         """What it changes are metrics of real brokers. For those of certificates, http_tls_test.cpp and
         certificate_files_test.py make sure."""
-        page = self.double.client.get("/metrics").body.decode()
+        self.cluster.wait_for_level()
+        page = self.cluster.wait_for_leader().client.get("/metrics").body.decode()
         for alert, (name, _) in STATES.items():
             if not alert.endswith("CertificateEnds"):
                 self.assertRegex(page, rf"(?m)^{name} ")
