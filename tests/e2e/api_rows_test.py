@@ -16,7 +16,9 @@ ROOT = HERE.parents[1]
 sys.path.insert(0, str(ROOT / "tests/cluster"))
 from api_contract import Contract  # noqa: E402  (the path comes first)
 from broker_client import Answer, BrokerClient, Stream, Unreachable, bearer, send_raw  # noqa: E402
+from bucket_case import NO_CACHES, BucketCase  # noqa: E402
 from cluster import TIME_FACTOR, Cluster, wait_until  # noqa: E402
+from s3_stand_in import StandIn  # noqa: E402
 from websocket_client import BINARY, CLOSE, PING, PONG, TEXT, Closed, WebSocket, frame  # noqa: E402
 
 PAGE = (ROOT / "docs/api.md").read_text()
@@ -275,6 +277,17 @@ class Open(Rows):
             cluster.start_all()
             cluster.wait_for_leader()
             self.check_part("A broker that awaits older members", Conversation(cluster))
+
+
+class WithBucket(Rows, BucketCase):
+    def test_a_broker_whose_bucket_has_lost_a_pack(self):
+        self.server = self.enterContext(StandIn())
+        cluster = self.started(1, **NO_CACHES)
+        self.evicted(cluster, count=20)
+        (key,) = (key for key in self.server.objects() if "/packs/" in key)
+        self.server.delete(key)
+        pack = str(int(key.split("/")[-1].split("-")[0]))
+        self.check_part("A broker whose bucket has lost a pack", Conversation(cluster, pack=pack))
 
 
 class Protected(Rows):
