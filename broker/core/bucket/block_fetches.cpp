@@ -11,6 +11,17 @@ namespace {
 /// Neighbouring blocks share a request up to this size. Several requests are faster than one large one.
 constexpr std::uint64_t kRequestBytes = std::uint64_t{2} << 20U;
 
+/// The blocks of one request. Their waiters hold them, and so must go if the response is never handled.
+struct AwaitedBlocks {
+  explicit AwaitedBlocks(std::vector<BlockPin> own) : pins(std::move(own)) {}
+  AwaitedBlocks(const AwaitedBlocks&) = delete;
+  AwaitedBlocks& operator=(const AwaitedBlocks&) = delete;
+  ~AwaitedBlocks() {
+    for (const BlockPin& pin : pins) { pin->waiters.clear(); }
+  }
+  std::vector<BlockPin> pins;
+};
+
 }  // namespace
 
 /// Work that holds blocks already must finish before others can have their room.
@@ -106,17 +117,19 @@ void BlockFetches::download_run(const WantedBlocks& wanted, Pins run) {
   using Blocks = std::vector<storage::FetchedBlocks::Block>;
   std::vector<storage::packs::BlockHandle> handles;
   for (const BlockPin& pin : run) { handles.push_back(pin->handle); }
-  const auto arrived = [this, pack = wanted.pack, key = wanted.key, run = std::move(run)](BucketResult<Blocks> blocks) {
+  const auto arrived = [this, pack = wanted.pack, key = wanted.key,
+                        awaited = std::make_shared<AwaitedBlocks>(std::move(run))](BucketResult<Blocks> blocks) {
+    const Pins pins = std::move(awaited->pins);
     if (!blocks) { health_.failed(BucketUse::reading, blocks.error()); }
     if (!blocks && blocks.error().code == storage::Errc::bad_object) {
       bad_objects_.suspect(pack, key, blocks.error().text);
     }
-    for (std::size_t number = 0; const BlockPin& pin : run) {
+    for (std::size_t number = 0; const BlockPin& pin : pins) {
       pin->has_arrived = blocks.has_value();
       fetched_bytes_ += blocks ? pin->handle.stored_size : 0;
       blocks ? pin->file->add(pin->handle.place, std::move((*blocks)[number++])) : cache_.remove(*pin);
     }
-    for (const BlockPin& pin : run) {
+    for (const BlockPin& pin : pins) {
       for (const auto& waiter : std::exchange(pin->waiters, {})) { waiter(blocks ? nullptr : &blocks.error()); }
     }
   };

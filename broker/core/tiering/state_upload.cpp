@@ -51,6 +51,8 @@ StateUpload::StateUpload(const ArchiveUses& uses, wire::BackupHead head)
   const raft::Index index = hold_->prev();
   const StateNeeds* const needs = node_.checkpoints.needs(index);
   if (index > head_.index || (needs == nullptr && index != raft::Index{})) {
+    // A start knows the packs only of its newest checkpoint, which can be sent once its log file has ended.
+    if (needs == nullptr) { node_.trimming.end_file(); }
     fail(try_again("the snapshot is changing"));
     return;
   }
