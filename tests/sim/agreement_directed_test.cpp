@@ -162,9 +162,9 @@ TEST(Agreement, Fault025TwoOldCopiesAtOnceElectNobodyAndGiveNothingUp) {
     const broker::NodeStatus status = node->node().status();
     EXPECT_EQ(status.phase, broker::Phase::running) << "what it has may be needed";
     EXPECT_EQ(status.leader, std::nullopt);
-    EXPECT_THAT(status.no_leader_because, HasSubstr("older copy"));
+    EXPECT_THAT(status.contact.missing_because, HasSubstr("older copy"));
   }
-  EXPECT_THAT(whole.node().status().no_leader_because, HasSubstr("weir recover"));
+  EXPECT_THAT(whole.node().status().contact.missing_because, HasSubstr("weir recover"));
   EXPECT_EQ(whole.node().status().position, Position{8}) << "all that was acknowledged is there";
 }
 

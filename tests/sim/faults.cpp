@@ -303,6 +303,7 @@ void Faults::damage_pack(SimNode& node) {
   world_.history.say([&] { return node.name() + "'s pack " + std::to_string(file->number()) + " is damaged"; });
   file->flip_bit(place);
   world_.with_damaged_pack = &node;
+  world_.had_damaged_pack.insert(&node);
   node.later(dice_.between(0, 3'000) * kMillisecond, [&node, file] {  // the scrub
     if (file->is_rotten()) { node.node().pack_damaged(file->number(), {storage::Errc::damaged, "a bit is flipped"}); }
   });

@@ -107,7 +107,19 @@ constexpr std::array kFields{Field{"elections", &Coverage::elections},
                              Field{"compacted", &Coverage::compacted},
                              Field{"lost tombstones", &Coverage::lost_tombstones},
                              Field{"tombstone gaps", &Coverage::tombstone_gaps},
-                             Field{"tables compared", &Coverage::tables_compared}};
+                             Field{"tables compared", &Coverage::tables_compared},
+                             Field{"packs stored in the bucket", &Coverage::stored_packs},
+                             Field{"evictions", &Coverage::evictions},
+                             Field{"fetches of evicted blocks", &Coverage::fetches},
+                             Field{"reads without the bucket", &Coverage::failed_fetches},
+                             Field{"outages of the bucket", &Coverage::bucket_outages},
+                             Field{"faults of requests", &Coverage::bucket_faults},
+                             Field{"crashes in transfers", &Coverage::transfer_crashes},
+                             Field{"lost objects", &Coverage::lost_objects},
+                             Field{"objects repaired", &Coverage::repaired_objects},
+                             Field{"states in the bucket", &Coverage::archived_states},
+                             Field{"objects deleted", &Coverage::swept_objects},
+                             Field{"restores", &Coverage::restores}};
 
 }  // namespace
 

@@ -112,6 +112,18 @@ struct Coverage {
   std::uint64_t lost_tombstones = 0;
   std::uint64_t tombstone_gaps = 0;
   std::uint64_t tables_compared = 0;
+  std::uint64_t stored_packs = 0;
+  std::uint64_t evictions = 0;
+  std::uint64_t fetches = 0;
+  std::uint64_t failed_fetches = 0;
+  std::uint64_t bucket_outages = 0;
+  std::uint64_t bucket_faults = 0;
+  std::uint64_t transfer_crashes = 0;
+  std::uint64_t lost_objects = 0;
+  std::uint64_t repaired_objects = 0;
+  std::uint64_t archived_states = 0;
+  std::uint64_t swept_objects = 0;
+  std::uint64_t restores = 0;
 
   Coverage& operator+=(const Coverage& other);
   /// "elections 12, truncations 3, ...".

@@ -4,13 +4,15 @@
 #include <utility>
 
 #include "raft/check.hpp"
+#include "tests/sim/sim_bucket.hpp"
 
 namespace weir::sim {
 
-Script::Script(std::size_t founder_count, Adapt adapt, std::size_t spare_count)
+Script::Script(std::size_t founder_count, Adapt adapt, std::size_t spare_count, Bucket bucket)
     : world({.seed = 1}, founder_count, Dice(1), spare_count) {
   world.network->calm_down();
   world.calm_disks = true;
+  if (bucket == Bucket::shared) { world.bucket = std::make_unique<SimBucket>(world, Dice(2)); }
   if (adapt) { world.adapt = std::move(adapt); }
   for (const auto& node : world.nodes) { node->start(); }
 }

@@ -22,10 +22,12 @@ using Answer = std::shared_ptr<std::string>;
 
 class Script {
  public:
+  enum class Bucket : std::uint8_t { none = 1, shared = 2 };
   using Adapt = std::function<void(broker::NodeConfig&)>;
 
   /// `adapt` adjusts the configuration of the nodes. The test must readmit members that lose their disk.
-  explicit Script(std::size_t founder_count = 3, Adapt adapt = nullptr, std::size_t spare_count = 0);
+  explicit Script(std::size_t founder_count = 3, Adapt adapt = nullptr, std::size_t spare_count = 0,
+                  Bucket bucket = Bucket::none);
 
   void run_for(std::uint64_t us);
   /// Returns false if the condition did not become true within `us`.

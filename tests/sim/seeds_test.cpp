@@ -36,12 +36,12 @@ TEST(Simulation, HoldsEveryInvariantUnderManySeeds) {
 }
 
 TEST(Simulation, IsTheSameForTheSameSeed) {
-  const Settings settings{.seed = 7};
+  const Settings settings{.seed = 8};  // with a bucket
   const auto once = simulate(settings);
   const auto again = simulate(settings);
   EXPECT_EQ(once.hash, again.hash);
   EXPECT_EQ(once.tasks, again.tasks);
-  EXPECT_NE(once.hash, simulate({.seed = 8}).hash);
+  EXPECT_NE(once.hash, simulate({.seed = 7}).hash);
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 // A node's clocks: a wall clock that drifts and jumps, and a steady clock that runs at a rate of its own. One thread.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "broker/core/ports.hpp"
@@ -23,9 +24,18 @@ class SimClock final : public broker::Clock {
     return kSecond + timeline_.now_us() * rate_per_mille_ / 1000;
   }
 
-  void set_wall(std::int64_t offset_ms) { wall_offset_ms_ = offset_ms; }
+  void set_wall(std::int64_t offset_ms) {
+    wall_offset_ms_ = offset_ms;
+    offset_max_ms_ = std::max(offset_max_ms_, offset_ms);
+  }
   /// Call only while the process is not running: within one process, the steady clock must not step.
-  void set_rate(std::uint32_t per_mille) { rate_per_mille_ = per_mille; }
+  void set_rate(std::uint32_t per_mille) {
+    rate_per_mille_ = per_mille;
+    rate_max_per_mille_ = std::max(rate_max_per_mille_, per_mille);
+  }
+  /// The most that these have ever been set to.
+  [[nodiscard]] std::int64_t offset_max_ms() const { return offset_max_ms_; }
+  [[nodiscard]] std::uint32_t rate_max_per_mille() const { return rate_max_per_mille_; }
   /// Returns how long `steady_us` of this clock take in virtual time.
   [[nodiscard]] std::uint64_t duration_us(std::uint64_t steady_us) const { return steady_us * 1000 / rate_per_mille_; }
 
@@ -33,6 +43,8 @@ class SimClock final : public broker::Clock {
   const Timeline& timeline_;
   std::int64_t wall_offset_ms_ = 0;
   std::uint32_t rate_per_mille_ = 1000;
+  std::int64_t offset_max_ms_ = 0;
+  std::uint32_t rate_max_per_mille_ = 1000;
 };
 
 }  // namespace weir::sim

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "raft/check.hpp"
+#include "tests/sim/sim_bucket.hpp"
 
 namespace weir::sim {
 namespace {
@@ -229,6 +230,11 @@ void SimDiskThread::read_snapshot(std::uint64_t number, std::uint64_t offset, st
       std::move(done));
 }
 
+void SimDiskThread::begin_snapshot(std::vector<std::uint64_t> packs, Done<raft::Snapshot> done) {
+  answer_later<raft::Snapshot>([packs = std::move(packs)](SimLogStore& store) { return store.begin_snapshot(packs); },
+                               std::move(done));
+}
+
 void SimDiskThread::save(storage::Checkpoint checkpoint, WriteDone done) {
   WEIR_CHECK(!saving_);
   saving_ = Saving{.checkpoint = std::move(checkpoint), .done = std::move(done)};
@@ -248,6 +254,10 @@ void SimDiskThread::end_save() {
 }
 
 void SimDiskThread::work(broker::Lane lane, Step step, std::move_only_function<void()> done) {
+  if (lane == broker::Lane::fetches || lane == broker::Lane::transfers) {
+    transfers_.push_back({.step = std::move(step), .done = std::move(done)});
+    return begin_transfer(lane, std::prev(transfers_.end()));
+  }
   queue_of(lane).push_back({.step = std::move(step), .done = std::move(done)});
   if (queue_of(lane).size() == 1) { begin_step(lane); }
 }
@@ -279,14 +289,17 @@ void SimDiskThread::end_step(broker::Lane lane) {
   queue.pop_front();
   if (is_finished) {
     // The files and the state may change again before the core strand learns the result.
-    timeline_.after(dice_.chance(1, 4) ? step_us(lane) / 2 : 0,
-                    [self = std::weak_ptr(self_), done = std::move(work.done)]() mutable {
-                      if (const auto alive = self.lock()) { (*alive)->hooks_.post(std::move(done)); }
-                    });
+    post_after(dice_.chance(1, 4) ? step_us(lane) / 2 : 0, std::move(work.done));
   } else {
     queue.push_back(std::move(work));
   }
   if (!queue.empty()) { begin_step(lane); }
+}
+
+void SimDiskThread::post_after(std::uint64_t us, std::move_only_function<void()> done) {
+  timeline_.after(us, [self = std::weak_ptr(self_), done = std::move(done)]() mutable {
+    if (const auto alive = self.lock()) { (*alive)->hooks_.post(std::move(done)); }
+  });
 }
 
 /// Now and then, the disk has no room for a pack or for its keys.
@@ -296,11 +309,45 @@ bool SimDiskThread::take_step(broker::Lane lane) {
     if (dice_.chance(1, 25) || timeline_.now_us() < full_until_us_) { packs.fail_next_put = storage::Errc::disk_full; }
     if (dice_.chance(1, 25)) { packs.fail_next_index = storage::Errc::disk_full; }
   }
+  packs.repack = compresses_otherwise_ ? compress_anew : nullptr;
   const bool has_fault = packs.fail_next_put.has_value();
   const bool is_finished = queue_of(lane).front().step(store_);
   hooks_.worked(lane, has_fault == packs.fail_next_put.has_value());
   packs.fail_next_put.reset();
   packs.fail_next_index.reset();
+  return is_finished;
+}
+
+void SimDiskThread::use_bucket(std::shared_ptr<MemoryBucket> bucket) {
+  bucket_ = std::move(bucket);
+  compresses_otherwise_ = dice_.chance(1, 5);
+}
+
+std::uint64_t SimDiskThread::transfer_us(broker::Lane lane) {
+  if (calm_ || !dice_.chance(1, 60)) { return dice_.between(200, 10'000); }
+  return dice_.between(20'000, lane == broker::Lane::fetches ? 400'000 : 3'000'000);
+}
+
+void SimDiskThread::begin_transfer(broker::Lane lane, Transfer transfer) {
+  timeline_.after(transfer_us(lane), [self = std::weak_ptr(self_), lane, transfer] {
+    if (const auto alive = self.lock()) { (*alive)->end_transfer(lane, transfer); }
+  });
+}
+
+/// Other members may act on what a step has done long before this one learns the result.
+void SimDiskThread::end_transfer(broker::Lane lane, Transfer transfer) {
+  const bool is_finished = take_step(*transfer);
+  hooks_.worked(lane, true);
+  if (!is_finished) { return begin_transfer(lane, transfer); }
+  post_after(transfer_us(lane), std::move(transfer->done));
+  transfers_.erase(transfer);
+}
+
+bool SimDiskThread::take_step(LaneWork& transfer) {
+  image_.set_used_percent(timeline_.now_us() < std::max(filling_until_us_, full_until_us_) ? 90 : 10);
+  is_in_transfer_ = true;
+  const bool is_finished = transfer.step(store_);
+  is_in_transfer_ = false;
   return is_finished;
 }
 
@@ -347,6 +394,7 @@ void SimDiskThread::calm_down() {
   when_building_ = nullptr;
   stalled_until_us_ = 0;
   full_until_us_ = 0;
+  filling_until_us_ = 0;
 }
 
 std::size_t SimDiskThread::step_count() const {
@@ -366,6 +414,10 @@ std::size_t SimDiskThread::step_count() const {
 bool SimDiskThread::crash() {
   self_.reset();
   waiting_.clear();
+  for (LaneWork& transfer : transfers_) {
+    bucket_->die_after(dice_.below(4));
+    static_cast<void>(take_step(transfer));
+  }
   if (saving_ && !failed_ && dice_.chance(1, 2)) { static_cast<void>(store_.save(saving_->checkpoint)); }
   if (is_building() && !failed_ && dice_.chance(1, 2)) {
     // The pack may be durable without its keys.

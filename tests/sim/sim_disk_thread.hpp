@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <list>
 #include <memory>
 #include <optional>
 #include <set>
@@ -17,6 +18,7 @@
 
 #include "broker/core/ports.hpp"
 #include "tests/sim/dice.hpp"
+#include "tests/sim/memory_bucket.hpp"
 #include "tests/sim/settings.hpp"
 #include "tests/sim/sim_log_store.hpp"
 #include "tests/sim/timeline.hpp"
@@ -56,6 +58,7 @@ class SimDiskThread final : public broker::Disk {
   void move_ids(raft::Index up_to, storage::IdsOf ids_of, IdRunsDone done) override;
   void find_ids(storage::IdRuns runs, std::vector<storage::IdKey> keys, PlacesDone done) override;
   void read_snapshot(std::uint64_t number, std::uint64_t offset, std::size_t bytes_max, SnapshotDone done) override;
+  void begin_snapshot(std::vector<std::uint64_t> packs, Done<raft::Snapshot> done) override;
   void receive(raft::SnapshotPiece piece, PieceDone done) override;
   void drop_before(raft::Index index, WriteDone done) override;
   /// Those of the store, and one more for each roll() behind them.
@@ -63,6 +66,7 @@ class SimDiskThread final : public broker::Disk {
   [[nodiscard]] std::uint64_t log_bytes() const override;
   [[nodiscard]] raft::Index hollow_to() const override { return store_.hollow_to(); }
   [[nodiscard]] std::shared_ptr<storage::PackStore> packs() const override { return store_.packs(); }
+  [[nodiscard]] std::shared_ptr<storage::ObjectStore> bucket() const override { return bucket_; }
   void work(broker::Lane lane, Step step, std::move_only_function<void()> done) override;
   [[nodiscard]] raft::Index snapshot_index() const override { return store_.snapshot_index(); }
   [[nodiscard]] raft::Index first_index() const override { return store_.first_index(); }
@@ -72,6 +76,14 @@ class SimDiskThread final : public broker::Disk {
     return timeline_.now_us() < full_until_us_ ? storage::DiskSpace::nearly_full : store_.space(bytes);
   }
   void create_cluster(std::string cluster_id, raft::Entry config, WriteDone done);
+
+  /// Call before the node starts. Some processes then write packs with other bytes than the rest.
+  void use_bucket(std::shared_ptr<MemoryBucket> bucket);
+  /// The step that is being taken is one of a lane that may do so.
+  [[nodiscard]] bool may_wait_for_bucket() const { return is_in_transfer_; }
+  [[nodiscard]] bool has_transfers() const { return !transfers_.empty(); }
+  /// Makes the disk so full for this time that packs are evicted early.
+  void fill_mostly(std::uint64_t us) { filling_until_us_ = timeline_.now_us() + us; }
 
   /// Delays the end of the flush under way, or else of the next one, until `us` have passed.
   void stall(std::uint64_t us);
@@ -140,6 +152,12 @@ class SimDiskThread final : public broker::Disk {
   void begin_step(broker::Lane lane);
   void end_step(broker::Lane lane);
   [[nodiscard]] bool take_step(broker::Lane lane);
+  using Transfer = std::list<LaneWork>::iterator;
+  [[nodiscard]] std::uint64_t transfer_us(broker::Lane lane);
+  void begin_transfer(broker::Lane lane, Transfer transfer);
+  void end_transfer(broker::Lane lane, Transfer transfer);
+  [[nodiscard]] bool take_step(LaneWork& transfer);
+  void post_after(std::uint64_t us, std::move_only_function<void()> done);
   template <class Value, class Work>
   void answer_later(Work work, Done<Value> done);
   [[nodiscard]] static bool is_write(const Job& job) { return std::holds_alternative<broker::DiskWrite>(job.what); }
@@ -161,7 +179,12 @@ class SimDiskThread final : public broker::Disk {
   std::uint32_t usual_flush_us_;
   std::uint32_t usual_build_us_;
   std::array<std::deque<LaneWork>, 3> lanes_;  ///< the first of each is taking a step
-  std::set<raft::Index> file_ends_;            ///< the first entry after each roll()
+  std::list<LaneWork> transfers_;              ///< of the lanes that may wait for the bucket; each is taking a step
+  std::shared_ptr<MemoryBucket> bucket_;
+  bool is_in_transfer_ = false;
+  bool compresses_otherwise_ = false;
+  std::uint64_t filling_until_us_ = 0;
+  std::set<raft::Index> file_ends_;  ///< the first entry after each roll()
   std::deque<Job> waiting_;
   std::deque<Job> flushing_;  ///< taken from waiting_, not durable yet
   std::uint64_t flush_ends_us_ = 0;

@@ -34,6 +34,24 @@ constexpr std::size_t kMadeMax = 4;
   return bytes;
 }
 
+[[nodiscard]] bool has_rotten(const PackDisk::Files& packs) {
+  return std::ranges::any_of(packs, [](const auto& pack) { return pack.second->is_rotten(); });
+}
+
+/// The blocks that a process has fetched end with it.
+void forget_fetched(PackDisk::Files& packs) {
+  for (auto& [number, file] : packs) {
+    const auto reader = storage::packs::PackReader::open(storage::packs::reading(file->bytes()), file->size());
+    if (reader && reader->eviction() && !file->is_rotten()) {
+      file = std::make_shared<MemoryPackFile>(number, file->bytes());
+    }
+  }
+}
+
+[[nodiscard]] std::unexpected<Error> waits_for_repair() {
+  return std::unexpected(Error{Errc::gone, "no snapshot can be sent until a pack is repaired"});
+}
+
 }  // namespace
 
 SimDisk::SimDisk(std::string node, std::uint64_t incarnation) : identity_{std::move(node), incarnation, ""} {}
@@ -96,6 +114,7 @@ std::expected<std::unique_ptr<SimLogStore>, Error> SimLogStore::open(SimDisk& di
   disk.fail_next_save_.reset();
   disk.packs_->fail_next_put.reset();
   disk.packs_->fail_next_index.reset();
+  forget_fetched(disk.packs_->files);
   disk.tear_next_.reset();
   disk.received_.clear();
   disk.whole_ = false;
@@ -280,7 +299,7 @@ std::expected<storage::IdRuns, Error> SimLogStore::move_ids(raft::Index up_to, c
   return runs;
 }
 
-const SimLogStore::Made& SimLogStore::newest_snapshot() {
+const SimLogStore::Made& SimLogStore::newest_snapshot(const PackDisk::Files& packs) {
   std::vector<storage::Checkpoint> checkpoints = disk_.checkpoints_;
   while (checkpoints.back().index > disk_.sendable()) { checkpoints.pop_back(); }
   const storage::Checkpoint& newest = checkpoints.back();
@@ -290,9 +309,9 @@ const SimLogStore::Made& SimLogStore::newest_snapshot() {
                                .first_index = disk_.first_index_,
                                .prev_term = disk_.prev_term_,
                                .entries = {disk_.entries_.begin(), end},
-                               .packs = disk_.packs_->files}),
+                               .packs = packs}),
             .first_index = disk_.first_index_,
-            .packs = disk_.packs_->files};
+            .packs = packs};
   made.snapshot.number = number_of(disk_.identity_.incarnation, made.content);
   made.snapshot.size = made.content.size();
   const auto known = std::ranges::find(made_, made.snapshot, &Made::snapshot);
@@ -316,13 +335,19 @@ std::expected<storage::SnapshotData, Error> SimLogStore::read_snapshot(std::uint
   const auto known = std::ranges::find(made_, number, [](const Made& made) { return made.snapshot.number; });
   const bool goes_on =
       known != made_.end() && offset <= known->content.size() && (offset > 0 || !has_dropped_pack(*known));
-  const Made& made = goes_on ? *known : newest_snapshot();
+  const Made& made = goes_on ? *known : newest_snapshot(disk_.packs_->files);
   if (made.snapshot.number != number || offset > made.content.size()) { offset = 0; }
-  if (offset == 0 && std::ranges::any_of(made.packs, [](const auto& pack) { return pack.second->is_rotten(); })) {
-    return std::unexpected(Error{Errc::gone, "no snapshot can be sent until a pack is repaired"});
-  }
+  if (offset == 0 && has_rotten(made.packs)) { return waits_for_repair(); }
   return storage::SnapshotData{
       .snapshot = made.snapshot, .offset = offset, .data = raft::Bytes::own(made.content.substr(offset, bytes_max))};
+}
+
+std::expected<raft::Snapshot, Error> SimLogStore::begin_snapshot(std::span<const std::uint64_t> packs) {
+  if (disk_.sendable() == raft::Index{}) { return raft::Snapshot{}; }
+  PackDisk::Files files = disk_.packs_->files;
+  std::erase_if(files, [packs](const auto& file) { return !std::ranges::binary_search(packs, file.first); });
+  if (has_rotten(files)) { return waits_for_repair(); }
+  return newest_snapshot(files).snapshot;
 }
 
 std::expected<storage::PieceAnswer, Error> SimLogStore::receive(const raft::SnapshotPiece& piece) {
@@ -370,6 +395,11 @@ void SimLogStore::install(const raft::Snapshot& snapshot) {
 }
 
 // --- files
+
+bool SimLogStore::is_filling_up() const {
+  constexpr unsigned kFillingPercent = 80;
+  return disk_.used_percent_ >= kFillingPercent || disk_.space_ != storage::DiskSpace::enough;
+}
 
 std::expected<bool, Error> SimLogStore::erase_dropped() {
   if (!failed_.empty()) { return std::unexpected(Error{Errc::io, failed_}); }

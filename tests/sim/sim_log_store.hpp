@@ -77,6 +77,8 @@ class SimDisk {
   [[nodiscard]] const raft::HardState& hard_state() const { return hard_state_; }
   /// Sets what the store returns for space().
   void set_space(storage::DiskSpace space) { space_ = space; }
+  /// Sets how much of the disk is used, for is_filling_up().
+  void set_used_percent(unsigned percent) { used_percent_ = percent; }
 
   /// The durable log; the first entry has first_index().
   [[nodiscard]] const std::vector<raft::Entry>& entries() const { return entries_; }
@@ -113,6 +115,7 @@ class SimDisk {
   raft::Index sendable_;  ///< never decreases: a full file stays full
   raft::Index hollow_to_;
   storage::DiskSpace space_ = storage::DiskSpace::enough;
+  unsigned used_percent_ = 0;
   std::set<raft::Index> rotten_;
   std::set<raft::Index> rotten_checkpoints_;
   std::optional<storage::Errc> fail_next_;
@@ -153,6 +156,8 @@ class SimLogStore final : public storage::LogStore {
   [[nodiscard]] std::expected<storage::SnapshotData, storage::Error> read_snapshot(std::uint64_t number,
                                                                                    std::uint64_t offset,
                                                                                    std::size_t bytes_max) override;
+  [[nodiscard]] std::expected<raft::Snapshot, storage::Error> begin_snapshot(
+      std::span<const std::uint64_t> packs) override;
   [[nodiscard]] std::expected<storage::PieceAnswer, storage::Error> receive(const raft::SnapshotPiece& piece) override;
   [[nodiscard]] std::shared_ptr<storage::PackStore> packs() const override { return packs_; }
   [[nodiscard]] std::expected<bool, storage::Error> erase_dropped() override;
@@ -161,6 +166,7 @@ class SimLogStore final : public storage::LogStore {
   [[nodiscard]] raft::Index hollow_to() const override { return disk_.hollow_to_; }
   [[nodiscard]] std::expected<void, storage::Error> roll() override;
   [[nodiscard]] storage::DiskSpace space(std::uint64_t /*bytes*/) const override { return disk_.space_; }
+  [[nodiscard]] bool is_filling_up() const override;
   [[nodiscard]] std::expected<std::vector<raft::Entry>, storage::Error> read(raft::Index first, raft::Index last,
                                                                              std::size_t bytes_max) const override;
 
@@ -184,7 +190,7 @@ class SimLogStore final : public storage::LogStore {
     raft::Index first_index;
     PackDisk::Files packs;
   };
-  [[nodiscard]] const Made& newest_snapshot();
+  [[nodiscard]] const Made& newest_snapshot(const PackDisk::Files& packs);
   [[nodiscard]] bool has_dropped_pack(const Made& made) const;
 
   SimDisk& disk_;

@@ -32,7 +32,7 @@ constexpr std::uint32_t kSilenceMaxMs = 5'000;
   }
   static constexpr const char* kNames[] = {"Hello",       "Welcome",      "Found",      "Raft",
                                            "Forward",     "ForwardReply", "PackReport", "PackPoll",
-                                           "PackRequest", "PackPiece",    "PackDigest"};
+                                           "PackRequest", "PackPiece",    "PackDigest", "CopyMessage"};
   return kNames[message.index()];
 }
 

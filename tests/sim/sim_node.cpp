@@ -8,6 +8,7 @@
 #include "raft/check.hpp"
 #include "raft/describe.hpp"
 #include "tests/sim/checkers/checkers.hpp"
+#include "tests/sim/sim_bucket.hpp"
 
 namespace weir::sim {
 
@@ -52,6 +53,8 @@ broker::NodeConfig SimNode::config() {
   config.digest_every_entries = kDigestEvery;
   config.level_known = level_;
   config.snapshot_piece_bytes = dice_.between(5'000, 150'000);
+  if (world_.bucket != nullptr && dice_.chance(1, 2)) { config.packs.bucket.cache_bytes = dice_.between(1, 50'000); }
+  if (world_.bucket != nullptr && dice_.chance(1, 4)) { config.packs.bucket.keep_local_ms = dice_.between(0, 20'000); }
   world_.adapt(config);
   return config;
 }
@@ -73,12 +76,17 @@ broker::NodeEvents SimNode::events() {
                 world_.history.note("phase", place_, static_cast<std::uint64_t>(phase));
                 world_.history.say([&] { return name_ + " is " + std::string(broker::to_string(phase)) + ": " + why; });
                 beware_of(why);
+                if (phase == broker::Phase::failed && (why.contains("bucket") || why.contains("object"))) {
+                  raise_alarm(why);
+                }
               },
           .notice =
               [this](const std::string& text) {
                 world_.history.say([&] { return name_ + " " + text; });
                 world_.history.coverage.repaired_packs += text.contains("was repaired with the copy") ? 1 : 0;
                 beware_of(text);
+                const bool blames_itself = text.contains("is damaged") && !world_.had_damaged_pack.contains(this);
+                if (blames_itself && world_.bucket != nullptr) { raise_alarm(text); }
               },
           .unsettled = [this] { later(0, [this] { node_->settle(); }); }};
 }
@@ -118,6 +126,7 @@ SimDiskThread::Hooks SimNode::disk_hooks() {
           .worked =
               [this](broker::Lane lane, bool had_room) {
                 world_.history.coverage.pack_lookups += lane == broker::Lane::lookups ? 1 : 0;
+                world_.history.coverage.fetches += lane == broker::Lane::fetches ? 1 : 0;
                 world_.history.coverage.failed_builds += had_room ? 0 : 1;
               },
           .steady_us = [this] { return clock_.steady_us(); }};
@@ -132,6 +141,7 @@ void SimNode::start() {
   store_ = *std::move(opened);
   disk_ = std::make_unique<SimDiskThread>(*store_, *image_, world_.timeline, dice_.split(), world_.settings.mistake,
                                           disk_hooks());
+  if (world_.bucket != nullptr) { disk_->use_bucket(world_.bucket->connect(*this)); }
   if (world_.calm_disks) { disk_->calm_down(); }
   auto founding = [this](std::string cluster_id, raft::Entry entry, broker::Disk::WriteDone done) {
     disk_->create_cluster(std::move(cluster_id), std::move(entry), std::move(done));
@@ -154,6 +164,7 @@ void SimNode::crash() {
   WEIR_CHECK(running());
   world_.history.coverage.snapshot_crashes += disk_->is_in_snapshot() ? 1 : 0;
   world_.history.coverage.build_crashes += disk_->is_building() ? 1 : 0;
+  world_.history.coverage.transfer_crashes += disk_->has_transfers() ? 1 : 0;
   if (disk_->crash()) { ++world_.history.coverage.torn_writes; }
   node_.reset();
   disk_.reset();
@@ -181,7 +192,7 @@ bool SimNode::ready() const {
   if (!running()) { return false; }
   const broker::NodeStatus status = node_->status();
   return status.phase != broker::Phase::forming && status.phase != broker::Phase::waiting &&
-         status.leader_silent_ms <= kSilenceMaxMs;
+         status.contact.silent_ms <= kSilenceMaxMs;
 }
 
 void SimNode::wipe() {

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <expected>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -70,6 +71,8 @@ struct PackDisk {
   storage::IdRuns runs;
   std::optional<storage::Errc> fail_next_put;
   std::optional<storage::Errc> fail_next_index;  ///< of the next call that has something to write
+  /// If set, put() stores what this makes of a pack, as another version of the compressor would.
+  std::function<std::string(std::string_view)> repack;
 
   /// Flips a bit of the byte at `place` modulo the pack's size, also for those who hold it. False: there is no such
   /// pack.
@@ -112,7 +115,8 @@ class SimPackStore final : public storage::PackStore {
                                                                         std::string_view bytes) override {
     if (is_retired_) { return replaced(); }
     if (const auto code = std::exchange(disk_->fail_next_put, std::nullopt)) { return as_asked(*code); }
-    const auto file = std::make_shared<MemoryPackFile>(number, std::string(bytes));
+    const auto file =
+        std::make_shared<MemoryPackFile>(number, disk_->repack ? disk_->repack(bytes) : std::string(bytes));
     if (auto checked = file->check(); !checked) { return std::unexpected(std::move(checked.error())); }
     disk_->files[number] = file;
     disk_->removed.clear();

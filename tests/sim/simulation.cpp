@@ -11,6 +11,7 @@
 #include "broker/core/state/ids/known_ids.hpp"
 #include "raft/check.hpp"
 #include "tests/sim/checkers/checkers.hpp"
+#include "tests/sim/sim_bucket.hpp"
 #include "tests/sim/sim_network.hpp"
 #include "tests/sim/sim_node.hpp"
 
@@ -75,6 +76,7 @@ constexpr std::size_t kWorkers = 3;
 
 Simulation::Simulation(const Settings& settings)
     : dice_(settings.seed),
+      bucket_dice_(~settings.seed),
       founder_count_(draw_founder_count(dice_)),
       world_(settings, founder_count_, dice_.split(), spare_count_of(founder_count_)),
       maker_(world_.checkers->model, dice_.split()),
@@ -95,6 +97,19 @@ Simulation::Simulation(const Settings& settings)
   world_.on_cuts_overtaken = [this](SimNode& node) { faults_.cuts_overtaken(node); };
   draw_clients();
   draw_key_clients();
+  draw_bucket();
+}
+
+/// Every second run has a bucket.
+void Simulation::draw_bucket() {
+  if (world_.settings.seed % 2 != 0) { return; }
+  Dice& dice = bucket_dice_;
+  world_.bucket = std::make_unique<SimBucket>(world_, dice.split());
+  world_.packs.bucket = {
+      .keep_local_ms = dice.chance(1, 3) ? 0 : dice.between(1'000, 15'000),
+      .tail_every_ms = dice.between(200, 3'000),
+      .delete_after_ms = dice.between(3'000, 25'000),
+      .object_bytes = dice.chance(1, 3) ? dice.between(5'000, 30'000) : dice.between(30'000, 500'000)};
 }
 
 void Simulation::draw_clients() {
@@ -143,6 +158,10 @@ Result Simulation::run() {
   if (dice_.chance(3, 4)) { topic_admin_.start(); }
   if (dice_.chance(2, 3)) { scheduler_.start(); }
   if (dice_.chance(1, 2)) { change_tokens(); }
+  if (world_.bucket != nullptr) {
+    world_.bucket->start_faults();
+    try_restores();
+  }
   run_faults();
   if (world_.checkers->verdict.holds()) { run_healed(); }
   return {.seed = world_.settings.seed,
@@ -174,6 +193,15 @@ void Simulation::change_tokens() {
   });
 }
 
+void Simulation::try_restores() {
+  if (is_long_enough()) { return; }
+  world_.timeline.after(bucket_dice_.between(500, 8'000) * kMillisecond, [this] {
+    BucketChecker& checker = world_.checkers->bucket;
+    bucket_dice_.chance(1, 2) ? checker.restore_newest() : checker.restore_some(bucket_dice_);
+    try_restores();
+  });
+}
+
 void Simulation::run_faults() {
   faults_.start();
   while (world_.checkers->verdict.holds() && world_.timeline.now_us() < world_.settings.faults_us) {
@@ -191,6 +219,9 @@ void Simulation::run_healed() {
   world_.history.say([] { return std::string("--- healed"); });
   faults_.heal();
   operator_.heal();
+  if (world_.bucket != nullptr) { world_.bucket->heal(); }
+  const bool has_outage = world_.bucket != nullptr && bucket_dice_.chance(1, 4);
+  if (has_outage) { world_.bucket->go_down(); }
   for (const auto& worker : workers_) { worker->heal(); }
   Verdict& verdict = world_.checkers->verdict;
   const std::uint64_t healed_us = world_.timeline.now_us();
@@ -200,6 +231,7 @@ void Simulation::run_healed() {
       verdict.fail("no progress after the healing: " + what_is_missing());
     }
   }
+  if (has_outage) { end_outage(); }
   for (const auto& publisher : publishers_) { publisher->retire(); }
   seeker_.retire();
   for (const auto& reader : table_readers_) { reader->retire(); }
@@ -212,6 +244,38 @@ void Simulation::run_healed() {
   // Time has passed: retention and comparisons of digests continue without clients.
   come_together();
   check_end();
+  if (world_.bucket != nullptr && verdict.holds()) { empty_bucket(); }
+}
+
+void Simulation::end_outage() {
+  Verdict& verdict = world_.checkers->verdict;
+  const std::uint64_t begun_us = world_.timeline.now_us();
+  const auto is_behind = [this, committed = world_.checkers->model.applied_index()](const auto& node) {
+    return is_member(*node) && node->running() && node->node().state().applied_index() < committed;
+  };
+  while (verdict.holds() && std::ranges::any_of(world_.nodes, is_behind)) {
+    world_.timeline.run_next();
+    if (world_.timeline.now_us() > begun_us + kHealedUs) { verdict.fail("a member waits for the bucket to apply"); }
+  }
+  world_.bucket->heal();
+}
+
+/// The clocks jump, because log time may stand still for years, and so that this takes few ticks.
+void Simulation::empty_bucket() {
+  Verdict& verdict = world_.checkers->verdict;
+  BucketChecker& checker = world_.checkers->bucket;
+  checker.restore_newest();
+  const std::uint64_t begun_us = world_.timeline.now_us();
+  while (verdict.holds() && !checker.untidy().empty()) {
+    const std::uint64_t now_us = world_.timeline.now_us();
+    if (now_us > begun_us + kHealedUs) { verdict.fail("in the end, the bucket " + checker.untidy()); }
+    const std::uint64_t wall_ms = checker.latest_ms() + world_.packs.bucket.delete_after_ms;
+    const auto offset_ms = static_cast<std::int64_t>(wall_ms - kWallStartMs - (now_us / kMillisecond));
+    for (const auto& node : world_.nodes) { node->clock().set_wall(offset_ms); }
+    while (verdict.holds() && world_.timeline.now_us() < now_us + kSecond) { world_.timeline.run_next(); }
+  }
+  checker.restore_newest();
+  checker.check_erased(purged_to_);
 }
 
 void Simulation::finish_events() {
@@ -271,7 +335,9 @@ std::string Simulation::work_left() const {
     return "position " + std::to_string(before + 1) + " is old and not packed";
   }
   for (const auto& node : world_.nodes) {
-    const std::string left = is_member(*node) && node->running() ? world_.checkers->packs.work_left(*node) : "";
+    if (!is_member(*node) || !node->running()) { continue; }
+    std::string left = world_.checkers->packs.work_left(*node);
+    if (left.empty()) { left = world_.checkers->bucket.work_left(*node); }
     if (!left.empty()) { return node->name() + " " + left; }
   }
   return {};
@@ -361,9 +427,9 @@ void Simulation::purge() {
       verdict.fail("a purge does not end after the healing");
     }
   }
-  const raft::Index erased_to = purged ? std::max(purged->index, cancelled_gone_at(begun_at)) : raft::Index{};
+  purged_to_ = purged ? std::max(purged->index, cancelled_gone_at(begun_at)) : raft::Index{};
   for (const auto& node : world_.nodes) {
-    if (purged && is_member(*node)) { world_.checkers->packs.erased(*node, erased_to); }
+    if (purged && is_member(*node)) { world_.checkers->packs.erased(node->name(), node->image(), purged_to_); }
   }
   ++world_.history.coverage.purges;
 }

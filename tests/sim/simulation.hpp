@@ -41,9 +41,16 @@ class Simulation {
  private:
   void draw_clients();
   void draw_key_clients();
+  void draw_bucket();
   void change_tokens();
+  /// Now and then restores from the bucket.
+  void try_restores();
   void run_faults();
   void run_healed();
+  /// Members must apply all that is committed while the bucket is still down.
+  void end_outage();
+  /// Lets time pass until all but one state and the copies of its packs has left the bucket.
+  void empty_bucket();
   /// Waits until the workers have finished every event, and no delayed event is overdue.
   void finish_events();
   [[nodiscard]] std::string event_left() const;
@@ -67,6 +74,7 @@ class Simulation {
   void check_end();
 
   Dice dice_;
+  Dice bucket_dice_;  ///< so that a seed draws the rest as it would without a bucket
   std::size_t founder_count_;
   World world_;
   RequestMaker maker_;
@@ -82,6 +90,7 @@ class Simulation {
   std::optional<KeyWriter> key_writer_;
   std::vector<std::unique_ptr<TableReader>> table_readers_;
   std::size_t open_reads_ = 0;
+  raft::Index purged_to_;  ///< what was removed up to this entry is erased
 };
 
 [[nodiscard]] Result simulate(const Settings& settings);

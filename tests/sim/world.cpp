@@ -3,6 +3,7 @@
 #include <string>
 
 #include "tests/sim/checkers/checkers.hpp"
+#include "tests/sim/sim_bucket.hpp"
 #include "tests/sim/sim_network.hpp"
 #include "tests/sim/sim_node.hpp"
 

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "broker/core/node.hpp"
@@ -15,6 +16,7 @@
 namespace weir::sim {
 
 class Checkers;
+class SimBucket;
 class SimNetwork;
 class SimNode;
 
@@ -31,6 +33,8 @@ struct World {
   std::unique_ptr<Checkers> checkers;
   std::unique_ptr<SimNetwork> network;
   std::vector<std::unique_ptr<SimNode>> nodes;
+  /// Null if the nodes have none. Set it before they start.
+  std::unique_ptr<SimBucket> bucket;
   /// Called when a node is elected.
   std::function<void(SimNode&)> on_leader = [](SimNode&) {};
   /// Called when a node has put a merged pack on its shelf in place of cuts that it had not built.
@@ -47,6 +51,8 @@ struct World {
   bool alarms_expected = false;
   /// The node that has a damaged pack, or has had one a moment ago. It may stop, and miscount lags.
   const SimNode* with_damaged_pack = nullptr;
+  /// The nodes that have ever had one.
+  std::set<const SimNode*> had_damaged_pack;
   /// Adjusts a node's configuration, each time it starts.
   std::function<void(broker::NodeConfig&)> adapt = [](broker::NodeConfig&) {};
 };

@@ -1,6 +1,7 @@
 // All checks that run during a simulation. One thread.
 #pragma once
 
+#include "tests/sim/checkers/bucket_checker.hpp"
 #include "tests/sim/checkers/client_checker.hpp"
 #include "tests/sim/checkers/group_model.hpp"
 #include "tests/sim/checkers/index_checker.hpp"
@@ -25,11 +26,13 @@ class Checkers {
                world.history.coverage.digests_compared += entry.command == raft::Command::digest ? 1 : 0;
                world.history.coverage.token_entries += entry.command == raft::Command::token ? 1 : 0;
                model.apply(entry);
+               bucket.committed();
              }),
         messages(verdict),
         clients(world, verdict, model, raft),
         readers(verdict, model),
-        packs(verdict, model, world.history.coverage) {}
+        packs(verdict, model, world.history.coverage),
+        bucket(world, verdict, model, raft, packs) {}
 
   void started(SimNode& node) { raft.started(node); }
   void given(const SimNode& node, const broker::DiskWrite& write) { raft.given(node, write); }
@@ -46,6 +49,7 @@ class Checkers {
     groups.after();
     readers.after();
     packs.after(node);
+    bucket.after(node);
     check_indexes(node, verdict);
     if (node.running()) { model.schedule().check(node.name(), node.node().state()); }
   }
@@ -58,6 +62,7 @@ class Checkers {
   ClientChecker clients;
   ReadChecker readers;
   PackChecker packs;
+  BucketChecker bucket;
 };
 
 }  // namespace weir::sim

@@ -99,6 +99,18 @@ class Model {
     return std::span(events_).first(position_before(last.next())).subspan(position_before(first));
   }
 
+  // --- copies in the bucket
+  struct Copy {
+    wire::PackCopy copy;
+    raft::Index first;  ///< of its pack's stretch
+    raft::Index stored_at;
+    std::optional<raft::Index> left_table_at = {};
+    /// The entry that dropped its stretch, or recorded another copy that has it.
+    std::optional<raft::Index> needless_from = {};
+  };
+  /// Every copy that was ever recorded, oldest first.
+  [[nodiscard]] const std::vector<Copy>& copies() const { return copies_; }
+
  private:
   struct Topic {
     std::vector<std::uint64_t> positions;  ///< by offset
@@ -152,6 +164,12 @@ class Model {
   void cut(raft::Index last);
   void follow_floors();
 
+  // --- copies (model_copies.cpp)
+  enum class Stretch : std::uint8_t { needs_them = 1, needs_none = 2 };
+  void record(const wire::PackEntry& entry);
+  /// The copies of the packs from `first` to `last` leave the table.
+  void end_copies(raft::Index first, raft::Index last, Stretch stretch);
+
   // --- compaction (model_compaction.cpp)
   void compact(const wire::PackEntry& entry);
 
@@ -175,6 +193,7 @@ class Model {
   std::deque<raft::Index> claim_entries_;  ///< unpacked ones that retention has not passed, ascending
   std::vector<Pack> packs_;
   std::map<std::uint64_t, Pack> ordered_;
+  std::vector<Copy> copies_;
   raft::Index packed_to_;
   raft::Index first_index_{1};
   std::vector<raft::Index> first_indexes_;  ///< after each entry

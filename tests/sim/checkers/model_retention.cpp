@@ -119,12 +119,15 @@ void Model::apply(const wire::PackEntry& entry) {
   if (level_ < wire::Level::packs) { return verdict_.fail("a PACK entry is committed below its feature level"); }
   coverage_.erasures += entry.action == wire::PackAction::erase ? 1 : 0;
   if (entry.action == wire::PackAction::mark || entry.action == wire::PackAction::erase) { return; }
+  if (entry.action == wire::PackAction::store) { return record(entry); }
   const auto first = std::ranges::find(packs_, entry.first, &Pack::first);
   const auto last = std::ranges::find(packs_, entry.last, &Pack::last);
   if (entry.action == wire::PackAction::cut) {
     cut(entry.last);
   } else if (first != packs_.end() && last != packs_.end()) {
     const auto place = packs_.erase(first, last + 1);
+    end_copies(entry.first, entry.last,
+               entry.action == wire::PackAction::merge ? Stretch::needs_them : Stretch::needs_none);
     if (entry.action == wire::PackAction::merge) {
       ++coverage_.merges;
       compact(entry);

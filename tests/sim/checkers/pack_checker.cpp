@@ -100,16 +100,15 @@ void PackChecker::check_topics(const std::string& who, const broker::Shelf& shel
   }
 }
 
-void PackChecker::erased(const SimNode& node, raft::Index index) {
+void PackChecker::erased(const std::string& owner, const SimDisk& image, raft::Index index) {
   const auto check = [&](const std::string& where, raft::Index first, raft::Index last, raft::Index as_of) {
     for (const ModelEvent& event : model_.events_in(first, last)) {
       if (event.is_gone(index) && !event.is_gone(as_of)) {
-        return verdict_.fail(node.name() + " has position " + std::to_string(event.position) + " in " + where +
+        return verdict_.fail(owner + " has position " + std::to_string(event.position) + " in " + where +
                              " after a purge");
       }
     }
   };
-  const SimDisk& image = node.image();
   check("its log", image.first_index(), image.last_index(), {});
   for (const PackDisk::Files* const files : {&image.packs().files, &image.packs().removed}) {
     for (const auto& [number, file] : *files) {

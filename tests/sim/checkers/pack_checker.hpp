@@ -13,6 +13,7 @@
 
 namespace weir::sim {
 
+class SimDisk;
 class SimNode;
 
 class PackChecker {
@@ -21,8 +22,8 @@ class PackChecker {
       : verdict_(verdict), model_(model), coverage_(coverage) {}
 
   void after(SimNode& node);
-  /// The member has said that its files hold nothing that was removed up to this entry.
-  void erased(const SimNode& node, raft::Index index);
+  /// The owner of this disk has said that its files hold nothing that was removed up to this entry.
+  void erased(const std::string& owner, const SimDisk& image, raft::Index index);
   /// What the member has yet to do when the cluster has come to rest; empty = nothing.
   [[nodiscard]] std::string work_left(SimNode& node) const;
 

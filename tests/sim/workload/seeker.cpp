@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <span>
 #include <utility>
 
@@ -34,6 +35,12 @@ constexpr const char* kLateGroup = "late";
 [[nodiscard]] bool was_ever_there(const ModelEvent& event, raft::Index from, raft::Index to) {
   // A compacted event is counted until the node has rewritten its pack.
   return event.log_index <= to && (!event.is_gone(from) || event.is_compacted);
+}
+
+/// Changes when a request fails; empty while reads of evicted events fail without one.
+[[nodiscard]] std::optional<std::uint64_t> bucket_failures_of(SimNode& node) {
+  const broker::BucketStatus bucket = node.node().status().bucket;
+  return bucket.is_down || !bucket.bad_packs.empty() ? std::nullopt : std::optional(bucket.failures);
 }
 
 [[nodiscard]] raft::Index applied_at(SimNode& node) {
@@ -105,6 +112,7 @@ void Seeker::read(SimNode& node, const std::shared_ptr<Seek>& seek) {
   limits.events_max = 1 + dice_.below(300);
   limits.bytes_max = dice_.chance(1, 3) ? 1 + dice_.below(3'000) : limits.bytes_max;
   node.node().read(seek->selector, seek->state, limits, [this, &node, seek](const auto& batch) {
+    world_.history.coverage.failed_fetches += !batch && batch.error() == broker::ReadError::bucket_unavailable ? 1 : 0;
     if (batch) { got(node, seek, *batch); }
   });
 }
@@ -189,15 +197,17 @@ void Seeker::check_group_start(std::uint64_t time_ms, Position committed) {
 }
 
 void Seeker::ask_lags(SimNode& node) {
-  node.node().groups({}, 2, [this, &node, begun_at = applied_at(node)](std::vector<broker::GroupInfo> groups) {
-    if (world_.with_damaged_pack == &node) { return; }
-    for (broker::GroupInfo& group : groups) {
-      world_.history.coverage.packed_lags += group.committed < node.node().state().shelf()->last_position ? 1 : 0;
-      check_soon([this, group = std::move(group), begun_at, ended_at = applied_at(node)] {
-        check_lag(group, begun_at, ended_at);
+  const auto failures = bucket_failures_of(node);
+  node.node().groups(
+      {}, 2, [this, &node, failures, begun_at = applied_at(node)](std::vector<broker::GroupInfo> groups) {
+        if (world_.with_damaged_pack == &node || !failures || bucket_failures_of(node) != failures) { return; }
+        for (broker::GroupInfo& group : groups) {
+          world_.history.coverage.packed_lags += group.committed < node.node().state().shelf()->last_position ? 1 : 0;
+          check_soon([this, group = std::move(group), begun_at, ended_at = applied_at(node)] {
+            check_lag(group, begun_at, ended_at);
+          });
+        }
       });
-    }
-  });
 }
 
 /// In the log, the entry that the group is in may count as a whole.

@@ -34,6 +34,10 @@ void Subscriber::connect() {
   // Some readers use a node that is not ready: they can read what it has.
   if (!node.running() || (!node.ready() && !dice_.chance(1, 5))) { return move(dice_.between(10, 200) * kMillisecond); }
   world_.history.coverage.reader_moves += node.place() == place_ ? 0 : 1;
+  // Otherwise readers would hardly ever be as far behind as what is evicted.
+  if (world_.bucket != nullptr && world_.timeline.now_us() < world_.settings.faults_us && dice_.chance(1, 100)) {
+    state_.after = Position{dice_.below(state_.after.value + 1)};
+  }
   place_ = node.place();
   boot_ = node.boot();
   busy_us_ = 0;

@@ -1,0 +1,139 @@
+// A bucket in memory, as one process sees it, for simulations and tests of the core. Several may share their objects.
+// Deterministic: faults happen only on request. One thread.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "storage/bucket/object_store.hpp"
+
+namespace weir::sim {
+
+/// By key.
+using Objects = std::map<std::string, std::string>;
+
+enum class BucketCall : std::uint8_t { put = 1, get = 2, size_of = 3, remove = 4, copy = 5, list = 6 };
+
+struct BucketRequest {
+  BucketCall call = BucketCall::get;
+  std::string key;           ///< of a list, the prefix; of a copy, the target
+  std::uint64_t offset = 0;  ///< of a get
+  std::uint64_t bytes = 0;   ///< of a get or a put
+};
+
+/// A fault that does not fit a call is ignored.
+enum class BucketFault : std::uint8_t {
+  none = 0,
+  fails = 1,           ///< without an effect
+  fails_after = 2,     ///< the effect happens, and the response is lost
+  flips_bit = 3,       ///< in what is returned or stored
+  other_object = 4,    ///< a get returns bytes of the first object that has another size
+  stores_nothing = 5,  ///< although the put succeeds
+  missing = 6,         ///< the object is not found
+  short_page = 7,      ///< of a single key
+};
+
+class MemoryBucket final : public storage::ObjectStore {
+ public:
+  template <class Value>
+  using Result = std::expected<Value, storage::Error>;
+
+  explicit MemoryBucket(std::shared_ptr<Objects> objects = std::make_shared<Objects>())
+      : objects_(std::move(objects)) {}
+
+  [[nodiscard]] Objects& objects() { return *objects_; }
+  /// The process dies after so many more calls: later ones do not reach the bucket.
+  void die_after(std::size_t calls) { calls_left_ = calls; }
+
+  [[nodiscard]] Result<void> put(const std::string& key, std::string_view bytes) override {
+    const BucketFault fault = begin({.call = BucketCall::put, .key = key, .bytes = bytes.size()});
+    if (fault != BucketFault::fails && fault != BucketFault::stores_nothing) {
+      (*objects_)[key] = flipped_if(fault, std::string(bytes));
+    }
+    return end(fault);
+  }
+  [[nodiscard]] Result<std::string> get(const std::string& key, std::uint64_t offset, std::uint64_t size) override {
+    const BucketFault fault = begin({.call = BucketCall::get, .key = key, .offset = offset, .bytes = size});
+    const auto object = find(key, fault);
+    if (!object) { return std::unexpected(object.error()); }
+    if (offset + size > object->size()) { return bad(key, "is too short"); }
+    const std::string_view source = fault == BucketFault::other_object ? other_than(*object) : *object;
+    std::string bytes(source.substr(std::min(offset, source.size()), size));
+    bytes.resize(size);
+    return flipped_if(fault, std::move(bytes));
+  }
+  [[nodiscard]] Result<std::uint64_t> size_of(const std::string& key) override {
+    const auto object = find(key, begin({.call = BucketCall::size_of, .key = key}));
+    return object ? Result<std::uint64_t>(object->size()) : std::unexpected(object.error());
+  }
+  [[nodiscard]] Result<void> remove(const std::string& key) override {
+    const BucketFault fault = begin({.call = BucketCall::remove, .key = key});
+    if (fault != BucketFault::fails) { objects_->erase(key); }
+    return end(fault);
+  }
+  [[nodiscard]] Result<void> copy(const std::string& from, const std::string& to) override {
+    const auto object = find(from, begin({.call = BucketCall::copy, .key = to}));
+    if (!object) { return std::unexpected(object.error()); }
+    (*objects_)[to] = *object;
+    return {};
+  }
+  [[nodiscard]] Result<storage::ObjectPage> list(const std::string& prefix, const std::string& after) override {
+    constexpr std::size_t kPageKeys = 1'000;
+    const BucketFault fault = begin({.call = BucketCall::list, .key = prefix});
+    if (const auto ended = end(fault); !ended) { return std::unexpected(ended.error()); }
+    storage::ObjectPage page;
+    auto next = after < prefix ? objects_->lower_bound(prefix) : objects_->upper_bound(after);
+    for (; next != objects_->end() && next->first.starts_with(prefix) && !page.has_more; ++next) {
+      page.has_more = page.objects.size() == (fault == BucketFault::short_page ? 1 : kPageKeys);
+      if (!page.has_more) { page.objects.push_back({.key = next->first, .bytes = next->second.size()}); }
+    }
+    return page;
+  }
+
+  /// Called before each request has its effect.
+  std::function<BucketFault(const BucketRequest&)> on_request = [](const BucketRequest&) { return BucketFault::none; };
+
+ private:
+  [[nodiscard]] BucketFault begin(const BucketRequest& request) {
+    if (calls_left_ == std::size_t{0}) { return BucketFault::fails; }
+    if (calls_left_) { --*calls_left_; }
+    return on_request(request);
+  }
+  [[nodiscard]] static Result<void> end(BucketFault fault) {
+    if (fault != BucketFault::fails && fault != BucketFault::fails_after) { return {}; }
+    return std::unexpected(storage::Error{storage::Errc::bucket_down, "the bucket does not respond"});
+  }
+  [[nodiscard]] Result<std::string_view> find(const std::string& key, BucketFault fault) const {
+    if (const auto ended = end(fault); !ended) { return std::unexpected(ended.error()); }
+    const auto object = objects_->find(key);
+    if (object == objects_->end() || fault == BucketFault::missing) { return bad(key, "is missing"); }
+    return object->second;
+  }
+  [[nodiscard]] std::string_view other_than(std::string_view object) const {
+    for (const auto& [key, other] : *objects_) {
+      if (other.size() != object.size()) { return other; }
+    }
+    return {};
+  }
+  [[nodiscard]] static std::string flipped_if(BucketFault fault, std::string bytes) {
+    if (fault == BucketFault::flips_bit) { bytes[bytes.size() / 3] = static_cast<char>(bytes[bytes.size() / 3] ^ 4); }
+    return bytes;
+  }
+  [[nodiscard]] static std::unexpected<storage::Error> bad(const std::string& key, const std::string& what) {
+    return std::unexpected(storage::Error{storage::Errc::bad_object, "the object " + key + " " + what});
+  }
+
+  std::shared_ptr<Objects> objects_;
+  std::optional<std::size_t> calls_left_;
+};
+
+}  // namespace weir::sim

@@ -1,0 +1,57 @@
+// The bucket of a simulated cluster, and its faults: outages, requests that fail or return wrong bytes, and objects
+// that are lost or rotten for a while. One thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "tests/sim/dice.hpp"
+#include "tests/sim/memory_bucket.hpp"
+#include "tests/sim/world.hpp"
+
+namespace weir::sim {
+
+class SimBucket {
+ public:
+  SimBucket(World& world, Dice dice) : world_(world), dice_(dice) {}
+
+  /// For a process that starts on this node.
+  [[nodiscard]] std::shared_ptr<MemoryBucket> connect(SimNode& node);
+  [[nodiscard]] const std::shared_ptr<Objects>& objects() const { return objects_; }
+
+  /// From now on, faults happen by themselves.
+  void start_faults();
+  /// No more faults happen, and every object is back.
+  void heal();
+  /// No node reaches the bucket until heal().
+  void go_down() { down_until_us_ = UINT64_MAX; }
+  /// Every read of this object has this fault until heal().
+  void spoil(const std::string& key, BucketFault fault) { spoilt_[key] = fault; }
+
+ private:
+  void schedule();
+  void strike();
+  /// Members may all have evicted the pack, or be about to. So the object comes back after a while.
+  void spoil_some_object();
+  [[nodiscard]] BucketFault fault_of(const SimNode& node, const BucketRequest& request);
+  [[nodiscard]] BucketFault draw_fault(const BucketRequest& request);
+
+  World& world_;
+  Dice dice_;
+  std::shared_ptr<Objects> objects_ = std::make_shared<Objects>();
+  bool has_faults_ = false;
+  std::uint32_t faults_of_thousand_ = 0;  ///< requests
+  std::uint64_t down_until_us_ = 0;
+  std::uint64_t read_only_until_us_ = 0;
+  std::map<std::size_t, std::uint64_t> cut_until_us_;  ///< by node
+  std::map<std::string, BucketFault> spoilt_;          ///< by key
+};
+
+/// The same pack in other bytes, as another version of the compressor would write it. Other files stay as they are.
+[[nodiscard]] std::string compress_anew(std::string_view file);
+
+}  // namespace weir::sim
