@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/core/bucket/bucket_link.hpp"
 #include "broker/core/life.hpp"
 #include "broker/core/ports.hpp"
 #include "tests/sim/memory_id_run.hpp"
@@ -299,6 +300,15 @@ struct FakeLife {
              .notice = [this](const std::string& text) { notices.push_back(text); },
              .progress = [this](const std::string& text) { progress.push_back(text); }},
             [this](const std::string& why) { failures.push_back(why); }};
+};
+
+/// For parts that could read from a bucket, on a disk that has none.
+struct NoBucket {
+  NoBucket(const StateMachine& state, Disk& disk) : link(self, state, disk, clock, life.life) {}
+  Self self{{}, {}, {}};
+  FakeClock clock;
+  FakeLife life;
+  BucketLink link;
 };
 
 }  // namespace weir::broker::test

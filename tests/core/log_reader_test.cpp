@@ -64,7 +64,8 @@ class Reading : public testing::Test {
   std::vector<std::string> damages;
   ReadPace pace{std::size_t{1} << 20U};
   TurnsAtOnce turns;
-  PackReads packs{log.state, disk, turns, 0, {}};
+  NoBucket bucket{log.state, disk};
+  PackReads packs{log.state, disk, bucket.link, turns, 0, {}};
   LogReader reader{log.state,
                    cache,
                    disk,

@@ -81,7 +81,7 @@ TEST(OlderCopy, Fault025OneMembersWordHoldsBackTheVoteAndNothingElse) {
   three.join();
   three.network.unreachable = {id_of("n3")};
   three.node->refused(id_of("n3"), refusal_by("n3", 3));
-  EXPECT_THAT(three.node->status().no_leader_because, HasSubstr("n3 refuses this node: an older copy"));
+  EXPECT_THAT(three.node->status().contact.missing_because, HasSubstr("n3 refuses this node: an older copy"));
   ask_for_vote(three);
   EXPECT_EQ(count_sent<raft::RequestVoteReply>(three), 0U);
   three.tick(200);
@@ -91,7 +91,7 @@ TEST(OlderCopy, Fault025OneMembersWordHoldsBackTheVoteAndNothingElse) {
   three.disk.finish_all();
   EXPECT_EQ(count_sent<raft::AppendEntriesReply>(three), 1U) << "who leads was elected without it, and has everything";
   EXPECT_THAT(three.damages, IsEmpty());
-  EXPECT_EQ(three.node->status().no_leader_because, "");
+  EXPECT_EQ(three.node->status().contact.missing_because, "");
 
   three.network.unreachable.clear();
   three.node->peer_up(hello_of("n3", "c", 3));
@@ -155,7 +155,7 @@ TEST(LostMajority, Fault024TheOneThatIsLeftPointsToRecovering) {
     three.node->peer_up(hello_of(name, "", 900));
     three.tick(30);
     const bool is_last = name == "n3";
-    EXPECT_EQ(three.node->status().no_leader_because.contains("weir recover"), is_last) << name;
+    EXPECT_EQ(three.node->status().contact.missing_because.contains("weir recover"), is_last) << name;
   }
   EXPECT_THAT(three.notices, Contains(HasSubstr("n2, n3 returned without all of their data")));
 }

@@ -221,7 +221,8 @@ class OwnRepeatOfAMovedId : public testing::Test {
   EntryCache cache{1};
   ReadPace pace{1};
   TurnsAtOnce turns;
-  PackReads packs{log.state, disk, turns, 0, {}};
+  NoBucket bucket{log.state, disk};
+  PackReads packs{log.state, disk, bucket.link, turns, 0, {}};
   LogReader reader{
       log.state, cache, disk, packs, pace, turns, [](const storage::Error& error) { ADD_FAILURE() << error.text; }};
   OwnRepeats own_repeats{log.state, reader, packs};

@@ -41,15 +41,17 @@ class PackedNode::QueuedDisk final : public Disk {
     later(std::move(done), [this] { return store_.roll(); });
   }
   void work(Lane lane, Step step, std::move_only_function<void()> done) override {
-    auto& queue = lane == Lane::building ? owner_.building_ : owner_.tasks_;
-    queue.emplace_back([this, lane, step = std::move(step), done = std::move(done)]() mutable {
+    queue_of(lane).emplace_back([this, lane, step = std::move(step), done = std::move(done)]() mutable {
       owner_.pack_reads += lane == Lane::reads ? 1 : 0;
       step(store_) ? done() : work(lane, std::move(step), std::move(done));
     });
   }
-  void read_snapshot(std::uint64_t /*number*/, std::uint64_t /*offset*/, std::size_t /*bytes_max*/,
-                     SnapshotDone /*done*/) override {
-    FAIL() << "it has no peers";
+  void begin_snapshot(std::vector<std::uint64_t> packs, Done<raft::Snapshot> done) override {
+    later(std::move(done), [this, packs = std::move(packs)] { return store_.begin_snapshot(packs); });
+  }
+  void read_snapshot(std::uint64_t number, std::uint64_t offset, std::size_t bytes_max, SnapshotDone done) override {
+    later(std::move(done),
+          [this, number, offset, bytes_max] { return store_.read_snapshot(number, offset, bytes_max); });
   }
   void receive(raft::SnapshotPiece /*piece*/, PieceDone /*done*/) override { FAIL() << "it has no peers"; }
 
@@ -58,10 +60,15 @@ class PackedNode::QueuedDisk final : public Disk {
   [[nodiscard]] raft::Index snapshot_index() const override { return store_.snapshot_index(); }
   [[nodiscard]] raft::Index first_index() const override { return store_.first_index(); }
   [[nodiscard]] std::shared_ptr<storage::PackStore> packs() const override { return store_.packs(); }
+  [[nodiscard]] std::shared_ptr<storage::ObjectStore> bucket() const override { return owner_.bucket; }
   [[nodiscard]] std::vector<storage::LogFile> log_files() const override { return store_.log_files(); }
   [[nodiscard]] storage::DiskSpace space(std::uint64_t bytes) const override { return store_.space(bytes); }
 
  private:
+  [[nodiscard]] std::deque<std::move_only_function<void()>>& queue_of(Lane lane) {
+    if (lane == Lane::fetches) { return owner_.fetching_; }
+    return lane == Lane::building ? owner_.building_ : owner_.tasks_;
+  }
   template <class Answer, class Work>
   void later(Answer done, Work work) {
     owner_.tasks_.emplace_back([done = std::move(done), work = std::move(work)]() mutable { done(work()); });
@@ -71,7 +78,8 @@ class PackedNode::QueuedDisk final : public Disk {
   sim::SimLogStore& store_;
 };
 
-PackedNode::PackedNode(std::function<void(NodeConfig&)> adapt) : adapt_(std::move(adapt)) {
+PackedNode::PackedNode(std::function<void(NodeConfig&)> adapt, std::shared_ptr<sim::MemoryBucket> own_bucket)
+    : bucket(std::move(own_bucket)), adapt_(std::move(adapt)) {
   raft::Entry config{.index = raft::Index{1},
                      .term = raft::Term{1},
                      .command = raft::Command::config,
@@ -90,6 +98,7 @@ void PackedNode::restart() {
   node.reset();
   tasks_.clear();
   building_.clear();
+  fetching_.clear();
   store_.reset();
   store_ = sim::SimLogStore::open(image, "n1").value();
   disk_ = std::make_unique<QueuedDisk>(*this);
@@ -112,12 +121,13 @@ void PackedNode::restart() {
 }
 
 void PackedNode::settle() {
-  while (wants_turn_ || !tasks_.empty() || (builds && !building_.empty())) {
+  while (wants_turn_ || !tasks_.empty() || (builds && !building_.empty()) || (fetches && !fetching_.empty())) {
     if (std::exchange(wants_turn_, false)) {
       node->settle();
       continue;
     }
-    auto& queue = tasks_.empty() ? building_ : tasks_;
+    auto& slower = fetches && !fetching_.empty() ? fetching_ : building_;
+    auto& queue = tasks_.empty() ? slower : tasks_;
     auto task = std::move(queue.front());
     queue.pop_front();
     task();

@@ -13,6 +13,7 @@
 #include "broker/core/node.hpp"
 #include "tests/core/fakes.hpp"
 #include "tests/core/samples.hpp"
+#include "tests/sim/memory_bucket.hpp"
 #include "tests/sim/sim_log_store.hpp"
 
 namespace weir::broker::test {
@@ -20,7 +21,8 @@ namespace weir::broker::test {
 class PackedNode {
  public:
   /// Packs after a second. `adapt` has the last word on the configuration.
-  explicit PackedNode(std::function<void(NodeConfig&)> adapt = nullptr);
+  explicit PackedNode(std::function<void(NodeConfig&)> adapt = nullptr,
+                      std::shared_ptr<sim::MemoryBucket> own_bucket = nullptr);
   PackedNode(const PackedNode&) = delete;
   PackedNode& operator=(const PackedNode&) = delete;
   ~PackedNode();
@@ -28,6 +30,8 @@ class PackedNode {
   /// Ends the process at once, and starts it again.
   void restart();
   void pass_ms(std::uint64_t ms);
+  /// Does all work that waits, without time passing.
+  void settle();
   /// Lets time pass until all events are on the shelf, and no job is left.
   void pack_all();
 
@@ -46,14 +50,15 @@ class PackedNode {
 
   sim::SimDisk image{"n1", 1};
   FakeClock clock;
-  bool builds = true;          ///< false: the lane of building stands still
-  std::size_t pack_reads = 0;  ///< steps in the lane of reads
+  const std::shared_ptr<sim::MemoryBucket> bucket;  ///< null = it has none
+  bool fetches = true;                              ///< false: the lane of fetches stands still
+  bool builds = true;                               ///< false: the lane of building stands still
+  std::size_t pack_reads = 0;                       ///< steps in the lane of reads
   std::vector<std::string> notices;
   std::unique_ptr<Node> node;
 
  private:
   class QueuedDisk;
-  void settle();
 
   std::function<void(NodeConfig&)> adapt_;
   FakeNetwork network_;
@@ -61,6 +66,7 @@ class PackedNode {
   std::unique_ptr<QueuedDisk> disk_;
   std::deque<std::move_only_function<void()>> tasks_;
   std::deque<std::move_only_function<void()>> building_;
+  std::deque<std::move_only_function<void()>> fetching_;
   bool wants_turn_ = false;
 };
 

@@ -219,7 +219,8 @@ class RetainedReading : public Retention {
   std::vector<std::string> damages;
   ReadPace pace{1};
   TurnsAtOnce turns;
-  PackReads packs{log.state, disk, turns, 0, {}};
+  NoBucket bucket{log.state, disk};
+  PackReads packs{log.state, disk, bucket.link, turns, 0, {}};
   LogReader reader{log.state,
                    cache,
                    disk,

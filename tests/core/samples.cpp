@@ -206,6 +206,8 @@ namespace {
       return "moved_on";
     case wire::RefusalKind::level_too_low:
       return "level_too_low";
+    case wire::RefusalKind::bucket_unavailable:
+      return "bucket_unavailable";
     case wire::RefusalKind::no_token:
       return "no_token";
   }
