@@ -222,6 +222,26 @@ TEST(Bucket, AMergeThatHasACopyIsNotBuiltAgainFromEvictedInputs) {
   EXPECT_TRUE(one.read({"stays"}) == before);
 }
 
+TEST(Bucket, AnErasureWaitsForALaterMergeThatHasReplacedItsOwn) {
+  BucketNode one;
+  for (const char* topic : {"erased", "removed_later", "stays"}) { one.put(topic); }
+  one.evict_all();
+  one.fail(BucketFault::fails);
+  remove_topic(one, "erased");
+  std::optional<Purged> purged;
+  one.node->purge({}, 100'000, [&purged](auto result) { purged = std::move(result).value(); });
+  one.pass_until([&one] { return one.state().packs().erase_to() != raft::Index{}; });
+  remove_topic(one, "removed_later");
+  one.image.set_space(storage::DiskSpace::nearly_full);  // so the pack is ordered again
+  one.pass_until([&one] { return one.state().packs().rows()[0].number > one.state().packs().erase_entry().value; });
+  one.image.set_space(storage::DiskSpace::enough);
+  one.pass_ms(20'000);
+  EXPECT_FALSE(purged.has_value()) << "the pack still has the id of the event";
+  one.heal();
+  one.pass_until([&purged] { return purged.has_value(); });
+  EXPECT_THAT(purged.value().erased, ElementsAre("n1"));
+}
+
 TEST(Bucket, EvictedPacksAreCompacted) {
   BucketNode one(never_merge);
   wire::TopicChange change{.topic = "t", .action = wire::TopicAction::put, .settings = {}};

@@ -38,7 +38,10 @@ class PackedNode::QueuedDisk final : public Disk {
     later(std::move(done), [this, index] { return store_.drop_before(index); });
   }
   void roll(WriteDone done) override {
-    later(std::move(done), [this] { return store_.roll(); });
+    later(std::move(done), [this] {
+      rolled_to_ = owner_.image.last_index().next();
+      return store_.roll();
+    });
   }
   void work(Lane lane, Step step, std::move_only_function<void()> done) override {
     queue_of(lane).emplace_back([this, lane, step = std::move(step), done = std::move(done)]() mutable {
@@ -61,7 +64,13 @@ class PackedNode::QueuedDisk final : public Disk {
   [[nodiscard]] raft::Index first_index() const override { return store_.first_index(); }
   [[nodiscard]] std::shared_ptr<storage::PackStore> packs() const override { return store_.packs(); }
   [[nodiscard]] std::shared_ptr<storage::ObjectStore> bucket() const override { return owner_.bucket; }
-  [[nodiscard]] std::vector<storage::LogFile> log_files() const override { return store_.log_files(); }
+  /// Those of the store, and one more that the last roll() has ended.
+  [[nodiscard]] std::vector<storage::LogFile> log_files() const override {
+    std::vector<storage::LogFile> files = store_.log_files();
+    const raft::Index first = files.empty() ? store_.first_index() : files.back().end;
+    if (rolled_to_ > first) { files.push_back({.first = first, .end = rolled_to_, .bytes = 0}); }
+    return files;
+  }
   [[nodiscard]] storage::DiskSpace space(std::uint64_t bytes) const override { return store_.space(bytes); }
 
  private:
@@ -76,6 +85,7 @@ class PackedNode::QueuedDisk final : public Disk {
 
   PackedNode& owner_;
   sim::SimLogStore& store_;
+  raft::Index rolled_to_;
 };
 
 PackedNode::PackedNode(std::function<void(NodeConfig&)> adapt, std::shared_ptr<sim::MemoryBucket> own_bucket)

@@ -5,6 +5,21 @@
 #include <utility>
 
 namespace weir::broker {
+namespace {
+
+/// A merge that an erasure has ordered may have given way to a later one before this node has built it.
+[[nodiscard]] bool waits_for_merge_of_older(const StateMachine& state, raft::Index entry) {
+  const BuiltPacks& packs = state.shelf()->packs;
+  for (const PackJob& job : state.local_packs().jobs()) {
+    for (std::size_t place = packs.first_with(&PackRow::first_index, job.row.first_index);
+         place < packs.size() && packs[place].row.last_index <= job.row.last_index; ++place) {
+      if (packs[place].row.number < entry.value) { return true; }
+    }
+  }
+  return false;
+}
+
+}  // namespace
 
 Erasure::Erasure(const StateMachine& state, Checkpoints& checkpoints, LogTrimming& trimming, Disk& disk,
                  const Clock& clock, Life& life)
@@ -71,7 +86,9 @@ std::optional<raft::Index> Erasure::end_of_file(raft::Index index) const {
 /// A pack that is no longer wanted may still be on its way into the store. So this waits for its turn in that lane.
 bool Erasure::find_replaced_packs() {
   if (round_->replaced) { return true; }
-  if (state_.needs().built_to < round_->entry.value) { return false; }
+  if (state_.needs().built_to < round_->entry.value || waits_for_merge_of_older(state_, round_->entry)) {
+    return false;
+  }
   waits_for_disk_ = true;
   disk_.work(
       Lane::building, [](const storage::LogStore&) { return true; },
