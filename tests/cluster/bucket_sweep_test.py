@@ -31,7 +31,7 @@ class Sweep(BucketCase):
         """Returns the key of its manifest."""
 
         def newest() -> str | None:
-            key = max(self.objects_of(cluster_id, "manifests/"), default="0")
+            key = max(self.objects_of(cluster_id, "manifests/"), key=lambda key: numbers_of(key)[::3])
             return key if numbers_of(key)[0] >= applied else None
 
         applied = max(broker.status()["applied_index"] for broker in cluster)
@@ -83,16 +83,19 @@ class Sweep(BucketCase):
         self.start(cluster)
         wait_until_evicted(cluster, noise.total_bytes)
         self.check_members_agree(cluster)
+        self.store_state(cluster)
         manifest = self.stop_with_a_last_state(cluster, cluster_id)
 
         (pack,) = {pack for broker in cluster for pack in packs_on_disk(broker)}
-        state = manifest.replace("/manifests/", "/states/").rsplit("-", 2)[0]
         strangers = {"notes", f"{cluster_id}/packs/notes", pack.key.replace(cluster_id, "another")}
         for key in strangers:
             self.server.write(key, b"not this cluster's")
-        index = numbers_of(manifest)[0]
-        later = {key for kind in ("log/", "states/") for key in self.objects_of(cluster_id, kind)}
-        later = {key for key in later if key.startswith(state) or numbers_of(key)[0] > index}
+        index, nonce = numbers_of(manifest)[:2]
+        parts = self.objects_of(cluster_id, "states/")
+        later = {key for key in parts | self.objects_of(cluster_id, "log/") if numbers_of(key)[0] > index}
+        later |= {key for key in parts if numbers_of(key)[:2] == [index, nonce]}
+        # Without its manifest, another state of the same entry looks like one that is on its way.
+        either_way = {key for key in parts - later if numbers_of(key)[0] == index}
         self.assertGreater(len(self.objects_of(cluster_id, "packs/")), 10)
 
         self.server.deny("PUT")
@@ -101,7 +104,7 @@ class Sweep(BucketCase):
             self.kill_at(cluster, "hold_after", "DELETE", f"/{kind}/")
         self.start(cluster)
         wait_until(lambda: any(bucket_of(broker)["sweeps"] for broker in cluster), 60, "a sweep", ASK_ALL_EVERY_S)
-        self.assertEqual(set(self.server.objects()), {pack.key, manifest, *later, *strangers})
+        self.assertEqual(set(self.server.objects()) - either_way, {pack.key, manifest, *later, *strangers})
         for broker in cluster:
             noise.check_served(broker)
 

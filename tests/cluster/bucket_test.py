@@ -14,7 +14,7 @@ from backup_test import digest, weir
 from broker_client import Stream, bearer
 from bucket_case import BucketCase
 from cluster import Broker, Cluster, wait_until
-from evicting import Noise, bucket_of, packs_on_disk, problem_of, wait_until_evicted, wait_until_safe
+from evicting import ELECTION, Noise, bucket_of, packs_on_disk, problem_of, wait_until_evicted, wait_until_safe
 from s3_stand_in import open_bucket_server
 from small_disk import MIB, SmallDisk
 from workload import Publisher
@@ -54,7 +54,7 @@ class Bucket(BucketCase):
 
         wait_until(has_own, 60, "all evicted files name objects of their own cluster", every_s=0.5)
 
-    def test_a_cluster_keeps_more_than_its_disks_hold(self) -> None:
+    def test_a_cluster_keeps_more_than_its_disks_hold_also_after_an_outage(self) -> None:
         cluster = self.new_cluster(
             3, segment_bytes=None, pack_after=None, pack_merge=None, bucket_keep_local=None, bucket_tail_every=None
         )
@@ -66,6 +66,16 @@ class Bucket(BucketCase):
             broker.data, broker.prefix = disk.at / broker.name, disk.prefix
         first = self.start(cluster)
         noise = Noise("noise", 50_000)
+
+        def is_full() -> bool:
+            problem = problem_of(noise.send(first, range(noise.count, noise.count + 4)))
+            self.assertIn(problem, ("", "disk-full", "overloaded", *ELECTION))
+            noise.count += 0 if problem else 4
+            return problem == "disk-full"
+
+        self.server.stop()
+        wait_until(is_full, 60, "the disks fill up during an outage")
+        self.server.start()
         while noise.total_bytes < 3 * DISK_BYTES:
             noise.publish(first, 4, also_after=("overloaded", "disk-full"))
         for broker in cluster:
@@ -84,8 +94,8 @@ class Bucket(BucketCase):
             broker.restart()
         self.start(cluster)
         added = self.add_member(cluster, "n4")
+        wait_until(lambda: added.metric("weir_packed_events") >= noise.count, 60, "n4 has the packs", every_s=0.05)
         self.assertLess(added.metric("weir_disk_pack_bytes"), noise.total_bytes / 20)
-        self.assertGreaterEqual(added.metric("weir_packed_events"), noise.count)
         cluster.make_leader(added)
         for broker in cluster:
             noise.check_duplicates(broker, (0, noise.count // 2, noise.count - 1))
