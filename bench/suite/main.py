@@ -17,7 +17,7 @@ from pathlib import Path
 from broker_client import Unreachable
 
 from . import chart, clients, compare, console, curves, delays, groups, history, memory, neighbours, overload, programs
-from . import keys, rates, scale, speed, start, tables, users
+from . import bucket, keys, rates, scale, speed, start, tables, users
 from .packages import ROOT
 from .plan import Benchmark, Failed, Run, Step, Table, Trial, in_turn
 
@@ -39,6 +39,7 @@ BENCHMARKS = (
     console.CONSOLE,
     start.START,
     history.HISTORY,
+    bucket.BUCKET,
     keys.KEYS,
     scale.SCALE,
     programs.STORAGE,

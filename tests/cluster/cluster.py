@@ -150,7 +150,7 @@ class Broker:
     def fell_over(self):
         return not self.stopped_by_us and not self.running()
 
-    def strike(self):
+    def strike(self) -> None:
         """Sends SIGKILL and returns at once."""
         self.stopped_by_us = True
         self.process.kill()
@@ -290,7 +290,7 @@ class Cluster:
         for broker in self.brokers:
             broker.client.token = token
 
-    def introduce_all(self):
+    def introduce_all(self) -> None:
         peers = ",".join(f"{broker.name}={broker.raft_address}" for broker in self.brokers)
         for broker in self.brokers:
             broker.peers = peers
@@ -302,7 +302,7 @@ class Cluster:
         broker.peers = ",".join(f"{known.name}={known.raft_address}" for known in (*self.brokers, broker))
         return broker
 
-    def start_all(self):
+    def start_all(self) -> None:
         for broker in self.brokers:
             if not broker.running():
                 broker.start()

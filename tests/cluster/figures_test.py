@@ -110,6 +110,11 @@ class Figures(unittest.TestCase):
         rows = self.take("keys", "--keys", "100", "--writes", "3", "--only", "3 times")[1]["state"]
         self.assertLess(rows["3 times"][0]["events left"], 300)
 
+    def test_a_rare_topic_fetches_only_its_own_blocks_from_the_bucket(self):
+        ((one,),) = self.take("bucket", "--only", "rare", "--read-mib", "16", "--latency", "0")[1]["rare"].values()
+        self.assertGreater(one["fetched"], 0)
+        self.assertLessEqual(one["fetched"], 1.1 * one["own blocks, KiB"] + 1)
+
     def test_catching_up(self):
         (one,) = self.take("rates", "--only", "catch-up, ndjson")[1]["work"]["catch-up, ndjson"]
         self.assertGreater(one["events/s"], 0)

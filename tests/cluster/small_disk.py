@@ -15,7 +15,7 @@ class SmallDisk:
     """`kind` is tmpfs, or ext4 or btrfs in an image beside the mount point, for which the test must be root. `mounted`
     says whether this machine allows that, `why_not` what is missing."""
 
-    def __init__(self, at, size, kind="tmpfs"):
+    def __init__(self, at, size, kind="tmpfs") -> None:
         at.mkdir()
         self.at = at
         self.image = at.with_name(at.name + ".img")

@@ -11,7 +11,7 @@ class Publisher(threading.Thread):
     """Publishes numbered events with ids, one at a time. Repeats each on the next node until one accepts it, as
     docs/concepts.md#durability allows after a 504. `acked` maps id to (offset, position)."""
 
-    def __init__(self, ports, topic, prefix="e"):
+    def __init__(self, ports, topic, prefix="e") -> None:
         super().__init__(daemon=True)
         self.clients = [BrokerClient(port) for port in ports]
         self.topic = topic
@@ -42,7 +42,7 @@ class Publisher(threading.Thread):
                 self.surprises.append(repr(answer))
                 return
 
-    def stop(self):
+    def stop(self) -> None:
         self.stopping.set()
         self.join(30 * TIME_FACTOR)
         assert not self.is_alive(), "the publisher does not come to an end"
