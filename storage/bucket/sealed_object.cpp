@@ -56,8 +56,9 @@ std::expected<std::uint64_t, Error> put_sealed(ObjectStore& bucket, const std::s
   const auto other = size ? get_sealed(bucket, {.key = key, .bytes = *size}) : std::unexpected(size.error());
   if (other) { return *size; }
   // A restore must not rely on it.
-  if (size && other.error().code == Errc::bad_object) { static_cast<void>(bucket.remove(key)); }
-  return std::unexpected(other.error());
+  const bool is_wrong = size && other.error().code == Errc::bad_object;
+  const auto removed = is_wrong ? bucket.remove(key) : std::expected<void, Error>();
+  return std::unexpected(removed ? other.error() : removed.error());
 }
 
 std::expected<raft::Bytes, Error> get_sealed(ObjectStore& bucket, const ObjectInfo& object) {

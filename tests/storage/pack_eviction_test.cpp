@@ -82,7 +82,7 @@ TEST(EvictedPack, AnEndedSnapshotKeepsNoFile) {
 class OneObject final : public ObjectStore {
  public:
   std::expected<void, Error> put(const std::string& /*key*/, std::string_view given) override {
-    bytes = given;
+    bytes = of_rival.empty() ? given : of_rival;
     return {};
   }
   std::expected<std::string, Error> get(const std::string& /*key*/, std::uint64_t offset, std::uint64_t size) override {
@@ -104,6 +104,7 @@ class OneObject final : public ObjectStore {
   }
 
   std::string bytes;
+  std::string of_rival;  ///< overwrites what is put
   int wrong_reads = 0;
 };
 
@@ -120,6 +121,14 @@ TEST(SealedObject, IsOnlyReadUnchangedAndUnderItsOwnKey) {
     EXPECT_EQ(get_sealed(bucket, {"a", size}).error().code, Errc::bad_object);
     --byte;
   }
+}
+
+TEST(SealedObject, StaysIfAnotherLeaderHasOverwrittenIt) {
+  OneObject bucket;
+  const std::uint64_t size = put_sealed(bucket, "a", "entries, and their digest").value();
+  bucket.of_rival = bucket.bytes;
+  EXPECT_EQ(put_sealed(bucket, "a", "entries"), size);
+  EXPECT_EQ(bucket.bytes, bucket.of_rival);
 }
 
 TEST(SealedObject, IsReadAgainAndRemovedIfItStaysWrong) {
