@@ -219,17 +219,17 @@ TEST(Subscription, GoawayNamesWhereToGo) {
 TEST(Subscription, ContinuesInTheEpochOfABrokerThatAcceptsItsCursor) {
   Asked first_asked;
   Asked second_asked;
-  FakeBroker restored(
+  const FakeBroker restored(
       no_route,
       script(
           second_asked,
           {subscribed("e8.1"),
            R"({"op":"event","sid":1,"cursor":"e8.2","topic":"t","offset":1,"content_type":"text/plain","data":"d1"})"},
           Afterwards::stay));
-  FakeBroker first(no_route, script(first_asked,
-                                    {subscribed("e7.0"), event_frame(1, 0),
-                                     R"({"op":"goaway","to":")" + restored.endpoint().text() + "\"}"},
-                                    Afterwards::stay));
+  const FakeBroker first(no_route, script(first_asked,
+                                          {subscribed("e7.0"), event_frame(1, 0),
+                                           R"({"op":"goaway","to":")" + restored.endpoint().text() + "\"}"},
+                                          Afterwards::stay));
   Subscription subscription(to({first.endpoint()}), pattern("earliest"));
   EXPECT_THAT(follow(subscription, "event 1 d1"), ElementsAre("event 0 d0", "lost", "resumed e8.1 0", "event 1 d1"));
   EXPECT_EQ(subscription.cursor(), "e8.2");

@@ -104,8 +104,9 @@ void PackChecker::erased(const std::string& owner, const SimDisk& image, raft::I
   const auto check = [&](const std::string& where, raft::Index first, raft::Index last, raft::Index as_of) {
     for (const ModelEvent& event : model_.events_in(first, last)) {
       if (event.is_gone(index) && !event.is_gone(as_of)) {
-        return verdict_.fail(owner + " has position " + std::to_string(event.position) + " in " + where +
-                             " after a purge");
+        std::string what = owner;
+        what.append(" has position ").append(std::to_string(event.position)).append(" in ").append(where);
+        return verdict_.fail(what.append(" after a purge"));
       }
     }
   };
