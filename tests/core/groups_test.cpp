@@ -226,6 +226,10 @@ TEST_F(GroupsTest, Fault062AreToBeginAtTheEarliestEventWhileOlderMembersWouldDis
   change = since(1'500);
   settle_start(change, log.state);
   EXPECT_EQ(change, since(1'500)) << "all have the events from there on";
+  change = since(500);
+  change.to = Position{3};
+  settle_start(change, log.state);
+  EXPECT_EQ(change.start, wire::GroupStart::time) << "no other start is valid with the position of an earlier leader";
   log.apply(level_entry(wire::Level::deliveries));
   change = since(500);
   settle_start(change, log.state);

@@ -68,6 +68,8 @@ void settle_start(wire::GroupChange& asked, const StateMachine& state) {
     if (first <= state.last_position()) { asked.to = first; }
   }
   if (state.level() >= wire::Level::deliveries || asked.start != wire::GroupStart::time) { return; }
+  // An earlier leader has found the position, at a level that this one has not applied yet.
+  if (asked.to != Position{}) { return; }
   if (state.events().first_at(asked.time_ms) > state.removed_to().next()) { return; }
   asked.start = wire::GroupStart::earliest;
   asked.time_ms = 0;
