@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "bench/micro/samples.hpp"
-#include "broker/http/text/json_check.hpp"
+#include "broker/service/write/json_check.hpp"
 
 namespace weir::bench::micro {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "broker/http/text/json_check.hpp"
 #include "broker/http/text/json_text.hpp"
+#include "broker/service/write/json_check.hpp"
 
 namespace weir::broker::http {
 namespace {

@@ -8,7 +8,7 @@
 #include "broker/http/api/json_body.hpp"
 #include "broker/http/api/publish_request.hpp"
 #include "broker/http/message/query.hpp"
-#include "broker/http/text/json_check.hpp"
+#include "broker/service/write/json_check.hpp"
 #include "values/json_slices.hpp"
 #include "values/text_file.hpp"
 #include "values/utf8.hpp"

@@ -5,9 +5,9 @@
 
 #include "broker/http/api/cloud_event.hpp"
 #include "broker/http/message/media_type.hpp"
-#include "broker/http/text/json_check.hpp"
 #include "broker/runtime/time_text.hpp"
 #include "broker/service/read/cursor.hpp"
+#include "broker/service/write/json_check.hpp"
 #include "values/base64.hpp"
 #include "values/utf8.hpp"
 

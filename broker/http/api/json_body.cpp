@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "broker/http/text/json_check.hpp"
+#include "broker/service/write/json_check.hpp"
 #include "values/text_file.hpp"
 
 namespace weir::broker::http {

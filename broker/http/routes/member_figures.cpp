@@ -14,9 +14,9 @@
 #include <utility>
 
 #include "broker/http/routes/member_call.hpp"
-#include "broker/http/text/json_check.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/runtime/signal.hpp"
+#include "broker/service/write/json_check.hpp"
 
 namespace weir::broker::http {
 

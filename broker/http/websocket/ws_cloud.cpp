@@ -4,8 +4,8 @@
 
 #include "broker/http/api/cloud_event.hpp"
 #include "broker/http/message/query.hpp"
-#include "broker/http/text/json_check.hpp"
 #include "broker/http/text/json_text.hpp"
+#include "broker/service/write/json_check.hpp"
 
 namespace weir::broker::http {
 

@@ -12,10 +12,10 @@
 #include "broker/http/api/event_input.hpp"
 #include "broker/http/api/group_answers.hpp"
 #include "broker/http/api/group_request.hpp"
-#include "broker/http/text/json_check.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/runtime/time_text.hpp"
 #include "broker/service/read/cursor.hpp"
+#include "broker/service/write/json_check.hpp"
 #include "wire/entry.hpp"
 
 namespace weir::broker::http {

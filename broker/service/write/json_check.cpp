@@ -1,4 +1,4 @@
-#include "broker/http/text/json_check.hpp"
+#include "broker/service/write/json_check.hpp"
 
 #include <algorithm>
 #include <array>
@@ -11,7 +11,7 @@
 #include "values/typed.hpp"
 #include "values/utf8.hpp"
 
-namespace weir::broker::http {
+namespace weir::broker {
 
 namespace {
 
@@ -255,4 +255,4 @@ std::expected<void, std::string> check_json(std::string_view text, std::size_t d
   return {};
 }
 
-}  // namespace weir::broker::http
+}  // namespace weir::broker

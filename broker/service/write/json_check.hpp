@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-namespace weir::broker::http {
+namespace weir::broker {
 
 /// The kind of fault, for callers that know its likely cause.
 enum class JsonFaultKind : std::uint8_t {
@@ -27,4 +27,4 @@ struct JsonFault {
 /// The error is the fault's text.
 [[nodiscard]] std::expected<void, std::string> check_json(std::string_view text, std::size_t depth_max);
 
-}  // namespace weir::broker::http
+}  // namespace weir::broker
