@@ -81,6 +81,20 @@ TEST(Bucket, AnUploadThatDoesNotReadBackIsNeitherRecordedNorKept) {
   }
 }
 
+TEST(Bucket, TheLastObjectGoesFromAnIdleClusterWithACompactedTopic) {
+  BucketNode one;
+  wire::TopicChange change{.topic = "t", .action = wire::TopicAction::put, .settings = {}};
+  change.settings.compact = true;
+  one.write(change);
+  one.put("t");
+  one.store_all();
+  one.write(wire::TopicChange{.topic = "t", .action = wire::TopicAction::remove, .settings = {}});
+  one.pass_until([&one] { return one.keys_with("/packs/").empty(); });
+  const raft::Index idle_at = one.state().packs().packed_to();
+  one.pass_ms(10'000);
+  EXPECT_EQ(one.state().packs().packed_to(), idle_at);
+}
+
 TEST(Bucket, AFillingDiskEvictsYoungPacksEvenInAnOutage) {
   BucketNode one(keep_for_a_minute);
   one.put("t", 50'000);

@@ -250,6 +250,7 @@ void PackProposals::surveyed(PackResult<SurveyResult> result, raft::Index erases
     return;
   }
   changes_.assign(result->changes.begin(), result->changes.end());
+  if (result->waits_for_cut) { cut_to(state_.applied_index()); }
   if (erases != raft::Index{}) { changes_.push_back({.action = wire::PackAction::erase, .last = erases}); }
 }
 

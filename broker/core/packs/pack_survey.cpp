@@ -119,7 +119,11 @@ void PackSurvey::decide() {
     const auto from = remains_.begin() + static_cast<std::ptrdiff_t>(first);
     auto dropped = static_cast<std::size_t>(std::find_if_not(from, remains_.end(), goes) - from);
     // Without any pack, apply takes the floors for where the log begins. They may lie in holes.
-    if (dropped > 0 && first + dropped == rows_.size() && rules_->has_holes()) { --dropped; }
+    if (dropped > 0 && first + dropped == rows_.size() && rules_->has_holes()) {
+      --dropped;
+      const PackRow& newest = rows_.back();
+      result_.waits_for_cut = newest.last_position > newest.after || shelf_->packs.find(newest.number) != nullptr;
+    }
     const std::size_t merged = dropped > 0 ? 0 : merge_length(first);
     for (std::size_t done = 0; done < dropped; done += kChangedMax) {
       change(wire::PackAction::drop, first + done, std::min(dropped - done, kChangedMax));

@@ -24,6 +24,9 @@ enum class Rewrite : std::uint8_t {
 struct SurveyResult {
   std::vector<wire::PackEntry> changes;  ///< drops and merges, without their times
   std::uint64_t rows = 0;                ///< what it has cost, as a number of rows that were read
+  /// The newest pack retains nothing, and can be dropped once there is a later one. Until then the bucket keeps its
+  /// object, or those of its inputs.
+  bool waits_for_cut = false;
 };
 
 class PackSurvey {
