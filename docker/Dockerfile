@@ -31,6 +31,7 @@ RUN apt-get update \
       libgcc-s1 \
       libjemalloc2 \
       liblmdb0 \
+      liblz4-1 \
       libsnappy1v5 \
       libssl3 \
       libstdc++6 \

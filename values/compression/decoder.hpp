@@ -48,7 +48,10 @@ inline constexpr std::string_view kSnappyStreamMagic{"\xff\x06\0\0sNaPpY", kComp
 /// `compression` is gzip or deflate.
 [[nodiscard]] std::unique_ptr<Decoder> make_zlib_decoder(Compression compression, CompressedSource source);
 [[nodiscard]] std::unique_ptr<Decoder> make_zstd_decoder(CompressedSource source);
-/// A block that declares more than `bytes_max` is refused before anything is allocated for it.
-[[nodiscard]] std::unique_ptr<Decoder> make_snappy_decoder(CompressedSource source, std::uint64_t bytes_max);
+[[nodiscard]] std::unique_ptr<Decoder> make_lz4_decoder(CompressedSource source);
+/// `compression` is snappy or java_snappy. A block that declares more than `bytes_max` is refused before anything is
+/// allocated for it.
+[[nodiscard]] std::unique_ptr<Decoder> make_snappy_decoder(Compression compression, CompressedSource source,
+                                                           std::uint64_t bytes_max);
 
 }  // namespace weir::values

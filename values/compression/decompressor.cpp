@@ -11,7 +11,10 @@ namespace {
 
 std::unique_ptr<Decoder> make_decoder(Compression compression, CompressedSource source, std::uint64_t bytes_max) {
   if (compression == Compression::zstd) { return make_zstd_decoder(std::move(source)); }
-  if (compression == Compression::snappy) { return make_snappy_decoder(std::move(source), bytes_max); }
+  if (compression == Compression::lz4) { return make_lz4_decoder(std::move(source)); }
+  if (compression == Compression::snappy || compression == Compression::java_snappy) {
+    return make_snappy_decoder(compression, std::move(source), bytes_max);
+  }
   return make_zlib_decoder(compression, std::move(source));
 }
 
@@ -37,7 +40,10 @@ std::string_view name_of(Compression compression) {
       return "deflate";
     case Compression::zstd:
       return "zstd";
+    case Compression::lz4:
+      return "lz4";
     case Compression::snappy:
+    case Compression::java_snappy:
       break;
   }
   return "snappy";

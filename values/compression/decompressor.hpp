@@ -1,5 +1,5 @@
 // Streaming decompression with a bound on the output. Its CMake target, weir_compression, is separate from weir_values,
-// so that the client library needs neither zlib, zstd nor snappy. An object belongs to one thread at a time.
+// so that the client library needs none of the libraries. An object belongs to one thread at a time.
 #pragma once
 
 #include <cstddef>
@@ -15,10 +15,12 @@
 namespace weir::values {
 
 enum class Compression : std::uint8_t {
-  gzip = 1,     ///< RFC 1952: one member or several
-  deflate = 2,  ///< RFC 1950, or RFC 1951 without that wrapper
-  zstd = 3,     ///< RFC 8878: one frame or several
-  snappy = 4,   ///< the framing format, or a single block
+  gzip = 1,         ///< RFC 1952: one member or several
+  deflate = 2,      ///< RFC 1950, or RFC 1951 without that wrapper
+  zstd = 3,         ///< RFC 8878: one frame or several
+  snappy = 4,       ///< the framing format, or a single block
+  lz4 = 5,          ///< the frame format: one frame or several
+  java_snappy = 6,  ///< the stream format of snappy-java, or a single block
 };
 
 enum class DecompressError : std::uint8_t {

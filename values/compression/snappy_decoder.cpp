@@ -1,10 +1,11 @@
 // The snappy library knows single blocks only. The framing is that of framing_format.txt in its sources.
+// snappy-java has its own: a magic number and two versions, then blocks, each behind its size as a big-endian u32.
 #include <snappy.h>
 
 #include <algorithm>
 #include <bit>
-#include <boost/crc.hpp>
 
+#include "values/compression/crc32c.hpp"
 #include "values/compression/decoder.hpp"
 #include "values/little_endian.hpp"
 
@@ -21,14 +22,15 @@ constexpr std::size_t kChunkDataBytesMax = 65536;
 /// A block begins with its uncompressed size, as a varint of 32 bits.
 constexpr std::size_t kBlockSizeBytesMax = 5;
 
+constexpr std::string_view kJavaMagic{"\x82SNAPPY\0", 8};
+constexpr std::size_t kJavaHeaderBytes = 16;
+
 constexpr unsigned kCompressedChunk = 0x00;
 constexpr unsigned kUncompressedChunk = 0x01;
 constexpr unsigned kFirstSkippableChunk = 0x80;
 
 std::uint32_t masked_crc32c(std::string_view data) {
-  boost::crc_optimal<32, 0x1edc6f41, 0xffffffff, 0xffffffff, true, true> crc;
-  crc.process_bytes(data.data(), data.size());
-  return std::rotr(static_cast<std::uint32_t>(crc.checksum()), 15) + 0xa282ead8U;
+  return std::rotr(crc32c(data), 15) + 0xa282ead8U;
 }
 
 std::optional<std::size_t> declared_size(std::string_view block) {
@@ -39,7 +41,8 @@ std::optional<std::size_t> declared_size(std::string_view block) {
 
 class SnappyDecoder final : public Decoder {
  public:
-  SnappyDecoder(CompressedSource source, std::uint64_t bytes_max) : input_(std::move(source)), bytes_max_(bytes_max) {}
+  SnappyDecoder(Compression compression, CompressedSource source, std::uint64_t bytes_max)
+      : input_(std::move(source)), bytes_max_(bytes_max), is_java_(compression == Compression::java_snappy) {}
 
   std::expected<std::size_t, DecompressError> decode(std::span<char> out) override {
     while (delivered_ == data_.size()) {
@@ -47,9 +50,13 @@ class SnappyDecoder final : public Decoder {
       data_.clear();
       delivered_ = 0;
       // No valid block begins like a stream.
-      const bool is_framed = has_begun_ || input_.peek(kSnappyStreamMagic.size()).starts_with(kSnappyStreamMagic);
+      const std::string_view magic = is_java_ ? kJavaMagic : kSnappyStreamMagic;
+      const bool is_framed = has_begun_ || input_.peek(magic.size()).starts_with(magic);
       has_begun_ = true;
-      if (const Step step = is_framed ? read_chunk() : read_block(); !step) { return std::unexpected(step.error()); }
+      const auto read_piece = is_java_ ? &SnappyDecoder::read_java_block : &SnappyDecoder::read_chunk;
+      if (const Step step = is_framed ? (this->*read_piece)() : read_block(); !step) {
+        return std::unexpected(step.error());
+      }
     }
     const std::size_t size = data_.copy(out.data(), out.size(), delivered_);
     delivered_ += size;
@@ -61,15 +68,35 @@ class SnappyDecoder final : public Decoder {
     const auto size = declared_size(input_.peek(kBlockSizeBytesMax));
     if (!size) { return std::unexpected(DecompressError::malformed); }
     if (*size > bytes_max_) { return std::unexpected(DecompressError::too_long); }
-    const std::size_t block_bytes_max = snappy::MaxCompressedLength(*size);
-    const std::string_view block = input_.peek(block_bytes_max + 1);
-    // Validation comes first, so that a few bytes cannot make us allocate what they merely declare.
-    if (block.size() > block_bytes_max || !snappy::IsValidCompressedBuffer(block.data(), block.size()) ||
+    return take_block(input_.peek(snappy::MaxCompressedLength(*size) + 1), 0);
+  }
+
+  /// Validation comes first, so that a few bytes cannot make us allocate what they merely declare. `before` bytes of
+  /// the input stand in front of the block.
+  Step take_block(std::string_view block, std::size_t before) {
+    const std::size_t size = declared_size(block).value_or(0);
+    if (size > bytes_max_) { return std::unexpected(DecompressError::too_long); }
+    if (block.size() > snappy::MaxCompressedLength(size) ||
+        !snappy::IsValidCompressedBuffer(block.data(), block.size()) ||
         !snappy::Uncompress(block.data(), block.size(), &data_)) {
       return std::unexpected(DecompressError::malformed);
     }
-    input_.consume(block.size());
+    input_.consume(before + block.size());
     return {};
+  }
+
+  Step read_java_block() {
+    std::string_view start = input_.peek(kJavaHeaderBytes);
+    if (start.starts_with(kJavaMagic) && start.size() >= kJavaHeaderBytes) {
+      input_.consume(kJavaHeaderBytes);
+      return {};
+    }
+    if (start.size() < kChunkHeaderBytes) { return std::unexpected(DecompressError::truncated); }
+    const std::size_t size = std::byteswap(little_endian::take<std::uint32_t>(start));
+    if (size > snappy::MaxCompressedLength(bytes_max_)) { return std::unexpected(DecompressError::too_long); }
+    const std::string_view block = input_.peek(kChunkHeaderBytes + size).substr(kChunkHeaderBytes, size);
+    if (block.size() < size) { return std::unexpected(DecompressError::truncated); }
+    return take_block(block, kChunkHeaderBytes);
   }
 
   Step read_chunk() {
@@ -103,6 +130,7 @@ class SnappyDecoder final : public Decoder {
 
   CompressedInput input_;
   std::uint64_t bytes_max_;
+  bool is_java_;
   std::string data_;  ///< the last block or chunk, decompressed
   std::size_t delivered_ = 0;
   bool has_begun_ = false;
@@ -110,8 +138,9 @@ class SnappyDecoder final : public Decoder {
 
 }  // namespace
 
-std::unique_ptr<Decoder> make_snappy_decoder(CompressedSource source, std::uint64_t bytes_max) {
-  return std::make_unique<SnappyDecoder>(std::move(source), bytes_max);
+std::unique_ptr<Decoder> make_snappy_decoder(Compression compression, CompressedSource source,
+                                             std::uint64_t bytes_max) {
+  return std::make_unique<SnappyDecoder>(compression, std::move(source), bytes_max);
 }
 
 }  // namespace weir::values
