@@ -184,6 +184,8 @@ std::string_view to_string(Command command) {
       return "TOKEN";
     case Command::pack:
       return "PACK";
+    case Command::kafka:
+      return "KAFKA";
   }
   return "UNKNOWN";
 }

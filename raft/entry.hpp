@@ -28,6 +28,7 @@ enum class Command : std::uint8_t {
   level = 11,  ///< the feature level in force from here on (wire/level.hpp)
   token = 12,  ///< tokens are created and removed (wire/token.hpp)
   pack = 13,   ///< old events move into packs (wire/entry.fbs, PackEntry)
+  kafka = 14,  ///< producers, groups and offsets of Kafka clients (wire/kafka.hpp)
 };
 
 /// The name that `weir raft log` prints ("NOOP", "SET", "DEDUP", ...); "UNKNOWN" for a number of a later version.

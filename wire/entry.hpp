@@ -20,6 +20,7 @@
 #include "wire/error.hpp"
 #include "wire/event.hpp"
 #include "wire/group.hpp"
+#include "wire/kafka.hpp"
 #include "wire/level.hpp"
 #include "wire/pack_copy.hpp"
 #include "wire/position_set.hpp"
@@ -71,6 +72,7 @@ class PublishBuilder {
   void commit(const GroupPosition& commit);
   /// The client's Idempotency-Key of the batch, at most 256 bytes.
   void set_request_id(std::string_view request_id);
+  void set_producer(const ProducerBatch& batch);
   [[nodiscard]] std::size_t event_count() const;
   /// False once finish() can only return too_large. From then on, nothing more is stored.
   [[nodiscard]] bool fits() const;
@@ -87,9 +89,10 @@ struct RequestView {
   std::uint32_t first_event = 0;
   std::uint32_t event_count = 0;
   std::vector<Expectation> expectations;
-  std::string_view request_id;         ///< empty = none
-  std::vector<GroupPosition> commits;  ///< only in a batch
-  std::vector<Take> takes = {};        ///< from Level::schedule on; only leaders write them
+  std::string_view request_id;                 ///< empty = none
+  std::vector<GroupPosition> commits;          ///< only in a batch
+  std::vector<Take> takes = {};                ///< from Level::schedule on; only leaders write them
+  std::optional<ProducerBatch> producer = {};  ///< from Level::kafka on; only the Kafka port writes it
 };
 
 /// A verified PUBLISH entry or request, read in place. Keeps its bytes alive; copies share them. Ordinals and request
@@ -118,9 +121,11 @@ class PublishView {
   [[nodiscard]] const std::vector<std::string_view>& topics() const;
   [[nodiscard]] std::string_view id(std::uint32_t ordinal) const;
   [[nodiscard]] std::string_view source(std::uint32_t ordinal) const;
+  [[nodiscard]] std::string_view key(std::uint32_t ordinal) const;
   [[nodiscard]] std::size_t body_size(std::uint32_t ordinal) const;
   [[nodiscard]] bool every_event_has_id() const;
   [[nodiscard]] bool has_takes() const;
+  [[nodiscard]] bool has_producers() const;
   /// Whether an event has EventView::may_differ.
   [[nodiscard]] bool has_differing() const;
   /// Requests with an Idempotency-Key or with commits of groups form BATCH entries; all others form PUBLISH entries.
@@ -134,6 +139,7 @@ class PublishView {
   friend raft::Bytes merge(std::span<const PublishView> requests, std::uint64_t time_ms,
                            std::span<const std::uint64_t> numbers);
   friend raft::Bytes excerpt(const PublishView& entry, std::uint32_t first, std::uint32_t count, std::uint64_t time_ms);
+  friend raft::Bytes with_topics(const PublishView& request, std::span<const std::string_view> topics);
   PublishView() = default;
   struct State;
   std::shared_ptr<const State> state_;
@@ -151,6 +157,9 @@ class PublishView {
 /// events were added to a PublishBuilder one by one, without `may_differ`. Requires at least one event.
 [[nodiscard]] raft::Bytes excerpt(const PublishView& entry, std::uint32_t first, std::uint32_t count,
                                   std::uint64_t time_ms);
+
+/// The same request with other topics, one for each event. Requires names of 1 to 255 bytes. It may be too large.
+[[nodiscard]] raft::Bytes with_topics(const PublishView& request, std::span<const std::string_view> topics);
 
 /// A number that differs for each request and each run of a node; never 0.
 [[nodiscard]] std::uint64_t request_number(std::uint64_t boot_nonce, std::uint64_t number);
@@ -209,6 +218,15 @@ struct TokenEntry {
 };
 [[nodiscard]] raft::Bytes encode(const TokenEntry& entry);
 [[nodiscard]] std::expected<TokenEntry, Error> decode_token(const raft::Bytes& data);
+
+/// KAFKA: what Kafka clients change besides events and settings.
+struct KafkaEntry {
+  std::uint64_t time_ms = 0;
+  std::vector<KafkaChange> changes;  ///< each a request of its own
+  friend bool operator==(const KafkaEntry&, const KafkaEntry&) = default;
+};
+[[nodiscard]] raft::Bytes encode(const KafkaEntry& entry);
+[[nodiscard]] std::expected<KafkaEntry, Error> decode_kafka(const raft::Bytes& data);
 
 /// GROUP: consumer groups, their claims and commits.
 struct GroupEntry {

@@ -1,4 +1,4 @@
-// Cuts consecutive events out of an entry column by column, without decoding each event.
+// Makes entries from others column by column, without decoding each event.
 #include <algorithm>
 #include <array>
 
@@ -79,6 +79,17 @@ raft::Bytes excerpt(const PublishView& entry, std::uint32_t first, std::uint32_t
   part.header_value = cutter.blob(all.header_value, headers, IfEmpty::keep);
   const PublishColumns* const only = &part;
   return write_publish({&only, 1}, time_ms);
+}
+
+raft::Bytes with_topics(const PublishView& request, std::span<const std::string_view> topics) {
+  WEIR_CHECK(topics.size() == request.event_count());
+  Dictionary used;
+  std::vector<std::uint32_t> numbers(topics.size());
+  std::ranges::transform(topics, numbers.begin(), [&used](std::string_view topic) { return used.add(topic); });
+  PublishColumns part = request.state_->columns;
+  part.topic = {used.names(), numbers};
+  const PublishColumns* const only = &part;
+  return write_publish({&only, 1}, request.time_ms());
 }
 
 }  // namespace weir::wire

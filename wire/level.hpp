@@ -31,6 +31,7 @@ enum class Level : std::uint16_t {
   topic_defaults = 5,   ///< settings for all topics that match a pattern
   compaction = 5,       ///< the setting `compact`; PACK entries remove single events
   webhooks = 5,         ///< SenderFlag, ids from forms, and events whose id may be stored with other content
+  kafka = 5,            ///< KAFKA entries, batches of producers, and partitions
 };
 
 /// The highest level that this build knows.

@@ -10,6 +10,7 @@
 
 #include "raft/types.hpp"
 #include "wire/group.hpp"
+#include "wire/kafka.hpp"
 #include "wire/token.hpp"
 #include "wire/topic.hpp"
 
@@ -31,6 +32,7 @@ struct EventResult {
   Position position;
   std::uint64_t time_ms = 0;
   Storing storing = Storing::stored;
+  std::uint16_t partition = 0;  ///< to which the offset belongs
   friend bool operator==(const EventResult&, const EventResult&) = default;
 
   [[nodiscard]] bool is_duplicate() const {
@@ -39,7 +41,7 @@ struct EventResult {
   [[nodiscard]] bool is_scheduled() const { return storing >= Storing::scheduled; }
   /// What a retry gets.
   [[nodiscard]] EventResult as_duplicate() const {
-    return {offset, position, time_ms, is_scheduled() ? Storing::scheduled_before : Storing::duplicate};
+    return {offset, position, time_ms, is_scheduled() ? Storing::scheduled_before : Storing::duplicate, partition};
   }
 };
 
@@ -92,6 +94,10 @@ enum class RefusalKind : std::uint8_t {
   level_too_low = 19,       ///< 503: this needs a feature level that some member does not know yet
   no_token = 20,            ///< 404
   bucket_unavailable = 21,  ///< 503; from Level::packs on: it needs evicted events, which the bucket does not give
+  // --- from Level::kafka on: of a ProducerBatch
+  out_of_sequence = 22,  ///< it does not follow the producer's last one
+  old_epoch = 23,
+  unknown_producer = 24,  ///< the producer's last batch may have been forgotten
 };
 
 struct Refused {
@@ -110,6 +116,6 @@ struct Refused {
   return {.kind = kind, .event = 0, .offset = {}, .detail = std::move(detail)};
 }
 
-using Outcome = std::variant<Published, Claimed, Refused, TopicChanged, GroupChanged, TokenChanged>;
+using Outcome = std::variant<Published, Claimed, Refused, TopicChanged, GroupChanged, TokenChanged, KafkaChanged>;
 
 }  // namespace weir::wire

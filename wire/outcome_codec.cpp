@@ -18,7 +18,8 @@ using flatbuffers::FlatBufferBuilder;
 constexpr VerifyLimits kOutcomeLimits{.depth = 2, .tables = 2};
 
 fbs::EventResult to_fbs(const EventResult& result) {
-  return {result.offset.value, result.position.value, result.time_ms, static_cast<fbs::Storing>(result.storing)};
+  return {result.offset.value, result.position.value, result.time_ms, static_cast<fbs::Storing>(result.storing),
+          result.partition};
 }
 
 struct Encoded {
@@ -60,12 +61,12 @@ struct OutcomeEncoder {
     const SenderSettings& senders = changed.senders;
     const auto id_from = senders.id_from.empty() ? 0 : builder.CreateVectorOfStrings(senders.id_from);
     const auto keep = senders.keep.empty() ? 0 : builder.CreateVectorOfStrings(senders.keep);
-    return {
-        fbs::Outcome::TopicChanged,
-        fbs::CreateTopicChanged(builder, static_cast<fbs::TopicWhat>(changed.what), vector, changed.first_offset.value,
-                                changed.next_offset.value, changed.bytes, changed.last_time_ms,
-                                senders.lines == LineForm::data, id_from, keep, senders.flags, changed.settings.compact)
-            .Union()};
+    return {fbs::Outcome::TopicChanged,
+            fbs::CreateTopicChanged(builder, static_cast<fbs::TopicWhat>(changed.what), vector,
+                                    changed.first_offset.value, changed.next_offset.value, changed.bytes,
+                                    changed.last_time_ms, senders.lines == LineForm::data, id_from, keep, senders.flags,
+                                    changed.settings.compact, changed.partitions)
+                .Union()};
   }
   Encoded operator()(const GroupChanged& changed) const {
     const HandedOut none;
@@ -84,6 +85,10 @@ struct OutcomeEncoder {
     return {fbs::Outcome::TokenChanged,
             fbs::CreateTokenChanged(builder, static_cast<fbs::TokenWhat>(changed.what)).Union()};
   }
+  Encoded operator()(const KafkaChanged& changed) const {
+    return {fbs::Outcome::KafkaChanged,
+            fbs::CreateKafkaChanged(builder, static_cast<std::uint8_t>(changed.result), changed.number).Union()};
+  }
 };
 
 EventResult decode_result(const fbs::EventResult& table, Rules& rules) {
@@ -92,7 +97,8 @@ EventResult decode_result(const fbs::EventResult& table, Rules& rules) {
   rules.number(table.time_ms(), "time_ms: below 2^62");
   rules.that(table.storing() >= fbs::Storing::stored && table.storing() <= fbs::Storing::scheduled_before,
              "storing: a known one");
-  return {Offset{table.offset()}, Position{table.position()}, table.time_ms(), static_cast<Storing>(table.storing())};
+  return {Offset{table.offset()}, Position{table.position()}, table.time_ms(), static_cast<Storing>(table.storing()),
+          table.partition()};
 }
 
 Published decode_outcome(const fbs::Published& table, Rules& rules) {
@@ -121,7 +127,7 @@ Claimed decode_outcome(const fbs::Claimed& table, Rules& rules) {
 
 Refused decode_outcome(const fbs::Refused& table, Rules& rules) {
   const auto detail = text_of(table.detail());
-  rules.that(table.kind() >= fbs::RefusalKind::id_reuse && table.kind() <= fbs::RefusalKind::bucket_unavailable,
+  rules.that(table.kind() >= fbs::RefusalKind::id_reuse && table.kind() <= fbs::RefusalKind::unknown_producer,
              "kind: a known one");
   rules.number(table.offset(), "offset: below 2^62");
   rules.that(detail.size() <= kDetailBytesMax, "detail: at most 4096 bytes");
@@ -165,7 +171,8 @@ TopicChanged decode_outcome(const fbs::TopicChanged& table, Rules& rules) {
           .senders = {.lines = table.lines_are_data() ? LineForm::data : LineForm::events,
                       .id_from = decode_sender_texts(table.id_from(), kIdPlacesMax, rules),
                       .keep = decode_sender_texts(table.keep(), kKeptNamesMax, rules),
-                      .flags = table.flags()}};
+                      .flags = table.flags()},
+          .partitions = table.partitions()};
 }
 
 std::optional<HandedOut> decode_handed_out(const fbs::GroupChanged& table, Rules& rules) {
@@ -206,6 +213,13 @@ TokenChanged decode_outcome(const fbs::TokenChanged& table, Rules& rules) {
   return {.what = static_cast<TokenWhat>(table.what())};
 }
 
+KafkaChanged decode_outcome(const fbs::KafkaChanged& table, Rules& rules) {
+  const auto result = static_cast<KafkaResult>(table.result());
+  rules.that(result >= KafkaResult::done && result <= KafkaResult::has_members, "result: a known one");
+  rules.number(table.number(), "number: below 2^62");
+  return {.result = result, .number = table.number()};
+}
+
 }  // namespace
 
 EncodedFrame encode_reply(const ForwardReply& reply) {
@@ -239,6 +253,9 @@ std::expected<ForwardReply, Error> decode_reply(const Payload& payload) {
       break;
     case fbs::Outcome::TokenChanged:
       reply.outcome = decode_outcome(*table->outcome_as_TokenChanged(), rules);
+      break;
+    case fbs::Outcome::KafkaChanged:
+      reply.outcome = decode_outcome(*table->outcome_as_KafkaChanged(), rules);
       break;
     case fbs::Outcome::NONE:
     default:

@@ -25,10 +25,11 @@ flatbuffers::Offset<fbs::Hello> create(FlatBufferBuilder& builder, const Hello& 
   const auto http_address = builder.CreateString(hello.http_address);
   const auto http_listen =
       hello.http_listen.empty() ? flatbuffers::Offset<flatbuffers::String>() : builder.CreateString(hello.http_listen);
+  const auto kafka_address = hello.kafka_address.empty() ? 0 : builder.CreateString(hello.kafka_address);
   return fbs::CreateHello(builder, hello.version_min, hello.version_max, cluster_id, node, hello.incarnation,
                           hello.boot_nonce, members, raft_address, http_address, hello.started_term.value,
                           hello.started_index.value, hello.lost_data, static_cast<std::uint16_t>(hello.level),
-                          static_cast<std::uint16_t>(hello.level_max), http_listen);
+                          static_cast<std::uint16_t>(hello.level_max), http_listen, kafka_address);
 }
 
 struct Encoder {
@@ -94,6 +95,7 @@ std::expected<Hello, Error> decode_hello(const fbs::Hello& table) {
   rules.visible(raft_address, kAddressBytesMax, "raft_address: at most 255 visible bytes");
   rules.visible(http_address, kAddressBytesMax, "http_address: at most 255 visible bytes");
   rules.visible(http_listen, kAddressBytesMax, "http_listen: at most 255 visible bytes");
+  rules.visible(text_of(table.kafka_address()), kAddressBytesMax, "kafka_address: at most 255 visible bytes");
   rules.number(table.started_term(), "started_term: below 2^62");
   rules.number(table.started_index(), "started_index: below 2^62");
   rules.that(table.level() > 0, "level: not 0");
@@ -117,7 +119,8 @@ std::expected<Hello, Error> decode_hello(const fbs::Hello& table) {
                .lost_data = table.lost_data(),
                .level = Level{table.level()},
                .level_max = Level{table.level_max()},
-               .http_listen = std::string(http_listen)};
+               .http_listen = std::string(http_listen),
+               .kafka_address = std::string(text_of(table.kafka_address()))};
 }
 
 std::expected<Hello, Error> decode_hello(const Payload& payload) {
@@ -156,8 +159,8 @@ std::expected<Forward, Error> decode_forward(Payload& payload) {
   const auto command = static_cast<raft::Command>(table->command());
   Rules rules("Forward");
   rules.that((command >= raft::Command::publish && command <= raft::Command::group) ||
-                 command == raft::Command::batch || command == raft::Command::token,
-             "command: PUBLISH, DEDUP, TOPIC, GROUP, BATCH or TOKEN");
+                 command == raft::Command::batch || command == raft::Command::token || command == raft::Command::kafka,
+             "command: PUBLISH, DEDUP, TOPIC, GROUP, BATCH, TOKEN or KAFKA");
   rules.that(table->request_size() <= kEntryBytesMax, "request: at most 12 MiB");
   if (!rules.hold()) { return rules.error(); }
   auto request = payload.take(table->request_size());

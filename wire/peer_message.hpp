@@ -51,9 +51,10 @@ struct Hello {
   raft::Index started_index = {};
   /// This node's data was damaged. While it is empty, it waits to be readmitted, and no cluster is founded with it.
   bool lost_data = false;
-  Level level = Level::first;    ///< the highest that it knows
-  Level level_max = Level{};     ///< the cluster must not go higher while this node is a member; 0 = any
-  std::string http_listen = {};  ///< where the HTTP port listens, as `http_address` may be a proxy's; empty = unknown
+  Level level = Level::first;      ///< the highest that it knows
+  Level level_max = Level{};       ///< the cluster must not go higher while this node is a member; 0 = any
+  std::string http_listen = {};    ///< where the HTTP port listens, as `http_address` may be a proxy's; empty = unknown
+  std::string kafka_address = {};  ///< host:port for Kafka clients; empty = it has no such port
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 /// The acceptor's answer. A non-empty `refusal` gives the reason, and the connection closes.

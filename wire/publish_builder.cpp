@@ -79,6 +79,12 @@ struct PublishBuilder::Columns {
   std::vector<std::uint32_t> take_event;
   std::vector<std::uint64_t> take_position;
   std::vector<std::uint32_t> differing_event;
+  struct Producer {
+    std::array<std::uint32_t, 1> request{};
+    std::array<std::uint64_t, 1> id{};
+    std::array<std::uint64_t, 1> sequence{};
+  };
+  std::optional<Producer> producer;
   std::string request_id;
   std::array<std::uint32_t, 1> request_id_end{};
   std::array<std::uint32_t, 1> request_end{};
@@ -120,6 +126,11 @@ PublishColumns PublishBuilder::Columns::view() {
   columns.take_event = take_event;
   columns.take_position = take_position;
   columns.differing_event = differing_event;
+  if (producer) {
+    columns.producer_request = producer->request;
+    columns.producer_id = producer->id;
+    columns.producer_sequence = producer->sequence;
+  }
   return columns;
 }
 
@@ -176,6 +187,11 @@ void PublishBuilder::commit(const GroupPosition& commit) {
 
 void PublishBuilder::set_request_id(std::string_view request_id) {
   columns_->request_id = request_id;
+}
+
+void PublishBuilder::set_producer(const ProducerBatch& batch) {
+  columns_->producer =
+      Columns::Producer{.id = {batch.id}, .sequence = {(batch.epoch * kSequenceLimit) + batch.sequence}};
 }
 
 std::size_t PublishBuilder::event_count() const {

@@ -69,6 +69,10 @@ struct PublishColumns {
 
   std::span<const std::uint32_t> differing_event;
 
+  std::span<const std::uint32_t> producer_request;
+  std::span<const std::uint64_t> producer_id;
+  std::span<const std::uint64_t> producer_sequence;  ///< epoch * kSequenceLimit + sequence
+
   [[nodiscard]] std::uint32_t event_count() const { return static_cast<std::uint32_t>(body.ends.size()); }
   [[nodiscard]] std::uint32_t request_count() const { return static_cast<std::uint32_t>(request_end.size()); }
   [[nodiscard]] std::uint32_t header_count() const { return static_cast<std::uint32_t>(header_event.size()); }

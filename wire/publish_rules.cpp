@@ -107,6 +107,16 @@ bool takes_hold(const PublishColumns& columns) {
          std::ranges::all_of(columns.take_position, [](auto position) { return position < kNumberLimit; });
 }
 
+bool producers_hold(const PublishColumns& columns) {
+  constexpr std::uint64_t kEpochLimit = std::uint64_t{1} << 15U;
+  const Numbers requests = columns.producer_request;
+  return columns.producer_id.size() == requests.size() && columns.producer_sequence.size() == requests.size() &&
+         std::ranges::adjacent_find(requests, std::greater_equal{}) == requests.end() &&
+         (requests.empty() || requests.back() < columns.request_count()) &&
+         std::ranges::all_of(columns.producer_id, [](auto id) { return id < kNumberLimit; }) &&
+         std::ranges::all_of(columns.producer_sequence, [](auto both) { return both < kEpochLimit * kSequenceLimit; });
+}
+
 }  // namespace
 
 const char* broken_rule(const PublishColumns& columns) {
@@ -134,6 +144,7 @@ const char* broken_rule(const PublishColumns& columns) {
   if (!commits_hold(columns)) { return "commits: one request, group, lease and position below 2^62 per row"; }
   if (!takes_hold(columns)) { return "takes: one event and position below 2^62 per row, in the order of events"; }
   if (!are_events(columns.differing_event, columns)) { return "events that may differ: each once, in their order"; }
+  if (!producers_hold(columns)) { return "producers: one request, id, epoch and sequence per row, each in range"; }
   return nullptr;
 }
 

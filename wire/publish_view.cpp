@@ -32,6 +32,9 @@ PublishColumns columns_of(const fbs::PublishEntry& entry) {
   columns.take_event = elements(entry.take_event());
   columns.take_position = elements(entry.take_position());
   columns.differing_event = elements(entry.differing_event());
+  columns.producer_request = elements(entry.producer_request());
+  columns.producer_id = elements(entry.producer_id());
+  columns.producer_sequence = elements(entry.producer_sequence());
   return columns;
 }
 
@@ -58,10 +61,11 @@ std::expected<PublishView, Error> PublishView::verify(raft::Bytes data) {
   const auto* entry = verified<fbs::PublishEntry>(data.view(), VerifyLimits{.depth = 1, .tables = 1});
   if (entry == nullptr) { return malformed("PUBLISH entry: not a FlatBuffer of this schema"); }
   if (!entry->time_ms() || *entry->time_ms() >= kNumberLimit) { return malformed("PUBLISH entry: no valid time"); }
-  for (const auto* longs : {entry->expectation_next(), entry->commit_lease(), entry->commit_position(),
-                            entry->request_number(), entry->take_position()}) {
+  for (const auto* longs :
+       {entry->expectation_next(), entry->commit_lease(), entry->commit_position(), entry->request_number(),
+        entry->take_position(), entry->producer_id(), entry->producer_sequence()}) {
     if (longs != nullptr && !well_placed(longs->Data(), kAlignment)) {
-      return malformed("PUBLISH entry: expectations, commits, takes or request numbers are not aligned");
+      return malformed("PUBLISH entry: expectations, commits, takes, producers or request numbers are not aligned");
     }
   }
   auto state = std::make_shared<State>(State{std::move(data), *entry->time_ms(), columns_of(*entry)});
@@ -91,6 +95,9 @@ std::string_view PublishView::id(std::uint32_t ordinal) const {
 }
 std::string_view PublishView::source(std::uint32_t ordinal) const {
   return state_->columns.source.at(ordinal);
+}
+std::string_view PublishView::key(std::uint32_t ordinal) const {
+  return state_->columns.key.at(ordinal);
 }
 std::size_t PublishView::body_size(std::uint32_t ordinal) const {
   return state_->columns.body.at(ordinal).size();
@@ -123,6 +130,11 @@ RequestView PublishView::request(std::uint32_t number) const {
   for (auto row = rows_with(columns.take_event, request.first_event).from;
        row < columns.take_event.size() && columns.take_event[row] < end; ++row) {
     request.takes.push_back({columns.take_event[row], Position{columns.take_position[row]}});
+  }
+  if (const auto [row, past] = rows_with(columns.producer_request, number); row < past) {
+    request.producer = {.id = columns.producer_id[row],
+                        .epoch = static_cast<std::uint16_t>(columns.producer_sequence[row] / kSequenceLimit),
+                        .sequence = static_cast<std::uint32_t>(columns.producer_sequence[row] % kSequenceLimit)};
   }
   return request;
 }
@@ -161,6 +173,10 @@ bool PublishView::is_batch() const {
 
 bool PublishView::has_takes() const {
   return !state_->columns.take_event.empty();
+}
+
+bool PublishView::has_producers() const {
+  return !state_->columns.producer_request.empty();
 }
 
 bool PublishView::has_differing() const {

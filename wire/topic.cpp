@@ -26,6 +26,7 @@ TopicSettings TopicChange::applied_to(const TopicSettings& before) const {
 
 Level TopicChange::level() const {
   if (is_of_pattern()) { return Level::topic_defaults; }
+  if (partitions != 0) { return Level::kafka; }
   if (settings.compact || unsets_compact) { return Level::compaction; }
   const auto is_in_form = [](const std::string& place) { return place.starts_with("form:"); };
   if (senders.flags_on != 0 || senders.flags_off != 0 ||

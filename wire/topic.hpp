@@ -101,7 +101,8 @@ struct TopicChange {
   TopicAction action = TopicAction::put;
   TopicSettings settings;
   SenderChange senders = {};
-  bool unsets_compact = false;  ///< with TopicAction::change, an empty `compact` otherwise leaves it as it is
+  bool unsets_compact = false;   ///< with TopicAction::change, an empty `compact` otherwise leaves it as it is
+  std::uint16_t partitions = 0;  ///< 0 = as many as it has, with any action
   friend bool operator==(const TopicChange&, const TopicChange&) = default;
 
   [[nodiscard]] bool is_of_pattern() const { return topic.contains('*'); }
@@ -123,6 +124,7 @@ struct TopicChanged {
   std::uint64_t bytes = 0;         ///< total size of retained bodies
   std::uint64_t last_time_ms = 0;  ///< 0 = no event yet
   SenderSettings senders = {};
+  std::uint16_t partitions = 1;  ///< the offsets are those of the first
   friend bool operator==(const TopicChanged&, const TopicChanged&) = default;
 };
 

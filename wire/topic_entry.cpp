@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "values/partition_name.hpp"
 #include "wire/entry.hpp"
 #include "wire/entry_generated.h"
 #include "wire/flat.hpp"
@@ -46,7 +47,9 @@ TopicChange decode_change(const fbs::TopicChange& table, std::string_view topic,
                                   .count = decode_setting(table.count(), value, rules),
                                   .dedup_ms = decode_setting(table.dedup(), forever, rules)},
                      .senders = decode_senders(table, rules),
-                     .unsets_compact = table.unsets_compact()};
+                     .unsets_compact = table.unsets_compact(),
+                     .partitions = table.partitions()};
+  rules.that(change.partitions <= values::kPartitionsMax, "partitions: at most 1,000");
   change.settings.compact = table.compact();
   const auto settings = change.settings.in_order();
   rules.that(table.action() >= fbs::TopicAction::put && table.action() <= fbs::TopicAction::remove,
@@ -76,7 +79,8 @@ raft::Bytes encode(const TopicEntry& entry) {
     const auto keep = change.senders.keep ? builder.CreateVectorOfStrings(*change.senders.keep) : 0;
     changes.push_back(fbs::CreateTopicChange(builder, topic, static_cast<fbs::TopicAction>(change.action), &age, &bytes,
                                              &count, &dedup, lines, id_from, keep, change.senders.flags_on,
-                                             change.senders.flags_off, change.settings.compact, change.unsets_compact));
+                                             change.senders.flags_off, change.settings.compact, change.unsets_compact,
+                                             change.partitions));
   }
   builder.Finish(fbs::CreateTopicEntry(builder, entry.time_ms, builder.CreateVector(changes)));
   return release(builder);

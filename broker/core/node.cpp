@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/core/consensus/configuration.hpp"
+#include "broker/core/kafka/kafka_listings.hpp"
 #include "broker/core/node_parts.hpp"
 
 namespace weir::broker {
@@ -148,6 +149,21 @@ void Node::find_id(wire::IdClaim id,
 void Node::barrier(std::uint32_t timeout_ms, std::move_only_function<void(bool)> done) {
   parts_->reads.barrier(clock_.deadline_us(timeout_ms), std::move(done));
   settle_all();
+}
+
+// --- Kafka's clients
+
+void Node::coordinate(ConsumerCall call, ConsumerDone done) {
+  parts_->chores.coordinator.take(std::move(call), std::move(done));
+}
+FoundPartitions Node::partitions(std::span<const std::string> names) const {
+  return find_partitions(parts_->state, names);
+}
+std::optional<KafkaGroupInfo> Node::kafka_group(std::string_view name) const {
+  return describe_kafka_group(parts_->state, parts_->chores.coordinator, name);
+}
+KafkaGroupPage Node::kafka_groups(std::string_view from) const {
+  return list_kafka_groups(parts_->state, parts_->chores.coordinator, from, parts_->turns.looks());
 }
 
 // --- copying

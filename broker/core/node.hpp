@@ -8,10 +8,12 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "broker/core/bucket/evicted_pack.hpp"
+#include "broker/core/kafka/kafka_info.hpp"
 #include "broker/core/life.hpp"
 #include "broker/core/members/membership.hpp"
 #include "broker/core/node_config.hpp"
@@ -109,6 +111,15 @@ class Node {
   /// Until then the '+' was kept. The result is true if `id` means the one with a '+': it was stored or claimed back
   /// then and is still known.
   void is_spelt_with_plus(const wire::IdClaim& id, SpellingDone done);
+
+  // --- Kafka's clients
+  /// Only the leader serves the members of groups. A join or a sync waits for the rebalance.
+  void coordinate(ConsumerCall call, ConsumerDone done);
+  /// `names`: values::partition_name. Takes one turn, so ask for a few thousand at most.
+  [[nodiscard]] FoundPartitions partitions(std::span<const std::string> names) const;
+  [[nodiscard]] std::optional<KafkaGroupInfo> kafka_group(std::string_view name) const;
+  /// In order of name, from `from` on, and as many as one turn allows.
+  [[nodiscard]] KafkaGroupPage kafka_groups(std::string_view from) const;
 
   // --- backup. Read the first piece of the snapshot before the head, so that the head's index covers the snapshot.
   /// Keeps the entries behind the newest snapshot while the result lives, which may end on any thread. An erasure or a

@@ -84,13 +84,19 @@ struct StartRandomness {
   std::uint64_t seed = 0;  ///< for election timeouts, and for the cluster id and epoch if this node founds the cluster
 };
 
+/// What other members learn of this node's ports, besides the addresses in the configuration.
+struct ClientAddresses {
+  std::string http_listen = {};  ///< where the HTTP port listens, with its scheme
+  std::string kafka = {};        ///< host:port at which Kafka clients reach it; empty = it has no such port
+};
+
 struct NodeConfig {
   std::string name;
   /// Names of all members that this node was started with, including its own, sorted.
   std::vector<std::string> members;
   std::string raft_address;  ///< the address at which others reach it (advertised)
   std::string http_address;
-  std::string http_listen = {};  ///< where the HTTP port listens, with its scheme
+  ClientAddresses clients = {};
   StartRandomness random = {};
   std::uint32_t tick_ms = 10;
   std::uint32_t heartbeat_ms = 50;

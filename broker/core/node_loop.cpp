@@ -54,6 +54,7 @@ void Node::tick() {
   if (ticks_ % kTicksPerExpiry == 0) {
     parts_->writes.expire();
     parts_->dispatcher.expire();
+    parts_->chores.coordinator.tick();
     parts_->reads.expire();
     parts_->changes.answer();
     parts_->agreement.answer();
@@ -159,6 +160,7 @@ void Node::role_changed(const raft::RoleChanged& changed) {
   parts_->agreement.begin_anew();
   parts_->packing.role_changed();
   parts_->tiering.role_changed();
+  parts_->chores.coordinator.abandon();
   if (changed.role == raft::Role::leader) {
     ++counters_.leader_changes;
     parts_->chores.retention.begin_anew();
@@ -290,6 +292,7 @@ void Node::stopped(const std::string& why) {
   parts_->tiering.abandon(text);
   parts_->writes.abandon(text);
   parts_->dispatcher.abandon(text);
+  parts_->chores.coordinator.abandon();
   parts_->reads.abandon();
 }
 

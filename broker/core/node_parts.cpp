@@ -77,7 +77,8 @@ Node::Parts::Chores::Chores(Parts& parts, const Clock& clock, const OwnWrite& wr
                 clock),
       dead_letters(parts.state, parts.replica, parts.fetching.log, parts.log_time, clock, parts.life, write),
       schedule(parts.state, parts.replica, parts.fetching.log, parts.turns, parts.packing.sweep(), parts.log_time,
-               clock, parts.life, write) {}
+               clock, parts.life, write),
+      coordinator(parts.state, parts.replica, clock, parts.self.config().random.boot_nonce, write) {}
 
 OwnWrite Node::Parts::own_write(Node& node) {
   return [&node](WriteRequest request, std::uint32_t timeout_ms, OutcomeDone done) {

@@ -8,6 +8,7 @@
 #include "broker/core/consensus/members.hpp"
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/dispatch/dispatcher.hpp"
+#include "broker/core/kafka/coordinator.hpp"
 #include "broker/core/life.hpp"
 #include "broker/core/members/formation.hpp"
 #include "broker/core/members/levels.hpp"
@@ -58,6 +59,7 @@ struct Node::Parts {
     RetentionProposals retention;
     DeadLetterWriter dead_letters;
     ScheduleWriter schedule;
+    Coordinator coordinator;
   };
 
   // --- used by all others

@@ -100,12 +100,14 @@ MemberStatus Node::member_status(const wire::Member& member) const {
     status.http_address = connected->second.http_address;
     status.raft_address = connected->second.raft_address;
     status.http_listen = connected->second.http_listen;
+    status.kafka_address = connected->second.kafka_address;
   }
   if (member.node != parts_->self.id()) { status.connected = connected != parts_->roster.connected().end(); }
   if (member.node == parts_->self.id()) {
     status.role = raft.role();
     status.http_address = parts_->self.config().http_address;
     status.raft_address = parts_->self.config().raft_address;
+    status.kafka_address = parts_->self.config().clients.kafka;
   } else if (member.node == raft.leader()) {
     status.role = raft::Role::leader;
   }

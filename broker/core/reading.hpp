@@ -21,7 +21,7 @@ struct Selector {
   /// A topic that is left out although a pattern with a wildcard matches it; empty = none. No pattern is this name.
   std::string except = {};
   [[nodiscard]] bool matches(std::string_view topic) const;
-  /// The name of the topic, if only one can match.
+  /// The name of the topic, if only one can match. All its partitions do, unless the pattern names one.
   [[nodiscard]] std::optional<std::string_view> single_topic() const;
   /// The patterns, each followed by a space, and what is left out. Equal selectors have equal texts.
   [[nodiscard]] std::string text() const;
@@ -117,6 +117,8 @@ struct ReadStart {
   Offset next_offset;
   Position last_position;  ///< of the whole log, as applied here
   TopicLoss loss = {};     ///< for a single topic that is read from an offset below its first
+  /// Of a single topic. If a read is of several, the two offsets are those of the first.
+  std::uint32_t partitions = 1;
 };
 
 /// Where a batch may end at its limits.
@@ -162,6 +164,7 @@ struct ReadBatch {
   bool fetched = false;           ///< some of it was read from disk
   Position applied;               ///< this node's applied position at the time
   bool has_holes = false;         ///< the single topic is or was compacted: missing offsets are no gap
+  bool spans_partitions = false;  ///< the single topic is read in several partitions, each with its own offsets
   /// For a read of the state: some keys may have no event before this position any more.
   Position complete_at = {};
 };
@@ -180,13 +183,23 @@ enum class ReadError : std::uint8_t {
   return error == ReadError::bucket_unavailable ? StartError::bucket_unavailable : StartError::unreadable;
 }
 
+struct PartitionInfo {
+  Offset first_offset = {};
+  Offset next_offset = {};
+  std::uint64_t bytes = 0;  ///< of the bodies that are retained
+};
+
 struct TopicInfo {
   std::string name;
-  Offset first_offset;
+  Offset first_offset;  ///< both are those of its first partition
   Offset next_offset;
-  std::uint64_t last_time_ms = 0;  ///< 0 = no event yet
-  wire::TopicSettings settings;    ///< as they were set
-  std::uint64_t bytes = 0;         ///< of the bodies that are retained
+  std::uint64_t last_time_ms = 0;              ///< 0 = no event yet
+  wire::TopicSettings settings;                ///< as they were set
+  std::uint64_t bytes = 0;                     ///< of the bodies that are retained, in all partitions
+  std::vector<PartitionInfo> partitions = {};  ///< empty if it has only one
+  // --- not in a list of topics
+  wire::TopicSettings in_force = {};                 ///< with the defaults of patterns
+  std::vector<wire::NamedBytes> kafka_configs = {};  ///< those that weir only keeps
 };
 
 /// Selects the topics to list. They are listed in order of name.

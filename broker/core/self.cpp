@@ -38,7 +38,8 @@ wire::Hello Self::hello() const {
           .lost_data = identity_.lost_data,
           .level = config_.level_known,
           .level_max = config_.level_max,
-          .http_listen = config_.http_listen};
+          .http_listen = config_.clients.http_listen,
+          .kafka_address = config_.clients.kafka};
 }
 
 }  // namespace weir::broker

@@ -37,6 +37,7 @@ struct MemberStatus {
   std::string why;                     ///< what is wrong with the member, if it is more than silence
   std::optional<bool> connected = {};  ///< of other members: this node has a peer connection to it
   std::string http_listen = {};        ///< of connected members: wire::Hello::http_listen
+  std::string kafka_address = {};      ///< of this node and connected members; empty = none
 };
 
 /// A member that holds the cluster back at its feature level, and why.

@@ -138,6 +138,9 @@ Failure failure_of(const wire::Refused& refused, Retry retry) {
                        kAfterOperatorMs);
     case Kind::too_large:
       return too_large(detail_or("the request is too large once encoded"));
+    case Kind::out_of_sequence:
+    case Kind::old_epoch:
+    case Kind::unknown_producer:
     case Kind::conflict:
       return {FailureKind::conflict, detail_or("the settings of the topic or group do not allow this")};
     case Kind::lease_lost:

@@ -6,6 +6,7 @@
 
 #include "raft/check.hpp"
 #include "storage/row_format.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::storage::packs {
 namespace {
@@ -180,7 +181,7 @@ bool Slice::precedes(const Event& event) const {
 }
 
 std::string sort_key(const Id& id) {
-  return std::string(id.topic).append(1, '\0').append(id.source).append(1, '\0').append(id.id);
+  return std::string(values::whole_topic(id.topic)).append(1, '\0').append(id.source).append(1, '\0').append(id.id);
 }
 
 std::string sort_key(const Slice& slice) {

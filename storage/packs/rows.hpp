@@ -87,7 +87,8 @@ struct IndexRow {
   friend bool operator==(const IndexRow&, const IndexRow&) = default;
 };
 
-/// Sorted sections are in the bytewise order of these keys. Rows may share a key.
+/// Sorted sections are in the bytewise order of these keys. Rows may share a key. The partitions of a
+/// topic share their ids, so the key of an id has the whole topic.
 [[nodiscard]] std::string sort_key(const Id& id);
 [[nodiscard]] std::string sort_key(const Slice& slice);
 

@@ -210,6 +210,12 @@ namespace {
       return "bucket_unavailable";
     case wire::RefusalKind::no_token:
       return "no_token";
+    case wire::RefusalKind::out_of_sequence:
+      return "out_of_sequence";
+    case wire::RefusalKind::old_epoch:
+      return "old_epoch";
+    case wire::RefusalKind::unknown_producer:
+      return "unknown_producer";
   }
   return "?";
 }
@@ -261,6 +267,10 @@ std::string text_of(const wire::Outcome& outcome) {
   } else if (const auto* token = std::get_if<wire::TokenChanged>(&outcome)) {
     constexpr std::array kWhat{"", "created", "unchanged", "removed"};
     text = kWhat.at(static_cast<std::size_t>(token->what));
+  } else if (const auto* kafka = std::get_if<wire::KafkaChanged>(&outcome)) {
+    constexpr std::array kResult{
+        "", "done", "deposed", "unknown_member", "fenced_instance", "old_generation", "rebalancing", "has_members"};
+    text = kResult.at(static_cast<std::size_t>(kafka->result));
   } else {
     const auto& refused = std::get<wire::Refused>(outcome);
     text = name_of(refused.kind) + "(" + std::to_string(refused.event) + ")";

@@ -124,6 +124,33 @@ raft::Bytes golden_merge() {
   return merge(views, 1'700'000'000'000);
 }
 
+/// As from level 5 on.
+KafkaEntry golden_kafka() {
+  const KafkaMember member{"m-1", "pod-0", "billing", "/10.0.0.7", 45'000, 300'000, {{"range", "orders"}}, "0,1"};
+  return {1'700'000'000'000,
+          {{},
+           {.action = KafkaAction::rebalance,
+            .name = "g",
+            .term = raft::Term{3},
+            .generation = {2, "consumer", "range", "m-1", {member}}},
+           {.action = KafkaAction::commit,
+            .name = "g",
+            .committer = {2, "m-1", "pod-0"},
+            .offsets = {{"orders$1", Offset{9}, "note"}}},
+           {.action = KafkaAction::configure, .name = "orders", .configs = {{"segment.ms", "1"}}}}};
+}
+
+constexpr ProducerBatch kGoldenProducer{.id = 77, .epoch = 32'767, .sequence = 2'147'483'647};
+
+/// A record batch between two other requests.
+raft::Bytes golden_producer() {
+  PublishBuilder builder;
+  builder.add({.topic = "orders$1", .body = "record"});
+  builder.set_producer(kGoldenProducer);
+  const PublishView other = viewed(built(full_request()));
+  return merge(std::vector{other, viewed(builder.finish().value()), other}, 1'700'000'000'000);
+}
+
 std::map<std::string, std::string> made() {
   std::map<std::string, std::string> golden;
   for (const auto& [name, message] : every_message()) { golden["frame-" + name] = to_hex(joined(encode(message))); }
@@ -140,6 +167,8 @@ std::map<std::string, std::string> made() {
   golden["entry-retain"] = to_hex(encode(golden_retain()).view());
   golden["entry-retain-removals"] = to_hex(encode(golden_removals()).view());
   golden["entry-pack"] = to_hex(encode(golden_pack()).view());
+  golden["entry-kafka"] = to_hex(encode(golden_kafka()).view());
+  golden["entry-publish-producer"] = to_hex(golden_producer().view());
   golden["entry-digest"] = to_hex(encode(golden_digest()).view());
   golden["entry-config"] = to_hex(encode(golden_config()).view());
   golden["entry-level"] = to_hex(encode(golden_level()).view());
@@ -189,6 +218,9 @@ TEST(Golden, WhatIsKeptIsRead) {
   EXPECT_EQ(decode_retain(bytes("entry-retain")).value(), golden_retain());
   EXPECT_EQ(decode_retain(bytes("entry-retain-removals")).value(), golden_removals());
   EXPECT_EQ(decode_pack(bytes("entry-pack")).value(), golden_pack());
+  EXPECT_EQ(decode_kafka(bytes("entry-kafka")).value(), golden_kafka());
+  EXPECT_EQ(viewed(bytes("entry-publish-producer")).request(1).producer, kGoldenProducer);
+  EXPECT_EQ(viewed(bytes("entry-publish-producer")).request(2).producer, std::nullopt);
   EXPECT_EQ(decode_digest(bytes("entry-digest")).value(), golden_digest());
   EXPECT_EQ(decode_config(bytes("entry-config")).value(), golden_config());
   EXPECT_EQ(decode_level(bytes("entry-level")).value(), golden_level());

@@ -371,7 +371,7 @@ TEST(PeerMessage, Fault088LiesOfAForwardReplyAreRefused) {
       {"a claim's long owner", Claimed{ClaimState::claimed_now, honest, std::string(kOwnerBytesMax + 1, 'w')}},
       {"a claim's end 2^62", Claimed{ClaimState::claimed_now, honest, "w", kTooHigh}},
       {"refusal 0", Refused{RefusalKind{0}, 0, {}, ""}},
-      {"refusal 22", Refused{RefusalKind{22}, 0, {}, ""}},
+      {"refusal 25", Refused{RefusalKind{25}, 0, {}, ""}},
       {"refusal's offset 2^62", Refused{RefusalKind::id_reuse, 0, Offset{kTooHigh}, ""}},
       {"a topic's what 0", changed([](auto& c) { c.what = TopicWhat{0}; })},
       {"a topic's what 5", changed([](auto& c) { c.what = TopicWhat{5}; })},
@@ -391,6 +391,7 @@ TEST(PeerMessage, Fault088LiesOfAForwardReplyAreRefused) {
       {"a lease's end 2^62", group([](auto& g) { g.expires_ms = kTooHigh; })},
       {"a token's what 0", TokenChanged{TokenWhat{0}}},
       {"a token's what 4", TokenChanged{TokenWhat{4}}},
+      {"Kafka's result 8", KafkaChanged{KafkaResult{8}}},
   };
   for (const auto& [name, lie] : lies) { EXPECT_FALSE(round_trip(ForwardReply{1, 2, lie})) << name; }
 }

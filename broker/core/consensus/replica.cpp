@@ -62,6 +62,11 @@ std::expected<raft::Index, raft::ProposeError> Replica::propose(std::vector<raft
   return raft_->propose(std::move(proposals));
 }
 
+std::expected<raft::Index, raft::ProposeError> Replica::propose(wire::PackEntry entry) {
+  entry.time_ms = log_time_.next(clock_.wall_ms(), clock_.steady_us());
+  return propose(raft::Command::pack, wire::encode(entry));
+}
+
 std::expected<raft::Index, raft::ProposeError> Replica::propose(raft::Command command, raft::Bytes data) {
   raft::Proposal proposal{.command = command, .checksum = 0, .data = std::move(data)};
   proposal.checksum = wire::entry_checksum(proposal.command, proposal.data.view());

@@ -16,6 +16,7 @@
 #include "broker/core/ports.hpp"
 #include "broker/core/state/log_time.hpp"
 #include "raft/raft.hpp"
+#include "wire/entry.hpp"
 
 namespace weir::broker {
 
@@ -57,6 +58,8 @@ class Replica {
   [[nodiscard]] std::expected<raft::Index, raft::ProposeError> propose(std::vector<raft::Proposal> proposals);
   /// Proposes one entry that the node itself created.
   [[nodiscard]] std::expected<raft::Index, raft::ProposeError> propose(raft::Command command, raft::Bytes data);
+  /// The same for a PACK entry, which gets its log time here.
+  [[nodiscard]] std::expected<raft::Index, raft::ProposeError> propose(wire::PackEntry entry);
   void read_index(raft::ReadContext context) { raft_->read_index(context); }
   void applied(raft::Index index) { raft_->applied(index); }
   /// The store holds a checkpoint of `index` or later, so followers that need entries up to there get a snapshot. Does

@@ -86,8 +86,7 @@ void PackProposals::tend() {
 
 /// Refused while leadership is being handed over or too much is uncommitted. The next tend() tries again.
 bool PackProposals::propose(wire::PackEntry entry) {
-  entry.time_ms = log_time_.next(clock_.wall_ms(), clock_.steady_us());
-  const auto index = replica_.propose(raft::Command::pack, wire::encode(entry));
+  const auto index = replica_.propose(std::move(entry));
   if (index) { proposed_ = *index; }
   return index.has_value();
 }

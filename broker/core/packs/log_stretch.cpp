@@ -10,6 +10,7 @@
 #include "broker/core/packs/pack_keys.hpp"
 #include "broker/core/state/decoded_entry.hpp"
 #include "broker/core/state/saving/checkpoint_frames.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
 namespace {
@@ -173,6 +174,7 @@ class EntryEvents {
       const wire::EventView event = events_.event(i);
       digest.add(event);
       results.events.push_back(places_[i]);
+      results.events.back().partition = values::split_partition(event.topic).number;
       if (places_[i].position != Position{}) {
         results.last_offsets.insert_or_assign(std::string(event.topic), places_[i].offset);
       }

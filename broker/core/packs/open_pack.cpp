@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "values/partition_name.hpp"
+
 namespace weir::broker {
 namespace {
 
@@ -43,7 +45,8 @@ PackResult<storage::packs::SortedReader<storage::packs::Id>> open_ids(const Buil
 template <class Wanted>
 PackResult<void> OpenPack::add_slices(std::string_view name, Name kind, Wanted wanted, Slices& found) const {
   const auto is_named = [name, kind](const Slice& slice) {
-    return kind == Name::whole ? slice.topic == name : slice.topic.starts_with(name);
+    if (kind == Name::prefix) { return slice.topic.starts_with(name); }
+    return (kind == Name::topic ? values::whole_topic(slice.topic) : slice.topic) == name;
   };
   for (std::size_t number = directory_.block_from(name); number < directory_.block_count(); ++number) {
     auto block = directory_.block(number);
@@ -64,9 +67,11 @@ PackResult<OpenPack::Slices> OpenPack::slices(const Selector& selector) const {
   for (auto pattern = selector.patterns.begin(); pattern != selector.patterns.end(); ++pattern) {
     const auto is_wanted = [&selector, pattern](std::string_view topic) {
       const auto matches = [topic](const Pattern& one) { return one.matches(topic); };
-      return matches(*pattern) && topic != selector.except && std::none_of(selector.patterns.begin(), pattern, matches);
+      return matches(*pattern) && values::whole_topic(topic) != selector.except &&
+             std::none_of(selector.patterns.begin(), pattern, matches);
     };
-    auto added = add_slices(pattern->prefix(), pattern->is_topic() ? Name::whole : Name::prefix, is_wanted, found);
+    const Name named = pattern->is_partition() ? Name::partition : Name::topic;
+    auto added = add_slices(pattern->prefix(), pattern->is_topic() ? named : Name::prefix, is_wanted, found);
     if (!added) { return std::unexpected(std::move(added.error())); }
   }
   return found;
@@ -74,7 +79,7 @@ PackResult<OpenPack::Slices> OpenPack::slices(const Selector& selector) const {
 
 PackResult<OpenPack::Slices> OpenPack::slices_of(std::string_view topic) const {
   Slices found;
-  auto added = add_slices(topic, Name::whole, [](std::string_view) { return true; }, found);
+  auto added = add_slices(topic, Name::partition, [](std::string_view) { return true; }, found);
   return added ? PackResult<Slices>(std::move(found)) : std::unexpected(std::move(added.error()));
 }
 

@@ -53,7 +53,7 @@ class OpenPack {
       : file_(std::move(file)), reader_(std::move(reader)), directory_(std::move(directory)) {}
 
   /// Adds the slices that are wanted among those whose topics are `name`, or begin with it if it is a prefix.
-  enum class Name : std::uint8_t { whole = 1, prefix = 2 };
+  enum class Name : std::uint8_t { partition = 1, topic = 2, prefix = 3 };
   template <class Wanted>
   [[nodiscard]] PackResult<void> add_slices(std::string_view name, Name kind, Wanted wanted, Slices& found) const;
 

@@ -6,13 +6,15 @@
 
 #include "broker/core/packs/open_pack.hpp"
 #include "storage/packs/pack_writer.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
 namespace {
 
 /// The order of storage::packs::sort_key, which is only made where a text has a zero byte.
 [[nodiscard]] bool sorts_before(const storage::packs::Id* one, const storage::packs::Id* other) {
-  for (const auto& [left, right] : {std::pair(one->topic, other->topic), std::pair(one->source, other->source)}) {
+  const std::pair topics(values::whole_topic(one->topic), values::whole_topic(other->topic));
+  for (const auto& [left, right] : {topics, std::pair(one->source, other->source)}) {
     if (left == right) { continue; }
     const bool has_zero = left.contains('\0') || right.contains('\0');
     return has_zero ? sort_key(*one) < sort_key(*other) : left < right;

@@ -8,11 +8,12 @@
 #include "broker/core/packs/open_pack.hpp"
 #include "broker/core/state/ids/known_ids.hpp"
 #include "values/little_endian.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
 namespace {
 
-/// No event has an empty id, so this is the key of no event.
+/// No event has an empty id, so this is the key of no event. The partitions of a topic share it.
 [[nodiscard]] storage::IdKey key_of_topic(std::string_view topic) {
   return key_of(hash_of(topic, {}));
 }
@@ -68,6 +69,8 @@ template <class Row, class Take>
       .row = {.log_index = id.log_index, .offset = id.offset, .position = id.position, .time_ms = id.time_ms},
       .request_number = id.request_number,
       .detail = std::string(id.detail)};
+  packed.name.topic = id.topic;
+  packed.row.partition = values::split_partition(id.topic).number;
   if (std::string_view digest = id.content_digest; digest.size() == sizeof(wire::Hash128)) {
     packed.row.content.high = little_endian::take<std::uint64_t>(digest);
     packed.row.content.low = little_endian::take<std::uint64_t>(digest);
@@ -94,7 +97,8 @@ using SortedNames = std::multimap<std::string, const PackedName*>;
       }
       const auto equal = std::ranges::equal_range(block.rows, key, {}, key_of_row);
       for (const Id& id : equal) {
-        if (id.topic == name->topic && id.source == name->source) { found[name->hash].push_back(own_copy(id, *name)); }
+        const bool is_of_topic = values::whole_topic(id.topic) == values::whole_topic(name->topic);
+        if (is_of_topic && id.source == name->source) { found[name->hash].push_back(own_copy(id, *name)); }
       }
       if (equal.end() != block.rows.end()) { break; }
     }

@@ -127,7 +127,11 @@ void BatchRead::take_packed(std::size_t& looks) {
 }
 
 void BatchRead::take_event(const std::shared_ptr<const wire::PublishView>& events, ReadEvent event) {
-  if (event.offset < batch.next.offset_floor || event.time_ms < batch.next.time_floor_ms) { return; }
+  // The offset is one of the first partition, if the topic got more while it was being read.
+  const auto is_of_floor = [&] {
+    return selector.single_topic() == events->topics()[events->topic_number(event.ordinal)];
+  };
+  if ((event.offset < batch.next.offset_floor && is_of_floor()) || event.time_ms < batch.next.time_floor_ms) { return; }
   if (batch.next.skip > 0) {
     --batch.next.skip;
     return;

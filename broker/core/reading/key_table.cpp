@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "values/checksum.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
 namespace {
@@ -19,7 +20,7 @@ constexpr std::size_t kReplacedKeptShare = 4;
 constexpr std::size_t kPassedMax = 4096;
 
 [[nodiscard]] std::string name_of_key(std::string_view topic, std::string_view key) {
-  return std::string(topic).append(1, '\0').append(key);
+  return std::string(values::whole_topic(topic)).append(1, '\0').append(key);
 }
 
 [[nodiscard]] std::uint8_t shard_of(std::string_view name) {

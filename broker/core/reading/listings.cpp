@@ -7,6 +7,7 @@
 
 #include "broker/core/state/topics/internal_topics.hpp"
 #include "broker/core/state/topics/topic_search.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
 
@@ -17,18 +18,25 @@ TopicPage Listings::topics(const TopicQuery& query) const {
   // Their names sort before all others.
   if (place != names.end() && is_internal(place->first)) { place = names.lower_bound(kBehindInternal); }
   for (std::size_t looks = turns_.looks(); place != names.end() && place->first.starts_with(query.prefix); ++place) {
-    if (looks-- == 0 || page.topics.size() >= query.count_max) {
-      page.next_after = std::prev(place)->first;
+    if (values::is_later_partition(place->first)) { continue; }
+    if (looks == 0 || page.topics.size() >= query.count_max) {
+      page.next_after = values::whole_topic(std::prev(place)->first);
       return page;
     }
-    if (!state_.topics()[place->second].removed) { page.topics.push_back(state_.topics().info(place->second)); }
+    const Topic& topic = state_.topics()[place->second];
+    looks -= std::min<std::size_t>(looks, topic.partitions);
+    if (!topic.removed) { page.topics.push_back(state_.topics().info(place->second)); }
   }
   return page;
 }
 
 std::optional<TopicInfo> Listings::topic(std::string_view name) const {
   const auto known = state_.topics().find_live(name);
-  return known ? std::optional(state_.topics().info(*known)) : std::nullopt;
+  if (!known) { return std::nullopt; }
+  TopicInfo info = state_.topics().info(*known);
+  info.in_force = state_.topics()[*known].settings;
+  info.kafka_configs = state_.kafka().notes.configs(name);
+  return info;
 }
 
 std::optional<GroupInfo> Listings::group(std::string_view name) const {

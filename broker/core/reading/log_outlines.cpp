@@ -122,6 +122,7 @@ void LogOutlines::outline_events(const DecodedEntry& entry, EntryOutline& outlin
   if (const auto* tokens = entry.token()) {
     return outline_changes(tokens->changes, &wire::TokenChange::name, outline);
   }
+  if (const auto* kafka = entry.kafka()) { return outline_changes(kafka->changes, &wire::KafkaChange::name, outline); }
   const auto* events = entry.publish();
   if (events == nullptr) { return; }
   outline.event_count = events->event_count();

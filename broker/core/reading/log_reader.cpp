@@ -61,7 +61,7 @@ Position LogReader::pass_packs(const Selector& selector, Position after) const {
   const Shelf& shelf = *state_.shelf();
   if (after >= shelf.last_position) { return after; }
   if (shelf.first_after(after) == shelf.packs.size()) { return shelf.last_position; }
-  if (!selector.names_topics()) { return after; }
+  if (!state_.topics().names_partitions(selector)) { return after; }
   Position passed = shelf.last_position;
   for (const Pattern& pattern : selector.patterns) {
     const auto id = state_.topics().find(pattern.text());
@@ -147,6 +147,7 @@ bool LogReader::go_on(const std::shared_ptr<BatchRead>& read, std::size_t looks)
 void LogReader::answer(BatchRead& read) const {
   read.batch.applied = state_.last_position();
   read.batch.has_holes = has_holes(read.selector);
+  read.batch.spans_partitions = read.selector.single_topic() && !state_.topics().names_partitions(read.selector);
   if (read.batch.next.baseline.is_state) { read.batch.complete_at = state_.packs().replaced_to(); }
   read.done(std::move(read.batch));
 }

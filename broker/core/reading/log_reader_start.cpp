@@ -4,6 +4,7 @@
 
 #include "broker/core/reading/log_reader.hpp"
 #include "broker/core/state/topics/topic_search.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
 
@@ -123,12 +124,11 @@ ReadStart LogReader::started(const Starting& starting) const {
   std::optional<TopicId> topic;
   if (const auto name = starting.selector.single_topic()) {
     topic = state_.topics().find(*name);
-    if (topic) {
-      const TopicInfo info = state_.topics().info(*topic);
-      start.topic_exists = !state_.topics()[*topic].removed;
-      start.first_offset = info.first_offset;
-      start.next_offset = info.next_offset;
-    }
+    const PartitionInfo info = state_.topics().partition(*name);
+    start.topic_exists = state_.topics().has_partition(*name);
+    start.first_offset = info.first_offset;
+    start.next_offset = info.next_offset;
+    start.partitions = std::max(1U, state_.topics().partition_count(values::whole_topic(*name)));
   }
   const From& from = starting.from;
   if (std::holds_alternative<FromLatest>(from)) {

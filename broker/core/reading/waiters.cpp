@@ -4,10 +4,12 @@
 #include <utility>
 #include <vector>
 
+#include "values/partition_name.hpp"
+
 namespace weir::broker {
 
 bool Selector::matches(std::string_view topic) const {
-  return topic != except &&
+  return values::whole_topic(topic) != except &&
          std::ranges::any_of(patterns, [topic](const Pattern& pattern) { return pattern.matches(topic); });
 }
 
@@ -20,7 +22,7 @@ std::string Selector::text() const {
   std::string text;
   for (const Pattern& pattern : patterns) {
     text += pattern.text();
-    text += ' ';
+    text += pattern.is_partition() ? "$ " : " ";
   }
   return text + except;
 }
@@ -58,6 +60,7 @@ void Waiters::advance(std::span<const std::string_view> topics) {
   std::vector<std::uint64_t> found;
   for (const std::string_view topic : topics) {
     tree_.find(topic, found);
+    if (values::is_later_partition(topic)) { tree_.find(values::whole_topic(topic), found); }
     for (const std::uint64_t number : found) {
       if (due_.insert(number).second) { take_out(number, waiters_.at(number)); }
     }

@@ -176,9 +176,8 @@ void ScheduleWriter::read_ahead() {
 /// Each entry drops some rows of removed topics, so an idle log needs entries for it.
 void ScheduleWriter::drop_cancelled() {
   if (!state_.schedule().has_cancelled() || replica_.raft().last_index() > state_.applied_index()) { return; }
-  const wire::PackEntry mark{.time_ms = log_time_.next(clock_.wall_ms(), clock_.steady_us())};
   // If it is refused, the next tick tries again.
-  [[maybe_unused]] const auto proposed = replica_.propose(raft::Command::pack, wire::encode(mark));
+  [[maybe_unused]] const auto proposed = replica_.propose(wire::PackEntry{.action = wire::PackAction::mark});
 }
 
 }  // namespace weir::broker

@@ -48,6 +48,8 @@ template <class Decoded>
       return to_content(wire::decode_token(entry.data));
     case raft::Command::pack:
       return to_content(wire::decode_pack(entry.data));
+    case raft::Command::kafka:
+      return to_content(wire::decode_kafka(entry.data));
     default:
       // Rolling upgrades: if this node skipped a command that others carry out, replicas would differ.
       return std::unexpected("command " + std::to_string(static_cast<unsigned>(entry.command)) +
@@ -67,6 +69,7 @@ std::uint64_t DecodedEntry::time_ms() const {
   if (const auto* raised = level()) { return raised->time_ms; }
   if (const auto* changes = token()) { return changes->time_ms; }
   if (const auto* packing = pack()) { return packing->time_ms; }
+  if (const auto* changes = kafka()) { return changes->time_ms; }
   return 0;
 }
 

@@ -26,7 +26,7 @@ struct DecodedEntry {
   std::size_t data_bytes = 0;
   std::variant<std::monostate, wire::PublishView, wire::DedupEntry, wire::ConfigEntry, wire::RetainEntry,
                wire::DigestEntry, wire::TopicEntry, wire::GroupEntry, wire::LevelEntry, wire::TokenEntry,
-               wire::PackEntry>
+               wire::PackEntry, wire::KafkaEntry>
       content;
 
   /// Also for a BATCH entry: its events are read in the same way.
@@ -39,6 +39,7 @@ struct DecodedEntry {
   [[nodiscard]] const wire::LevelEntry* level() const { return std::get_if<wire::LevelEntry>(&content); }
   [[nodiscard]] const wire::TokenEntry* token() const { return std::get_if<wire::TokenEntry>(&content); }
   [[nodiscard]] const wire::PackEntry* pack() const { return std::get_if<wire::PackEntry>(&content); }
+  [[nodiscard]] const wire::KafkaEntry* kafka() const { return std::get_if<wire::KafkaEntry>(&content); }
   /// The time in the entry; 0 if it has none.
   [[nodiscard]] std::uint64_t time_ms() const;
 };

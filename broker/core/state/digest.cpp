@@ -30,6 +30,8 @@ constexpr std::uint64_t kLeasedIds = 10;
 constexpr std::uint64_t kSenders = 11;
 constexpr std::uint64_t kPacks = 12;
 constexpr std::uint64_t kSchedule = 13;
+constexpr std::uint64_t kKafkaChanged = 14;
+constexpr std::uint64_t kKafka = 15;
 
 void put(std::string& out, std::uint64_t number) {
   little_endian::append(out, number);
@@ -87,10 +89,15 @@ struct Decision {
     put(out, kTokenChanged);
     put(out, static_cast<std::uint64_t>(changed.what));
   }
+  void operator()(const wire::KafkaChanged& changed) const {
+    put(out, kKafkaChanged);
+    put(out, static_cast<std::uint64_t>(changed.result));
+    put(out, changed.number);
+  }
 };
 
 /// The most numbers that are hashed besides outcomes.
-constexpr std::size_t kNumbersOfState = 30;
+constexpr std::size_t kNumbersOfState = 32;
 constexpr std::size_t kResultNumbers = 4;
 constexpr std::size_t kOutcomeNumbers = 8;
 
@@ -155,6 +162,10 @@ void Digest::applied(const DecodedEntry& entry, const Applied& applied, const St
     put(said, kSchedule);
     put(said, state.schedule().digest());
     put(said, state.schedule().size());
+  }
+  if (state.kafka().digest() != 0) {
+    put(said, kKafka);
+    put(said, state.kafka().digest());
   }
   value_ = xxh3(said);
   index_ = entry.index;

@@ -7,6 +7,8 @@
 
 #include "broker/core/state/ids/same_content.hpp"
 #include "broker/core/state/schedule/envelope.hpp"
+#include "broker/core/state/topics/partitioning.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
 
@@ -14,9 +16,9 @@ PublishPass::PublishPass(const StateMachine& state, Tables tables, const Decoded
                          const Past& past)
     : state_(state),
       search_(state),
+      tables_(tables),
       topics_(tables.topics),
       ids_(tables.ids),
-      groups_(tables.groups),
       schedule_(tables.schedule),
       delta_(tables.delta),
       entry_(entry),
@@ -27,7 +29,9 @@ PublishPass::PublishPass(const StateMachine& state, Tables tables, const Decoded
       parts_(events_.topics().size()),
       hashes_(hashes),
       may_be_in_log_(hashes.may_be_in_log(tables.ids.index())),
-      results_(events_.event_count()) {}
+      results_(events_.event_count()) {
+  current_.may_be_partitioned = may_be_partitioned(events_, topics_);
+}
 
 bool PublishPass::go_on(std::size_t looks) {
   looks_.all = events_.request_count() == 1 ? looks : SIZE_MAX;
@@ -53,6 +57,13 @@ bool PublishPass::may_look(std::size_t looks) {
 
 std::optional<wire::Outcome> PublishPass::decide() {
   if (stage_ == Stage::begin) { begin_request(); }
+  if (stage_ == Stage::place) {
+    if (auto outcome = current_.request.producer ? check_batch() : std::nullopt) { return outcome; }
+    const auto checked = current_.request.producer ? true : check_places();
+    if (!checked) { return refuse(checked.error()); }
+    if (!*checked) { return std::nullopt; }
+    stage_ = current_.batch ? Stage::recall : Stage::check;
+  }
   if (stage_ == Stage::recall) { return recall(); }
   if (stage_ == Stage::check && !current_.request.takes.empty()) {
     if (auto refused = check_takes()) { return refuse(*std::move(refused)); }
@@ -83,11 +94,31 @@ void PublishPass::begin_request() {
   current_.scheduled = {};
   current_.without_room.reset();
   stage_ = current_.batch ? Stage::recall : Stage::check;
+  if (current_.request.producer || current_.may_be_partitioned) { stage_ = Stage::place; }
 }
 
 wire::Outcome PublishPass::refuse(wire::Refused refused) {
   skip_request();
   return refused;
+}
+
+/// The leader has placed the events by the partitions that it knew of then.
+std::expected<bool, wire::Refused> PublishPass::check_places() {
+  for (; current_.next < current_.request.event_count; ++current_.next) {
+    if (!may_look()) { return false; }
+    const std::uint32_t ordinal = current_.request.first_event + current_.next;
+    const auto [topic, partition] = values::split_partition(topic_of(ordinal));
+    std::uint32_t& count = parts_[events_.topic_number(ordinal)].partition_count;
+    if (count == 0) { count = std::max(1U, topics_.partition_count(topic)); }
+    const std::string_view key = events_.key(ordinal);
+    if (partition >= count || (count > 1 && !key.empty() && partition != partition_of_key(key, count))) {
+      return std::unexpected(wire::refusal(
+          wire::RefusalKind::moved_on,
+          "the partitions of topic '" + std::string(topic) + "' have just changed; nothing was stored, retry"));
+    }
+  }
+  current_.next = 0;
+  return true;
 }
 
 std::expected<bool, wire::Refused> PublishPass::check_ids() {
@@ -175,11 +206,13 @@ std::expected<PublishPass::Finding, wire::Refused> PublishPass::compare(const Id
   wire::EventResult stored = original(match);
   stored.storing = wire::Storing::duplicate;
   if (!has_same_content(match, ordinal)) {
-    return std::unexpected(wire::Refused{.kind = wire::RefusalKind::id_reuse,
-                                         .event = in_request,
-                                         .offset = stored.offset,
-                                         .detail = "this id was stored with other content at offset " +
-                                                   std::to_string(stored.offset.value) + "; nothing was stored now"});
+    return std::unexpected(wire::Refused{
+        .kind = wire::RefusalKind::id_reuse,
+        .event = in_request,
+        .offset = stored.offset,
+        .detail = "this id was stored with other content at offset " + std::to_string(stored.offset.value) +
+                  (stored.partition == 0 ? "" : " of partition " + std::to_string(stored.partition)) +
+                  "; nothing was stored now"});
   }
   return Finding{.kind = Finding::Kind::duplicate, .original = stored, .sibling = 0};
 }
@@ -212,16 +245,19 @@ const StoredEntry& PublishPass::earlier_entry(const DecodedEntryPtr& entry) {
 
 std::optional<wire::Refused> PublishPass::check_expectations() const {
   for (const auto& expectation : current_.request.expectations) {
+    if (values::is_later_partition(expectation.topic) && !topics_.has_partition(expectation.topic)) {
+      return wire::refusal(wire::RefusalKind::no_topic, partition_text(expectation.topic) + " not found");
+    }
     const auto next = next_offset(expectation.topic);
     if (next != expectation.next) {
       return wire::Refused{.kind = wire::RefusalKind::expectation_failed,
                            .event = 0,
                            .offset = next,
-                           .detail = "topic '" + std::string(expectation.topic) + "': next offset is " +
+                           .detail = partition_text(expectation.topic) + ": next offset is " +
                                      std::to_string(next.value) + ", not " + std::to_string(expectation.next.value)};
     }
   }
-  return std::nullopt;
+  return current_.may_be_partitioned ? check_expected_partitions(events_, current_.request) : std::nullopt;
 }
 
 EventId PublishPass::id_of(std::uint32_t ordinal) const {
@@ -275,7 +311,9 @@ std::optional<wire::Outcome> PublishPass::store() {
   // All results are copied together at the end. Reading each one right after it was written, in pieces, stalls the
   // processor.
   const auto first = results_.begin() + current_.request.first_event;
-  return wire::Published{.results = {first, first + static_cast<std::ptrdiff_t>(current_.request.event_count)}};
+  wire::Published published{.results = {first, first + static_cast<std::ptrdiff_t>(current_.request.event_count)}};
+  remember_batch(published);
+  return published;
 }
 
 void PublishPass::store_event(std::uint32_t ordinal) {
@@ -285,23 +323,27 @@ void PublishPass::store_event(std::uint32_t ordinal) {
     part.topic = topics_.find_or_create(events_.topics()[number], entry_->index);
     part.first_offset = topics_.events().next_offset(part.topic);
     topics_.make_room(part.topic);
+    part.partition = values::split_partition(events_.topics()[number]).number;
     part.remembers_ids = topics_.remembers_ids(events_.topics()[number]);
     part.remembers_forever = topics_[part.topic].settings.dedup_ms.kind == wire::Setting::Kind::forever;
   }
   results_[ordinal] = {.offset = part.first_offset + part.count,
                        .position = state_.last_position() + 1 + stored_,
                        .time_ms = state_.time_ms(),
-                       .storing = wire::Storing::stored};
+                       .storing = wire::Storing::stored,
+                       .partition = part.partition};
   ++part.count;
   part.bytes += static_cast<std::uint32_t>(events_.body_size(ordinal));
   part.last = stored_++;
   if (is_envelope(ordinal)) { return schedule_event(ordinal); }
   if (!part.remembers_ids || events_.id(ordinal).empty()) { return; }
   ids_.add(hashes_[ordinal], {.log_index = entry_->index, .ordinal = ordinal});
-  if (part.remembers_forever) { remember_forever(ordinal, part.topic); }
+  if (part.remembers_forever) { remember_forever(ordinal); }
 }
 
-void PublishPass::remember_forever(std::uint32_t ordinal, TopicId topic) {
+void PublishPass::remember_forever(std::uint32_t ordinal) {
+  const Part& part = parts_[events_.topic_number(ordinal)];
+  const TopicId topic = part.partition == 0 ? part.topic : *topics_.find(destination(events_, ordinal));
   // A delayed event is delivered even if the room for its id has gone since, or its topic ignored ids for a while.
   if (!accepted_.takes.empty() && (!ids_.forever().has_room(ForeverIds::bytes_of(id_of(ordinal))) ||
                                    ids_.forever().find(topic, hashes_[ordinal], id_of(ordinal)))) {
@@ -312,7 +354,8 @@ void PublishPass::remember_forever(std::uint32_t ordinal, TopicId topic) {
                     .offset = results_[ordinal].offset,
                     .position = results_[ordinal].position,
                     .time_ms = results_[ordinal].time_ms,
-                    .content = remembered_content(events_.event(ordinal), state_.level())},
+                    .content = remembered_content(events_.event(ordinal), state_.level()),
+                    .partition = part.partition},
                    delta_);
 }
 

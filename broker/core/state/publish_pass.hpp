@@ -33,6 +33,7 @@ class PublishPass {
     KnownIds& ids;
     Groups& groups;
     Schedule& schedule;
+    Producers& producers;
     DeltaWriter& delta;
   };
   PublishPass(const StateMachine& state, Tables tables, const DecodedEntryPtr& entry, const IdHashes& hashes,
@@ -44,7 +45,7 @@ class PublishPass {
 
  private:
   /// What comes next: up to `store` for each request in turn, then for the whole entry.
-  enum class Stage : std::uint8_t { begin, recall, check, store, write_down, add };
+  enum class Stage : std::uint8_t { begin, place, recall, check, store, write_down, add };
   /// What a request's ids say about one of its events.
   struct Finding {
     enum class Kind : std::uint8_t { fresh, duplicate, duplicate_of_sibling } kind = Kind::fresh;
@@ -63,8 +64,10 @@ class PublishPass {
     std::uint32_t count = 0;  ///< 0 = it stores none, and nothing else is set
     std::uint32_t bytes = 0;
     std::uint32_t last = 0;  ///< the last event's number among all events that the entry stored
+    std::uint16_t partition = 0;
     bool remembers_ids = false;
     bool remembers_forever = false;
+    std::uint32_t partition_count = 0;  ///< of its whole topic, if that was looked up; also without events
   };
 
   /// Those of this step.
@@ -88,8 +91,9 @@ class PublishPass {
     std::uint32_t stored_first = 0;                    ///< the ordinal of its first event, unless it is packed
     std::vector<BatchResults::Stored> packed_results;  ///< what it stored, if it is
     SiblingIds siblings;
-    std::vector<Repeat> repeats;  ///< by ascending ordinal
-    std::size_t next_repeat = 0;  ///< the first of them that store() has not passed
+    std::vector<Repeat> repeats;      ///< by ascending ordinal
+    std::size_t next_repeat = 0;      ///< the first of them that store() has not passed
+    bool may_be_partitioned = false;  ///< the same for all requests of the entry
     std::size_t forever_bytes = 0;
     ScheduleBytes scheduled;  ///< of its new delayed events
     /// The first topic for whose ids there is no room.
@@ -104,6 +108,8 @@ class PublishPass {
   std::optional<wire::Outcome> decide();
   std::optional<wire::Outcome> store();
   wire::Outcome refuse(wire::Refused refused);
+  /// For a request whose client has not chosen the partitions. The error is the refusal.
+  std::expected<bool, wire::Refused> check_places();
   /// Finds out what the ids say about each event. The error is the refusal.
   std::expected<bool, wire::Refused> check_ids();
   std::expected<Finding, wire::Refused> check_id(std::uint32_t ordinal);
@@ -123,11 +129,14 @@ class PublishPass {
   /// What can refuse a request once its ids are checked.
   [[nodiscard]] std::optional<wire::Refused> check_rest() const;
   [[nodiscard]] std::optional<wire::Refused> check_expectations() const;
+  [[nodiscard]] std::string_view topic_of(std::uint32_t ordinal) const {
+    return events_.topics()[events_.topic_number(ordinal)];
+  }
   [[nodiscard]] EventId id_of(std::uint32_t ordinal) const;
   [[nodiscard]] Offset next_offset(std::string_view topic) const;
   void store_event(std::uint32_t ordinal);
   /// Gives the id of an event that was just stored a row that outlives it.
-  void remember_forever(std::uint32_t ordinal, TopicId topic);
+  void remember_forever(std::uint32_t ordinal);
   void skip_request();
 
   // --- the entry
@@ -155,6 +164,12 @@ class PublishPass {
   /// Carries out the commits and takes of the last request that was stored.
   void commit();
 
+  // --- Kafka's record batches (publish_pass_batch.cpp)
+  /// Its outcome, unless it is to be stored.
+  std::optional<wire::Outcome> check_batch();
+  wire::Outcome repeat_batch(const Producers::Batch& batch, std::uint16_t partition);
+  void remember_batch(const wire::Published& published);
+
   // --- delayed events (publish_pass_schedule.cpp)
   [[nodiscard]] bool is_envelope(std::uint32_t ordinal) const { return events_.topic_number(ordinal) == envelopes_; }
   /// Decides a request with takes, in place of all other checks. The ids of its events have counted since they were
@@ -167,9 +182,9 @@ class PublishPass {
 
   const StateMachine& state_;
   const IdSearch search_;
+  const Tables tables_;
   Topics& topics_;
   KnownIds& ids_;
-  Groups& groups_;
   Schedule& schedule_;
   DeltaWriter& delta_;
   DecodedEntryPtr entry_;

@@ -1,11 +1,20 @@
 // What a BATCH entry has besides its events: a key by which a repeated request is recognised, and commits of groups.
+// Kafka's record batches are recognised too, by their producers' sequence numbers.
 #include <utility>
 
 #include "broker/core/state/ids/same_content.hpp"
 #include "broker/core/state/publish_pass.hpp"
 #include "broker/core/state/schedule/envelope.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
+namespace {
+
+[[nodiscard]] Producers::Partition producers_partition(const Topics& topics, TopicId id) {
+  return {.id = id, .removed_at = topics[id].claims_before};
+}
+
+}  // namespace
 
 std::optional<IdMatch> PublishPass::find_batch() const {
   return is_batch() && !current_.request.request_id.empty() ? search_.match_batch(current_.request.request_id, past_)
@@ -63,7 +72,10 @@ bool PublishPass::recall_next() {
     current_.stored_digest.add(stored);
     given = batch.entry == entry_ ? std::optional(results_[before]) : earlier_entry(batch.entry).find(before);
   } else if (const auto& stored = current_.packed_results[current_.next]; stored.position != Position{}) {
-    given = {.offset = stored.offset, .position = stored.position, .time_ms = batch.packed->row.time_ms};
+    given = {.offset = stored.offset,
+             .position = stored.position,
+             .time_ms = batch.packed->row.time_ms,
+             .partition = stored.partition};
   }
   results_[ordinal] = recall_event(ordinal, given);
   return true;
@@ -93,7 +105,7 @@ wire::EventResult PublishPass::recall_event(std::uint32_t ordinal, const std::op
 std::optional<wire::Refused> PublishPass::check_commits(Groups::With with) const {
   if (!is_batch()) { return std::nullopt; }
   for (const auto& commit : current_.request.commits) {
-    if (auto refused = groups_.check(commit, state_.now(), with)) { return refused; }
+    if (auto refused = tables_.groups.check(commit, state_.now(), with)) { return refused; }
   }
   return std::nullopt;
 }
@@ -107,9 +119,58 @@ void PublishPass::remember_key() {
 
 void PublishPass::commit() {
   for (const auto& commit : std::exchange(accepted_.commits, {})) {
-    static_cast<void>(groups_.commit(commit, state_.now()));
+    static_cast<void>(tables_.groups.commit(commit, state_.now()));
   }
   carry_out_takes();
+}
+
+// --- record batches
+
+std::optional<wire::Outcome> PublishPass::check_batch() {
+  const wire::RequestView& request = current_.request;
+  const std::string_view name = topic_of(request.first_event);
+  if (!topics_.has_partition(name)) {
+    return refuse(wire::refusal(wire::RefusalKind::no_topic, "topic '" + std::string(name) + "' not found"));
+  }
+  if (request.producer->id != 0) {
+    const auto id = topics_.find(name);
+    const auto partition = id ? std::optional(producers_partition(topics_, *id)) : std::nullopt;
+    const auto earlier = tables_.producers.check(*request.producer, request.event_count, partition);
+    if (!earlier) { return refuse(earlier.error()); }
+    if (*earlier != nullptr) { return repeat_batch(**earlier, values::split_partition(name).number); }
+  }
+  const bool is_compacted = topics_[*topics_.find(values::whole_topic(name))].settings.compact == true;
+  for (std::uint32_t i = request.first_event; i < request.first_event + request.event_count; ++i) {
+    if (events_.topic_number(i) != events_.topic_number(request.first_event)) {
+      return refuse(wire::refusal(wire::RefusalKind::malformed, "a record batch is for one partition"));
+    }
+    if (is_compacted && events_.key(i).empty()) {
+      return refuse(wire::refusal(wire::RefusalKind::malformed, "the records of a compacted topic need keys"));
+    }
+  }
+  return std::nullopt;
+}
+
+/// Only the offsets are remembered. Without them, there are no results.
+wire::Outcome PublishPass::repeat_batch(const Producers::Batch& batch, std::uint16_t partition) {
+  skip_request();
+  applied_.duplicates += batch.count;
+  wire::Published repeated;
+  for (std::uint32_t i = 0; batch.offset && i < batch.count; ++i) {
+    repeated.results.push_back({*batch.offset + i, {}, 0, wire::Storing::duplicate, partition});
+  }
+  return repeated;
+}
+
+void PublishPass::remember_batch(const wire::Published& published) {
+  const wire::RequestView& request = current_.request;
+  if (!request.producer || request.producer->id == 0) { return; }
+  const std::string_view name = topic_of(request.first_event);
+  tables_.producers.stored(*request.producer, producers_partition(topics_, topics_.find_or_create(name, entry_->index)),
+                           {.sequence = request.producer->sequence,
+                            .count = request.event_count,
+                            .offset = base_offset(published.results, values::split_partition(name).number)},
+                           state_.time_ms());
 }
 
 }  // namespace weir::broker

@@ -10,6 +10,7 @@
 #include "broker/core/state/publish_pass.hpp"
 #include "broker/core/state/topics/internal_topics.hpp"
 #include "raft/check.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
 namespace {
@@ -24,6 +25,10 @@ constexpr std::size_t kLeasesDropped = 64;
 constexpr std::size_t kScheduleLooks = 1024;
 /// How much free_packed() does, in units of what one entry does.
 constexpr int kTrimsAtOnce = 8;
+
+[[nodiscard]] wire::Refused name_is_taken(const std::string& name, const char* by) {
+  return wire::refusal(wire::RefusalKind::conflict, "'" + name + "' is " + by + "; delete it, or choose another name");
+}
 
 }  // namespace
 
@@ -56,8 +61,12 @@ void StateMachine::begin(const DecodedEntryPtr& entry, const IdHashes& hashes, E
   WEIR_CHECK(entry->command != raft::Command::hollow, entry->index);
   applying_ = std::make_unique<Applying>(entry, std::move(earlier), places, packed);
   if (entry->publish() != nullptr) {
-    const PublishPass::Tables tables{
-        .topics = topics_, .ids = ids_, .groups = groups_, .schedule = schedule_, .delta = delta_};
+    const PublishPass::Tables tables{.topics = topics_,
+                                     .ids = ids_,
+                                     .groups = groups_,
+                                     .schedule = schedule_,
+                                     .producers = kafka_.producers,
+                                     .delta = delta_};
     applying_->events.emplace(*this, tables, entry, hashes, applying_->past);
   }
 }
@@ -102,6 +111,8 @@ Applied StateMachine::apply_at_once(const DecodedEntry& entry, const Past& past)
     for (const auto& asked : token_entry->changes) {
       applied.outcomes.push_back(change_making_room(tokens_, asked, time_ms_, level()));
     }
+  } else if (const auto* kafka_entry = entry.kafka()) {
+    for (const auto& asked : kafka_entry->changes) { applied.outcomes.push_back(change(asked, entry.term)); }
   } else if (const auto* config = std::get_if<wire::ConfigEntry>(&entry.content)) {
     applied.config = *config;
   } else if (const auto* floors = entry.retain()) {
@@ -128,6 +139,7 @@ wire::Outcome StateMachine::change(const wire::TopicChange& asked) {
     if (topics_[topic].forever_from == raft::Index{}) { ids_.forget_forever(topic); }
     if (changed->what == wire::TopicWhat::removed) {
       leased_ids_.forget(asked.topic);
+      kafka_.notes.forget(asked.topic);
       schedule_.cancel(topic, last_position());
       for (const auto& [name, group] : groups_.all()) {
         if (group.dead_letters.topic == asked.topic) { remove_replays(name); }
@@ -173,6 +185,7 @@ wire::Outcome StateMachine::change(const wire::GroupChange& asked) {
   switch (asked.action) {
     case wire::GroupAction::put:
     case wire::GroupAction::create: {
+      if (kafka_.groups.find(asked.group) != nullptr) { return name_is_taken(asked.group, "a Kafka group"); }
       const auto start = start_of(asked, *this);
       return start ? groups_.put(asked, *start) : wire::Outcome{start.error()};
     }
@@ -193,6 +206,19 @@ wire::Outcome StateMachine::change(const wire::GroupChange& asked) {
   }
   remove_replays(asked.group);
   return groups_.remove(asked.group);
+}
+
+wire::Outcome StateMachine::change(const wire::KafkaChange& asked, raft::Term term) {
+  if (asked.action == wire::KafkaAction::new_producer) {
+    return wire::KafkaChanged{.number = kafka_.producers.new_id(time_ms_)};
+  }
+  if (asked.action == wire::KafkaAction::open_topic) {
+    static_cast<void>(topics_.find_or_create(values::whole_topic(asked.name), applied_index_));
+    return wire::KafkaChanged{};
+  }
+  if (!asked.is_of_group()) { return kafka_.notes.change(asked, topics_); }
+  if (groups_.find(asked.name) != nullptr) { return name_is_taken(asked.name, "one of weir's own groups"); }
+  return kafka_.groups.change(asked, term, time_ms_);
 }
 
 void StateMachine::remove_replays(std::string_view group) {
@@ -266,6 +292,7 @@ void StateMachine::trim() {
   leased_ids_.drop_ended(time_ms_, kLeasesDropped);
   leased_ids_.free_forgotten(kLeasesDropped);
   schedule_.drop_cancelled(kScheduleLooks);
+  kafka_.expire(time_ms_);
 }
 
 void StateMachine::free_packed() {

@@ -3,8 +3,8 @@
 // the same state.
 //
 // Each part owns its share of the state, and anybody may ask it: topics(), ids(), leased_ids(), groups(), tokens(),
-// senders(), schedule(). Questions that concern several parts have classes of their own, which only read: IdSearch,
-// StoredEntry, and the searches in topic_search.hpp.
+// senders(), schedule(), kafka(). Questions that concern several parts have classes of their own, which only read:
+// IdSearch, StoredEntry, and the searches in topic_search.hpp.
 #pragma once
 
 #include <algorithm>
@@ -23,6 +23,7 @@
 #include "broker/core/state/ids/id_search.hpp"
 #include "broker/core/state/ids/known_ids.hpp"
 #include "broker/core/state/ids/leased_ids.hpp"
+#include "broker/core/state/kafka/kafka_state.hpp"
 #include "broker/core/state/packs/local_packs.hpp"
 #include "broker/core/state/packs/pack_saving.hpp"
 #include "broker/core/state/packs/pack_table.hpp"
@@ -40,7 +41,7 @@ namespace weir::broker {
 
 /// What applying one entry did.
 struct Applied {
-  std::vector<wire::Outcome> outcomes;      ///< one for each request, claim (DEDUP) or change (TOPIC, GROUP, TOKEN)
+  std::vector<wire::Outcome> outcomes;      ///< one for each request, claim or change
   std::vector<TopicId> topics;              ///< that got events
   std::uint64_t stored = 0;                 ///< events
   std::uint64_t duplicates = 0;             ///< events
@@ -85,6 +86,7 @@ class StateMachine {
   [[nodiscard]] const Schedule& schedule() const { return schedule_; }
   [[nodiscard]] const Tokens& tokens() const { return tokens_; }
   [[nodiscard]] const Senders& senders() const { return senders_; }
+  [[nodiscard]] const KafkaState& kafka() const { return kafka_; }
   [[nodiscard]] const PackTable& packs() const { return packs_; }
 
   /// The lease under which this id is claimed at the moment; null if there is none. `hash` is that of topic, source and
@@ -206,6 +208,7 @@ class StateMachine {
   /// The topic has changed as asked; its settings for senders follow.
   void change_senders(const wire::TopicChange& asked, wire::TopicChanged& changed);
   wire::Outcome change(const wire::GroupChange& asked);
+  wire::Outcome change(const wire::KafkaChange& asked, raft::Term term);
   /// Removes the dead letters that were replayed to this group, if there are any.
   void remove_replays(std::string_view group);
   void retain(const wire::RetainEntry& entry);
@@ -238,6 +241,7 @@ class StateMachine {
   Schedule schedule_;
   Tokens tokens_;
   Senders senders_;
+  KafkaState kafka_;
   PackTable packs_;
   LocalPacks local_packs_;
   raft::Index applied_index_;

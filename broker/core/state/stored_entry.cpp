@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "raft/check.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
 
@@ -33,7 +34,8 @@ wire::EventResult StoredEntry::at(std::uint32_t ordinal) const {
   const wire::PublishView& events = *entry_->publish();
   const auto skipped_before =
       static_cast<std::uint32_t>(std::ranges::lower_bound(row_->skipped, ordinal) - row_->skipped.begin());
-  const auto topic = topics_.find(events.topics()[events.topic_number(ordinal)]);
+  const std::string_view name = events.topics()[events.topic_number(ordinal)];
+  const auto topic = topics_.find(name);
   WEIR_CHECK(topic.has_value());
   const TopicPart* part = row_->part_of(*topic);
   WEIR_CHECK(part != nullptr);
@@ -41,7 +43,8 @@ wire::EventResult StoredEntry::at(std::uint32_t ordinal) const {
   return {.offset = part->first_offset + rank,
           .position = row_->first_position + (ordinal - skipped_before),
           .time_ms = row_->time_ms,
-          .storing = wire::Storing::duplicate};
+          .storing = wire::Storing::duplicate,
+          .partition = values::split_partition(name).number};
 }
 
 std::optional<std::uint32_t> StoredEntry::ordinal_at(Position position) const {

@@ -121,11 +121,10 @@ void LostPacks::merge_again() {
   const PackTable& table = state_.packs();
   const std::size_t place = table.count_before(request_->row.last_index);
   if (place < table.rows().size() && table.rows()[place].first_index <= request_->row.first_index) {
-    const wire::PackEntry merge{.time_ms = log_time_.next(clock_.wall_ms(), clock_.steady_us()),
-                                .action = wire::PackAction::merge,
+    const wire::PackEntry merge{.action = wire::PackAction::merge,
                                 .first = table.rows()[place].first_index,
                                 .last = table.rows()[place].last_index};
-    if (!replica_.propose(raft::Command::pack, wire::encode(merge))) { return; }
+    if (!replica_.propose(merge)) { return; }
   }
   Request finished = *std::exchange(request_, std::nullopt);
   finished.done(std::move(finished.result));

@@ -53,9 +53,8 @@ bool Tiering::should_write() const {
 }
 
 void Tiering::begin_to_write() {
-  const auto propose = [this](wire::PackEntry entry) -> std::optional<raft::Index> {
-    entry.time_ms = node_.log_time.next(node_.clock.wall_ms(), node_.clock.steady_us());
-    const auto index = node_.replica.propose(raft::Command::pack, wire::encode(entry));
+  const auto propose = [this](const wire::PackEntry& entry) -> std::optional<raft::Index> {
+    const auto index = node_.replica.propose(entry);
     if (!index) { return std::nullopt; }
     const StoredPack* const replaced = node_.state.packs().stored().find(entry.copy.pack);
     counts_.repaired_objects += replaced != nullptr && link_.keys().is_own(replaced->copy.key) ? 1 : 0;

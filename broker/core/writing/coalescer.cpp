@@ -49,6 +49,14 @@ class TopicCount {
   return bytes;
 }
 
+template <class Entry>
+[[nodiscard]] raft::Bytes encode_changes(const std::vector<WriteJob>& jobs, std::uint64_t time_ms) {
+  using Change = typename decltype(Entry::changes)::value_type;
+  Entry entry{.time_ms = time_ms, .changes = {}};
+  for (const WriteJob& job : jobs) { entry.changes.push_back(std::get<Change>(job.request)); }
+  return wire::encode(entry);
+}
+
 void answer_unknown(WriteJob& job, const std::string& why) {
   job.refuse(wire::RefusalKind::outcome_unknown, why + "; it may or may not be stored");
 }
@@ -116,18 +124,14 @@ raft::Proposal Coalescer::encode(const std::vector<WriteJob>& jobs) {
     requests.reserve(jobs.size());
     for (const auto& job : jobs) { requests.push_back(std::get<wire::PublishView>(job.request)); }
     proposal.data = wire::merge(requests, time_ms, numbers_of(jobs));
-  } else if (std::holds_alternative<wire::TopicChange>(jobs.front().request)) {
-    wire::TopicEntry entry{.time_ms = time_ms, .changes = {}};
-    for (const auto& job : jobs) { entry.changes.push_back(std::get<wire::TopicChange>(job.request)); }
-    proposal.data = wire::encode(entry);
-  } else if (std::holds_alternative<wire::GroupChange>(jobs.front().request)) {
-    wire::GroupEntry entry{.time_ms = time_ms, .changes = {}};
-    for (const auto& job : jobs) { entry.changes.push_back(std::get<wire::GroupChange>(job.request)); }
-    proposal.data = wire::encode(entry);
-  } else if (std::holds_alternative<wire::TokenChange>(jobs.front().request)) {
-    wire::TokenEntry entry{.time_ms = time_ms, .changes = {}};
-    for (const auto& job : jobs) { entry.changes.push_back(std::get<wire::TokenChange>(job.request)); }
-    proposal.data = wire::encode(entry);
+  } else if (proposal.command == raft::Command::topic) {
+    proposal.data = encode_changes<wire::TopicEntry>(jobs, time_ms);
+  } else if (proposal.command == raft::Command::group) {
+    proposal.data = encode_changes<wire::GroupEntry>(jobs, time_ms);
+  } else if (proposal.command == raft::Command::token) {
+    proposal.data = encode_changes<wire::TokenEntry>(jobs, time_ms);
+  } else if (proposal.command == raft::Command::kafka) {
+    proposal.data = encode_changes<wire::KafkaEntry>(jobs, time_ms);
   } else {
     wire::DedupEntry entry{.time_ms = time_ms, .claims = {}, .numbers = numbers_of(jobs)};
     for (const auto& job : jobs) { entry.claims.push_back(std::get<wire::IdClaim>(job.request)); }

@@ -7,6 +7,7 @@
 
 #include "broker/core/state/digest.hpp"
 #include "broker/core/state/groups/dead_letter.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
 namespace {
@@ -153,9 +154,12 @@ std::expected<WriteRequest, wire::Refused> DeadLetterWriter::letter_of(const Dea
                                                                        Offset offset) {
   const std::string id = letter_id(dead.group, event.topic, offset);
   const PublishedEvent original = as_published(event, offset);
-  const std::array<std::pair<std::string_view, std::string>, 7> origin{{
+  const auto [topic, number] = values::split_partition(original.event.topic);
+  const std::string_view replayed_from = replayed_group(event.topic) ? header_of(event, kLetterPartition) : "";
+  const std::array<std::pair<std::string_view, std::string>, 8> origin{{
       {kLetterGroup, dead.group},
-      {kLetterTopic, std::string(original.event.topic)},
+      {kLetterTopic, std::string(topic)},
+      {kLetterPartition, number == 0 ? std::string(replayed_from) : std::to_string(number)},
       {kLetterOffset, std::to_string(original.offset.value)},
       {kLetterId, std::string(original.event.id)},
       {kLetterSource, std::string(original.event.source)},

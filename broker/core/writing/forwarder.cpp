@@ -29,6 +29,9 @@ constexpr std::uint64_t kLastWordsUs = 500'000;
   if (const auto* change = std::get_if<wire::TokenChange>(&job.request)) {
     return wire::encode(wire::TokenEntry{.time_ms = 0, .changes = {*change}});
   }
+  if (const auto* change = std::get_if<wire::KafkaChange>(&job.request)) {
+    return wire::encode(wire::KafkaEntry{.time_ms = 0, .changes = {*change}});
+  }
   return wire::encode(wire::DedupEntry{.time_ms = 0, .claims = {std::get<wire::IdClaim>(job.request)}});
 }
 

@@ -5,6 +5,7 @@
 
 #include "broker/core/state/topics/internal_topics.hpp"
 #include "broker/core/state/topics/topic.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
 namespace {
@@ -25,7 +26,11 @@ struct LevelOfRequest {
     return with_names(change.level(), std::ranges::any_of(change.patterns, is_wide) ||
                                           (change.dead_letters && is_wide(change.dead_letters->topic)));
   }
+  Level operator()(const wire::KafkaChange& /*change*/) const { return Level::kafka; }
   Level operator()(const wire::PublishView& events) const {
+    if (events.has_producers() || std::ranges::any_of(events.topics(), values::is_later_partition)) {
+      return Level::kafka;
+    }
     if (events.has_takes() || std::ranges::any_of(events.topics(), is_internal)) { return Level::schedule; }
     return with_names(events.has_differing() ? Level::webhooks : Level::first,
                       std::ranges::any_of(events.topics(), is_wide));

@@ -9,10 +9,17 @@ namespace weir::broker {
 void RetentionProposals::applied(const DecodedEntry& entry, const Applied& applied) {
   if (!replica_.leads()) { return; }
   for (const TopicId topic : applied.topics) { watch_.changed(topic); }
+  if (const auto* kafka = entry.kafka()) {
+    for (const wire::KafkaChange& change : kafka->changes) {
+      if (change.action != wire::KafkaAction::truncate) { continue; }
+      if (const auto topic = state_.topics().find(change.offsets.front().partition)) { watch_.changed(*topic); }
+    }
+  }
   if (const auto* changed = entry.topic()) {
     for (const auto& change : changed->changes) {
       if (change.is_of_pattern()) { watch_.begin_anew(); }
       if (const auto topic = state_.topics().find(change.topic)) { watch_.changed(*topic); }
+      for (const TopicId each : state_.topics().later_partitions(change.topic)) { watch_.changed(each); }
     }
     // Replayed dead letters follow the settings of the dead-letter topic.
     const auto& names = state_.topics().by_name();

@@ -56,8 +56,8 @@ inline constexpr std::size_t kGroupChangeBytes = 128;
 inline constexpr std::size_t kTokenChangeBytes = 128;
 inline constexpr std::size_t kGrantBytes = 32;
 
-using WriteRequest =
-    std::variant<wire::PublishView, wire::IdClaim, wire::TopicChange, wire::GroupChange, wire::TokenChange>;
+using WriteRequest = std::variant<wire::PublishView, wire::IdClaim, wire::TopicChange, wire::GroupChange,
+                                  wire::TokenChange, wire::KafkaChange>;
 
 /// Node::write, for the parts of a node that write by themselves.
 using OwnWrite = std::function<void(WriteRequest request, std::uint32_t timeout_ms,
@@ -70,6 +70,7 @@ using OwnWrite = std::function<void(WriteRequest request, std::uint32_t timeout_
   }
   if (std::holds_alternative<wire::IdClaim>(request)) { return raft::Command::dedup; }
   if (std::holds_alternative<wire::TopicChange>(request)) { return raft::Command::topic; }
+  if (std::holds_alternative<wire::KafkaChange>(request)) { return raft::Command::kafka; }
   return std::holds_alternative<wire::GroupChange>(request) ? raft::Command::group : raft::Command::token;
 }
 
@@ -123,6 +124,7 @@ struct WriteJob {
       for (const auto& grant : change->grants) { bytes += kGrantBytes + grant.pattern.size(); }
       return bytes;
     }
+    if (const auto* change = std::get_if<wire::KafkaChange>(&request)) { return change->bytes(); }
     const auto& claim = std::get<wire::IdClaim>(request);
     return kClaimOverheadBytes + claim.topic.size() + claim.source.size() + claim.id.size() + claim.owner.size();
   }

@@ -6,6 +6,7 @@
 
 #include "broker/core/state/groups/group_start.hpp"
 #include "broker/core/state/schedule/envelope.hpp"
+#include "broker/core/state/topics/partitioning.hpp"
 #include "broker/core/writing/request_level.hpp"
 
 namespace weir::broker {
@@ -71,8 +72,11 @@ template <class Entry, class Request>
     case raft::Command::token:
       return only_request(wire::decode_token(forward.request), &wire::TokenEntry::changes,
                           "a forwarded change must be of one token");
+    case raft::Command::kafka:
+      return only_request(wire::decode_kafka(forward.request), &wire::KafkaEntry::changes,
+                          "a forwarded KAFKA entry must have one change");
     default:
-      return std::unexpected("only publishes, claims and changes of topics, groups and tokens are forwarded");
+      return std::unexpected("only the writes of clients are forwarded");
   }
 }
 
@@ -175,6 +179,10 @@ std::optional<wire::Refused> Writes::refuse(const WriteJob& job) const {
     return refusal(wire::RefusalKind::malformed,
                    "a request can commit for at most " + std::to_string(kCommitsMax) + " groups; nothing was stored");
   }
+  const auto* kafka = std::get_if<wire::KafkaChange>(&job.request);
+  if (const char* rule = kafka == nullptr ? nullptr : kafka->broken_rule()) {
+    return refusal(wire::RefusalKind::malformed, rule);
+  }
   if (agreement_.digest().dispute()) { return refusal(wire::RefusalKind::unfit, agreement_.dispute_text()); }
   // Settings, removals and commits of groups are small, and may be what frees space.
   if (brings_events(job.request) && disk_.space(pending_bytes_ + bytes) == storage::DiskSpace::nearly_full) {
@@ -201,9 +209,10 @@ std::optional<wire::Refused> Writes::refuse(const WriteJob& job) const {
 /// If a topic, a group or a token is changed again, that may undo what somebody else changed in between: a token that
 /// was removed would be back. If a group's claim is repeated, it holds twice as much. What names a lease has no such
 /// effect, nor has a want, which has a claim id. An id that was claimed and released in between would be claimed again,
-/// or released again; only a claim that nobody can release has no such effect.
+/// or released again; only a claim that nobody can release has no such effect. Kafka's clients retry by themselves.
 Repeatable Writes::repeatable(const WriteRequest& request) const {
-  if (std::holds_alternative<wire::TopicChange>(request) || std::holds_alternative<wire::TokenChange>(request)) {
+  if (std::holds_alternative<wire::TopicChange>(request) || std::holds_alternative<wire::TokenChange>(request) ||
+      std::holds_alternative<wire::KafkaChange>(request)) {
     return Repeatable::no;
   }
   if (const auto* change = std::get_if<wire::GroupChange>(&request)) {
@@ -215,6 +224,7 @@ Repeatable Writes::repeatable(const WriteRequest& request) const {
     return claim->level() == wire::Level::first ? Repeatable::yes : Repeatable::no;
   }
   const auto* events = std::get_if<wire::PublishView>(&request);
+  if (events != nullptr && events->has_producers()) { return Repeatable::no; }
   const bool again = events == nullptr || !events->request(0).request_id.empty() ||
                      (events->every_event_has_id() && all_destinations(*events, [this](std::string_view topic) {
                         return state_.topics().remembers_ids(topic);
@@ -224,8 +234,13 @@ Repeatable Writes::repeatable(const WriteRequest& request) const {
 
 /// Only the leader can tell, and only once it has applied the entries of earlier leaders.
 std::optional<wire::Refused> Writes::refuse_unknown_topic(const WriteJob& job) const {
+  if (self_.config().topics_auto_create) { return std::nullopt; }
+  const auto* kafka = std::get_if<wire::KafkaChange>(&job.request);
+  if (kafka != nullptr && kafka->action == wire::KafkaAction::open_topic) {
+    return refusal(wire::RefusalKind::no_topic, "topics are not created by publishing here");
+  }
   const auto* events = std::get_if<wire::PublishView>(&job.request);
-  if (events == nullptr || self_.config().topics_auto_create) { return std::nullopt; }
+  if (events == nullptr) { return std::nullopt; }
   std::string_view last;
   const auto is_known = [this, &last](std::string_view topic) {
     last = topic;
@@ -247,7 +262,9 @@ void Writes::submit(WriteJob job) {
   if (want_in(job.request) != nullptr && (replica_.leads() || serves_own)) {
     dispatch_(std::move(job));
   } else if (replica_.leads()) {
-    if (auto refused = refuse_unknown_topic(job)) {
+    auto refused = refuse_unknown_topic(job);
+    if (!refused) { refused = place_events(job); }
+    if (refused) {
       job.answer(*std::move(refused));
       return;
     }
@@ -263,6 +280,17 @@ void Writes::submit(WriteJob job) {
   } else {
     give_back(std::move(job));
   }
+}
+
+std::optional<wire::Refused> Writes::place_events(WriteJob& job) {
+  auto* const events = std::get_if<wire::PublishView>(&job.request);
+  if (events == nullptr || events->has_producers() || !may_be_partitioned(*events, state_.topics())) {
+    return std::nullopt;
+  }
+  auto placed = in_partitions(*events, state_.topics(), partition_turn_++);
+  if (!placed) { return std::move(placed.error()); }
+  *events = *std::move(placed);
+  return std::nullopt;
 }
 
 void Writes::submit_with_position(WriteJob job) {

@@ -87,6 +87,8 @@ class Writes {
   [[nodiscard]] Done shown(TraceId trace, Done done) const;
   void show_appended(const std::vector<WriteJob>& jobs, raft::Index index) const;
   void submit(WriteJob job);
+  /// Leader: gives each event its partition, unless its client has. Returns the refusal if that is not possible.
+  [[nodiscard]] std::optional<wire::Refused> place_events(WriteJob& job);
   /// Leader: finds where a group begins whose time lies in a pack, and then submits the change.
   void submit_with_position(WriteJob job);
 
@@ -112,6 +114,7 @@ class Writes {
   std::uint64_t refused_bytes_ = 0;  ///< the smallest write that the disk had no room for; 0 once it has room
   storage::DiskSpace seen_space_ = storage::DiskSpace::enough;
   std::uint64_t refused_ = 0;
+  std::uint32_t partition_turn_ = 0;  ///< for requests whose events have neither keys nor ids
   /// Lives as long as this object; answers that come later hold it weakly.
   std::shared_ptr<Writes*> alive_;
 };

@@ -7,6 +7,7 @@
 #include "broker/core/state/topics/internal_topics.hpp"
 #include "values/checksum.hpp"
 #include "values/little_endian.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
 namespace {
@@ -121,7 +122,7 @@ std::uint32_t lane_of(const wire::GroupOrder& order, const ReadEvent& event) {
   if (order.by == wire::OrderBy::none) { return 0; }
   const wire::EventView view = as_published(event.view(), event.offset).event;
   const std::string_view key = order.by == wire::OrderBy::key ? view.key : std::string_view{};
-  return static_cast<std::uint32_t>(xxh3(key, xxh3(view.topic)) % order.lanes);
+  return static_cast<std::uint32_t>(xxh3(key, xxh3(values::whole_topic(view.topic))) % order.lanes);
 }
 
 }  // namespace weir::broker

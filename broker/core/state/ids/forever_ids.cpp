@@ -18,7 +18,8 @@ constexpr std::size_t kTextBlockFirst = 256;
 constexpr std::size_t kTextBlockLast = std::size_t{64} << 10U;
 
 [[nodiscard]] std::uint64_t digest_of(TopicId topic, const EventId& id, const ForeverRow& row) {
-  const std::array<std::uint64_t, 8> numbers{topic.value, row.log_index.value, row.offset.value, row.position.value,
+  const std::uint64_t place = topic.value | (std::uint64_t{row.partition} << 32U);
+  const std::array<std::uint64_t, 8> numbers{place,       row.log_index.value, row.offset.value, row.position.value,
                                              row.time_ms, row.content.high,    row.content.low,  id.source.size()};
   std::array<char, sizeof numbers> bytes;
   std::memcpy(bytes.data(), numbers.data(), sizeof numbers);

@@ -33,6 +33,7 @@ struct ForeverRow {
   Position position;  ///< 0 = a claim, which has neither offset nor content
   std::uint64_t time_ms = 0;
   wire::Hash128 content{};  ///< wire::content_digest of the event
+  std::uint16_t partition = 0;
 };
 
 class ForeverIds {
@@ -71,7 +72,7 @@ class ForeverIds {
   bool visit(Walk& walk, std::size_t bytes, const Visit& found) const;
 
  private:
-  /// 72 bytes in its table, 4 for its place there, and unused parts of blocks (docs/design/ids.md#limit-and-cost).
+  /// Its slot in its table, and about its place there (docs/design/ids.md#limit-and-cost).
   static constexpr std::size_t kRowBytes = 80;
   class Table;
 

@@ -7,6 +7,7 @@
 #include "broker/core/state/state_machine.hpp"
 #include "broker/core/state/stored_entry.hpp"
 #include "raft/check.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
 namespace {
@@ -28,7 +29,7 @@ constexpr raft::Index kNoEntry{kNumberLimit};
   if (const auto* events = entry.publish()) {
     // The key of a batch has the number of its request, and may have the same hash as an id.
     return ordinal < events->event_count() && events->id(ordinal) == id.id && events->source(ordinal) == id.source &&
-           topic_of(*events, ordinal) == topic;
+           values::whole_topic(topic_of(*events, ordinal)) == topic;
   }
   if (entry.command == raft::Command::hollow) {
     return false;  // whatever had this hash is no longer retained
@@ -293,7 +294,8 @@ wire::EventResult IdSearch::original(const IdMatch& match) const {
     return {.offset = match.row->offset,
             .position = match.row->position,
             .time_ms = match.row->time_ms,
-            .storing = wire::Storing::duplicate};
+            .storing = wire::Storing::duplicate,
+            .partition = match.row->partition};
   }
   return StoredEntry(match.entry, state_.topics()).at(match.place.ordinal);
 }

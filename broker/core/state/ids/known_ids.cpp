@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <string>
 
+#include "values/partition_name.hpp"
+
 namespace weir::broker {
 
 storage::IdHash hash_of(std::string_view topic, const EventId& id) {
-  const wire::Hash128 hash = wire::id_hash(topic, id.source, id.id);
+  const wire::Hash128 hash = wire::id_hash(values::whole_topic(topic), id.source, id.id);
   return {.high = hash.high, .low = hash.low};
 }
 

@@ -21,6 +21,7 @@
 
 namespace weir::broker {
 
+/// An id counts for all partitions of its topic.
 [[nodiscard]] storage::IdHash hash_of(std::string_view topic, const EventId& id);
 /// Keys of batches stand among the ids, of no topic.
 [[nodiscard]] storage::IdHash hash_of_batch(std::string_view key);

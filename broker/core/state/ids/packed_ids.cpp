@@ -20,7 +20,7 @@ BatchDigest::BatchDigest(std::span<const wire::GroupPosition> commits) {
 }
 
 void BatchDigest::add(const wire::EventView& event) {
-  add(wire::id_hash(event.topic, event.source, event.id), wire::normal_content_digest(event));
+  add(wire::id_hash(values::whole_topic(event.topic), event.source, event.id), wire::normal_content_digest(event));
 }
 
 void BatchDigest::add(wire::Hash128 one, wire::Hash128 other) {
@@ -30,17 +30,18 @@ void BatchDigest::add(wire::Hash128 one, wire::Hash128 other) {
   value_ = wire::id_hash({}, {}, {bytes.data(), bytes.size()});
 }
 
-/// Varints: the count of events; for each, its position less that of the last stored one (0 = a duplicate) and its
-/// offset; then for each topic the size of its name, the name and the last offset.
+/// Varints: the count of events; for each, its position less that of the last stored one (0 = a duplicate), its offset
+/// and its partition; then for each topic the size of its name, the name and the last offset.
 std::string encode(const BatchResults& results) {
   using storage::packs::append_varint;
   std::string bytes;
   append_varint(bytes, results.events.size());
   Position before;
-  for (const auto& [offset, position] : results.events) {
+  for (const auto& [offset, position, partition] : results.events) {
     const bool is_stored = position != Position{};
     append_varint(bytes, is_stored ? position - before : 0);
     append_varint(bytes, offset.value);
+    append_varint(bytes, partition);
     if (is_stored) { before = position; }
   }
   for (const auto& [topic, offset] : results.last_offsets) {
@@ -60,9 +61,12 @@ std::optional<BatchResults> decode_batch_results(std::string_view bytes) {
   while (results.events.size() < *count) {
     const auto distance = take_varint(bytes);
     const auto offset = take_varint(bytes);
-    if (!distance || !offset) { return std::nullopt; }
+    const auto partition = take_varint(bytes);
+    if (!distance || !offset || !partition) { return std::nullopt; }
     before += *distance;
-    results.events.push_back({.offset = Offset{*offset}, .position = Position{*distance == 0 ? 0 : before}});
+    results.events.push_back({.offset = Offset{*offset},
+                              .position = Position{*distance == 0 ? 0 : before},
+                              .partition = static_cast<std::uint16_t>(*partition)});
   }
   while (!bytes.empty()) {
     const auto size = take_varint(bytes);

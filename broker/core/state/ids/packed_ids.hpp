@@ -13,6 +13,7 @@
 
 #include "broker/core/state/ids/forever_ids.hpp"
 #include "storage/packs/rows.hpp"
+#include "values/partition_name.hpp"
 #include "wire/entry.hpp"
 #include "wire/outcome.hpp"
 
@@ -36,7 +37,7 @@ struct PackedId {
   std::string detail;  ///< a claim's owner, or encode(BatchResults)
 
   [[nodiscard]] bool is(std::string_view topic, const EventId& id) const {
-    return name.id == id.id && name.source == id.source && name.topic == topic;
+    return name.id == id.id && name.source == id.source && values::whole_topic(name.topic) == topic;
   }
 };
 
@@ -62,6 +63,7 @@ struct BatchResults {
   struct Stored {
     Offset offset;
     Position position;  ///< 0 = the event was a duplicate
+    std::uint16_t partition = 0;
   };
   std::vector<Stored> events;
   /// The last offset that it gave in each topic. The key is remembered while one of these events is retained.

@@ -22,6 +22,7 @@ constexpr std::size_t kDeltaRoom = kDeltaBytes + (std::size_t{64} << 10U);
 constexpr char kRow = 1;
 constexpr char kIdsOf = 2;
 constexpr char kForeverId = 5;
+constexpr char kForeverIdInPartition = 6;
 
 /// The least that a skipped ordinal, a topic's part and an id take: counts are checked against it.
 constexpr std::size_t kOrdinalBytes = 4;
@@ -101,7 +102,8 @@ std::size_t DeltaWriter::add_run(std::span<const DedupIndex::Id> ids, Kind kind)
 
 void DeltaWriter::add(TopicId topic, const EventId& id, const ForeverRow& row) {
   make_room();
-  begin_record(kForeverId);
+  begin_record(row.partition == 0 ? kForeverId : kForeverIdInPartition);
+  if (row.partition != 0) { little_endian::append(image_, row.partition); }
   little_endian::append(image_, static_cast<std::uint32_t>(topic.value));
   little_endian::append(image_, row.log_index.value);
   little_endian::append(image_, row.offset.value);
@@ -197,9 +199,10 @@ void read_ids(ImageReader& image, raft::Index log_index, std::vector<DedupIndex:
   }
 }
 
-void read_forever_id(ImageReader& image, const ForeverIds::Visit& take) {
+void read_forever_id(ImageReader& image, std::uint16_t partition, const ForeverIds::Visit& take) {
   const TopicId topic{image.u32()};
   ForeverRow row;
+  row.partition = partition;
   row.log_index = raft::Index{image.u64()};
   row.offset = Offset{image.u64()};
   row.position = Position{image.u64()};
@@ -238,8 +241,8 @@ std::expected<void, std::string> read_delta(std::string_view delta, const DeltaR
                kind == static_cast<std::uint8_t>(DeltaWriter::Kind::claim)) {
       read_ids(*image, ids_of, ids);
       if (records.ids && !ids.empty()) { records.ids(ids, static_cast<DeltaWriter::Kind>(kind)); }
-    } else if (kind == kForeverId) {
-      read_forever_id(*image, records.forever_id);
+    } else if (kind == kForeverId || kind == kForeverIdInPartition) {
+      read_forever_id(*image, kind == kForeverId ? std::uint16_t{0} : image->u16(), records.forever_id);
     } else {
       return unusable("a record of an unknown kind");
     }

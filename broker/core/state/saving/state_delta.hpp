@@ -15,6 +15,7 @@
 //     u8 5  an id that outlives its event: topic u32, log index u64 of the entry that stored it, offset u64, position
 //           u64 (0 = a claim), time u64, content digest high u64, low u64, size of the source u16, of the id u16,
 //           source, id
+//     u8 6  the same of an event in a later partition of its topic, from feature level 5 on: partition u16, then as 5
 //
 // The ids of an entry stand before its row. A record of kind 5 may repeat one of an older delta, so that the older one
 // can be deleted. It does not count if its topic no longer remembers ids forever, or does so only since a later entry.

@@ -20,8 +20,9 @@
 //        that is not there is not set; 16 claims made by entries before this u64 (a log index) went with the topic;
 //        32 the topic is removed; 64 dedup is forever: ids that entries from this u64 (a log index) on stored outlive
 //        their events; 128 ids from before this u64 (log time, ms) are forgotten; then, in version 9, position of its
-//        last event u64, bytes of its retained bodies u64, u8: 1 to 16 which settings come from defaults (the four, and
-//        compact), 32 compact is off, 64 it is on, 128 it has holes, and the last tombstone that went is at this u64
+//        last event u64, bytes of its retained bodies u64, partitions u16, u8: 1 to 16 which settings come from
+//        defaults (the four, and compact), 32 compact is off, 64 it is on, 128 it has holes, and the last tombstone
+//        that went is at this u64
 //     then the last lease u64, count of groups u32, then for each, in order of name:
 //        size of the name u16, name; count of patterns u32, then so many {size u16, text}; committed u64, gap told u64
 //        (positions), generation u64; count of ranges u32, then so many {to u64, u8 1 held 2 finished 3 free,
@@ -49,6 +50,15 @@
 //     then, in version 9, the delayed events (Schedule): where dropping continues u64; count of removed topics u32,
 //        then so many {topic u32, cancelled to u64}; count of events u32, then so many {position, due, number, offset,
 //        stored, content high, content low: a u64 each; topic u32, payload bytes u32, size u16, name}
+//     then, in version 9, what Kafka's clients have changed. A *text* is {size u16, bytes}, a *blob* has a u32:
+//        last producer id u64, highest id that lost a row u64; count of rows u32, then so many {id u64, partition u32
+//        (a topic's number), epoch u16, used u64, the topic's last removal u64 (a log index); count u32, then so many
+//        {sequence u32, records u32, offset + 1 u64}}
+//        count of groups u32, then so many {name, idle since u64, generation u32; protocol type, protocol, leader;
+//        count of members u32, then so many {id, instance id, client id, host; session u32, rebalance u32 (ms);
+//        assignment, a blob; count u32, then so many {protocol, metadata as a blob}}} count of offsets u32, then so
+//        many {group, 0 and partition as one text; offset u64; metadata} count of notes u32, then so many {partition;
+//        deleted before u64; count u32, then so many {config, value}}
 //     then, in version 9 (which has all that 8 has), the packs. A *row* is {number, first index, last index, position
 //     before it, last position, time of the last event}, a u64 each:
 //        claims before u64 (log time, ms); packed to u64, last position u64, last time u64, erase to u64, index of the

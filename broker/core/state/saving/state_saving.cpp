@@ -30,7 +30,10 @@ std::string StateMachine::save() const {
     leased_ids_.save(image);
     senders_.save(image);
   }
-  if (saving.version >= kVersionWithPacks) { schedule_.save(image); }
+  if (saving.version >= kVersionWithPacks) {
+    schedule_.save(image);
+    kafka_.save(image);
+  }
   if (saving.packs) { static_cast<void>(saving.packs->go_on(SIZE_MAX, image)); }
   return image.finish(kStateMagic, saving.version);
 }
@@ -46,7 +49,10 @@ void StateMachine::begin_saving(std::string before) {
     leased_ids_.begin_saving();
     senders_.begin_saving();
   }
-  if (saving_->version >= kVersionWithPacks) { schedule_.begin_saving(); }
+  if (saving_->version >= kVersionWithPacks) {
+    schedule_.begin_saving();
+    kafka_.begin_saving();
+  }
 }
 
 std::optional<StateMachine::Saved> StateMachine::go_on_saving(std::size_t looks) {
@@ -65,7 +71,8 @@ bool StateMachine::go_on_saving_tables(std::size_t looks) {
   image.text(std::exchange(saving_->settled, {}));
   return tokens_.go_on_saving(looks, image) && groups_.go_on_saving_deliveries(looks, image) &&
          leased_ids_.go_on_saving(looks, image) && senders_.go_on_saving(looks, image) &&
-         schedule_.go_on_saving(looks, image) && (!saving_->packs || saving_->packs->go_on(looks, image));
+         schedule_.go_on_saving(looks, image) && kafka_.go_on_saving(looks, image) &&
+         (!saving_->packs || saving_->packs->go_on(looks, image));
 }
 
 /// Settles everything that is small, and the version.
@@ -99,7 +106,7 @@ StateMachine::Saving StateMachine::start_saving(std::string before) const {
   // Reserves everything at once: an image that grew would be copied.
   saving.image.reserve(topics_.saved_bytes_max() + groups_.saved_bytes() + saving.settled.size() +
                        tokens_.saved_bytes() + leased_ids_.bytes() + senders_.saved_bytes() + schedule_.saved_bytes() +
-                       (saving.packs ? saving.packs->bytes() : 0) + kRestBytes);
+                       kafka_.saved_bytes() + (saving.packs ? saving.packs->bytes() : 0) + kRestBytes);
   saving.image.number(applied_index_.value);
   saving.image.number(time_ms_);
   saving.image.number(last_position().value);
@@ -133,8 +140,8 @@ std::expected<void, std::string> StateMachine::restore(std::string_view state) {
   const bool more_fits =
       image->version() < kVersionWithDeliveries ||
       (groups_.restore_deliveries(*image) && leased_ids_.restore(*image) && senders_.restore(*image));
-  const bool packs_fit =
-      image->version() < kVersionWithPacks || (schedule_.restore(*image, topics_.size()) && restore_packs(*image));
+  const bool packs_fit = image->version() < kVersionWithPacks ||
+                         (schedule_.restore(*image, topics_.size()) && kafka_.restore(*image) && restore_packs(*image));
   if (!topics_fit || !groups_fit || !tokens_fit || !more_fits || !packs_fit || !image->whole() ||
       first_index_ > applied_index_.next()) {
     return unusable_state("its tables do not fit together");

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "broker/core/state/topics/internal_topics.hpp"
+#include "values/partition_name.hpp"
 #include "wire/entry.hpp"
 
 namespace weir::broker {
@@ -26,11 +27,11 @@ struct DelayedEvent {
 /// What is in an envelope that was stored at this log time; nothing if it is malformed.
 [[nodiscard]] std::optional<DelayedEvent> open_envelope(wire::EventView envelope, std::uint64_t stored_ms);
 
-/// The topic that an event is meant for, whether it is delayed or not.
+/// The topic that an event is meant for, whether it is delayed or not, and whatever its partition.
 [[nodiscard]] std::string_view destination(const wire::EventView& event);
 [[nodiscard]] inline std::string_view destination(const wire::PublishView& events, std::uint32_t ordinal) {
   const std::string_view topic = events.topics()[events.topic_number(ordinal)];
-  return topic == kScheduleTopic ? destination(events.event(ordinal)) : topic;
+  return topic == kScheduleTopic ? destination(events.event(ordinal)) : values::whole_topic(topic);
 }
 
 /// Whether `holds` is true for all topics that the events are meant for.
@@ -39,7 +40,7 @@ template <class Predicate>
   bool has_envelopes = false;
   for (const std::string_view topic : events.topics()) {
     has_envelopes = has_envelopes || topic == kScheduleTopic;
-    if (topic != kScheduleTopic && !holds(topic)) { return false; }
+    if (topic != kScheduleTopic && !holds(values::whole_topic(topic))) { return false; }
   }
   for (std::uint32_t ordinal = 0; has_envelopes && ordinal < events.event_count(); ++ordinal) {
     if (!holds(destination(events, ordinal))) { return false; }

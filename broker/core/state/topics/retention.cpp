@@ -140,14 +140,15 @@ Offset RetentionWatch::look(TopicId topic, std::uint64_t now_ms, Position old) {
   ++looks_;
   if (state_.topics()[topic].name == kScheduleTopic) { return look_at_envelopes(topic); }
   const RetentionLimits own = limits_for(topic);
-  if (own.none()) { return {}; }
   const Offset first = state_.topics()[topic].first_offset;
+  const Offset deleted_before = state_.kafka().notes.deleted_before(state_.topics()[topic].name);
+  if (own.none() && deleted_before <= first) { return {}; }
   if (first < state_.events().next_offset(topic) && !state_.events().part_at(topic, first)) {
     look_at_packed(topic, own, now_ms);
     return {};
   }
-  const Offset floor =
-      floor_of(own, state_, topic, own.age_ms == limits_.age_ms ? old : too_old(state_, own.age_ms, now_ms));
+  Offset floor = floor_of(own, state_, topic, own.age_ms == limits_.age_ms ? old : too_old(state_, own.age_ms, now_ms));
+  if (deleted_before > floor) { floor = std::max(floor, whole_entry(state_, topic, deleted_before)); }
   const auto oldest = own.age_ms > 0 && floor == first ? state_.events().part_at(topic, first) : std::nullopt;
   if (oldest) { watch_age(topic, oldest->time_ms, own.age_ms); }
   return floor;
@@ -181,6 +182,7 @@ void RetentionWatch::look_at_packed(TopicId topic, const RetentionLimits& own, s
                       .before_ms = own.age_ms > 0 && now_ms > own.age_ms ? now_ms - own.age_ms : 0,
                       .excess_bytes = own.bytes > 0 && packed.bytes > own.bytes ? packed.bytes - own.bytes : 0,
                       .hole_bytes = packed.bytes / (next - packed.first_offset)};
+  limits.first_kept = std::max(limits.first_kept, state_.kafka().notes.deleted_before(packed.name));
   const std::uint64_t oldest_ms = known(topic).oldest == packed.first_offset ? known(topic).oldest_ms : 0;
   const bool may_be_old = own.age_ms > 0 && (oldest_ms == 0 || oldest_ms < limits.before_ms);
   if (limits.first_kept > limits.from || limits.excess_bytes > 0 || may_be_old) {

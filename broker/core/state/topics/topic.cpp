@@ -5,6 +5,7 @@
 
 #include "broker/core/state/topics/internal_topics.hpp"
 #include "broker/core/state/topics/script.hpp"
+#include "values/partition_name.hpp"
 #include "values/utf8.hpp"
 
 namespace weir::broker {
@@ -132,6 +133,12 @@ Pattern Pattern::internal(std::string topic) {
   return pattern;
 }
 
+Pattern Pattern::partition(std::string_view topic, std::uint32_t number) {
+  Pattern pattern = internal(values::partition_name(topic, number));
+  pattern.is_partition_ = true;
+  return pattern;
+}
+
 bool Pattern::covers(const Pattern& other) const {
   for (std::size_t i = 0; i < levels_.size(); ++i) {
     if (i == other.levels_.size()) { return false; }
@@ -143,6 +150,7 @@ bool Pattern::covers(const Pattern& other) const {
 }
 
 bool Pattern::matches(std::string_view topic) const {
+  if (!is_partition_) { topic = values::whole_topic(topic); }
   if (is_topic_) { return topic == text_; }
   if (is_internal(topic) && prefix_size_ == 0) { return false; }
   std::size_t begin = 0;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <expected>
 #include <string>
 #include <string_view>
@@ -20,7 +21,7 @@ inline constexpr std::size_t kTopicLevelBytesMax = 249;
 [[nodiscard]] bool is_wide(std::string_view name);
 
 /// A topic, or a pattern. `*` and `+` stand for one level. `**` and `#` stand for the rest, which is one level or more,
-/// and may only come last.
+/// and may only come last. What matches a topic matches all its partitions.
 class Pattern {
  public:
   [[nodiscard]] static std::expected<Pattern, std::string> parse(std::string_view text);
@@ -28,12 +29,15 @@ class Pattern {
   [[nodiscard]] static std::expected<Pattern, std::string> parse_stored(std::string_view text);
   /// Names a topic of the broker's own (internal_topics.hpp).
   [[nodiscard]] static Pattern internal(std::string topic);
+  /// Matches one partition and nothing else. Its text is values::partition_name.
+  [[nodiscard]] static Pattern partition(std::string_view topic, std::uint32_t number);
 
   [[nodiscard]] bool matches(std::string_view topic) const;
   /// Every topic that matches `other` matches this too.
   [[nodiscard]] bool covers(const Pattern& other) const;
   /// It has no wildcard, so it names one topic.
   [[nodiscard]] bool is_topic() const { return is_topic_; }
+  [[nodiscard]] bool is_partition() const { return is_partition_; }
   [[nodiscard]] const std::string& text() const { return text_; }
   [[nodiscard]] const std::vector<std::string>& levels() const { return levels_; }
   [[nodiscard]] static bool is_any(std::string_view level) { return level == "*" || level == "+"; }
@@ -47,6 +51,7 @@ class Pattern {
   std::vector<std::string> levels_;
   std::size_t prefix_size_ = 0;
   bool is_topic_ = false;
+  bool is_partition_ = false;
 };
 
 }  // namespace weir::broker

@@ -27,7 +27,7 @@ namespace {
 
 RowSearch::Found RowSearch::next(Position after, std::size_t& looks) {
   passed_ = std::max(passed_, after);
-  if (selector_.names_topics()) { return next_of_named(); }
+  if (state_.topics().names_partitions(selector_)) { return next_of_named(); }
   const EventIndex& events = state_.events();
   while (true) {
     for (; passed_ < known_to_ && !ahead_.empty(); ahead_.pop_front()) {

@@ -18,6 +18,7 @@
 
 #include "broker/core/reading.hpp"
 #include "broker/core/state/state_machine.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
 
@@ -199,14 +200,16 @@ bool TopicWalk::go_on(const StateMachine& state, const Selector& selector, std::
         if (!last.empty()) { after_ = last; }
         return false;
       }
+      if (pattern.is_topic() && values::whole_topic(place->first) != values::whole_topic(pattern.text())) { break; }
       --looks;
       last = place->first;
       const auto matches = [last](const Pattern& one) { return one.matches(last); };
       const auto before = selector.patterns.begin() + static_cast<std::ptrdiff_t>(pattern_);
-      if (matches(pattern) && last != selector.except && std::none_of(selector.patterns.begin(), before, matches)) {
+      if (matches(pattern) && values::whole_topic(last) != selector.except &&
+          std::none_of(selector.patterns.begin(), before, matches)) {
         found(place->second);
       }
-      if (pattern.is_topic()) { break; }
+      if (pattern.is_partition()) { break; }
     }
   }
   return true;

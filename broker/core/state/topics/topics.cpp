@@ -8,6 +8,7 @@
 #include "broker/core/state/topics/settings_saving.hpp"
 #include "raft/check.hpp"
 #include "values/checksum.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
 namespace {
@@ -54,17 +55,60 @@ std::optional<TopicId> Topics::find_live(std::string_view name) const {
 std::size_t Topics::live_count() const {
   const auto is_live = [this](const auto& named) { return !topics_[named.second.value].removed; };
   const auto internal = std::count_if(by_name_.lower_bound("$"), by_name_.lower_bound(kBehindInternal), is_live);
-  return topics_.size() - removed_count_ - static_cast<std::size_t>(internal);
+  return topics_.size() - removed_count_ - later_partition_count_ - static_cast<std::size_t>(internal);
 }
 
 TopicInfo Topics::info(TopicId topic) const {
   const Topic& known = topics_[topic.value];
-  return {.name = known.name,
-          .first_offset = known.first_offset,
-          .next_offset = events_.next_offset(topic),
-          .last_time_ms = known.last_time_ms,
-          .settings = known.own_settings(),
-          .bytes = known.bytes};
+  TopicInfo info{.name = known.name,
+                 .first_offset = known.first_offset,
+                 .next_offset = events_.next_offset(topic),
+                 .last_time_ms = known.last_time_ms,
+                 .settings = known.own_settings(),
+                 .bytes = known.bytes};
+  if (known.partitions == 1) { return info; }
+  info.partitions.resize(known.partitions);
+  info.partitions.front() = {known.first_offset, info.next_offset, known.bytes};
+  for (const TopicId each : later_partitions(known.name)) {
+    const Topic& later = topics_[each.value];
+    const std::size_t number = values::split_partition(later.name).number;
+    if (number >= known.partitions) { continue; }
+    info.partitions[number] = {later.first_offset, events_.next_offset(each), later.bytes};
+    info.last_time_ms = std::max(info.last_time_ms, later.last_time_ms);
+    info.bytes += later.bytes;
+  }
+  return info;
+}
+
+std::uint32_t Topics::partition_count(std::string_view topic) const {
+  const auto known = find_live(topic);
+  return known ? topics_[known->value].partitions : 0;
+}
+
+bool Topics::has_partition(std::string_view name) const {
+  const auto [topic, number] = values::split_partition(name);
+  return number < partition_count(topic);
+}
+
+PartitionInfo Topics::partition(std::string_view name) const {
+  const auto known = find(name);
+  if (!known) { return {}; }
+  return {topics_[known->value].first_offset, events_.next_offset(*known), topics_[known->value].bytes};
+}
+
+std::vector<TopicId> Topics::later_partitions(std::string_view topic) const {
+  std::vector<TopicId> found;
+  for (auto each = by_name_.upper_bound(topic); each != by_name_.end() && values::whole_topic(each->first) == topic;
+       ++each) {
+    found.push_back(each->second);
+  }
+  return found;
+}
+
+bool Topics::names_partitions(const Selector& selector) const {
+  return std::ranges::all_of(selector.patterns, [this](const Pattern& pattern) {
+    return pattern.is_topic() && (!has_partitioned() || pattern.is_partition() || partition_count(pattern.text()) <= 1);
+  });
 }
 
 wire::Setting Topics::dedup(std::string_view name) const {
@@ -112,10 +156,15 @@ TopicLoss Topics::loss(TopicId topic, Position known) const {
 // --- changes
 
 TopicId Topics::find_or_create(std::string_view name, raft::Index index) {
+  // A later partition has the settings of its topic.
+  const auto settings = [this, name] {
+    const auto whole = values::is_later_partition(name) ? find(values::whole_topic(name)) : std::nullopt;
+    return whole ? topics_[whole->value].own_settings() : wire::TopicSettings{};
+  };
   if (const auto known = find(name)) {
     if (Topic& topic = topics_[known->value]; topic.removed) {
       topic.deleted_to = topic.removed_to;
-      amend(*known, {}, Presence::live, {.index = index});
+      amend(*known, settings(), Presence::live, {.index = index});
     }
     return *known;
   }
@@ -130,11 +179,15 @@ TopicId Topics::find_or_create(std::string_view name, raft::Index index) {
                      .forever_from = {}});
   by_name_.emplace(name, created);
   name_bytes_ += name.size();
-  if (!defaults_.rows().empty()) { amend(created, {}, Presence::live, {.index = index}); }
+  count_settings(topics_.back(), 1);
+  if (!defaults_.rows().empty() || values::is_later_partition(name)) {
+    amend(created, settings(), Presence::live, {.index = index});
+  }
   return created;
 }
 
 wire::Outcome Topics::change(const wire::TopicChange& asked, When when) {
+  if (auto refused = check_partitions(asked)) { return *std::move(refused); }
   if (asked.is_of_pattern()) {
     const std::string prefix = asked.topic.substr(0, asked.topic.find('*'));
     const std::uint64_t before = defaults_.digest();
@@ -146,15 +199,47 @@ wire::Outcome Topics::change(const wire::TopicChange& asked, When when) {
   if (!known && (asked.action == wire::TopicAction::remove || asked.action == wire::TopicAction::change)) {
     return refused_change(wire::RefusalKind::no_topic, "topic '" + asked.topic + "' not found");
   }
-  if (asked.action == wire::TopicAction::remove) { return remove(*known, when); }
-  if (!known) { return set(find_or_create(asked.topic, when.index), asked.settings, wire::TopicWhat::created, when); }
+  if (asked.action == wire::TopicAction::remove) {
+    for (const TopicId each : later_partitions(asked.topic)) {
+      if (!topics_[each.value].removed) { static_cast<void>(remove(each, when)); }
+    }
+    set_partitions(*known, 1);
+    return remove(*known, when);
+  }
+  if (!known) {
+    return set(find_or_create(asked.topic, when.index), asked.settings, asked.partitions, wire::TopicWhat::created,
+               when);
+  }
   const wire::TopicSettings before = topics_[known->value].own_settings();
   const wire::TopicSettings after = asked.applied_to(before);
-  if (before == after) { return set(*known, after, wire::TopicWhat::unchanged, when); }
+  if (before == after && asked.partitions <= topics_[known->value].partitions) {
+    return set(*known, after, 0, wire::TopicWhat::unchanged, when);
+  }
   if (asked.action == wire::TopicAction::create) {
     return refused_change(wire::RefusalKind::conflict, "topic '" + asked.topic + "' exists with other settings");
   }
-  return set(*known, after, wire::TopicWhat::changed, when);
+  return set(*known, after, asked.partitions, wire::TopicWhat::changed, when);
+}
+
+std::optional<wire::Refused> Topics::check_partitions(const wire::TopicChange& asked) const {
+  if (asked.partitions == 0) { return std::nullopt; }
+  if (asked.is_of_pattern()) {
+    return refused_change(wire::RefusalKind::malformed, "partitions are set for each topic, not for a pattern");
+  }
+  if (asked.partitions > 1 && asked.topic.size() + values::kPartitionSuffixBytesMax > kTopicBytesMax) {
+    return refused_change(wire::RefusalKind::malformed, "the name of a topic with partitions has at most 251 bytes");
+  }
+  const std::uint32_t count = partition_count(asked.topic);
+  if (asked.partitions >= count) { return std::nullopt; }
+  return refused_change(wire::RefusalKind::conflict, "topic '" + asked.topic + "' has " + std::to_string(count) +
+                                                         " partitions, and their number never falls");
+}
+
+void Topics::set_partitions(TopicId topic, std::uint16_t partitions) {
+  before_change(topic);
+  count_settings(topics_[topic.value], ~std::uint64_t{0});
+  topics_[topic.value].partitions = partitions;
+  count_settings(topics_[topic.value], 1);
 }
 
 bool Topics::follow_defaults(When when, std::size_t looks, const std::function<void(TopicId)>& forever_ended) {
@@ -177,15 +262,21 @@ bool Topics::follow_defaults(When when, std::size_t looks, const std::function<v
   return true;
 }
 
-wire::TopicChanged Topics::set(TopicId topic, const wire::TopicSettings& settings, wire::TopicWhat what, When when) {
+wire::TopicChanged Topics::set(TopicId topic, const wire::TopicSettings& settings, std::uint16_t partitions,
+                               wire::TopicWhat what, When when) {
   amend(topic, settings, Presence::live, when);
+  for (const TopicId each : later_partitions(topics_[topic.value].name)) {
+    if (!topics_[each.value].removed) { amend(each, settings, Presence::live, when); }
+  }
+  if (partitions != 0) { set_partitions(topic, partitions); }
   const TopicInfo now = info(topic);
   return {.what = what,
           .settings = settings,
           .first_offset = now.first_offset,
           .next_offset = now.next_offset,
           .bytes = now.bytes,
-          .last_time_ms = now.last_time_ms};
+          .last_time_ms = now.last_time_ms,
+          .partitions = topics_[topic.value].partitions};
 }
 
 wire::TopicChanged Topics::remove(TopicId topic, When when) {
@@ -231,15 +322,18 @@ void Topics::count_settings(const Topic& topic, std::uint64_t more) {
   removed_count_ += topic.removed ? more : 0;
   dedup_set_count_ += topic.settings.dedup_ms.kind != SettingKind::unset ? more : 0;
   compacted_count_ += topic.settings.compact == true ? more : 0;
+  partitioned_count_ += topic.partitions > 1 ? more : 0;
+  later_partition_count_ += !topic.removed && values::is_later_partition(topic.name) ? more : 0;
   has_holes_ = has_holes_ || topic.has_holes;
   std::array<std::uint64_t, 9> numbers{(topic.removed ? 1U : 0U) | (unsigned{topic.inherited} << 1U) |
-                                       (unsigned{compact_number(topic.settings.compact)} << 8U)};
+                                       (unsigned{compact_number(topic.settings.compact)} << 8U) |
+                                       ((topic.partitions - 1U) << 16U)};
   std::size_t next = 1;
   for (const auto& setting : topic.settings.in_order()) {
     numbers[next++] = static_cast<std::uint64_t>(setting.kind);
     numbers[next++] = setting.value;
   }
-  if (topic.removed || topic.settings != wire::TopicSettings{}) {
+  if (topic.removed || topic.partitions > 1 || topic.settings != wire::TopicSettings{}) {
     std::array<char, sizeof numbers> bytes;
     std::memcpy(bytes.data(), numbers.data(), sizeof numbers);
     const std::array<std::string_view, 2> parts{std::string_view(bytes.data(), bytes.size()), topic.name};

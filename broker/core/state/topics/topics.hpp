@@ -38,9 +38,10 @@ struct Topic {
   bool removed = false;
   /// Which of the settings are not its own: a bit for each of in_order(), then one for `compact`.
   std::uint8_t inherited = 0;
-  bool has_holes = false;     ///< it is or was compacted, so offsets may be missing
-  raft::Index claims_before;  ///< ids that were claimed by entries before this one went with the topic
-  raft::Index forever_from;   ///< ids that entries from this one on stored are remembered forever; 0 = none are
+  bool has_holes = false;        ///< it is or was compacted, so offsets may be missing
+  std::uint16_t partitions = 1;  ///< a later partition is a Topic of its own from its first event on, and says 1
+  raft::Index claims_before;     ///< ids that were claimed by entries before this one went with the topic
+  raft::Index forever_from;      ///< ids that entries from this one on stored are remembered forever; 0 = none are
   /// removed_to when the topic last came back after a deletion. It only explains gaps, and is neither saved nor
   /// compared.
   std::optional<Position> deleted_to = {};
@@ -68,10 +69,23 @@ class Topics {
   [[nodiscard]] const Topic& operator[](TopicId topic) const { return topics_[topic.value]; }
   [[nodiscard]] TopicInfo info(TopicId topic) const;
 
+  // --- its partitions, by values::partition_name
+  /// 0 if there is no such topic.
+  [[nodiscard]] std::uint32_t partition_count(std::string_view topic) const;
+  [[nodiscard]] bool has_partition(std::string_view name) const;
+  /// All is 0 for one that has never had an event.
+  [[nodiscard]] PartitionInfo partition(std::string_view name) const;
+  /// Those that have had an event, without the first.
+  [[nodiscard]] std::vector<TopicId> later_partitions(std::string_view topic) const;
+  /// Whether any topic has several.
+  [[nodiscard]] bool has_partitioned() const { return partitioned_count_ != 0; }
+  /// Whether each pattern matches nothing but the one name that is its text.
+  [[nodiscard]] bool names_partitions(const Selector& selector) const;
+
   // --- all topics, with those that were removed
   [[nodiscard]] std::size_t size() const { return topics_.size(); }
   [[nodiscard]] const std::map<std::string, TopicId, std::less<>>& by_name() const { return by_name_; }
-  /// Without those that were removed, and those of the broker itself.
+  /// Without those that were removed, later partitions, and those of the broker itself.
   [[nodiscard]] std::size_t live_count() const;
   /// Covers all settings and removals; 0 while there are none.
   [[nodiscard]] std::uint64_t settings_digest() const { return settings_digest_ ^ defaults_.digest(); }
@@ -179,7 +193,11 @@ class Topics {
     std::unordered_map<std::size_t, std::string> kept{};
   };
 
-  wire::TopicChanged set(TopicId topic, const wire::TopicSettings& settings, wire::TopicWhat what, When when);
+  [[nodiscard]] std::optional<wire::Refused> check_partitions(const wire::TopicChange& asked) const;
+  /// `partitions`: 0 = as many as it has.
+  wire::TopicChanged set(TopicId topic, const wire::TopicSettings& settings, std::uint16_t partitions,
+                         wire::TopicWhat what, When when);
+  void set_partitions(TopicId topic, std::uint16_t partitions);
   wire::TopicChanged remove(TopicId topic, When when);
   /// The only function that changes settings or presence, and with them what is counted over all topics.
   void amend(TopicId topic, const wire::TopicSettings& own, Presence presence, When when);
@@ -201,6 +219,8 @@ class Topics {
   std::size_t removed_count_ = 0;
   std::size_t dedup_set_count_ = 0;
   std::size_t compacted_count_ = 0;
+  std::size_t partitioned_count_ = 0;
+  std::size_t later_partition_count_ = 0;  ///< without those that were removed
   bool has_holes_ = false;
   std::uint64_t tombstone_sum_ = 0;  ///< of Topic::tombstones_to
   Defaults defaults_;

@@ -10,7 +10,7 @@ namespace {
 
 /// What the record of a topic takes without its name.
 constexpr std::size_t kTopicRecordMin = 2 + 4 * 8;
-constexpr std::size_t kTopicRecordMax = 128;
+constexpr std::size_t kTopicRecordMax = 136;
 
 /// Bits of the byte that says what follows a topic. The lowest four stand for its settings.
 constexpr unsigned kHasClaimsBefore = 16;
@@ -135,6 +135,7 @@ void Topics::save(TopicId id, ImageWriter& image, std::uint16_t version) const {
   if (version >= kVersionWithPacks) {
     image.number(topic.last_position.value);
     image.number(topic.bytes);
+    image.number(topic.partitions);
     save_compaction(topic, image);
   }
 }
@@ -159,6 +160,7 @@ bool Topics::restore(ImageReader& image, Position last_position) {
     if (has_totals_) {
       topic.last_position = Position{image.u64()};
       topic.bytes = image.u64();
+      topic.partitions = std::max<std::uint16_t>(1, image.u16());
       tombstones_to = restore_compaction(topic, image);
     }
     count_settings(topic, 1);

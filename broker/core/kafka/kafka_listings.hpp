@@ -1,0 +1,26 @@
+// Partitions and Kafka groups, as far as the node has applied them. Runs on the core strand, within one call.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "broker/core/kafka/coordinator.hpp"
+#include "broker/core/kafka/kafka_info.hpp"
+#include "broker/core/state/state_machine.hpp"
+
+namespace weir::broker {
+
+[[nodiscard]] FoundPartitions find_partitions(const StateMachine& state, std::span<const std::string> names);
+
+/// A group in its first rebalance is only known to the leader.
+[[nodiscard]] std::optional<KafkaGroupInfo> describe_kafka_group(const StateMachine& state,
+                                                                 const Coordinator& coordinator, std::string_view name);
+
+/// In order of name. The page ends once it has looked at `looks` groups and offsets.
+[[nodiscard]] KafkaGroupPage list_kafka_groups(const StateMachine& state, const Coordinator& coordinator,
+                                               std::string_view from, std::size_t looks);
+
+}  // namespace weir::broker

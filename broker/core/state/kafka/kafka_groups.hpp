@@ -1,0 +1,86 @@
+// The replicated part of Kafka's consumer groups: the last finished rebalance of each, and its committed offsets
+// (docs/design/kafka.md#groups). Runs on the core strand. Deterministic.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "broker/core/state/saving/saved_table.hpp"
+#include "wire/outcome.hpp"
+
+namespace weir::broker {
+
+inline constexpr std::size_t kKafkaGroupsMax = 10'000;
+/// For all groups and offsets, as they are saved.
+inline constexpr std::size_t kKafkaGroupBytesMax = std::size_t{64} << 20U;
+/// A group's offsets are listed or removed in one turn of the core strand.
+inline constexpr std::size_t kGroupOffsetsMax = 50'000;
+/// How long a group without members stays after its last commit or rebalance. Kafka's own default.
+inline constexpr std::uint64_t kEmptyGroupKeptMs = std::uint64_t{7} * 24 * 60 * 60 * 1000;
+
+class KafkaGroups {
+ public:
+  struct Group {
+    wire::KafkaGeneration generation;
+    std::uint64_t idle_since_ms = 0;  ///< only counts without members
+
+    void save(ImageWriter& image, const std::string& name) const;
+    std::string restore(ImageReader& image);
+  };
+  /// Its key is the group's name, a zero byte, and the partition's name.
+  struct Commit {
+    Offset offset;
+    std::string metadata;
+
+    void save(ImageWriter& image, const std::string& key) const;
+    std::string restore(ImageReader& image);
+  };
+
+  [[nodiscard]] const SavedTable<std::string, Group>::Rows& all() const { return groups_.rows(); }
+  /// Null if there is none.
+  [[nodiscard]] const Group* find(std::string_view name) const { return groups_.find(name); }
+  /// In order of their partitions' names.
+  [[nodiscard]] std::vector<wire::KafkaOffset> offsets(std::string_view group) const;
+  [[nodiscard]] bool has_room_for(std::string_view name) const {
+    return all().size() < kKafkaGroupsMax || all().contains(name);
+  }
+
+  /// Requires a change that is of a group. `term` is that of its entry.
+  wire::Outcome change(const wire::KafkaChange& asked, raft::Term term, std::uint64_t time_ms);
+  /// Removes one group whose time is over.
+  void expire(std::uint64_t time_ms);
+
+  /// 0 while there are none.
+  [[nodiscard]] std::uint64_t digest() const { return groups_.digest() ^ commits_.digest(); }
+
+  // --- checkpoints, as in SavedTable
+  void save(ImageWriter& image) const;
+  void begin_saving();
+  [[nodiscard]] bool go_on_saving(std::size_t& looks, ImageWriter& image);
+  [[nodiscard]] std::size_t saved_bytes() const { return groups_.bytes() + commits_.bytes(); }
+  [[nodiscard]] bool restore(ImageReader& image);
+
+ private:
+  wire::Outcome rebalance(const wire::KafkaChange& asked, std::uint64_t time_ms);
+  wire::Outcome commit(const wire::KafkaChange& asked, std::uint64_t time_ms);
+  /// The refusal if the group cannot be created, or cannot grow by that much.
+  [[nodiscard]] std::optional<wire::Refused> check_room(const std::string& name, std::size_t more_bytes) const;
+  void put(const std::string& name, Group group);
+  void forget_offset(const std::string& group, const std::string& partition);
+  void remove(const std::string& name);
+
+  SavedTable<std::string, Group> groups_;
+  SavedTable<std::string, Commit> commits_;
+  std::map<std::string, std::size_t, std::less<>> offset_counts_;  ///< of the groups that have committed
+  std::set<std::pair<std::uint64_t, std::string>> idle_;  ///< the groups without members, by Group::idle_since_ms
+};
+
+}  // namespace weir::broker

@@ -1,0 +1,40 @@
+// What a Kafka record has beyond an event's fields is stored in headers whose names begin with `$`, so that every
+// format carries it (docs/design/kafka.md#records). Pure: no thread rule.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace weir::values {
+
+/// The producer's timestamp: ms since 1970, in decimal digits. Empty for a record that had none.
+inline constexpr std::string_view kCreatedHeader = "$created";
+/// The key is empty, not null. It has no value.
+inline constexpr std::string_view kEmptyKeyHeader = "$empty-key";
+/// Stands before the name of a header whose value is null.
+inline constexpr std::string_view kNullHeaderPrefix = "$null:";
+
+enum class HeaderKind : std::uint8_t { with_value = 1, null = 2, created = 3, empty_key = 4 };
+
+struct StoredHeader {
+  HeaderKind kind = HeaderKind::with_value;
+  std::string_view name;  ///< as its producer wrote it
+};
+
+[[nodiscard]] constexpr StoredHeader read_header_name(std::string_view stored) {
+  if (!stored.starts_with('$')) { return {HeaderKind::with_value, stored}; }
+  if (stored == kCreatedHeader) { return {HeaderKind::created, {}}; }
+  if (stored == kEmptyKeyHeader) { return {HeaderKind::empty_key, {}}; }
+  if (stored.starts_with(kNullHeaderPrefix)) { return {HeaderKind::null, stored.substr(kNullHeaderPrefix.size())}; }
+  return {HeaderKind::with_value, stored.starts_with("$:") ? stored.substr(2) : stored};
+}
+
+/// The name to store for a producer's header, of kind `with_value` or `null`. One that would be read as something else
+/// gets "$:" in front.
+[[nodiscard]] inline std::string stored_header_name(StoredHeader header) {
+  if (header.kind == HeaderKind::null) { return std::string(kNullHeaderPrefix).append(header.name); }
+  return std::string(read_header_name(header.name).name == header.name ? "" : "$:").append(header.name);
+}
+
+}  // namespace weir::values
