@@ -45,7 +45,7 @@ INCLUDE_EXCEPTIONS = {
 }
 
 # Protocols stand on the service and know nothing of each other. The app puts them together.
-PROTOCOLS = ("broker/http/", "broker/peers/", "tests/broker/line_protocol.")
+PROTOCOLS = ("broker/http/", "broker/kafka/", "broker/peers/", "tests/broker/line_protocol.")
 BELOW_PROTOCOLS = ("broker/service/", "broker/core/", "broker/runtime/", "broker/watch/", "broker/process/")
 # The layers of a directory from the top, by how their files' paths begin. No include goes up.
 LAYERS = {
@@ -53,6 +53,7 @@ LAYERS = {
     " write/ failure,limits",
     "broker/http/": "server,session,admission,route_table,router documents/ websocket/ routes/ connection/ api/"
     " message/ text/",
+    "broker/kafka/": "server,api_table apis/ connection records/ protocol/",
 }
 # Clients' writes take one way: ClientSession, its thread's lane, the node.
 WRITE_CALLS = {

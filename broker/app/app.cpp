@@ -230,7 +230,7 @@ void App::build_node() {
     }
   }
   const Scheme scheme = config_.certificate.certificate.empty() ? Scheme::http : Scheme::https;
-  config.http_listen = WebAddress{.endpoint = config_.http, .scheme = scheme}.text();
+  config.clients.http_listen = WebAddress{.endpoint = config_.http, .scheme = scheme}.text();
   config.random.boot_nonce = storage::random_id();
   config.random.seed = storage::random_id();
   // With small log files, frequent checkpoints leave little to apply again, and snapshots can be made sooner.
@@ -259,8 +259,8 @@ void App::build_node() {
   });
   scrub_ = std::make_unique<storage::Scrub>(
       *store_,
-      storage::Scrub::Options{.bytes_per_s = config_.scrub_bytes_per_s,
-                              .pause = std::chrono::milliseconds(config_.scrub_pause_ms)},
+      storage::Scrub::Options{.bytes_per_s = config_.scrub.bytes_per_s,
+                              .pause = std::chrono::milliseconds(config_.scrub.pause_ms)},
       storage::Scrub::Hooks{
           .damaged =
               [this](const storage::Error& error) {
@@ -306,7 +306,7 @@ void App::open_client_ports(std::shared_ptr<Certificates> certificates) {
 
 void App::start() {
   say("weir " + std::string(values::version()) + " node " + config_.node.name + " http " + config_.http.text() +
-      " raft " + config_.raft.text());
+      " raft " + config_.raft.text() + (config_.kafka ? " kafka " + config_.kafka->text() : ""));
   log_.info("started", {{"data", config_.data},
                         {"durability", std::string(storage::to_string(config_.durability))},
                         {"incarnation", store_->identity().incarnation},

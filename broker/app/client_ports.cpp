@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/config/protection.hpp"
+#include "broker/kafka/server.hpp"
 #include "broker/process/process.hpp"
 #include "values/source.hpp"
 
@@ -49,11 +50,14 @@ ClientPorts::ClientPorts(const Config& config, ServiceConfig service, std::uniqu
     : gateway_(std::move(gateway)),
       service_(fitted(std::move(service), config), *gateway_, nets),
       jwt_keys_(config.tokens, service_, *service_.threads().front()->log()),
-      http_(http_config_of(config), service_) {}
+      http_(http_config_of(config), service_),
+      kafka_(config.kafka) {}
 
 std::expected<void, std::string> ClientPorts::open() {
   jwt_keys_.wait_for_first_fetch();
-  return http_.start();
+  if (auto opened = http_.start(); !opened || !kafka_) { return opened; }
+  if (auto opened = kafka::open_port(service_, *kafka_); !opened) { return std::unexpected(std::move(opened.error())); }
+  return {};
 }
 
 void ClientPorts::take_settings(const Config& config, const TokenSettings& tokens) {

@@ -4,6 +4,7 @@
 #include <boost/asio/io_context.hpp>
 #include <expected>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,6 +33,7 @@ class ClientPorts {
   Service service_;
   JwtKeyRing jwt_keys_;
   http::HttpServer http_;
+  std::optional<Endpoint> kafka_;
 };
 
 }  // namespace weir::broker

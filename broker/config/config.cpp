@@ -131,6 +131,10 @@ class Completion {
       origins_["http.advertise"] = "default (http.listen)";
     }
     choose_scheme();
+    if (config_.kafka && is_default("kafka.advertise")) {
+      config_.node.clients.kafka = config_.kafka->text();
+      origins_["kafka.advertise"] = "default (kafka.listen)";
+    }
     if (!is_default("raft.tls") && !has_proof(config_)) {
       return std::unexpected(
           "raft.tls says how strictly members must prove that they belong to the cluster, but this node has no proof "
@@ -236,6 +240,23 @@ Checked check_listen(std::string_view key, std::string_view flag, const Endpoint
                          "; the address that others dial is --advertise-" + std::string(flag));
 }
 
+/// Unlike those of HTTP, Kafka's clients dial the advertised address even of a single node.
+Checked check_kafka(const Config& config) {
+  const auto advertised = parse_endpoint(config.node.clients.kafka);
+  if (!config.kafka) {
+    if (!advertised) { return {}; }
+    return std::unexpected("kafka.advertise needs the port itself; add --kafka HOST:PORT");
+  }
+  if (config.kafka->port == 0 || *config.kafka == config.http || *config.kafka == config.raft) {
+    return std::unexpected("kafka.listen " + config.kafka->text() + " needs a port of its own, such as 9092");
+  }
+  if (!advertised || is_wildcard(*advertised)) {
+    return std::unexpected(config.node.clients.kafka +
+                           " is not an address that Kafka clients can dial; add --advertise-kafka HOST:PORT");
+  }
+  return check_listen("kafka.listen", "kafka", *config.kafka);
+}
+
 Checked check_reachable(const Config& config) {
   if (config.peers.size() < 2) { return {}; }
   const auto for_clients = parse_web_address(config.node.http_address);
@@ -287,6 +308,7 @@ Checked check(const Config& config) {
   if (config.http == config.raft && config.http.port != 0) {
     return std::unexpected("http.listen and raft.listen are both " + config.http.text() + "; give them two ports");
   }
+  if (auto checked = check_kafka(config); !checked) { return checked; }
   if (auto checked = check_reachable(config); !checked) { return checked; }
   return check_timing(config.node);
 }

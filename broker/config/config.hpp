@@ -63,17 +63,22 @@ struct Waivers {
   bool insecure = false;
 };
 
+struct ScrubPace {
+  std::uint64_t bytes_per_s = storage::Scrub::kBytesPerS;  ///< 0 = no scrub
+  std::uint32_t pause_ms = 3'600'000;
+};
+
 struct Config {
   std::string data = "./weir-data";
   storage::Durability durability = storage::Durability::one_flush;
   std::uint64_t segment_bytes = 0;  ///< 0 = chosen to fit the disk (LmdbLogStore::segment_bytes_for)
   IfDamaged if_damaged = IfDamaged::rejoin;
-  std::uint64_t scrub_bytes_per_s = storage::Scrub::kBytesPerS;  ///< 0 = no scrub
-  std::uint32_t scrub_pause_ms = 3'600'000;
+  ScrubPace scrub;
   std::vector<Peer> peers;  ///< sorted by name; once loaded, this node is among them
   Endpoint http{"127.0.0.1", 7400};
   Endpoint raft{"127.0.0.1", 7401};
-  CertificateFiles certificate;  ///< for clients; without names, the HTTP port is not encrypted
+  std::optional<Endpoint> kafka;  ///< empty: there is no such port
+  CertificateFiles certificate;   ///< for clients; without names, the HTTP port is not encrypted
   tls::MemberFiles member_files;
   ProofRule proof_rule = ProofRule::require;  ///< applies if there are member_files
   Waivers waivers;

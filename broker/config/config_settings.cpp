@@ -263,6 +263,22 @@ constexpr std::array kAddresses = row::section(
             [](Config& c, std::string_view t) { return set_advertised_http(c.node.http_address, t); },
             [](const Config& c) { return c.node.http_address; }),
         row::other(
+            "kafka.listen", "kafka",
+            {.help = "Address for Kafka clients",
+             .values = "`HOST:9092`, with an address of this machine",
+             .preset = "none",
+             .advice = "Open it on all members. It uses the certificate and the tokens of the HTTP port."},
+            [](Config& c, std::string_view t) { return set_endpoint(c.kafka.emplace(), t); },
+            [](const Config& c) { return c.kafka ? c.kafka->text() : std::string(); }),
+        row::other(
+            "kafka.advertise", "advertise-kafka",
+            {.help = "Address at which Kafka clients reach this node",
+             .values = "`HOST:9092`, with a name or an address",
+             .preset = "`kafka.listen`",
+             .advice = "Required when `kafka.listen` is `0.0.0.0` or `[::]`. Clients dial each member by itself."},
+            [](Config& c, std::string_view t) { return set_advertised(c.node.clients.kafka, t); },
+            [](const Config& c) { return c.node.clients.kafka; }),
+        row::other(
             "http.origins", "http-origins",
             {.help = "Origins of web pages that may use this broker, besides its own address",
              .values = "A list such as `https://*.example.com,http://localhost:3000`, or `*` for any page",
@@ -365,9 +381,9 @@ constexpr std::array kDisks = row::section(
              .values = "`off`, or `64` to `1024GiB`",
              .advice = "Lower it if the reads disturb a slow disk. Damage is then found later; with `off` it is "
                        "found only when the data is read or the node starts."},
-            [](Config& c, std::string_view t) { return row::set_limit(c.scrub_bytes_per_s, t, size_of); },
-            [](const Config& c) { return row::show_limit(c.scrub_bytes_per_s, values::show_size); }),
-        row::ms<[](auto& c) -> auto& { return c.scrub_pause_ms; }>(
+            [](Config& c, std::string_view t) { return row::set_limit(c.scrub.bytes_per_s, t, size_of); },
+            [](const Config& c) { return row::show_limit(c.scrub.bytes_per_s, values::show_size); }),
+        row::ms<[](auto& c) -> auto& { return c.scrub.pause_ms; }>(
             "disk.scrub_pause_ms", "scrub-pause-ms",
             {.help = "Pause after all stored data was read again, before the next pass"}),
     });

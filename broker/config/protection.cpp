@@ -12,14 +12,21 @@ struct Missing {
   std::string_view flags;
 };
 
+bool kafka_is_open(const Config& config) {
+  return config.kafka && !is_loopback(*config.kafka);
+}
+
 /// Nothing is missing on loopback.
 std::vector<Missing> missing(const Config& config) {
   std::vector<Missing> all;
   const bool http_is_open = !is_loopback(config.http);
   const bool raft_is_open = !is_loopback(config.raft);
   // The data folder may know tokens, but it is not open yet.
-  if ((http_is_open || raft_is_open) && !config.admin) { all.push_back({"an admin", "--admin-token-file FILE"}); }
-  if (http_is_open && config.certificate.certificate.empty() && !config.waivers.behind_proxy) {
+  if ((http_is_open || raft_is_open || kafka_is_open(config)) && !config.admin) {
+    all.push_back({"an admin", "--admin-token-file FILE"});
+  }
+  if ((http_is_open || kafka_is_open(config)) && config.certificate.certificate.empty() &&
+      !config.waivers.behind_proxy) {
     all.push_back({"encryption for clients", "--http-tls-cert FILE --http-tls-key FILE, or --behind-proxy"});
   }
   if (raft_is_open && !has_proof(config)) { all.push_back({"proof among the members", "--raft-secret-file FILE"}); }
@@ -75,6 +82,7 @@ std::expected<void, std::string> check_protection(const Config& config) {
   std::vector<std::string> open;
   if (!is_loopback(config.http)) { open.push_back("http.listen " + config.http.text()); }
   if (!is_loopback(config.raft)) { open.push_back("raft.listen " + config.raft.text()); }
+  if (kafka_is_open(config)) { open.push_back("kafka.listen " + config.kafka->text()); }
   std::vector<std::string> needed;
   needed.reserve(all.size());
   for (const Missing& one : all) { needed.push_back(std::string(one.what) + " (" + std::string(one.flags) + ")"); }

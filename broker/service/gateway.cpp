@@ -1,6 +1,9 @@
 #include "broker/service/gateway.hpp"
 
+#include <algorithm>
 #include <boost/asio/post.hpp>
+#include <iterator>
+#include <span>
 #include <utility>
 
 #include "broker/runtime/hop.hpp"
@@ -173,6 +176,47 @@ asio::awaitable<TopicPage> Gateway::topics(TopicQuery query) {
 
 asio::awaitable<std::optional<TopicInfo>> Gateway::topic(std::string name) {
   return hop<std::optional<TopicInfo>>(core_, [&node = node_, name = std::move(name)] { return node.topic(name); });
+}
+
+asio::awaitable<FoundPartitions> Gateway::partitions(std::vector<std::string> names) {
+  static constexpr std::size_t kNamesPerTurn = 1024;
+  FoundPartitions all;
+  const auto shared = std::make_shared<const std::vector<std::string>>(std::move(names));
+  do {
+    auto look = [&node = node_, shared, from = all.partitions.size()] {
+      return node.partitions(std::span(*shared).subspan(from, std::min(kNamesPerTurn, shared->size() - from)));
+    };
+    const FoundPartitions some = co_await hop<FoundPartitions>(core_, std::move(look));
+    if (all.partitions.empty()) { all.applied = some.applied; }
+    all.partitions.insert(all.partitions.end(), some.partitions.begin(), some.partitions.end());
+  } while (all.partitions.size() < shared->size());
+  co_return all;
+}
+
+asio::awaitable<std::optional<KafkaGroupInfo>> Gateway::kafka_group(std::string name) {
+  return hop<std::optional<KafkaGroupInfo>>(core_,
+                                            [&node = node_, name = std::move(name)] { return node.kafka_group(name); });
+}
+
+asio::awaitable<std::vector<KafkaGroupInfo>> Gateway::kafka_groups() {
+  std::vector<KafkaGroupInfo> all;
+  std::string from;
+  do {
+    auto look = [&node = node_, from] { return node.kafka_groups(from); };
+    KafkaGroupPage page = co_await hop<KafkaGroupPage>(core_, std::move(look));
+    std::ranges::move(page.groups, std::back_inserter(all));
+    from = std::move(page.next);
+  } while (!from.empty());
+  co_return all;
+}
+
+void Gateway::coordinate(ConsumerCall call, asio::any_io_executor reply_on, ConsumerDone done) {
+  auto reply = [reply_on = std::move(reply_on), done = std::move(done)](ConsumerReply result) mutable {
+    asio::post(reply_on, [done = std::move(done), result = std::move(result)]() mutable { done(std::move(result)); });
+  };
+  asio::post(core_, [&node = node_, call = std::move(call), reply = std::move(reply)]() mutable {
+    node.coordinate(std::move(call), std::move(reply));
+  });
 }
 
 asio::awaitable<std::optional<GroupInfo>> Gateway::group(std::string name) {

@@ -89,6 +89,13 @@ class Gateway {
   /// Like Node::groups.
   boost::asio::awaitable<std::vector<GroupInfo>> groups(std::string from, std::size_t count_max,
                                                         std::size_t looks_max = SIZE_MAX);
+  /// Any number of them: the core is asked for some at a time. `applied` is the position at the first.
+  boost::asio::awaitable<FoundPartitions> partitions(std::vector<std::string> names);
+  boost::asio::awaitable<std::optional<KafkaGroupInfo>> kafka_group(std::string name);
+  /// All of them, in order of name.
+  boost::asio::awaitable<std::vector<KafkaGroupInfo>> kafka_groups();
+  /// Like Node::coordinate. `done` runs on `reply_on`.
+  void coordinate(ConsumerCall call, boost::asio::any_io_executor reply_on, ConsumerDone done);
   boost::asio::awaitable<std::expected<LogOutline, ReadError>> log_outline(raft::Index from, std::uint32_t limit);
   /// For those who watch the consensus.
   [[nodiscard]] watch::View& consensus() { return consensus_; }

@@ -9,6 +9,13 @@
 
 namespace weir::broker {
 
+/// Keys and sources are stored with every event and compared; a kilobyte is more than any URI needs.
+inline constexpr std::size_t kKeyBytesMax = 1024;
+inline constexpr std::size_t kSourceBytesMax = 1024;
+/// Limits for the headers stored with one event: their total size and their number.
+inline constexpr std::size_t kKeptHeaderBytesMax = std::size_t{16} << 10U;
+inline constexpr std::size_t kKeptHeadersMax = 64;
+
 /// The defaults. Each comment names the answer, or what else happens, when the limit is reached.
 struct HttpLimits {
   std::size_t header_bytes_max = std::size_t{16} << 10U;       ///< 431

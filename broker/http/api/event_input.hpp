@@ -20,13 +20,6 @@
 
 namespace weir::broker::http {
 
-/// Keys and sources are stored with every event and compared; a kilobyte is more than any URI needs.
-inline constexpr std::size_t kKeyBytesMax = 1024;
-inline constexpr std::size_t kSourceBytesMax = 1024;
-/// Limits for the headers stored with one event: their total size and their number.
-inline constexpr std::size_t kKeptHeaderBytesMax = std::size_t{16} << 10U;
-inline constexpr std::size_t kKeptHeadersMax = 64;
-
 struct EventInput {
   std::string topic;
   std::string id;  ///< empty = none
@@ -50,7 +43,8 @@ struct CheckedType {
   bool is_json = false;
 };
 /// Checks an event that the client encoded itself: id, source, key, content type, headers, and that a JSON payload is
-/// valid JSON. Does not check the topic or the payload's size. The error is the detail of a 400 response.
+/// valid JSON. Key and headers may be any bytes. Does not check the topic or the payload's size. The error is the
+/// detail of a 400 response.
 [[nodiscard]] std::expected<void, std::string> check_event(const wire::EventView& event, CheckedType& type,
                                                            const HttpLimits& limits);
 

@@ -1,5 +1,6 @@
 #include "broker/service/access/authorize.hpp"
 
+#include <algorithm>
 #include <string>
 #include <variant>
 
@@ -29,6 +30,7 @@ struct WriteRights {
   Decision operator()(const wire::TopicChange& change) const { return authorize(caller, Verb::topic, change.topic); }
   Decision operator()(const wire::GroupChange& change) const { return authorize(caller, change); }
   Decision operator()(const wire::TokenChange& /*change*/) const { return authorize(caller, Verb::admin, {}); }
+  Decision operator()(const wire::KafkaChange& change) const { return authorize(caller, change); }
 };
 
 }  // namespace
@@ -75,6 +77,22 @@ Decision authorize(const Caller& caller, const wire::PublishView& request) {
     }
   }
   return {};
+}
+
+Decision authorize(const Caller& caller, const wire::KafkaChange& change) {
+  if (may_do_everything(caller)) { return {}; }
+  if (change.action == wire::KafkaAction::rebalance) { return authorize(caller, Verb::admin, {}); }
+  if (change.action == wire::KafkaAction::new_producer) {
+    const auto& grants = caller->grants;
+    const bool publishes = std::ranges::find(grants, Verb::publish, &wire::Grant::verb) != grants.end();
+    return publishes ? Decision{} : not_allowed(caller, "pub: for any topic");
+  }
+  if (change.action == wire::KafkaAction::open_topic) { return authorize(caller, Verb::publish, change.name); }
+  if (!change.is_of_group()) { return authorize(caller, Verb::topic, change.name); }
+  for (const wire::KafkaOffset& each : change.offsets) {
+    if (auto decision = authorize(caller, Verb::subscribe, each.partition); !decision) { return decision; }
+  }
+  return authorize(caller, Verb::group, change.name);
 }
 
 Decision authorize_write(const Caller& caller, const WriteRequest& request) {

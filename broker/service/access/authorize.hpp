@@ -22,6 +22,8 @@ namespace weir::broker {
 [[nodiscard]] Decision authorize(const Caller& caller, const wire::GroupChange& change);
 /// Each topic with an event or an expectation needs `pub:`, and each commit or replay `group:`.
 [[nodiscard]] Decision authorize(const Caller& caller, const wire::PublishView& request);
+/// A commit needs `group:`, and `sub:` for each topic. A producer's id needs some `pub:`.
+[[nodiscard]] Decision authorize(const Caller& caller, const wire::KafkaChange& change);
 [[nodiscard]] Decision authorize_write(const Caller& caller, const WriteRequest& request);
 
 }  // namespace weir::broker

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/core/state/topics/topic.hpp"
+#include "values/partition_name.hpp"
 #include "wire/group.hpp"
 
 namespace weir::broker {
@@ -47,7 +48,8 @@ bool is_about(Verb verb, const Grant& grant, std::string_view what) {
   if (grant.verb == Verb::admin) { return true; }
   if (grant.verb != verb) { return false; }
   if (verb == Verb::metrics) { return true; }
-  return verb == Verb::group ? covers_group(grant.pattern, what) : covers_topics(grant.pattern, what);
+  return verb == Verb::group ? covers_group(grant.pattern, what)
+                             : covers_topics(grant.pattern, values::whole_topic(what));
 }
 
 bool is_group_character(char c) {

@@ -24,8 +24,8 @@ struct Identity {
 };
 using Caller = std::shared_ptr<const Identity>;
 
-/// `what` is a topic, a pattern of topics (which is allowed if everything that matches it is) or a group's name; empty
-/// for metrics and admin.
+/// `what` is a topic or one of its partitions, a pattern of topics (which is allowed if everything that matches it is)
+/// or a group's name; empty for metrics and admin.
 [[nodiscard]] bool allows(const std::vector<wire::Grant>& grants, wire::Verb verb, std::string_view what);
 /// The same; true for a null caller.
 [[nodiscard]] bool allows(const Caller& caller, wire::Verb verb, std::string_view what);

@@ -31,7 +31,7 @@ Delivery::Delivery(ReadPlan plan, const ReadStart& start)
       applied_at_start_(start.last_position),
       end_at_start_(start.next_offset),
       left_(plan_.limit),
-      single_(plan_.single_topic().has_value()),
+      single_(plan_.single_topic() && (start.partitions == 1 || plan_.selector->patterns.front().is_partition())),
       has_holes_(baseline_.is_state) {
   if (!single_) { return; }
   if (const auto* from = std::get_if<FromOffset>(&plan_.from)) {
@@ -114,6 +114,7 @@ std::optional<Gap> Delivery::pass_removed(const RemovedRange& removed) {
 Step Delivery::take(std::shared_ptr<const ReadBatch> batch, std::uint64_t now_ms, Room room) {
   Step step;
   has_holes_ = has_holes_ || batch->has_holes;
+  single_ = single_ && !batch->spans_partitions;
   applied_at_start_ = std::max(applied_at_start_, batch->complete_at);
   if (const auto& removed = batch->removed) {
     state_ = batch->next;

@@ -59,7 +59,9 @@ class Delivery {
   }
   /// How many events are left until the plan's limit, if it has one.
   [[nodiscard]] std::optional<std::uint64_t> left() const;
-  /// The offset at which reading continues. Only meaningful for a single topic.
+  /// All events are of one partition of one topic, so they have one sequence of offsets.
+  [[nodiscard]] bool has_offsets() const { return single_; }
+  /// The offset at which reading continues. Only meaningful if has_offsets().
   [[nodiscard]] Offset next_offset() const { return next_offset_; }
   [[nodiscard]] bool finished() const { return finished_; }
 

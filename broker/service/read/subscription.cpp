@@ -61,6 +61,12 @@ bool is_time_in_offsets(const std::expected<ReadStart, StartError>& start, const
   return start && plan.single_topic() && !check_offsets(plan, start->next_offset);
 }
 
+/// An offset without a partition is one of the first.
+bool counts_in_first_partition(const ReadPlan& plan) {
+  const bool has_offset = std::holds_alternative<FromOffset>(plan.from) || std::holds_alternative<Offset>(plan.until);
+  return has_offset && !plan.selector->patterns.front().is_partition();
+}
+
 /// Thousands of readers may come at once. They take turns, so that nobody else has to wait for all of them.
 asio::awaitable<std::expected<ReadStart, StartError>> look_up_start(std::shared_ptr<NetThread> thread, ReadPlan plan) {
   std::optional<ReadTurns::Place> place = co_await ReadTurns::take(thread->turns(), ReadTurn::start);
@@ -129,6 +135,10 @@ asio::awaitable<std::expected<OpenedRead, Failure>> open_read(std::shared_ptr<Cl
     plan.from = FromKey{.key = *plan.key, .count = last->count};
   }
   auto start = co_await find_start(thread, plan, status->epoch);
+  if (start && start->partitions > 1 && counts_in_first_partition(plan)) {
+    plan.selector = std::make_shared<const Selector>(Selector{{Pattern::partition(*plan.single_topic(), 0)}});
+    start = co_await find_start(thread, plan, status->epoch);
+  }
   if (!start) { co_return std::unexpected(std::move(start.error())); }
   OpenedRead opened{.thread = thread, .plan = std::move(plan), .start = *start, .epoch = status->epoch};
   co_return opened;

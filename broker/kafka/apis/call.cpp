@@ -1,0 +1,206 @@
+#include "broker/kafka/apis/call.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/runtime/hop.hpp"
+#include "broker/service/access/authorize.hpp"
+#include "broker/service/access/visible_topics.hpp"
+#include "broker/service/read/kafka_name.hpp"
+#include "values/partition_name.hpp"
+
+namespace weir::broker::kafka {
+
+namespace asio = boost::asio;
+
+namespace {
+
+[[nodiscard]] Error produce_error(FailureKind kind) {
+  switch (kind) {
+    case FailureKind::unauthenticated:
+    case FailureKind::forbidden:
+      return Error::topic_authorization_failed;
+    case FailureKind::no_topic:
+      return Error::unknown_topic_or_partition;
+    case FailureKind::too_large:
+      return Error::message_too_large;
+    case FailureKind::no_leader:
+    case FailureKind::draining:
+    case FailureKind::behind:
+    case FailureKind::unfit:
+      return Error::not_leader_or_follower;
+    case FailureKind::quota:
+    case FailureKind::above_share:
+    case FailureKind::overloaded:
+    case FailureKind::older_members:
+      return Error::not_enough_replicas;
+    case FailureKind::disk_full:
+    case FailureKind::bucket_unavailable:
+      return Error::kafka_storage_error;
+    case FailureKind::outcome_unknown:
+      return Error::request_timed_out;
+    default:
+      return Error::invalid_record;
+  }
+}
+
+[[nodiscard]] Error group_error(FailureKind kind) {
+  switch (kind) {
+    case FailureKind::unauthenticated:
+    case FailureKind::forbidden:
+      return Error::group_authorization_failed;
+    case FailureKind::no_group:
+      return Error::group_id_not_found;
+    case FailureKind::conflict:
+    case FailureKind::bad_request:
+      return Error::invalid_group_id;
+    case FailureKind::quota:
+      return Error::invalid_commit_offset_size;
+    default:
+      return Error::coordinator_not_available;
+  }
+}
+
+[[nodiscard]] Error admin_error(const Failure& failure) {
+  switch (failure.kind) {
+    case FailureKind::expectation_failed:
+      return Error::offset_out_of_range;
+    case FailureKind::conflict:
+      return Error::topic_already_exists;
+    case FailureKind::quota:
+    case FailureKind::older_members:
+      return Error::policy_violation;
+    case FailureKind::bad_request:
+      return Error::invalid_request;
+    default:
+      return failure.is_transient() ? Error::not_controller : produce_error(failure.kind);
+  }
+}
+
+[[nodiscard]] std::optional<Error> sequence_error(wire::RefusalKind kind) {
+  switch (kind) {
+    case wire::RefusalKind::out_of_sequence:
+      return Error::out_of_order_sequence_number;
+    case wire::RefusalKind::old_epoch:
+      return Error::invalid_producer_epoch;
+    case wire::RefusalKind::unknown_producer:
+      return Error::unknown_producer_id;
+    default:
+      return std::nullopt;
+  }
+}
+
+[[nodiscard]] std::vector<std::string> names_of(const std::vector<Place>& places) {
+  std::vector<std::string> names;
+  for (const Place& place : places) {
+    if (place.error == Error::none) { names.push_back(place.name); }
+  }
+  return names;
+}
+
+}  // namespace
+
+bool Call::allows(wire::Verb verb, std::string_view what) const {
+  return broker::allows(caller(), verb, what);
+}
+
+bool Call::may_see(std::string_view topic) const {
+  return authorize_topic(caller(), topic).has_value();
+}
+
+void Call::respond_with(std::string frame) const {
+  if (connection->session().visitor().is_admitted() && connection->make_room_for(frame.size())) {
+    connection->respond(connection->expect_response(), std::move(frame));
+  } else {
+    connection->leave();
+  }
+}
+
+bool Call::reserve(std::size_t bytes) const {
+  if (connection->reserve(bytes)) { return true; }
+  connection->leave();
+  return false;
+}
+
+Refusal refusal_of(const Written& refused, Asked asked) {
+  const wire::Refused* const by_cluster = refused ? &std::get<wire::Refused>(*refused) : nullptr;
+  Failure failure = by_cluster == nullptr ? refused.error() : failure_of(*by_cluster, Retry::unsafe);
+  Error error = asked == Asked::group ? group_error(failure.kind) : admin_error(failure);
+  if (asked == Asked::produce) {
+    error =
+        (by_cluster == nullptr ? std::nullopt : sequence_error(by_cluster->kind)).value_or(produce_error(failure.kind));
+  }
+  return {.error = error, .text = std::move(failure.detail)};
+}
+
+asio::awaitable<Changed> write_change(Call call, WriteRequest request, Asked asked) {
+  const WriteOptions options{.timeout_ms = call.thread().limits().publish_timeout_ms};
+  WriteContent content(std::move(request));
+  Written written = co_await result_of(call.connection->session(), &ClientSession::write, std::move(content), options);
+  if (written && !std::holds_alternative<wire::Refused>(*written)) { co_return *std::move(written); }
+  co_return std::unexpected(refusal_of(written, asked));
+}
+
+void log_change(const Call& call, std::string_view request, std::string_view what) {
+  if (const Log* const log = call.thread().log()) {
+    log->info("changed for a client", {{"request", std::string(request) + ' ' + std::string(what)},
+                                       {"by", call.caller() ? call.caller()->name : "anybody"}});
+  }
+}
+
+asio::awaitable<bool> catch_up(Call call) {
+  return call.gateway().barrier(kCatchUpMs);
+}
+
+std::expected<std::string, Refusal> topic_for(const Call& call, std::string_view kafka_topic,
+                                              std::optional<wire::Verb> verb) {
+  auto topic = topic_of_kafka_name(kafka_topic);
+  if (!topic) {
+    return refused(Error::invalid_topic,
+                   "a topic's name has 1 to 16 levels of A-Z a-z 0-9 _ -, split by single dots, and 249 bytes at most");
+  }
+  Decision allowed = verb ? authorize(call.caller(), *verb, *topic) : authorize_topic(call.caller(), *topic);
+  if (!allowed) { return refused(Error::topic_authorization_failed, std::move(allowed.error().detail)); }
+  return *std::move(topic);
+}
+
+Place place_of(const std::expected<std::string, Refusal>& topic, std::int32_t index) {
+  if (!topic) { return {.error = topic.error().error}; }
+  const auto number = static_cast<std::uint32_t>(index);
+  if (number >= values::kPartitionsMax) { return {.error = Error::unknown_topic_or_partition}; }
+  return {.name = values::partition_name(*topic, number)};
+}
+
+asio::awaitable<Places> look_up(Call call, std::vector<Place> places) {
+  FoundPartitions found = co_await call.gateway().partitions(names_of(places));
+  bool is_current = true;
+  if (!std::ranges::all_of(found.partitions, &FoundPartition::exists)) {
+    is_current = co_await catch_up(call);
+    found = co_await call.gateway().partitions(names_of(places));
+  }
+  auto next = found.partitions.begin();
+  for (Place& place : places) {
+    if (place.error != Error::none) { continue; }
+    if (!next->exists) { place.error = is_current ? Error::unknown_topic_or_partition : Error::not_leader_or_follower; }
+    place.info = (next++)->info;
+  }
+  Places all{.all = std::move(places), .applied = found.applied};
+  co_return all;
+}
+
+asio::awaitable<void> visit_topics(Call call, TopicVisit visit) {
+  const VisibleTopics visible(call.caller(), {});
+  for (const std::string& prefix : visible.prefixes()) {
+    TopicQuery query{.prefix = prefix};
+    do {
+      TopicPage page = co_await call.gateway().topics(query);
+      for (const TopicInfo& topic : page.topics) {
+        auto name = visible.contain(topic.name) ? kafka_name(topic.name) : std::nullopt;
+        if (name && !visit(*std::move(name), topic)) { co_return; }
+      }
+      query.after = std::move(page.next_after);
+    } while (!query.after.empty());
+  }
+}
+
+}  // namespace weir::broker::kafka

@@ -1,0 +1,212 @@
+// Reading by offsets. Any node serves it from what it has applied, and catches up before it says that an offset or a
+// partition does not exist: a client that is told so starts again from the beginning or the end.
+#include <algorithm>
+#include <chrono>
+#include <deque>
+#include <utility>
+
+#include "broker/kafka/apis/handlers.hpp"
+#include "broker/kafka/apis/partition_read.hpp"
+#include "broker/runtime/hop.hpp"
+
+namespace weir::broker::kafka {
+
+namespace asio = boost::asio;
+
+namespace {
+
+/// Clients ask for 50 MiB by default. A response is built as a whole.
+constexpr std::size_t kFetchBytesMax = std::size_t{8} << 20U;
+/// Below the time after which clients give a request up.
+constexpr std::int32_t kFetchWaitMsMax = 25'000;
+/// The core waits for at most this many partitions of a fetch. One with more, or without memory, looks again after a
+/// pause.
+constexpr std::size_t kWatchedPartitionsMax = 512;
+constexpr std::chrono::milliseconds kFetchPause{50};
+
+[[nodiscard]] std::size_t as_size(std::int32_t bytes) {
+  return static_cast<std::size_t>(std::max(bytes, 0));
+}
+
+/// One fetch. It lives in the frame of its handler, and stays where it is.
+class Fetching {
+ public:
+  Fetching(Call call, FetchRequest request)
+      : call_(std::move(call)),
+        request_(std::move(request)),
+        asked_(in_a_row(request_.topics)),
+        places_{.all = places_of(call_, request_.topics, wire::Verb::subscribe)},
+        response_{.topics = results_for<FetchResponse::Partition>(request_.topics, places_.all)},
+        results_(in_a_row(response_.topics)) {
+    for (std::size_t i = 0; i < asked_.size(); ++i) {
+      reads_.emplace_back(call_, places_.all[i].name, offset_of(i), results_[i]->records.bytes);
+    }
+  }
+
+  Served run() {
+    const auto deadline = SteadyClock::now() + std::chrono::milliseconds(std::min(request_.wait_ms, kFetchWaitMsMax));
+    while (true) {
+      co_await find_partitions();
+      co_await read_partitions();
+      if (is_complete() || SteadyClock::now() >= deadline) { break; }
+      co_await wait_for_events(deadline);
+    }
+    call_.respond_with(encode_response(call_.header, response_, bytes_ + (asked_.size() * sizeof(*results_.front()))));
+  }
+
+ private:
+  [[nodiscard]] Offset offset_of(std::size_t i) const { return Offset{static_cast<std::uint64_t>(asked_[i]->offset)}; }
+  [[nodiscard]] bool is_beyond(std::size_t i) const {
+    return places_.all[i].error == Error::none && offset_of(i) > places_.all[i].info.next_offset;
+  }
+
+  Served find_partitions() {
+    const auto status = co_await call_.thread().status();
+    if (status->bucket.is_configured) { call_.thread().turns()->expect_slow_reads(); }
+    bool is_fit = status->phase == Phase::running && status->leader;
+    if (is_fit) { places_ = co_await look_up(call_, std::move(places_.all)); }
+    bool any_beyond = false;
+    for (std::size_t i = 0; i < asked_.size(); ++i) { any_beyond = any_beyond || is_beyond(i); }
+    if (is_fit && any_beyond) {
+      is_fit = co_await catch_up(call_);
+      places_ = co_await look_up(call_, std::move(places_.all));
+    }
+    for (std::size_t i = 0; i < asked_.size(); ++i) {
+      Place& place = places_.all[i];
+      if (place.error == Error::none && !is_fit) { place.error = Error::not_leader_or_follower; }
+      if (place.error != Error::none) { continue; }
+      if (is_beyond(i) || offset_of(i) < place.info.first_offset) { place.error = Error::offset_out_of_range; }
+      results_[i]->high_watermark = static_cast<std::int64_t>(place.info.next_offset.value);
+      results_[i]->log_start_offset = static_cast<std::int64_t>(place.info.first_offset.value);
+    }
+  }
+
+  Served read_partitions() {
+    const Room room = call_.connection->room();
+    const std::size_t total = std::min({as_size(request_.bytes_max), kFetchBytesMax, room.bytes});
+    for (std::size_t i = 0; i < asked_.size(); ++i) {
+      Place& place = places_.all[i];
+      std::string& records = results_[i]->records.bytes;
+      const std::size_t before = records.size();
+      if (place.error == Error::none && (bytes_ == 0 || bytes_ < total)) {
+        const PartitionRead::Limits limits{
+            .bytes = std::min(as_size(asked_[i]->bytes_max), before + total - std::min(total, bytes_)),
+            .first = bytes_ == 0 ? room.first : 0};
+        place.error = co_await reads_[i].read(place.info.next_offset, limits);
+      }
+      bytes_ += records.size() - before;
+      // Records that were read go out. The next fetch meets the error again.
+      results_[i]->error = records.empty() ? place.error : Error::none;
+      if (!records.empty() && reads_[i].next() > place.info.next_offset) {
+        results_[i]->high_watermark = static_cast<std::int64_t>(reads_[i].next().value);
+      }
+    }
+    is_held_back_ = bytes_ >= total || std::ranges::any_of(reads_, &PartitionRead::is_full);
+  }
+
+  /// A hole alone waits for the deadline, because KafkaJS asks for it again and again.
+  [[nodiscard]] bool is_complete() const {
+    const std::size_t bytes = std::ranges::any_of(reads_, &PartitionRead::has_records) ? bytes_ : 0;
+    const auto has_failed = [](const Place& place) { return place.error != Error::none; };
+    return bytes >= as_size(request_.bytes_min) || (is_held_back_ && bytes > 0) ||
+           std::ranges::any_of(places_.all, has_failed) || call_.connection->is_leaving();
+  }
+
+  Served wait_for_events(SteadyClock::time_point deadline) {
+    if (is_held_back_ || asked_.empty() || asked_.size() > kWatchedPartitionsMax) {
+      co_await call_.connection->wait(std::min(deadline, SteadyClock::now() + kFetchPause));
+      co_return;
+    }
+    auto selector = std::make_shared<Selector>();
+    for (const Place& place : places_.all) { selector->patterns.push_back(pattern_of(place.name)); }
+    bool is_woken = false;
+    const Gateway::Watch watch = call_.gateway().watch(selector, places_.applied, call_.thread().executor(), [&] {
+      is_woken = true;
+      call_.connection->wake();
+    });
+    while (!is_woken && !call_.connection->is_leaving() && SteadyClock::now() < deadline) {
+      co_await call_.connection->wait(deadline);
+    }
+  }
+
+  Call call_;
+  FetchRequest request_;
+  std::vector<FetchRequest::Partition*> asked_;
+  Places places_;
+  FetchResponse response_;
+  std::vector<FetchResponse::Partition*> results_;
+  std::deque<PartitionRead> reads_;
+  std::size_t bytes_ = 0;      ///< of all records
+  bool is_held_back_ = false;  ///< there are more records than room
+};
+
+/// The first event at or after a log time; none if there is no such event.
+using FirstEvent = std::expected<std::optional<ReadEvent>, Error>;
+asio::awaitable<FirstEvent> first_event_at(Call call, Place place, std::uint64_t time_ms) {
+  const auto selector = std::make_shared<const Selector>(Selector{{pattern_of(place.name)}});
+  const From from(FromTime{time_ms});
+  const auto start = co_await call.gateway().start_read(selector, from);
+  if (!start) { co_return std::unexpected(Error::not_leader_or_follower); }
+  ReadState state = start->state;
+  state.offset_floor = place.info.first_offset;
+  const ReadLimits one{.events_max = 1};
+  while (!call.connection->is_leaving()) {
+    const auto batch =
+        co_await result_of(call.gateway(), &Gateway::read, selector, state, one, call.thread().executor());
+    if (!batch) { break; }
+    if (!batch->events.empty()) { co_return batch->events.front(); }
+    if (batch->up_to_date) { co_return std::nullopt; }
+    state = batch->next;
+  }
+  co_return std::unexpected(Error::not_leader_or_follower);
+}
+
+}  // namespace
+
+Served serve(Call call, FetchRequest request) {
+  if (request.session != 0) {
+    FetchResponse response;
+    response.error = Error::fetch_session_id_not_found;
+    co_return call.respond(response);
+  }
+  std::size_t partitions = 0;
+  for (const auto& topic : request.topics) { partitions += topic.partitions.size(); }
+  if (!call.reserve(partitions * sizeof(PartitionRead))) { co_return; }
+  Fetching fetching(std::move(call), std::move(request));
+  co_await fetching.run();
+}
+
+Served serve(Call call, ListOffsetsRequest request) {
+  std::vector<Place> places = places_of(call, request.topics, std::nullopt);
+  const bool is_current = co_await catch_up(call);
+  if (is_current) {
+    Places found = co_await look_up(call, std::move(places));
+    places = std::move(found.all);
+  }
+  ListOffsetsResponse response;
+  response.topics = results_for<ListOffsetsResponse::Partition>(request.topics, places);
+  const auto asked = in_a_row(request.topics);
+  const auto results = in_a_row(response.topics);
+  for (std::size_t i = 0; i < places.size(); ++i) {
+    ListOffsetsResponse::Partition& result = *results[i];
+    const std::int64_t time_ms = asked[i]->time_ms;
+    if (result.error == Error::none && !is_current) { result.error = Error::not_leader_or_follower; }
+    if (result.error != Error::none) { continue; }
+    if (time_ms == ListOffsetsRequest::kLatest || time_ms == ListOffsetsRequest::kEarliest) {
+      const PartitionInfo& info = places[i].info;
+      result.offset = static_cast<std::int64_t>(
+          (time_ms == ListOffsetsRequest::kLatest ? info.next_offset : info.first_offset).value);
+    } else if (time_ms < 0) {
+      result.error = Error::unsupported_version;
+    } else {
+      const FirstEvent first = co_await first_event_at(call, places[i], static_cast<std::uint64_t>(time_ms));
+      result.error = first ? Error::none : first.error();
+      if (!first || !*first) { continue; }
+      result.offset = static_cast<std::int64_t>((*first)->offset.value);
+      result.time_ms = static_cast<std::int64_t>((*first)->time_ms);
+    }
+  }
+  call.respond(response);
+}
+
+}  // namespace weir::broker::kafka

@@ -1,0 +1,240 @@
+// The committed offsets of groups, and what operators do with groups.
+#include <algorithm>
+#include <utility>
+
+#include "broker/kafka/apis/handlers.hpp"
+#include "broker/service/read/kafka_name.hpp"
+#include "values/partition_name.hpp"
+
+namespace weir::broker::kafka {
+
+namespace asio = boost::asio;
+
+namespace {
+
+/// From this version on, one request asks for several groups.
+constexpr int kOffsetFetchInBatches = 8;
+/// What an offset takes in memory and in a response, besides its texts.
+constexpr std::size_t kFetchedOffsetBytes = 256;
+
+[[nodiscard]] Error error_of(const Changed& changed) {
+  if (!changed) { return changed.error().error; }
+  switch (std::get<wire::KafkaChanged>(*changed).result) {
+    case wire::KafkaResult::done:
+      return Error::none;
+    case wire::KafkaResult::unknown_member:
+      return Error::unknown_member_id;
+    case wire::KafkaResult::fenced_instance:
+      return Error::fenced_instance_id;
+    case wire::KafkaResult::old_generation:
+      return Error::illegal_generation;
+    case wire::KafkaResult::rebalancing:
+      return Error::rebalance_in_progress;
+    case wire::KafkaResult::has_members:
+      return Error::non_empty_group;
+    case wire::KafkaResult::deposed:
+      break;
+  }
+  return Error::not_coordinator;
+}
+
+asio::awaitable<Error> change_group(Call call, wire::KafkaChange change) {
+  WriteRequest request(std::move(change));
+  const Changed changed = co_await write_change(call, std::move(request), Asked::group);
+  co_return error_of(changed);
+}
+
+/// A node that cannot catch up says so in the words that a group's client retries on.
+asio::awaitable<std::vector<Place>> look_up_for_group(Call call, std::string group, std::vector<Place> places) {
+  if (!call.allows(wire::Verb::group, group)) {
+    for (Place& place : places) { place.error = Error::group_authorization_failed; }
+  }
+  Places found = co_await look_up(call, std::move(places));
+  for (Place& place : found.all) {
+    if (place.error == Error::not_leader_or_follower) { place.error = Error::coordinator_not_available; }
+  }
+  co_return std::move(found.all);
+}
+
+[[nodiscard]] std::size_t bytes_of(const KafkaGroupInfo& group) {
+  std::size_t bytes = 0;
+  for (const wire::KafkaMember& member : group.generation.members) { bytes += 2 * member.bytes(); }
+  for (const CommittedOffset& each : group.offsets) {
+    bytes += kFetchedOffsetBytes + (2 * (each.commit.partition.size() + each.commit.metadata.size()));
+  }
+  return bytes;
+}
+
+/// A group that does not exist has no members and no offsets. `is_current`: this node has caught up.
+using FoundGroup = std::expected<std::optional<KafkaGroupInfo>, Error>;
+asio::awaitable<FoundGroup> find_group(Call call, std::string name, bool is_current) {
+  if (!call.allows(wire::Verb::group, name)) { co_return std::unexpected(Error::group_authorization_failed); }
+  if (!is_current || call.connection->is_leaving()) { co_return std::unexpected(Error::not_coordinator); }
+  std::optional<KafkaGroupInfo> group = co_await call.gateway().kafka_group(std::move(name));
+  if (group && !call.reserve(bytes_of(*group))) { co_return std::unexpected(Error::coordinator_not_available); }
+  co_return group;
+}
+
+void fill_in(OffsetFetchResponse::Partition& result, const wire::KafkaOffset& commit) {
+  result.offset = static_cast<std::int64_t>(commit.offset.value);
+  result.metadata = commit.metadata;
+}
+
+[[nodiscard]] Topics<OffsetFetchResponse::Partition> all_offsets(const Call& call,
+                                                                 const std::vector<CommittedOffset>& offsets) {
+  Topics<OffsetFetchResponse::Partition> topics;
+  for (const CommittedOffset& each : offsets) {
+    const auto [topic, number] = values::split_partition(each.commit.partition);
+    auto name = call.may_see(topic) ? kafka_name(topic) : std::nullopt;
+    if (!name) { continue; }
+    if (topics.empty() || topics.back().name != *name) { topics.push_back({.name = *std::move(name)}); }
+    fill_in(topics.back().partitions.emplace_back(number), each.commit);
+  }
+  return topics;
+}
+
+[[nodiscard]] OffsetFetchResponse::Group offsets_of(const Call& call, const OffsetFetchRequest::Group& asked,
+                                                    const FoundGroup& group) {
+  const std::vector<CommittedOffset> none;
+  const std::vector<CommittedOffset>& offsets = group && *group ? (*group)->offsets : none;
+  OffsetFetchResponse::Group result{.name = asked.name, .topics = {}, .error = group ? Error::none : group.error()};
+  if (!asked.topics) {
+    result.topics = all_offsets(call, offsets);
+    return result;
+  }
+  const std::vector<Place> places = places_of(call, *asked.topics, std::nullopt);
+  result.topics = results_for<OffsetFetchResponse::Partition>(*asked.topics, places);
+  const auto name_of = [](const CommittedOffset& each) -> const std::string& { return each.commit.partition; };
+  auto place = places.begin();
+  for (OffsetFetchResponse::Partition* partition : in_a_row(result.topics)) {
+    const auto found = std::ranges::equal_range(offsets, (place++)->name, {}, name_of);
+    // Version 1 has no error for the whole group.
+    if (!group) { partition->error = group.error(); }
+    if (!found.empty() && call.reserve(2 * found.front().commit.metadata.size())) {
+      fill_in(*partition, found.front().commit);
+    }
+  }
+  return result;
+}
+
+[[nodiscard]] DescribeGroupsResponse::Group description_of(std::string name, FoundGroup found) {
+  if (!found) { return {.error = found.error(), .name = std::move(name)}; }
+  if (!*found) { return {.name = std::move(name), .state = "Dead"}; }
+  wire::KafkaGeneration& generation = (*found)->generation;
+  DescribeGroupsResponse::Group group{.name = std::move(name),
+                                      .state = std::string(to_string((*found)->phase)),
+                                      .protocol_type = generation.protocol_type,
+                                      .protocol = generation.protocol};
+  for (wire::KafkaMember& member : generation.members) {
+    const auto chosen = std::ranges::find(member.protocols, generation.protocol, &wire::NamedBytes::name);
+    group.members.push_back({.id = member.id,
+                             .instance_id = unless_empty(member.instance_id),
+                             .client_id = member.client_id,
+                             .client_host = member.client_host,
+                             .metadata = {chosen == member.protocols.end() ? std::string() : std::move(chosen->bytes)},
+                             .assignment = {std::move(member.assignment)}});
+  }
+  return group;
+}
+
+}  // namespace
+
+Served serve(Call call, OffsetCommitRequest request) {
+  std::vector<Place> places =
+      co_await look_up_for_group(call, request.group, places_of(call, request.topics, wire::Verb::subscribe));
+  wire::KafkaChange commit{.action = wire::KafkaAction::commit, .name = request.group};
+  commit.committer = {request.generation, request.member_id, request.instance_id.value_or("")};
+  auto place = places.begin();
+  for (OffsetCommitRequest::Partition* partition : in_a_row(request.topics)) {
+    const Offset offset{static_cast<std::uint64_t>(partition->offset)};
+    if (place->error == Error::none && offset.value >= kNumberLimit) { place->error = Error::offset_out_of_range; }
+    if (place->error == Error::none && partition->metadata.size() > wire::kKafkaNoteBytesMax) {
+      place->error = Error::offset_metadata_too_large;
+    }
+    if (place->error == Error::none) {
+      commit.offsets.push_back({place->name, offset, std::move(partition->metadata)});
+    }
+    ++place;
+  }
+  Error error = Error::none;
+  if (!commit.offsets.empty()) { error = co_await change_group(call, std::move(commit)); }
+  for (Place& each : places) { each.error = each.error == Error::none ? error : each.error; }
+  OffsetCommitResponse response;
+  response.topics = results_for<PartitionError>(request.topics, places);
+  call.respond(response);
+}
+
+/// An old offset would make a consumer read again, and none would make it start anew. So the node catches up first.
+Served serve(Call call, OffsetFetchRequest request) {
+  const bool is_current = co_await catch_up(call);
+  if (call.version() < kOffsetFetchInBatches) { request.all.push_back(request.one); }
+  OffsetFetchResponse response;
+  for (const OffsetFetchRequest::Group& asked : request.all) {
+    const FoundGroup group = co_await find_group(call, asked.name, is_current);
+    response.all.push_back(offsets_of(call, asked, group));
+  }
+  // Without memory, some offsets may be missing.
+  if (call.connection->is_leaving()) { co_return; }
+  if (call.version() < kOffsetFetchInBatches) { response.one = std::move(response.all.front()); }
+  call.respond(response);
+}
+
+/// Assignments are opaque, so nothing is deleted while the group has members.
+Served serve(Call call, OffsetDeleteRequest request) {
+  const std::vector<Place> places =
+      co_await look_up_for_group(call, request.group, places_of(call, request.topics, wire::Verb::subscribe));
+  wire::KafkaChange forget{.action = wire::KafkaAction::forget_offsets, .name = request.group};
+  for (const Place& place : places) {
+    if (place.error == Error::none) { forget.offsets.push_back({.partition = place.name}); }
+  }
+  OffsetDeleteResponse response;
+  response.error = co_await change_group(call, std::move(forget));
+  if (response.error == Error::none) {
+    response.topics = results_for<PartitionError>(request.topics, places);
+    log_change(call, OffsetDeleteRequest::kApi.name, request.group);
+  }
+  call.respond(response);
+}
+
+Served serve(Call call, DescribeGroupsRequest request) {
+  const bool is_current = co_await catch_up(call);
+  DescribeGroupsResponse response;
+  for (std::string& name : request.groups) {
+    FoundGroup group = co_await find_group(call, name, is_current);
+    response.groups.push_back(description_of(std::move(name), std::move(group)));
+  }
+  call.respond(response);
+}
+
+/// Clients ask every broker and join the lists, so only the coordinator has one.
+Served serve(Call call, ListGroupsRequest request) {
+  ListGroupsResponse response;
+  const bool is_current = co_await catch_up(call);
+  const NodeStatus status = co_await call.gateway().status();
+  if (!is_current) { response.error = Error::coordinator_not_available; }
+  if (!is_current || status.role != raft::Role::leader) { co_return call.respond(response); }
+  std::vector<KafkaGroupInfo> groups = co_await call.gateway().kafka_groups();
+  std::ranges::sort(request.states);
+  for (KafkaGroupInfo& group : groups) {
+    std::string state(to_string(group.phase));
+    const bool is_wanted = request.states.empty() || std::ranges::binary_search(request.states, state);
+    if (is_wanted && call.allows(wire::Verb::group, group.name)) {
+      response.groups.push_back({std::move(group.name), std::move(group.generation.protocol_type), std::move(state)});
+    }
+  }
+  call.respond(response);
+}
+
+Served serve(Call call, DeleteGroupsRequest request) {
+  DeleteGroupsResponse response;
+  for (const std::string& name : request.groups) {
+    if (call.connection->is_leaving()) { co_return; }
+    wire::KafkaChange removal{.action = wire::KafkaAction::remove_group, .name = name};
+    const Error error = co_await change_group(call, std::move(removal));
+    if (error == Error::none) { log_change(call, DeleteGroupsRequest::kApi.name, name); }
+    response.groups.push_back({name, error});
+  }
+  call.respond(response);
+}
+
+}  // namespace weir::broker::kafka

@@ -1,0 +1,232 @@
+// The cluster as Kafka's clients see it: the Raft leader leads all partitions, and is controller and coordinator.
+#include <algorithm>
+#include <utility>
+
+#include "broker/kafka/apis/handlers.hpp"
+#include "broker/runtime/endpoint.hpp"
+#include "broker/service/session/offload.hpp"
+
+namespace weir::broker::kafka {
+
+namespace asio = boost::asio;
+
+namespace {
+
+/// A broker's id follows from its name. Its first byte is 0: librdkafka takes the controller's for the end
+/// of the cluster's id, which stands before it.
+constexpr std::uint64_t kBrokerIds = std::uint64_t{1} << 24;
+/// About what they take in memory and in a response, besides a topic's name and the lists of replicas.
+constexpr std::size_t kListedTopicBytes = 128;
+constexpr std::size_t kListedPartitionBytes = 32;
+/// Each is a write of its own. A client that names more new topics asks again.
+constexpr std::size_t kCreatedPerRequest = 64;
+
+struct Cluster {
+  std::string id;
+  std::vector<Broker> brokers;  ///< this node and its connected peers, if they have a Kafka port
+  Broker coordinator;           ///< the leader, if it is among them
+  /// The same. If the leader has no Kafka port, it is this node: any node serves writes and reads.
+  Broker leader;
+};
+
+[[nodiscard]] Cluster cluster_of(const NodeStatus& status) {
+  Cluster cluster;
+  cluster.id = status.cluster_id;
+  Broker self;
+  bool has_leader = false;
+  for (const MemberStatus& member : status.members) {
+    const bool leads = member.name == status.leader;
+    has_leader = has_leader || (leads && member.connected.value_or(true));
+    const auto address = parse_endpoint(member.kafka_address);
+    if (!address) { continue; }
+    cluster.brokers.push_back(
+        {static_cast<std::int32_t>(member.node.value % kBrokerIds), address->host, address->port});
+    if (leads) { cluster.coordinator = cluster.brokers.back(); }
+    if (member.node == status.node) { self = cluster.brokers.back(); }
+  }
+  if (has_leader) { cluster.leader = cluster.coordinator.id < 0 ? self : cluster.coordinator; }
+  return cluster;
+}
+
+struct ListedTopic {
+  std::string name;
+  Error error = Error::none;
+  std::uint32_t partitions = 0;
+};
+using Listed = std::vector<ListedTopic>;
+
+/// A topic that is missing is created as a first event would create it.
+asio::awaitable<Error> open_topic(Call call, std::string topic) {
+  wire::KafkaChange change{.action = wire::KafkaAction::open_topic, .name = std::move(topic)};
+  WriteRequest request(std::move(change));
+  const Changed opened = co_await write_change(call, std::move(request), Asked::produce);
+  if (opened) { co_return Error::none; }
+  const Error error = opened.error().error;
+  co_return error == Error::unknown_topic_or_partition ? error : Error::leader_not_available;
+}
+
+asio::awaitable<Listed> list_named(Call call, MetadataRequest request) {
+  Listed listed;
+  std::vector<std::string> names;
+  for (MetadataRequest::Topic& asked : *request.topics) {
+    auto topic = topic_for(call, asked.name.value_or(""), std::nullopt);
+    const Error error = topic ? Error::none : topic.error().error;
+    listed.push_back({.name = asked.name.value_or(""), .error = asked.name ? error : Error::unknown_topic_id});
+    names.push_back(std::move(topic).value_or(""));
+  }
+  const FoundPartitions found = co_await call.gateway().partitions(names);
+  std::size_t creations_left = kCreatedPerRequest;
+  for (std::size_t i = 0; i < listed.size(); ++i) {
+    ListedTopic& topic = listed[i];
+    topic.partitions = found.partitions[i].count;
+    if (topic.error != Error::none || topic.partitions > 0) { continue; }
+    const bool creates = request.may_create && call.allows(wire::Verb::publish, names[i]);
+    topic.error = creates ? Error::leader_not_available : Error::unknown_topic_or_partition;
+    if (!creates || creations_left == 0) { continue; }
+    topic.error = co_await open_topic(call, names[i]);
+    topic.partitions = topic.error == Error::none ? 1 : 0;
+    creations_left = topic.error == Error::leader_not_available ? 0 : creations_left - 1;
+  }
+  co_return listed;
+}
+
+asio::awaitable<Listed> list_all(Call call) {
+  Listed listed;
+  TopicVisit add = [&](std::string name, const TopicInfo& topic) {
+    const auto partitions = static_cast<std::uint32_t>(std::max<std::size_t>(1, topic.partitions.size()));
+    listed.push_back({.name = std::move(name), .partitions = partitions});
+    return call.reserve(kListedTopicBytes + listed.back().name.size());
+  };
+  co_await visit_topics(call, std::move(add));
+  co_return listed;
+}
+
+[[nodiscard]] std::string encode_metadata(const RequestHeader& header, const Cluster& cluster, const Listed& listed) {
+  MetadataResponse response;
+  std::vector<std::int32_t> replicas;
+  for (const Broker& broker : cluster.brokers) {
+    response.nodes.push_back({.broker = broker});
+    replicas.insert(broker.id == cluster.leader.id ? replicas.begin() : replicas.end(), broker.id);
+  }
+  response.cluster_id = cluster.id;
+  response.controller = cluster.leader.id;
+  const auto partition = [&](std::size_t index) {
+    return MetadataResponse::Partition{.error = cluster.leader.id < 0 ? Error::leader_not_available : Error::none,
+                                       .index = static_cast<std::int32_t>(index),
+                                       .leader = cluster.leader.id,
+                                       .replicas = &replicas};
+  };
+  response.topics = {listed.size(), [&](std::size_t i) {
+                       return MetadataResponse::Topic{
+                           listed[i].error, listed[i].name, {listed[i].partitions, partition}};
+                     }};
+  return encode_response(header, response);
+}
+
+[[nodiscard]] FindCoordinatorResponse::Found coordinator_for(const Call& call, const Cluster& cluster, std::int8_t kind,
+                                                             const std::string& key) {
+  if (kind != FindCoordinatorRequest::kOfGroup) {
+    // With the usual code, Java's client shows a text of its own.
+    return {.key = key, .error = Error::cluster_authorization_failed, .text = no_transactions().text};
+  }
+  if (!call.allows(wire::Verb::group, key)) { return {.key = key, .error = Error::group_authorization_failed}; }
+  if (cluster.coordinator.id >= 0) { return {.key = key, .broker = cluster.coordinator}; }
+  return {
+      .key = key,
+      .error = Error::coordinator_not_available,
+      .text = cluster.leader.id < 0 ? "there is no leader" : "the leader has no Kafka port; open it on all members"};
+}
+
+}  // namespace
+
+/// A node that is cut off closes the connection. If it responded, clients would never ask another one.
+Served serve(Call call, MetadataRequest request) {
+  const bool is_current = co_await catch_up(call);
+  if (!is_current) { co_return call.connection->leave(); }
+  const bool wants_all = !request.topics || (call.version() == 0 && request.topics->empty());
+  Listed listed;
+  if (wants_all) {
+    listed = co_await list_all(call);
+  } else {
+    listed = co_await list_named(call, std::move(request));
+  }
+  const auto status = co_await call.thread().status();
+  const Cluster cluster = cluster_of(*status);
+  if (cluster.brokers.empty()) { co_return call.connection->leave(); }
+  std::size_t partitions = 0;
+  for (const ListedTopic& topic : listed) { partitions += topic.partitions; }
+  const std::size_t bytes = partitions * (kListedPartitionBytes + (2 * sizeof(std::int32_t) * cluster.brokers.size()));
+  if (call.connection->is_leaving() || !call.reserve(bytes)) { co_return; }
+  if (bytes < kLongTextBytes) { co_return call.respond_with(encode_metadata(call.header, cluster, listed)); }
+  auto encode = [&] { return encode_metadata(call.header, cluster, std::exchange(listed, {})); };
+  std::string frame = co_await offload<std::string>(call.thread(), std::move(encode));
+  call.respond_with(std::move(frame));
+}
+
+Served serve(Call call, FindCoordinatorRequest request) {
+  const bool is_current = co_await catch_up(call);
+  if (!is_current) { co_return call.connection->leave(); }
+  const auto status = co_await call.thread().status();
+  const Cluster cluster = cluster_of(*status);
+  FindCoordinatorResponse response;
+  response.one = coordinator_for(call, cluster, request.kind, request.key);
+  for (const std::string& key : request.keys) {
+    response.all.push_back(coordinator_for(call, cluster, request.kind, key));
+  }
+  call.respond(response);
+}
+
+Served serve(Call call, DescribeClusterRequest /*request*/) {
+  const auto status = co_await call.thread().status();
+  const Cluster cluster = cluster_of(*status);
+  DescribeClusterResponse response;
+  response.cluster_id = cluster.id;
+  response.controller = cluster.leader.id;
+  for (const Broker& broker : cluster.brokers) { response.nodes.push_back({.broker = broker}); }
+  call.respond(response);
+}
+
+/// Sizes are those of the retained payloads, which all members have alike.
+Served serve(Call call, DescribeLogDirsRequest request) {
+  DescribeLogDirsResponse response;
+  if (!call.allows(wire::Verb::metrics, {})) {
+    response.error = Error::cluster_authorization_failed;
+    co_return call.respond(response);
+  }
+  DescribeLogDirsResponse::Directory& directory = response.directories.emplace_back();
+  directory.path = call.thread().server().config.data;
+  if (request.topics) {
+    const Places places = co_await look_up(call, places_of(call, *request.topics, std::nullopt));
+    auto place = places.all.begin();
+    for (const TopicOf<std::int32_t>& topic : *request.topics) {
+      directory.topics.push_back({.name = topic.name});
+      for (const std::int32_t index : topic.partitions) {
+        const auto bytes = static_cast<std::int64_t>(place->info.bytes);
+        if ((place++)->error == Error::none) { directory.topics.back().partitions.push_back({index, bytes}); }
+      }
+    }
+    co_return call.respond(response);
+  }
+  TopicVisit add = [&](std::string name, const TopicInfo& topic) {
+    auto& sizes = directory.topics.emplace_back(std::move(name)).partitions;
+    if (topic.partitions.empty()) { sizes.push_back({0, static_cast<std::int64_t>(topic.bytes)}); }
+    for (const PartitionInfo& each : topic.partitions) {
+      sizes.push_back({static_cast<std::int32_t>(sizes.size()), static_cast<std::int64_t>(each.bytes)});
+    }
+    return call.reserve(2 * (kListedTopicBytes + topic.name.size() + (sizes.size() * kListedPartitionBytes)));
+  };
+  co_await visit_topics(call, std::move(add));
+  if (call.connection->is_leaving()) { co_return; }
+  auto encode = [&] { return encode_response(call.header, response); };
+  std::string frame = co_await offload<std::string>(call.thread(), std::move(encode));
+  call.respond_with(std::move(frame));
+}
+
+Served serve(Call call, DescribeAclsRequest /*request*/) {
+  DescribeAclsResponse response;
+  response.error = Error::security_disabled;
+  response.text = "weir has no ACLs: rights belong to tokens (weir token list)";
+  co_return call.respond(response);
+}
+
+}  // namespace weir::broker::kafka

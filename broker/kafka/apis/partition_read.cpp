@@ -1,0 +1,122 @@
+#include "broker/kafka/apis/partition_read.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/runtime/hop.hpp"
+#include "values/partition_name.hpp"
+
+namespace weir::broker::kafka {
+
+namespace asio = boost::asio;
+
+namespace {
+
+/// About 100 KiB for a connection. One that reads more partitions has some of their offsets searched anew.
+constexpr std::size_t kCursorsMax = 256;
+/// For one turn of the core strand, and of the net thread.
+constexpr std::size_t kEventsPerRead = 4096;
+constexpr std::size_t kBytesPerRead = std::size_t{1} << 20U;
+/// A reader that is further behind than this takes turns with others.
+constexpr std::uint64_t kCaughtUpEvents = 1024;
+/// The first version of Fetch whose clients know KAFKA_STORAGE_ERROR.
+constexpr int kFetchWithStorageError = 6;
+
+}  // namespace
+
+Pattern pattern_of(const std::string& partition) {
+  const auto [topic, number] = values::split_partition(partition);
+  return Pattern::partition(topic, number);
+}
+
+Error read_error(const Call& call, ReadError error) {
+  const bool is_of_storage = error == ReadError::mending || error == ReadError::bucket_unavailable;
+  return is_of_storage && call.version() >= kFetchWithStorageError ? Error::kafka_storage_error
+                                                                   : Error::not_leader_or_follower;
+}
+
+PartitionRead::PartitionRead(Call call, std::string partition, Offset from, std::string& records)
+    : call_(std::move(call)), partition_(std::move(partition)), records_(records), writer_(records) {
+  const auto& cursors = call_.connection->state().cursors;
+  if (const auto known = cursors.find(partition_); known != cursors.end() && known->second.next == from) {
+    cursor_ = known->second;
+  }
+  cursor_.next = from;
+}
+
+asio::awaitable<Error> PartitionRead::read(Offset end, Limits limits) {
+  Error error = Error::none;
+  is_full_ = false;
+  if (cursor_.next < end && !cursor_.selector) { error = co_await start(); }
+  while (error == Error::none && cursor_.next < end && !is_full_ && !call_.connection->is_leaving()) {
+    error = co_await read_some(end, limits);
+  }
+  writer_.finish();
+  auto& cursors = call_.connection->state().cursors;
+  if (error != Error::none) {
+    cursors.erase(partition_);
+  } else if (cursor_.selector && (cursors.size() < kCursorsMax || cursors.contains(partition_))) {
+    cursors.insert_or_assign(partition_, cursor_);
+  }
+  co_return error;
+}
+
+asio::awaitable<Error> PartitionRead::start() {
+  const auto selector = std::make_shared<const Selector>(Selector{{pattern_of(partition_)}});
+  const From from(FromOffset{cursor_.next});
+  const ReadTurns::Place turn = co_await ReadTurns::take(call_.thread().turns(), ReadTurn::start);
+  const auto start = co_await call_.gateway().start_read(selector, from);
+  if (!start) { co_return read_error(call_, ReadError::mending); }
+  if (cursor_.next < start->first_offset) { co_return Error::offset_out_of_range; }
+  cursor_.selector = selector;
+  cursor_.state = start->state;
+  co_return Error::none;
+}
+
+asio::awaitable<Error> PartitionRead::read_some(Offset end, Limits limits) {
+  ReadTurn kind = cursor_.is_on_disk ? ReadTurn::disk : ReadTurn::memory;
+  if (end - cursor_.next <= kCaughtUpEvents) { kind = ReadTurn::none; }
+  const ReadTurns::Place turn = co_await ReadTurns::take(call_.thread().turns(), kind);
+  const std::size_t left = limits.bytes - std::min(limits.bytes, records_.size());
+  const ReadTurns::Size size = call_.thread().turns()->size(
+      {.events = kEventsPerRead, .bytes = std::clamp<std::size_t>(left, 1, kBytesPerRead)});
+  const ReadLimits wanted{.events_max = size.events, .bytes_max = size.bytes};
+  const auto batch = co_await result_of(call_.gateway(), &Gateway::read, cursor_.selector, cursor_.state, wanted,
+                                        call_.thread().executor());
+  if (!batch) { co_return read_error(call_, batch.error()); }
+  // Other fetches have grown meanwhile, and taken of the room that this one began with.
+  const Room room = call_.connection->room();
+  const std::size_t before = records_.size();
+  const Error error =
+      take(*batch, end, {std::min(limits.bytes, before + room.bytes), std::min(limits.first, room.first)});
+  if (!call_.connection->reserve(records_.size() - before)) { is_full_ = true; }
+  co_return error;
+}
+
+Error PartitionRead::take(const ReadBatch& batch, Offset end, Limits limits) {
+  if (batch.removed && batch.removed->last.first_offset > cursor_.next) { return Error::offset_out_of_range; }
+  cursor_.is_on_disk = batch.fetched;
+  Record record;
+  std::size_t taken = 0;
+  for (const ReadEvent& event : batch.events) {
+    // Retention has overtaken the read. The next fetch says so.
+    if (event.offset != cursor_.next && !batch.has_holes) { return Error::not_leader_or_follower; }
+    to_record(event.view(), event.time_ms, record);
+    is_full_ =
+        !writer_.add(event.offset, record, records_.empty() ? std::max(limits.bytes, limits.first) : limits.bytes);
+    if (is_full_) { break; }
+    cursor_.next = event.offset.next();
+    cursor_.state.after = event.position;
+    ++taken;
+  }
+  call_.thread().metrics().events_delivered.fetch_add(taken, std::memory_order_relaxed);
+  has_records_ = has_records_ || taken > 0;
+  if (is_full_) { return Error::none; }
+  cursor_.state = batch.next;
+  if (!batch.up_to_date || cursor_.next >= end) { return Error::none; }
+  if (!batch.has_holes) { return Error::not_leader_or_follower; }
+  writer_.add_hole(std::exchange(cursor_.next, end), end.prev());
+  return Error::none;
+}
+
+}  // namespace weir::broker::kafka

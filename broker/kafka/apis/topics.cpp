@@ -1,0 +1,249 @@
+// What admin tools do with topics. The changes of one request are made one after the other, each on its own.
+#include <algorithm>
+#include <utility>
+
+#include "broker/kafka/apis/handlers.hpp"
+#include "broker/kafka/apis/topic_configs.hpp"
+#include "values/partition_name.hpp"
+
+namespace weir::broker::kafka {
+
+namespace asio = boost::asio;
+
+namespace {
+
+/// What a config takes in memory and in a response, besides its value.
+constexpr std::size_t kReportedConfigBytes = 512;
+
+[[nodiscard]] std::unexpected<Refusal> no_leader_confirmed() {
+  return refused(Error::not_controller, "no leader has confirmed what this node knows");
+}
+
+/// The topic as it is now. A missing one is an error, or else has only its name.
+enum class IfMissing : std::uint8_t { refuse = 1, expect = 2 };
+using FoundTopic = std::expected<TopicInfo, Refusal>;
+asio::awaitable<FoundTopic> find_topic(Call call, std::string kafka_topic, std::optional<wire::Verb> verb,
+                                       IfMissing if_missing) {
+  const auto name = topic_for(call, kafka_topic, verb);
+  if (!name) { co_return std::unexpected(name.error()); }
+  if (call.connection->is_leaving()) { co_return no_leader_confirmed(); }
+  const bool is_current = co_await catch_up(call);
+  if (!is_current) { co_return no_leader_confirmed(); }
+  std::optional<TopicInfo> topic = co_await call.gateway().topic(*name);
+  if (if_missing == IfMissing::refuse) {
+    if (topic) { co_return *std::move(topic); }
+    co_return refused(Error::unknown_topic_or_partition, "topic '" + kafka_topic + "' not found");
+  }
+  if (topic) { co_return refused(Error::topic_already_exists, "topic '" + kafka_topic + "' exists"); }
+  TopicInfo expected;
+  expected.name = *name;
+  co_return expected;
+}
+
+asio::awaitable<Refusal> make_change(Call call, WriteRequest request) {
+  const Changed changed = co_await write_change(call, std::move(request), Asked::admin);
+  co_return changed ? Refusal() : changed.error();
+}
+
+/// Settings are the ones that count, so they come first.
+asio::awaitable<Refusal> make_changes(Call call, ConfigChange change, bool has_notes) {
+  Refusal refusal;
+  if (change.settings) { refusal = co_await make_change(call, *std::move(change.settings)); }
+  if (refusal.error == Error::none && (has_notes || !change.notes.configs.empty())) {
+    refusal = co_await make_change(call, std::move(change.notes));
+  }
+  co_return refusal;
+}
+
+[[nodiscard]] std::vector<ConfigEdit> edits_of(const std::vector<ConfigValue>& configs) {
+  std::vector<ConfigEdit> edits;
+  edits.reserve(configs.size());
+  for (const ConfigValue& config : configs) { edits.push_back({.config = config}); }
+  return edits;
+}
+
+[[nodiscard]] Refusal too_many_partitions(std::size_t least) {
+  return {.error = Error::invalid_partitions,
+          .text = "the topic can have " + std::to_string(least) + " to " + std::to_string(values::kPartitionsMax) +
+                  " partitions"};
+}
+
+[[nodiscard]] std::int32_t partitions_of(const CreateTopicsRequest::Topic& topic) {
+  if (!topic.assignments.empty()) { return static_cast<std::int32_t>(topic.assignments.size()); }
+  return topic.partitions == -1 ? 1 : topic.partitions;
+}
+
+/// Any replication factor is accepted: each member has all events.
+asio::awaitable<Refusal> create_topic(Call call, CreateTopicsRequest::Topic asked, bool only_validates) {
+  const FoundTopic topic = co_await find_topic(call, asked.name, wire::Verb::topic, IfMissing::expect);
+  if (!topic) { co_return topic.error(); }
+  const std::int32_t partitions = partitions_of(asked);
+  if (partitions < 1 || std::cmp_greater(partitions, values::kPartitionsMax)) { co_return too_many_partitions(1); }
+  auto change = change_configs(*topic, edits_of(asked.configs), Others::go, call.thread().limits());
+  if (!change || only_validates) { co_return change ? Refusal() : change.error(); }
+  wire::TopicChange& settings = *change->settings;
+  settings.settings = settings.applied_to({});
+  settings.action = wire::TopicAction::create;
+  settings.unsets_compact = false;
+  settings.partitions = static_cast<std::uint16_t>(partitions);
+  const Refusal refusal = co_await make_changes(call, *std::move(change), false);
+  if (refusal.error == Error::none) { log_change(call, CreateTopicsRequest::kApi.name, topic->name); }
+  co_return refusal;
+}
+
+asio::awaitable<Refusal> add_partitions(Call call, CreatePartitionsRequest::Topic asked, bool only_validates) {
+  const FoundTopic topic = co_await find_topic(call, asked.name, wire::Verb::topic, IfMissing::refuse);
+  if (!topic) { co_return topic.error(); }
+  const std::size_t least = std::max<std::size_t>(1, topic->partitions.size()) + 1;
+  if (std::cmp_less(asked.count, least) || std::cmp_greater(asked.count, values::kPartitionsMax)) {
+    co_return too_many_partitions(least);
+  }
+  if (only_validates) { co_return Refusal(); }
+  constexpr wire::Setting kKeep{.kind = wire::Setting::Kind::keep};
+  WriteRequest change(wire::TopicChange{.topic = topic->name,
+                                        .action = wire::TopicAction::change,
+                                        .settings = {kKeep, kKeep, kKeep, kKeep},
+                                        .partitions = static_cast<std::uint16_t>(asked.count)});
+  Refusal refusal = co_await make_change(call, std::move(change));
+  if (refusal.error == Error::topic_already_exists) { refusal.error = Error::invalid_partitions; }
+  if (refusal.error == Error::none) { log_change(call, CreatePartitionsRequest::kApi.name, topic->name); }
+  co_return refusal;
+}
+
+asio::awaitable<Refusal> alter_topic(Call call, ResourceWith<ConfigEdit> asked, Others others, bool only_validates) {
+  if (asked.kind != kTopicResource) {
+    co_return refused(Error::invalid_request, "only topics have configs; a broker has its file of settings").error();
+  }
+  const FoundTopic topic = co_await find_topic(call, asked.name, wire::Verb::topic, IfMissing::refuse);
+  if (!topic) { co_return topic.error(); }
+  auto change = change_configs(*topic, asked.configs, others, call.thread().limits());
+  if (!change || only_validates) { co_return change ? Refusal() : change.error(); }
+  const Refusal refusal = co_await make_changes(call, *std::move(change), !topic->kafka_configs.empty());
+  if (refusal.error == Error::none) { log_change(call, AlterConfigsRequest::kApi.name, topic->name); }
+  co_return refusal;
+}
+
+Served alter_topics(Call call, IncrementalAlterConfigsRequest request, Others others) {
+  AlterConfigsResponse response;
+  for (const ResourceWith<ConfigEdit>& asked : request.resources) {
+    Refusal refusal = co_await alter_topic(call, asked, others, request.only_validates);
+    response.resources.push_back({refusal.error, std::move(refusal.text), asked.kind, asked.name});
+  }
+  call.respond(response);
+}
+
+asio::awaitable<std::expected<Configs, Refusal>> configs_of(Call call, std::int8_t kind, std::string name) {
+  if (kind == kBrokerResource) { co_return broker_configs(call.thread().limits()); }
+  if (kind != kTopicResource) { co_return refused(Error::invalid_request, "only topics and brokers have configs"); }
+  const FoundTopic topic = co_await find_topic(call, std::move(name), std::nullopt, IfMissing::refuse);
+  if (!topic) { co_return std::unexpected(topic.error()); }
+  co_return topic_configs(*topic, call.thread().limits());
+}
+
+}  // namespace
+
+Served serve(Call call, CreateTopicsRequest request) {
+  const auto status = co_await call.thread().status();
+  CreateTopicsResponse response;
+  for (const CreateTopicsRequest::Topic& asked : request.topics) {
+    Refusal refusal = co_await create_topic(call, asked, request.only_validates);
+    CreateTopicsResponse::Topic& result = response.topics.emplace_back(asked.name);
+    result.error = refusal.error;
+    result.text = std::move(refusal.text);
+    if (refusal.error != Error::none) { continue; }
+    result.partitions = partitions_of(asked);
+    result.replication_factor = static_cast<std::int16_t>(status->members.size());
+    for (const ConfigValue& config : asked.configs) { result.configs.push_back({.config = config}); }
+  }
+  call.respond(response);
+}
+
+Served serve(Call call, DeleteTopicsRequest request) {
+  for (std::string& name : request.names) { request.topics.push_back({.name = std::move(name)}); }
+  DeleteTopicsResponse response;
+  for (const DeleteTopicsRequest::Topic& asked : request.topics) {
+    if (call.connection->is_leaving()) { co_return; }
+    const auto topic = topic_for(call, asked.name.value_or(""), wire::Verb::topic);
+    Refusal refusal = topic ? Refusal() : topic.error();
+    if (!asked.name) { refusal = {.error = Error::unknown_topic_id, .text = "weir's topics have no ids"}; }
+    if (refusal.error == Error::none) {
+      WriteRequest removal(wire::TopicChange{.topic = *topic, .action = wire::TopicAction::remove, .settings = {}});
+      refusal = co_await make_change(call, std::move(removal));
+    }
+    if (refusal.error == Error::none) { log_change(call, DeleteTopicsRequest::kApi.name, *topic); }
+    response.topics.push_back({asked.name, refusal.error, std::move(refusal.text)});
+  }
+  call.respond(response);
+}
+
+Served serve(Call call, CreatePartitionsRequest request) {
+  CreatePartitionsResponse response;
+  for (const CreatePartitionsRequest::Topic& asked : request.topics) {
+    Refusal refusal = co_await add_partitions(call, asked, request.only_validates);
+    response.topics.push_back({asked.name, refusal.error, std::move(refusal.text)});
+  }
+  call.respond(response);
+}
+
+Served serve(Call call, DeleteRecordsRequest request) {
+  const bool is_current = co_await catch_up(call);
+  const Places places = co_await look_up(call, places_of(call, request.topics, wire::Verb::topic));
+  DeleteRecordsResponse response;
+  response.topics = results_for<DeleteRecordsResponse::Partition>(request.topics, places.all);
+  const auto asked = in_a_row(request.topics);
+  const auto results = in_a_row(response.topics);
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    const Place& place = places.all[i];
+    Error& error = results[i]->error;
+    const Offset before = asked[i]->before == DeleteRecordsRequest::kAll
+                              ? place.info.next_offset
+                              : Offset{static_cast<std::uint64_t>(asked[i]->before)};
+    if (error == Error::none && (!is_current || call.connection->is_leaving())) {
+      error = Error::not_leader_or_follower;
+    }
+    if (error == Error::none && before > place.info.next_offset) { error = Error::offset_out_of_range; }
+    if (error != Error::none) { continue; }
+    wire::KafkaChange change{.action = wire::KafkaAction::truncate,
+                             .name = std::string(values::whole_topic(place.name))};
+    change.offsets.push_back({.partition = place.name, .offset = before});
+    const Changed changed = co_await write_change(call, std::move(change), Asked::admin);
+    if (changed) {
+      results[i]->first_offset = static_cast<std::int64_t>(std::get<wire::KafkaChanged>(*changed).number);
+      log_change(call, DeleteRecordsRequest::kApi.name, place.name);
+    } else {
+      error = changed.error().error == Error::not_controller ? Error::not_leader_or_follower : changed.error().error;
+    }
+  }
+  call.respond(response);
+}
+
+Served serve(Call call, DescribeConfigsRequest request) {
+  DescribeConfigsResponse response;
+  for (DescribeConfigsRequest::Resource& asked : request.resources) {
+    auto configs = co_await configs_of(call, asked.kind, asked.name);
+    const Refusal refusal = configs ? Refusal() : configs.error();
+    response.resources.push_back({refusal.error, refusal.text, asked.kind, std::move(asked.name)});
+    const std::vector<std::string> wanted = std::move(asked.configs).value_or(std::vector<std::string>());
+    for (DescribeConfigsResponse::Config& each : std::move(configs).value_or(Configs())) {
+      if (!wanted.empty() && std::ranges::find(wanted, each.config.name) == wanted.end()) { continue; }
+      if (!call.reserve(kReportedConfigBytes + (2 * each.config.value->size()))) { co_return; }
+      response.resources.back().configs.push_back(std::move(each));
+    }
+  }
+  call.respond(response);
+}
+
+Served serve(Call call, AlterConfigsRequest request) {
+  IncrementalAlterConfigsRequest edits;
+  edits.only_validates = request.only_validates;
+  for (const ResourceWith<ConfigValue>& each : request.resources) {
+    edits.resources.push_back({each.kind, each.name, edits_of(each.configs)});
+  }
+  return alter_topics(std::move(call), std::move(edits), Others::go);
+}
+
+Served serve(Call call, IncrementalAlterConfigsRequest request) {
+  return alter_topics(std::move(call), std::move(request), Others::stay);
+}
+
+}  // namespace weir::broker::kafka

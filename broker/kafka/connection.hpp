@@ -1,0 +1,126 @@
+// One connection of a Kafka client: frames in, responses out in the order of their requests, and its deadlines.
+// Runs on its net thread. One coroutine reads and waits; the object has its own for writing. Owned by a shared_ptr.
+#pragma once
+
+#include <boost/asio/awaitable.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "broker/runtime/signal.hpp"
+#include "broker/service/session/client_session.hpp"
+#include "tls/stream.hpp"
+
+namespace weir::broker::kafka {
+
+/// Where the last fetch of a partition has ended. Finding an offset anew may mean searching packs.
+struct FetchCursor {
+  std::shared_ptr<const Selector> selector;
+  ReadState state;
+  Offset next;
+  bool is_on_disk = false;
+};
+
+/// What requests leave behind for later ones.
+struct ClientState {
+  std::string mechanism;            ///< of the SASL exchange in progress; empty = none is
+  bool expects_bare_token = false;  ///< after SaslHandshake 0, the next frame is no request
+  std::map<std::string, FetchCursor, std::less<>> cursors;
+};
+
+class Connection : public Client, public std::enable_shared_from_this<Connection> {
+ public:
+  /// The place of a response among all others.
+  using Slot = std::uint64_t;
+
+  Connection(boost::asio::ip::tcp::socket socket, std::shared_ptr<ClientSession> session);
+  ~Connection() override;
+  Connection(const Connection&) = delete;
+  Connection& operator=(const Connection&) = delete;
+
+  [[nodiscard]] NetThread& thread() { return *session_->thread(); }
+  [[nodiscard]] ClientSession& session() { return *session_; }
+  [[nodiscard]] ClientState& state() { return state_; }
+  /// The client's address, as Kafka shows it: "/127.0.0.1".
+  [[nodiscard]] std::string host() const;
+  /// From now on, it is served, and counted, as this principal.
+  void admit(const Caller& caller);
+
+  // --- requests
+  /// Makes the TLS handshake if the port has a certificate. False: the connection ends.
+  boost::asio::awaitable<bool> open();
+  /// The next frame, without its size; valid until the next call. It is not read while the client has too much in
+  /// flight or unread. Empty: the connection ends, as it does for a frame that is too large, too slow, or finds no
+  /// memory.
+  boost::asio::awaitable<std::optional<std::string_view>> read_frame();
+  /// Takes that much more of the memory budget, until the next frame. One thread at a time.
+  [[nodiscard]] bool reserve(std::size_t bytes);
+
+  // --- responses
+  /// `bytes` count as queued until the response is given.
+  [[nodiscard]] Slot expect_response(std::size_t bytes = 0);
+  /// An empty frame stands for no response.
+  void respond(Slot slot, std::string frame);
+  /// Whether a response is expected that has not been given.
+  [[nodiscard]] bool has_open_slots() const { return open_slots_ > 0; }
+  /// Gives back what the request has reserved. False: the budget has no room for a response of this size.
+  [[nodiscard]] bool make_room_for(std::size_t bytes);
+  /// How large the next response may be.
+  [[nodiscard]] Room room() const { return queued_.room_for_answer(); }
+
+  /// Returns after wake(), after a response was given or sent, when the connection begins to leave, or at `deadline`.
+  boost::asio::awaitable<void> wait(SteadyClock::time_point deadline = SteadyClock::time_point::max()) {
+    return changed_.wait(deadline);
+  }
+  void wake() { changed_.notify(); }
+  /// No further request is read. The connection closes once all responses are sent.
+  void leave();
+  [[nodiscard]] bool is_leaving() const { return is_leaving_; }
+
+  void tick(SteadyClock::time_point now) override;
+  void send_away() override { wake(); }
+  void drain() override { leave(); }
+  void kill() override;
+
+ private:
+  struct Response {
+    std::size_t expected_bytes = 0;
+    std::optional<std::string> frame = {};
+  };
+
+  static boost::asio::awaitable<void> write_responses(std::shared_ptr<Connection> self);
+  /// Reads until `size` bytes are unread.
+  boost::asio::awaitable<bool> fill(std::size_t size);
+  [[nodiscard]] std::string_view unread() const { return std::string_view(input_).substr(begin_, end_ - begin_); }
+  [[nodiscard]] bool may_read() const;
+  /// Gives back what the last request has taken.
+  void forget_frame();
+  /// Unless the client has yet to authenticate: that has one deadline for all its frames.
+  void expect_input(std::uint32_t within_ms);
+
+  std::shared_ptr<ClientSession> session_;
+  tls::Stream stream_;
+  ClientState state_;
+  std::string input_;
+  std::size_t begin_ = 0;  ///< of what is unread in input_
+  std::size_t end_ = 0;
+  BudgetShare share_;
+  std::size_t reserved_ = 0;  ///< of the share, besides input_
+  QueueShare queued_;
+  std::deque<Response> responses_;
+  Slot first_slot_ = 0;
+  std::size_t open_slots_ = 0;
+  Signal changed_;
+  Signal has_output_;
+  SteadyClock::time_point read_deadline_;
+  SteadyClock::time_point write_deadline_ = SteadyClock::time_point::max();
+  bool is_leaving_ = false;
+};
+
+}  // namespace weir::broker::kafka

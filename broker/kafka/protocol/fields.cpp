@@ -1,0 +1,94 @@
+#include "broker/kafka/protocol/fields.hpp"
+
+#include <algorithm>
+
+namespace weir::broker::kafka {
+
+void Fields::tags() {
+  if (!version_.is_flexible) { return; }
+  if (out_ != nullptr) { return append_unsigned_varint(*out_, 0); }
+  for (std::uint64_t left = in_.unsigned_varint(); left > 0 && in_.intact(); --left) {
+    static_cast<void>(in_.unsigned_varint());
+    static_cast<void>(in_.take(in_.unsigned_varint()));
+  }
+}
+
+void Fields::field(bool& value) {
+  auto number = static_cast<std::int8_t>(value);
+  field(number);
+  value = number != 0;
+}
+
+void Fields::field(Error& value) {
+  std::int16_t number = std::to_underlying(value);
+  field(number);
+  value = Error{number};
+}
+
+void Fields::field(std::string& value) {
+  const auto text = sized(value, Width::text);
+  if (out_ == nullptr) { value = text.value_or(""); }
+}
+
+void Fields::field(NullableText& value) {
+  const auto text = sized(value, Width::text);
+  if (out_ == nullptr) { value = text; }
+}
+
+void Fields::field(Blob& value) {
+  const auto bytes = sized(value.bytes, Width::wide);
+  if (out_ == nullptr) { value.bytes = bytes.value_or(""); }
+}
+
+void Fields::field(BlobView& value) {
+  value.bytes = sized(value.bytes, Width::wide).value_or("");
+}
+
+void Fields::field(Uuid& /*value*/) {
+  std::int64_t high = 0;
+  std::int64_t low = 0;
+  (*this)(high, low);
+}
+
+std::int64_t Fields::length(std::int64_t value, Width width) {
+  if (version_.is_flexible && out_ != nullptr) {
+    append_unsigned_varint(*out_, static_cast<std::uint64_t>(value + 1));
+  } else if (version_.is_flexible) {
+    value = static_cast<std::int64_t>(in_.unsigned_varint() - 1);
+  } else if (width == Width::text) {
+    auto number = static_cast<std::int16_t>(value);
+    field(number);
+    value = number;
+  } else {
+    auto number = static_cast<std::int32_t>(value);
+    field(number);
+    value = number;
+  }
+  if (out_ != nullptr || (value >= kNull && std::cmp_less_equal(value, in_.rest().size()))) { return value; }
+  in_.fail();
+  return 0;
+}
+
+std::optional<std::string_view> Fields::sized(std::optional<std::string_view> value, Width width) {
+  if (value && width == Width::text) { value = value->substr(0, INT16_MAX); }
+  const std::int64_t size = length(value ? static_cast<std::int64_t>(value->size()) : kNull, width);
+  if (size == kNull) { return std::nullopt; }
+  if (out_ != nullptr) {
+    *out_ += *value;
+    return value;
+  }
+  if (width == Width::text && size > INT16_MAX) { in_.fail(); }
+  return in_.take(static_cast<std::uint64_t>(size));
+}
+
+std::size_t Fields::admit(std::int64_t count, std::size_t element_bytes) {
+  const auto wanted = static_cast<std::size_t>(std::max<std::int64_t>(count, 0));
+  if (wanted <= elements_left_ && reserve_(wanted * (element_bytes + kBytesPerElement))) {
+    elements_left_ -= wanted;
+    return wanted;
+  }
+  in_.fail();
+  return 0;
+}
+
+}  // namespace weir::broker::kafka

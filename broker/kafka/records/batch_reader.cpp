@@ -1,0 +1,144 @@
+#include "broker/kafka/records/batch_reader.hpp"
+
+#include <array>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "broker/kafka/records/batch_format.hpp"
+#include "broker/kafka/records/record_event.hpp"
+#include "values/compression/crc32c.hpp"
+
+namespace weir::broker::kafka {
+namespace {
+
+constexpr unsigned kCodecBits = 0x07;
+/// The batch belongs to a transaction, or ends one.
+constexpr unsigned kTransactionBits = 0x30;
+/// By their numbers, from 1 on.
+constexpr std::array kCodecs{values::Compression::gzip, values::Compression::java_snappy, values::Compression::lz4,
+                             values::Compression::zstd};
+
+struct BatchHead {
+  unsigned codec = 0;
+  std::int64_t base_time_ms = 0;
+  wire::ProducerBatch producer;
+  std::int32_t count = 0;
+};
+
+[[nodiscard]] std::expected<BatchHead, Refusal> read_head(std::string_view batch) {
+  if (batch.size() > kBatchVersionAt && batch[kBatchVersionAt] != kBatchVersion) {
+    return refused(Error::unsupported_for_message_format, "only record batches of version 2 (Kafka 0.11) are taken");
+  }
+  if (batch.size() < kBatchHeadBytes) { return refused(Error::invalid_record, "the record batch is cut short"); }
+  if (std::cmp_not_equal(ByteReader(batch.substr(kBatchSizeAt)).number<std::int32_t>(), batch.size() - kBatchRestAt)) {
+    return refused(Error::invalid_record, "a partition takes exactly one record batch in a request");
+  }
+  ByteReader in(batch.substr(kBatchChecksumAt));
+  if (in.number<std::uint32_t>() != values::crc32c(batch.substr(kBatchCheckedAt))) {
+    return refused(Error::corrupt_message, "the checksum of the record batch is wrong");
+  }
+  const unsigned attributes = in.number<std::uint16_t>();
+  if ((attributes & kTransactionBits) != 0) { return std::unexpected(no_transactions()); }
+  BatchHead head;
+  head.codec = attributes & kCodecBits;
+  if (head.codec > kCodecs.size()) { return refused(Error::unsupported_compression_type, "the codec is not known"); }
+  const auto last_delta = in.number<std::int32_t>();
+  head.base_time_ms = in.number<std::int64_t>();
+  static_cast<void>(in.number<std::int64_t>());
+  const auto id = in.number<std::int64_t>();
+  const auto epoch = in.number<std::int16_t>();
+  const auto sequence = in.number<std::int32_t>();
+  head.count = in.number<std::int32_t>();
+  if (head.count <= 0 || last_delta != head.count - 1) {
+    return refused(Error::invalid_record, "a record batch has at least one record, and no holes");
+  }
+  if (id < 0) { return head; }
+  if (id == 0 || std::cmp_greater_equal(id, kNumberLimit) || epoch < 0 || sequence < 0) {
+    return refused(Error::invalid_record, "the producer's id, epoch or sequence number is out of range");
+  }
+  head.producer = {static_cast<std::uint64_t>(id), static_cast<std::uint16_t>(epoch),
+                   static_cast<std::uint32_t>(sequence)};
+  return head;
+}
+
+[[nodiscard]] std::optional<std::string_view> take_nullable(ByteReader& in) {
+  const std::int64_t size = in.varint();
+  if (size == -1) { return std::nullopt; }
+  return in.take(static_cast<std::uint64_t>(size));
+}
+
+/// False if it is malformed. Reads one header more than an event may have, and no further.
+[[nodiscard]] bool take_record(ByteReader& records, std::int64_t base_time_ms, Record& record) {
+  ByteReader in(records.take(static_cast<std::uint64_t>(records.varint())));
+  static_cast<void>(in.number<std::int8_t>());
+  record.time_ms =
+      static_cast<std::int64_t>(static_cast<std::uint64_t>(base_time_ms) + static_cast<std::uint64_t>(in.varint()));
+  static_cast<void>(in.varint());
+  record.key = take_nullable(in);
+  record.value = take_nullable(in);
+  record.headers.clear();
+  std::int64_t left = in.varint();
+  for (; left > 0 && in.intact(); --left) {
+    if (record.headers.size() > kRecordHeadersMax) { return true; }
+    const std::string_view name = in.take(static_cast<std::uint64_t>(in.varint()));
+    record.headers.push_back({.name = name, .value = take_nullable(in)});
+  }
+  return left == 0 && in.intact() && in.rest().empty();
+}
+
+[[nodiscard]] std::unexpected<Refusal> batch_too_large(const HttpLimits& limits) {
+  return refused(Error::message_too_large, "a record batch has at most " + std::to_string(limits.batch_events_max) +
+                                               " records and " + std::to_string(limits.batch_bytes_max) +
+                                               " bytes, decompressed");
+}
+
+[[nodiscard]] std::expected<wire::PublishView, Refusal> read_records(std::string_view records, const BatchHead& head,
+                                                                     std::string_view partition,
+                                                                     const HttpLimits& limits) {
+  wire::PublishBuilder builder;
+  builder.set_producer(head.producer);
+  ByteReader in(records);
+  Record record;
+  RecordEvent event(partition, limits);
+  for (std::int32_t i = 0; i < head.count; ++i) {
+    if (!take_record(in, head.base_time_ms, record)) {
+      return refused(Error::invalid_record, "record " + std::to_string(i) + " is malformed");
+    }
+    if (const auto taken = event.take(record); !taken) {
+      return refused(taken.error().error, "record " + std::to_string(i) + ": " + taken.error().text.value_or(""));
+    }
+    builder.add(event.view());
+  }
+  if (!in.rest().empty()) { return refused(Error::invalid_record, "the batch has more records than it says"); }
+  auto request = builder.finish();
+  if (!request) { return batch_too_large(limits); }
+  return *wire::PublishView::verify(*std::move(request));
+}
+
+}  // namespace
+
+bool is_compressed(std::string_view batch) {
+  return batch.size() >= kBatchHeadBytes &&
+         (ByteReader(batch.substr(kBatchCheckedAt)).number<std::uint16_t>() & kCodecBits) != 0;
+}
+
+std::expected<wire::PublishView, Refusal> read_batch(std::string_view batch, std::string_view partition,
+                                                     const HttpLimits& limits, const values::ReserveOutput& reserve) {
+  const auto head = read_head(batch);
+  if (!head) { return std::unexpected(head.error()); }
+  const std::string_view records = batch.substr(kBatchHeadBytes);
+  if (std::cmp_greater(head->count, limits.batch_events_max) || records.size() > limits.batch_bytes_max) {
+    return batch_too_large(limits);
+  }
+  if (head->codec == 0) { return read_records(records, *head, partition, limits); }
+  const values::Compression codec = kCodecs.at(head->codec - 1);
+  const auto plain = values::decompress(codec, records, limits.batch_bytes_max, reserve);
+  if (plain) { return read_records(*plain, *head, partition, limits); }
+  if (plain.error() == values::DecompressError::too_long) { return batch_too_large(limits); }
+  return refused(
+      plain.error() == values::DecompressError::no_memory ? Error::not_enough_replicas : Error::invalid_record,
+      "the " + std::string(values::name_of(codec)) + " data " + std::string(values::describe(plain.error())));
+}
+
+}  // namespace weir::broker::kafka

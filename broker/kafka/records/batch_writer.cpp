@@ -1,0 +1,90 @@
+#include "broker/kafka/records/batch_writer.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/kafka/protocol/bytes.hpp"
+#include "broker/kafka/records/batch_format.hpp"
+#include "values/compression/crc32c.hpp"
+
+namespace weir::broker::kafka {
+namespace {
+
+/// The most that a record's size, attributes and two deltas take.
+constexpr std::size_t kRecordHeadBytesMax = 5 + 1 + 10 + 5;
+
+[[nodiscard]] std::int64_t nullable_length(std::optional<std::string_view> bytes) {
+  return bytes ? static_cast<std::int64_t>(bytes->size()) : -1;
+}
+
+[[nodiscard]] std::size_t nullable_size(std::optional<std::string_view> bytes) {
+  return varint_size(nullable_length(bytes)) + bytes.value_or("").size();
+}
+
+void append_nullable(std::string& out, std::optional<std::string_view> bytes) {
+  append_varint(out, nullable_length(bytes));
+  if (bytes) { out += *bytes; }
+}
+
+}  // namespace
+
+bool BatchWriter::add(Offset offset, const Record& record, std::size_t bytes_max) {
+  const auto header_count = static_cast<std::int64_t>(record.headers.size());
+  std::size_t size = nullable_size(record.key) + nullable_size(record.value) + varint_size(header_count);
+  for (const RecordHeader& header : record.headers) {
+    size += nullable_size(header.name) + nullable_size(header.value);
+  }
+  if (open_ && offset - open_->first > INT32_MAX) { finish(); }
+  if (out_.size() + (open_ ? 0 : kBatchHeadBytes) + kRecordHeadBytesMax + size > bytes_max) { return false; }
+  const std::int64_t time_ms = std::max<std::int64_t>(record.time_ms, 0);
+  if (!open_) { begin(offset, time_ms); }
+  const std::int64_t time_delta = time_ms - open_->base_time_ms;
+  const auto offset_delta = static_cast<std::int64_t>(offset - open_->first);
+  append_varint(out_, static_cast<std::int64_t>(1 + varint_size(time_delta) + varint_size(offset_delta) + size));
+  out_ += '\0';
+  append_varint(out_, time_delta);
+  append_varint(out_, offset_delta);
+  append_nullable(out_, record.key);
+  append_nullable(out_, record.value);
+  append_varint(out_, header_count);
+  for (const RecordHeader& header : record.headers) {
+    append_nullable(out_, header.name);
+    append_nullable(out_, header.value);
+  }
+  open_->last = offset;
+  open_->latest_time_ms = std::max(open_->latest_time_ms, time_ms);
+  ++open_->count;
+  return true;
+}
+
+void BatchWriter::add_hole(Offset first, Offset last) {
+  finish();
+  begin(Offset{std::max(first.value, last.value - std::min<std::uint64_t>(last.value, INT32_MAX))}, -1);
+  open_->last = last;
+  finish();
+}
+
+void BatchWriter::begin(Offset first, std::int64_t time_ms) {
+  open_ = Open{.at = out_.size(), .first = first, .last = first, .base_time_ms = time_ms, .latest_time_ms = time_ms};
+  append_number(out_, first.value);
+  append_number<std::int32_t>(out_, 0);
+  append_number<std::int32_t>(out_, -1);
+  append_number(out_, kBatchVersion);
+  out_.append(kBatchLatestTimeAt - sizeof time_ms - kBatchChecksumAt, '\0');
+  append_number(out_, time_ms);
+  // The latest time and the count follow at the end. In between, -1 says that there is no producer.
+  out_.append(kBatchHeadBytes - kBatchLatestTimeAt, '\xff');
+}
+
+void BatchWriter::finish() {
+  if (!open_) { return; }
+  const Open batch = *std::exchange(open_, std::nullopt);
+  store_number(out_, batch.at + kBatchSizeAt, static_cast<std::int32_t>(out_.size() - batch.at - kBatchRestAt));
+  store_number(out_, batch.at + kBatchLastDeltaAt, static_cast<std::int32_t>(batch.last - batch.first));
+  store_number(out_, batch.at + kBatchLatestTimeAt, batch.latest_time_ms);
+  store_number(out_, batch.at + kBatchCountAt, batch.count);
+  const std::uint32_t checksum = values::crc32c(std::string_view(out_).substr(batch.at + kBatchCheckedAt));
+  store_number(out_, batch.at + kBatchChecksumAt, checksum);
+}
+
+}  // namespace weir::broker::kafka

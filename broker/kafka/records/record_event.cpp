@@ -1,0 +1,135 @@
+#include "broker/kafka/records/record_event.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <ranges>
+#include <utility>
+
+#include "broker/kafka/records/batch_format.hpp"
+#include "broker/service/write/json_check.hpp"
+#include "values/stored_header.hpp"
+#include "values/utf8.hpp"
+
+namespace weir::broker::kafka {
+namespace {
+
+/// As over HTTP.
+constexpr std::size_t kDeclaredTypeBytesMax = 256;
+constexpr std::string_view kBytesType = "application/octet-stream";
+
+/// Null unless the last header of this name has a value.
+[[nodiscard]] const RecordHeader* last_header(const std::vector<RecordHeader>& headers, std::string_view name) {
+  for (const RecordHeader& header : headers | std::views::reverse) {
+    if (header.name == name) { return header.value.value_or("").empty() ? nullptr : &header; }
+  }
+  return nullptr;
+}
+
+/// `type/subtype`, perhaps with parameters, and nothing that an HTTP header could not have.
+[[nodiscard]] bool is_media_type(std::string_view text) {
+  const auto is_printable = [](char c) { return c >= ' ' && c < '\x7f'; };
+  const std::string_view type = text.substr(0, text.find(';'));
+  return text.size() <= kDeclaredTypeBytesMax && std::ranges::all_of(text, is_printable) &&
+         std::ranges::count(type, '/') == 1 && !type.starts_with('/') && !type.ends_with('/') &&
+         type.find_first_of(" \"(),:<=>?@[\\]{}") == std::string_view::npos;
+}
+
+[[nodiscard]] bool mentions_json(std::string_view type) {
+  constexpr unsigned kLowerCaseBit = 0x20;
+  const auto lower = [](char c) { return static_cast<char>(static_cast<unsigned char>(c) | kLowerCaseBit); };
+  return !std::ranges::search(type, std::string_view("json"), {}, lower).empty();
+}
+
+/// Spares the parser, and its text for the fault, with most payloads that are no JSON.
+[[nodiscard]] bool is_json(std::string_view body, std::size_t depth_max) {
+  const std::size_t first = body.find_first_not_of(" \t\r\n");
+  return first != std::string_view::npos && std::string_view("{[\"-0123456789tfn").contains(body[first]) &&
+         !find_json_fault(body, depth_max);
+}
+
+[[nodiscard]] std::unexpected<Refusal> record_too_large(const char* what, std::size_t bytes_max) {
+  return refused(Error::message_too_large, std::string(what) + " has at most " + std::to_string(bytes_max) + " bytes");
+}
+
+}  // namespace
+
+std::expected<void, Refusal> RecordEvent::take(const Record& record) {
+  event_.key = record.key.value_or("");
+  event_.body = record.value.value_or("");
+  if (event_.key.size() > kKeyBytesMax) { return record_too_large("a key", kKeyBytesMax); }
+  if (event_.body.size() > limits_.event_bytes_max) { return record_too_large("a value", limits_.event_bytes_max); }
+  if (auto taken = take_headers(record.headers); !taken) { return taken; }
+  if (std::exchange(created_ms_, record.time_ms) != record.time_ms) {
+    created_ = record.time_ms < 0 ? std::string() : std::to_string(record.time_ms);
+  }
+  event_.headers.push_back({.name = values::kCreatedHeader, .value = created_});
+  if (record.key && record.key->empty()) { event_.headers.push_back({.name = values::kEmptyKeyHeader, .value = {}}); }
+  const RecordHeader* const declared = last_header(record.headers, kContentTypeHeader);
+  event_.content_type = record.value ? content_type(declared == nullptr ? "" : *declared->value) : wire::kTombstoneType;
+  return {};
+}
+
+std::expected<void, Refusal> RecordEvent::take_headers(const std::vector<RecordHeader>& headers) {
+  const RecordHeader* const id = last_header(headers, kIdHeader);
+  const RecordHeader* const source = last_header(headers, kSourceHeader);
+  event_.id = id == nullptr ? std::string_view() : *id->value;
+  event_.source = source == nullptr ? std::string_view() : *source->value;
+  if (event_.id.size() > limits_.id_bytes_max || event_.source.size() > kSourceBytesMax ||
+      !values::is_utf8(event_.id) || !values::is_utf8(event_.source)) {
+    return refused(Error::invalid_record, "weir-id and weir-source are UTF-8, of at most " +
+                                              std::to_string(limits_.id_bytes_max) + " and " +
+                                              std::to_string(kSourceBytesMax) + " bytes");
+  }
+  event_.headers.clear();
+  names_.clear();
+  std::size_t bytes = 0;
+  for (const RecordHeader& header : headers) {
+    if (&header == id || &header == source) { continue; }
+    std::string_view name = header.name;
+    bytes += name.size() + header.value.value_or("").size();
+    if (!header.value || name.starts_with('$')) {
+      const auto kind = header.value ? values::HeaderKind::with_value : values::HeaderKind::null;
+      name = names_.emplace_back(values::stored_header_name({.kind = kind, .name = name}));
+    }
+    event_.headers.push_back({.name = name, .value = header.value.value_or("")});
+  }
+  if (event_.headers.size() <= kKeptHeadersMax && bytes <= kKeptHeaderBytesMax) { return {}; }
+  return refused(Error::message_too_large, "a record has at most " + std::to_string(kKeptHeadersMax) +
+                                               " headers, together " + std::to_string(kKeptHeaderBytesMax) + " bytes");
+}
+
+/// Readers put a payload of a JSON type into their own JSON unchecked, so a declared type must not lie about that.
+std::string_view RecordEvent::content_type(std::string_view declared) const {
+  const bool is_usable = !declared.empty() && is_media_type(declared) && declared != wire::kTombstoneType;
+  if (is_usable && !mentions_json(declared)) { return declared; }
+  if (is_json(event_.body, limits_.json_depth_max)) { return is_usable ? declared : "application/json"; }
+  return values::is_utf8(event_.body) ? "text/plain" : kBytesType;
+}
+
+void to_record(const wire::EventView& event, std::uint64_t time_ms, Record& record) {
+  const bool is_tombstone = wire::is_tombstone(event.content_type, event.body);
+  record.time_ms = static_cast<std::int64_t>(time_ms);
+  record.key = event.key.empty() ? std::nullopt : std::optional(event.key);
+  record.value = is_tombstone ? std::nullopt : std::optional(event.body);
+  record.headers.clear();
+  bool was_record = false;
+  for (const wire::Header& stored : event.headers) {
+    const auto [kind, name] = values::read_header_name(stored.name);
+    if (kind == values::HeaderKind::created) {
+      was_record = true;
+      std::from_chars(stored.value.begin(), stored.value.end(), record.time_ms);
+    } else if (kind == values::HeaderKind::empty_key) {
+      record.key = event.key;
+    } else {
+      record.headers.push_back({name, kind == values::HeaderKind::null ? std::nullopt : std::optional(stored.value)});
+    }
+  }
+  const bool has_type = !is_tombstone && !event.content_type.empty() && event.content_type != kBytesType;
+  if (has_type && !was_record && last_header(record.headers, kContentTypeHeader) == nullptr) {
+    record.headers.push_back({kContentTypeHeader, event.content_type});
+  }
+  if (!event.source.empty()) { record.headers.push_back({kSourceHeader, event.source}); }
+  if (!event.id.empty()) { record.headers.push_back({kIdHeader, event.id}); }
+}
+
+}  // namespace weir::broker::kafka

@@ -1,0 +1,62 @@
+// How a record becomes an event, and an event a record (docs/design/kafka.md#records). No byte changes either way.
+// An object belongs to one thread at a time.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <expected>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/kafka/protocol/refusal.hpp"
+#include "broker/service/limits.hpp"
+#include "wire/event.hpp"
+
+namespace weir::broker::kafka {
+
+struct RecordHeader {
+  std::string_view name;
+  std::optional<std::string_view> value;
+  friend bool operator==(const RecordHeader&, const RecordHeader&) = default;
+};
+
+/// All are views into bytes that are owned elsewhere.
+struct Record {
+  std::int64_t time_ms = -1;  ///< negative: it has none
+  std::optional<std::string_view> key = {};
+  std::optional<std::string_view> value = {};
+  std::vector<RecordHeader> headers = {};
+  friend bool operator==(const Record&, const Record&) = default;
+};
+
+/// Those that are stored, and the id and the source.
+inline constexpr std::size_t kRecordHeadersMax = kKeptHeadersMax + 2;
+
+/// Turns the records of one batch into events, one at a time.
+class RecordEvent {
+ public:
+  /// Both outlive this object.
+  RecordEvent(std::string_view partition, const HttpLimits& limits) : limits_(limits) { event_.topic = partition; }
+
+  [[nodiscard]] std::expected<void, Refusal> take(const Record& record);
+  /// Valid until the next take(), and as long as the record is.
+  [[nodiscard]] const wire::EventView& view() const { return event_; }
+
+ private:
+  [[nodiscard]] std::expected<void, Refusal> take_headers(const std::vector<RecordHeader>& headers);
+  [[nodiscard]] std::string_view content_type(std::string_view declared) const;
+
+  const HttpLimits& limits_;
+  wire::EventView event_;
+  std::int64_t created_ms_ = -1;
+  std::string created_;            ///< that as text
+  std::deque<std::string> names_;  ///< of headers that are stored under another name
+};
+
+/// Fills in the record for an event that was stored at log time `time_ms`. It points into the event.
+void to_record(const wire::EventView& event, std::uint64_t time_ms, Record& record);
+
+}  // namespace weir::broker::kafka
