@@ -72,3 +72,7 @@ foreach(folder ${WEIR_TEST_FOLDERS})
     add_subdirectory(${folder})
   endif()
 endforeach()
+# These stand on cluster/, and run wherever it does.
+if("cluster" IN_LIST WEIR_TEST_FOLDERS)
+  add_subdirectory(kafka)
+endif()
