@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help run test build install package machines check fmt bench sim mutants san soak s3 fuzz tools tools-test tools-check
+.PHONY: help run test build install package machines check fmt bench sim mutants san soak s3 kafka fuzz tools tools-test tools-check
 
 # Processors for tests. `make test` runs three times as many tests at a time, because those that start brokers mostly wait.
 TEST_JOBS ?= 2
@@ -98,6 +98,10 @@ s3: tools-test ## the bucket against real S3 servers; needs micromamba: make s3 
 	$(configure) >/dev/null
 	cmake --build --preset release --target weir s3_driver
 	WEIR_BINARY=$(release)/weir .ci/s3 $(S3_SERVERS)
+
+kafka: tools-test build ## current Kafka clients, Java's, and tshark on the Kafka port; needs micromamba and 3 GiB
+	@.ci/install kafka
+	WEIR_BINARY=$(release)/weir .ci/kafka
 
 fuzz: tools tools-check ## libFuzzer on everything that reads strangers' bytes: make fuzz FUZZ_SECONDS=60
 	cmake --preset fuzz
