@@ -51,8 +51,8 @@ TEST(KafkaRecords, ADeclaredTypeHoldsUnlessItIsUnsafe) {
 
 TEST(KafkaRecords, WhatNoEventCanHaveIsRefused) {
   const std::string long_key(kKeyBytesMax + 1, 'k');
-  EXPECT_EQ(stored({.key = long_key}).error().error, Error::message_too_large);
-  EXPECT_EQ(stored({.headers = std::vector<RecordHeader>(1000, {"a", "b"})}).error().error, Error::message_too_large);
+  EXPECT_EQ(stored({.key = long_key}).error().error, Error::invalid_record);
+  EXPECT_EQ(stored({.headers = std::vector<RecordHeader>(1000, {"a", "b"})}).error().error, Error::invalid_record);
   EXPECT_EQ(stored({.headers = {{"weir-id", "\xff"}}}).error().error, Error::invalid_record);
 }
 

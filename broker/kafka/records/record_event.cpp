@@ -47,8 +47,10 @@ constexpr std::string_view kBytesType = "application/octet-stream";
          !find_json_fault(body, depth_max);
 }
 
-[[nodiscard]] std::unexpected<Refusal> record_too_large(const char* what, std::size_t bytes_max) {
-  return refused(Error::message_too_large, std::string(what) + " has at most " + std::to_string(bytes_max) + " bytes");
+/// MESSAGE_TOO_LARGE is for values only. Java's producer answers it by splitting the batch by size, so it would send a
+/// small one again and again.
+[[nodiscard]] std::unexpected<Refusal> record_too_large(Error error, const char* what, std::size_t bytes_max) {
+  return refused(error, std::string(what) + " has at most " + std::to_string(bytes_max) + " bytes");
 }
 
 }  // namespace
@@ -56,8 +58,10 @@ constexpr std::string_view kBytesType = "application/octet-stream";
 std::expected<void, Refusal> RecordEvent::take(const Record& record) {
   event_.key = record.key.value_or("");
   event_.body = record.value.value_or("");
-  if (event_.key.size() > kKeyBytesMax) { return record_too_large("a key", kKeyBytesMax); }
-  if (event_.body.size() > limits_.event_bytes_max) { return record_too_large("a value", limits_.event_bytes_max); }
+  if (event_.key.size() > kKeyBytesMax) { return record_too_large(Error::invalid_record, "a key", kKeyBytesMax); }
+  if (event_.body.size() > limits_.event_bytes_max) {
+    return record_too_large(Error::message_too_large, "a value", limits_.event_bytes_max);
+  }
   if (auto taken = take_headers(record.headers); !taken) { return taken; }
   if (std::exchange(created_ms_, record.time_ms) != record.time_ms) {
     created_ = record.time_ms < 0 ? std::string() : std::to_string(record.time_ms);
@@ -94,8 +98,8 @@ std::expected<void, Refusal> RecordEvent::take_headers(const std::vector<RecordH
     event_.headers.push_back({.name = name, .value = header.value.value_or("")});
   }
   if (event_.headers.size() <= kKeptHeadersMax && bytes <= kKeptHeaderBytesMax) { return {}; }
-  return refused(Error::message_too_large, "a record has at most " + std::to_string(kKeptHeadersMax) +
-                                               " headers, together " + std::to_string(kKeptHeaderBytesMax) + " bytes");
+  return refused(Error::invalid_record, "a record has at most " + std::to_string(kKeptHeadersMax) +
+                                            " headers, together " + std::to_string(kKeptHeaderBytesMax) + " bytes");
 }
 
 /// Readers put a payload of a JSON type into their own JSON unchecked, so a declared type must not lie about that.
