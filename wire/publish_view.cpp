@@ -44,10 +44,19 @@ struct Rows {
   std::uint32_t to;
 };
 
+/// No search is needed where every value has as many rows as the others, as with the headers of one producer.
 Rows rows_with(std::span<const std::uint32_t> column, std::uint32_t value) {
-  const auto found = std::ranges::equal_range(column, value);
-  return {static_cast<std::uint32_t>(found.begin() - column.begin()),
-          static_cast<std::uint32_t>(found.end() - column.begin())};
+  if (column.empty() || value > column.back()) {
+    const auto end = static_cast<std::uint32_t>(column.size());
+    return {end, end};
+  }
+  auto from = static_cast<std::uint32_t>(std::uint64_t{value} * column.size() / (std::uint64_t{column.back()} + 1));
+  if (column[from] < value || (from > 0 && column[from - 1] >= value)) {
+    from = static_cast<std::uint32_t>(std::ranges::lower_bound(column, value) - column.begin());
+  }
+  std::uint32_t to = from;
+  while (to < column.size() && column[to] == value) { ++to; }
+  return {from, to};
 }
 
 }  // namespace

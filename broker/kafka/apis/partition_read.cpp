@@ -22,6 +22,13 @@ constexpr std::uint64_t kCaughtUpEvents = 1024;
 /// The first version of Fetch whose clients know KAFKA_STORAGE_ERROR.
 constexpr int kFetchWithStorageError = 6;
 
+[[nodiscard]] std::size_t likely_bytes(const ReadBatch& batch) {
+  constexpr std::size_t kBytesBesideValue = 16;
+  std::size_t bytes = 0;
+  for (const ReadEvent& event : batch.events) { bytes += event.body_bytes + kBytesBesideValue; }
+  return bytes;
+}
+
 }  // namespace
 
 Pattern pattern_of(const std::string& partition) {
@@ -96,6 +103,7 @@ asio::awaitable<Error> PartitionRead::read_some(Offset end, Limits limits) {
 Error PartitionRead::take(const ReadBatch& batch, Offset end, Limits limits) {
   if (batch.removed && batch.removed->last.first_offset > cursor_.next) { return Error::offset_out_of_range; }
   cursor_.is_on_disk = batch.fetched;
+  records_.reserve(std::min(limits.bytes, records_.size() + likely_bytes(batch)));
   Record record;
   std::size_t taken = 0;
   for (const ReadEvent& event : batch.events) {

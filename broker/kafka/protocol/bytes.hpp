@@ -5,6 +5,7 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -72,17 +73,24 @@ void store_number(std::string& out, std::size_t at, T value) {
   little_endian::store(&out[at], std::byteswap(static_cast<std::make_unsigned_t<T>>(value)));
 }
 
+/// Returns the end of what it has written.
+template <std::output_iterator<char> Out>
+Out put_unsigned_varint(Out at, std::uint64_t value) {
+  for (; value >= 0x80; value >>= 7U) { *at++ = static_cast<char>(value | 0x80U); }
+  *at++ = static_cast<char>(value);
+  return at;
+}
+
 inline void append_unsigned_varint(std::string& out, std::uint64_t value) {
-  for (; value >= 0x80; value >>= 7U) { out += static_cast<char>(value | 0x80U); }
-  out += static_cast<char>(value);
+  put_unsigned_varint(std::back_inserter(out), value);
 }
 
 [[nodiscard]] constexpr std::uint64_t zigzag(std::int64_t value) {
   return (static_cast<std::uint64_t>(value) << 1U) ^ (value < 0 ? UINT64_MAX : 0);
 }
 
-inline void append_varint(std::string& out, std::int64_t value) {
-  append_unsigned_varint(out, zigzag(value));
+[[nodiscard]] inline char* put_varint(char* at, std::int64_t value) {
+  return put_unsigned_varint(at, zigzag(value));
 }
 
 [[nodiscard]] constexpr std::size_t varint_size(std::int64_t value) {

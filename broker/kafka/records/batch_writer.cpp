@@ -21,36 +21,46 @@ constexpr std::size_t kRecordHeadBytesMax = 5 + 1 + 10 + 5;
   return varint_size(nullable_length(bytes)) + bytes.value_or("").size();
 }
 
-void append_nullable(std::string& out, std::optional<std::string_view> bytes) {
-  append_varint(out, nullable_length(bytes));
-  if (bytes) { out += *bytes; }
+[[nodiscard]] char* put_nullable(char* at, std::optional<std::string_view> bytes) {
+  return std::ranges::copy(bytes.value_or(""), put_varint(at, nullable_length(bytes))).out;
+}
+
+/// All of a record that does not depend on its batch.
+[[nodiscard]] char* put_content(char* at, const Record& record) {
+  at = put_nullable(at, record.key);
+  at = put_nullable(at, record.value);
+  at = put_varint(at, static_cast<std::int64_t>(record.headers.size()));
+  for (const RecordHeader& header : record.headers) { at = put_nullable(put_nullable(at, header.name), header.value); }
+  return at;
+}
+
+[[nodiscard]] std::size_t content_size(const Record& record) {
+  std::size_t size = nullable_size(record.key) + nullable_size(record.value) +
+                     varint_size(static_cast<std::int64_t>(record.headers.size()));
+  for (const RecordHeader& header : record.headers) {
+    size += nullable_size(header.name) + nullable_size(header.value);
+  }
+  return size;
 }
 
 }  // namespace
 
 bool BatchWriter::add(Offset offset, const Record& record, std::size_t bytes_max) {
-  const auto header_count = static_cast<std::int64_t>(record.headers.size());
-  std::size_t size = nullable_size(record.key) + nullable_size(record.value) + varint_size(header_count);
-  for (const RecordHeader& header : record.headers) {
-    size += nullable_size(header.name) + nullable_size(header.value);
-  }
+  const std::size_t size = content_size(record);
   if (open_ && offset - open_->first > INT32_MAX) { finish(); }
   if (out_.size() + (open_ ? 0 : kBatchHeadBytes) + kRecordHeadBytesMax + size > bytes_max) { return false; }
   const std::int64_t time_ms = std::max<std::int64_t>(record.time_ms, 0);
   if (!open_) { begin(offset, time_ms); }
   const std::int64_t time_delta = time_ms - open_->base_time_ms;
   const auto offset_delta = static_cast<std::int64_t>(offset - open_->first);
-  append_varint(out_, static_cast<std::int64_t>(1 + varint_size(time_delta) + varint_size(offset_delta) + size));
-  out_ += '\0';
-  append_varint(out_, time_delta);
-  append_varint(out_, offset_delta);
-  append_nullable(out_, record.key);
-  append_nullable(out_, record.value);
-  append_varint(out_, header_count);
-  for (const RecordHeader& header : record.headers) {
-    append_nullable(out_, header.name);
-    append_nullable(out_, header.value);
-  }
+  const auto length = static_cast<std::int64_t>(1 + varint_size(time_delta) + varint_size(offset_delta) + size);
+  const std::size_t before = out_.size();
+  out_.resize_and_overwrite(before + kRecordHeadBytesMax + size, [&](char* bytes, std::size_t /*room*/) {
+    char* at = put_varint(bytes + before, length);
+    *at++ = '\0';
+    at = put_varint(put_varint(at, time_delta), offset_delta);
+    return put_content(at, record) - bytes;
+  });
   open_->last = offset;
   open_->latest_time_ms = std::max(open_->latest_time_ms, time_ms);
   ++open_->count;
