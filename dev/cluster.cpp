@@ -38,6 +38,8 @@ constexpr seconds kStopTimeout{10};
 constexpr seconds kKillTimeout{5};
 constexpr std::size_t kLogLinesShown = 10;
 constexpr auto kTemporaryPrefix = "weir-dev-";
+/// Where Kafka's clients look unless they are given a port.
+constexpr std::uint16_t kKafkaPort = 9092;
 
 /// Removes what `weir dev` has left in the file system: the dev file always, the data folder only if it is
 /// temporary.
@@ -102,13 +104,21 @@ std::string page_origins(const DevFile& file) {
   return origins;
 }
 
+std::expected<std::vector<NodePorts>, std::string> ports_for(const DevOptions& options) {
+  const bool picks = options.port == 0;
+  const auto raft = options.raft_port.value_or(static_cast<std::uint16_t>(picks ? 0 : options.port + 1));
+  const auto kafka = options.kafka_port.value_or(picks ? std::uint16_t{0} : kKafkaPort);
+  return choose_ports(options.nodes, options.port, raft, options.kafka ? std::optional(kafka) : std::nullopt);
+}
+
 /// Runs the nodes as processes. Main thread only; every wait is bounded and reacts to signals.
 class DevCluster {
  public:
   /// `playground`: null without one.
-  DevCluster(const DevOptions& options, DevCredentials credentials, DevAccess access, const Places& places,
-             DevFile& file, const SignalQueue& signals, DevPlayground* playground)
+  DevCluster(const DevOptions& options, std::vector<NodePorts> ports, DevCredentials credentials, DevAccess access,
+             const Places& places, DevFile& file, const SignalQueue& signals, DevPlayground* playground)
       : options_(options),
+        ports_(std::move(ports)),
         credentials_(std::move(credentials)),
         access_(std::move(access)),
         places_(places),
@@ -129,6 +139,22 @@ class DevCluster {
 
  private:
   [[nodiscard]] fs::path log_of(std::size_t n) const { return file_.folder / (file_.nodes[n].node + ".log"); }
+
+  [[nodiscard]] std::string kafka_address(std::size_t n) const {
+    return "127.0.0.1:" + std::to_string(ports_[n].kafka);
+  }
+
+  /// What a Kafka client needs to connect; nothing without --kafka.
+  [[nodiscard]] std::string kafka_settings() const {
+    if (!options_.kafka) { return {}; }
+    std::string text = "kafka bootstrap.servers=";
+    for (std::size_t n = 0; n < ports_.size(); ++n) { text += (n == 0 ? "" : ",") + kafka_address(n); }
+    const bool needs_token = !access_.token.empty();
+    if (options_.tls) { text += needs_token ? " security.protocol=SASL_SSL" : " security.protocol=SSL"; }
+    if (needs_token && !options_.tls) { text += " security.protocol=SASL_PLAINTEXT"; }
+    if (needs_token) { text += " sasl.mechanism=PLAIN (any user name; the token is the password)"; }
+    return text + "\n";
+  }
 
   /// It finds the nodes in the file, and they find it where they call each other.
   std::expected<void, std::string> start_playground() {
@@ -159,6 +185,7 @@ class DevCluster {
                      .log = options_.verbose ? fs::path{} : log_of(n)};
     const std::vector<std::string> flags = credentials_.serve_flags(node.node);
     plan.arguments.insert(plan.arguments.end(), flags.begin(), flags.end());
+    if (options_.kafka) { plan.arguments.insert(plan.arguments.end(), {"--kafka", kafka_address(n)}); }
     if (file_.nodes.size() > 1) {
       std::string peers;
       for (const auto& peer : file_.nodes) { peers += (peers.empty() ? "" : ",") + peer.node + "=" + peer.raft; }
@@ -206,7 +233,7 @@ class DevCluster {
     text += "weir dev: " + std::to_string(file_.nodes.size()) + (file_.nodes.size() == 1 ? " node" : " nodes") +
             ", leader " + escape(leader.node) + " of term " + std::to_string(leader.term) + "\n";
     for (const auto& node : file_.nodes) { text += node.node + " http " + node.http + " raft " + node.raft + "\n"; }
-    print_data(text + credentials_.commands(url));
+    print_data(text + kafka_settings() + credentials_.commands(url));
     static_cast<void>(flush_data(ExitCode::ok));
     say("data in " + file_.folder.string() + (file_.temporary ? ", removed at the end" : "") + "; Ctrl-C stops");
   }
@@ -320,6 +347,7 @@ class DevCluster {
   }
 
   const DevOptions& options_;
+  const std::vector<NodePorts> ports_;
   const DevCredentials credentials_;
   const DevAccess access_;
   const Places& places_;
@@ -340,9 +368,7 @@ ExitCode run_dev(const DevOptions& options) {
   if (!signals) { return refuse(signals.error()); }
   DevFile file{.pid = ::getpid(), .folder = {}, .temporary = false, .nodes = {}};
   const Traces traces(places, file);
-  const auto raft_port =
-      options.raft_port.value_or(static_cast<std::uint16_t>(options.port == 0 ? 0 : options.port + 1));
-  const auto ports = choose_ports(options.nodes, options.port, raft_port);
+  const auto ports = ports_for(options);
   if (!ports) { return refuse(ports.error()); }
   const auto folder = options.dir.empty() ? temporary_folder(places) : fs::absolute(options.dir);
   if (!folder) { return refuse(folder.error()); }
@@ -367,7 +393,7 @@ ExitCode run_dev(const DevOptions& options) {
     if (!prepared) { return refuse(prepared.error()); }
     playground.emplace(*std::move(prepared));
   }
-  return DevCluster(options, *std::move(credentials), *std::move(access), places, file, *signals,
+  return DevCluster(options, *ports, *std::move(credentials), *std::move(access), places, file, *signals,
                     playground ? &*playground : nullptr)
       .run();
 }

@@ -89,6 +89,11 @@ void add_dev(CLI::App& root, ExitCode& exit_code, DevOptions& options) {
       ->capture_default_str();
   dev->add_option("--raft-port", options.raft_port, "Raft port of n1, counted likewise (default: --port + 1)")
       ->transform(CLI::Validator(read_whole_number, ""));
+  auto* kafka = dev->add_flag("--kafka", options.kafka, "Open a port for Kafka clients on each node");
+  dev->add_option("--kafka-port", options.kafka_port,
+                  "Kafka port of n1; n2 gets the next one, and so on (default: 9092, or free ports with --port 0)")
+      ->transform(CLI::Validator(read_whole_number, ""))
+      ->needs(kafka);
   dev->add_option("--restart-after", options.restart_after_s, "Seconds until a node that exited is restarted")
       ->check(CLI::Range(0.0, 3'600.0))
       ->capture_default_str();

@@ -11,9 +11,11 @@ namespace weir::cli {
 
 struct DevOptions {
   unsigned nodes = 3;
-  std::string dir;                         ///< empty: a temporary folder
-  std::uint16_t port = 7400;               ///< HTTP port of n1; n2 gets `port` + 2, … 0: any free ports
-  std::optional<std::uint16_t> raft_port;  ///< Raft port of n1; `port` + 1 unless given
+  std::string dir;                          ///< empty: a temporary folder
+  std::uint16_t port = 7400;                ///< HTTP port of n1; n2 gets `port` + 2, … 0: any free ports
+  std::optional<std::uint16_t> raft_port;   ///< Raft port of n1; `port` + 1 unless given
+  bool kafka = false;                       ///< each node has a port for Kafka clients
+  std::optional<std::uint16_t> kafka_port;  ///< that of n1; n2 gets the next one, … 0: any free ports
   double restart_after_s = 3;
   bool verbose = false;
   bool tls = false;           ///< clients and members encrypt their connections

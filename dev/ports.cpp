@@ -22,7 +22,10 @@ class Finder {
   Finder(const Finder&) = delete;
   Finder& operator=(const Finder&) = delete;
 
-  std::expected<std::uint16_t, std::string> find(std::uint16_t wanted) {
+  /// The port `first` + `step`, or any if `first` is 0. `flag` is the one with which a user names another.
+  std::expected<std::uint16_t, std::string> find(std::uint16_t first, unsigned step, const char* flag) {
+    const unsigned wanted = first == 0 ? 0 : first + step;
+    if (wanted > 65'535) { return std::unexpected("port " + std::to_string(wanted) + " does not exist"); }
     const int descriptor = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (descriptor < 0) { return std::unexpected(system_text(errno)); }
     held_.push_back(descriptor);
@@ -31,14 +34,14 @@ class Finder {
     ::setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
     sockaddr_in address{};
     address.sin_family = AF_INET;
-    address.sin_port = htons(wanted);
+    address.sin_port = htons(static_cast<std::uint16_t>(wanted));
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     socklen_t size = sizeof address;
     auto* generic = reinterpret_cast<sockaddr*>(&address);
     if (::bind(descriptor, generic, size) != 0 || ::listen(descriptor, 1) != 0 ||
         ::getsockname(descriptor, generic, &size) != 0) {
       return std::unexpected("port " + std::to_string(wanted) + " of 127.0.0.1 cannot be used (" + system_text(errno) +
-                             "); name others with --port; 0 picks free ones");
+                             "); name others with " + flag + "; 0 picks free ones");
     }
     return ntohs(address.sin_port);
   }
@@ -49,18 +52,21 @@ class Finder {
 
 }  // namespace
 
-std::expected<std::vector<NodePorts>, std::string> choose_ports(unsigned nodes, std::uint16_t http,
-                                                                std::uint16_t raft) {
+std::expected<std::vector<NodePorts>, std::string> choose_ports(unsigned nodes, std::uint16_t http, std::uint16_t raft,
+                                                                std::optional<std::uint16_t> kafka) {
   Finder finder;
   std::vector<NodePorts> chosen;
   for (unsigned n = 0; n < nodes; ++n) {
     NodePorts ports;
     for (const auto& [first, port] : {std::pair(http, &ports.http), std::pair(raft, &ports.raft)}) {
-      const unsigned wanted = first == 0 ? 0 : first + 2 * n;
-      if (wanted > 65'535) { return std::unexpected("port " + std::to_string(wanted) + " does not exist"); }
-      auto found = finder.find(static_cast<std::uint16_t>(wanted));
+      auto found = finder.find(first, 2 * n, "--port");
       if (!found) { return std::unexpected(std::move(found.error())); }
       *port = *found;
+    }
+    if (kafka) {
+      auto found = finder.find(*kafka, n, "--kafka-port");
+      if (!found) { return std::unexpected(std::move(found.error())); }
+      ports.kafka = *found;
     }
     chosen.push_back(ports);
   }
