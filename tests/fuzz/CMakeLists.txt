@@ -1,5 +1,5 @@
 # The targets with a replayer for every build; with WEIR_FUZZ (preset fuzz, clang) the libFuzzer binary as well.
-add_library(weir_fuzz_targets STATIC targets.cpp access_targets.cpp http_targets.cpp jwt_targets.cpp pack_targets.cpp tls_targets.cpp wire_targets.cpp ../wire/samples.cpp)
+add_library(weir_fuzz_targets STATIC targets.cpp access_targets.cpp http_targets.cpp jwt_targets.cpp kafka_targets.cpp pack_targets.cpp tls_targets.cpp wire_targets.cpp ../wire/samples.cpp)
 weir_compile_in_groups(weir_fuzz_targets)
 target_link_libraries(weir_fuzz_targets PUBLIC weir_options weir_broker weir_tls weir_wire GTest::gtest)
 

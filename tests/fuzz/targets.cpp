@@ -30,6 +30,9 @@ constexpr std::array kTargets{
     Target{"pack_block", run_pack_block, pack_block_seeds},
     Target{"pack", run_pack, pack_seeds},
     Target{"tls_handshake", run_tls_handshake, tls_handshake_seeds, 500},
+    Target{"kafka_request", run_kafka_request, kafka_request_seeds, 500},
+    Target{"kafka_batch", run_kafka_batch, kafka_batch_seeds},
+    Target{"kafka_entry", run_kafka_entry, kafka_entry_seeds},
 };
 
 }  // namespace

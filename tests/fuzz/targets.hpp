@@ -96,6 +96,15 @@ std::vector<std::string> pack_block_seeds();
 // A whole pack, with checksums that are made right: what passes the check can be read.
 void run_pack(std::string_view bytes);
 std::vector<std::string> pack_seeds();
+// The header and the fields of a Kafka request, of every kind and version: memory is in proportion to the size.
+void run_kafka_request(std::string_view bytes);
+std::vector<std::string> kafka_request_seeds();
+// A record batch, with a checksum that is made right: what is taken comes back the same from a fetch.
+void run_kafka_batch(std::string_view bytes);
+std::vector<std::string> kafka_batch_seeds();
+// KAFKA entries.
+void run_kafka_entry(std::string_view bytes);
+std::vector<std::string> kafka_entry_seeds();
 
 /// Aborts with the text, in every build.
 inline void promise(bool holds, const char* text) {
