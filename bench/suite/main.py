@@ -17,7 +17,7 @@ from pathlib import Path
 from broker_client import Unreachable
 
 from . import chart, clients, compare, console, curves, delays, groups, history, memory, neighbours, overload, programs
-from . import bucket, keys, rates, scale, speed, start, tables, users
+from . import bucket, kafka, keys, rates, scale, speed, start, tables, users
 from .packages import ROOT
 from .plan import Benchmark, Failed, Run, Step, Table, Trial, in_turn
 
@@ -29,6 +29,7 @@ BENCHMARKS = (
     curves.CURVES,
     compare.COMPARE,
     clients.CLIENTS,
+    kafka.KAFKA,
     groups.GROUPS,
     delays.DELAYS,
     memory.MEMORY,

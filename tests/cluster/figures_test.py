@@ -115,6 +115,12 @@ class Figures(unittest.TestCase):
         self.assertGreater(one["fetched"], 0)
         self.assertLessEqual(one["fetched"], 1.1 * one["own blocks, KiB"] + 1)
 
+    def test_librdkafka_beside_the_native_protocol(self):
+        rows = self.take("kafka", "--only", "6 partitions", "--events", "50000")[1]["clients"]
+        self.assertEqual(list(rows), ["weir.bin.v1 with ids", "librdkafka, 6 partitions"])
+        for (one,) in rows.values():
+            self.assertGreater(min(one["written/s"], one["read/s"]), 0)
+
     def test_catching_up(self):
         (one,) = self.take("rates", "--only", "catch-up, ndjson")[1]["work"]["catch-up, ndjson"]
         self.assertGreater(one["events/s"], 0)
