@@ -119,7 +119,19 @@ constexpr std::array kFields{Field{"elections", &Coverage::elections},
                              Field{"objects repaired", &Coverage::repaired_objects},
                              Field{"states in the bucket", &Coverage::archived_states},
                              Field{"objects deleted", &Coverage::swept_objects},
-                             Field{"restores", &Coverage::restores}};
+                             Field{"restores", &Coverage::restores},
+                             Field{"events in later partitions", &Coverage::partitioned_events},
+                             Field{"misplaced requests", &Coverage::misplaced_requests},
+                             Field{"truncated partitions", &Coverage::truncated_partitions},
+                             Field{"record batches", &Coverage::record_batches},
+                             Field{"retries of record batches", &Coverage::repeated_batches},
+                             Field{"record batches out of order", &Coverage::batches_out_of_order},
+                             Field{"batches of old epochs", &Coverage::old_epochs},
+                             Field{"forgotten producers", &Coverage::forgotten_producers},
+                             Field{"rebalances", &Coverage::rebalances},
+                             Field{"returns of static members", &Coverage::static_returns},
+                             Field{"commits of offsets", &Coverage::offset_commits},
+                             Field{"fenced commits", &Coverage::fenced_commits}};
 
 }  // namespace
 

@@ -124,6 +124,18 @@ struct Coverage {
   std::uint64_t archived_states = 0;
   std::uint64_t swept_objects = 0;
   std::uint64_t restores = 0;
+  std::uint64_t partitioned_events = 0;
+  std::uint64_t misplaced_requests = 0;
+  std::uint64_t truncated_partitions = 0;
+  std::uint64_t record_batches = 0;
+  std::uint64_t repeated_batches = 0;
+  std::uint64_t batches_out_of_order = 0;
+  std::uint64_t old_epochs = 0;
+  std::uint64_t forgotten_producers = 0;
+  std::uint64_t rebalances = 0;
+  std::uint64_t static_returns = 0;
+  std::uint64_t offset_commits = 0;
+  std::uint64_t fenced_commits = 0;
 
   Coverage& operator+=(const Coverage& other);
   /// "elections 12, truncations 3, ...".

@@ -72,6 +72,20 @@ constexpr std::size_t kWorkers = 3;
   return selector;
 }
 
+[[nodiscard]] bool is_as_in(const Model& model, const broker::TopicInfo& topic) {
+  std::vector<broker::PartitionInfo> partitions = topic.partitions;
+  if (partitions.empty()) { partitions.push_back({topic.first_offset, topic.next_offset, topic.bytes}); }
+  for (std::size_t number = 0; number < partitions.size(); ++number) {
+    const std::string name = partition_name(topic.name, number);
+    const auto [first, next, bytes] = partitions[number];
+    if (first.value != model.first_offset(name) || next.value != model.next_offset(name) ||
+        bytes != model.bytes(name)) {
+      return false;
+    }
+  }
+  return partitions.size() == model.partition_count(topic.name);
+}
+
 }  // namespace
 
 Simulation::Simulation(const Settings& settings)
@@ -97,6 +111,7 @@ Simulation::Simulation(const Settings& settings)
   world_.on_cuts_overtaken = [this](SimNode& node) { faults_.cuts_overtaken(node); };
   draw_clients();
   draw_key_clients();
+  draw_kafka_clients();
   draw_bucket();
 }
 
@@ -140,6 +155,16 @@ void Simulation::draw_key_clients() {
   table_readers_.push_back(std::make_unique<TableReader>(world_, "k/1", broker::FromEarliest{}, dice.split()));
 }
 
+/// Three of four runs have them, and topics with partitions.
+void Simulation::draw_kafka_clients() {
+  if (world_.settings.seed % 4 == 2) { return; }
+  world_.has_kafka = true;
+  kafka_.emplace(world_, dice_.split());
+  const broker::Selector partitions{
+      .patterns = {broker::Pattern::partition("b", 1), broker::Pattern::partition("a/2", 0)}};
+  subscribers_.push_back(std::make_unique<Subscriber>(world_, "of partitions", partitions, dice_.split()));
+}
+
 Result Simulation::run() {
   world_.history.note("seed", world_.settings.seed, world_.nodes.size());
   for (const auto& node : world_.nodes) {
@@ -152,6 +177,7 @@ Result Simulation::run() {
   for (const auto& worker : workers_) { worker->start(); }
   for (const auto& reader : table_readers_) { reader->start(); }
   if (key_writer_) { key_writer_->start(); }
+  if (kafka_) { kafka_->start(); }
   look_ups_.start();
   operator_.start();
   seeker_.start();
@@ -223,6 +249,7 @@ void Simulation::run_healed() {
   const bool has_outage = world_.bucket != nullptr && bucket_dice_.chance(1, 4);
   if (has_outage) { world_.bucket->go_down(); }
   for (const auto& worker : workers_) { worker->heal(); }
+  if (kafka_) { kafka_->heal(); }
   Verdict& verdict = world_.checkers->verdict;
   const std::uint64_t healed_us = world_.timeline.now_us();
   while (verdict.holds() && !is_long_enough()) {
@@ -233,6 +260,7 @@ void Simulation::run_healed() {
   }
   if (has_outage) { end_outage(); }
   for (const auto& publisher : publishers_) { publisher->retire(); }
+  if (kafka_) { kafka_->retire(); }
   seeker_.retire();
   for (const auto& reader : table_readers_) { reader->retire(); }
   finish_events();
@@ -348,6 +376,7 @@ std::string Simulation::what_is_missing() const {
     if (!publisher->idle()) { return publisher->text(); }
   }
   if (!std::ranges::all_of(workers_, &Worker::idle)) { return "a worker waits for an answer"; }
+  if (auto left = kafka_ ? kafka_->work_left() : std::string(); !left.empty()) { return left; }
   if (auto missing = missing_of_members(); !missing.empty()) { return missing; }
   const Position last{world_.checkers->model.events().size()};
   for (const auto& subscriber : subscribers_) {
@@ -491,6 +520,7 @@ bool Simulation::has_leases_of_model(const broker::StateMachine& state) const {
 
 void Simulation::check_end() {
   world_.checkers->clients.finish();
+  if (kafka_) { kafka_->finish(); }
   const auto& model = world_.checkers->model;
   for (const auto& node : world_.nodes) {
     if (!is_member(*node) || !node->running()) { continue; }
@@ -501,10 +531,7 @@ void Simulation::check_end() {
       query.after = page.next_after;
       std::ranges::move(page.topics, std::back_inserter(topics));
     } while (!query.after.empty());
-    const bool same = std::ranges::all_of(topics, [&model](const broker::TopicInfo& topic) {
-      return topic.first_offset.value == model.first_offset(topic.name) &&
-             topic.next_offset.value == model.next_offset(topic.name) && topic.bytes == model.bytes(topic.name);
-    });
+    const bool same = std::ranges::all_of(topics, [&model](const auto& topic) { return is_as_in(model, topic); });
     if (!same || topics.size() != model.topic_count()) {
       world_.checkers->verdict.fail("the topics of " + node->name() + " are not the model's");
     }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "tests/sim/faults.hpp"
+#include "tests/sim/workload/kafka_clients.hpp"
 #include "tests/sim/workload/key_clients.hpp"
 #include "tests/sim/workload/look_ups.hpp"
 #include "tests/sim/workload/operator.hpp"
@@ -41,6 +42,7 @@ class Simulation {
  private:
   void draw_clients();
   void draw_key_clients();
+  void draw_kafka_clients();
   void draw_bucket();
   void change_tokens();
   /// Now and then restores from the bucket.
@@ -89,6 +91,7 @@ class Simulation {
   std::vector<std::unique_ptr<Worker>> workers_;
   std::optional<KeyWriter> key_writer_;
   std::vector<std::unique_ptr<TableReader>> table_readers_;
+  std::optional<KafkaClients> kafka_;
   std::size_t open_reads_ = 0;
   raft::Index purged_to_;  ///< what was removed up to this entry is erased
 };

@@ -45,6 +45,8 @@ struct World {
   broker::RetentionLimits retention;
   /// When old events move into packs.
   broker::PackLimits packs;
+  /// Topics get partitions, and Kafka's clients take part.
+  bool has_kafka = false;
   /// No disk faults happen by themselves.
   bool calm_disks = false;
   /// A test makes members differ or restores an old disk, so nodes may report that.

@@ -51,7 +51,9 @@ class Checkers {
     packs.after(node);
     bucket.after(node);
     check_indexes(node, verdict);
-    if (node.running()) { model.schedule().check(node.name(), node.node().state()); }
+    if (!node.running()) { return; }
+    model.schedule().check(node.name(), node.node().state());
+    model.check_kafka(node.name(), node.node().state());
   }
 
   Verdict verdict;

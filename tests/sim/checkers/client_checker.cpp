@@ -83,7 +83,7 @@ void ClientChecker::check_published(const Attempt& attempt, const wire::Publishe
     }
   }
   if (request.expected && published.results.front().storing == wire::Storing::stored &&
-      published.results.front().offset != *request.expected) {
+      (published.results.front().partition != 0 || published.results.front().offset != *request.expected)) {
     fail(request, "stored although its expectation did not hold");
   }
 }
@@ -102,8 +102,8 @@ void ClientChecker::check_event(const Attempt& attempt, const RequestEvent& even
     return fail(request, what + " is acknowledged and not committed");
   }
   const ModelEvent& stored = model_.events()[result.position.value - 1];
-  if (stored.body != event.body || stored.topic != event.topic || stored.id != event.id ||
-      stored.offset != result.offset.value || stored.time_ms != result.time_ms) {
+  if (stored.body != event.body || stored.topic != partition_name(event.topic, result.partition) ||
+      stored.id != event.id || stored.offset != result.offset.value || stored.time_ms != result.time_ms) {
     return fail(request, what + " is not what was stored there: '" + stored.body + "' at offset " +
                              std::to_string(stored.offset) + ", time " + std::to_string(stored.time_ms));
   }
@@ -196,6 +196,11 @@ void ClientChecker::check_refused(const Attempt& attempt, const wire::Refused& r
     case wire::RefusalKind::expectation_failed:
       check_expectation(attempt, refused);
       break;
+    case wire::RefusalKind::moved_on:
+      if (model_.misplaced_at() <= attempt.begun_at) {
+        fail(request, "it is refused although its partitions are right");
+      }
+      break;
     case wire::RefusalKind::no_leader:
     case wire::RefusalKind::overloaded:
     case wire::RefusalKind::draining:
@@ -203,6 +208,8 @@ void ClientChecker::check_refused(const Attempt& attempt, const wire::Refused& r
       break;
     default:
       if (is_refused_claim(attempt, refused.kind)) { break; }
+      // Its keys lead to other partitions than its expectation is of.
+      if (refused.kind == wire::RefusalKind::conflict && request.expected && world_.has_kafka) { break; }
       fail(request, "a refusal no client should see: " + refused.detail);
   }
   ++world_.history.coverage.refusals;
@@ -222,7 +229,8 @@ bool ClientChecker::is_same(const KnownId& known, const wire::Claimed& claimed) 
   if (claimed.state == wire::ClaimState::released) { return known.position == 0 && is_owners && known.to; }
   if (claimed.state != wire::ClaimState::published_before) { return known.position == 0 && is_owners; }
   return known.position > 0 && claimed.original.position.value == known.position &&
-         claimed.original.offset.value == model_.events()[known.position - 1].offset;
+         claimed.original.offset.value == model_.events()[known.position - 1].offset &&
+         claimed.original.partition == partition_in(model_.events()[known.position - 1].topic);
 }
 
 void ClientChecker::check(const LookUp& look_up) {

@@ -61,7 +61,7 @@ broker::Groups::Now GroupModel::now(Log log) const {
 std::uint32_t GroupModel::lane_of(const ModelEvent& event) const {
   if (order_.by == wire::OrderBy::none) { return 0; }
   const std::string_view key = order_.by == wire::OrderBy::key ? std::string_view(event.key) : std::string_view();
-  return static_cast<std::uint32_t>(xxh3(key, xxh3(event.topic)) % order_.lanes);
+  return static_cast<std::uint32_t>(xxh3(key, xxh3(topic_in(event.topic))) % order_.lanes);
 }
 
 void GroupModel::follow(Log log) {

@@ -12,14 +12,16 @@ void Model::apply(const raft::Entry& entry) {
   applied_index_ = entry.index;
   apply_content(entry);
   schedule_.end_entry();
+  producers_.end_entry(time_ms_);
+  consumers_.end_entry(time_ms_);
   if (events_.empty() && claim_entries_.empty() && packs_.empty()) { first_index_ = entry.index.next(); }
   first_indexes_.push_back(first_index_);
 }
 
 void Model::apply_content(const raft::Entry& entry) {
-  const auto apply_if = [this](const auto& decoded) {
+  const auto apply_if = [this](const auto& decoded, auto... more) {
     if (!decoded) { return verdict_.fail("a committed entry cannot be read: " + decoded.error().text); }
-    apply(*decoded);
+    apply(*decoded, more...);
   };
   if (entry.command == raft::Command::publish || entry.command == raft::Command::batch) {
     apply_if(wire::PublishView::verify(entry.data));
@@ -35,6 +37,8 @@ void Model::apply_content(const raft::Entry& entry) {
     apply_if(wire::decode_token(entry.data));
   } else if (entry.command == raft::Command::pack) {
     apply_if(wire::decode_pack(entry.data));
+  } else if (entry.command == raft::Command::kafka) {
+    apply_if(wire::decode_kafka(entry.data), entry.term);
   } else if (entry.command == raft::Command::digest) {
     // It stores nothing, but later events cannot be earlier than its log time.
     if (const auto digest = wire::decode_digest(entry.data)) { pass(digest->time_ms); }
@@ -120,8 +124,9 @@ std::uint64_t Model::bytes(const std::string& topic) const {
 }
 
 std::size_t Model::topic_count() const {
-  return static_cast<std::size_t>(std::ranges::count_if(
-      topics_, [](const auto& topic) { return !topic.second.is_removed && !broker::is_internal(topic.first); }));
+  return static_cast<std::size_t>(std::ranges::count_if(topics_, [](const auto& topic) {
+    return !topic.second.is_removed && !broker::is_internal(topic.first) && partition_in(topic.first) == 0;
+  }));
 }
 
 std::uint64_t Model::position_before(raft::Index index) const {

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -17,9 +18,12 @@
 
 #include "broker/core/state/topics/retention.hpp"
 #include "raft/entry.hpp"
+#include "tests/sim/checkers/consumer_model.hpp"
 #include "tests/sim/checkers/group_model.hpp"
 #include "tests/sim/checkers/id_model.hpp"
 #include "tests/sim/checkers/model_event.hpp"
+#include "tests/sim/checkers/predictions.hpp"
+#include "tests/sim/checkers/producer_model.hpp"
 #include "tests/sim/checkers/schedule_model.hpp"
 #include "tests/sim/checkers/verdict.hpp"
 #include "tests/sim/history.hpp"
@@ -41,7 +45,13 @@ class Model {
  public:
   /// `groups` gets the entries about the workers' group.
   Model(Verdict& verdict, GroupModel& groups, Coverage& coverage)
-      : verdict_(verdict), groups_(groups), coverage_(coverage), schedule_(verdict, coverage) {}
+      : verdict_(verdict),
+        groups_(groups),
+        coverage_(coverage),
+        schedule_(verdict, coverage),
+        producers_(coverage),
+        consumers_(verdict, coverage),
+        predictions_(verdict) {}
 
   /// The limits of retention for topics without settings.
   void set_default_limits(const broker::RetentionLimits& limits) { default_limits_ = limits; }
@@ -63,7 +73,7 @@ class Model {
   [[nodiscard]] std::uint64_t first_offset(const std::string& topic) const;
   /// Of the bodies that are retained.
   [[nodiscard]] std::uint64_t bytes(const std::string& topic) const;
-  /// Without those that were removed, and the broker's own.
+  /// Without those that were removed, later partitions, and the broker's own.
   [[nodiscard]] std::size_t topic_count() const;
   /// The name of a topic of which retention has yet to remove something; empty if there is none.
   [[nodiscard]] std::string topic_beyond_limits() const;
@@ -78,6 +88,19 @@ class Model {
   [[nodiscard]] std::vector<BatchAnswer> answers_after(const std::string& key, raft::Index index) const;
   /// The names of all tokens.
   [[nodiscard]] const std::set<std::string>& tokens() const { return tokens_; }
+
+  // --- Kafka
+  /// 0 if there is no such topic.
+  [[nodiscard]] std::uint32_t partition_count(std::string_view topic) const;
+  /// Null if there has never been one.
+  [[nodiscard]] const ModelEvent* event_at(const std::string& partition, Offset offset) const;
+  /// The last entry with a request whose events stood in the wrong partitions.
+  [[nodiscard]] raft::Index misplaced_at() const { return misplaced_at_; }
+  [[nodiscard]] const ProducerModel& producers() const { return producers_; }
+  [[nodiscard]] const ConsumerModel& consumers() const { return consumers_; }
+  [[nodiscard]] const Predictions& predictions() const { return predictions_; }
+  /// Compares a node's producers and groups with the model's, if it has applied as much.
+  void check_kafka(const std::string& name, const broker::StateMachine& state);
 
   // --- packs
   struct Pack {
@@ -112,10 +135,13 @@ class Model {
   [[nodiscard]] const std::vector<Copy>& copies() const { return copies_; }
 
  private:
+  /// Or a later partition of one, which has its settings.
   struct Topic {
     std::vector<std::uint64_t> positions;  ///< by offset
     std::vector<std::uint64_t> sums{0};    ///< by offset: the bytes of all earlier bodies
     std::uint64_t first_offset = 0;
+    std::uint64_t deleted_before = 0;
+    std::uint32_t partitions = 1;
     bool is_removed = false;
     /// Its settings since the start, latest last. A leader may have worked out a floor by any of them.
     std::vector<wire::TopicSettings> settings{{}};
@@ -136,12 +162,13 @@ class Model {
 
   // --- publishing (model_publishing.cpp)
   void apply(const wire::PublishView& entry);
-  void apply(const wire::PublishView& entry, const wire::RequestView& request);
+  /// Returns the positions of its events; none if it is refused, or repeats a batch with a key.
+  std::vector<std::uint64_t> apply(const wire::PublishView& entry, const wire::RequestView& request);
   /// A batch with a commit has one event: a worker's result, or a leader's dead letter.
   void apply_result(const wire::EventView& result, const wire::GroupPosition& commit);
   void apply_letter(const wire::EventView& letter, const wire::GroupPosition& commit);
   [[nodiscard]] bool accepts(const wire::PublishView& entry, const wire::RequestView& request) const;
-  [[nodiscard]] bool meets_expectations(const wire::RequestView& request) const;
+  [[nodiscard]] bool meets_expectations(const wire::PublishView& entry, const wire::RequestView& request) const;
   /// Null if the key is not remembered.
   [[nodiscard]] const Batch* find_batch(const std::string& key) const;
   [[nodiscard]] std::vector<std::uint64_t> recall(const Batch& batch) const;
@@ -153,11 +180,21 @@ class Model {
   void schedule_event(const wire::EventView& envelope);
   void apply_takes(const wire::PublishView& entry, const wire::RequestView& request);
 
+  // --- Kafka (model_kafka.cpp)
+  /// Whether each event stands in a partition that exists, and in that of its key if it has one.
+  [[nodiscard]] bool is_placed(const wire::PublishView& entry, const wire::RequestView& request) const;
+  [[nodiscard]] wire::Outcome apply_record_batch(const wire::PublishView& entry, const wire::RequestView& request);
+  void apply(const wire::KafkaEntry& entry, raft::Term term);
+  [[nodiscard]] wire::Outcome truncate(const wire::KafkaOffset& before);
+
   // --- retention and packs (model_retention.cpp)
   void apply(const wire::RetainEntry& entry);
   void check_floor(const Topic& topic, const wire::Floor& floor);
   /// Whether one of the limits removes the event, with all others of its topic in the same entry.
   [[nodiscard]] bool is_beyond(const Topic& topic, std::uint64_t offset, const wire::TopicSettings& settings) const;
+  [[nodiscard]] const std::vector<wire::TopicSettings>& settings_of(std::string_view partition) const {
+    return topics_.find(topic_in(partition))->second.settings;
+  }
   void raise_floor(Topic& topic, std::uint64_t first_offset);
   void apply(const wire::TopicEntry& entry);
   void apply(const wire::PackEntry& entry);
@@ -177,6 +214,11 @@ class Model {
   GroupModel& groups_;
   Coverage& coverage_;
   ScheduleModel schedule_;
+  ProducerModel producers_;
+  ConsumerModel consumers_;
+  Predictions predictions_;
+  raft::Index misplaced_at_;
+  std::map<std::string, raft::Index> compared_at_;  ///< by node
   broker::RetentionLimits default_limits_;
   raft::Index applied_index_;
   std::uint64_t time_ms_ = 0;
@@ -185,7 +227,7 @@ class Model {
   std::vector<KnownId*> event_ids_;  ///< like events_; null = no id was remembered
   Keys keys_;
   IdModel ids_;
-  std::map<std::string, Topic> topics_;
+  std::map<std::string, Topic, std::less<>> topics_;
   std::set<std::string> bodies_;          ///< clients never use a body twice, except to repeat an event
   std::map<std::string, Batch> batches_;  ///< the latest with each key
   std::map<std::string, std::vector<BatchAnswer>> answers_;

@@ -19,7 +19,7 @@ void Model::compact(const wire::PackEntry& entry) {
     const auto is_older_and_there = [&](std::uint64_t other) {
       return other < event.position && !events_[other - 1].removed_by;
     };
-    const bool may_go = std::ranges::any_of(topics_[event.topic].settings, is_compact) &&
+    const bool may_go = std::ranges::any_of(settings_of(event.topic), is_compact) &&
                         (of_key.back() > event.position ||
                          (event.is_tombstone && is_listed && std::ranges::none_of(of_key, is_older_and_there)));
     if (!may_go) { return verdict_.fail("compaction removes position " + std::to_string(event.position)); }

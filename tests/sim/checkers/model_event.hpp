@@ -4,13 +4,25 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "raft/types.hpp"
 
 namespace weir::sim {
 
+/// Partition k of the topic T is named T$k, and the first one T. A run has fewer than ten.
+[[nodiscard]] inline std::uint16_t partition_in(std::string_view name) {
+  return static_cast<std::uint16_t>(name.size() > 2 && name[name.size() - 2] == '$' ? name.back() - '0' : 0);
+}
+[[nodiscard]] inline std::string_view topic_in(std::string_view name) {
+  return name.substr(0, name.size() - (partition_in(name) == 0 ? 0 : 2));
+}
+[[nodiscard]] inline std::string partition_name(const std::string& topic, std::size_t number) {
+  return number == 0 ? topic : topic + "$" + std::to_string(number);
+}
+
 struct ModelEvent {
-  std::string topic;
+  std::string topic;  ///< with its partition
   std::string source;
   std::string id;
   std::string key;

@@ -10,7 +10,7 @@ namespace weir::sim {
 namespace {
 
 [[nodiscard]] IdModel::Id id_of(const wire::EventView& event) {
-  return {std::string(broker::destination(event)), std::string(event.source), std::string(event.id)};
+  return {std::string(topic_in(broker::destination(event))), std::string(event.source), std::string(event.id)};
 }
 
 }  // namespace
@@ -19,7 +19,14 @@ void Model::apply(const wire::PublishView& entry) {
   pass(entry.time_ms());
   for (std::uint32_t number = 0; number < entry.request_count(); ++number) {
     const wire::RequestView request = entry.request(number);
-    if (!request.takes.empty()) {
+    if (request.producer) {
+      const std::string partition(entry.event(request.first_event).topic);
+      predictions_.add(applied_index_, text_of_request(*request.producer, partition),
+                       apply_record_batch(entry, request));
+    } else if (!is_placed(entry, request)) {
+      ++coverage_.misplaced_requests;
+      misplaced_at_ = applied_index_;
+    } else if (!request.takes.empty()) {
       apply_takes(entry, request);
     } else if (request.commits.empty()) {
       apply(entry, request);
@@ -31,7 +38,7 @@ void Model::apply(const wire::PublishView& entry) {
   }
 }
 
-void Model::apply(const wire::PublishView& entry, const wire::RequestView& request) {
+std::vector<std::uint64_t> Model::apply(const wire::PublishView& entry, const wire::RequestView& request) {
   const std::string key(request.request_id);
   Batch batch{.index = applied_index_, .events = {}, .stored = {}};
   for (std::uint32_t i = 0; i < request.event_count && !key.empty(); ++i) {
@@ -43,17 +50,18 @@ void Model::apply(const wire::PublishView& entry, const wire::RequestView& reque
     answers_[key].push_back(
         {.index = applied_index_,
          .positions = before->events == batch.events ? recall(*before) : std::vector<std::uint64_t>()});
-    return;
+    return {};
   }
-  if (!accepts(entry, request)) { return; }
+  if (!accepts(entry, request)) { return {}; }
+  const bool may_repeat = !key.empty() || (request.producer && producers_.has_lost_row(request.producer->id));
   BatchAnswer answer{.index = applied_index_, .positions = {}};
   for (std::uint32_t i = 0; i < request.event_count; ++i) {
     const wire::EventView event = entry.event(request.first_event + i);
     const KnownId* const known = event.id.empty() ? nullptr : ids_.find(id_of(event));
     // Clients repeat a delayed event only with the same content, and never in a batch with a key.
     if (find_delayed(broker::destination(event), event.id) != nullptr) { continue; }
-    // Only an id or a key makes a request safe to repeat.
-    if (known == nullptr && !bodies_.emplace(event.body).second && event.id.empty() && key.empty() &&
+    // Only an id, a key or a producer's row makes a request safe to repeat.
+    if (known == nullptr && !bodies_.emplace(event.body).second && event.id.empty() && !may_repeat &&
         !wire::is_tombstone(event.content_type, event.body)) {
       verdict_.fail("stored twice: '" + std::string(event.body) + "' of topic " + std::string(event.topic));
     }
@@ -67,8 +75,9 @@ void Model::apply(const wire::PublishView& entry, const wire::RequestView& reque
   }
   if (!key.empty()) {
     batches_[key] = std::move(batch);
-    answers_[key].push_back(std::move(answer));
+    answers_[key].push_back(answer);
   }
+  return std::move(answer.positions);
 }
 
 /// A result has no id: only its commit keeps it from being stored again.
@@ -109,11 +118,16 @@ bool Model::accepts(const wire::PublishView& entry, const wire::RequestView& req
     any_new = true;
     if (has_id && own.try_emplace(id_of(event), event.body).first->second != event.body) { return false; }
   }
-  return !any_new || meets_expectations(request);
+  return !any_new || meets_expectations(entry, request);
 }
 
-bool Model::meets_expectations(const wire::RequestView& request) const {
-  return std::ranges::all_of(request.expectations, [this](const wire::Expectation& expectation) {
+/// Clients here expect an offset of a topic's first partition. Their events must not go to another.
+bool Model::meets_expectations(const wire::PublishView& entry, const wire::RequestView& request) const {
+  return std::ranges::all_of(request.expectations, [&](const wire::Expectation& expectation) {
+    for (std::uint32_t i = 0; i < request.event_count; ++i) {
+      const std::string_view name = entry.event(request.first_event + i).topic;
+      if (topic_in(name) == expectation.topic && name != expectation.topic) { return false; }
+    }
     return next_offset(std::string(expectation.topic)) == expectation.next.value;
   });
 }
@@ -158,6 +172,7 @@ std::uint64_t Model::store(const wire::EventView& event) {
   if (event.topic.starts_with("k/")) { keys_[{events_.back().topic, events_.back().key}].push_back(position); }
   event_ids_.push_back(
       event.id.empty() || event.topic == broker::kScheduleTopic ? nullptr : ids_.add_event(id_of(event), position));
+  coverage_.partitioned_events += partition_in(event.topic) != 0 ? 1 : 0;
   topic.is_removed = false;
   topic.positions.push_back(position);
   topic.sums.push_back(topic.sums.back() + event.body.size());

@@ -42,8 +42,9 @@ void Model::check_floor(const Topic& topic, const wire::Floor& floor) {
     return verdict_.fail(what + " lies within an entry");
   }
   const auto removes_it = [&](const wire::TopicSettings& settings) { return is_beyond(topic, last.offset, settings); };
-  if (floor.topic == broker::kScheduleTopic ? schedule_.waits_up_to(last.position)
-                                            : std::ranges::none_of(topic.settings, removes_it)) {
+  if (floor.topic == broker::kScheduleTopic
+          ? schedule_.waits_up_to(last.position)
+          : first > topic.deleted_before && std::ranges::none_of(settings_of(floor.topic), removes_it)) {
     return verdict_.fail(what + " removes an event that is to be kept");
   }
   const std::uint64_t bytes = topic.sums[first] - topic.sums[topic.first_offset];
@@ -74,10 +75,14 @@ bool Model::is_beyond(const Topic& topic, std::uint64_t offset, const wire::Topi
 std::string Model::topic_beyond_limits() const {
   for (const auto& [name, topic] : topics_) {
     if (topic.first_offset == topic.positions.size() || broker::is_internal(name)) { continue; }
+    const raft::Index oldest = events_[topic.positions[topic.first_offset] - 1].log_index;
+    if (topic.deleted_before == topic.positions.size() ||
+        events_[topic.positions[topic.deleted_before] - 1].log_index > oldest) {
+      return name;
+    }
     // A limit of bytes spares the last entry.
-    const bool is_last_entry =
-        events_[topic.positions[topic.first_offset] - 1].log_index == events_[topic.positions.back() - 1].log_index;
-    if (!is_last_entry && is_beyond(topic, topic.first_offset, topic.settings.back())) { return name; }
+    const bool is_last_entry = oldest == events_[topic.positions.back() - 1].log_index;
+    if (!is_last_entry && is_beyond(topic, topic.first_offset, settings_of(name).back())) { return name; }
   }
   return {};
 }
@@ -86,7 +91,9 @@ void Model::raise_floor(Topic& topic, std::uint64_t first_offset) {
   for (; topic.first_offset < first_offset; ++topic.first_offset) {
     ModelEvent& event = events_[topic.positions[topic.first_offset] - 1];
     event.removed_by = event.removed_by.value_or(applied_index_);
-    if (KnownId* const known = event_ids_[event.position - 1]) { ids_.remove_event(event.topic, *known); }
+    if (KnownId* const known = event_ids_[event.position - 1]) {
+      ids_.remove_event(std::string(topic_in(event.topic)), *known);
+    }
   }
 }
 
@@ -95,16 +102,22 @@ void Model::apply(const wire::TopicEntry& entry) {
   pass(entry.time_ms);
   for (const auto& change : entry.changes) {
     if (change.action == wire::TopicAction::put) {
+      if (change.partitions != 0 && change.partitions < partition_count(change.topic)) { continue; }
+      if (change.partitions != 0) { topics_[change.topic].partitions = change.partitions; }
       topics_[change.topic].is_removed = false;
       topics_[change.topic].settings.push_back(change.settings);
       ids_.set_dedup(change.topic, change.settings.dedup_ms);
     } else if (const auto known = topics_.find(change.topic); known != topics_.end() && !known->second.is_removed) {
       Topic& topic = known->second;
       ++coverage_.topic_removals;
-      raise_floor(topic, topic.positions.size());
+      for (auto& [name, partition] : topics_) {
+        if (topic_in(name) == change.topic) { raise_floor(partition, partition.positions.size()); }
+      }
+      topic.partitions = 1;
       topic.is_removed = true;
       topic.settings.emplace_back();
       ids_.remove_topic(change.topic);
+      producers_.remove_topic(change.topic);
       schedule_.cancel_topic(change.topic, applied_index_);
       follow_floors();
     }

@@ -4,6 +4,16 @@
 #include <utility>
 
 namespace weir::sim {
+namespace {
+
+/// A pattern is of whole topics, unless it names a partition.
+[[nodiscard]] bool is_selected(const broker::Selector& selector, const ModelEvent& event) {
+  return std::ranges::any_of(selector.patterns, [&event](const broker::Pattern& pattern) {
+    return pattern.is_partition() ? pattern.text() == event.topic : pattern.matches(topic_in(event.topic));
+  });
+}
+
+}  // namespace
 
 void ReadChecker::read(std::string reader, broker::Selector selector, const broker::ReadState& from,
                        const broker::ReadBatch& batch, raft::Index applied) {
@@ -46,7 +56,7 @@ void ReadChecker::fail(const Read& read, const std::string& what, std::uint64_t 
 
 /// The event matches, and was still retained when the node answered.
 bool ReadChecker::is_missing(const Read& read, const ModelEvent& event) {
-  return read.selector.matches(event.topic) && !event.is_gone(read.applied_index);
+  return is_selected(read.selector, event) && !event.is_gone(read.applied_index);
 }
 
 void ReadChecker::check(const Read& read) {
@@ -59,7 +69,7 @@ void ReadChecker::check(const Read& read) {
   std::size_t given = 0;
   for (std::uint64_t position = read.from + 1; position <= read.next; ++position) {
     const ModelEvent& event = stored[position - 1];
-    if (!read.selector.matches(event.topic)) { continue; }
+    if (!is_selected(read.selector, event)) { continue; }
     if (given < read.events.size() && read.events[given].position == position) {
       if (!is_same(read.events[given], event)) {
         return fail(read, "is given '" + read.events[given].body + "' for '" + event.body + "' at", position);
@@ -89,7 +99,7 @@ void ReadChecker::check_gap(const Read& read) {
   }
   for (std::uint64_t position = from.value; position <= to.value; ++position) {
     const ModelEvent& event = model_.events()[position - 1];
-    if (read.selector.matches(event.topic) && event.is_gone(read.applied_index)) { return; }
+    if (is_selected(read.selector, event) && event.is_gone(read.applied_index)) { return; }
   }
   fail(read, "is told a gap in which nothing is missing, up to", to.value);
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/core/state/schedule/envelope.hpp"
+#include "tests/sim/checkers/model_event.hpp"
 
 namespace weir::sim {
 
@@ -21,7 +22,7 @@ bool ScheduleModel::may_take(const wire::PublishView& entry, const wire::Request
     const ModelDelayed& waiting = *known->second;
     const auto moved = broker::open_envelope(entry.event(take.ordinal), 0);
     const wire::EventView copy = moved ? moved->event : entry.event(take.ordinal);
-    if (copy.topic != waiting.topic || copy.id != waiting.id || copy.body != waiting.body) {
+    if (topic_in(copy.topic) != waiting.topic || copy.id != waiting.id || copy.body != waiting.body) {
       verdict_.fail("'" + std::string(copy.body) + "' takes the place of the delayed event '" + waiting.body + "'");
     }
     if (moved) { continue; }

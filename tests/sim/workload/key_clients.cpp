@@ -8,6 +8,14 @@
 #include "tests/sim/sim_node.hpp"
 
 namespace weir::sim {
+namespace {
+
+/// The model knows the bytes below a floor exactly, and with holes a leader only estimates them.
+constexpr wire::Setting kNoLimit{.kind = wire::Setting::Kind::off, .value = 0};
+constexpr wire::TopicSettings kCompacted{
+    .age_ms = kNoLimit, .bytes = kNoLimit, .count = kNoLimit, .dedup_ms = {}, .compact = true};
+
+}  // namespace
 
 void KeyWriter::start() {
   if (world_.timeline.now_us() >= world_.settings.faults_us) { return; }
@@ -21,16 +29,16 @@ void KeyWriter::start() {
 }
 
 broker::WriteRequest KeyWriter::draw() {
-  const auto topic = [this] { return dice_.chance(1, 2) ? "k/1" : "k/2"; };
+  // Compaction looks at each partition alone, so k/3 has all of them before its first event.
+  const bool has_third = world_.checkers->model.partition_count("k/3") > 1;
+  if (world_.has_kafka && !has_third && dice_.chance(1, 10)) {
+    return wire::TopicChange{.topic = "k/3", .settings = kCompacted, .partitions = 3};
+  }
+  const auto topic = [&] { return has_third && dice_.chance(1, 3) ? "k/3" : dice_.chance(1, 2) ? "k/1" : "k/2"; };
   if (dice_.chance(1, 300)) {
     return wire::TopicChange{.topic = "k/2", .action = wire::TopicAction::remove, .settings = {}};
   }
-  if (dice_.chance(1, 20)) {
-    // The model knows the bytes below a floor exactly, and with holes a leader only estimates them.
-    constexpr wire::Setting kOff{.kind = wire::Setting::Kind::off, .value = 0};
-    return wire::TopicChange{
-        .topic = topic(), .settings = {.age_ms = kOff, .bytes = kOff, .count = kOff, .dedup_ms = {}, .compact = true}};
-  }
+  if (dice_.chance(1, 20)) { return wire::TopicChange{.topic = topic(), .settings = kCompacted}; }
   wire::PublishBuilder builder;
   for (std::size_t left = 1 + dice_.below(4); left > 0; --left) {
     // The higher keys are rare, so they stay deleted for long.

@@ -14,6 +14,8 @@
 namespace weir::sim {
 
 inline constexpr std::array kTopics{"a/1", "a/2", "b", "c/x/y", "c/x/z"};
+/// For all topics but the first, which always has one partition.
+inline constexpr std::uint32_t kPartitionsDrawnMax = 4;
 
 class RequestMaker {
  public:

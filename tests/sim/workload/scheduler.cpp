@@ -98,7 +98,8 @@ void Scheduler::check_published(const Sent& sent, const wire::EventResult& resul
   const std::uint64_t position = result.position.value;
   const bool is_right = result.is_scheduled() ? std::ranges::any_of(model.schedule().all(), is_meant)
                                               : position != 0 && position <= model.events().size() &&
-                                                    model.events()[position - 1].topic == sent.event.topic &&
+                                                    model.events()[position - 1].topic ==
+                                                        partition_name(sent.event.topic, result.partition) &&
                                                     model.events()[position - 1].body == sent.event.body;
   if (!is_right) {
     world_.checkers->verdict.fail("the response for the delayed event '" + sent.event.body + "' is not the log's");

@@ -83,8 +83,15 @@ Seeker::Seek Seeker::draw_seek(SimNode& node) {
             .from = broker::FromTime{draw_time()},
             .begun_at = applied_at(node),
             .reads_left = 1 + dice_.below(3)};
+  const bool may_have_several = world_.has_kafka && seek.selector.single_topic().value_or(kTopics[0]) != kTopics[0];
+  if (may_have_several && dice_.chance(2, 3)) {
+    const std::string whole(*seek.selector.single_topic());
+    const std::uint32_t number = dice_.between(0, std::max(1U, model().partition_count(whole)) - 1);
+    seek.selector.patterns = {broker::Pattern::partition(whole, number)};
+  }
   const auto topic = seek.selector.single_topic();
-  if (topic && dice_.chance(1, 2)) {
+  // An offset is one of a partition.
+  if (topic && (!may_have_several || seek.selector.patterns.front().is_partition()) && dice_.chance(1, 2)) {
     seek.from = broker::FromOffset{Offset{dice_.below(model().next_offset(std::string(*topic)) + 1)}};
   } else if (dice_.chance(1, 3)) {
     seek.from = broker::FromLast{1 + dice_.below(model().events().size() / (topic ? kTopics.size() : 1) + 1)};

@@ -35,6 +35,9 @@ wire::TopicChange TopicAdmin::draw_change() {
                        .bytes = draw_limit(2'000, 40'000),
                        .count = draw_limit(20, 1'000),
                        .dedup_ms = draw_dedup(change.topic)};
+    if (world_.has_kafka && change.topic != kTopics.front() && world_.checkers->model.level() >= wire::Level::kafka) {
+      change.partitions = static_cast<std::uint16_t>(dice_.between(0, kPartitionsDrawnMax));
+    }
   }
   return change;
 }

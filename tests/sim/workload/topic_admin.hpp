@@ -1,5 +1,5 @@
-// A client that now and then changes how long a topic retains events and remembers ids, removes it, or asks for a
-// purge. It does not wait for the outcome. One thread.
+// A client that now and then changes how long a topic retains events and remembers ids, gives it more
+// partitions, removes it, or asks for a purge. It does not wait for the outcome. One thread.
 #pragma once
 
 #include <cstdint>

@@ -1,0 +1,100 @@
+#include "tests/sim/checkers/producer_model.hpp"
+
+#include <algorithm>
+#include <ranges>
+#include <span>
+
+#include "tests/sim/checkers/model_event.hpp"
+
+namespace weir::sim {
+namespace {
+
+constexpr std::uint64_t kDayMs = 86'400'000;
+constexpr std::uint64_t kProducerIdsPerMs = 65'536;
+constexpr std::size_t kBatchesRecognised = 5;
+
+}  // namespace
+
+std::uint64_t ProducerModel::new_id(std::uint64_t time_ms) {
+  last_id_ = std::max(last_id_ + 1, time_ms * kProducerIdsPerMs);
+  return last_id_;
+}
+
+std::optional<wire::Outcome> ProducerModel::decide(const wire::ProducerBatch& batch, const std::string& partition,
+                                                   std::uint32_t count) {
+  const auto known = rows_.find({batch.id, partition});
+  std::uint32_t next = 0;
+  if (known == rows_.end()) {
+    if (batch.sequence != 0 && batch.id <= expired_to_) {
+      return wire::refusal(wire::RefusalKind::unknown_producer, {});
+    }
+  } else if (batch.epoch < known->second.epoch) {
+    ++coverage_.old_epochs;
+    return wire::refusal(wire::RefusalKind::old_epoch, {});
+  } else if (batch.epoch == known->second.epoch && !(known->second.is_of_removed_topic && batch.sequence == 0)) {
+    const std::vector<Batch>& batches = known->second.batches;
+    for (const Batch& earlier : batches | std::views::reverse | std::views::take(kBatchesRecognised)) {
+      if (earlier.sequence != batch.sequence || earlier.count != count) { continue; }
+      ++coverage_.repeated_batches;
+      return earlier.again;
+    }
+    next = batches.back().sequence + batches.back().count;
+  }
+  if (batch.sequence == next) {
+    if (known != rows_.end() && known->second.is_of_removed_topic && batch.epoch == known->second.epoch) {
+      with_lost_rows_.insert(batch.id);
+    }
+    return std::nullopt;
+  }
+  ++coverage_.batches_out_of_order;
+  return wire::refusal(wire::RefusalKind::out_of_sequence, {});
+}
+
+void ProducerModel::stored(const wire::ProducerBatch& batch, const std::string& partition,
+                           const wire::Published& published, std::uint64_t time_ms) {
+  ++coverage_.record_batches;
+  Row& row = rows_[{batch.id, partition}];
+  if (std::exchange(row.epoch, batch.epoch) != batch.epoch || row.is_of_removed_topic) { row.batches.clear(); }
+  row.is_of_removed_topic = false;
+  row.used_ms = time_ms;
+  const std::vector<wire::EventResult>& results = published.results;
+  bool is_contiguous = true;
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    is_contiguous = is_contiguous && results[i].partition == partition_in(partition) &&
+                    results[i].offset == results.front().offset + i;
+  }
+  row.batches.push_back({.sequence = batch.sequence,
+                         .count = static_cast<std::uint32_t>(results.size()),
+                         .again = is_contiguous ? published : wire::Published{}});
+}
+
+void ProducerModel::remove_topic(const std::string& topic) {
+  for (auto& [key, row] : rows_) { row.is_of_removed_topic = row.is_of_removed_topic || topic_in(key.second) == topic; }
+}
+
+void ProducerModel::end_entry(std::uint64_t time_ms) {
+  coverage_.forgotten_producers += std::erase_if(rows_, [this, time_ms](const auto& row) {
+    if (row.second.used_ms + kDayMs >= time_ms) { return false; }
+    with_lost_rows_.insert(row.first.first);
+    expired_to_ = std::max(expired_to_, row.first.first);
+    return true;
+  });
+}
+
+bool ProducerModel::has_rows_of(const broker::StateMachine& state) const {
+  const auto is_same_batch = [](const broker::Producers::Batch& theirs, const Batch& own) {
+    const auto offset = own.again.results.empty() ? std::nullopt : std::optional(own.again.results.front().offset);
+    return theirs.sequence == own.sequence && theirs.count == own.count && theirs.offset == offset;
+  };
+  const auto& rows = state.kafka().producers.rows();
+  return rows.size() == rows_.size() && std::ranges::all_of(rows, [&](const auto& theirs) {
+           const auto own = rows_.find({theirs.first.first, state.topics()[theirs.first.second].name});
+           if (own == rows_.end()) { return false; }
+           const Row& row = own->second;
+           const auto latest = std::span(row.batches).last(std::min(row.batches.size(), kBatchesRecognised));
+           return theirs.second.epoch == row.epoch && theirs.second.used_ms == row.used_ms &&
+                  std::ranges::equal(theirs.second.batches, latest, is_same_batch);
+         });
+}
+
+}  // namespace weir::sim
