@@ -5,6 +5,7 @@ import base64
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime
 
 import kafka_cluster  # noqa: F401  (it makes the other modules importable)
 
@@ -56,6 +57,10 @@ def of_event(event: dict) -> tuple:
     if "raw_headers" in event:
         headers = [(bytes_in(each, "name").decode(), bytes_in(each, "value")) for each in event["raw_headers"]]
     return bytes_in(event, "key"), None if event.get("tombstone") else payload(event), headers
+
+
+def log_time_ms(event: dict) -> int:
+    return round(datetime.fromisoformat(event["time"]).timestamp() * 1000)
 
 
 def as_event(key: bytes | None, value: bytes | None, headers: list) -> dict:
@@ -136,8 +141,13 @@ class Records(RecordCase):
 
     def test_seeking_goes_by_log_time_and_records_keep_their_timestamps(self):
         self.send("times", [{"value": b"early", "timestamp": CREATED_MS + 1}])
-        between_ms = time.time_ns() // 1_000_000 + 2
-        wait_until(lambda: time.time_ns() // 1_000_000 > between_ms, 1, "the clock moves")
+        between_ms = log_time_ms(self.streamed("times")[0]) + 1
+
+        def log_time_has_moved() -> bool:
+            self.publish("clock", [{"data": 0}])
+            return log_time_ms(self.streamed("clock")[-1]) >= between_ms
+
+        wait_until(log_time_has_moved, 10, "the log time moves")
         self.send("times", [{"value": b"late", "timestamp": CREATED_MS}])
         timestamps = [message.timestamp()[1] for message in self.librdkafka.fetch("times")]
         self.assertEqual(timestamps, [CREATED_MS + 1, CREATED_MS])
