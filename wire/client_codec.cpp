@@ -98,7 +98,13 @@ std::expected<ClientMessage, Error> decode(const raft::Bytes& /*data*/, const fb
            {Offset{duplicate->offset()}, Position{duplicate->position()}, duplicate->time_ms(), Storing::duplicate}});
     }
   }
+  ack.offsets = numbers_of<Offset>(table.offset(), rules, "offset: below 2^62");
+  if (table.partition() != nullptr) { ack.partitions.assign(table.partition()->begin(), table.partition()->end()); }
+  rules.that(ack.offsets.size() == ack.partitions.size(), "offset, partition: both or neither");
   if (!rules.hold()) { return rules.error(); }
+  for (auto& [event, original] : ack.duplicates) {
+    if (event < ack.partitions.size()) { original.partition = ack.partitions[event]; }
+  }
   return ack;
 }
 
@@ -150,7 +156,8 @@ void append_publish(std::string& out, std::uint64_t rid, std::uint32_t timeout_m
 
 void append_ack(std::string& out, const AckMessage& ack) {
   FlatBufferBuilder builder(kTableBytes + (ack.first_offsets.size() * sizeof(std::uint64_t)) +
-                            (ack.duplicates.size() * sizeof(fbs::Duplicate)));
+                            (ack.duplicates.size() * sizeof(fbs::Duplicate)) +
+                            (ack.offsets.size() * (sizeof(std::uint64_t) + sizeof(std::uint16_t))));
   std::vector<fbs::Duplicate> rows;
   rows.reserve(ack.duplicates.size());
   for (const auto& [event, original] : ack.duplicates) {
@@ -158,8 +165,12 @@ void append_ack(std::string& out, const AckMessage& ack) {
   }
   const auto duplicates = rows.empty() ? 0 : builder.CreateVectorOfStructs(rows);
   const auto first_offsets = ack.first_offsets.empty() ? 0 : create_numbers(builder, ack.first_offsets);
+  const auto offsets = ack.offsets.empty() ? 0 : create_numbers(builder, ack.offsets);
+  const auto partitions = ack.partitions.empty() ? 0 : builder.CreateVector(ack.partitions);
   finish(builder, out, fbs::ClientBody::Ack,
-         fbs::CreateAck(builder, ack.rid, ack.time_ms, ack.first_position.value, first_offsets, duplicates).Union());
+         fbs::CreateAck(builder, ack.rid, ack.time_ms, ack.first_position.value, first_offsets, duplicates, offsets,
+                        partitions)
+             .Union());
 }
 
 void append_events(std::string& out, const EventsMessage& events) {

@@ -1,6 +1,8 @@
 // Converts between the messages of weir.bin.v1, which leave out places that follow from the order, and full results.
 #include "wire/client_message.hpp"
 
+#include <algorithm>
+
 #include "raft/check.hpp"
 #include "wire/rules.hpp"
 
@@ -31,6 +33,11 @@ AckMessage ack_of(std::uint64_t rid, const PublishView& request, std::span<const
     if (!seen[topic]) { ack.first_offsets[topic] = result.offset; }
     seen[topic] = true;
   }
+  if (std::ranges::all_of(results, [](const EventResult& result) { return result.partition == 0; })) { return ack; }
+  for (const EventResult& result : results) {
+    ack.offsets.push_back(result.offset);
+    ack.partitions.push_back(result.partition);
+  }
   return ack;
 }
 
@@ -57,6 +64,14 @@ std::expected<std::vector<EventResult>, Error> results_of(const AckMessage& ack,
     position = position.next();
   }
   if (duplicate != ack.duplicates.end()) { return malformed("Ack: a duplicate that the request does not have"); }
+  if (ack.offsets.empty() && ack.partitions.empty()) { return results; }
+  if (ack.offsets.size() != results.size() || ack.partitions.size() != results.size()) {
+    return malformed("Ack: one offset and partition per event of the request");
+  }
+  for (std::size_t event = 0; event < results.size(); ++event) {
+    results[event].offset = ack.offsets[event];
+    results[event].partition = ack.partitions[event];
+  }
   return results;
 }
 

@@ -40,6 +40,9 @@ struct AckMessage {
   Position first_position{};                 ///< 0: no event is new
   std::vector<Offset> first_offsets{};       ///< per topic of the request
   std::vector<DuplicateEvent> duplicates{};  ///< ascending by event
+  // --- per event of the request; both are empty if all lie in partition 0
+  std::vector<Offset> offsets{};
+  std::vector<std::uint16_t> partitions{};
   friend bool operator==(const AckMessage&, const AckMessage&) = default;
 };
 
