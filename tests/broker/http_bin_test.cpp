@@ -207,13 +207,10 @@ TEST(WebSocketBin, RequestsThatBreakARuleAreRefusedByNumber) {
       {.topic = "no//topic"},
       {.topic = "$sys/x"},
       {.id = "\xff"},
-      {.key = "\xff"},
       {.body = "{", .content_type = "application/json"},
       {.content_type = "nonsense"},
-      {.headers = {{"bad name", "v"}}},
-      {.headers = {{"Upper", "v"}}},
-      {.headers = {{"a", "line\nbreak"}}},
-      {.headers = {{"a", "1"}, {"a", "2"}}},
+      {.headers = std::vector<wire::Header>(kKeptHeadersMax + 1, {"a", "1"})},
+      {.headers = std::vector<wire::Header>(kKeptHeadersMax * 2, {"$created", "1"})},
       {.key = std::string(2000, 'k')},
   };
   std::uint64_t rid = 0;
@@ -230,6 +227,40 @@ TEST(WebSocketBin, RequestsThatBreakARuleAreRefusedByNumber) {
   BinSocket large(small);
   large.publish(1, request_of({{.body = "longer than ten"}}));
   EXPECT_TRUE(large.next_text().contains("too-large"));
+}
+
+TEST(WebSocketBin, KeysAndHeadersMayBeAnyBytes) {
+  const TestBroker broker;
+  BinSocket socket(broker);
+  const raft::Bytes request = request_of(
+      {{.key = "\xff",
+        .headers = {{"Bad name", "\r\n"}, {"a", "1"}, {"a", "2"}, {"$null:b", ""}, {"$created", "86400000"}}},
+       {.headers = {{"$created", "soon"}, {"$empty-key", "no"}}}});
+  socket.publish(1, request);
+  ASSERT_EQ(socket.results(1, request).size(), 2U);
+  const std::string read = ask(broker, "GET /v1/events/orders").body;
+  EXPECT_TRUE(read.contains(R"("created":"1970-01-02T00:00:00.000Z","key_base64":"/w==","headers":{"a":"2"},)"
+                            R"("raw_headers":[{"name":"Bad name","value":"\r\n"},{"name":"a","value":"1"},)"
+                            R"({"name":"a","value":"2"},{"name":"b","value":null}],)"))
+      << read;
+  EXPECT_TRUE(read.contains(R"(Z","headers":{"$created":"soon","$empty-key":"no"},"content_type")")) << read;
+}
+
+TEST(WebSocketBin, AnAckHasThePartitionAndOffsetOfEachEvent) {
+  const TestBroker broker;
+  ASSERT_EQ(ask(broker, "PUT /v1/topics/orders", {}, R"({"partitions":3})").status, 201U);
+  BinSocket socket(broker);
+  // Kafka's hash puts the key "a" into partition 1 of 3, and "b" into partition 2.
+  const raft::Bytes first = request_of({{.id = "1", .key = "a"}, {.key = "b"}, {.key = "a"}});
+  const raft::Bytes second = request_of({{.key = "b"}, {.id = "1", .key = "a"}});
+  std::vector<std::string> places;
+  for (const raft::Bytes& request : {first, second}) {
+    socket.publish(1, request);
+    for (const wire::EventResult& result : socket.results(1, request)) {
+      places.push_back(std::to_string(result.partition) + ":" + std::to_string(result.offset.value));
+    }
+  }
+  EXPECT_EQ(places, (std::vector<std::string>{"1:0", "2:0", "1:1", "2:1", "1:0"}));
 }
 
 TEST(WebSocketBin, OtherContentUnderAKnownIdIsRefused) {

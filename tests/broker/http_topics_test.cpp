@@ -92,7 +92,7 @@ TEST(HttpTopics, ArePutChangedShownAndRemoved) {
   const std::string settings = R"({"retention":{"age":"7d","bytes":1073741824,"count":1000},"dedup":"12h"})";
   const std::string shown =
       R"({"topic":"a/b","first_offset":0,"next_offset":0,"events":0,"last_time":null,"bytes":0,"settings":)" +
-      settings + R"(,"in_force":)" + settings + "}\n";
+      settings + R"(,"in_force":)" + settings + R"(,"kafka_name":"a.b"})" + "\n";
   EXPECT_EQ(put.body, shown);
   EXPECT_EQ(ask(broker, "GET /v1/topics/a/b").body, shown);
   EXPECT_EQ(ask(broker, "GET /v1/events/a/b?from=earliest").status, 200U) << "it exists, and is empty";
@@ -102,7 +102,7 @@ TEST(HttpTopics, ArePutChangedShownAndRemoved) {
   EXPECT_EQ(changed.status, 200U) << changed.body;
   EXPECT_THAT(changed.body, HasSubstr(R"("settings":{"retention":{"age":null,"bytes":"off","count":1000},)"
                                       R"("dedup":null},"in_force":{"retention":{"age":"off","bytes":"off",)"
-                                      R"("count":1000},"dedup":"retained"}})"));
+                                      R"("count":1000},"dedup":"retained"},"kafka_name":"a.b"})"));
 
   EXPECT_EQ(ask(broker, "POST /v1/events/a/b?id=i", "", "1").status, 201U);
   const Reply removed = ask(broker, "DELETE /v1/topics/a/b");
@@ -159,7 +159,7 @@ TEST(HttpTopics, ThatRememberForeverSaySoAndKnowIdsWhoseEventsAreGone) {
   EXPECT_THAT(created.body,
               HasSubstr(R"("settings":{"retention":{"age":null,"bytes":null,"count":1},"dedup":"forever"})"));
   const Reply shown = ask(broker, "GET /v1/topics/t");
-  EXPECT_THAT(shown.body, HasSubstr(R"("count":1},"dedup":"forever"}})")) << "in force too";
+  EXPECT_THAT(shown.body, HasSubstr(R"("count":1},"dedup":"forever"},"kafka_name")")) << "in force too";
   const Reply first = ask(broker, "POST /v1/events/t?id=i", "", "1");
   EXPECT_EQ(first.status, 201U);
   EXPECT_EQ(ask(broker, "PUT /v1/ids/t?id=k").status, 201U);

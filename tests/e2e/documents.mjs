@@ -27,15 +27,24 @@ const COMMON = ["Weir-Request-Id", "Prefer"];
 const isAlwaysSent = (parameter) => parameter.required || COMMON.includes(parameter.name);
 // Parameters that are valid only together with others.
 const NEXT = { next_lease: ["next"], claim_id: ["next"], max_bytes: ["next"], data: ["next"] };
-const COMPANIONS = { batch: NEXT, group_commit: NEXT, group_claim: { order: ["topic"], lanes: ["topic", "order"] } };
+const EXPECT = { partition: ["expect"] };
+const COMPANIONS = {
+  batch: NEXT,
+  group_commit: NEXT,
+  group_claim: { order: ["topic"], lanes: ["topic", "order"] },
+  publish: EXPECT,
+  key_delete: EXPECT,
+};
 // A batch takes `next` only with a commit.
 const COMMIT = { group: "billing", cursor: "e22qpnbaw.1" };
 // What a broker that is alone cannot do, what is gone after the first request, and what other parameters do not find.
 const REFUSED = {
   "publish expect": 412,
+  "publish expect partition": 412,
   "publish If-Match": 412,
   "publish If-None-Match": 412,
   "key_delete expect": 412,
+  "key_delete expect partition": 412,
   "key_delete id": 422,
   "key_delete Idempotency-Key": 422,
   "batch key": 422,

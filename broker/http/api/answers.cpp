@@ -1,6 +1,7 @@
 #include "broker/http/api/answers.hpp"
 
 #include "broker/http/api/publish_events.hpp"
+#include "broker/http/api/record_fields.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/runtime/time_text.hpp"
 #include "broker/service/read/cursor.hpp"
@@ -19,6 +20,7 @@ void append_place(JsonObject& object, std::string& out, const wire::EventResult&
     object.text_or_null("id", id);
     return;
   }
+  append_partition(object, result.partition);
   object.number("offset", result.offset.value).number("position", result.position.value);
   object.raw("cursor", "\"");
   append_cursor(out, epoch, result.position);
@@ -37,6 +39,7 @@ Response single_response(const PublishRequest& publish, const wire::EventResult&
   tally.add(result);
   Response response{.status = tally.status(), .content_type = "application/json"};
   if (!result.is_scheduled()) { response.add_header("Weir-Offset", std::to_string(result.offset.value)); }
+  if (result.partition != 0) { response.add_header("Weir-Partition", std::to_string(result.partition)); }
   if (result.is_duplicate()) { response.add_header("Weir-Duplicate", "true"); }
   response.body = result_json(result, publish.topic, publish.ids.front(), epoch);
   response.body += '\n';
@@ -140,6 +143,7 @@ void append_line_result(std::string& json, const wire::EventResult& result, std:
   if (result.is_scheduled()) {
     append_scheduled(object, result);
   } else {
+    append_partition(object, result.partition);
     object.number("offset", result.offset.value).number("position", result.position.value);
   }
   object.text_or_null("id", id);

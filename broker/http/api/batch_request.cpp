@@ -10,6 +10,7 @@
 #include "broker/http/message/query.hpp"
 #include "broker/service/write/json_check.hpp"
 #include "values/json_slices.hpp"
+#include "values/partition_name.hpp"
 #include "values/text_file.hpp"
 #include "values/utf8.hpp"
 #include "wire/entry.hpp"
@@ -113,11 +114,19 @@ Taken add_expectations(wire::PublishBuilder& builder, std::string_view value) {
   for (const JsonMember& topic : json_members(value)) {
     if (auto checked = check_topic(topic.name); !checked) { return refuse("expect: " + checked.error()); }
     if (json_kind(topic.value) != JsonKind::object) { return refuse(std::string(kForm)); }
-    const auto members = json_members(topic.value);
-    const auto next =
-        members.size() == 1 && members.front().name == "next" ? json_unsigned(members.front().value) : std::nullopt;
-    if (!next) { return refuse(std::string(kForm)); }
-    builder.expect(topic.name, Offset{*next});
+    std::optional<std::uint64_t> next;
+    std::expected<std::uint16_t, std::string> partition = 0;
+    for (const JsonMember& member : json_members(topic.value)) {
+      if (member.name == "partition") {
+        partition = parse_partition(member.value);
+      } else if (member.name == "next" && !next) {
+        next = json_unsigned(member.value);
+      } else {
+        return refuse(std::string(kForm));
+      }
+    }
+    if (!next || !partition) { return refuse(partition ? std::string(kForm) : "expect: " + partition.error()); }
+    builder.expect(values::partition_name(topic.name, *partition), Offset{*next});
   }
   return {};
 }

@@ -155,7 +155,8 @@ std::expected<ReplayRequest, Failure> parse_replay(const Request& request, std::
                                                    const HttpLimits& limits) {
   if (auto checked = check_group(group); !checked) { return refuse(std::move(checked.error())); }
   if (!trim(request.body).empty()) { return refuse("a replay takes no body; put its parameters into the URL"); }
-  const auto query = Query::parse(request.query, {"from", "until", "topic", "key", "reason", "dry_run", "timeout"});
+  const auto query =
+      Query::parse(request.query, {"from", "until", "topic", "key", "reason", "dry_run", "timeout", "partition"});
   if (!query) { return refuse(query.error()); }
   const auto from = letter_offset(*query, "from");
   const auto until = letter_offset(*query, "until");
@@ -170,6 +171,11 @@ std::expected<ReplayRequest, Failure> parse_replay(const Request& request, std::
                        .reason = std::string(query->get_text("reason").value_or("")),
                        .is_dry_run = *is_dry_run,
                        .timeout_ms = *timeout};
+  if (const auto text = query->get("partition")) {
+    const auto partition = parse_partition(*text);
+    if (!partition) { return refuse(partition.error()); }
+    replay.partition = *partition;
+  }
   if (const auto key = query->get_text("key")) { replay.key = *key; }
   if (const auto topic = query->get("topic")) {
     auto pattern = Pattern::parse(*topic);

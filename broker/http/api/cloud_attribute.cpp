@@ -108,7 +108,8 @@ bool is_core_attribute(std::string_view name) {
 }
 
 bool is_set_by_broker(std::string_view attribute) {
-  return attribute == "weirtopic" || attribute == "weiroffset" || attribute == "weircursor";
+  return attribute == "weirtopic" || attribute == "weirpartition" || attribute == "weiroffset" ||
+         attribute == "weircursor";
 }
 
 std::expected<void, std::string> check_attribute(std::string_view name, std::string_view value) {

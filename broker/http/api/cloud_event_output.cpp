@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "broker/http/api/cloud_event.hpp"
+#include "broker/http/api/record_fields.hpp"
 #include "broker/http/message/media_type.hpp"
 #include "broker/runtime/time_text.hpp"
 #include "broker/service/read/cursor.hpp"
@@ -118,7 +119,8 @@ void append_payload(JsonObject& object, std::string& out, const wire::EventView&
 
 void append_cloud_members(JsonObject& object, std::string& out, const ReadEvent& event, std::string_view epoch,
                           Baseline baseline) {
-  const wire::EventView view = event.view();
+  const ShownEvent shown = shown_event(event.view());
+  const wire::EventView& view = shown.view;
   const std::string cursor = format_cursor(epoch, event.position);
   const auto time = valid_attribute(view, "ce-time");
   // Not the `ce-id` that another id has replaced: readers must be able to tell events apart by this one.
@@ -131,6 +133,7 @@ void append_cloud_members(JsonObject& object, std::string& out, const ReadEvent&
   append_extensions(object, view);
   // Attributes have only numbers of 32 bits, so an offset is a string.
   object.text("weirtopic", view.topic).text("weiroffset", std::to_string(event.offset.value));
+  if (shown.partition != 0) { object.text("weirpartition", std::to_string(shown.partition)); }
   object.text("weircursor", format_cursor(epoch, event.position, baseline));
   append_payload(object, out, view);
 }

@@ -1,5 +1,6 @@
 #include "broker/core/state/digest.hpp"
 #include "broker/http/api/answers.hpp"
+#include "broker/http/api/record_fields.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/runtime/time_text.hpp"
 #include "raft/output.hpp"
@@ -29,6 +30,7 @@ void append_member(std::string& out, const MemberStatus& member, const NodeStatu
   if (member.connected) { object.raw("connected", *member.connected ? "true" : "false"); }
   if (!member.why.empty()) { object.text("why", member.why); }
   object.text_or_null("http", member.http_address).text_or_null("raft", member.raft_address);
+  if (!member.kafka_address.empty()) { object.text("kafka", member.kafka_address); }
   object.number_or_null("fsync_p99_us", own(counters.disk.write_us_p99));
   object.number_or_null("disk_bytes", own(counters.disk.log_bytes + counters.packs.bytes))
       .number_or_null("packs", own(counters.packs.files))
@@ -78,9 +80,13 @@ std::string bucket_json(const BucketStatus& bucket) {
   return json;
 }
 
-void append_outline_event(std::string& out, const OutlineEvent& event) {
+void append_outline_event(std::string& out, const OutlineEvent& event, const EntryOutline& entry) {
   JsonObject object(out);
-  object.text("topic", event.topic);
+  if (entry.command == "KAFKA") {
+    object.text("topic", event.topic);  // the name of a group may end like that of a partition
+  } else {
+    append_topic(object, event.topic);
+  }
   object.number_or_null("offset", event.offset.transform([](Offset offset) { return offset.value; }));
   object.text_or_null("id", event.id).raw("duplicate", event.duplicate ? "true" : "false").end();
 }
@@ -94,7 +100,7 @@ void append_entry(std::string& out, const EntryOutline& entry) {
   object.text("state", to_string(entry.state)).number("event_count", entry.event_count).raw("events", "[");
   for (std::size_t i = 0; i < entry.events.size(); ++i) {
     if (i > 0) { out += ','; }
-    append_outline_event(out, entry.events[i]);
+    append_outline_event(out, entry.events[i], entry);
   }
   out += ']';
   object.end();

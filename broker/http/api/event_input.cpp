@@ -9,10 +9,12 @@
 #include "broker/core/state/schedule/envelope.hpp"
 #include "broker/http/api/cloud_attribute.hpp"
 #include "broker/http/api/due_time.hpp"
+#include "broker/http/api/record_fields.hpp"
 #include "broker/http/message/media_type.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/service/write/json_check.hpp"
 #include "values/base64.hpp"
+#include "values/stored_header.hpp"
 #include "values/text_file.hpp"
 #include "values/utf8.hpp"
 
@@ -35,40 +37,51 @@ Checked check_text(std::string_view what, std::string_view value, std::size_t by
 }
 
 /// `event`: an EventInput or a wire::EventView.
-Checked check_identity(const auto& event, const HttpLimits& limits) {
+Checked check_id_and_source(const auto& event, const HttpLimits& limits) {
   if (!event.id.empty()) {
     if (auto checked = check_text("the event id", event.id, limits.id_bytes_max); !checked) { return checked; }
   }
   if (!event.source.empty()) {
     if (auto checked = check_text("the source", event.source, kSourceBytesMax); !checked) { return checked; }
   }
-  if (!event.key.empty()) {
-    if (auto checked = check_text("the key", event.key, kKeyBytesMax); !checked) { return checked; }
-  }
   return {};
 }
 
+Checked check_identity(const EventInput& event, const HttpLimits& limits) {
+  if (auto checked = check_id_and_source(event, limits); !checked || event.key.empty()) { return checked; }
+  return check_text("the key", event.key, kKeyBytesMax);
+}
+
+Checked check_key_bytes(std::string_view key) {
+  if (key.size() <= kKeyBytesMax) { return {}; }
+  return std::unexpected("the key must have at most " + std::to_string(kKeyBytesMax) + " bytes");
+}
+
 Checked check_header(std::string_view name, std::string_view value) {
-  const auto control = [](char c) { return (static_cast<unsigned char>(c) < 0x20 && c != '\t') || c == 0x7f; };
   if (!is_token(name)) { return std::unexpected("the name of a stored header must be an HTTP token"); }
-  if (!values::is_utf8(value) || std::ranges::any_of(value, control)) {
+  if (!is_plain_value(value)) {
     return std::unexpected("the stored header '" + std::string(name) + "' has a control character or is not UTF-8");
   }
   return {};
 }
 
 /// Checks the number of headers and their total size. `headers`: pairs, or wire::Header. What the broker notes of a
-/// CloudEvent takes no room from the event's attributes, and has a limit of its own.
+/// CloudEvent or a Kafka record takes no room from the event's attributes, and has a limit of its own.
 Checked check_header_room(const auto& headers) {
+  constexpr std::size_t kNotesMax = 4;
   std::size_t count = 0;
   std::size_t bytes = 0;
   std::size_t note_bytes = 0;
   for (const auto& [name, value] : headers) {
-    const bool is_note = name == kCloudTypesHeader || name == kDataContentTypeHeader;
-    (is_note ? note_bytes : bytes) += name.size() + value.size();
+    const bool is_note = name == kCloudTypesHeader || name == kDataContentTypeHeader ||
+                         name == values::kCreatedHeader || name == values::kEmptyKeyHeader;
+    (is_note ? note_bytes : bytes) += values::read_header_name(name).name.size() + value.size();
     count += is_note ? 0 : 1;
   }
-  if (std::max(bytes, note_bytes) <= kKeptHeaderBytesMax && count <= kKeptHeadersMax) { return {}; }
+  if (std::max(bytes, note_bytes) <= kKeptHeaderBytesMax && count <= kKeptHeadersMax &&
+      headers.size() <= kKeptHeadersMax + kNotesMax) {
+    return {};
+  }
   return std::unexpected("an event stores at most " + std::to_string(kKeptHeadersMax) + " headers, together " +
                          std::to_string(kKeptHeaderBytesMax) + " bytes");
 }
@@ -309,15 +322,30 @@ Checked take_due(EventInput& event, std::span<const JsonMember> members) {
 
 /// True for members that readers' output has and that publishing sets anew.
 bool is_ignored(std::string_view name) {
-  static constexpr std::array<std::string_view, 5> kIgnored = {"offset", "position", "time", "cursor", "control"};
+  static constexpr std::array<std::string_view, 6> kIgnored = {"partition", "offset", "position",
+                                                               "time",      "cursor", "control"};
   return std::ranges::find(kIgnored, name) != kIgnored.end();
+}
+
+/// Stores its parts in the order in which the Kafka port does.
+Checked take_record(EventInput& event, RecordInput record) {
+  if (record.headers) {
+    event.headers.swap(*record.headers);
+    merge_headers(event.headers, *std::move(record.headers));
+  }
+  if (record.created) { event.headers.emplace_back(values::kCreatedHeader, *std::move(record.created)); }
+  if (record.key && record.key->empty()) { event.headers.emplace_back(values::kEmptyKeyHeader, ""); }
+  if (record.key) { event.key = *std::move(record.key); }
+  if (auto checked = check_key_bytes(event.key); !checked) { return checked; }
+  return check_header_room(event.headers);
 }
 
 }  // namespace
 
 std::expected<void, std::string> add_header(EventInput& event, std::string name, std::string value) {
   if (auto checked = check_header(name, value); !checked) { return checked; }
-  if (has_header(event.headers, name)) { return occurs_twice(name); }
+  if (name.starts_with('$')) { name = values::stored_header_name({.name = name}); }
+  if (has_header(event.headers, name)) { return occurs_twice(values::read_header_name(name).name); }
   event.headers.emplace_back(std::move(name), std::move(value));
   return check_header_room(event.headers);
 }
@@ -352,16 +380,9 @@ std::string unquoted_key(std::string_view value) {
 
 std::expected<void, std::string> check_event(const wire::EventView& event, CheckedType& type,
                                              const HttpLimits& limits) {
-  if (auto checked = check_identity(event, limits); !checked) { return checked; }
+  if (auto checked = check_id_and_source(event, limits); !checked) { return checked; }
+  if (auto checked = check_key_bytes(event.key); !checked) { return checked; }
   if (auto checked = check_header_room(event.headers); !checked) { return checked; }
-  for (std::size_t i = 0; i < event.headers.size(); ++i) {
-    const wire::Header& header = event.headers[i];
-    if (auto checked = check_header(header.name, header.value); !checked) { return checked; }
-    if (header.name != to_lower(header.name)) {
-      return std::unexpected("the stored header '" + std::string(header.name) + "' is not in lower case");
-    }
-    if (has_header(std::span(event.headers).first(i), header.name)) { return occurs_twice(header.name); }
-  }
   if (event.content_type != type.text) {
     if (!event.content_type.empty() && !media_type(event.content_type)) {
       return std::unexpected("the content type is not a media type");
@@ -427,11 +448,20 @@ std::expected<JsonEvent, Failure> event_from_json(std::string_view object, const
 
 std::expected<JsonEvent, Failure> event_from_members(std::span<const JsonMember> members, const HttpLimits& limits,
                                                      std::span<const std::string_view> others, EventInput shared) {
+  auto record = record_input(members);
+  if (!record) { return refuse(std::move(record.error())); }
+  if (record->headers) {
+    if (auto checked = check_header_room(*record->headers); !checked) { return refuse(std::move(checked.error())); }
+    std::erase_if(shared.headers, [&record](const auto& header) { return has_header(*record->headers, header.first); });
+  }
   JsonEvent result{.event = std::move(shared)};
   JsonPayload payload;
   for (const JsonMember& member : members) {
     if (member.name == "control") { result.kind = LineKind::control; }
-    if (is_ignored(member.name) || std::ranges::find(others, member.name) != others.end()) { continue; }
+    if (is_ignored(member.name) || is_record_member(member.name) ||
+        std::ranges::find(others, member.name) != others.end()) {
+      continue;
+    }
     auto taken =
         is_due_member(member.name) ? take_due(result.event, members) : take_member(result.event, payload, member);
     if (!taken) { return std::unexpected(bad_request(std::move(taken.error()))); }
@@ -441,6 +471,7 @@ std::expected<JsonEvent, Failure> event_from_members(std::span<const JsonMember>
   if (auto complete = complete_event(result.event, payload, limits); !complete) {
     return std::unexpected(std::move(complete.error()));
   }
+  if (auto taken = take_record(result.event, *std::move(record)); !taken) { return refuse(std::move(taken.error())); }
   return result;
 }
 

@@ -1,6 +1,7 @@
 #include "broker/http/api/event_json.hpp"
 
 #include "broker/http/api/cloud_event.hpp"
+#include "broker/http/api/record_fields.hpp"
 #include "broker/http/message/media_type.hpp"
 #include "broker/runtime/time_text.hpp"
 #include "broker/service/read/cursor.hpp"
@@ -51,8 +52,11 @@ void append_event_members(JsonObject& object, std::string& out, const ReadEvent&
     append_cloud_members(object, out, event, shape.epoch, shape.baseline);
     return;
   }
-  const wire::EventView view = event.view();
-  object.text("topic", view.topic).number("offset", event.offset.value).number("position", event.position.value);
+  const ShownEvent shown = shown_event(event.view());
+  const wire::EventView& view = shown.view;
+  object.text("topic", view.topic);
+  append_partition(object, shown.partition);
+  object.number("offset", event.offset.value).number("position", event.position.value);
   if (shape.cursor == ShowCursor::yes) {
     object.raw("cursor", "\"");
     append_cursor(out, shape.epoch, event.position, shape.baseline);
@@ -62,9 +66,12 @@ void append_event_members(JsonObject& object, std::string& out, const ReadEvent&
   object.raw("time", "\"");
   append_time(out, event.time_ms);
   out += '"';
+  if (!shown.created.empty()) { object.text("created", shown.created); }
   if (!view.source.empty()) { object.text("source", view.source); }
-  if (!view.key.empty()) { object.text("key", view.key); }
+  if (!view.key.empty()) { append_bytes(object, "key", view.key); }
+  if (shown.has_empty_key) { object.text("key_base64", ""); }
   append_headers(object, out, view.headers);
+  if (shown.lacks_headers) { object.raw("raw_headers", raw_headers_json(event.view().headers)); }
   if (wire::is_tombstone(view.content_type, view.body)) { object.raw("tombstone", "true"); }
   append_data(object, out, view, shape.data);
 }

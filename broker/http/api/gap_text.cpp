@@ -1,8 +1,10 @@
 #include "broker/http/api/gap_text.hpp"
 
 #include "broker/http/api/problem.hpp"
+#include "broker/http/api/record_fields.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/service/read/cursor.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker::http {
 
@@ -27,11 +29,21 @@ CauseText cause_text(LossCause cause) {
   return {.name = "unknown", .phrase = "deleted with the topic or removed by retention"};
 }
 
+void add_topic_facts(std::vector<Fact>& facts, std::string_view name) {
+  const auto [topic, partition] = values::split_partition(name);
+  facts.push_back({"topic", std::string(topic)});
+  if (partition != 0) { facts.push_back({"partition", std::uint64_t{partition}}); }
+}
+
 std::vector<Fact> missing_facts(const Gap& gap) {
   if (gap.positions) {
     return {{"from_position", gap.positions->from.value}, {"to_position", gap.positions->to.value}};
   }
-  return {{"topic", gap.topic}, {"from", gap.from.value}, {"to", gap.to.value}};
+  std::vector<Fact> facts;
+  add_topic_facts(facts, gap.topic);
+  facts.push_back({"from", gap.from.value});
+  facts.push_back({"to", gap.to.value});
+  return facts;
 }
 
 /// What a 410 and a stream's `gap` message share.
@@ -39,7 +51,7 @@ std::vector<Fact> gap_facts(const Gap& gap) {
   std::vector<Fact> facts;
   if (!gap.positions) { facts.push_back({"first", gap.to.value + 1}); }
   facts.push_back({"missing", missing_facts(gap)});
-  facts.push_back({"topic", gap.topic});
+  add_topic_facts(facts, gap.topic);
   facts.push_back({"cause", std::string(cause_text(gap.cause).name)});
   return facts;
 }
@@ -47,7 +59,7 @@ std::vector<Fact> gap_facts(const Gap& gap) {
 }  // namespace
 
 std::string gap_detail(const Gap& gap) {
-  const std::string what = " of topic '" + gap.topic + "' were " + std::string(cause_text(gap.cause).phrase);
+  const std::string what = " of " + topic_phrase(gap.topic) + " were " + std::string(cause_text(gap.cause).phrase);
   if (!gap.positions) {
     return "offsets " + std::to_string(gap.from.value) + " to " + std::to_string(gap.to.value) + what;
   }
@@ -79,7 +91,8 @@ std::string claim_gap_json(const RemovedRange& range) {
   std::string json;
   JsonObject object(json);
   object.number("from_position", range.from.value).number("to_position", range.to.value);
-  object.text("topic", gap.topic).text("cause", cause_text(gap.cause).name).text("detail", gap_detail(gap)).end();
+  append_topic(object, gap.topic);
+  object.text("cause", cause_text(gap.cause).name).text("detail", gap_detail(gap)).end();
   return json;
 }
 

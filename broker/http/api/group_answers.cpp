@@ -5,9 +5,12 @@
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/gap_text.hpp"
 #include "broker/http/api/group_request.hpp"
+#include "broker/http/api/record_fields.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/runtime/time_text.hpp"
 #include "broker/service/read/cursor.hpp"
+#include "values/partition_name.hpp"
+#include "values/utf8.hpp"
 
 namespace weir::broker::http {
 
@@ -34,8 +37,12 @@ std::string waiting_json(const GroupInfo& group, const std::vector<std::optional
     JsonObject object(json);
     if (const std::optional<ReadEvent> first = i < firsts.size() ? firsts[i] : std::nullopt) {
       const wire::EventView event = first->view();
-      object.text("topic", event.topic).number("offset", first->offset.value).text_or_null("id", event.id);
-      object.text_or_null("key", event.key).text("time", format_time(first->time_ms));
+      append_topic(object, event.topic);
+      object.number("offset", first->offset.value).text_or_null("id", event.id);
+      const bool is_text = values::is_utf8(event.key);
+      object.text_or_null("key", is_text ? event.key : "");
+      if (!is_text) { append_bytes(object, "key", event.key); }
+      object.text("time", format_time(first->time_ms));
     }
     object.text("cursor", format_cursor(epoch, waiting.part.to)).number("events", waiting.events);
     object.number("deliveries", waiting.deliveries).text("reason", waiting.reason);
@@ -69,6 +76,7 @@ void append_result(std::string& json, const wire::EventResult& result, std::stri
   if (result.is_scheduled()) { return append_result_json(json, result, topic, id, epoch); }
   JsonObject object(json);
   object.text("topic", topic);
+  append_partition(object, result.partition);
   // A repeated batch may contain events that retention has removed since; their place is unknown.
   const bool is_known = result.position != Position{};
   object.number_or_null("offset", is_known ? std::optional(result.offset.value) : std::nullopt);
@@ -76,6 +84,41 @@ void append_result(std::string& json, const wire::EventResult& result, std::stri
   object.text_or_null("cursor", is_known ? format_cursor(epoch, result.position) : std::string{});
   object.text_or_null("id", id).text_or_null("time", is_known ? format_time(result.time_ms) : std::string{});
   object.raw("duplicate", result.is_duplicate() ? "true" : "false").end();
+}
+
+/// `group` is always there, for people. A name that is not UTF-8 is exact only in `group_base64`.
+void append_kafka_name(JsonObject& object, const KafkaGroupInfo& group) {
+  object.text("group", group.name);
+  if (!values::is_utf8(group.name)) { append_bytes(object, "group", group.name); }
+  object.text("kind", "kafka").text("cursor", "");
+  object.number("generation", static_cast<std::uint64_t>(std::max(group.generation.number, 0)));
+}
+
+std::string kafka_members_json(const std::vector<wire::KafkaMember>& members) {
+  std::string json = "[";
+  for (const wire::KafkaMember& member : members) {
+    if (json.size() > 1) { json += ','; }
+    JsonObject object(json);
+    object.text("id", member.id).text_or_null("instance_id", member.instance_id);
+    object.text("client_id", member.client_id).text("client_host", member.client_host).end();
+  }
+  return json + ']';
+}
+
+std::string kafka_offsets_json(std::vector<CommittedOffset> offsets) {
+  std::ranges::sort(offsets, {}, [](const CommittedOffset& each) {
+    const auto [topic, partition] = values::split_partition(each.commit.partition);
+    return std::pair(topic, partition);
+  });
+  std::string json = "[";
+  for (const auto& [commit, lag] : offsets) {
+    const auto [topic, partition] = values::split_partition(commit.partition);
+    if (json.size() > 1) { json += ','; }
+    JsonObject object(json);
+    object.text("topic", topic).number("partition", partition).number("offset", commit.offset.value);
+    object.number("lag", lag).end();
+  }
+  return json + ']';
 }
 
 std::string committed_json(const BatchRequest& batch) {
@@ -107,13 +150,52 @@ std::string group_json(const GroupInfo& group, std::string_view epoch,
   return json;
 }
 
-std::string groups_json(const std::vector<GroupInfo>& groups, std::string_view epoch) {
+std::string kafka_group_json(const KafkaGroupInfo& group) {
+  std::vector<std::string> topics;
+  for (const CommittedOffset& each : group.offsets) {
+    const std::string_view topic = values::whole_topic(each.commit.partition);
+    if (topics.empty() || topics.back() != topic) { topics.emplace_back(topic); }
+  }
+  std::string json;
+  JsonObject object(json);
+  append_kafka_name(object, group);
+  object.raw("patterns", patterns_json(topics)).number("lag", group.lag).raw("leases", "[]");
+  object.text("state", to_string(group.phase)).text_or_null("protocol", group.generation.protocol);
+  object.number("member_count", group.member_count).raw("members", kafka_members_json(group.generation.members));
+  object.raw("offsets", kafka_offsets_json(group.offsets)).end();
+  return json;
+}
+
+std::string groups_json(const std::vector<GroupInfo>& groups, const std::vector<KafkaGroupInfo>& kafka_groups,
+                        std::string_view epoch) {
   std::string json = R"({"groups":[)";
-  for (const GroupInfo& group : groups) {
+  auto own = groups.begin();
+  auto kafka = kafka_groups.begin();
+  while (own != groups.end() || kafka != kafka_groups.end()) {
     if (!json.ends_with('[')) { json += ','; }
-    json += group_json(group, epoch);
+    const bool is_own = kafka == kafka_groups.end() || (own != groups.end() && own->name < kafka->name);
+    json += is_own ? group_json(*own++, epoch) : kafka_group_json(*kafka++);
   }
   return json + "]}\n";
+}
+
+Response kafka_removal_response(const KafkaGroupInfo& group, const wire::Outcome& outcome) {
+  if (const auto* refused = std::get_if<wire::Refused>(&outcome)) {
+    return to_response(failure_of(*refused, Retry::unsafe));
+  }
+  const auto* changed = std::get_if<wire::KafkaChanged>(&outcome);
+  if (changed == nullptr) { return other_answer(); }
+  if (changed->result != wire::KafkaResult::done) {
+    return to_response(Failure{.kind = FailureKind::conflict,
+                               .detail = "the Kafka group '" + group.name + "' has members; stop its consumers first"});
+  }
+  Response response{.content_type = "application/json"};
+  response.add_header("Weir-Durability", "quorum-disk");
+  JsonObject object(response.body);
+  append_kafka_name(object, group);
+  object.raw("removed", "true").end();
+  response.body += '\n';
+  return response;
 }
 
 Response group_response(const wire::GroupChange& asked, const wire::Outcome& outcome, std::string_view epoch) {

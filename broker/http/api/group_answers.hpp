@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/core/kafka/kafka_info.hpp"
 #include "broker/core/reading.hpp"
 #include "broker/core/state/groups/group_info.hpp"
 #include "broker/http/api/batch_request.hpp"
@@ -19,7 +20,12 @@ namespace weir::broker::http {
 /// `firsts`: what read_waiting() has found, or nothing.
 [[nodiscard]] std::string group_json(const GroupInfo& group, std::string_view epoch,
                                      const std::vector<std::optional<ReadEvent>>& firsts = {});
-[[nodiscard]] std::string groups_json(const std::vector<GroupInfo>& groups, std::string_view epoch);
+/// It has the members that clients require of every group, so that those of any release can read a list.
+[[nodiscard]] std::string kafka_group_json(const KafkaGroupInfo& group);
+/// Both kinds, in one order of name.
+[[nodiscard]] std::string groups_json(const std::vector<GroupInfo>& groups,
+                                      const std::vector<KafkaGroupInfo>& kafka_groups, std::string_view epoch);
+[[nodiscard]] Response kafka_removal_response(const KafkaGroupInfo& group, const wire::Outcome& outcome);
 /// Answers PUT, DELETE, commit, renew and nack: 201, 200, or the problem that matches the outcome.
 [[nodiscard]] Response group_response(const wire::GroupChange& asked, const wire::Outcome& outcome,
                                       std::string_view epoch);

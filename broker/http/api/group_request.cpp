@@ -174,12 +174,15 @@ std::expected<void, Failure> take_settings(GroupPut& put, GroupMembers settings)
     if (!order) { return std::unexpected(std::move(order.error())); }
     put.change.order = *order;
   }
-  if (settings.contains("offset") || settings.contains("topic")) {
+  if (settings.contains("offset") || settings.contains("topic") || settings.contains("partition")) {
     auto place = place_of(settings["offset"], settings["topic"]);
     if (!place) { return std::unexpected(std::move(place.error())); }
     if (put.change.start != wire::GroupStart::keep) {
       return refuse("a group continues at a 'cursor' or at an 'offset'");
     }
+    const auto partition = parse_partition(settings.contains("partition") ? settings["partition"] : "0");
+    if (!partition) { return refuse(partition.error()); }
+    place->partition = *partition;
     put.from = *std::move(place);
   }
   return {};
@@ -287,12 +290,13 @@ std::expected<GroupPut, Failure> parse_group_put(const Request& request, std::st
       auto taken = take_start(change, json_unquoted(member.value), lineage, now_ms);
       if (!taken) { return std::unexpected(taken.error()); }
     } else if (member.name == "max_deliveries" || member.name == "dead_letter" || member.name == "offset" ||
-               member.name == "topic" || member.name == "order" || member.name == "lanes") {
+               member.name == "topic" || member.name == "partition" || member.name == "order" ||
+               member.name == "lanes") {
       others[member.name] = member.value;
     } else {
       return refuse("the body has an unknown member '" + member.name +
-                    "'; the known members are pattern, patterns, cursor, offset, topic, order, lanes, max_deliveries "
-                    "and dead_letter");
+                    "'; the known members are pattern, patterns, cursor, offset, topic, partition, order, lanes, "
+                    "max_deliveries and dead_letter");
     }
   }
   if (auto taken = take_settings(put, std::move(others)); !taken) { return std::unexpected(std::move(taken.error())); }

@@ -9,6 +9,7 @@
 #include "broker/http/api/sender_options.hpp"
 #include "broker/http/message/media_type.hpp"
 #include "broker/service/read/cursor.hpp"
+#include "values/partition_name.hpp"
 #include "values/quantity.hpp"
 #include "values/typed.hpp"
 #include "wire/entry.hpp"
@@ -62,6 +63,12 @@ std::expected<std::optional<Offset>, Failure> parse_expectation(const Request& r
   return offset_of_tags(*match, epoch);
 }
 
+std::expected<std::uint16_t, std::string> expected_partition(const Query& query, bool expects) {
+  const auto text = query.get("partition");
+  if (!text || expects) { return parse_partition(text.value_or("0")); }
+  return std::unexpected("partition goes with expect; an event's own partition follows from its key or id");
+}
+
 std::expected<Ack, Failure> parse_ack(std::optional<std::string_view> text) {
   if (!text || values::word(*text) == "quorum") { return Ack::quorum; }
   if (values::word(*text) == "none") { return Ack::none; }
@@ -95,6 +102,13 @@ std::expected<std::uint32_t, Failure> parse_timeout(std::optional<std::string_vi
   return static_cast<std::uint32_t>(std::clamp<std::uint64_t>(*ms, 1, kTimeoutMsMax));
 }
 
+std::expected<std::uint16_t, std::string> parse_partition(std::string_view text) {
+  const auto number = parse_unsigned(text);
+  if (number && *number < values::kPartitionsMax) { return static_cast<std::uint16_t>(*number); }
+  return std::unexpected("partition must be a whole number from 0 to " + std::to_string(values::kPartitionsMax - 1) +
+                         ", not " + values::quoted(text));
+}
+
 std::expected<Atomic, Failure> parse_atomic(const Request& request, const Query& query) {
   const auto text = query.get("atomic");
   if (!text) { return Atomic::yes; }
@@ -113,7 +127,7 @@ std::expected<PublishRequest, Failure> parse_publish(const Request& request, std
   if (auto checked = check_topic(topic); !checked) { return std::unexpected(bad_request(std::move(checked.error()))); }
   auto query = Query::parse(ignores_query(request, of_topic) ? std::string_view() : request.query,
                             {"id", "source", "key", "expect", "ack", "timeout", "trace", "lines", "id_from", "keep",
-                             "atomic", "delay", "deliver_at", "id_reuse", "status", "body"},
+                             "atomic", "delay", "deliver_at", "id_reuse", "status", "body", "partition"},
                             "id_from");
   if (!query) { return std::unexpected(bad_request(std::move(query.error()))); }
   const auto senders = parse_sender_options(*query, request, of_topic);
@@ -124,6 +138,8 @@ std::expected<PublishRequest, Failure> parse_publish(const Request& request, std
   }
   const auto expected_next = parse_expectation(request, *query, epoch);
   if (!expected_next) { return std::unexpected(expected_next.error()); }
+  const auto partition = expected_partition(*query, expected_next->has_value());
+  if (!partition) { return refuse(partition.error()); }
   const auto ack = parse_ack(query->get("ack"));
   if (!ack) { return std::unexpected(ack.error()); }
   const auto timeout = parse_timeout(query->get("timeout"), limits.publish_timeout_ms);
@@ -139,6 +155,7 @@ std::expected<PublishRequest, Failure> parse_publish(const Request& request, std
   publish.topic = topic;
   publish.ack = *ack;
   publish.expected_next = *expected_next;
+  publish.expected_partition = *partition;
   publish.timeout_ms = *timeout;
   publish.wants_200 = senders->has(wire::SenderFlag::status_200);
   wire::PublishBuilder builder;
@@ -148,7 +165,7 @@ std::expected<PublishRequest, Failure> parse_publish(const Request& request, std
     if (*expected_next) { return std::unexpected(bad_request("a batch without events cannot expect an offset")); }
     return publish;
   }
-  if (*expected_next) { builder.expect(topic, **expected_next); }
+  if (*expected_next) { builder.expect(values::partition_name(topic, *partition), **expected_next); }
   auto bytes = builder.finish();
   if (!bytes) { return std::unexpected(too_large(std::move(bytes.error().text))); }
   publish.bytes = std::move(*bytes);

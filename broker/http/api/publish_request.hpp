@@ -32,6 +32,7 @@ struct PublishRequest {
   Atomic atomic = Atomic::yes;
   Ack ack = Ack::quorum;
   std::optional<Offset> expected_next;
+  std::uint16_t expected_partition = 0;
   std::uint32_t timeout_ms = 0;
   bool wants_200 = false;  ///< in place of any other status of success
 
@@ -55,6 +56,9 @@ struct PublishRequest {
 inline constexpr std::uint32_t kTimeoutMsMax = 60'000;
 [[nodiscard]] std::expected<std::uint32_t, Failure> parse_timeout(std::optional<std::string_view> text,
                                                                   std::uint32_t default_ms);
+
+/// Parses the number of a partition, from a URL or from JSON. The error is the detail of a 400 response.
+[[nodiscard]] std::expected<std::uint16_t, std::string> parse_partition(std::string_view text);
 
 /// Parses `atomic=`. With `false`, refuses an Idempotency-Key, which stands for a whole request.
 [[nodiscard]] std::expected<Atomic, Failure> parse_atomic(const Request& request, const Query& query);

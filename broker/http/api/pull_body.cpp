@@ -5,6 +5,7 @@
 
 #include "broker/http/api/cloud_event.hpp"
 #include "broker/http/api/event_json.hpp"
+#include "broker/http/api/record_fields.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/runtime/time_text.hpp"
 #include "broker/service/read/cursor.hpp"
@@ -22,14 +23,17 @@ void add_if_printable(Response& response, std::string_view name, std::string_vie
 }  // namespace
 
 void PullBody::add_octets(const ReadEvent& event) {
-  const wire::EventView view = event.view();
+  const ShownEvent shown = shown_event(event.view());
+  const wire::EventView& view = shown.view;
   text_ = view.body;
+  if (shown.partition != 0) { exact_.add_header("Weir-Partition", std::to_string(shown.partition)); }
   exact_.add_header("Weir-Offset", std::to_string(event.offset.value));
   exact_.add_header("Weir-Position", std::to_string(event.position.value));
   exact_.add_header("Weir-Time", format_time(event.time_ms));
   // Not sent as Content-Type, so that published bytes cannot run as a page of this origin.
   exact_.add_header("Weir-Content-Type", view.content_type);
   exact_.add_header("Weir-Topic", header_value(view.topic));
+  add_if_printable(exact_, "Weir-Created", shown.created);
   add_if_printable(exact_, "Weir-Id", view.id);
   add_if_printable(exact_, "Weir-Key", view.key);
   for (const wire::Header& header : view.headers) {

@@ -1,6 +1,7 @@
 #include "broker/http/api/read_query.hpp"
 
 #include <algorithm>
+#include <tuple>
 
 #include "broker/http/api/group_request.hpp"
 #include "broker/http/api/publish_request.hpp"
@@ -37,6 +38,9 @@ Taken take_selector(ReadQuery& plan, const Query& query, std::string_view name) 
   auto selector = parse_selector(patterns);
   if (!selector) { return refuse(std::move(selector.error())); }
   plan.selector = std::move(*selector);
+  if (const auto partition = query.get("partition")) {
+    if (auto taken = take_partition(plan, *partition); !taken) { return refuse(std::move(taken.error())); }
+  }
   return {};
 }
 
@@ -97,6 +101,9 @@ Taken take_range(ReadQuery& plan, const Request& request, const Query& query, st
     }
     plan.from = FromCursor{cursor->epoch, cursor->position, cursor->gap_told, cursor->baseline};
     plan.left = cursor->left;
+    // The stream began with an offset, and so in the first partition.
+    const bool is_of_first = from && parse_unsigned(*from) && plan.single_topic() && !query.get("partition");
+    if (is_of_first) { std::ignore = take_partition(plan, "0"); }
   } else if (from) {
     auto parsed = parse_from(*from, now_ms);
     if (!parsed) { return refuse(std::move(parsed.error())); }
@@ -216,12 +223,21 @@ std::expected<void, std::string> check_range(const From& from, const Until& unti
   return {};
 }
 
+std::expected<void, std::string> take_partition(ReadPlan& plan, std::string_view text) {
+  const auto topic = plan.single_topic();
+  if (!topic) { return std::unexpected("partitions belong to one topic; name it without a wildcard"); }
+  const auto partition = parse_partition(text);
+  if (!partition) { return std::unexpected(partition.error()); }
+  plan.selector = std::make_shared<const Selector>(Selector{{Pattern::partition(*topic, *partition)}});
+  return {};
+}
+
 std::expected<ReadQuery, Failure> parse_read(const Request& request, std::string_view name, const HttpLimits& limits,
                                              std::uint64_t now_ms, Transport transport) {
   const auto query =
       Query::parse(request.query,
                    {"topic", "from", "limit", "max_bytes", "wait", "follow", "until", "key", "data", "consistency",
-                    "missing", "min_position", "timeout", "lastEventId", "lastEventID", "Last-Event-ID"},
+                    "missing", "min_position", "timeout", "partition", "lastEventId", "lastEventID", "Last-Event-ID"},
                    "topic");
   if (!query) { return refuse(query.error()); }
   ReadQuery plan;

@@ -52,6 +52,9 @@ inline constexpr std::uint32_t kWaitMsMax = 300'000;
 [[nodiscard]] std::expected<void, std::string> check_range(const From& from, const Until& until,
                                                            const Selector& selector);
 
+/// Restricts a read of one topic to the partition whose number is `text`.
+[[nodiscard]] std::expected<void, std::string> take_partition(ReadPlan& plan, std::string_view text);
+
 /// `name`: the decoded path after /v1/events/. If it is empty, `topic=` parameters name the patterns.
 [[nodiscard]] std::expected<ReadQuery, Failure> parse_read(const Request& request, std::string_view name,
                                                            const HttpLimits& limits, std::uint64_t now_ms,

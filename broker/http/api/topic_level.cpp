@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/http/text/json_text.hpp"
+#include "broker/service/metrics/topic_counts.hpp"
 
 namespace weir::broker::http {
 
@@ -18,9 +19,9 @@ void end_with_totals(JsonObject& object, const TopicTotals& totals) {
 
 void TopicTotals::add(const TopicInfo& topic) {
   ++topics;
-  events += topic.next_offset - topic.first_offset;
+  events += retained_events(topic);
   bytes += topic.bytes;
-  published += topic.next_offset.value;
+  published += published_events(topic);
 }
 
 TopicLevel::TopicLevel(std::size_t prefix_size, std::string after, std::size_t limit)

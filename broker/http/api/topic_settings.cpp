@@ -10,6 +10,7 @@
 #include "broker/http/message/query.hpp"
 #include "broker/http/message/request.hpp"
 #include "broker/http/text/json_text.hpp"
+#include "values/partition_name.hpp"
 #include "values/quantity.hpp"
 #include "values/typed.hpp"
 
@@ -147,6 +148,14 @@ std::expected<void, Failure> parse_compact(std::string_view value, ParsedSetting
   return {};
 }
 
+std::expected<void, Failure> parse_partitions(std::string_view value, ParsedSettings& parsed) {
+  if (json_kind(value) == JsonKind::null) { return {}; }
+  const auto count = values::parse_count(text_of_setting(value), 1, values::kPartitionsMax);
+  if (!count) { return refuse("partitions must be " + count.error()); }
+  parsed.partitions = static_cast<std::uint16_t>(*count);
+  return {};
+}
+
 /// Reads lines, id_from or keep.
 std::expected<void, Failure> parse_senders(const JsonMember& member, wire::SenderChange& senders) {
   if (member.name == "lines") {
@@ -220,14 +229,15 @@ std::expected<void, Failure> parse_member(const JsonMember& member, ParsedSettin
     return {};
   }
   if (member.name == "compact") { return parse_compact(member.value, parsed); }
+  if (member.name == "partitions") { return parse_partitions(member.value, parsed); }
   if (member.name == "lines" || member.name == "id_from" || member.name == "keep") {
     return parse_senders(member, parsed.senders);
   }
   const auto* const flag = std::ranges::find(kFlagSpellings, member.name, &FlagSpelling::name);
   if (flag != kFlagSpellings.end()) { return parse_flag_setting(*flag, member.value, parsed.senders); }
-  return std::unexpected(bad_request(
-      "the body has an unknown member '" + member.name +
-      "'; the known members are retention, dedup, compact, lines, id_from, keep, id_reuse, status, body and query"));
+  return std::unexpected(bad_request("the body has an unknown member '" + member.name +
+                                     "'; the known members are retention, dedup, compact, partitions, lines, id_from, "
+                                     "keep, id_reuse, status, body and query"));
 }
 
 }  // namespace
@@ -256,6 +266,19 @@ std::string in_force_json(const wire::TopicSettings& settings, const RetentionLi
                   .dedup_ms = settings.dedup_ms,
                   .compact = settings.compact == true ? settings.compact : std::nullopt},
                  R"("retained")", senders);
+}
+
+std::string partitions_json(const std::vector<PartitionInfo>& partitions) {
+  std::string json = "[";
+  for (std::size_t number = 0; number < partitions.size(); ++number) {
+    const PartitionInfo& partition = partitions[number];
+    if (number > 0) { json += ','; }
+    JsonObject object(json);
+    object.number("partition", number).number("first_offset", partition.first_offset.value);
+    object.number("next_offset", partition.next_offset.value);
+    object.number("events", partition.next_offset - partition.first_offset).number("bytes", partition.bytes).end();
+  }
+  return json + ']';
 }
 
 }  // namespace weir::broker::http

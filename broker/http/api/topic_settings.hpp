@@ -1,10 +1,13 @@
 // Reads and writes a topic's settings as JSON. Pure: no thread rule.
 #pragma once
 
+#include <cstdint>
 #include <expected>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "broker/core/reading.hpp"
 #include "broker/core/state/topics/retention.hpp"
 #include "broker/http/api/problem.hpp"
 #include "wire/topic.hpp"
@@ -15,6 +18,7 @@ struct ParsedSettings {
   wire::TopicSettings settings;
   wire::SenderChange senders;  ///< what the body names
   bool unsets_compact = false;
+  std::uint16_t partitions = 0;  ///< 0 = as many as it has
   friend bool operator==(const ParsedSettings&, const ParsedSettings&) = default;
 };
 
@@ -30,5 +34,8 @@ struct ParsedSettings {
 /// The settings in force, with those of the broker filled in.
 [[nodiscard]] std::string in_force_json(const wire::TopicSettings& settings, const RetentionLimits& limits,
                                         const wire::SenderSettings& senders);
+
+/// The offsets and size of each partition, as an array.
+[[nodiscard]] std::string partitions_json(const std::vector<PartitionInfo>& partitions);
 
 }  // namespace weir::broker::http

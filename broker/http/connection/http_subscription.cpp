@@ -1,17 +1,48 @@
 #include "broker/http/connection/http_subscription.hpp"
 
+#include "broker/http/api/record_fields.hpp"
 #include "broker/service/read/cursor.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker::http {
+
+namespace {
+
+bool lacks_partition(const std::expected<OpenedRead, Failure>& opened) {
+  const auto name = opened ? opened->plan.single_topic() : std::nullopt;
+  return name && values::split_partition(*name).number >= opened->start.partitions;
+}
+
+/// Nobody waits for a partition, as for a topic. But this node may be the last to learn of it.
+boost::asio::awaitable<std::expected<OpenedRead, Failure>> open_existing(std::shared_ptr<ClientSession> session,
+                                                                         ReadPlan plan) {
+  auto opened = co_await open_read(session, plan);
+  if (!lacks_partition(opened)) { co_return opened; }
+  plan.consistency = Consistency::linear;
+  opened = co_await open_read(session, plan);
+  if (!lacks_partition(opened)) { co_return opened; }
+  co_return std::unexpected(no_partition(*plan.single_topic()));
+}
+
+}  // namespace
 
 boost::asio::awaitable<std::expected<std::shared_ptr<HttpSubscription>, Failure>> HttpSubscription::open(
     std::shared_ptr<ClientSession> session, ReadQuery query) {
   Rendering rendering = query;
   ReadPlan plan = std::move(query);
-  auto opened = co_await open_read(std::move(session), std::move(plan));
+  auto opened = co_await open_existing(std::move(session), std::move(plan));
   if (!opened) { co_return std::unexpected(std::move(opened.error())); }
   rendering.baseline = opened->start.state.baseline;
+  // Without one sequence of offsets, a reader can only resume by cursor.
+  const bool spans = opened->start.partitions > 1 && !opened->plan.selector->patterns.front().is_partition();
+  if (spans && rendering.format != Format::sse) { rendering.cursor = ShowCursor::yes; }
   co_return std::make_shared<HttpSubscription>(*std::move(opened), rendering);
+}
+
+std::optional<std::uint16_t> HttpSubscription::partition() const {
+  const Pattern& pattern = delivery().plan().selector->patterns.front();
+  if (start().partitions == 1 || !pattern.is_partition()) { return std::nullopt; }
+  return values::split_partition(pattern.text()).number;
 }
 
 std::string HttpSubscription::event_id() const {

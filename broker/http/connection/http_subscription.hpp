@@ -2,8 +2,10 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
+#include <cstdint>
 #include <expected>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -14,7 +16,7 @@ namespace weir::broker::http {
 
 class HttpSubscription : public Subscription {
  public:
-  /// Fails as open_read() does.
+  /// Fails as open_read() does, and if the read names a partition that does not exist.
   static boost::asio::awaitable<std::expected<std::shared_ptr<HttpSubscription>, Failure>> open(
       std::shared_ptr<ClientSession> session, ReadQuery query);
 
@@ -23,6 +25,8 @@ class HttpSubscription : public Subscription {
   [[nodiscard]] const Rendering& rendering() const { return rendering_; }
   /// Like cursor(), with the rest of the plan's limit. An EventSource sends it back when it reconnects.
   [[nodiscard]] std::string event_id() const;
+  /// The partition, if the read is of one among several. A client names it when it resumes by cursor.
+  [[nodiscard]] std::optional<std::uint16_t> partition() const;
 
  private:
   const Rendering rendering_;

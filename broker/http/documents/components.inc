@@ -11,9 +11,11 @@ R"json({
   "Weir-Node": {"description": "The responding node and the leader that it knows: `n1; leader=n2; term=3`.", "schema": {"type": "string"}},
   "Weir-Durability": {"description": "`quorum-disk`: fsynced on a majority. `none`: published with `ack=none`.", "schema": {"type": "string"}},
   "Weir-Offset": {"description": "The offset of a single event.", "schema": {"type": "string"}},
+  "Weir-Partition": {"description": "The partition of a single event, unless it is 0. Of a stream: the one partition among several that it reads.", "schema": {"type": "string"}},
+  "Weir-Created": {"description": "With `application/octet-stream`: the event's `created`.", "schema": {"type": "string"}},
   "Weir-Duplicate": {"description": "`true` for a duplicate.", "schema": {"type": "string"}},
   "Weir-Cursor": {"description": "Where the next read continues: `from=after:CURSOR`.", "schema": {"type": "string"}},
-  "Weir-Next": {"description": "The offset at which a read of a single topic continues.", "schema": {"type": "string"}},
+  "Weir-Next": {"description": "The offset at which a read of a single topic continues, unless it spans partitions.", "schema": {"type": "string"}},
   "Weir-First": {"description": "The topic's first retained offset.", "schema": {"type": "string"}},
   "Weir-Epoch": {"description": "The epoch of this log's cursors.", "schema": {"type": "string"}},
   "Weir-Applied": {"description": "The last position that this node has applied.", "schema": {"type": "string"}},
@@ -66,6 +68,8 @@ R"json({
   "key": {"name": "key", "in": "query", "description": "The event's key.", "schema": {"type": "string"}, "example": "A1"},
   "only_key": {"name": "key", "in": "query", "description": "Return only events with this key.", "schema": {"type": "string"}, "example": "A7"},
   "expect": {"name": "expect", "in": "query", "description": "Store the event only if this is the topic's next offset.", "schema": {"type": "integer"}, "example": 0},
+  "expected_partition": {"name": "partition", "in": "query", "description": "With `expect`: the partition whose next offset it is.", "schema": {"type": "integer", "minimum": 0, "default": 0}, "example": 0},
+  "partition": {"name": "partition", "in": "query", "description": "Read only this partition of a single topic. An offset without it is one of partition 0.", "schema": {"type": "integer", "minimum": 0}, "example": 0},
   "delay": {"name": "delay", "in": "query", "description": "Deliver after this long, at most 366 days. An event's own `delay` or `deliver_at` overrides it.", "schema": {"type": "string"}, "example": "10m"},
   "deliver_at": {"name": "deliver_at", "in": "query", "description": "Instead of `delay`: deliver at this time, or at once if it is past.", "schema": {"type": "string", "format": "date-time"}, "example": "2025-01-01T09:00:00Z"},
   "ack": {"name": "ack", "in": "query", "description": "`none`: do not wait for the outcome.", "schema": {"enum": ["quorum", "none"]}, "example": "none"},
@@ -105,6 +109,7 @@ R"json({
   "next_lease": {"name": "next_lease", "in": "query", "description": "With `next`: how long that lease lasts; `30s` by default.", "schema": {"type": "string"}, "example": "30s"},
   "replay_from": {"name": "from", "in": "query", "description": "The offset in the dead-letter topic at which to begin.", "schema": {"type": "integer", "minimum": 0}, "example": 0},
   "replay_until": {"name": "until", "in": "query", "description": "The offset in the dead-letter topic before which to stop.", "schema": {"type": "integer", "minimum": 0}, "example": 100},
+  "replay_partition": {"name": "partition", "in": "query", "description": "Only this partition of the dead-letter topic. Without it, `from` and `until` of a topic with several are positions.", "schema": {"type": "integer", "minimum": 0}, "example": 0},
   "replay_topic": {"name": "topic", "in": "query", "description": "Only events whose original topic matches this pattern.", "schema": {"type": "string"}, "example": "orders/**"},
   "replay_key": {"name": "key", "in": "query", "description": "Only events with this key.", "schema": {"type": "string"}, "example": "A1"},
   "replay_reason": {"name": "reason", "in": "query", "description": "Only events whose reason contains this text.", "schema": {"type": "string"}, "example": "out of stock"},
@@ -135,31 +140,39 @@ R"json({
     "earliest": {"type": ["string", "null"], "description": "`epoch-changed`: the cursor before the first event."},
     "cursor": {"type": "string", "description": "`gap`: the cursor that continues behind it."},
     "first": {"type": "integer", "description": "`gap`: the first offset that is left."},
-    "missing": {"$ref": "#/components/schemas/Missing"}, "topic": {"type": "string"}, "cause": {"$ref": "#/components/schemas/GapCause"}
+    "missing": {"$ref": "#/components/schemas/Missing"}, "topic": {"type": "string"}, "partition": {"$ref": "#/components/schemas/Partition"}, "cause": {"$ref": "#/components/schemas/GapCause"}
   }},
+  "Partition": {"type": "integer", "minimum": 0, "maximum": 999, "description": "The partition to which the offset belongs. Responses leave out 0."},
+  "Created": {"type": ["string", "integer", "null"], "description": "The producer's time, as Kafka's clients set it. Milliseconds since 1970 where it is no time of the years 1970 to 9999."},
+  "KeyBytes": {"type": ["string", "null"], "description": "In place of `key`, if the key is empty or not UTF-8."},
+  "RawHeaders": {"type": ["array", "null"], "description": "All headers in their order, if `headers` cannot hold them.", "items": {"type": "object", "properties": {
+    "name": {"type": "string"}, "name_base64": {"type": "string"}, "value": {"type": ["string", "null"]}, "value_base64": {"type": "string"}
+  }}},
   "GapCause": {"enum": ["retention", "deleted", "compaction", "unknown"]},
   "Missing": {"type": "object", "description": "Offsets of one topic, or positions.", "properties": {
-    "topic": {"type": "string"}, "from": {"type": "integer"}, "to": {"type": "integer"}, "from_position": {"type": "integer"}, "to_position": {"type": "integer"}
+    "topic": {"type": "string"}, "partition": {"$ref": "#/components/schemas/Partition"}, "from": {"type": "integer"}, "to": {"type": "integer"}, "from_position": {"type": "integer"}, "to_position": {"type": "integer"}
   }},
   "Control": {"type": "object", "description": "A line between the events of a stream.", "required": ["control"], "properties": {
     "control": {"enum": ["caught-up", "gap", "goaway"]}, "cursor": {"type": ["string", "null"]},
     "to": {"type": ["string", "null"], "description": "`goaway`: the node on which to resume."},
-    "missing": {"$ref": "#/components/schemas/Missing"}, "first": {"type": "integer"}, "topic": {"type": "string"}, "cause": {"$ref": "#/components/schemas/GapCause"},
+    "missing": {"$ref": "#/components/schemas/Missing"}, "first": {"type": "integer"}, "topic": {"type": "string"}, "partition": {"$ref": "#/components/schemas/Partition"}, "cause": {"$ref": "#/components/schemas/GapCause"},
     "detail": {"type": "string"}, "resume": {"type": "string", "description": "`gap`: the cursor that continues behind it."}
   }},
   "NewEvent": {"type": "object", "description": "Either `data`, `data_base64` or `tombstone`.", "properties": {
     "tombstone": {"type": ["boolean", "null"], "description": "The event deletes its key, and has no data."},
     "id": {"type": ["string", "null"]}, "source": {"type": ["string", "null"]}, "key": {"type": ["string", "null"]},
     "headers": {"type": ["object", "null"], "additionalProperties": {"type": "string"}},
+    "created": {"$ref": "#/components/schemas/Created"}, "key_base64": {"$ref": "#/components/schemas/KeyBytes"}, "raw_headers": {"$ref": "#/components/schemas/RawHeaders"},
     "content_type": {"type": ["string", "null"]}, "data": {}, "data_base64": {"type": "string"},
     "delay": {"type": "string", "description": "Deliver after this long, at most 366 days."}, "deliver_at": {"type": "string", "description": "Instead of `delay`: deliver at this time (RFC 3339)."},
     "topic": {"type": "string", "description": "Ignored where the URL names the topic."},
-    "offset": {"description": "Ignored, like the next three: a read's output is valid input."}, "position": {}, "cursor": {}, "time": {}
+    "offset": {"description": "Ignored, like the next four: a read's output is valid input."}, "partition": {}, "position": {}, "cursor": {}, "time": {}
   }},
   "Event": {"type": "object", "required": ["topic", "offset", "position", "id", "time"], "properties": {
-    "topic": {"type": "string"}, "offset": {"type": "integer"}, "position": {"type": "integer"}, "cursor": {"type": "string"},
+    "topic": {"type": "string"}, "partition": {"$ref": "#/components/schemas/Partition"}, "offset": {"type": "integer"}, "position": {"type": "integer"}, "cursor": {"type": "string"},
     "id": {"type": ["string", "null"]}, "time": {"type": "string", "format": "date-time"},
     "source": {"type": "string"}, "key": {"type": "string"}, "headers": {"type": "object", "additionalProperties": {"type": "string"}},
+    "created": {"$ref": "#/components/schemas/Created"}, "key_base64": {"$ref": "#/components/schemas/KeyBytes"}, "raw_headers": {"$ref": "#/components/schemas/RawHeaders"},
     "tombstone": {"const": true}, "content_type": {"type": "string"}, "data": {}, "data_base64": {"type": "string"}
   }},
   "Page": {"type": "object", "required": ["events", "next", "cursor", "up_to_date"], "properties": {
@@ -170,11 +183,11 @@ R"json({
     "specversion": {"const": "1.0"}, "id": {"type": "string"}, "source": {"type": "string"}, "type": {"type": "string"},
     "time": {"type": "string", "format": "date-time"}, "subject": {"type": "string"}, "datacontenttype": {"type": "string"},
     "dataschema": {"type": "string"}, "partitionkey": {"type": ["string", "integer", "boolean"]}, "data": {}, "data_base64": {"type": "string"},
-    "weirtopic": {"type": "string"}, "weiroffset": {"type": "string"}, "weircursor": {"type": "string"}
+    "weirtopic": {"type": "string"}, "weirpartition": {"type": "string"}, "weiroffset": {"type": "string"}, "weircursor": {"type": "string"}
   }},
   "Published": {"oneOf": [{"$ref": "#/components/schemas/PublishedEvent"}, {"$ref": "#/components/schemas/Scheduled"}, {"$ref": "#/components/schemas/PublishedBatch"}]},
   "PublishedEvent": {"type": "object", "required": ["topic", "offset", "position", "cursor", "id", "time", "duplicate"], "properties": {
-    "topic": {"type": "string"}, "offset": {"type": ["integer", "null"]}, "position": {"type": ["integer", "null"]}, "cursor": {"type": ["string", "null"]},
+    "topic": {"type": "string"}, "partition": {"$ref": "#/components/schemas/Partition"}, "offset": {"type": ["integer", "null"]}, "position": {"type": ["integer", "null"]}, "cursor": {"type": ["string", "null"]},
     "id": {"type": ["string", "null"]}, "time": {"type": ["string", "null"]}, "duplicate": {"type": "boolean"}
   }},
   "Scheduled": {"type": "object", "description": "A delayed event that waits for its time. It has no offset yet.", "required": ["topic", "state", "deliver_at", "id", "duplicate"], "properties": {
@@ -183,7 +196,7 @@ R"json({
   "PublishedBatch": {"type": "object", "required": ["topic", "results", "stored", "duplicates", "cursor"], "properties": {
     "topic": {"type": "string"},
     "results": {"type": "array", "items": {"oneOf": [{"type": "object", "required": ["offset", "position", "id", "duplicate"], "properties": {
-      "offset": {"type": "integer"}, "position": {"type": "integer"}, "id": {"type": ["string", "null"]}, "duplicate": {"type": "boolean"}
+      "partition": {"$ref": "#/components/schemas/Partition"}, "offset": {"type": "integer"}, "position": {"type": "integer"}, "id": {"type": ["string", "null"]}, "duplicate": {"type": "boolean"}
     }}, {"type": "object", "required": ["state", "deliver_at", "id", "duplicate"], "properties": {
       "state": {"const": "scheduled"}, "deliver_at": {"type": "string", "format": "date-time"}, "id": {"type": ["string", "null"]}, "duplicate": {"type": "boolean"}
     }}, {"$ref": "#/components/schemas/RefusedEvent"}]}},
@@ -193,14 +206,14 @@ R"json({
   "RefusedEvent": {"type": "object", "description": "Only with `atomic=false`.", "required": ["problem"], "properties": {"problem": {"$ref": "#/components/schemas/Problem"}}},
   "FoundId": {"type": "object", "required": ["topic", "state", "id"], "properties": {
     "topic": {"type": "string"}, "state": {"enum": ["published", "claimed", "released", "scheduled", "cancelled"]}, "id": {"type": "string"}, "source": {"type": "string"},
-    "offset": {"type": "integer"}, "position": {"type": "integer"}, "cursor": {"type": "string"}, "time": {"type": "string"},
+    "partition": {"$ref": "#/components/schemas/Partition"}, "offset": {"type": "integer"}, "position": {"type": "integer"}, "cursor": {"type": "string"}, "time": {"type": "string"},
     "owner": {"type": "string"}, "expires": {"type": "string", "description": "When the claim ends."},
     "deliver_at": {"type": "string", "description": "Instead of `time`, for an event that is scheduled or cancelled."}
   }},
   "BatchEvents": {"type": "array", "items": {"allOf": [{"$ref": "#/components/schemas/NewEvent"}, {"type": "object", "required": ["topic"]}]}},
   "BatchCommit": {"type": "object", "required": ["group", "cursor"], "properties": {"group": {"type": "string"}, "lease": {"type": "string"}, "cursor": {"type": "string"}}},
   "BatchCommits": {"description": "One commit, or an array with one for each group.", "oneOf": [{"$ref": "#/components/schemas/BatchCommit"}, {"type": "array", "items": {"$ref": "#/components/schemas/BatchCommit"}}]},
-  "BatchExpectations": {"type": "object", "description": "The next offset, by topic.", "additionalProperties": {"type": "object", "required": ["next"], "properties": {"next": {"type": "integer"}}}},
+  "BatchExpectations": {"type": "object", "description": "The next offset, by topic.", "additionalProperties": {"type": "object", "required": ["next"], "properties": {"partition": {"$ref": "#/components/schemas/Partition"}, "next": {"type": "integer"}}}},
   "Batch": {"type": "object", "properties": {
     "publish": {"$ref": "#/components/schemas/BatchEvents"}, "commit": {"$ref": "#/components/schemas/BatchCommits"}, "expect": {"$ref": "#/components/schemas/BatchExpectations"}
   }},
@@ -213,6 +226,7 @@ R"json({
     "retention": {"type": ["object", "null"], "properties": {"age": {"type": ["string", "null"]}, "bytes": {"type": ["string", "integer", "null"]}, "count": {"type": ["string", "integer", "null"]}}},
     "dedup": {"type": ["string", "null"], "description": "`retained`, a duration, `forever` or `off`."},
     "compact": {"type": ["boolean", "null"], "description": "Remove events once a later one has their key."},
+    "partitions": {"type": ["integer", "string", "null"], "description": "1 to 1,000. It never falls, and stays if a PUT omits it. Shown if it is not 1."},
     "lines": {"enum": ["data", "events", null], "description": "How requests are read that do not say it themselves, like all that follow."},
     "id_reuse": {"enum": ["duplicate", "refuse", null]}, "status": {"enum": [200, "200", "exact", null]},
     "body": {"enum": ["verbatim", "guess", null]}, "query": {"enum": ["ignore", "check", null]},
@@ -221,6 +235,11 @@ R"json({
   }},
   "Topic": {"type": "object", "required": ["topic", "first_offset", "next_offset", "events", "settings"], "properties": {
     "topic": {"type": "string"}, "first_offset": {"type": "integer"}, "next_offset": {"type": "integer"}, "events": {"type": "integer"},
+    "kafka_name": {"type": ["string", "null"], "description": "`null`: Kafka cannot spell the name."},
+    "published": {"type": "integer", "description": "With several partitions: the sum of their next offsets. The two offsets above are those of partition 0."},
+    "partitions": {"type": "array", "description": "If there are several. Not in a list of topics.", "items": {"type": "object", "properties": {
+      "partition": {"type": "integer"}, "first_offset": {"type": "integer"}, "next_offset": {"type": "integer"}, "events": {"type": "integer"}, "bytes": {"type": "integer"}
+    }}},
     "last_time": {"type": ["string", "null"]}, "bytes": {"type": "integer"}, "settings": {"$ref": "#/components/schemas/TopicSettings"}, "in_force": {"$ref": "#/components/schemas/TopicSettings"}
   }},
   "Defaults": {"type": "object", "required": ["pattern", "settings"], "properties": {"pattern": {"type": "string"}, "settings": {"$ref": "#/components/schemas/TopicSettings"}}},
@@ -234,7 +253,7 @@ R"json({
     "pattern": {"type": "string"}, "patterns": {"type": "array", "items": {"type": "string"}},
     "cursor": {"type": "string", "description": "`earliest`, `latest`, a cursor or a time. It cancels all leases."},
     "offset": {"type": "integer", "description": "The event at which to continue. It cancels all leases."},
-    "topic": {"type": "string", "description": "The topic of `offset`, if the group has several."},
+    "topic": {"type": "string", "description": "The topic of `offset`, if the group has several."}, "partition": {"$ref": "#/components/schemas/Partition"},
     "max_deliveries": {"type": ["integer", "null"], "description": "After so many redeliveries, an event becomes a dead letter. Needs `dead_letter`."},
     "dead_letter": {"type": ["string", "null"], "description": "The dead-letter topic. `null` in both members removes the limit."},
     "order": {"enum": ["key", "topic", null], "description": "Events with the same topic and key, or with the same topic, go to one worker at a time, in order."},
@@ -243,6 +262,12 @@ R"json({
   "Group": {"type": "object", "required": ["group", "patterns", "cursor", "generation", "lag", "leases"], "properties": {
     "group": {"type": "string"}, "patterns": {"type": "array", "items": {"type": "string"}}, "cursor": {"type": "string"},
     "generation": {"type": "integer"}, "lag": {"type": "integer", "description": "The events after `cursor`, finished or not."},
+    "kind": {"const": "kafka", "description": "A group of Kafka's clients. It has an empty `cursor`, no leases, and the next six members."},
+    "group_base64": {"type": "string", "description": "The name, if it is not UTF-8."}, "state": {"type": "string"}, "protocol": {"type": ["string", "null"]}, "member_count": {"type": "integer"},
+    "members": {"type": "array", "description": "Empty in a list of groups, like `offsets` and `patterns`.", "items": {"type": "object", "properties": {
+      "id": {"type": "string"}, "instance_id": {"type": ["string", "null"]}, "client_id": {"type": "string"}, "client_host": {"type": "string"}
+    }}},
+    "offsets": {"type": "array", "items": {"type": "object", "properties": {"topic": {"type": "string"}, "partition": {"type": "integer"}, "offset": {"type": "integer"}, "lag": {"type": "integer"}}}},
     "order": {"enum": ["key", "topic", null]}, "lanes": {"type": ["integer", "null"]},
     "unfinished": {"type": "integer", "description": "The events that are left to do."},
     "waiting": {"type": "integer", "description": "Events that were given back or whose lease expired, without `dead`."},
@@ -262,7 +287,8 @@ R"json({
     "due": {"type": ["string", "null"], "description": "`null`: on its way to the dead-letter topic."},
     "lane": {"type": ["integer", "null"]}, "blocked": {"type": "integer"},
     "topic": {"type": "string", "description": "Of the first event, like the next four. They are left out in the list of groups, and if the event is gone."},
-    "offset": {"type": "integer"}, "id": {"type": ["string", "null"]}, "key": {"type": ["string", "null"]}, "time": {"type": "string"}
+    "offset": {"type": "integer"}, "id": {"type": ["string", "null"]}, "key": {"type": ["string", "null"]}, "time": {"type": "string"},
+    "partition": {"$ref": "#/components/schemas/Partition"}, "key_base64": {"type": "string"}
   }},
   "Replayed": {"type": "object", "required": ["group", "dead_letter", "matched", "replayed", "duplicates", "next", "until"], "properties": {
     "group": {"type": "string"}, "dead_letter": {"type": "string"}, "matched": {"type": "integer"}, "replayed": {"type": "integer"},
@@ -271,6 +297,7 @@ R"json({
   }},
   "GroupChanged": {"type": "object", "required": ["group", "cursor", "generation"], "properties": {
     "group": {"type": "string"}, "committed": {"type": "string"}, "cursor": {"type": "string"}, "generation": {"type": "integer"}, "removed": {"type": "boolean"},
+    "kind": {"const": "kafka"}, "group_base64": {"type": "string"},
     "lease": {"type": "string"}, "expires": {"type": "string"}, "next": {"$ref": "#/components/schemas/NextClaim"}
   }},
   "NextClaim": {"description": "With `next`: the claim after the commit. `null` if there is nothing to hand out, or if the claim failed.", "oneOf": [{"$ref": "#/components/schemas/Claim"}, {"type": "null"}]},
@@ -278,7 +305,7 @@ R"json({
     "group": {"type": "string"}, "lease": {"type": "string"}, "generation": {"type": "integer"}, "expires": {"type": "string"},
     "deliveries": {"type": "integer", "description": "How often these events were redelivered: 0 on the first delivery."},
     "gap": {"type": "object", "description": "Events that were removed before the group got to them.", "properties": {
-      "from_position": {"type": "integer"}, "to_position": {"type": "integer"}, "topic": {"type": "string"}, "cause": {"$ref": "#/components/schemas/GapCause"}, "detail": {"type": "string"}
+      "from_position": {"type": "integer"}, "to_position": {"type": "integer"}, "topic": {"type": "string"}, "partition": {"$ref": "#/components/schemas/Partition"}, "cause": {"$ref": "#/components/schemas/GapCause"}, "detail": {"type": "string"}
     }},
     "events": {"type": "array", "items": {"$ref": "#/components/schemas/Event"}}, "cursor": {"type": "string"}
   }},
@@ -296,6 +323,7 @@ R"json({
     "node": {"type": "string"}, "role": {"type": ["string", "null"]}, "term": {"type": ["integer", "null"]},
     "last_index": {"type": ["integer", "null"]}, "commit_index": {"type": ["integer", "null"]}, "applied_index": {"type": ["integer", "null"]}, "match_index": {"type": ["integer", "null"]},
     "healthy": {"type": ["boolean", "null"]}, "connected": {"type": ["boolean", "null"]}, "why": {"type": "string"}, "http": {"type": ["string", "null"]}, "raft": {"type": ["string", "null"]},
+    "kafka": {"type": "string", "description": "The address for Kafka's clients, if the member has one and is connected."},
     "fsync_p99_us": {"type": ["integer", "null"]}, "disk_bytes": {"type": ["integer", "null"]}, "packs": {"type": ["integer", "null"]}, "pack_bytes": {"type": ["integer", "null"]}, "uptime_ms": {"type": ["integer", "null"]},
     "bucket": {"description": "With `all=true`: what the member reports of its bucket, if it has one.", "$ref": "#/components/schemas/Bucket"}
   }},
@@ -329,7 +357,7 @@ R"json({
     "entries": {"type": "array", "items": {"type": "object", "properties": {
       "index": {"type": "integer"}, "term": {"type": "integer"}, "command": {"type": "string"}, "detail": {"type": "string"}, "bytes": {"type": "integer"}, "time": {"type": ["string", "null"]},
       "state": {"type": "string"}, "event_count": {"type": "integer"},
-      "events": {"type": "array", "items": {"type": "object", "properties": {"topic": {"type": "string"}, "offset": {"type": ["integer", "null"]}, "id": {"type": ["string", "null"]}, "duplicate": {"type": "boolean"}}}}
+      "events": {"type": "array", "items": {"type": "object", "properties": {"topic": {"type": "string"}, "partition": {"$ref": "#/components/schemas/Partition"}, "offset": {"type": ["integer", "null"]}, "id": {"type": ["string", "null"]}, "duplicate": {"type": "boolean"}}}}
     }}}
   }},
   "Ready": {"type": "object", "required": ["ready", "node"], "properties": {

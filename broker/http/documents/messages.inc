@@ -2,7 +2,7 @@ R"json({
 "client": {
   "sub": {"summary": "Subscribe to topics and patterns", "payload": {"type": "object", "required": ["op", "sid", "topic"], "properties": {
     "op": {"const": "sub"}, "sid": {"type": "integer", "description": "A number of your choice."}, "topic": {"type": ["string", "array"]},
-    "from": {"type": ["string", "integer"]}, "until": {"type": ["string", "integer"]}, "key": {"type": "string"}, "data": {"const": "base64"},
+    "partition": {"$ref": "#/components/schemas/Partition"}, "from": {"type": ["string", "integer"]}, "until": {"type": ["string", "integer"]}, "key": {"type": "string"}, "data": {"const": "base64"},
     "limit": {"type": "integer"}, "credit": {"type": "integer", "description": "How many events may be sent before the next credit."}
   }}, "examples": [{"payload": {"op": "sub", "sid": 1, "topic": "orders/**", "from": "earliest", "credit": 256}}]},
   "credit": {"summary": "Allow more events", "payload": {"type": "object", "required": ["op", "sid", "n"], "properties": {
@@ -11,7 +11,8 @@ R"json({
   "pub": {"summary": "Publish an event", "payload": {"type": "object", "required": ["op", "topic"], "properties": {
     "op": {"const": "pub"}, "rid": {"type": "integer", "description": "A number of your choice, which the answer repeats."}, "topic": {"type": "string"},
     "id": {"type": "string"}, "source": {"type": "string"}, "key": {"type": "string"}, "headers": {"type": "object"}, "content_type": {"type": "string"},
-    "data": {}, "data_base64": {"type": "string"}, "expect": {"type": "integer"}, "delay": {"type": "string"}, "deliver_at": {"type": "string"}
+    "created": {"$ref": "#/components/schemas/Created"}, "key_base64": {"$ref": "#/components/schemas/KeyBytes"}, "raw_headers": {"$ref": "#/components/schemas/RawHeaders"},
+    "data": {}, "data_base64": {"type": "string"}, "partition": {"$ref": "#/components/schemas/Partition"}, "expect": {"type": "integer"}, "delay": {"type": "string"}, "deliver_at": {"type": "string"}
   }}, "examples": [{"payload": {"op": "pub", "rid": 9, "topic": "orders/new", "id": "w-1", "data": {"n": 1}}}]},
   "batch": {"summary": "Store events of several topics and commit groups, all or nothing", "payload": {"type": "object", "required": ["op"], "properties": {
     "op": {"const": "batch"}, "rid": {"type": "integer"}, "publish": {"$ref": "#/components/schemas/BatchEvents"},
@@ -45,11 +46,13 @@ R"json({
 },
 "broker": {
   "subscribed": {"summary": "The subscription is active", "payload": {"type": "object", "required": ["op", "sid", "cursor", "node"], "properties": {
-    "op": {"const": "subscribed"}, "sid": {"type": "integer"}, "cursor": {"type": ["string", "null"]}, "node": {"type": "string"}
+    "op": {"const": "subscribed"}, "sid": {"type": "integer"}, "cursor": {"type": ["string", "null"]}, "node": {"type": "string"},
+    "partition": {"type": "integer", "description": "If one partition among several is read. Name it when you resume by cursor."}
   }}},
   "event": {"summary": "An event", "payload": {"type": "object", "required": ["op", "sid", "topic", "offset", "position", "cursor", "id", "time"], "properties": {
     "op": {"const": "event"}, "sid": {"type": "integer"}, "topic": {"type": "string"}, "offset": {"type": "integer"}, "position": {"type": "integer"},
     "cursor": {"type": "string"}, "id": {"type": ["string", "null"]}, "time": {"type": "string"}, "source": {"type": "string"}, "key": {"type": "string"},
+    "partition": {"$ref": "#/components/schemas/Partition"}, "created": {"$ref": "#/components/schemas/Created"}, "key_base64": {"$ref": "#/components/schemas/KeyBytes"}, "raw_headers": {"$ref": "#/components/schemas/RawHeaders"},
     "headers": {"type": "object", "additionalProperties": {"type": "string"}}, "content_type": {"type": "string"}, "data": {}, "data_base64": {"type": "string"}
   }}},
   "caught-up": {"summary": "All existing events have been sent", "payload": {"type": "object", "required": ["op", "sid", "cursor"], "properties": {
@@ -57,7 +60,7 @@ R"json({
   }}},
   "gap": {"summary": "Events were removed before they were sent", "payload": {"type": "object", "required": ["op", "sid", "missing", "topic", "cause", "detail", "resume"], "properties": {
     "op": {"const": "gap"}, "sid": {"type": "integer"}, "missing": {"$ref": "#/components/schemas/Missing"}, "first": {"type": "integer"},
-    "topic": {"type": "string"}, "cause": {"$ref": "#/components/schemas/GapCause"}, "detail": {"type": "string"},
+    "topic": {"type": "string"}, "partition": {"$ref": "#/components/schemas/Partition"}, "cause": {"$ref": "#/components/schemas/GapCause"}, "detail": {"type": "string"},
     "resume": {"type": "string", "description": "The cursor that continues behind the gap."}
   }}},
   "finished": {"summary": "The subscription has reached its end", "payload": {"type": "object", "required": ["op", "sid", "cursor"], "properties": {
@@ -67,7 +70,7 @@ R"json({
     "op": {"const": "goaway"}, "to": {"type": ["string", "null"]}, "cursors": {"type": "object", "description": "Where each subscription resumes, by `sid`.", "additionalProperties": {"type": ["string", "null"]}}
   }}},
   "ack": {"summary": "A request was carried out", "payload": {"type": "object", "required": ["op"], "properties": {
-    "op": {"const": "ack"}, "rid": {"type": "integer"}, "offset": {"type": "integer"}, "position": {"type": "integer"}, "cursor": {"type": ["string", "null"]}, "duplicate": {"type": "boolean"},
+    "op": {"const": "ack"}, "rid": {"type": "integer"}, "partition": {"$ref": "#/components/schemas/Partition"}, "offset": {"type": "integer"}, "position": {"type": "integer"}, "cursor": {"type": ["string", "null"]}, "duplicate": {"type": "boolean"},
     "state": {"const": "scheduled", "description": "Of a delayed event, like the next one."}, "deliver_at": {"type": "string"},
     "results": {"type": "array", "description": "Of a batch, like the next three.", "items": {"oneOf": [{"$ref": "#/components/schemas/PublishedEvent"}, {"$ref": "#/components/schemas/Scheduled"}]}},
     "stored": {"type": "integer"}, "duplicates": {"type": "integer"}, "scheduled": {"type": "integer"},

@@ -74,7 +74,7 @@ constexpr Operation kGroupReplayOperation{
     .handle = group_replay_route,
     .description = R"json({
   "summary": "Hand a group's dead letters to that group again, each once",
-  "parameters": ["replay_from", "replay_until", "replay_topic", "replay_key", "replay_reason", "dry_run", "timeout"],
+  "parameters": ["replay_from", "replay_until", "replay_partition", "replay_topic", "replay_key", "replay_reason", "dry_run", "timeout"],
   "responses": {"200": {"description": "Repeat with `from=next` and `until` until `next` is null.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Replayed"}}}}},
   "problems": [404, 409, 504, 507]
 })json",

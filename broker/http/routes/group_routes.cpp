@@ -13,6 +13,7 @@
 #include "broker/http/api/group_request.hpp"
 #include "broker/http/api/publish_request.hpp"
 #include "broker/http/api/read_query.hpp"
+#include "broker/http/api/record_fields.hpp"
 #include "broker/http/message/query.hpp"
 #include "broker/http/routes/claim_routes.hpp"
 #include "broker/http/routes/route_parts.hpp"
@@ -20,6 +21,7 @@
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/access/authorize.hpp"
 #include "broker/service/session/barrier.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker::http {
 
@@ -71,9 +73,11 @@ asio::awaitable<std::expected<std::string, Failure>> topic_of(std::shared_ptr<Ne
 
 /// Why a group cannot continue at this offset; nullopt if it can.
 std::optional<Failure> refuse_offset(Offset offset, const std::string& topic, const ReadStart& start) {
-  if (!start.topic_exists) { return not_found("topic '" + topic + "' not found"); }
+  if (!start.topic_exists) {
+    return values::is_later_partition(topic) ? no_partition(topic) : not_found("topic '" + topic + "' not found");
+  }
   if (offset > start.next_offset) {
-    return bad_request("topic '" + topic + "' has no event " + std::to_string(offset.value) +
+    return bad_request(topic_phrase(topic) + " has no event " + std::to_string(offset.value) +
                        " yet; its next offset is " + std::to_string(start.next_offset.value));
   }
   if (offset >= start.first_offset) { return std::nullopt; }
@@ -85,17 +89,18 @@ std::optional<Failure> refuse_offset(Offset offset, const std::string& topic, co
 
 /// Finds the position before the event, as a group's cursor is one for all topics.
 asio::awaitable<std::expected<Position, Failure>> position_before(std::shared_ptr<NetThread> thread, std::string topic,
-                                                                  Offset offset) {
-  const auto selector = parse_selector({topic});
-  if (!selector) { co_return std::unexpected(bad_request(selector.error())); }
+                                                                  std::uint16_t partition, Offset offset) {
+  const auto selector = std::make_shared<const Selector>(Selector{{Pattern::partition(topic, partition)}});
   const From from = FromOffset{offset};
-  const auto start = co_await thread->gateway().start_read(*selector, from);
+  const auto start = co_await thread->gateway().start_read(selector, from);
   if (!start) { co_return std::unexpected(failure_of(start.error())); }
-  if (auto refused = refuse_offset(offset, topic, *start)) { co_return std::unexpected(*std::move(refused)); }
+  if (auto refused = refuse_offset(offset, selector->patterns.front().text(), *start)) {
+    co_return std::unexpected(*std::move(refused));
+  }
   if (offset == start->next_offset) { co_return start->last_position; }
   const ReadLimits one{.events_max = 1};
   const auto batch =
-      co_await result_of(thread->gateway(), &Gateway::read, *selector, start->state, one, thread->executor());
+      co_await result_of(thread->gateway(), &Gateway::read, selector, start->state, one, thread->executor());
   if (!batch) { co_return std::unexpected(failure_of(batch.error())); }
   if (batch->events.empty()) { co_return std::unexpected(overloaded("retention is just removing events; try again")); }
   co_return batch->events.front().position.prev();
@@ -115,7 +120,7 @@ asio::awaitable<std::expected<wire::GroupChange, Failure>> change_of(std::shared
   if (!passed) { co_return std::unexpected(std::move(passed.error())); }
   const auto topic = co_await topic_of(thread, put);
   if (!topic) { co_return std::unexpected(topic.error()); }
-  const auto position = co_await position_before(thread, *topic, put.from->offset);
+  const auto position = co_await position_before(thread, *topic, put.from->partition, put.from->offset);
   if (!position) { co_return std::unexpected(position.error()); }
   put.change.start = wire::GroupStart::position;
   put.change.to = *position;
@@ -130,6 +135,27 @@ Answer change_lease(std::shared_ptr<Connection> connection, SharedRequest reques
   const auto timeout = lease_timeout(*request, *thread);
   if (!timeout) { co_return to_response(timeout.error()); }
   Response response = co_await change(connection, *std::move(asked), *timeout, Then::answer);
+  co_return response;
+}
+
+/// Only Kafka's groups can have a name that check_group() refuses.
+Failure missing_group(const std::string& name) {
+  auto checked = check_group(name);
+  return checked ? no_group(name) : bad_request(std::move(checked.error()));
+}
+
+Answer remove_kafka_group(std::shared_ptr<Connection> connection, std::string name, std::uint32_t timeout_ms) {
+  const auto& thread = connection->thread_ptr();
+  const auto passed = co_await pass_barrier(thread, timeout_ms);
+  if (!passed) { co_return to_response(passed.error()); }
+  const auto group = co_await thread->gateway().kafka_group(name);
+  if (!group) { co_return to_response(missing_group(name)); }
+  const wire::KafkaChange asked{.action = wire::KafkaAction::remove_group, .name = name};
+  const Written written = co_await write_for(*connection, asked, timeout_ms);
+  if (!written) { co_return to_response(written.error()); }
+  const auto status = co_await thread->status();
+  Response response = kafka_removal_response(*group, *written);
+  response.add_header("Weir-Node", node_header(*status));
   co_return response;
 }
 
@@ -148,21 +174,25 @@ Answer groups_route(std::shared_ptr<Connection> connection, SharedRequest reques
     from = page.size() < kGroupsPerPage ? std::string{} : page.back().name + '\0';
     std::ranges::move(page, std::back_inserter(groups));
   } while (!from.empty());
-  std::erase_if(groups,
-                [&](const GroupInfo& group) { return !allows(request->caller, wire::Verb::group, group.name); });
+  auto kafka_groups = co_await thread->gateway().kafka_groups();
+  const auto is_hidden = [&](const auto& group) { return !allows(request->caller, wire::Verb::group, group.name); };
+  std::erase_if(groups, is_hidden);
+  std::erase_if(kafka_groups, is_hidden);
   const auto status = co_await thread->status();
-  co_return json_response(groups_json(groups, status->epoch));
+  co_return json_response(groups_json(groups, kafka_groups, status->epoch));
 }
 
 Answer group_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string group) {
   const auto& thread = connection->thread_ptr();
   const auto timeout = timeout_of(*request, *thread);
   if (!timeout) { co_return to_response(timeout.error()); }
-  if (auto checked = check_group(group); !checked) { co_return to_response(bad_request(std::move(checked.error()))); }
   const auto passed = co_await pass_barrier(thread, *timeout);
   if (!passed) { co_return to_response(passed.error()); }
   const auto found = co_await thread->gateway().groups(group, 1);
-  if (found.empty() || found.front().name != group) { co_return to_response(no_group(group)); }
+  if (found.empty() || found.front().name != group) {
+    const auto kafka = co_await thread->gateway().kafka_group(group);
+    co_return kafka ? json_response(kafka_group_json(*kafka) + '\n') : to_response(missing_group(group));
+  }
   const auto status = co_await thread->status();
   const auto firsts = co_await read_waiting(thread, found.front());
   co_return json_response(group_json(found.front(), status->epoch, firsts) + '\n');
@@ -188,10 +218,13 @@ Answer group_remove_route(std::shared_ptr<Connection> connection, SharedRequest 
   const auto& thread = connection->thread_ptr();
   const auto timeout = timeout_of(*request, *thread);
   if (!timeout) { co_return to_response(timeout.error()); }
-  if (auto checked = check_group(group); !checked) { co_return to_response(bad_request(std::move(checked.error()))); }
   if (!request->body.empty()) { co_return to_response(bad_request("this route takes no body")); }
-  wire::GroupChange asked{.group = std::move(group), .action = wire::GroupAction::remove};
-  Response response = co_await change(connection, std::move(asked), *timeout, Then::barrier);
+  Response response{.status = 404};
+  if (check_group(group)) {
+    wire::GroupChange asked{.group = group, .action = wire::GroupAction::remove};
+    response = co_await change(connection, std::move(asked), *timeout, Then::barrier);
+  }
+  if (response.status == 404) { response = co_await remove_kafka_group(connection, group, *timeout); }
   co_return response;
 }
 
@@ -292,7 +325,7 @@ constexpr Operation kGroupRemoveOperation{
   "parameters": ["timeout"],
   "headers": ["Weir-Durability"],
   "responses": {"200": {"description": "Removed.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/GroupChanged"}}}}},
-  "problems": [404, 504, 507]
+  "problems": [404, 409, 504, 507]
 })json",
 };
 

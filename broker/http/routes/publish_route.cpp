@@ -67,6 +67,7 @@ Answer publish_unacknowledged(std::shared_ptr<Connection> connection, PublishReq
   const bool is_lone = publish.shape == Shape::single && !publish.ids.front().empty();
   UnacknowledgedPublish asked{.topic = std::move(publish.topic),
                               .expected_next = publish.expected_next,
+                              .expected_partition = publish.expected_partition,
                               .lone_event = is_lone ? std::optional(publish.bytes) : std::nullopt};
   const auto refused = co_await certain_refusal(connection->thread_ptr(), std::move(asked));
   if (refused) { co_return to_response(*refused); }
@@ -155,7 +156,7 @@ constexpr Operation kPublishOperation{
     .description = R"json({
   "summary": "Publish an event, or many",
   "description": "The Content-Type decides how the body is read. A request that is repeated with the same ids stores nothing twice. Headers `ce-*` make the body the data of a CloudEvent, and headers `Weir-H-NAME` are stored with the event. The body may be compressed with gzip, deflate, zstd or snappy.",
-  "parameters": ["id", "idempotency_key", "source", "key", "expect", "ack", "timeout", "trace", "lines", "id_from", "keep", "atomic", "delay", "deliver_at", "id_reuse", "status", "body",
+  "parameters": ["id", "idempotency_key", "source", "key", "expect", "expected_partition", "ack", "timeout", "trace", "lines", "id_from", "keep", "atomic", "delay", "deliver_at", "id_reuse", "status", "body",
     "id_header", "key_header", "trace_header", "if_match", "if_empty"],
   "requestBody": {"content": {
     "application/json": {"schema": {}, "example": {"sku": "A1", "n": 2}},
@@ -165,7 +166,7 @@ constexpr Operation kPublishOperation{
     "text/plain": {"schema": {"type": "string"}, "example": "any text"},
     "application/octet-stream": {"schema": {"type": "string"}, "example": "any bytes"}
   }},
-  "headers": ["Weir-Durability", "Weir-Offset", "Weir-Duplicate"],
+  "headers": ["Weir-Durability", "Weir-Partition", "Weir-Offset", "Weir-Duplicate"],
   "responses": {
     "200": {"description": "Stored before. Offset and time are those of the first time. With `atomic=false`: a result or a problem for each event.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Published"}}}},
     "201": {"description": "Stored now: on disk on a majority of the members.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Published"}}}},

@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "broker/http/api/record_fields.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "raft/describe.hpp"
 
@@ -115,8 +116,8 @@ class EventMembers {
     json_.number("sent", piece.sent).number("size", piece.size);
   }
   void operator()(const std::shared_ptr<const watch::Trace>& trace) {
-    event("trace").text("topic", trace->topic).number("offset", trace->offset.value);
-    json_.number("position", trace->position.value);
+    append_topic(event("trace"), trace->topic);
+    json_.number("offset", trace->offset.value).number("position", trace->position.value);
     json_.text_or_null("from", trace->from == raft::kNobody ? "" : text_.name_of(trace->from));
     json_.number_or_null("index", trace->index == raft::Index{} ? std::nullopt : std::optional(trace->index.value));
     json_.number("began", offset_us_ + trace->steps.front().at_us).raw("steps", steps(*trace));

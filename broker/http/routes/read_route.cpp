@@ -75,7 +75,7 @@ asio::awaitable<std::expected<Page, Failure>> collect(std::shared_ptr<Connection
 Response finished_pull(const HttpSubscription& subscription, PullBody& body, const Page& page,
                        const NodeStatus& status) {
   const Delivery& delivery = subscription.delivery();
-  const bool single = delivery.plan().single_topic().has_value();
+  const bool single = delivery.has_offsets();
   const bool nothing = body.count() == 0;
   const bool no_content =
       nothing && (delivery.plan().mode == Mode::long_poll || is_for_one(subscription.rendering().format));
@@ -175,7 +175,7 @@ Answer head_route(std::shared_ptr<Connection> connection, SharedRequest request,
   const auto topic = subscription.delivery().plan().single_topic();
   const bool needs_topic = subscription.delivery().plan().missing == Missing::error;
   Response response = topic && !start.topic_exists && needs_topic ? to_response(no_topic(*topic)) : Response{};
-  if (topic) {
+  if (subscription.delivery().has_offsets()) {
     response.add_header("Weir-First", std::to_string(start.first_offset.value));
     response.add_header("Weir-Next", std::to_string(start.next_offset.value));
     response.add_header("ETag", format_etag(subscription.epoch(), start.next_offset));
@@ -193,9 +193,9 @@ constexpr Operation kReadOperation{
     .description = R"json({
   "summary": "Read events: a page, everything, or a stream",
   "description": "`Accept` chooses the format. Without `limit`, `max_bytes` or `wait`, lines return all events that are stored now. An upgrade to a WebSocket subscribes (see /asyncapi.json).",
-  "parameters": ["from", "until", "limit", "max_bytes", "wait", "follow", "only_key", "data", "missing", "consistency", "min_position", "timeout",
+  "parameters": ["partition", "from", "until", "limit", "max_bytes", "wait", "follow", "only_key", "data", "missing", "consistency", "min_position", "timeout",
     "last_event_id", "last_event_id_query"],
-  "headers": ["Weir-Cursor", "Weir-Next", "Weir-Applied", "Weir-Offset", "Weir-Position", "Weir-Time", "Weir-Topic", "Weir-Id", "Weir-Key", "Weir-Content-Type"],
+  "headers": ["Weir-Cursor", "Weir-Next", "Weir-Applied", "Weir-Partition", "Weir-Offset", "Weir-Position", "Weir-Time", "Weir-Created", "Weir-Topic", "Weir-Id", "Weir-Key", "Weir-Content-Type"],
   "responses": {
     "200": {"description": "Events, in order.", "content": {
       "application/x-ndjson": {"schema": {"anyOf": [{"$ref": "#/components/schemas/Event"}, {"$ref": "#/components/schemas/Control"}, {"$ref": "#/components/schemas/Problem"}]}},
@@ -217,7 +217,7 @@ constexpr Operation kHeadOperation{
     .handle = head_route,
     .description = R"json({
   "summary": "Get the end of a topic, in headers",
-  "parameters": ["consistency", "missing", "min_position", "timeout"],
+  "parameters": ["partition", "consistency", "missing", "min_position", "timeout"],
   "headers": ["Weir-First", "Weir-Next", "Weir-Cursor", "Weir-Epoch", "Weir-Applied", "ETag"],
   "responses": {"200": {"description": "Weir-First and Weir-Next are the first and the next offset; ETag is for If-Match."}},
   "problems": [404, 406]

@@ -110,7 +110,7 @@ void add_end_of_replay(Response& head, const HttpSubscription& subscription) {
   } else if (until_cursor != nullptr) {
     head.add_header("Weir-Cursor", format_cursor(subscription.epoch(), until_cursor->position));
   }
-  if (plan.single_topic() && (reaches_all || until != nullptr)) {
+  if (subscription.delivery().has_offsets() && (reaches_all || until != nullptr)) {
     head.add_header("Weir-Next", std::to_string(reaches_all ? start.next_offset.value : until->next().value));
   }
   head.add_header("Weir-Applied", std::to_string(start.last_position.value));
@@ -125,6 +125,9 @@ Response stream_head(Format format, const NodeStatus& status) {
 Response stream_head(const HttpSubscription& subscription, const NodeStatus& status) {
   const ReadPlan& plan = subscription.delivery().plan();
   Response head = stream_head(subscription.rendering().format, status);
+  if (const auto partition = subscription.partition()) {
+    head.add_header("Weir-Partition", std::to_string(*partition));
+  }
   if (plan.mode == Mode::replay) {
     add_end_of_replay(head, subscription);
   } else if (const std::string cursor = subscription.cursor(); !cursor.empty()) {

@@ -17,6 +17,8 @@
 #include "broker/runtime/time_text.hpp"
 #include "broker/service/access/authorize.hpp"
 #include "broker/service/access/visible_topics.hpp"
+#include "broker/service/metrics/topic_counts.hpp"
+#include "broker/service/read/kafka_name.hpp"
 #include "broker/service/read/read_plan.hpp"
 #include "broker/service/session/barrier.hpp"
 
@@ -33,24 +35,39 @@ constexpr std::uint64_t kTopicsLimitMax = 10'000;
 /// The entries of a level wait in memory until its totals are known, so a level always has a limit.
 constexpr std::uint64_t kLevelLimitDefault = 1000;
 
-std::string topic_json(const TopicInfo& topic, const wire::SenderSettings& senders, const NetThread& thread) {
+/// A list of topics leaves out the offsets of their partitions.
+enum class TopicDetail : std::uint8_t { row = 1, whole = 2 };
+
+std::string with_partitions(std::string settings, const TopicInfo& topic) {
+  if (!topic.partitions.empty()) { add_last_member(settings, "partitions", std::to_string(topic.partitions.size())); }
+  return settings;
+}
+
+std::string topic_json(const TopicInfo& topic, const wire::SenderSettings& senders, const NetThread& thread,
+                       TopicDetail detail) {
   const Defaults& defaults = thread.senders().defaults;
   std::string json;
   JsonObject object(json);
   object.text("topic", topic.name).number("first_offset", topic.first_offset.value);
-  object.number("next_offset", topic.next_offset.value).number("events", topic.next_offset - topic.first_offset);
+  object.number("next_offset", topic.next_offset.value).number("events", retained_events(topic));
   object.text_or_null("last_time", topic.last_time_ms == 0 ? std::string{} : format_time(topic.last_time_ms));
-  object.number("bytes", topic.bytes).raw("settings", settings_json(topic.settings, senders));
+  object.number("bytes", topic.bytes).raw("settings", with_partitions(settings_json(topic.settings, senders), topic));
   // Senders' settings are repeated only where a pattern adds to them.
   const wire::SenderSettings all = defaults.in_force(topic.name, senders);
-  object.raw("in_force", in_force_json(defaults.in_force(topic.name, topic.settings), thread.limits().retention,
-                                       all == senders ? wire::SenderSettings{} : all));
+  std::string in_force = in_force_json(defaults.in_force(topic.name, topic.settings), thread.limits().retention,
+                                       all == senders ? wire::SenderSettings{} : all);
+  object.raw("in_force", with_partitions(std::move(in_force), topic));
+  object.text_or_null("kafka_name", kafka_name(topic.name).value_or(""));
+  if (!topic.partitions.empty()) {
+    object.number("published", published_events(topic));
+    if (detail == TopicDetail::whole) { object.raw("partitions", partitions_json(topic.partitions)); }
+  }
   object.end();
   return json;
 }
 
-std::string topic_json(const TopicInfo& topic, const NetThread& thread) {
-  return topic_json(topic, thread.senders().own(topic.name), thread);
+std::string topic_json(const TopicInfo& topic, const NetThread& thread, TopicDetail detail) {
+  return topic_json(topic, thread.senders().own(topic.name), thread, detail);
 }
 
 /// Builds the text of a list of topics, page by page.
@@ -60,7 +77,7 @@ class TopicsText {
   void append(const std::vector<TopicInfo>& topics) {
     for (const TopicInfo& topic : topics) {
       text_ += std::exchange(separator_, ",");
-      text_ += topic_json(topic, thread_);
+      text_ += topic_json(topic, thread_, TopicDetail::row);
     }
   }
   /// `next_after`: the name after which the next page begins; empty: there is none.
@@ -226,7 +243,9 @@ asio::awaitable<void> write_topics(std::shared_ptr<Connection> connection, std::
   }
 }
 
-Response topic_response(const wire::TopicChange& asked, const wire::Outcome& outcome, const NetThread& thread) {
+/// `partitions`: as this node knows them. The outcome only has their number, and the offsets of the first.
+Response topic_response(const wire::TopicChange& asked, const wire::Outcome& outcome,
+                        std::vector<PartitionInfo> partitions, const NetThread& thread) {
   if (const auto* refused = std::get_if<wire::Refused>(&outcome)) {
     return to_response(failure_of(*refused, Retry::unsafe));
   }
@@ -245,13 +264,19 @@ Response topic_response(const wire::TopicChange& asked, const wire::Outcome& out
     JsonObject object(response.body);
     object.text("topic", asked.topic).raw("removed", "true").number("next_offset", changed->next_offset.value).end();
   } else {
+    partitions.resize(changed->partitions > 1 ? changed->partitions : 0);
+    if (!partitions.empty()) {
+      partitions.front().first_offset = changed->first_offset;
+      partitions.front().next_offset = changed->next_offset;
+    }
     response.body = topic_json({.name = asked.topic,
                                 .first_offset = changed->first_offset,
                                 .next_offset = changed->next_offset,
                                 .last_time_ms = changed->last_time_ms,
                                 .settings = changed->settings,
-                                .bytes = changed->bytes},
-                               changed->senders, thread);
+                                .bytes = changed->bytes,
+                                .partitions = std::move(partitions)},
+                               changed->senders, thread, TopicDetail::whole);
   }
   response.body += '\n';
   return response;
@@ -271,8 +296,13 @@ Answer change(std::shared_ptr<Connection> connection, SharedRequest request, wir
     // The next request to this node then sees the change, which is committed even if the barrier times out.
     static_cast<void>(co_await pass_barrier(thread, *timeout));
   }
+  std::vector<PartitionInfo> partitions;
+  if (const auto* changed = std::get_if<wire::TopicChanged>(&outcome); changed != nullptr && changed->partitions > 1) {
+    auto known = co_await thread->gateway().topic(asked.topic);
+    if (known) { partitions = std::move(known->partitions); }
+  }
   const auto status = co_await thread->status();
-  Response response = topic_response(asked, outcome, *thread);
+  Response response = topic_response(asked, outcome, std::move(partitions), *thread);
   response.add_header("Weir-Node", node_header(*status));
   co_return response;
 }
@@ -348,7 +378,7 @@ Answer topic_route(std::shared_ptr<Connection> connection, SharedRequest request
   if (!found) {
     co_return to_response(not_found("topic '" + topic + "' not found; create it with PUT /v1/topics/" + topic));
   }
-  co_return json_response(topic_json(*found, *thread) + '\n');
+  co_return json_response(topic_json(*found, *thread, TopicDetail::whole) + '\n');
 }
 
 Answer topic_put_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {
@@ -365,8 +395,11 @@ Answer topic_put_route(std::shared_ptr<Connection> connection, SharedRequest req
   const bool is_blank = request->body.find_first_not_of(" \t\r\n") == std::string::npos;
   if (!none_match && is_blank) { co_return co_await make_sure_of(connection, std::move(request), std::move(topic)); }
   const auto action = none_match ? wire::TopicAction::create : wire::TopicAction::put;
-  wire::TopicChange asked{
-      .topic = std::move(topic), .action = action, .settings = settings->settings, .senders = settings->senders};
+  wire::TopicChange asked{.topic = std::move(topic),
+                          .action = action,
+                          .settings = settings->settings,
+                          .senders = settings->senders,
+                          .partitions = settings->partitions};
   co_return co_await change(connection, std::move(request), std::move(asked));
 }
 
@@ -377,7 +410,8 @@ Answer topic_change_route(std::shared_ptr<Connection> connection, SharedRequest 
                           .action = wire::TopicAction::change,
                           .settings = settings->settings,
                           .senders = settings->senders,
-                          .unsets_compact = settings->unsets_compact};
+                          .unsets_compact = settings->unsets_compact,
+                          .partitions = settings->partitions};
   co_return co_await change(connection, std::move(request), std::move(asked));
 }
 

@@ -13,6 +13,7 @@
 #include "broker/http/websocket/ws_bin.hpp"
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/session/offload.hpp"
+#include "values/partition_name.hpp"
 #include "values/utf8.hpp"
 
 namespace weir::broker::http {
@@ -393,8 +394,15 @@ void WebSocket::begin_claim(WsClaim operation, std::string ack) {
 }
 
 void WebSocket::handle(const WsPublish& operation) {
-  session_->publish(operation.event.view(), operation.expected, {.timeout_ms = thread_->limits().publish_timeout_ms},
-                    responder(operation.receipt));
+  const WriteOptions options{.timeout_ms = thread_->limits().publish_timeout_ms};
+  if (!operation.expected || operation.expected_partition == 0) {
+    session_->publish(operation.event.view(), operation.expected, options, responder(operation.receipt));
+    return;
+  }
+  wire::PublishBuilder builder;
+  builder.add(operation.event.view());
+  builder.expect(values::partition_name(operation.event.topic, operation.expected_partition), *operation.expected);
+  session_->write(builder.finish().value_or(raft::Bytes{}), options, responder(operation.receipt));
 }
 
 void WebSocket::handle(const WsCommit& operation) {

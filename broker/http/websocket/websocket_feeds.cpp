@@ -91,7 +91,11 @@ asio::awaitable<void> WebSocket::open_feed(Self /*self*/, std::shared_ptr<Feed> 
   feed->subscription = std::move(*opened);
   if (!check_feed(feed)) { co_return; }
   feed->counted.emplace(http_->metrics().subscriptions_open);
-  answer(subscribed_frame(feed->sid, feed->subscription->cursor(), node_name_));
+  std::string subscribed = subscribed_frame(feed->sid, feed->subscription->cursor(), node_name_);
+  if (const auto partition = feed->subscription->partition()) {
+    add_last_member(subscribed, "partition", std::to_string(*partition));
+  }
+  answer(subscribed);
   if (const auto& gap = feed->subscription->delivery().gap_at_start()) {
     answer(control_frame("gap", feed->sid, gap_members(*gap, feed->subscription->epoch())));
   }

@@ -12,6 +12,7 @@
 #include "broker/http/api/event_input.hpp"
 #include "broker/http/api/group_answers.hpp"
 #include "broker/http/api/group_request.hpp"
+#include "broker/http/api/record_fields.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/runtime/time_text.hpp"
 #include "broker/service/read/cursor.hpp"
@@ -122,7 +123,7 @@ std::expected<void, std::string> take_choices(WsSubscribe& subscribe, const Fram
 
 WsOperation parse_subscribe(const Frame& frame, const HttpLimits& limits, std::uint64_t now_ms) {
   if (!frame.sid) { return frame.refuse(bad_request("sub needs a 'sid' of your choice: a whole number")); }
-  auto known = only_members(frame, " op sid rid topic from until key data credit limit ");
+  auto known = only_members(frame, " op sid rid topic partition from until key data credit limit ");
   if (!known) { return frame.refuse(bad_request(std::move(known.error()))); }
   const auto topics = topics_of(frame);
   if (!topics) { return frame.refuse(bad_request(topics.error())); }
@@ -130,7 +131,9 @@ WsOperation parse_subscribe(const Frame& frame, const HttpLimits& limits, std::u
   if (!selector) { return frame.refuse(bad_request(std::move(selector.error()))); }
   WsSubscribe subscribe{*frame.sid, websocket_plan(limits), std::nullopt};
   subscribe.plan.selector = std::move(*selector);
-  auto taken = take_range(subscribe.plan, frame, now_ms);
+  std::expected<void, std::string> taken;
+  if (const auto partition = frame.raw("partition")) { taken = take_partition(subscribe.plan, *partition); }
+  if (taken) { taken = take_range(subscribe.plan, frame, now_ms); }
   if (taken) { taken = take_choices(subscribe, frame); }
   if (!taken) { return frame.refuse(bad_request(std::move(taken.error()))); }
   return subscribe;
@@ -147,7 +150,11 @@ WsOperation parse_pub(const Frame& frame, const HttpLimits& limits) {
     if (!next) { return frame.refuse(bad_request("'expect' must be an offset")); }
     expected = Offset{*next};
   }
-  return publish_of(std::move(parsed->event), frame.rid, expected);
+  const auto partition = parse_partition(expected ? frame.raw("partition").value_or("0") : "0");
+  if (!partition) { return frame.refuse(bad_request(partition.error())); }
+  WsOperation operation = publish_of(std::move(parsed->event), frame.rid, expected);
+  if (auto* const publish = std::get_if<WsPublish>(&operation)) { publish->expected_partition = *partition; }
+  return operation;
 }
 
 /// The members with these names, which are strings or numbers.
@@ -374,6 +381,7 @@ std::string ack_frame(const WsReceipt& operation, const wire::Outcome& outcome, 
   if (result.is_scheduled()) {
     append_scheduled(object, result);
   } else {
+    append_partition(object, result.partition);
     object.number("offset", result.offset.value).number("position", result.position.value);
     object.text("cursor", format_cursor(epoch, result.position));
   }

@@ -37,6 +37,7 @@ struct WsPublish {
   WsReceipt receipt;
   EventInput event;  ///< points into the message
   std::optional<Offset> expected;
+  std::uint16_t expected_partition = 0;
 };
 /// A commit, a renewal or a nack: what `change` says.
 struct WsCommit {

@@ -6,7 +6,9 @@
 #include "broker/core/state/groups/dead_letter.hpp"
 #include "broker/core/state/groups/group.hpp"
 #include "broker/core/state/topics/internal_topics.hpp"
+#include "broker/runtime/decimal.hpp"
 #include "broker/runtime/hop.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
 namespace {
@@ -35,7 +37,12 @@ constexpr std::size_t kLaneEventsPerRead = 4096;
 /// A replayed dead letter becomes its original, at the letter's place in the log.
 [[nodiscard]] ReadEvent for_worker(ReadEvent event) {
   if (!replayed_group(event.entry->topics()[event.entry->topic_number(event.ordinal)])) { return event; }
-  const PublishedEvent original = as_published(event.view(), event.offset);
+  const wire::EventView letter = event.view();
+  PublishedEvent original = as_published(letter, event.offset);
+  const std::uint64_t partition = parse_unsigned(header_of(letter, kLetterPartition)).value_or(0);
+  const std::string name = values::partition_name(
+      original.event.topic, partition < values::kPartitionsMax ? static_cast<std::uint32_t>(partition) : 0);
+  original.event.topic = name;
   wire::PublishBuilder builder;
   builder.add(original.event);
   if (const auto bytes = builder.finish()) {

@@ -29,13 +29,23 @@ using Letters = std::vector<ReadEvent>;
 /// Reads the next letters, and notes how far that has got.
 boost::asio::awaitable<std::expected<Letters, Failure>> read_letters(std::shared_ptr<NetThread> thread,
                                                                      const ReplayRequest& asked, Replayed& result) {
-  const std::vector<std::string> topics(1, result.dead_letter_topic);
-  const auto selector = std::make_shared<const Selector>(selector_of(topics));
+  const std::string& topic = result.dead_letter_topic;
+  auto selector = std::make_shared<const Selector>(Selector{{Pattern::partition(topic, asked.partition.value_or(0))}});
   const From from = FromOffset{asked.from};
   const auto start = co_await thread->gateway().start_read(selector, from);
   if (!start) { co_return std::unexpected(failure_of(start.error())); }
-  result.until = std::min(asked.until.value_or(start->next_offset), start->next_offset);
+  if (asked.partition >= start->partitions) {
+    co_return std::unexpected(not_found("topic '" + topic + "' has no partition " + std::to_string(*asked.partition)));
+  }
+  const bool by_position = !asked.partition && start->partitions > 1;
+  const Offset end = by_position ? Offset{start->last_position.value + 1} : start->next_offset;
+  result.until = std::min(asked.until.value_or(end), end);
   ReadState state = start->state;
+  if (by_position) {
+    selector = std::make_shared<const Selector>(selector_of(std::vector{topic}));
+    state = {};
+    state.after = Position{std::clamp<std::uint64_t>(asked.from.value, 1, end.value) - 1};
+  }
   state.gap_told = Position{kNumberLimit};
   Letters letters;
   std::size_t bytes = 0;
@@ -44,9 +54,10 @@ boost::asio::awaitable<std::expected<Letters, Failure>> read_letters(std::shared
     auto batch = co_await result_of(thread->gateway(), &Gateway::read, selector, state, limits, thread->executor());
     if (!batch) { co_return std::unexpected(failure_of(batch.error())); }
     for (ReadEvent& letter : batch->events) {
-      if (letter.offset >= result.until) { co_return letters; }
+      const Offset place = by_position ? Offset{letter.position.value} : letter.offset;
+      if (place >= result.until) { co_return letters; }
       if (letters.size() == kLettersPerReplay || bytes >= kReplayBytesMax) {
-        result.next = letter.offset;
+        result.next = place;
         co_return letters;
       }
       bytes += letter_bytes(letter);

@@ -18,6 +18,9 @@ struct ReplayRequest {
   std::string group;
   Offset from = {};                  ///< in the dead-letter topic
   std::optional<Offset> until = {};  ///< exclusive; empty = its end
+  /// Without it, a dead-letter topic with several partitions is read whole, and the two above, like `next` and `until`
+  /// of the result, count positions.
+  std::optional<std::uint16_t> partition = {};
   // --- what the letters must have
   std::optional<Pattern> topic = {};
   std::optional<std::string> key = {};

@@ -4,6 +4,8 @@
 #include <tuple>
 #include <utility>
 
+#include "broker/service/metrics/topic_counts.hpp"
+
 namespace weir::broker {
 
 TopicQuery BusyTopics::next() const {
@@ -52,7 +54,7 @@ TopicShares BusyTopics::shares(Position position, std::vector<TopicInfo> named) 
   std::int64_t others = counted_to_ < 0 ? 0 : now - counted_to_;
   std::map<std::string, std::int64_t> counted;
   for (const TopicInfo& topic : named) {
-    const auto events = static_cast<std::int64_t>(topic.next_offset.value);
+    const auto events = static_cast<std::int64_t>(published_events(topic));
     const auto before = counted_.find(topic.name);
     if (before != counted_.end()) { others -= events - before->second; }
     counted.emplace(topic.name, events);

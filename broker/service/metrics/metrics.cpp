@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "broker/service/metrics/process_metrics.hpp"
+#include "broker/service/metrics/topic_counts.hpp"
 #include "values/version.hpp"
 
 namespace weir::broker {
@@ -183,7 +184,7 @@ void add_topics(MetricsText& out, const TopicShares& topics) {
   out.begin("weir_topic_events_total", "counter",
             "Events ever stored in the largest topics, and in all others since the first scrape. Every node counts the "
             "same ones.");
-  for (const TopicInfo& topic : topics.named) { out.sample(label("topic", topic.name), topic.next_offset.value); }
+  for (const TopicInfo& topic : topics.named) { out.sample(label("topic", topic.name), published_events(topic)); }
   out.sample(others, topics.other_events);
 }
 

@@ -1,5 +1,7 @@
 #include "broker/service/metrics/scrape.hpp"
 
+#include <algorithm>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -31,16 +33,42 @@ boost::asio::awaitable<TopicShares> topic_shares(Gateway* gateway, ServiceMetric
   co_return topics.shares(position, std::move(named));
 }
 
+/// A Kafka group's name is any bytes. Those that a label cannot have as they are, and `%`, are percent-encoded.
+std::string kafka_group_label(std::string_view name) {
+  constexpr std::string_view kHex = "0123456789ABCDEF";
+  std::string text;
+  for (const char c : name) {
+    const auto byte = static_cast<unsigned char>(c);
+    const bool is_plain = byte >= ' ' && byte <= '~' && c != '"' && c != '\\' && c != '%';
+    text += is_plain ? std::string(1, c) : std::string{'%', kHex[byte >> 4U], kHex[byte & 0xfU]};
+  }
+  return label("group", text);
+}
+
+std::string kafka_group_metrics(std::span<const KafkaGroupInfo> groups) {
+  MetricsText out;
+  out.gauge("weir_kafka_groups", "Groups of Kafka's clients. The first 100 by name have lines of their own.",
+            groups.size());
+  groups = groups.first(std::min(groups.size(), kGroupsInMetrics));
+  out.begin("weir_kafka_group_lag", "gauge",
+            "Offsets behind those that the group has committed. The same on every node.");
+  for (const KafkaGroupInfo& group : groups) { out.sample(kafka_group_label(group.name), group.lag); }
+  out.begin("weir_kafka_group_members", "gauge", "Members of the group at its last rebalance.");
+  for (const KafkaGroupInfo& group : groups) { out.sample(kafka_group_label(group.name), group.member_count); }
+  return out.take();
+}
+
 }  // namespace
 
 boost::asio::awaitable<std::string> scrape_metrics(Gateway* gateway, ServiceMetrics* metrics, Surroundings shell) {
   const NodeStatus status = co_await gateway->status();
   const Counters counters = co_await gateway->counters();
   const auto groups = co_await gateway->groups(std::string(), kGroupsInMetrics, kLooksForMetrics);
+  const auto kafka_groups = co_await gateway->kafka_groups();
   TopicShares topics;
   if (status.caught_up) { topics = co_await topic_shares(gateway, metrics, status.position); }
   const Scrape scrape{.status = status, .counters = counters, .shell = shell, .topics = std::move(topics)};
-  co_return metrics->text(scrape) + group_metrics(groups, wall_clock_ms());
+  co_return metrics->text(scrape) + group_metrics(groups, wall_clock_ms()) + kafka_group_metrics(kafka_groups);
 }
 
 }  // namespace weir::broker

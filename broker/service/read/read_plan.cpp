@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/runtime/time_text.hpp"
+#include "values/partition_name.hpp"
 #include "values/time.hpp"
 
 namespace weir::broker {
@@ -36,7 +37,9 @@ std::expected<void, std::string> check_offsets(const ReadPlan& plan, Offset next
 Decision authorize(const Caller& caller, const ReadPlan& plan) {
   if (allows(caller, wire::Verb::admin, {})) { return {}; }
   for (const Pattern& pattern : plan.selector->patterns) {
-    if (auto decision = authorize(caller, wire::Verb::subscribe, pattern.text()); !decision) { return decision; }
+    if (auto decision = authorize(caller, wire::Verb::subscribe, values::whole_topic(pattern.text())); !decision) {
+      return decision;
+    }
   }
   const auto* group = std::get_if<FromGroup>(&plan.from);
   return group == nullptr ? Decision{} : authorize(caller, wire::Verb::group, group->name);

@@ -31,6 +31,10 @@ bool is_other_event(const wire::EventView& stored, const wire::EventView& now) {
   return stored.key != now.key || without_breaks(stored.body) != without_breaks(now.body);
 }
 
+std::shared_ptr<const Selector> partition_selector(std::string_view topic, std::uint16_t partition) {
+  return std::make_shared<const Selector>(Selector{{Pattern::partition(topic, partition)}});
+}
+
 asio::awaitable<std::optional<ReadEvent>> event_at(std::shared_ptr<NetThread> thread,
                                                    std::shared_ptr<const Selector> selector, Offset offset) {
   const auto start = co_await thread->gateway().start_read(selector, FromOffset{offset});
@@ -46,11 +50,8 @@ asio::awaitable<std::optional<ReadEvent>> event_at(std::shared_ptr<NetThread> th
 asio::awaitable<std::optional<Failure>> certain_refusal(std::shared_ptr<NetThread> thread,
                                                         UnacknowledgedPublish publish) {
   if (!publish.lone_event && !publish.expected_next) { co_return std::nullopt; }
-  const auto pattern = Pattern::parse(publish.topic);
-  WEIR_CHECK(pattern.has_value());  // every topic is a valid pattern
-  const auto selector = std::make_shared<Selector>();
-  selector->patterns.push_back(*pattern);
   if (publish.expected_next) {
+    const auto selector = partition_selector(publish.topic, publish.expected_partition);
     const auto start = co_await thread->gateway().start_read(selector, FromLatest{});
     // Requests in progress may still advance the topic to the expected offset, but nothing moves it back.
     const bool passed = start && start->next_offset > *publish.expected_next;
@@ -70,6 +71,7 @@ asio::awaitable<std::optional<Failure>> certain_refusal(std::shared_ptr<NetThrea
     co_return refusal_of_kind(wire::RefusalKind::id_claimed, {}, claimed_text(**found, now_ms));
   }
   const Offset offset = (*found)->original.offset;
+  const auto selector = partition_selector(publish.topic, (*found)->original.partition);
   const auto stored = co_await event_at(thread, selector, offset);
   if (stored && is_other_event(stored->view(), event)) {
     co_return refusal_of_kind(wire::RefusalKind::id_reuse, offset);

@@ -21,6 +21,7 @@ namespace weir::broker {
 struct UnacknowledgedPublish {
   std::string topic;
   std::optional<Offset> expected_next;
+  std::uint16_t expected_partition = 0;
   std::optional<raft::Bytes> lone_event;  ///< the request, if it is a single event with an id
 };
 
