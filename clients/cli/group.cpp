@@ -32,6 +32,7 @@ std::string set(const GroupView& group) {
 }
 
 std::string removed(const GroupView& group) {
+  if (group.kafka) { return escape(group.group) + " removed, with its offsets\n"; }
   return escape(group.group) + " removed; it had finished everything up to " + escape(group.cursor) + "\n";
 }
 
@@ -74,13 +75,14 @@ std::optional<std::uint64_t> offset_in(std::string_view text) {
 
 ExitCode run_seek(const GroupOptions& options, const Invocation& invocation) {
   const auto offset = offset_in(options.cursor);
-  if (!offset && !options.topic.empty()) {
+  if (!offset && (!options.topic.empty() || options.partition != 0)) {
+    const std::string what = options.topic.empty() ? "--partition names the partition" : "--topic names the topic";
     return report(client::Error{.code = client::errc::bad_argument,
-                                .text = "--topic names the topic of an offset, and '" + options.cursor + "' is none",
+                                .text = what + " of an offset, and '" + options.cursor + "' is none",
                                 .problem = std::nullopt});
   }
   const auto seek = [&](Client& broker) {
-    return offset ? client::seek_group_to(broker, options.group, *offset, options.topic)
+    return offset ? client::seek_group_to(broker, options.group, *offset, options.topic, options.partition)
                   : client::seek_group(broker, options.group, options.cursor);
   };
   return print(invocation, seek, moved);
@@ -130,6 +132,10 @@ void add_replay_options(CLI::App& verb, client::ReplayOptions& options) {
   verb.add_option("--from", options.from, "The first dead letter, by its offset in the dead-letter topic")
       ->transform(CLI::Validator(read_whole_number, ""));
   verb.add_option("--until", options.until, "Stop before this offset of the dead-letter topic")
+      ->transform(CLI::Validator(read_whole_number, ""));
+  verb.add_option("--partition", options.partition,
+                  "Only this partition of the dead-letter topic; without it, --from and --until of a topic with "
+                  "several are positions")
       ->transform(CLI::Validator(read_whole_number, ""));
   verb.add_option("--topic", options.topic, "Only events of this topic or pattern")->check(check_not_empty, "", "");
   verb.add_option("--key", options.key, "Only events with this key")->check(check_not_empty, "", "");
@@ -195,6 +201,8 @@ void add_groups(const Parents& parents, Invocation& invocation, GroupOptions& op
       ->required();
   seek.add_option("--topic", options.topic, "The topic of the offset, if the group reads several")
       ->check(check_not_empty, "", "");
+  seek.add_option("--partition", options.partition, "The partition of the offset; default: 0")
+      ->transform(CLI::Validator(read_whole_number, ""));
   CLI::App& set = add("set", "Set a group's order, and what becomes of events that no worker can process", run_set);
   add_group_settings(set, options.settings);
   set.add_flag("--no-dead-letter", options.no_dead_letter, "Try such events again for ever")->excludes("--dead-letter");

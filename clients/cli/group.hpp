@@ -27,6 +27,7 @@ struct GroupOptions {
   std::string group;
   std::string cursor;
   std::string topic;  ///< the one that an offset belongs to
+  std::uint32_t partition = 0;
   GroupSettings settings;
   bool no_dead_letter = false;
   client::ReplayOptions replay;

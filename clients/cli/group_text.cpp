@@ -73,11 +73,22 @@ std::string waiting_table(const GroupView& group) {
                {"DUE", left},
                {"REASON", left}});
   for (const auto& range : group.oldest_waiting) {
-    table.add({text_cell(range.topic), number_cell(range.offset), text_cell(range.id), text_cell(range.key),
-               std::to_string(range.events), std::to_string(range.deliveries), number_cell(range.lane),
-               std::to_string(range.blocked), range.due.empty() ? "dead" : escape(range.due), text_cell(range.reason)});
+    table.add({text_cell(range.topic), range.offset ? offset_text(range.partition, *range.offset) : "-",
+               text_cell(range.id), text_cell(range.key), std::to_string(range.events),
+               std::to_string(range.deliveries), number_cell(range.lane), std::to_string(range.blocked),
+               range.due.empty() ? "dead" : escape(range.due), text_cell(range.reason)});
   }
   return group.oldest_waiting.empty() ? "" : "the oldest events that wait:\n" + table.text();
+}
+
+std::string kafka_details(const client::KafkaGroupView& group) {
+  using enum Table::Align;
+  Table table({{"TOPIC", left}, {"PARTITION", right}, {"COMMITTED", right}, {"LAG", right}});
+  for (const auto& [topic, partition, offset, lag] : group.offsets) {
+    table.add({escape(topic), std::to_string(partition), std::to_string(offset), std::to_string(lag)});
+  }
+  return "a group of Kafka's clients: " + escape(group.state) + ", members: " + std::to_string(group.member_count) +
+         "\n" + (group.offsets.empty() ? "" : table.text());
 }
 
 }  // namespace
@@ -95,7 +106,7 @@ std::string groups_table(const std::vector<GroupView>& groups) {
                {"READS", left}});
   for (const auto& group : groups) {
     const auto if_reported = [&group](std::uint64_t count) { return group.unfinished ? std::to_string(count) : "-"; };
-    table.add({escape(group.group), escape(group.cursor), std::to_string(group.lag),
+    table.add({escape(group.group), group.kafka ? "kafka" : escape(group.cursor), std::to_string(group.lag),
                std::to_string(group.leases.size()), number_cell(group.unfinished), if_reported(group.waiting),
                if_reported(group.blocked), std::string(client::order_name(group.order)), joined(group.patterns)});
   }
@@ -103,6 +114,7 @@ std::string groups_table(const std::vector<GroupView>& groups) {
 }
 
 std::string group_details(const GroupView& group) {
+  if (group.kafka) { return groups_table({group}) + kafka_details(*group.kafka); }
   return groups_table({group}) + dead_letters(group) + progress_lines(group) + leases_table(group) +
          waiting_table(group);
 }

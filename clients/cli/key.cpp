@@ -26,7 +26,7 @@ ExitCode run_key_get(const KeyOptions& options, const Invocation& invocation) {
 }
 
 std::string deleted_line(const client::Published& tombstone, std::string_view key) {
-  return escape(tombstone.topic) + " " + std::to_string(tombstone.offset) +
+  return escape(tombstone.topic) + " " + offset_text(tombstone.partition, tombstone.offset) +
          (tombstone.duplicate ? " duplicate " : " deleted ") + escape(key) + "\n";
 }
 

@@ -37,7 +37,7 @@ bool is_transient(const client::Error& error) {
 
 client::Error refusal_of_step(const MirrorBatch::Step& step, client::Error error) {
   if (step.copy.empty() || error.needs_token()) { return error; }
-  error.text = "offset " + std::to_string(step.offset) + " of " + step.topic + " (cursor " + step.cursor +
+  error.text = "offset " + offset_text(step.partition, step.offset) + " of " + step.topic + " (cursor " + step.cursor +
                ") was refused: " + error.text;
   if (has_problem(error, "id-reuse")) {
     error.text += "; if the source reuses ids, turn deduplication off for this topic at the target";

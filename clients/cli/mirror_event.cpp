@@ -12,14 +12,14 @@
 namespace weir::cli {
 namespace {
 
-/// When the event was first stored.
+/// When the event was first stored. An event with its producer's time does not need it.
 constexpr std::string_view kCreatedHeader = "created";
 /// The epochs of the clusters that the event has passed, oldest first, separated by commas.
 constexpr std::string_view kRouteHeader = "weir-mirrored-from";
 /// Every other member is copied byte for byte, also one that a later release adds. The content type alone makes a
 /// tombstone, in a form that older targets accept too.
-constexpr std::array<std::string_view, 6> kMembersNotCopied = {"offset", "position", "cursor",
-                                                               "time",   "headers",  "tombstone"};
+constexpr std::array<std::string_view, 7> kMembersNotCopied = {"partition", "offset",  "position", "cursor",
+                                                               "time",      "headers", "tombstone"};
 
 using JsonMembers = std::vector<std::pair<std::string_view, std::string_view>>;
 
@@ -53,7 +53,8 @@ std::optional<std::string> mirrored_event(const client::ReceivedEvent& event, st
   const std::string route_json = client::json_quoted(route);
 
   std::erase_if(headers, [](const auto& header) { return header.first == kRouteHeader; });
-  if (value_of(headers, kCreatedHeader).empty()) { headers.emplace_back(kCreatedHeader, value_of(members, "time")); }
+  const bool has_time = !event.created.empty() || !value_of(headers, kCreatedHeader).empty();
+  if (!has_time) { headers.emplace_back(kCreatedHeader, value_of(members, "time")); }
   headers.emplace_back(kRouteHeader, route_json);
   const std::string headers_json = object_of(headers);
 

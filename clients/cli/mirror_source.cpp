@@ -102,8 +102,11 @@ void MirrorSource::confirm_idle(MirrorBatch& batch) {
 
 void MirrorSource::add_event(const client::ReceivedEvent& event, std::string_view target_epoch,
                              MirrorBatch& batch) const {
-  MirrorBatch::Step step{
-      .cursor = event.cursor, .topic = event.topic, .offset = event.offset, .time_ms = values::parse_time(event.time)};
+  MirrorBatch::Step step{.cursor = event.cursor,
+                         .topic = event.topic,
+                         .partition = event.partition,
+                         .offset = event.offset,
+                         .time_ms = values::parse_time(event.time)};
   if (!event.topic.starts_with(kCheckpointPrefix)) {
     step.copy = mirrored_event(event, target_epoch).value_or("");
     batch.needs_checkpoint = true;

@@ -28,6 +28,7 @@ struct MirrorBatch {
     std::string cursor = {};
     std::string copy = {};  ///< the event for the target; empty: there is nothing to publish
     std::string topic = {};
+    std::uint32_t partition = 0;
     std::uint64_t offset = 0;
     std::optional<std::uint64_t> time_ms = {};
   };

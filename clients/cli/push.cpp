@@ -100,7 +100,7 @@ class Pusher {
       return posted;
     }
     ++failed_count_;
-    say(escape(event.topic) + " " + std::to_string(event.offset) + ": " + escape(posted.error().text));
+    say(escape(event.topic) + " " + offset_text(event.partition, event.offset) + ": " + escape(posted.error().text));
     if (posted.error().problem && posted.error().problem->status == 410) {
       is_gone_ = true;
       worker_.stop();

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "clients/cli/mirror_event.hpp"
+#include "clients/cli/text_format.hpp"
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/text.hpp"
 #include "values/secret.hpp"
@@ -30,7 +31,7 @@ EventMetadata metadata_of(const client::ReceivedEvent& event) {
   const auto object = client::json_object_without(event.json, "data_base64").value_or(boost::json::object());
   const auto* headers = client::json_at(object, "headers");
   return {.source = client::text_or(object, "source"),
-          .key = client::text_or(object, "key"),
+          .key = event.key_bytes.value_or(client::text_or(object, "key")),
           .content_type = client::json_text(object, "content_type").value_or(std::string(kBytesType)),
           .headers = headers != nullptr && headers->is_object() ? headers->get_object() : boost::json::object()};
 }
@@ -39,10 +40,10 @@ EventMetadata metadata_of(const client::ReceivedEvent& event) {
 /// it survives a replay. The epoch and the payload tell apart offsets that are used again after a restore or a removal.
 std::string message_id(const client::ReceivedEvent& event, const EventMetadata& metadata) {
   constexpr std::size_t kDigits = 32;  // 128 bits
-  const std::string identity =
-      client::json_quoted(event.topic) +
-      (event.id ? client::json_quoted(metadata.source) + client::json_quoted(*event.id)
-                : std::to_string(event.offset) + ' ' + std::string(epoch_of_cursor(event.cursor)) + ' ' + event.data);
+  const std::string identity = client::json_quoted(event.topic) +
+                               (event.id ? client::json_quoted(metadata.source) + client::json_quoted(*event.id)
+                                         : offset_text(event.partition, event.offset) + ' ' +
+                                               std::string(epoch_of_cursor(event.cursor)) + ' ' + event.data);
   return "msg_" + values::to_text(values::sha256(identity)).substr(0, kDigits);
 }
 
@@ -104,7 +105,11 @@ boost::json::object cloud_attributes(const client::ReceivedEvent& event, const E
       {"weirtopic", event.topic},
       {"weiroffset", std::to_string(event.offset)},
       {"weircursor", event.cursor}};
-  if (!metadata.key.empty()) { attributes["partitionkey"] = typed_attribute(metadata, "partitionkey", metadata.key); }
+  if (event.partition != 0) { attributes["weirpartition"] = std::to_string(event.partition); }
+  if (!metadata.key.empty()) {
+    const std::string key = client::is_utf8(metadata.key) ? metadata.key : printable_ascii(metadata.key, "");
+    attributes["partitionkey"] = typed_attribute(metadata, "partitionkey", key);
+  }
   for (const auto& header : metadata.headers) {
     const std::string_view stored = header.key();
     if (!stored.starts_with(kAttributeHeader)) { continue; }
@@ -162,6 +167,7 @@ PushMessage push_message(const client::ReceivedEvent& event, PushFormat format) 
   message.headers = {{"Idempotency-Key", event.id ? encoded_header(*event.id) : message.id},
                      {"Weir-Topic", encoded_header(event.topic)},
                      {"Weir-Offset", std::to_string(event.offset)}};
+  if (event.partition != 0) { message.headers.emplace_back("Weir-Partition", std::to_string(event.partition)); }
   if (!metadata.key.empty()) { message.headers.emplace_back("Weir-Key", encoded_header(metadata.key)); }
   if (!metadata.source.empty()) { message.headers.emplace_back("Weir-Source", encoded_header(metadata.source)); }
   if (format == PushFormat::cloud_event) {

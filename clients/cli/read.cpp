@@ -25,22 +25,28 @@ std::optional<std::uint64_t> offset_header(const HttpResponse& response, std::st
   return offset ? std::optional(*offset) : std::nullopt;
 }
 
+std::string event_target(const ReadOptions& options) {
+  return client::events_target(options.topic) + "?limit=1&from=" + std::to_string(options.offset) +
+         (options.partition == 0 ? "" : "&partition=" + std::to_string(options.partition));
+}
+
 /// Reports that the offset has no event, after a read that got as far as `reached`. A read passes over an offset only
 /// if it was compacted; after retention, it is refused. Beyond the end, it stays at the offset, so the topic is asked.
 ExitCode no_such_offset(const ReadOptions& options, const Invocation& invocation,
                         std::optional<std::uint64_t> reached) {
-  std::string text = options.topic + " has no event " + std::to_string(options.offset);
+  std::string text = options.topic + " has no event " + offset_text(options.partition, options.offset);
   if (reached > options.offset) { return refuse(text + "; compaction has removed it"); }
   const auto answer = fetch(invocation, "/v1/topics/" + percent_encode(options.topic, Slash::keep), "application/json");
   const auto topic = answer ? client::decode_topic(answer->body) : std::unexpected(answer.error());
-  if (topic) { text += "; its next offset is " + std::to_string(topic->next_offset); }
-  return refuse(text);
+  if (!topic) { return refuse(text); }
+  const bool is_listed = options.partition < topic->partitions.size();
+  const std::uint64_t next = is_listed ? topic->partitions[options.partition].next_offset : topic->next_offset;
+  return refuse(text + "; its next offset is " + std::to_string(next));
 }
 
 /// Prints the exact bytes. A broker without this event answers 204, 404 or with the next event that it has.
 ExitCode get_raw(const ReadOptions& options, const Invocation& invocation) {
-  const auto target = client::events_target(options.topic) + "?limit=1&from=" + std::to_string(options.offset);
-  const auto response = fetch(invocation, target, "application/octet-stream");
+  const auto response = fetch(invocation, event_target(options), "application/octet-stream");
   if (!response) { return report(response.error()); }
   const auto offset = offset_header(*response, "Weir-Offset");
   const auto next = offset_header(*response, "Weir-Next");
@@ -53,8 +59,7 @@ ExitCode get_raw(const ReadOptions& options, const Invocation& invocation) {
 ExitCode run_get(const ReadOptions& options, const Invocation& invocation) {
   const auto format = invocation.output();
   if (format == Format::raw) { return get_raw(options, invocation); }
-  const auto target = client::events_target(options.topic) + "?limit=1&from=" + std::to_string(options.offset);
-  const auto response = fetch(invocation, target, "application/x-ndjson");
+  const auto response = fetch(invocation, event_target(options), "application/x-ndjson");
   if (!response) { return report(response.error()); }
   const auto line = std::string_view(response->body).substr(0, response->body.find('\n'));
   if (line.empty()) { return no_such_offset(options, invocation, offset_header(*response, "Weir-Next")); }
@@ -105,7 +110,8 @@ ExitCode run_id(const ReadOptions& options, const Invocation& invocation) {
   const auto name = escape(options.id);
   const auto time = escape(id->time);
   if (id->offset) {
-    print_data(escape(options.topic) + " " + std::to_string(*id->offset) + " stored " + name + " " + time + "\n");
+    print_data(escape(options.topic) + " " + offset_text(id->partition, *id->offset) + " stored " + name + " " + time +
+               "\n");
   } else if (id->state == "scheduled") {
     print_data(delayed_line(options, *id));
   } else {
@@ -153,6 +159,8 @@ void add_reading(CLI::App& root, const Parents& parents, Invocation& invocation,
   auto* get = root.add_subcommand("get", "Print one event");
   get->add_option("TOPIC", options.topic)->required();
   get->add_option("OFFSET", options.offset)->required()->transform(CLI::Validator(read_whole_number, ""));
+  get->add_option("--partition", options.partition, "The partition of the offset; default: 0")
+      ->transform(CLI::Validator(read_whole_number, ""));
   add_shared_options(*get, invocation);
   get->footer("A line is TOPIC OFFSET ID DATA; -o raw writes exactly the published bytes.");
   get->callback([&] { invocation.exit_code = run_get(options, invocation); });

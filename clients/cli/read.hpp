@@ -11,6 +11,7 @@ namespace weir::cli {
 struct ReadOptions {
   std::string topic;
   std::uint64_t offset = 0;
+  std::uint32_t partition = 0;
   std::string id;
   std::string source;
   bool cancels = false;

@@ -74,7 +74,8 @@ ExitCode run_sub(const SubOptions& options, const Invocation& invocation) {
       .from = options.from,
       .payload = format == Format::raw ? client::Payload::exact : client::Payload::shown,
       .connect_for = settings->deadline,
-      .reconnect_for = kReconnectFor};
+      .reconnect_for = kReconnectFor,
+      .partition = options.partition};
   client::Subscription subscription(std::move(*settings), wanted);
   return print_events(subscription, options, format);
 }
@@ -96,11 +97,16 @@ void add_sub(CLI::App& root, Invocation& invocation, SubOptions& options) {
   verb->add_option("--group", options.group,
                    "Share the events with the other members of this group, which is created if it does not exist")
       ->check(check_not_empty, "", "");
+  verb->add_option("--partition", options.partition,
+                   "Only this partition of the topic; an offset without it is one of partition 0")
+      ->transform(CLI::Validator(read_whole_number, ""))
+      ->excludes("--group");
   verb->add_option("--count", options.count, "Stop after this many events")
       ->transform(CLI::Validator(read_whole_number, ""));
   add_shared_options(*verb, invocation);
   verb->footer(
       "A line is TOPIC OFFSET ID DATA, with control characters escaped; with --from state, TOPIC OFFSET KEY DATA.\n"
+      "OFFSET is PARTITION:OFFSET outside partition 0.\n"
       "A tombstone has (deleted: KEY) for DATA. -o raw prints each payload unchanged, followed by a line break;\n"
       "-o ndjson or json prints one object per event.");
   verb->callback([&] { invocation.exit_code = run_sub(options, invocation); });

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "clients/cli/invocation.hpp"
@@ -13,6 +14,7 @@ struct SubOptions {
   std::string from;
   std::string group;
   std::uint64_t count = 0;  ///< 0: until stopped
+  std::optional<std::uint32_t> partition;
 };
 
 void add_sub(CLI::App& root, Invocation& invocation, SubOptions& options);

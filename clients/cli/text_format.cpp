@@ -121,12 +121,16 @@ std::string time_of_day(std::string_view rfc3339) {
   return escape(rfc3339.substr(t + 1, 8));
 }
 
+std::string offset_text(std::uint32_t partition, std::uint64_t offset) {
+  return (partition == 0 ? "" : std::to_string(partition) + ":") + std::to_string(offset);
+}
+
 std::string published_line(const client::Published& published, std::chrono::nanoseconds took) {
   if (published.is_scheduled()) {
     return escape(published.topic) + (published.duplicate ? " - duplicate " : " - scheduled ") + or_dash(published.id) +
            " for " + escape(published.deliver_at) + "\n";
   }
-  std::string line = escape(published.topic) + " " + std::to_string(published.offset);
+  std::string line = escape(published.topic) + " " + offset_text(published.partition, published.offset);
   if (published.duplicate) {
     line += " duplicate";
     if (!published.time.empty()) { line += " of " + time_of_day(published.time); }
@@ -143,7 +147,8 @@ std::string published_json(const client::Published& published) {
            json_quoted(published.deliver_at) + R"(,"id":)" + optional(published.id) + R"(,"duplicate":)" +
            (published.duplicate ? "true" : "false") + "}\n";
   }
-  return "{\"topic\":" + json_quoted(published.topic) + ",\"offset\":" + std::to_string(published.offset) +
+  const std::string partition = published.partition == 0 ? "" : ",\"partition\":" + std::to_string(published.partition);
+  return "{\"topic\":" + json_quoted(published.topic) + partition + ",\"offset\":" + std::to_string(published.offset) +
          ",\"position\":" + std::to_string(published.position) + ",\"cursor\":" + optional(published.cursor) +
          ",\"id\":" + optional(published.id) + ",\"time\":" + optional(published.time) +
          ",\"duplicate\":" + (published.duplicate ? "true" : "false") + "}\n";
@@ -152,7 +157,7 @@ std::string published_json(const client::Published& published) {
 std::string event_line(const client::ReceivedEvent& event, Label label) {
   const std::string name = or_dash(label == Label::key ? event.key : event.id.value_or(""));
   const std::string data = event.tombstone ? "(deleted: " + or_dash(event.key) + ")" : escape(event.data);
-  return escape(event.topic) + " " + std::to_string(event.offset) + " " + name + " " + data + "\n";
+  return escape(event.topic) + " " + offset_text(event.partition, event.offset) + " " + name + " " + data + "\n";
 }
 
 void Table::add(std::vector<std::string> cells, Paint paint) {
@@ -197,8 +202,11 @@ std::string topics_table(const std::vector<client::TopicView>& topics) {
   Table table(
       {{"TOPIC", left}, {"FIRST", right}, {"NEXT", right}, {"EVENTS", right}, {"BYTES", right}, {"LAST", left}});
   for (const auto& topic : topics) {
-    table.add({escape(topic.topic), std::to_string(topic.first_offset), std::to_string(topic.next_offset),
-               std::to_string(topic.events), std::to_string(topic.bytes), or_dash(topic.last_time)});
+    const auto offset = [&topic](std::uint64_t value) {
+      return topic.partition_count > 1 ? "-" : std::to_string(value);
+    };
+    table.add({escape(topic.topic), offset(topic.first_offset), offset(topic.next_offset), std::to_string(topic.events),
+               std::to_string(topic.bytes), or_dash(topic.last_time)});
   }
   return table.text();
 }
@@ -211,7 +219,7 @@ std::string place_of(const client::RaftEntryView& entry) {
   if (entry.events.empty()) { return or_dash(entry.detail); }
   const auto& first = entry.events.front();
   std::string place = escape(first.topic) + "/";
-  place += first.duplicate ? "dup" : or_dash(first.offset);
+  place += first.duplicate ? "dup" : first.offset ? offset_text(first.partition, *first.offset) : "-";
   return entry.event_count > 1 ? place + " +" + std::to_string(entry.event_count - 1) : place;
 }
 

@@ -16,13 +16,22 @@ using client::TopicAnswer;
 constexpr const char* kDefault =
     "Each setting is a value, 'off', or 'default' for that of the most specific pattern, else the broker's own";
 
+std::string partitions_table(const std::vector<client::PartitionView>& partitions) {
+  using enum Table::Align;
+  Table table({{"PARTITION", right}, {"FIRST", right}, {"NEXT", right}, {"BYTES", right}});
+  for (std::size_t number = 0; const auto& [first, next, bytes] : partitions) {
+    table.add({std::to_string(number++), std::to_string(first), std::to_string(next), std::to_string(bytes)});
+  }
+  return partitions.empty() ? "" : table.text();
+}
+
 std::string shown(const client::TopicView& topic) {
   using enum Table::Align;
   Table settings({{"SETTING", left}, {"VALUE", left}, {"OF", left}});
   for (const auto& setting : topic.settings) {
     settings.add({setting.name, escape(setting.value), setting.of_topic ? "topic" : "default"});
   }
-  return topics_table({topic}) + settings.text();
+  return topics_table({topic}) + settings.text() + partitions_table(topic.partitions);
 }
 
 std::string removed(const client::TopicView& topic) {
@@ -78,6 +87,8 @@ void add_settings(CLI::App& verb, TopicOptions& options) {
   add("--dedup", options.settings.dedup,
       "How long an id is remembered: retained (as long as its event), at most a duration such as 12h, or "
       "forever, even when its event is gone");
+  add("--partitions", options.settings.partitions,
+      "How many partitions Kafka's clients see, each with offsets of its own: 1 to 1000; it never falls");
   add("--lines", options.settings.lines,
       "How to read lines and JSON arrays that other programs send: data if each is a payload of its own");
   verb.add_option(

@@ -1,6 +1,7 @@
 #include "clients/cpp/batch_publisher.hpp"
 
 #include <algorithm>
+#include <deque>
 #include <iterator>
 #include <thread>
 #include <utility>
@@ -12,6 +13,9 @@
 #include "clients/cpp/limits.hpp"
 #include "clients/cpp/text.hpp"
 #include "clients/cpp/views.hpp"
+#include "values/stored_header.hpp"
+#include "values/time.hpp"
+#include "values/typed.hpp"
 #include "wire/client_message.hpp"
 
 namespace weir::client {
@@ -34,12 +38,38 @@ Result<wire::PublishView> finished(wire::PublishBuilder& builder) {
   return *std::move(request);
 }
 
+/// Adds the headers under the names with which they are stored. `texts` keeps what the views point to.
+Result<void> add_headers(wire::EventView& view, const OutgoingEvent& event, std::deque<std::string>& texts) {
+  using values::HeaderKind;
+  for (const auto& [name, value] : event.raw_headers) {
+    const HeaderKind kind = value ? HeaderKind::with_value : HeaderKind::null;
+    view.headers.push_back({texts.emplace_back(values::stored_header_name({kind, name})),
+                            value ? std::string_view(*value) : std::string_view()});
+  }
+  for (const auto& [name, value] : event.headers) {
+    const bool is_plain =
+        !name.starts_with('$') && std::ranges::none_of(name, [](char c) { return c >= 'A' && c <= 'Z'; });
+    if (!is_plain) { texts.push_back(values::stored_header_name({HeaderKind::with_value, values::lower(name)})); }
+    view.headers.push_back({is_plain ? name : texts.back(), value});
+  }
+  if (const auto ms = event.created.empty() ? std::nullopt : values::parse_time(event.created)) {
+    view.headers.push_back({values::kCreatedHeader, texts.emplace_back(std::to_string(*ms))});
+  } else if (event.created.find_first_not_of("-0123456789") != std::string::npos) {
+    return failure(errc::bad_argument, "created is neither a time nor milliseconds since 1970");
+  } else if (!event.created.empty()) {
+    view.headers.push_back({values::kCreatedHeader, event.created == "-1" ? std::string_view() : event.created});
+  }
+  if (event.key_bytes && event.key_bytes->empty()) { view.headers.push_back({values::kEmptyKeyHeader, {}}); }
+  return {};
+}
+
 Result<wire::PublishView> encode_batch(std::string_view topic, std::span<const OutgoingEvent> events) {
   if (auto fits = check_sizes(events); !fits) {
     fits.error().code = errc::bad_argument;
     return std::unexpected(std::move(fits.error()));
   }
   wire::PublishBuilder builder;
+  std::deque<std::string> texts;
   for (const OutgoingEvent& event : events) {
     if (event.delay || !event.deliver_at.empty()) {
       return failure(errc::bad_argument, "a BatchPublisher cannot delay events; use Client::publish_batch");
@@ -49,15 +79,16 @@ Result<wire::PublishView> encode_batch(std::string_view topic, std::span<const O
     wire::EventView view{.topic = topic,
                          .id = event.id,
                          .source = event.source,
-                         .key = event.key,
+                         .key = event.key_bytes ? *event.key_bytes : event.key,
                          .content_type = *type,
                          .headers = {},
                          .body = event.data};
     if (view.content_type.empty()) {
       view.content_type = is_utf8(event.data) ? "text/plain" : "application/octet-stream";
     }
-    for (const auto& [name, value] : event.headers) { view.headers.push_back({name, value}); }
+    if (auto added = add_headers(view, event, texts); !added) { return std::unexpected(std::move(added.error())); }
     builder.add(view);
+    texts.clear();
   }
   return finished(builder);
 }
@@ -73,7 +104,9 @@ BatchPublished published_of(const wire::PublishView& batch, std::span<const wire
                                  .cursor = {},
                                  .id = std::string(batch.id(n)),
                                  .time = {},
-                                 .duplicate = duplicate});
+                                 .duplicate = duplicate,
+                                 .deliver_at = {},
+                                 .partition = results[n].partition});
     (duplicate ? published.duplicates : published.stored) += 1;
   }
   return published;

@@ -70,7 +70,23 @@ Result<Endpoint> address_in(std::string_view url) {
   return parse_endpoint(url.substr(0, url.find('/', scheme_end + 3)));
 }
 
+/// Neither a URL nor HTTP's headers can carry these fields.
+bool needs_json(const OutgoingEvent& event) {
+  return !event.created.empty() || event.key_bytes || !event.raw_headers.empty();
+}
+
+Result<HttpRequest> json_publish_request(std::string_view topic, const OutgoingEvent& event) {
+  if (!is_utf8(topic)) { return failure(errc::bad_argument, "the topic is not UTF-8"); }
+  const auto line = encode_line(event);
+  if (!line) { return std::unexpected(line.error()); }
+  return HttpRequest{.method = "POST",
+                     .target = "/v1/batch",
+                     .headers = {{"Content-Type", "application/json"}},
+                     .body = R"({"publish":[{"topic":)" + json_quoted(topic) + ',' + line->substr(1) + "]}"};
+}
+
 Result<HttpRequest> publish_request(std::string_view topic, const OutgoingEvent& event) {
+  if (needs_json(event)) { return json_publish_request(topic, event); }
   if (event.id.size() > kIdBytesMax) { return failure(errc::bad_argument, "the id is longer than 256 bytes"); }
   if (!is_utf8(event.id)) { return failure(errc::bad_argument, "the id is not UTF-8"); }
   HttpRequest request{.method = "POST", .target = events_target(topic), .headers = {}, .body = event.data};
@@ -166,7 +182,10 @@ Result<Published> Client::publish(std::string_view topic, const OutgoingEvent& e
   if (auto fits = BatchSize().add(event); !fits) { return std::unexpected(std::move(fits.error())); }
   const auto response = post(topic, event);
   if (!response) { return std::unexpected(response.error()); }
-  return taken(decode_published(response->body));
+  if (!needs_json(event)) { return taken(decode_published(response->body)); }
+  auto batch = taken(decode_batch(response->body, topic, 1));
+  if (!batch) { return std::unexpected(std::move(batch.error())); }
+  return std::move(batch->results.front());
 }
 
 Result<BatchPublished> Client::publish_body(std::string_view topic, const OutgoingEvent& event) {

@@ -16,6 +16,13 @@ namespace weir::client {
 
 using Headers = std::vector<std::pair<std::string, std::string>>;
 
+/// A header as Kafka's clients have them: of any bytes, in any case, repeated, or with a null value.
+struct RawHeader {
+  std::string name;
+  std::optional<std::string> value;
+  friend bool operator==(const RawHeader&, const RawHeader&) = default;
+};
+
 /// The content type of an event that deletes its key. Its payload is empty.
 inline constexpr std::string_view kTombstoneType = "application/vnd.weir.tombstone";
 
@@ -31,6 +38,10 @@ struct OutgoingEvent {
   std::optional<std::chrono::milliseconds> delay = {};
   std::string deliver_at = {};  ///< RFC 3339
   bool tombstone = false;       ///< it deletes `key`, and has neither data nor a content type
+  /// What a Kafka record can have besides (docs/api.md#events-of-kafka-clients).
+  std::string created = {};                   ///< the producer's time: RFC 3339, or ms since 1970
+  std::optional<std::string> key_bytes = {};  ///< any bytes, also none; overrides `key`
+  std::vector<RawHeader> raw_headers = {};    ///< stored in this order, before `headers`
 };
 // NOLINTEND(readability-redundant-member-init)
 template <>
@@ -48,6 +59,7 @@ struct Published {
   std::string time;  ///< RFC 3339; the original's time if `duplicate`; empty if the answer has none
   bool duplicate = false;
   std::string deliver_at = {};  ///< when a scheduled event is due; empty for others
+  std::uint32_t partition = 0;  ///< to which the offset belongs
 
   /// True if the event waits for its time. It has no offset, position, cursor or time until then.
   [[nodiscard]] bool is_scheduled() const { return !deliver_at.empty(); }
@@ -87,10 +99,16 @@ struct ReceivedEvent {
   std::string cursor;  ///< empty if the line had none
   std::optional<std::string> id;
   std::string time;
-  std::string data;        ///< the payload; JSON as it was shown
-  std::string json;        ///< the whole event as one JSON object, `data` byte for byte as received
-  std::string key = {};    ///< empty: it has none
-  bool tombstone = false;  ///< it deletes `key`; `data` is empty
+  std::string data;             ///< the payload; JSON as it was shown
+  std::string json;             ///< the whole event as one JSON object, `data` byte for byte as received
+  std::string key = {};         ///< empty: it has none
+  bool tombstone = false;       ///< it deletes `key`; `data` is empty
+  std::uint32_t partition = 0;  ///< to which the offset belongs
+  std::string created = {};     ///< the producer's time: RFC 3339, or ms since 1970 if that is no time; empty: none
+  /// Set if the key is empty or not UTF-8. `key` then has the same bytes.
+  std::optional<std::string> key_bytes = {};
+  /// All headers, if the member `headers` of `json` cannot hold them; else empty.
+  std::vector<RawHeader> raw_headers = {};
 };
 template <>
 inline constexpr auto kBound<ReceivedEvent> =

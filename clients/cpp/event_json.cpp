@@ -67,6 +67,42 @@ void add_data(std::string& line, std::string_view data, std::string_view content
   line.append("_base64\":").append(json_quoted(base64_encode(data)));
 }
 
+std::string bytes_member(std::string_view name, std::string_view bytes) {
+  if (is_utf8(bytes)) { return json_quoted(name) + ':' + json_quoted(bytes); }
+  return json_quoted(std::string(name) + "_base64") + ':' + json_quoted(base64_encode(bytes));
+}
+
+/// The line has a member before them.
+void add_record_members(std::string& line, const OutgoingEvent& event) {
+  add_member(line, "created", event.created);
+  if (event.key_bytes) { line.append(R"(,"key_base64":)").append(json_quoted(base64_encode(*event.key_bytes))); }
+  if (event.raw_headers.empty()) { return; }
+  line += R"(,"raw_headers":[)";
+  for (const auto& [name, value] : event.raw_headers) {
+    line.append(line.ends_with('[') ? "{" : ",{").append(bytes_member("name", name)).append(",");
+    line.append(value ? bytes_member("value", *value) : R"("value":null)").append("}");
+  }
+  line += ']';
+}
+
+std::optional<std::string> base64_member(const boost::json::object& object, const std::string& name) {
+  return json_text(object, name + "_base64").and_then(base64_decode);
+}
+
+std::vector<RawHeader> raw_headers_from(const boost::json::object& event) {
+  std::vector<RawHeader> headers;
+  const auto* items = json_at(event, "raw_headers");
+  if (items == nullptr || !items->is_array()) { return headers; }
+  for (const auto& item : items->get_array()) {
+    const auto* const header = item.if_object();
+    if (header == nullptr) { continue; }
+    auto value = base64_member(*header, "value");
+    headers.push_back({.name = base64_member(*header, "name").value_or(text_or(*header, "name")),
+                       .value = value ? std::move(value) : json_text(*header, "value")});
+  }
+  return headers;
+}
+
 std::optional<Published> published_from(const boost::json::object& object) {
   const auto offset = json_u64(object, "offset");
   const auto duplicate = json_bool(object, "duplicate");
@@ -79,7 +115,8 @@ std::optional<Published> published_from(const boost::json::object& object) {
                    .id = json_text(object, "id").value_or(""),
                    .time = json_text(object, "time").value_or(""),
                    .duplicate = *duplicate,
-                   .deliver_at = std::move(deliver_at)};
+                   .deliver_at = std::move(deliver_at),
+                   .partition = json_partition(object)};
 }
 
 Result<void> check_schedule(const OutgoingEvent& event) {
@@ -119,18 +156,20 @@ Result<std::string_view> stated_type(const OutgoingEvent& event) {
 Result<std::string> encode_line(const OutgoingEvent& event) {
   if (!is_utf8(event.id)) { return not_utf8("the id"); }
   if (!is_utf8(event.source)) { return not_utf8("the source"); }
-  if (!is_utf8(event.key)) { return not_utf8("the key"); }
+  if (!event.key_bytes && !is_utf8(event.key)) { return not_utf8("the key"); }
+  if (!is_utf8(event.created)) { return not_utf8("the time of creation"); }
   if (auto valid = check_schedule(event); !valid) { return std::unexpected(std::move(valid.error())); }
   const auto stated = stated_type(event);
   if (!stated) { return std::unexpected(stated.error()); }
   std::string line = "{";
   add_member(line, "id", event.id);
   add_member(line, "source", event.source);
-  add_member(line, "key", event.key);
+  if (!event.key_bytes) { add_member(line, "key", event.key); }
   add_member(line, "delay", delay_text(event));
   add_member(line, "deliver_at", event.deliver_at);
   const std::string_view content_type = stated->empty() ? guessed_type(event.data) : *stated;
   add_member(line, "content_type", content_type);
+  add_record_members(line, event);
   if (!event.headers.empty()) {
     line += line.size() == 1 ? "\"headers\":{" : ",\"headers\":{";
     for (std::size_t i = 0; i < event.headers.size(); ++i) {
@@ -219,6 +258,7 @@ Result<ReceivedEvent> decode_event(std::string_view line) {
   }
   auto data = payload_of(*object, line);
   if (!data) { return std::unexpected(std::move(data.error())); }
+  const auto key_bytes = base64_member(*object, "key");
   return ReceivedEvent{.topic = *topic,
                        .offset = *offset,
                        .position = json_u64(*object, "position"),
@@ -227,8 +267,12 @@ Result<ReceivedEvent> decode_event(std::string_view line) {
                        .time = json_text(*object, "time").value_or(""),
                        .data = std::move(*data),
                        .json = json_without_frame_fields(line),
-                       .key = text_or(*object, "key"),
-                       .tombstone = json_bool(*object, "tombstone").value_or(false)};
+                       .key = key_bytes.value_or(text_or(*object, "key")),
+                       .tombstone = json_bool(*object, "tombstone").value_or(false),
+                       .partition = json_partition(*object),
+                       .created = text_or(*object, "created"),
+                       .key_bytes = key_bytes,
+                       .raw_headers = raw_headers_from(*object)};
 }
 
 Problem decode_problem(unsigned status, std::string_view retry_after, std::string_view body) {

@@ -41,7 +41,15 @@ WaitingView waiting_from(const boost::json::object& range) {
           .offset = json_u64(range, "offset"),
           .id = text_or(range, "id"),
           .key = text_or(range, "key"),
-          .time = text_or(range, "time")};
+          .time = text_or(range, "time"),
+          .partition = json_partition(range)};
+}
+
+KafkaOffsetView kafka_offset_from(const boost::json::object& row) {
+  return {.topic = text_or(row, "topic"),
+          .partition = json_partition(row),
+          .offset = json_u64(row, "offset").value_or(0),
+          .lag = json_u64(row, "lag").value_or(0)};
 }
 
 GroupView group_from(const boost::json::object& object) {
@@ -66,6 +74,11 @@ GroupView group_from(const boost::json::object& object) {
     for (const auto& one : patterns->get_array()) {
       if (one.is_string()) { group.patterns.emplace_back(one.get_string()); }
     }
+  }
+  if (json_text(object, "kind") == "kafka") {
+    group.kafka = KafkaGroupView{.state = text_or(object, "state"),
+                                 .member_count = json_u64(object, "member_count").value_or(0),
+                                 .offsets = views_in(object, "offsets", kafka_offset_from)};
   }
   return group;
 }

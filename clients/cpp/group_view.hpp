@@ -50,6 +50,21 @@ struct WaitingView {
   std::string id;
   std::string key;
   std::string time;
+  std::uint32_t partition = 0;
+};
+
+/// What a group of Kafka's clients has committed in one partition.
+struct KafkaOffsetView {
+  std::string topic;
+  std::uint32_t partition = 0;
+  std::uint64_t offset = 0;
+  std::uint64_t lag = 0;
+};
+
+struct KafkaGroupView {
+  std::string state;  ///< in Kafka's words, such as "Stable"
+  std::uint64_t member_count = 0;
+  std::vector<KafkaOffsetView> offsets;  ///< none in a list of groups
 };
 
 struct GroupView {
@@ -71,6 +86,7 @@ struct GroupView {
   std::uint64_t blocked = 0;                     ///< events in lanes behind a waiting or dead event
   std::string last_commit = {};                  ///< its time; empty = there was none
   std::vector<WaitingView> oldest_waiting = {};  ///< up to 10
+  std::optional<KafkaGroupView> kafka = {};      ///< set for a group of Kafka's clients, which has no cursor or leases
 };
 template <>
 inline constexpr auto kBound<GroupView> = std::tuple(&GroupView::group, &GroupView::patterns, &GroupView::cursor,

@@ -217,7 +217,8 @@ Result<BatchPublished> decode_results(std::string_view body, std::size_t expecte
                .id = text_or(result, "id"),
                .time = text_or(result, "time"),
                .duplicate = json_bool(result, "duplicate").value_or(false),
-               .deliver_at = text_or(result, "deliver_at")});
+               .deliver_at = text_or(result, "deliver_at"),
+               .partition = json_partition(result)});
   }
   return batch;
 }
@@ -249,9 +250,10 @@ Result<GroupAnswer> seek_group(Client& client, std::string_view group, std::stri
   return answer_of(client.ask_leader(request_of("PUT", target_of(group), boost::json::serialize(body))));
 }
 
-Result<GroupAnswer> seek_group_to(Client& client, std::string_view group, std::uint64_t offset,
-                                  std::string_view topic) {
+Result<GroupAnswer> seek_group_to(Client& client, std::string_view group, std::uint64_t offset, std::string_view topic,
+                                  std::uint32_t partition) {
   boost::json::object body{{"offset", offset}};
+  if (partition != 0) { body["partition"] = partition; }
   if (!topic.empty()) { body["topic"] = topic; }
   return answer_of(client.ask_leader(request_of("PUT", target_of(group), boost::json::serialize(body))));
 }

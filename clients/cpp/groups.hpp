@@ -35,7 +35,7 @@ inline constexpr auto kBound<GroupAnswer> = std::tuple(&GroupAnswer::group, &Gro
 [[nodiscard]] Result<GroupAnswer> seek_group(Client& client, std::string_view group, std::string_view cursor);
 /// Moves the group to the event at this offset of `topic`, which may be empty if the group reads only one.
 [[nodiscard]] Result<GroupAnswer> seek_group_to(Client& client, std::string_view group, std::uint64_t offset,
-                                                std::string_view topic);
+                                                std::string_view topic, std::uint32_t partition = 0);
 /// Events that were lost or given back `max_deliveries` times go to `topic`. 0 and an empty topic turn that off.
 [[nodiscard]] Result<GroupAnswer> set_dead_letters(Client& client, std::string_view group, std::uint64_t max_deliveries,
                                                    std::string_view topic);

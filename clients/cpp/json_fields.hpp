@@ -28,6 +28,11 @@ inline std::optional<std::uint64_t> json_u64(const boost::json::object& object, 
   return std::nullopt;
 }
 
+/// Brokers leave out partition 0.
+inline std::uint32_t json_partition(const boost::json::object& object) {
+  return static_cast<std::uint32_t>(json_u64(object, "partition").value_or(0));
+}
+
 inline std::optional<std::string> json_text(const boost::json::object& object, std::string_view name) {
   const auto* found = json_at(object, name);
   if (found == nullptr || !found->is_string()) { return std::nullopt; }

@@ -12,6 +12,7 @@ HttpRequest replay_request(std::string_view group, const ReplayOptions& options)
   std::string target = "/v1/groups/" + percent_encode(group, Slash::escape) + "/replay";
   if (options.from) { add_parameter(target, "from", std::to_string(*options.from)); }
   if (options.until) { add_parameter(target, "until", std::to_string(*options.until)); }
+  if (options.partition) { add_parameter(target, "partition", std::to_string(*options.partition)); }
   add_parameter(target, "topic", options.topic);
   add_parameter(target, "key", options.key);
   add_parameter(target, "reason", options.reason);

@@ -18,6 +18,8 @@ struct ReplayOptions {
   std::string key = {};
   std::string reason = {};  ///< a part of the reason
   bool dry_run = false;     ///< only count what matches
+  /// Of the dead-letter topic. Without it, `from` and `until` of a topic with several are positions.
+  std::optional<std::uint32_t> partition = {};
 };
 
 struct Replayed {

@@ -145,6 +145,7 @@ std::string Subscription::subscribe_frame() const {
   const std::string from = cursor_.empty() ? options_.from : "after:" + cursor_;
   std::string frame = R"({"op":"sub","sid":1,"topic":)" + json_quoted(options_.pattern);
   if (!from.empty()) { frame += ",\"from\":" + json_quoted(from); }
+  if (options_.partition) { frame += ",\"partition\":" + std::to_string(*options_.partition); }
   if (options_.payload == Payload::exact) { frame += R"(,"data":"base64")"; }
   return frame + ",\"credit\":" + std::to_string(kCredit) + "}";
 }
@@ -179,6 +180,8 @@ Result<void> Subscription::handle(const std::string& frame) {
     was_subscribed_ = true;
     attempts_ = 0;
     resumed_at_ = Clock::now();
+    // A cursor does not say that the read began with an offset, and so in one partition.
+    if (json_at(*object, "partition") != nullptr) { options_.partition = json_partition(*object); }
     if (cursor_.empty()) { return advance(cursor); }
     // A broker that has accepted the cursor has the same events up to it, also if it was restored meanwhile.
     if (!cursor.empty()) { cursor_.replace(0, epoch_of(cursor_).size(), epoch_of(cursor)); }

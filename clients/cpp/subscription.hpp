@@ -19,7 +19,13 @@ struct SubscribeOptions {
   /// How long to look for a broker: at the start, and after a subscription was lost.
   std::chrono::milliseconds connect_for{10'000};
   std::chrono::milliseconds reconnect_for{60'000};
+  /// Read only this partition of a topic. Without it, an offset in `from` is one of partition 0.
+  std::optional<std::uint32_t> partition = {};
 };
+template <>
+inline constexpr auto kBound<SubscribeOptions> =
+    std::tuple(&SubscribeOptions::pattern, &SubscribeOptions::from, &SubscribeOptions::payload,
+               &SubscribeOptions::connect_for, &SubscribeOptions::reconnect_for);
 
 /// The connection was lost; the subscription reconnects by itself.
 struct Lost {

@@ -29,8 +29,9 @@ struct TopicSettings {
   std::string id_reuse = {};              ///< "duplicate": a known id with other content is a duplicate, not an error
   std::string status = {};                ///< "200": the status of a successful publish
   std::string body = {};                  ///< "verbatim": a form keeps its content type
-  std::string query = {};    ///< "ignore": a publish ignores URL parameters, also the id and key of Client::publish
-  std::string compact = {};  ///< "true": keep only the latest event of each key; or "false"
+  std::string query = {};       ///< "ignore": a publish ignores URL parameters, also the id and key of Client::publish
+  std::string compact = {};     ///< "true": keep only the latest event of each key; or "false"
+  std::string partitions = {};  ///< "12": it never falls, and stays if it is not given
   // NOLINTEND(readability-redundant-member-init)
 
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;

@@ -87,7 +87,7 @@ std::vector<TopicSettingView> settings_from(const object& in) {
     add("retention.", name, object_from(own, "retention"), object_from(in_force, "retention"));
   }
   for (const std::string_view name :
-       {"dedup", "compact", "lines", "id_from", "keep", "id_reuse", "status", "body", "query"}) {
+       {"dedup", "compact", "partitions", "lines", "id_from", "keep", "id_reuse", "status", "body", "query"}) {
     add("", name, own, in_force);
   }
   return settings;
@@ -97,6 +97,19 @@ DefaultsView defaults_from(const object& in) {
   return DefaultsView{.pattern = text_or(in, "pattern"), .settings = settings_from(in)};
 }
 
+std::vector<PartitionView> partitions_from(const object& in) {
+  std::vector<PartitionView> partitions;
+  const auto* found = json_at(in, "partitions");
+  if (found == nullptr || !found->is_array()) { return partitions; }
+  for (const auto& one : found->get_array()) {
+    if (!one.is_object()) { continue; }
+    partitions.push_back({.first_offset = json_u64(one.get_object(), "first_offset").value_or(0),
+                          .next_offset = json_u64(one.get_object(), "next_offset").value_or(0),
+                          .bytes = json_u64(one.get_object(), "bytes").value_or(0)});
+  }
+  return partitions;
+}
+
 TopicView topic_from(const object& in) {
   return TopicView{.topic = json_text(in, "topic").value_or(""),
                    .first_offset = json_u64(in, "first_offset").value_or(0),
@@ -104,14 +117,18 @@ TopicView topic_from(const object& in) {
                    .events = json_u64(in, "events").value_or(0),
                    .last_time = json_text(in, "last_time").value_or(""),
                    .bytes = json_u64(in, "bytes").value_or(0),
-                   .settings = settings_from(in)};
+                   .settings = settings_from(in),
+                   .partition_count = json_u64(object_from(in, "settings"), "partitions").value_or(1),
+                   .partitions = partitions_from(in),
+                   .kafka_name = text_or(in, "kafka_name")};
 }
 
 RaftEventView raft_event_from(const object& in) {
   return RaftEventView{.topic = json_text(in, "topic").value_or(""),
                        .offset = json_u64(in, "offset"),
                        .id = json_text(in, "id").value_or(""),
-                       .duplicate = json_bool(in, "duplicate").value_or(false)};
+                       .duplicate = json_bool(in, "duplicate").value_or(false),
+                       .partition = json_partition(in)};
 }
 
 /// Reads the objects of the array `name`; whatever else is in it is passed over.
@@ -235,7 +252,8 @@ Result<IdView> decode_id(std::string_view body) {
                 .owner = json_text(*object, "owner").value_or(""),
                 .expires = json_text(*object, "expires").value_or(""),
                 .state = text_or(*object, "state"),
-                .deliver_at = text_or(*object, "deliver_at")};
+                .deliver_at = text_or(*object, "deliver_at"),
+                .partition = json_partition(*object)};
 }
 
 }  // namespace weir::client

@@ -102,6 +102,12 @@ struct TopicSettingView {
   bool of_topic = false;  ///< set on the topic; else a default, of a pattern or of the broker
 };
 
+struct PartitionView {
+  std::uint64_t first_offset = 0;
+  std::uint64_t next_offset = 0;
+  std::uint64_t bytes = 0;
+};
+
 /// GET /v1/topics/{topic}, and one row of GET /v1/topics.
 struct TopicView {
   std::string topic;
@@ -111,7 +117,15 @@ struct TopicView {
   std::string last_time;
   std::uint64_t bytes = 0;  ///< of bodies
   std::vector<TopicSettingView> settings;
+  /// With several, the two offsets above are those of partition 0.
+  std::uint64_t partition_count = 1;
+  std::vector<PartitionView> partitions = {};  ///< empty if it has only one, and in a list of topics
+  std::string kafka_name = {};                 ///< empty: Kafka cannot spell it
 };
+template <>
+inline constexpr auto kBound<TopicView> =
+    std::tuple(&TopicView::topic, &TopicView::first_offset, &TopicView::next_offset, &TopicView::events,
+               &TopicView::last_time, &TopicView::bytes, &TopicView::settings);
 
 /// GET /v1/topics/{pattern}, and one row of GET /v1/defaults.
 struct DefaultsView {
@@ -124,7 +138,11 @@ struct RaftEventView {
   std::optional<std::uint64_t> offset;
   std::string id;
   bool duplicate = false;
+  std::uint32_t partition = 0;
 };
+template <>
+inline constexpr auto kBound<RaftEventView> =
+    std::tuple(&RaftEventView::topic, &RaftEventView::offset, &RaftEventView::id, &RaftEventView::duplicate);
 
 /// One row of GET /v1/raft/log.
 struct RaftEntryView {
@@ -153,6 +171,7 @@ struct IdView {
   std::string expires = {};     ///< when a claim ends; empty: it has no lease
   std::string state = {};       ///< "published", "claimed", "scheduled", "cancelled" or "released"
   std::string deliver_at = {};  ///< when a scheduled event is due, or a cancelled one was
+  std::uint32_t partition = 0;
 };
 template <>
 inline constexpr auto kBound<IdView> = std::tuple(&IdView::offset, &IdView::time, &IdView::owner);

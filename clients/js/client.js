@@ -42,9 +42,9 @@ class Client {
     checkTopic(topic);
     const write = expect === undefined ? undefined : topicWrite(topic, events, expect);
     const {results, cursor} = await this.#queue.add({topic, events, write}, deadline, signal);
-    const [{offset, position, id, duplicate, state, deliverAt}] = results;
+    const [{partition, offset, position, id, duplicate, state, deliverAt}] = results;
     if (state === "scheduled") return {topic, state, deliverAt, id, duplicate};
-    return {topic, cursor, offset, position, id, duplicate};
+    return {topic, cursor, ...(partition && {partition}), offset, position, id, duplicate};
   }
 
   /** @param {string} topic @param {Iterable<import("./weir.js").NewEvent>} events @param {PublishOptions} options */

@@ -98,14 +98,17 @@ function dueOf({delay, deliverAt}, path) {
   return {delay: inMs(delay) ?? "0s"};
 }
 
-/** @param {Uint8Array} bytes @returns {Payload} */
-function bytesPayload(bytes) {
+/** @param {Uint8Array} bytes */
+export function base64Of(bytes) {
   let text = "";
   for (let at = 0; at < bytes.length; at += kBytesAtOnce) {
     text += String.fromCharCode(...bytes.subarray(at, at + kBytesAtOnce));
   }
-  return {member: `"data_base64":"${btoa(text)}"`, size: bytes.length};
+  return btoa(text);
 }
+
+/** @param {Uint8Array} bytes @returns {Payload} */
+const bytesPayload = (bytes) => ({member: `"data_base64":"${base64Of(bytes)}"`, size: bytes.length});
 
 /** @param {string} json @returns {Payload} */
 function jsonPayload(json) {
@@ -160,6 +163,32 @@ function headersOf(given, name) {
   return entries.length > 0 ? headers : undefined;
 }
 
+/** @param {string} part of a raw header @param {unknown} given @param {string} name */
+function rawPart(part, given, name) {
+  const bytes = bytesOf(given);
+  return bytes ? {[`${part}_base64`]: base64Of(bytes)} : {[part]: textOf(given, `${name}.${part}`) ?? null};
+}
+
+/**
+ * The members that only a Kafka record needs; undefined if the event has none.
+ * @param {NewEvent} event
+ * @param {string} path what errors put before the name of a member
+ */
+function recordOf({created, key, keyBytes, rawHeaders}, path) {
+  if ((created ?? keyBytes ?? rawHeaders ?? undefined) === undefined) return undefined;
+  const bytes = bytesOf(keyBytes);
+  if (keyBytes && !bytes) throw badArgument(`${path}keyBytes must be an ArrayBuffer or a view of one`);
+  if (rawHeaders && !Array.isArray(rawHeaders)) throw badArgument(`${path}rawHeaders must be an array`);
+  return {
+    created: textOf(created, `${path}created`),
+    key_base64: bytes && (key ?? undefined) === undefined ? base64Of(bytes) : undefined,
+    raw_headers: rawHeaders?.map((header, n) => ({
+      ...rawPart("name", header?.name, `${path}rawHeaders[${n}]`),
+      ...rawPart("value", header?.value, `${path}rawHeaders[${n}]`),
+    })),
+  };
+}
+
 /** @param {string} detail */
 const tooLarge = (detail) => new WeirError("too-large", `${detail}; nothing was sent`, {status: 413});
 
@@ -172,7 +201,7 @@ export class EncodedEvents {
   lines = [];
   /** @type {{topic: string | undefined, id: string, isOwnId: boolean}[]} */
   names = [];
-  /** Whether there are delayed events or tombstones, which older brokers refuse. */
+  /** Whether there are delayed events, tombstones or fields of Kafka records, which older brokers refuse. */
   needsNewBrokers = false;
   #size = 0;
   #due;
@@ -199,13 +228,14 @@ export class EncodedEvents {
       content_type: event.tombstone ? undefined : textOf(event.contentType, `${path}contentType`),
     };
     const due = dueOf(event, path) ?? this.#due;
-    if (due) Object.assign(about, due);
+    const record = recordOf(event, path);
+    if (due || record) Object.assign(about, due, record);
     const {member, size} = payloadOf(event, about.content_type, `${path}data`);
     if (size > kEventBytesMax) throw tooLarge(`${path}data has ${size} bytes, and an event holds at most 1 MiB`);
     if (this.#size + size > kBatchBytesMax) throw tooLarge("a batch holds at most 8 MiB of payload");
     if (this.lines.length === kBatchEventsMax) throw tooLarge(`a batch holds at most ${kBatchEventsMax} events`);
     this.#size += size;
-    this.needsNewBrokers ||= due !== undefined || Boolean(event.tombstone);
+    this.needsNewBrokers ||= due !== undefined || record !== undefined || Boolean(event.tombstone);
     this.lines.push(`${JSON.stringify(about).slice(0, -1)},${member}}`);
     this.names.push({topic: about.topic, id: about.id, isOwnId: ownId !== undefined});
     return this;

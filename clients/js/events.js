@@ -42,6 +42,13 @@ function decode(base64, contentType) {
   }
 }
 
+/**
+ * The name or value of a raw header: a string, bytes or null.
+ * @param {Record<string, any>} header
+ * @param {string} part
+ */
+const partOf = (header, part) => (`${part}_base64` in header ? toBytes(atob(header[`${part}_base64`])) : header[part]);
+
 /** @typedef {import("./weir.js").WeirEvent} Promised */
 
 /** @implements {Promised} */
@@ -61,6 +68,13 @@ export class WeirEvent {
     this.key = event.key;
     this.tombstone = event.tombstone === true;
     this.headers = event.headers ?? {};
+    if (event.partition !== undefined) this.partition = event.partition;
+    if (event.created !== undefined) this.created = event.created;
+    if (event.key_base64 !== undefined) this.keyBytes = toBytes(atob(event.key_base64));
+    if (event.raw_headers !== undefined) {
+      this.rawHeaders = event.raw_headers.map(
+          (/** @type {any} */ header) => ({name: partOf(header, "name"), value: partOf(header, "value")}));
+    }
     this.contentType = contentType ?? (base64 === undefined ? "application/json" : "application/octet-stream");
     const {data, text} = base64 === undefined ?
       {data: inline, text: isJsonType(this.contentType) ? JSON.stringify(inline) : inline} :

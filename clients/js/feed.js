@@ -41,7 +41,9 @@ export class Feed {
 
   begin() {
     const choices = ["from", "until", "key", "data"].map((name) => [name, this.#query.get(name) ?? undefined]);
-    this.#send({op: "sub", topic: this.#query.getAll("topic"), ...Object.fromEntries(choices), credit: this.#credit});
+    const partition = this.#query.has("partition") ? Number(this.#query.get("partition")) : undefined;
+    const topic = this.#query.getAll("topic");
+    this.#send({op: "sub", topic, partition, ...Object.fromEntries(choices), credit: this.#credit});
   }
 
   /**
@@ -56,7 +58,8 @@ export class Feed {
       this.#push(text);
     } else if (op === "subscribed") {
       const body = new ReadableStream({pull: (stream) => this.#pull(stream)}, {highWaterMark: 0});
-      this.#respond(new Response(body, {headers: {"Weir-Cursor": message.cursor}}));
+      const partition = message.partition === undefined ? undefined : {"Weir-Partition": message.partition};
+      this.#respond(new Response(body, {headers: {"Weir-Cursor": message.cursor, ...partition}}));
     } else if (op === "error") {
       // The status if the subscription has not begun, and else its last line.
       this.#respond(new Response(JSON.stringify(message.problem), {status: message.problem.status}));

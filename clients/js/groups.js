@@ -102,9 +102,9 @@ export class Group {
     return this.#put({cursor}, options);
   }
 
-  /** @param {number} offset @param {string} [topic] @param {CallOptions} [options] */
-  seekTo(offset, topic, options) {
-    return this.#put({offset, topic}, options);
+  /** @param {number} offset @param {string} [topic] @param {CallOptions & {partition?: number}} options */
+  seekTo(offset, topic, {partition, ...options} = {}) {
+    return this.#put({offset, topic, partition}, options);
   }
 
   /** @param {number} maxDeliveries @param {string} topic @param {CallOptions} [options] */

@@ -63,6 +63,8 @@ export class Subscription {
   #options;
   #tell;
   #until;
+  /** @type {number | string | undefined} */
+  #partition;
   /** Aborted when the caller's signal is, or when the caller leaves. */
   #stop = new AbortController();
   /**
@@ -91,6 +93,7 @@ export class Subscription {
     this.#options = options;
     this.#tell = options.onNotice ?? (() => {});
     this.#until = options.until;
+    this.#partition = options.partition;
   }
 
   events() {
@@ -149,7 +152,7 @@ export class Subscription {
    * @param {number | undefined} deadline
    */
   #page(parameters, deadline) {
-    const query = {topic: this.#topics, limit: 1, ...parameters};
+    const query = {topic: this.#topics, partition: this.#partition, limit: 1, ...parameters};
     const headers = {Accept: "application/json"};
     return this.#requests.send("GET", "/v1/events", {query, headers, signal: this.#stop.signal, deadline});
   }
@@ -180,12 +183,15 @@ export class Subscription {
     if (this.#until === "latest") this.#until = await this.#end();
     const {key, deadline, reconnectFor = Infinity} = this.#options;
     const {signal} = this.#stop;
-    const query = {topic: this.#topics, follow: 1, from: this.#from(), until: this.#until, key, data: "base64"};
+    const [topic, partition] = [this.#topics, this.#partition];
+    const query = {topic, partition, follow: 1, from: this.#from(), until: this.#until, key, data: "base64"};
     const patience = this.#wasOpen ? reconnectFor : deadline;
     const wishes = {query, headers: {Accept: "application/x-ndjson"}, signal, deadline: patience, isStream: true};
     const exchange = await this.#requests.send("GET", "/v1/events", wishes);
     // A stream that breaks before its first event then begins again at the same place.
     this.#cursor ??= exchange.response.headers.get("Weir-Cursor") ?? undefined;
+    // A cursor does not say that the read began with an offset, and so in one partition.
+    this.#partition ??= exchange.response.headers.get("Weir-Partition") ?? undefined;
     if (this.#wasOpen) this.#tell({kind: "resumed", cursor: this.#cursor, server: exchange.member.origin});
     this.#wasOpen = true;
     this.#isSentAway = false;

@@ -1,6 +1,7 @@
 // A live table: the latest event of each topic and key. It loads the state into a second map, which replaces the
 // visible one only when it is complete.
 
+import {base64Of} from "./encoding.js";
 import {WeirError, gapError} from "./error.js";
 import {keyText} from "./keys.js";
 import {pauseAfter} from "./members.js";
@@ -15,10 +16,11 @@ import {Subscription} from "./subscription.js";
  */
 
 /**
- * Unambiguous, because no topic has a blank.
- * @param {{topic: string, key?: string}} row
+ * Unambiguous, because no topic has a blank or a `#`.
+ * @param {{topic: string, key?: string, keyBytes?: Uint8Array}} row
  */
-const nameOf = ({topic, key = ""}) => `${topic} ${key}`;
+const nameOf = ({topic, key = "", keyBytes}) =>
+  (keyBytes?.length ? `${topic}#${base64Of(keyBytes)}` : `${topic} ${key}`);
 
 /** @param {WeirEvent | undefined} event @param {WeirEvent | undefined} previous @returns {Change} */
 function changeOf(event, previous) {
@@ -103,9 +105,9 @@ export class Table {
     return this.#isLive;
   }
 
-  /** @param {string} topic @param {string | number} key */
+  /** @param {string} topic @param {string | number | Uint8Array} key */
   get(topic, key) {
-    return this.#rows.get(nameOf({topic, key: keyText(key)}));
+    return this.#rows.get(nameOf(key instanceof Uint8Array ? {topic, keyBytes: key} : {topic, key: keyText(key)}));
   }
 
   [Symbol.iterator]() {

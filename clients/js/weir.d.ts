@@ -167,6 +167,18 @@ export interface EventOptions extends DelayOptions {
   contentType?: string;
   /** The event deletes its key. Its `data` is null. */
   tombstone?: boolean;
+  /** The producer's time, as Kafka's clients see it. A number counts milliseconds since 1970. */
+  created?: string | number | Date;
+  /** A key of any bytes, also of none. `key` overrides it. */
+  keyBytes?: Uint8Array;
+  /** Stored in this order, before `headers`. */
+  rawHeaders?: RawHeader[];
+}
+
+/** A header as Kafka's clients have them: in any case, repeated, or with a null value. Bytes where it is not UTF-8. */
+export interface RawHeader {
+  name: string | Uint8Array;
+  value: string | Uint8Array | null;
 }
 
 export interface GetKeyOptions extends CallOptions {
@@ -188,6 +200,8 @@ export interface PublishOptions extends CallOptions, DelayOptions {
 
 /** Offsets and positions are below 2^53, so numbers hold them exactly. */
 export interface Stored {
+  /** The partition to which the offset belongs, unless it is 0. */
+  partition?: number;
   offset: number;
   position: number;
   id: string | null;
@@ -242,7 +256,9 @@ export interface BatchStored<Delayed = never> {
 
 export interface WeirEvent<T = any> {
   topic: string;
-  /** Rises within the topic, with holes after compaction and in a read of the state. */
+  /** Left out if it is 0. */
+  partition?: number;
+  /** Rises within the topic's partition, with holes after compaction and in a read of the state. */
   offset: number;
   position: number;
   /** Everything up to this event: `{from: "after:" + cursor}` resumes after it. Opaque text. */
@@ -251,6 +267,12 @@ export interface WeirEvent<T = any> {
   id: string | null;
   source?: string;
   key?: string;
+  /** In place of `key`, if the key is empty or not UTF-8. */
+  keyBytes?: Uint8Array;
+  /** The producer's time, if it has set one. The digits of its milliseconds since 1970, if they are no time. */
+  created?: string;
+  /** All headers, if `headers` cannot hold them. */
+  rawHeaders?: RawHeader[];
   /** Whether the event deletes its key. Then `data` is an empty Uint8Array. */
   tombstone: boolean;
   headers: Record<string, string>;
@@ -271,6 +293,8 @@ export interface SubscribeOptions extends CallOptions {
   until?: string | number | Date;
   /** Only events with this key. */
   key?: string | number;
+  /** Only this partition of a single topic. Without it, an offset is one of partition 0. */
+  partition?: number;
   /** How long to look for a broker after a connection was lost. Default: for ever. */
   reconnectFor?: number;
   /** Hears what is no event, in its place between them. Without it, a gap is an error. */
@@ -286,7 +310,9 @@ export type Notice =
   | {kind: "lost"; error: unknown}
   | {kind: "resumed"; cursor: string | undefined; server: string};
 
-export type Missing = {topic: string; from: number; to: number} | {from_position: number; to_position: number};
+export type Missing =
+  | {topic: string; partition?: number; from: number; to: number}
+  | {from_position: number; to_position: number};
 
 export interface TableOptions<T = any> {
   /**
@@ -306,7 +332,7 @@ export interface TableOptions<T = any> {
 
 export interface Change<T = any> {
   topic: string;
-  /** Empty for the events without a key. */
+  /** Empty for the events without a key, and for those with `keyBytes`. */
   key: string;
   /** Undefined if the row was removed. */
   event: WeirEvent<T> | undefined;
@@ -316,7 +342,7 @@ export interface Change<T = any> {
 
 /** Empty until it is ready, and never half-loaded. Iterates over a snapshot of its events, in log order. */
 export interface Table<T = any> extends Iterable<WeirEvent<T>> {
-  get(topic: string, key: string | number): WeirEvent<T> | undefined;
+  get(topic: string, key: string | number | Uint8Array): WeirEvent<T> | undefined;
   readonly size: number;
   /** Whether it is connected and has caught up. If not, it keeps the rows that it had. */
   readonly isLive: boolean;
@@ -358,7 +384,7 @@ export interface Group {
    */
   seek(cursor: string | Date, options?: CallOptions): Promise<string>;
   /** Moves the group to the event at this offset of `topic`, which is needed if the group reads several. */
-  seekTo(offset: number, topic?: string, options?: CallOptions): Promise<string>;
+  seekTo(offset: number, topic?: string, options?: CallOptions & {partition?: number}): Promise<string>;
   /** Events that were lost or given back `maxDeliveries` times go to `topic`. `0` and `""` turn that off. */
   setDeadLetters(maxDeliveries: number, topic: string, options?: CallOptions): Promise<void>;
   /**
@@ -423,6 +449,7 @@ export interface Waiting {
   lane: number | null;
   blocked: number;
   topic?: string;
+  partition?: number;
   offset?: number;
   id?: string | null;
   key?: string | null;

@@ -72,6 +72,31 @@ TEST(BatchPublisher, SaysWhatWasStoredBefore) {
   EXPECT_EQ(outcome->published->results[3].offset, 4U);
 }
 
+TEST(BatchPublisher, StoresTheFieldsOfAKafkaRecordAsClientDoes) {
+  const TestBroker broker;
+  ASSERT_EQ(ask(broker, "PUT /v1/topics/orders", {}, R"({"partitions":3})").status, 201U);
+  const client::OutgoingEvent event{.data = "x",
+                                    .headers = {{"Plain", "1"}},
+                                    .created = "2026-01-02T03:04:05.006Z",
+                                    .key_bytes = "a",
+                                    .raw_headers = {{"A", std::nullopt}, {"$created", "\xff"}}};
+  BatchPublisher publisher(options_for({broker.port()}));
+  ASSERT_TRUE(publisher.publish("orders", std::vector{event}));
+  const auto outcome = publisher.next(kBound);
+  ASSERT_TRUE(outcome && outcome->published);
+  EXPECT_EQ(outcome->published->results.at(0).partition, 1U);
+  const auto second = client::Client(options_for({broker.port()})).publish("orders", event);
+  ASSERT_TRUE(second) << second.error().text;
+  EXPECT_EQ(std::pair(second->partition, second->offset), std::pair(1U, std::uint64_t{1}));
+  for (const std::string offset : {"0", "1"}) {
+    const std::string read = ask(broker, "GET /v1/events/orders?partition=1&limit=1&from=" + offset).body;
+    EXPECT_TRUE(read.contains(R"("created":"2026-01-02T03:04:05.006Z","key":"a","headers":{"plain":"1"},)"
+                              R"("raw_headers":[{"name":"A","value":null},{"name":"$created","value_base64":"/w=="},)"
+                              R"({"name":"plain","value":"1"}],)"))
+        << read;
+  }
+}
+
 TEST(BatchPublisher, RefusalsNameTheirBatch) {
   const TestBroker broker;
   BatchPublisher publisher(options_for({broker.port()}));

@@ -22,6 +22,20 @@ std::string round_trip(const std::string& data, const std::string& content_type)
   return event ? event->data : "error: " + event.error().text;
 }
 
+TEST(EncodeLine, TheFieldsOfAKafkaRecordSurvive) {
+  const std::vector<RawHeader> headers = {{"A", "1"}, {"A", std::nullopt}, {"\xff", "\xfe"}, {"", ""}};
+  for (const std::string& key : {std::string(), std::string("\xff\0", 2)}) {
+    const auto line = encoded({.data = "1", .created = "-1", .key_bytes = key, .raw_headers = headers});
+    const auto event = decode_event(R"({"topic":"t","partition":7,"offset":0,)" + line.substr(1));
+    ASSERT_TRUE(event) << line;
+    EXPECT_EQ(event->partition, 7U);
+    EXPECT_EQ(event->created, "-1");
+    EXPECT_EQ(event->key_bytes, key);
+    EXPECT_EQ(event->key, key);
+    EXPECT_EQ(event->raw_headers, headers);
+  }
+}
+
 TEST(EncodeLine, BytesOfEveryKindSurvive) {
   std::string all;
   for (int byte = 0; byte < 256; ++byte) { all += static_cast<char>(byte); }

@@ -23,6 +23,23 @@ const keyed = (...entries) => entries.map(([key, data]) => ({key, data}));
 test("a key", async (t) => {
   const weir = (await startCluster(t, {nodes: 1})).connect();
 
+  await t.test("may be any bytes, in any partition, and a copy keeps the fields of a Kafka record", async () => {
+    await weir.request("PUT", "/v1/topics/parted", {body: {partitions: 3}});
+    const rawHeaders = [{name: "A", value: null}, {name: Uint8Array.of(255), value: Uint8Array.of(254)}];
+    const created = "2026-01-02T03:04:05.006Z";
+    assert.equal((await weir.publish("parted", 1, {key: "a"})).partition, 1);
+    await weir.publishAll("parted", [255, 254].map((n) => ({data: n, keyBytes: Uint8Array.of(n), rawHeaders, created})));
+    await weir.publishAll("copied", await untilCaughtUp(weir, "parted", "earliest"));
+    const [, copy] = await untilCaughtUp(weir, "copied", "earliest");
+    assert.deepEqual([copy.keyBytes, copy.rawHeaders, copy.created], [Uint8Array.of(255), rawHeaders, created]);
+    const some = await all(weir, "parted", {partition: 1, from: 0, until: 0});
+    assert.deepEqual(some.map(({partition, key}) => [partition, key]), [[1, "a"]]);
+    const table = weir.table("parted");
+    await table.ready();
+    table.close();
+    assert.deepEqual([table.size, table.get("parted", Uint8Array.of(254)).data], [3, 254]);
+  });
+
   await t.test("has its latest event until it is deleted", async () => {
     assert.equal(await weir.getKey("prices", kOddKey), null);
     await weir.publishAll("prices", keyed([kOddKey, 1], [kOddKey, 2], [0, 3], [undefined, 4]));

@@ -2,6 +2,7 @@
 """Keys, tombstones, reads of the state and wide names, with a real broker."""
 
 import unittest
+from datetime import UTC, datetime
 from typing import Any
 from urllib.parse import quote
 
@@ -41,6 +42,32 @@ class Keys:
 
     def get(self, key: Any, **options: bool) -> weir.Event | None:
         return self.done(self.client.get_key(self.name, key, **options))
+
+    def test_the_fields_of_a_kafka_record_and_partitions(self) -> None:
+        self.assertEqual(self.broker.client.request("PUT", f"/v1/topics/{self.name}", '{"partitions":3}').status, 201)
+        headers = [(b"A", b"1"), (b"A", None), (b"\xff", b"\xfe")]
+        created = datetime(2026, 1, 2, 3, 4, 5, 6000, UTC)
+        sent = [
+            weir.OutgoingEvent(1, key="a"),
+            weir.OutgoingEvent(2, key_bytes=b"\xff", raw_headers=headers, created=created),
+            weir.OutgoingEvent(3, key_bytes=b"\xfe", created=2**62 + 1),
+            weir.OutgoingEvent(4, key_bytes=b""),
+        ]
+        stored = self.done(self.client.publish_all(self.name, sent))
+        events = self.read(self.name, "earliest")
+        self.assertEqual(
+            [(one.partition, one.offset) for one in events], [(one.partition, one.offset) for one in stored]
+        )
+        fields = [[(one.key, one.key_bytes, one.created, one.raw_headers) for one in some] for some in (sent, events)]
+        self.assertEqual(*fields)
+        rows = {}
+        for event in events:
+            weir.rows.apply(rows, event)
+        self.assertEqual([key for _, key in rows], ["a", b"\xff", b"\xfe", ""])
+        subscription = self.client.subscribe(self.name, from_=0, partition=1)
+        first = self.first(subscription)
+        subscription.close()
+        self.assertEqual((first.partition, first.key), (1, "a"))
 
     def test_a_key_has_its_latest_event_until_it_is_deleted(self) -> None:
         self.assertIsNone(self.get(ODD_KEY))

@@ -182,9 +182,9 @@ class Group(NamedGroup):
         its leases. Returns the cursor after which it continues."""
         return await self._seek(cursor)
 
-    async def seek_to(self, offset: int, topic: str | None = None) -> str:
+    async def seek_to(self, offset: int, topic: str | None = None, *, partition: int = 0) -> str:
         """Moves the group to the event at this offset of `topic`, which is needed if the group reads several."""
-        return await self._seek_to(offset, topic)
+        return await self._seek_to(offset, topic, partition)
 
     async def set_dead_letters(self, max_deliveries: int, topic: str) -> None:
         """Events that have failed in `max_deliveries` redeliveries go to `topic`. 0 and "" turn that off."""

@@ -193,9 +193,9 @@ class Group(NamedGroup):
         its leases. Returns the cursor after which it continues."""
         return complete(self._seek(cursor))
 
-    def seek_to(self, offset: int, topic: str | None = None) -> str:
+    def seek_to(self, offset: int, topic: str | None = None, *, partition: int = 0) -> str:
         """Moves the group to the event at this offset of `topic`, which is needed if the group reads several."""
-        return complete(self._seek_to(offset, topic))
+        return complete(self._seek_to(offset, topic, partition))
 
     def set_dead_letters(self, max_deliveries: int, topic: str) -> None:
         """Events that have failed in `max_deliveries` redeliveries go to `topic`. 0 and "" turn that off."""

@@ -235,7 +235,9 @@ class Client:
         """
         return Batch(self._session)
 
-    def subscribe(self, *topics: str, from_: Start = "latest", key: Name | None = None) -> "Subscription":
+    def subscribe(
+        self, *topics: str, from_: Start = "latest", key: Name | None = None, partition: int | None = None
+    ) -> "Subscription":
         """Reads topics and patterns without end.
 
         Example::
@@ -247,8 +249,9 @@ class Client:
             from_: "earliest", "latest", an offset, -10 for the last ten events, "after:" and a cursor, a datetime, or a
                 timedelta for that long ago. "state": the latest event of each key that is not deleted, then changes.
             key: Only events with this key.
+            partition: Only this partition of a single topic. Without it, an offset is one of partition 0.
         """
-        return Subscription(Reader(self._session, topics, from_, key))
+        return Subscription(Reader(self._session, topics, from_, key, partition))
 
     def table(self, *topics: str, on_change: OnChange | None = None, on_live: OnLive | None = None) -> Table:
         """Returns a live table: the latest event of each key of these topics and patterns.

@@ -2,7 +2,7 @@
 
 import base64
 import json
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
@@ -12,6 +12,9 @@ from weir.values import Delay, Moment, Name
 JSON = "application/json"
 TEXT = "text/plain"
 BYTES = "application/octet-stream"
+
+#: A header as Kafka's clients have them: a name, and a value or None.
+RawHeader = tuple[bytes, bytes | None]
 
 
 def media_type(content_type: str) -> str:
@@ -25,7 +28,7 @@ def is_json(content_type: str) -> bool:
 
 @dataclass(frozen=True)
 class OutgoingEvent:
-    """An event for publish_all() that has more than data. The fields are the arguments of Client.publish().
+    """An event for publish_all() that has more than data. Most fields are the arguments of Client.publish().
 
     Example::
 
@@ -41,6 +44,9 @@ class OutgoingEvent:
     delay: Delay | None = None
     deliver_at: Moment | None = None
     tombstone: bool = False  #: the event deletes its key; `data` is None
+    created: Moment | int | None = None  #: the producer's time, as Kafka's clients see it; an int is ms since 1970
+    key_bytes: bytes | None = None  #: in place of `key`: any bytes, also none
+    raw_headers: Sequence[RawHeader] | None = None  #: stored in this order, before `headers`
 
 
 def tombstone_of(key: Name, event_id: Name | None, source: Name | None) -> OutgoingEvent:
@@ -62,6 +68,7 @@ class Published:
     time: datetime | None
     duplicate: bool
     deliver_at: datetime | None = None  #: when a scheduled event is due; for a duplicate, when the original is
+    partition: int = 0  #: to which the offset belongs
 
     @property
     def scheduled(self) -> bool:
@@ -83,6 +90,7 @@ class Published:
             result["id"],
             time,
             result["duplicate"],
+            partition=result.get("partition", 0),
         )
 
 
@@ -102,6 +110,10 @@ class Event:
     key: str | None = None
     headers: Mapping[str, str] = field(default_factory=dict)
     tombstone: bool = False  #: the event deletes its key, and `raw` is empty
+    partition: int = 0  #: to which the offset belongs
+    created: datetime | int | None = None  #: the producer's time; ms since 1970 if that is no time
+    key_bytes: bytes | None = None  #: in place of `key`, if the key is empty or not UTF-8
+    raw_headers: Sequence[RawHeader] | None = None  #: all headers, if `headers` cannot hold them
 
     @property
     def data(self) -> Any:
@@ -124,8 +136,14 @@ class Event:
     @classmethod
     def from_json(cls, line: Mapping[str, Any]) -> "Event":
         """Reads an event that was asked for with data=base64."""
-        names = ("content_type", "source", "key", "headers", "tombstone")
+        names = ("content_type", "source", "key", "headers", "tombstone", "partition")
         optional = {name: line[name] for name in names if name in line}
+        if created := line.get("created"):
+            optional["created"] = datetime.fromisoformat(created) if "T" in created else int(created)
+        if "key_base64" in line:
+            optional["key_bytes"] = base64.b64decode(line["key_base64"])
+        if raw := line.get("raw_headers"):
+            optional["raw_headers"] = [(bytes_in(one, "name") or b"", bytes_in(one, "value")) for one in raw]
         return cls(
             topic=line["topic"],
             offset=line["offset"],
@@ -136,6 +154,12 @@ class Event:
             raw=base64.b64decode(line["data_base64"]),
             **optional,
         )
+
+
+def bytes_in(header: Mapping[str, Any], name: str) -> bytes | None:
+    if f"{name}_base64" in header:
+        return base64.b64decode(header[f"{name}_base64"])
+    return None if header[name] is None else str(header[name]).encode()
 
 
 def charset(content_type: str) -> str:
@@ -170,7 +194,8 @@ class Gap:
 
     def __str__(self) -> str:
         if "to" in self.missing:
-            return f"{self.missing['topic']} offsets {self.missing['from']}-{self.missing['to']}"
+            partition = f" partition {self.missing['partition']}" if "partition" in self.missing else ""
+            return f"{self.missing['topic']}{partition} offsets {self.missing['from']}-{self.missing['to']}"
         return f"positions {self.missing.get('from_position')}-{self.missing.get('to_position')}"
 
 

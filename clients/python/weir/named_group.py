@@ -80,8 +80,9 @@ class NamedGroup:
             raise TypeError("seek() takes a cursor or a time; seek_to() takes an offset")
         return await self._put({"cursor": start_text(start)}, repeatable=False)
 
-    async def _seek_to(self, offset: int, topic: str | None) -> str:
-        return await self._put({"offset": offset} | ({"topic": topic} if topic else {}), repeatable=False)
+    async def _seek_to(self, offset: int, topic: str | None, partition: int) -> str:
+        named = {name: value for name, value in (("topic", topic), ("partition", partition)) if value}
+        return await self._put({"offset": offset, **named}, repeatable=False)
 
     async def _set_dead_letters(self, max_deliveries: int, topic: str) -> None:
         is_off = max_deliveries == 0 and not topic

@@ -6,6 +6,7 @@ import json
 import uuid
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from typing import Any
 
 from weir.errors import WeirError, older_members
@@ -41,7 +42,7 @@ class Encoded:
     is_id_generated: bool
     size: int  #: of the payload
     json: bytes  #: an element of `publish` in POST /v1/batch
-    needs_new_brokers: bool  #: it is delayed or a tombstone
+    needs_new_brokers: bool  #: it is delayed, a tombstone, or has fields of a Kafka record
 
 
 def encode_event(topic: str, event: OutgoingEvent) -> Encoded:
@@ -65,14 +66,14 @@ def encode_event(topic: str, event: OutgoingEvent) -> Encoded:
             for name, value in dict(event.headers).items()
         }
         head += f',"headers":{ascii_json(headers)}'
-    schedule = schedule_member(event)
-    head += schedule
+    newer = schedule_member(event) + record_members(event)
+    head += newer
     if event.tombstone:
         return Encoded(topic, event_id, event.id is None, 0, b'{%b,"tombstone":true}' % head.encode(), True)
     head += f',"content_type":{ascii_json(content_type)}'
     is_own_json = not isinstance(event.data, (str, bytes, bytearray, memoryview))
     data = b'"data":' + payload if is_own_json else payload_member(payload, content_type)
-    return Encoded(topic, event_id, event.id is None, len(payload), b"{%b,%b}" % (head.encode(), data), bool(schedule))
+    return Encoded(topic, event_id, event.id is None, len(payload), b"{%b,%b}" % (head.encode(), data), bool(newer))
 
 
 def schedule_member(event: OutgoingEvent) -> str:
@@ -82,6 +83,34 @@ def schedule_member(event: OutgoingEvent) -> str:
     if event.delay is not None:
         raise ValueError("an event takes delay or deliver_at, not both")
     return f',"deliver_at":{ascii_json(moment_text(event.deliver_at))}'
+
+
+def record_members(event: OutgoingEvent) -> str:
+    """Returns the members that only a Kafka record needs, each after a comma."""
+    members = ""
+    if isinstance(event.created, int):
+        members += f',"created":"{event.created:d}"'
+    elif isinstance(event.created, datetime) and event.created.utcoffset() is not None:
+        members += f',"created":"{event.created.astimezone(UTC).isoformat()}"'
+    elif isinstance(event.created, str):
+        members += f',"created":{ascii_json(event.created)}'
+    elif event.created is not None:
+        raise TypeError("created must be a datetime with a time zone, RFC 3339 text, or ms since 1970")
+    if event.key_bytes is not None:
+        members += f',"key_base64":"{base64_text(event.key_bytes)}"'
+    if event.raw_headers:
+        members += f',"raw_headers":{ascii_json([raw_header(*header) for header in event.raw_headers])}'
+    return members
+
+
+def raw_header(name: bytes, value: bytes | None) -> Mapping[str, str | None]:
+    if value is None:
+        return {"name_base64": base64_text(name), "value": None}
+    return {"name_base64": base64_text(name), "value_base64": base64_text(value)}
+
+
+def base64_text(data: bytes) -> str:
+    return base64.b64encode(data).decode()
 
 
 def payload_member(payload: bytes, content_type: str) -> bytes:

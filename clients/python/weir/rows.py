@@ -15,7 +15,7 @@ from weir.values import Name, name_text
 
 T = TypeVar("T")
 #: A topic and a key.
-Row = tuple[str, Name]
+Row = tuple[str, Name | bytes]
 
 
 @dataclass(frozen=True)
@@ -23,7 +23,7 @@ class Change:
     """A row of a table that was added, replaced or removed."""
 
     topic: str
-    key: str  #: empty for the events without a key
+    key: str | bytes  #: empty for the events without a key; bytes if it is not UTF-8
     event: Event | None  #: None if the row was removed
     previous: Event | None  #: None if the row is new
 
@@ -32,9 +32,13 @@ OnChange = Callable[[list[Change]], object]
 OnLive = Callable[[bool], object]
 
 
+def key_of(event: Event) -> str | bytes:
+    return event.key_bytes or event.key or ""
+
+
 def apply(rows: dict[Row, Event], event: Event) -> Change | None:
     """Returns nothing for the tombstone of an unknown key."""
-    row = event.topic, event.key or ""
+    row = event.topic, key_of(event)
     previous = rows.get(row)
     if event.tombstone:
         rows.pop(row, None)
@@ -44,12 +48,12 @@ def apply(rows: dict[Row, Event], event: Event) -> Change | None:
 
 
 def changes_between(before: Mapping[Row, Event], after: Mapping[Row, Event]) -> list[Change]:
-    changes = [Change(old.topic, old.key or "", None, old) for row, old in before.items() if row not in after]
+    changes = [Change(old.topic, key_of(old), None, old) for row, old in before.items() if row not in after]
     for row, event in after.items():
         previous = before.get(row)
         # In another epoch, another event may have the same position.
         if previous is None or (previous.position, previous.time) != (event.position, event.time):
-            changes.append(Change(event.topic, event.key or "", event, previous))
+            changes.append(Change(event.topic, key_of(event), event, previous))
     return changes
 
 
@@ -75,7 +79,7 @@ class Rows(Mapping[Row, Event]):
     def __getitem__(self, row: Row) -> Event:
         if not isinstance(row, tuple) or len(row) != 2:
             raise TypeError("a row is named by a topic and a key: table[topic, key]")
-        return self._current()[row[0], name_text(row[1], "key")]
+        return self._current()[row[0], row[1] if isinstance(row[1], bytes) else name_text(row[1], "key")]
 
     def __iter__(self) -> Iterator[Row]:
         return iter(self._current().copy())

@@ -10,6 +10,7 @@ from urllib.parse import urlencode
 from weir.addresses import Address
 from weir.errors import GapError, WeirError, error_of
 from weir.events import CaughtUp, Event, Gap, Lost, Notice, Resumed
+from weir.named_group import whole_number
 from weir.process import Owner
 from weir.session import Session
 from weir.transport import NoAnswer, Request, Response
@@ -30,7 +31,9 @@ class Reader:
     """The events of one subscription, in order and each once. One thread or task at a time; only close() may come from
     another one."""
 
-    def __init__(self, session: Session, topics: Sequence[str], start: Start, key: Name | None) -> None:
+    def __init__(
+        self, session: Session, topics: Sequence[str], start: Start, key: Name | None, partition: int | None = None
+    ) -> None:
         if not topics:
             raise ValueError("name at least one topic or pattern, such as orders/**")
         self.cursor = ""  #: everything up to here has been delivered
@@ -39,6 +42,7 @@ class Reader:
         self._query = [("topic", topic) for topic in topics]
         if key is not None and (text := name_text(key, "key")):
             self._query.append(("key", text))
+        self._partition = "" if partition is None else str(whole_number(partition, "partition", 0))
         self._start = start_text(start)
         self._received = ""  # the cursor of what has arrived, which is ahead of what was delivered
         self._position = 0  # of the last event that has arrived
@@ -112,10 +116,13 @@ class Reader:
             self._tries.server = self._preferred or self._tries.server
             self._preferred = None
         start = f"after:{self._received}" if self._received else self._start
-        query = urlencode([*self._query, ("from", start), ("follow", "1"), ("data", "base64")])
+        partition = [("partition", self._partition)] if self._partition else []
+        query = urlencode([*self._query, *partition, ("from", start), ("follow", "1"), ("data", "base64")])
         stream = await self._session.open(dataclasses.replace(READ, path=f"{READ.path}?{query}"), self._tries)
         self._stream, self._server = stream, self._tries.server
         self._received = self._received or stream.headers.get("weir-cursor", "")
+        # A cursor does not say that the read began with an offset, and so in one partition.
+        self._partition = stream.headers.get("weir-partition", self._partition)
         if self._closed:
             stream.close()
         elif self._was_lost:
