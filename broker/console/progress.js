@@ -6,13 +6,13 @@ import {age, count, things} from "./text.js";
  * A range of events that wait for redelivery. Only the response for one group describes the first of them.
  * @typedef {{cursor: string, events: number, deliveries: number, reason: string, due: string | null,
  *   lane: number | null, blocked: number, topic?: string, offset?: number, id?: string | null, key?: string | null,
- *   time?: string}} Waiting
+ *   time?: string, partition?: number}} Waiting
  */
 /**
  * @typedef {{group: string, patterns: string[], order: "key" | "topic" | null, lanes: number | null,
  *   unfinished: number, waiting: number, blocked: number, dead?: number, oldest: string | null,
  *   last_commit: string | null, leases: Lease[], oldest_waiting: Waiting[], max_deliveries: number | null,
- *   dead_letter: string | null}} Group
+ *   dead_letter: string | null, kind?: undefined}} Group
  */
 /** @typedef {{state: string, tone: "good" | "warn" | "bad" | "soft", why: string}} Progress */
 

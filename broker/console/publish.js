@@ -1,9 +1,10 @@
 // The form that publishes an event and can send the same request again, and the request as a command.
 import {html, put} from "./draw.js";
-import {clock, count, inText} from "./text.js";
+import {clock, inText, offsetOf} from "./text.js";
 import {Refusal} from "./weir.js";
 
-/** @typedef {{topic: string, offset: number, id: string | null, time: string, duplicate: boolean}} Stored */
+/** @typedef {{topic: string, partition?: number, offset: number, id: string | null, time: string,
+ *   duplicate: boolean}} Stored */
 /** @typedef {{topic: string, id: string, data: string}} Asked */
 
 /**
@@ -85,7 +86,7 @@ export function publishForm(weir, {topic, onstored = () => {}}) {
     try {
       const answer = await weir.request("POST", path(asked), {body: asked.data, headers});
       const stored = /** @type {Stored} */ (JSON.parse(answer.text));
-      const place = `${inText(stored.topic)} ${count(stored.offset)}`;
+      const place = `${inText(stored.topic)} ${offsetOf(stored)}`;
       said.className = "answer good";
       put(
         said,

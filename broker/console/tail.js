@@ -4,7 +4,7 @@ import {copyButton, curl, pathOf} from "./publish.js";
 import {drawnLater, html, put, say} from "./draw.js";
 import {memberText, shown, shownText} from "./json.js";
 import {Stream} from "./stream.js";
-import {clock, count, list, things} from "./text.js";
+import {clock, count, list, offsetOf, things} from "./text.js";
 
 /** @typedef {import("./weir.js").Weir} Weir */
 
@@ -172,14 +172,15 @@ export class Tail {
     let data = shownText(String(event.data));
     if (typeof event.data !== "string")
       data = "data" in event ? shown(memberText(line, "data") ?? "") : shownText("base64 " + event.data_base64);
+    const key = event.key ?? (event.key_base64 ? "base64 " + event.key_base64 : null);
     return html(
       "tr",
       {},
       html("td", {class: "mono soft", title: event.time}, clock(event.time)),
       html("td", {class: "topic", title: event.topic}, event.topic),
-      html("td", {class: "mono"}, count(event.offset)),
+      html("td", {class: "mono"}, offsetOf(event)),
       html("td", {class: "mono id", title: event.id}, event.id ?? ""),
-      html("td", {class: "mono key", title: event.key}, event.key ?? ""),
+      html("td", {class: "mono key", title: key}, key),
       html("td", {class: "mono value"}, event.tombstone ? html("i", {class: "soft"}, kTombstone) : data),
     );
   }

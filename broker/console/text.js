@@ -10,6 +10,12 @@ const kShort = new Intl.NumberFormat("en", {maximumFractionDigits: 1});
 export const count = (number) => (number === null || number === undefined ? "–" : kWhole.format(number));
 
 /**
+ * 41,229 in partition 0, and 3:41,229 in partition 3
+ * @param {{partition?: number, offset?: number | null}} event
+ */
+export const offsetOf = ({partition, offset}) => (partition ? `${partition}:` : "") + count(offset);
+
+/**
  * 2 events, 1 event
  * @param {number} number
  * @param {string} thing

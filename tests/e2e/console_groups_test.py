@@ -9,7 +9,8 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
 from browser import Browser  # noqa: E402  (the path comes first)
-from cluster import Cluster, wait_until  # noqa: E402
+from cluster import LOOPBACK, Cluster, free_ports, wait_until  # noqa: E402
+from confluent_kafka import Consumer, TopicPartition  # noqa: E402
 
 MARKUP = "<img src=x>"
 NOW, RECENT, OLD = (f"2026-12-19T18:{time}Z" for time in ("10:00", "09:30", "05:00"))
@@ -33,7 +34,11 @@ class Groups(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
         folder = cls.enterClassContext(tempfile.TemporaryDirectory(ignore_cleanup_errors=True))
-        cls.cluster = cls.enterClassContext(Cluster(1))
+        cls.cluster = cls.enterClassContext(Cluster(1, start=False))
+        cls.kafka = f"{LOOPBACK}:{free_ports(1)[0]}"
+        cls.cluster["n1"].extra += ["--kafka", cls.kafka]
+        cls.cluster.start_all()
+        cls.cluster.wait_for_leader()
         cls.admin = cls.cluster.create_token("root", "admin")
         cls.cluster.show_token(cls.admin)
         cls.worker = cls.cluster.create_token("worker", "group:mail*")
@@ -109,6 +114,24 @@ class Groups(unittest.TestCase):
             self.browser.wait_for_text(".replay-form .answer", outcome)
         claim = self.send("POST", "/v1/groups/mailer/claim")
         self.assertEqual([event["data"] for event in claim["events"]], ["full & more", "unknown"])
+
+    def test_a_kafka_group_shows_its_lags_and_a_topic_its_partitions(self) -> None:
+        self.cluster.wait_for_level()
+        self.send("PUT", "/v1/topics/clicks", {"partitions": 3})
+        self.send("POST", "/v1/batch", {"publish": [{"topic": "clicks", "key": key, "data": 1} for key in "aaab"]})
+        name = f"spark/{MARKUP} 100%"
+        login = {"sasl.mechanism": "PLAIN", "sasl.username": "root", "sasl.password": self.admin}
+        consumer = Consumer(
+            {"bootstrap.servers": self.kafka, "group.id": name, "security.protocol": "SASL_PLAINTEXT", **login}
+        )
+        self.addCleanup(consumer.close)
+        consumer.commit(offsets=[TopicPartition("clicks", 1, 1), TopicPartition("clicks", 2, 0)], asynchronous=False)
+        self.enter(self.admin, "groups")
+        self.browser.wait_for_text("table.groups", f"{name} Empty Kafka group with 0 members .*3 events")
+        self.browser.press("table.groups a", name)
+        self.browser.wait_for_text(".chosen-group", f"Offsets of {name} No member.* clicks 1 1 2 clicks 2 0 1$")
+        self.browser.run("location.hash = 'topics/clicks'")
+        self.browser.wait_for_text("[aria-label=Events]", "4 events in 3 partitions.* clicks 2:0 .* clicks 1:2 ")
 
 
 if __name__ == "__main__":

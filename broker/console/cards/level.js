@@ -119,7 +119,7 @@ export class LevelCard {
     /** @type {Entry[]} */
     const page = [
       ...branches.map((/** @type {any} */ totals) => ({name: totals.prefix, pattern: totals.prefix + "**", totals})),
-      ...topics.map((/** @type {any} */ {topic, events, bytes, next_offset: published}) => ({
+      ...topics.map((/** @type {any} */ {topic, events, bytes, next_offset, published = next_offset}) => ({
         name: topic,
         pattern: topic,
         totals: {topics: 1, events, bytes, published},

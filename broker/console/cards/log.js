@@ -1,7 +1,7 @@
 // The card that shows the log of each node. An entry opens when it is pointed at, or chosen with the arrow keys.
 import {card, drawnLater, html, put, say, set} from "../draw.js";
 import {Lanes} from "../drawings/lanes.js";
-import {clock, count, inText, size} from "../text.js";
+import {clock, count, inText, offsetOf, size} from "../text.js";
 import {Refusal} from "../weir.js";
 
 /** @typedef {import("../weir.js").Weir} Weir */
@@ -99,7 +99,7 @@ export class LogCard {
     const entry = raft.entries.get(index);
     if (!entry) return [count(index), where].join("   ");
     const {topic, offset, id} = entry.events[0] ?? {topic: "", offset: null, id: null};
-    const event = topic === "" || offset === null ? inText(topic) : `${inText(topic)} ${count(offset)}`;
+    const event = topic === "" || offset === null ? inText(topic) : `${inText(topic)} ${offsetOf(entry.events[0])}`;
     const more = entry.event_count > 1 ? `and ${count(entry.event_count - 1)} more` : "";
     const time = entry.time && clock(entry.time);
     const facts = [

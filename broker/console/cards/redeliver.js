@@ -6,7 +6,7 @@ import {count, things} from "../text.js";
 /** @typedef {import("../progress.js").Group} Group */
 
 /** @param {string} name */
-export const groupPath = (name) => "/v1/groups/" + encodeURIComponent(name);
+const groupPath = (name) => "/v1/groups/" + encodeURIComponent(name);
 
 /** @param {string} name @param {string} placeholder */
 const input = (name, placeholder) => html("input", {name, placeholder, spellcheck: "false", autocomplete: "off"});

@@ -47,7 +47,8 @@ function adviceFor({dead, dead_letter, order}) {
  * @returns {{[head: string]: Node | string}}
  */
 function cellsOf(range, {order, max_deliveries}) {
-  const first = range.topic === undefined ? `up to ${range.cursor}` : `${range.topic}, offset ${range.offset}`;
+  const place = `${range.partition ? `partition ${range.partition}, ` : ""}offset ${range.offset}`;
+  const first = range.topic === undefined ? `up to ${range.cursor}` : `${range.topic}, ${place}`;
   const more = range.events > 1 ? ` (${things(range.events, "event")})` : "";
   const own = (/** @type {string | null | undefined} */ text) => (text ? html("bdi", {class: "mono"}, text) : "–");
   return {

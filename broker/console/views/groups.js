@@ -1,7 +1,8 @@
 // Consumer groups: whether each is moving, who holds events, and what was given up. `#groups/NAME` adds what holds
 // that group up, and the forms for seek and replay.
+import {kafkaCard} from "../cards/kafka.js";
 import {linkTo} from "../cards/level.js";
-import {groupPath, replayCard, seekCard} from "../cards/redeliver.js";
+import {replayCard, seekCard} from "../cards/redeliver.js";
 import {waitingCard} from "../cards/waiting.js";
 import {card, html, put, say, svg} from "../draw.js";
 import {progressOf} from "../progress.js";
@@ -11,6 +12,7 @@ export const title = "Groups";
 
 /** @typedef {import("../weir.js").Weir} Weir */
 /** @typedef {import("../progress.js").Group} Group */
+/** @typedef {import("../cards/kafka.js").KafkaGroup} KafkaGroup */
 
 const kEveryMs = 1000;
 /** The number of scheduled events is in /metrics, which costs the node more than the list of groups. */
@@ -21,6 +23,15 @@ const kChart = {width: 130, height: 26};
 const kHeads = ["Group", "State", "Reads", "Unfinished", "Last two minutes", "Held by workers", "Given up"];
 
 const chosenName = () => location.hash.slice("#groups/".length);
+
+/**
+ * The name as it stands in a path and in the address. That of a Kafka group may be any bytes.
+ * @param {Group | KafkaGroup} group
+ */
+function pathName(group) {
+  if (!group.kind || !group.group_base64) return encodeURIComponent(group.group);
+  return [...atob(group.group_base64)].map((byte) => "%" + byte.charCodeAt(0).toString(16).padStart(2, "0")).join("");
+}
 
 /**
  * @param {HTMLElement} root
@@ -86,17 +97,18 @@ function groupList(weir) {
   const element = card("Groups", note, table, said);
   element.classList.add("wide");
 
-  /** @param {Group[]} groups @param {Map<string, number>} letters  how many events each dead-letter topic has */
+  /** @param {(Group | KafkaGroup)[]} groups @param {Map<string, number>} letters  how many events each dead-letter topic has */
   function draw(groups, letters) {
     const before = rows;
     rows = new Map();
     for (const group of groups) {
-      const row = before.get(group.group) ?? {element: newRow(group.group), points: []};
-      row.points = [...row.points, group.unfinished].slice(-kPointsMax);
-      row.element.classList.toggle("current", group.group === chosenName());
+      const name = pathName(group);
+      const row = before.get(name) ?? {element: newRow(group), points: []};
+      row.points = [...row.points, group.kind ? group.lag : group.unfinished].slice(-kPointsMax);
+      row.element.classList.toggle("current", name === chosenName());
       for (const cell of row.element.querySelectorAll("td")) cell.remove();
-      row.element.append(...cellsOf(group, row.points, letters));
-      rows.set(group.group, row);
+      row.element.append(...(group.kind ? kafkaCells(group, row.points) : cellsOf(group, row.points, letters)));
+      rows.set(name, row);
     }
     const elements = [...rows.values()].map((row) => row.element);
     if (rows.size !== before.size || elements.some((row) => !row.parentNode)) put(body, ...elements);
@@ -107,20 +119,22 @@ function groupList(weir) {
     say(said, groups.length === 0 ? none : "");
   }
 
-  /** @returns {Promise<string[]>} the names in the list */
+  /** @type {(Group | KafkaGroup)[]} */
+  let groups = [];
+
+  /** Returns the groups in the list. */
   async function load() {
     try {
-      /** @type {{groups: Group[]}} */
-      const {groups} = await weir.get("/v1/groups");
+      ({groups} = await weir.get("/v1/groups"));
       const letters = new Map();
-      for (const topic of new Set(groups.map((group) => group.dead_letter))) {
+      for (const topic of new Set(groups.map((group) => !group.kind && group.dead_letter))) {
         if (topic && weir.rights?.sees(topic)) letters.set(topic, await countOf(weir, topic));
       }
       draw(groups, letters);
     } catch (error) {
       say(said, `The groups cannot be listed: ${/** @type {Error} */ (error).message}.`);
     }
-    return [...rows.keys()];
+    return groups;
   }
   return {element, load};
 }
@@ -133,22 +147,24 @@ function chosenGroup(weir) {
   const element = html("div", {class: "wide chosen-group", hidden: true});
   const said = html("p", {class: "wide bad", role: "status"});
   let shown = "";
-  /** @type {{element: HTMLElement, draw: (group: Group) => void}[]} */
+  /** @type {{element: HTMLElement, draw: (group: any) => void}[]} */
   let cards = [];
 
-  /** @param {string[]} names */
-  async function load(names) {
-    const name = names.includes(chosenName()) ? chosenName() : "";
+  /** @param {(Group | KafkaGroup)[]} groups */
+  async function load(groups) {
+    const listed = groups.find((group) => pathName(group) === chosenName());
+    const name = listed ? chosenName() : "";
     const isNew = name !== shown;
     if (isNew) {
       shown = name;
-      cards = name ? [waitingCard(name), replayCard(weir, name), seekCard(weir, name)] : [];
+      if (listed?.kind) cards = [kafkaCard(listed.group)];
+      else cards = name ? [waitingCard(name), replayCard(weir, name), seekCard(weir, name)] : [];
       put(element, said, ...cards.map((one) => one.element));
     }
     element.hidden = name === "";
     if (name === "") return;
     try {
-      const group = await weir.get(groupPath(name));
+      const group = await weir.get("/v1/groups/" + name);
       if (name !== shown) return;
       for (const one of cards) one.draw(group);
       say(said, "");
@@ -166,8 +182,26 @@ async function countOf(weir, topic) {
   return found.topics[0]?.topic === topic ? found.topics[0].events : 0;
 }
 
-/** @param {string} name */
-const newRow = (name) => html("tr", {}, html("th", {scope: "row"}, html("a", {href: "#groups/" + name}, name)));
+/** @param {Group | KafkaGroup} group */
+const newRow = (group) =>
+  html("tr", {}, html("th", {scope: "row"}, html("a", {href: "#groups/" + pathName(group)}, group.group)));
+
+const soft = (/** @type {any[]} */ ...parts) => html("div", {class: "soft"}, ...parts);
+const cell = (/** @type {string} */ name, /** @type {any[]} */ ...parts) =>
+  html("td", {"data-name": name, class: parts[0] === "–" ? "empty" : null}, ...parts);
+
+/** @param {KafkaGroup} group @param {number[]} points */
+function kafkaCells({state, member_count, lag}, points) {
+  const tone = state === "Stable" ? "good" : state === "Empty" && lag === 0 ? "soft" : "warn";
+  return [
+    cell("State", html("b", {class: tone}, state), soft(`Kafka group with ${things(member_count, "member")}`)),
+    cell("Reads", "–"),
+    cell("Unfinished", html("b", {}, count(lag)), lag === 1 ? " event" : " events"),
+    cell("Last two minutes", chart(points)),
+    cell("Held by workers", "–"),
+    cell("Given up", "–"),
+  ];
+}
 
 /** @param {Group} group @param {number[]} points @param {Map<string, number>} letters */
 function cellsOf(group, points, letters) {
@@ -175,12 +209,9 @@ function cellsOf(group, points, letters) {
   const events = letters.get(topic ?? "");
   let given = /** @type {Node | string} */ (topic ? `to ${topic}` : "–");
   if (events !== undefined) given = html("a", {href: linkTo(topic ?? "")}, `${things(events, "event")} in ${topic}`);
-  const soft = (/** @type {any[]} */ ...parts) => html("div", {class: "soft"}, ...parts);
   const tries = group.max_deliveries && things(group.max_deliveries, "redelivery").replace("ys", "ies");
   const {state, tone, why} = progressOf(group, Date.now());
   const reason = group.oldest_waiting[0]?.reason;
-  const cell = (/** @type {string} */ name, /** @type {any[]} */ ...parts) =>
-    html("td", {"data-name": name, class: parts[0] === "–" ? "empty" : null}, ...parts);
   return [
     cell("State", html("b", {class: tone}, state), soft(why), reason && html("div", {}, html("bdi", {}, reason))),
     cell(

@@ -11,7 +11,7 @@ export const title = "Topics";
 /**
  * @typedef {{topic: string, first_offset: number, next_offset: number, events: number, last_time: string | null,
  *   bytes: number, in_force: {retention: {age: string, bytes: string, count: string | number}, dedup: string,
- *   compact?: boolean}}} Topic
+ *   compact?: boolean, partitions?: number}}} Topic
  */
 
 const kEveryMs = 2000;
@@ -82,7 +82,7 @@ const isPattern = (pattern) => /[*+#]/.test(pattern);
 
 /** @param {Topic} topic */
 function describe(topic) {
-  const {retention, dedup, compact} = topic.in_force;
+  const {retention, dedup, compact, partitions} = topic.in_force;
   const limits = [retention.age, retention.bytes, retention.count].filter((limit) => limit !== "off");
   const ids =
     dedup === "retained"
@@ -95,7 +95,9 @@ function describe(topic) {
   const which = compact ? "Compacted: the latest event of each key is" : "Events are";
   const kept = `${which} kept ${limits.length === 0 ? "for ever" : "up to " + limits.join(", ")}`;
   const [first, last] = [topic.first_offset, topic.next_offset - 1].map(count);
-  const range = topic.events === 0 ? "Empty." : `Offsets ${first} to ${last}, the last at ${clock(topic.last_time)}.`;
+  const within = partitions ? ` in ${things(partitions, "partition")}` : "";
+  const held = partitions ? things(topic.events, "event") + within : `Offsets ${first} to ${last}`;
+  const range = topic.events === 0 ? `Empty${within}.` : `${held}, the last at ${clock(topic.last_time)}.`;
   return `${range} ${kept}. ${ids}.`;
 }
 
