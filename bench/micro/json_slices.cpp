@@ -32,7 +32,7 @@ void measure(benchmark::State& state, const std::string& text, Find find) {
 
 void check_json(benchmark::State& state) {
   const std::string text = event_object(state);
-  for (auto _ : state) { benchmark::DoNotOptimize(broker::http::find_json_fault(text, 64)); }
+  for (auto _ : state) { benchmark::DoNotOptimize(broker::find_json_fault(text, 64)); }
   report(state, 1, text.size());
 }
 BENCHMARK(check_json)->Arg(100)->Arg(100 << 10);

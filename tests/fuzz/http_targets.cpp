@@ -195,7 +195,7 @@ std::vector<std::string> state_request_seeds() {
 
 void run_json(std::string_view bytes) {
   constexpr std::size_t kDepthMax = 64;
-  if (!http::check_json(bytes, kDepthMax)) { return; }
+  if (!broker::check_json(bytes, kDepthMax)) { return; }
   boost::json::parse_options options;
   options.max_depth = 2 * kDepthMax;
   boost::system::error_code code;
