@@ -250,6 +250,7 @@ class WithoutLeader(unittest.TestCase):
                 sending.start()
                 with contextlib.suppress(wire.Closed):
                     client.frame()
+                with contextlib.suppress(OSError):  # the broker may have closed first
                     client.socket.shutdown(socket.SHUT_RDWR)
                 sending.join()
             self.assertLess(watch.most_mib, MEMORY_MIB)
