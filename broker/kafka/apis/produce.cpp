@@ -75,8 +75,10 @@ class Producing {
   void refuse(std::size_t number, Refusal refusal) {
     results_[number]->error = refusal.error;
     results_[number]->text = std::move(refusal.text);
-    // That is the only way to tell a client that waits for no response.
-    if (!is_answered_) { call_.connection->leave(); }
+    // Closing is the only way to tell a client that waits for no response. If this node is cut off, it also spares the
+    // client's further requests the same wait.
+    const bool is_cut_off = refusal.error == Error::not_leader_or_follower || refusal.error == Error::request_timed_out;
+    if (!is_answered_ || is_cut_off) { call_.connection->leave(); }
     one_is_done();
   }
 
