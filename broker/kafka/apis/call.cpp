@@ -148,7 +148,7 @@ void log_change(const Call& call, std::string_view request, std::string_view wha
   }
 }
 
-asio::awaitable<bool> catch_up(Call call) {
+asio::awaitable<bool> catch_up(const Call& call) {
   return call.gateway().barrier(kCatchUpMs);
 }
 

@@ -60,7 +60,7 @@ void log_change(const Call& call, std::string_view request, std::string_view wha
 /// Longer than an election. After that, the client had better ask another node.
 inline constexpr std::uint32_t kCatchUpMs = 1000;
 /// Applies on this node all that is committed. False: no leader has confirmed that in time.
-boost::asio::awaitable<bool> catch_up(Call call);
+boost::asio::awaitable<bool> catch_up(const Call& call);
 
 /// weir's name of a topic, if `verb` is allowed for it. Without a verb, any right to the topic will do.
 [[nodiscard]] std::expected<std::string, Refusal> topic_for(const Call& call, std::string_view kafka_topic,

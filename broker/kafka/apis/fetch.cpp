@@ -86,7 +86,7 @@ class Fetching {
     const std::size_t total = std::min({as_size(request_.bytes_max), kFetchBytesMax, room.bytes});
     for (std::size_t i = 0; i < asked_.size(); ++i) {
       Place& place = places_.all[i];
-      std::string& records = results_[i]->records.bytes;
+      const std::string& records = results_[i]->records.bytes;
       const std::size_t before = records.size();
       if (place.error == Error::none && (bytes_ == 0 || bytes_ < total)) {
         const PartitionRead::Limits limits{

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/kafka/apis/handlers.hpp"
+#include "broker/kafka/apis/operations.hpp"
 #include "broker/service/read/kafka_name.hpp"
 #include "values/partition_name.hpp"
 
@@ -199,9 +200,10 @@ Served serve(Call call, OffsetDeleteRequest request) {
 Served serve(Call call, DescribeGroupsRequest request) {
   const bool is_current = co_await catch_up(call);
   DescribeGroupsResponse response;
-  for (std::string& name : request.groups) {
+  for (const std::string& name : request.groups) {
     FoundGroup group = co_await find_group(call, name, is_current);
-    response.groups.push_back(description_of(std::move(name), std::move(group)));
+    response.groups.push_back(description_of(name, std::move(group)));
+    if (request.wants_operations) { response.groups.back().operations = group_operations(call, name); }
   }
   call.respond(response);
 }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/kafka/apis/handlers.hpp"
+#include "broker/kafka/apis/operations.hpp"
 #include "broker/runtime/endpoint.hpp"
 #include "broker/service/session/offload.hpp"
 
@@ -27,6 +28,7 @@ struct Cluster {
   Broker coordinator;           ///< the leader, if it is among them
   /// The same. If the leader has no Kafka port, it is this node: any node serves writes and reads.
   Broker leader;
+  std::int32_t operations = kOperationsOmitted;
 };
 
 [[nodiscard]] Cluster cluster_of(const NodeStatus& status) {
@@ -52,6 +54,7 @@ struct ListedTopic {
   std::string name;
   Error error = Error::none;
   std::uint32_t partitions = 0;
+  std::int32_t operations = kOperationsOmitted;
 };
 using Listed = std::vector<ListedTopic>;
 
@@ -65,10 +68,10 @@ asio::awaitable<Error> open_topic(Call call, std::string topic) {
   co_return error == Error::unknown_topic_or_partition ? error : Error::leader_not_available;
 }
 
-asio::awaitable<Listed> list_named(Call call, MetadataRequest request) {
+asio::awaitable<Listed> list_named(Call call, const MetadataRequest& request) {
   Listed listed;
   std::vector<std::string> names;
-  for (MetadataRequest::Topic& asked : *request.topics) {
+  for (const MetadataRequest::Topic& asked : *request.topics) {
     auto topic = topic_for(call, asked.name.value_or(""), std::nullopt);
     const Error error = topic ? Error::none : topic.error().error;
     listed.push_back({.name = asked.name.value_or(""), .error = asked.name ? error : Error::unknown_topic_id});
@@ -110,6 +113,7 @@ asio::awaitable<Listed> list_all(Call call) {
   }
   response.cluster_id = cluster.id;
   response.controller = cluster.leader.id;
+  response.operations = cluster.operations;
   const auto partition = [&](std::size_t index) {
     return MetadataResponse::Partition{.error = cluster.leader.id < 0 ? Error::leader_not_available : Error::none,
                                        .index = static_cast<std::int32_t>(index),
@@ -117,8 +121,10 @@ asio::awaitable<Listed> list_all(Call call) {
                                        .replicas = &replicas};
   };
   response.topics = {listed.size(), [&](std::size_t i) {
-                       return MetadataResponse::Topic{
-                           listed[i].error, listed[i].name, {listed[i].partitions, partition}};
+                       return MetadataResponse::Topic{.error = listed[i].error,
+                                                      .name = listed[i].name,
+                                                      .partitions = {listed[i].partitions, partition},
+                                                      .operations = listed[i].operations};
                      }};
   return encode_response(header, response);
 }
@@ -148,10 +154,14 @@ Served serve(Call call, MetadataRequest request) {
   if (wants_all) {
     listed = co_await list_all(call);
   } else {
-    listed = co_await list_named(call, std::move(request));
+    listed = co_await list_named(call, request);
+  }
+  if (request.wants_topic_operations) {
+    for (ListedTopic& topic : listed) { topic.operations = topic_operations(call, topic.name); }
   }
   const auto status = co_await call.thread().status();
-  const Cluster cluster = cluster_of(*status);
+  Cluster cluster = cluster_of(*status);
+  if (request.wants_cluster_operations) { cluster.operations = cluster_operations(); }
   if (cluster.brokers.empty()) { co_return call.connection->leave(); }
   std::size_t partitions = 0;
   for (const ListedTopic& topic : listed) { partitions += topic.partitions; }
@@ -176,10 +186,11 @@ Served serve(Call call, FindCoordinatorRequest request) {
   call.respond(response);
 }
 
-Served serve(Call call, DescribeClusterRequest /*request*/) {
+Served serve(Call call, DescribeClusterRequest request) {
   const auto status = co_await call.thread().status();
   const Cluster cluster = cluster_of(*status);
   DescribeClusterResponse response;
+  if (request.wants_operations) { response.operations = cluster_operations(); }
   response.cluster_id = cluster.id;
   response.controller = cluster.leader.id;
   for (const Broker& broker : cluster.brokers) { response.nodes.push_back({.broker = broker}); }

@@ -236,8 +236,8 @@ Served serve(Call call, DescribeConfigsRequest request) {
 Served serve(Call call, AlterConfigsRequest request) {
   IncrementalAlterConfigsRequest edits;
   edits.only_validates = request.only_validates;
-  for (const ResourceWith<ConfigValue>& each : request.resources) {
-    edits.resources.push_back({each.kind, each.name, edits_of(each.configs)});
+  for (ResourceWith<ConfigValue>& each : request.resources) {
+    edits.resources.push_back({each.kind, std::move(each.name), edits_of(each.configs)});
   }
   return alter_topics(std::move(call), std::move(edits), Others::go);
 }
