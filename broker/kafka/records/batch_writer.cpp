@@ -22,7 +22,8 @@ constexpr std::size_t kRecordHeadBytesMax = 5 + 1 + 10 + 5;
 }
 
 [[nodiscard]] char* put_nullable(char* at, std::optional<std::string_view> bytes) {
-  return std::ranges::copy(bytes.value_or(""), put_varint(at, nullable_length(bytes))).out;
+  at = put_varint(at, nullable_length(bytes));
+  return bytes ? at + bytes->copy(at, bytes->size()) : at;
 }
 
 /// All of a record that does not depend on its batch.
