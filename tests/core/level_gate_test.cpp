@@ -190,6 +190,19 @@ TEST_F(NodeLevel, ALeaderTakesTokensFromOthers) {
   EXPECT_TRUE(three.node->state().tokens().table()->contains("admin"));
 }
 
+TEST_F(NodeLevel, ANodeThatMayBeBehindDoesNotDenyAForwardersLevel) {
+  join(kLevelKnown, Level::first);
+  follow_n2();
+  const auto data = wire::encode(wire::TokenEntry{.time_ms = 0, .changes = {new_admin("admin")}});
+  three.node->peer_message(
+      id_of("n2"), {.incarnation = 2, .boot_nonce = 77},
+      wire::Forward{
+          .number = 1, .boot_nonce = 77, .command = raft::Command::token, .timeout_ms = 1'000, .request = data});
+  const auto replies = three.network.take<wire::ForwardReply>();
+  ASSERT_THAT(replies, SizeIs(1));
+  EXPECT_EQ(std::get<wire::Refused>(replies[0].second.outcome).kind, wire::RefusalKind::overloaded);
+}
+
 TEST_F(NodeLevel, Fault040AnOlderNodeIsLetInNoMore) {
   join(kLevelKnown, kLevelKnown);
   ASSERT_EQ(in_force(), kLevelKnown);

@@ -80,6 +80,10 @@ template <class Entry, class Request>
   }
 }
 
+[[nodiscard]] bool has_applied_own_term(const Replica& replica, const StateMachine& state) {
+  return replica.raft().term_at(state.applied_index()) == replica.raft().current_term();
+}
+
 }  // namespace
 
 Writes::Writes(const Self& self, const StateMachine& state, Replica& replica, const Levels& levels,
@@ -174,7 +178,12 @@ std::optional<wire::Refused> Writes::refuse(const WriteJob& job) const {
                                                     : "this node is shutting down; ask another member");
   }
   if (life_.phase() == Phase::waiting) { return refusal(wire::RefusalKind::no_leader, life_.why() + "; ask a member"); }
-  if (auto too_low = levels_.refuse_below(level_of(job.request))) { return too_low; }
+  if (auto too_low = levels_.refuse_below(level_of(job.request))) {
+    // The forwarder has seen that level, and this node may only be behind.
+    if (job.origin != Origin::forwarded || has_applied_own_term(replica_, state_)) { return too_low; }
+    return refusal(wire::RefusalKind::overloaded,
+                   "the leader is new and does not know the feature level yet; nothing was stored, try again");
+  }
   if (has_too_many_commits(job.request)) {
     return refusal(wire::RefusalKind::malformed,
                    "a request can commit for at most " + std::to_string(kCommitsMax) + " groups; nothing was stored");
@@ -248,8 +257,7 @@ std::optional<wire::Refused> Writes::refuse_unknown_topic(const WriteJob& job) c
   };
   if (all_destinations(*events, is_known)) { return std::nullopt; }
   const std::string name(last);
-  const raft::Raft& raft = replica_.raft();
-  if (raft.term_at(state_.applied_index()) != raft.current_term()) {
+  if (!has_applied_own_term(replica_, state_)) {
     return refusal(wire::RefusalKind::overloaded, "the leader is new and does not know yet whether topic '" + name +
                                                       "' exists; nothing was stored, try again");
   }
