@@ -49,7 +49,7 @@ broker::NodeConfig SimNode::config() {
   }
   if (dice_.chance(1, 2)) { config.looks_per_turn = dice_.between(1, 12); }
   // A read then takes a turn for nearly every event, and a group reads thousands ahead.
-  tasks_in_second_max_ = config.looks_per_turn <= 3 ? 100'000 : 20'000;
+  tasks_in_second_max_ = std::clamp<std::uint64_t>(300'000 / config.looks_per_turn, 20'000, 100'000);
   config.digest_every_entries = kDigestEvery;
   config.level_known = level_;
   config.snapshot_piece_bytes = dice_.between(5'000, 150'000);

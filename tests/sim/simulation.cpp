@@ -499,7 +499,8 @@ void Simulation::read_on(SimNode& node, broker::ReadState from) {
     }
     world_.checkers->readers.read("everything of " + node.name(), everything, from, *batch,
                                   node.node().status().applied_index);
-    if (!batch->up_to_date) {
+    // A full batch ends at its last event, though nothing may match behind that.
+    if (!batch->up_to_date || !batch->events.empty()) {
       return node.later(0, [this, &node, next = batch->next] { read_on(node, next); });
     }
     if (batch->next.after.value < stored) {
