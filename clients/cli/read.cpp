@@ -34,7 +34,7 @@ std::string event_target(const ReadOptions& options) {
 /// if it was compacted; after retention, it is refused. Beyond the end, it stays at the offset, so the topic is asked.
 ExitCode no_such_offset(const ReadOptions& options, const Invocation& invocation,
                         std::optional<std::uint64_t> reached) {
-  std::string text = options.topic + " has no event " + offset_text(options.partition, options.offset);
+  const std::string text = options.topic + " has no event " + offset_text(options.partition, options.offset);
   if (reached > options.offset) { return refuse(text + "; compaction has removed it"); }
   const auto answer = fetch(invocation, "/v1/topics/" + percent_encode(options.topic, Slash::keep), "application/json");
   const auto topic = answer ? client::decode_topic(answer->body) : std::unexpected(answer.error());
