@@ -236,6 +236,24 @@ TEST(Bucket, AMergeThatHasACopyIsNotBuiltAgainFromEvictedInputs) {
   EXPECT_TRUE(one.read({"stays"}) == before);
 }
 
+TEST(Bucket, NoStateHasAnEvictedInputWhoseObjectItsManifestLetsGo) {
+  BucketNode one;
+  for (const char* topic : {"goes", "goes", "stays"}) { one.put(topic, 50'000); }
+  one.evict_all();
+  const std::string input = one.key_of(0);
+  one.pass_ms(5'000);
+  const auto newest_state = [&one] { return list_states(*one.bucket, ObjectKeys("c")).value().back(); };
+  remove_topic(one, "goes");
+  for (std::uint64_t ms = 0; ms < kDeleteAfterMs; ms += 10) {
+    one.image.fail_next_save(storage::Errc::io);  // so that the snapshot keeps the input
+    one.pass_ms(10);
+  }
+  ASSERT_NE(one.key_of(0), input);
+  const auto pack = read_manifest(*one.bucket, newest_state().manifest).value().packs.at(0);
+  EXPECT_TRUE(!pack.stored || pack.is_left_out);
+  one.pass_until([&] { return !one.bucket->objects().contains(input); });
+}
+
 TEST(Bucket, AnErasureWaitsForALaterMergeThatHasReplacedItsOwn) {
   BucketNode one;
   for (const char* topic : {"erased", "removed_later", "stays"}) { one.put(topic); }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/core/bucket/pack_objects.hpp"
 #include "storage/bucket/sealed_object.hpp"
 
 namespace weir::broker {
@@ -14,6 +15,15 @@ constexpr std::size_t kSnapshotReadBytes = std::size_t{4} << 20U;
 
 [[nodiscard]] storage::Error try_again(std::string why) {
   return {storage::Errc::gone, std::move(why)};
+}
+
+/// Whether this is an evicted pack whose object a sweep by this manifest deletes, since a merge of it has a copy. A
+/// restore that has to build that merge would then lack its input.
+[[nodiscard]] bool is_doomed(const BuiltPack& pack, const StateManifest& manifest) {
+  const auto successor = std::ranges::lower_bound(manifest.packs, pack.row.first_index, {},
+                                                  [](const StateManifest::Pack& each) { return each.row.last_index; });
+  return successor != manifest.packs.end() && successor->row.first_index <= pack.row.last_index && successor->stored &&
+         eviction_of(pack.file).value_or(std::nullopt);
 }
 
 /// Fills in the manifest's packs. Returns the numbers of those that the snapshot must have, ascending.
@@ -33,6 +43,7 @@ constexpr std::size_t kSnapshotReadBytes = std::size_t{4} << 20U;
   std::uint64_t bytes = 0;
   for (const BuiltPack& pack : shelf.packs) {
     if (own_copy(pack.row.number)) { continue; }
+    if (is_doomed(pack, manifest)) { return std::unexpected(try_again("the snapshot still has a replaced pack")); }
     included.push_back(pack.row.number);
     bytes += pack.file->size();
   }
