@@ -103,7 +103,7 @@ TEST_F(RebalanceTest, AnAssignmentThatAJoinHasOvertakenIsGivenToNobody) {
 
 TEST_F(RebalanceTest, ANewCoordinatorContinuesWithoutARebalance) {
   make_stable();
-  now_ms += 10 * kSessionMs;
+  now_ms += std::uint64_t{10} * kSessionMs;
   group = Rebalance(stores.at(0), now_ms);
   pass_ms(kSessionMs - 1);
   EXPECT_EQ(heartbeat("a", 1), ConsumerError::none);

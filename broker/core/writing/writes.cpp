@@ -81,7 +81,7 @@ template <class Entry, class Request>
 }
 
 [[nodiscard]] bool has_applied_own_term(const Replica& replica, const StateMachine& state) {
-  return replica.raft().term_at(state.applied_index()) == replica.raft().current_term();
+  return replica.has_begun() && replica.raft().term_at(state.applied_index()) == replica.raft().current_term();
 }
 
 }  // namespace
