@@ -152,6 +152,8 @@ void Archive::end_state() {
     return node_.link.health().failed(BucketUse::state, stored.error());
   }
   node_.link.health().worked(BucketUse::state);
+  // An attempt that was repeated has not ended the tail.
+  if (pause_.failures() > 0 && !node_.state.is_applying()) { tail_->flush(); }
   pause_ = {};
   newest_ = *stored;
   bytes_since_state_ -= bytes_at_upload_;
