@@ -1,5 +1,6 @@
 #include "broker/http/api/gap_text.hpp"
 
+#include "broker/core/state/topics/partitioning.hpp"
 #include "broker/http/api/problem.hpp"
 #include "broker/http/api/record_fields.hpp"
 #include "broker/http/text/json_text.hpp"
@@ -59,7 +60,7 @@ std::vector<Fact> gap_facts(const Gap& gap) {
 }  // namespace
 
 std::string gap_detail(const Gap& gap) {
-  const std::string what = " of " + topic_phrase(gap.topic) + " were " + std::string(cause_text(gap.cause).phrase);
+  const std::string what = " of " + partition_text(gap.topic) + " were " + std::string(cause_text(gap.cause).phrase);
   if (!gap.positions) {
     return "offsets " + std::to_string(gap.from.value) + " to " + std::to_string(gap.to.value) + what;
   }

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <ranges>
 
+#include "broker/core/state/topics/partitioning.hpp"
 #include "broker/http/message/request.hpp"
 #include "broker/runtime/time_text.hpp"
 #include "values/base64.hpp"
@@ -143,14 +144,8 @@ void append_partition(JsonObject& object, std::uint32_t partition) {
   if (partition != 0) { object.number("partition", partition); }
 }
 
-std::string topic_phrase(std::string_view name) {
-  const auto [topic, partition] = values::split_partition(name);
-  return (partition == 0 ? "" : "partition " + std::to_string(partition) + " of ") + "topic '" + std::string(topic) +
-         "'";
-}
-
 Failure no_partition(std::string_view name) {
-  return not_found(topic_phrase(name) + " not found; partitions count from 0, and GET /v1/topics/" +
+  return not_found(partition_text(name) + " not found; partitions count from 0, and GET /v1/topics/" +
                    std::string(values::whole_topic(name)) + " lists them");
 }
 

@@ -36,8 +36,6 @@ struct ShownEvent {
 void append_topic(JsonObject& object, std::string_view name);
 /// Writes nothing for partition 0.
 void append_partition(JsonObject& object, std::uint32_t partition);
-/// "topic 'T'" or "partition 3 of topic 'T'", for messages.
-[[nodiscard]] std::string topic_phrase(std::string_view name);
 [[nodiscard]] Failure no_partition(std::string_view name);
 
 /// Writes the member `name` if the bytes are UTF-8, else `name`_base64.

@@ -6,6 +6,7 @@
 #include <iterator>
 #include <utility>
 
+#include "broker/core/state/topics/partitioning.hpp"
 #include "broker/core/state/topics/topic.hpp"
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/gap_text.hpp"
@@ -77,7 +78,7 @@ std::optional<Failure> refuse_offset(Offset offset, const std::string& topic, co
     return values::is_later_partition(topic) ? no_partition(topic) : not_found("topic '" + topic + "' not found");
   }
   if (offset > start.next_offset) {
-    return bad_request(topic_phrase(topic) + " has no event " + std::to_string(offset.value) +
+    return bad_request(partition_text(topic) + " has no event " + std::to_string(offset.value) +
                        " yet; its next offset is " + std::to_string(start.next_offset.value));
   }
   if (offset >= start.first_offset) { return std::nullopt; }
