@@ -122,6 +122,7 @@ SegmentFiles::ReserveUse::ReserveUse(std::shared_ptr<SegmentFiles> files) : file
   if (files_->reserve_uses_ == 0) { files_->reserve_used_at_ = std::chrono::steady_clock::now(); }
   ++files_->reserve_uses_;
   ++files_->reserve_uses_begun_;
+  if (!files_->reserve_spent_at_) { files_->reserve_spent_at_ = files_->reserve_used_at_; }
   files_->lacks_room_.store(true, std::memory_order_relaxed);
   files_->changed_.wait(lock, [this] { return !files_->making_; });
   static_cast<void>(unlink((files_->options_.folder + "/" + kReserveName).c_str()));
@@ -144,7 +145,17 @@ void SegmentFiles::ReserveUse::goes_on() {
 
 bool SegmentFiles::is_reserve_needed() {
   const std::scoped_lock lock(mutex_);
-  return reserve_uses_ > 0 && std::chrono::steady_clock::now() - reserve_used_at_ < options_.reserve_wait;
+  if (!reserve_spent_at_) { return false; }
+  const auto since = reserve_uses_ > 0 ? reserve_used_at_ : *reserve_spent_at_;
+  return std::chrono::steady_clock::now() - since < options_.reserve_wait;
+}
+
+// Half of what is left may always be taken: a small pack can replace a large one.
+bool SegmentFiles::may_take_pack(std::uint64_t bytes) {
+  if (const std::scoped_lock lock(mutex_); !reserve_spent_at_) { return true; }
+  look_at_disk();
+  const std::uint64_t left = free_bytes_.load(std::memory_order_relaxed);
+  return bytes <= left - std::min(left / 2, kCommitEdges + checkpoint_room());
 }
 
 DiskSpace SegmentFiles::space(std::uint64_t bytes) const {
@@ -179,8 +190,12 @@ void SegmentFiles::look_at_disk() {
 
 // A quarter of a segment is for a pack, after which the log that it comes from can go.
 std::uint64_t SegmentFiles::reserve_bytes() const {
+  return kReserveBase + options_.segment_bytes / 4 + std::max(options_.segment_bytes / 8, checkpoint_room());
+}
+
+std::uint64_t SegmentFiles::checkpoint_room() const {
   const std::uint64_t checkpoint = checkpoint_bytes_.load(std::memory_order_relaxed);
-  return kReserveBase + options_.segment_bytes / 4 + std::max(options_.segment_bytes / 8, checkpoint + checkpoint / 2);
+  return checkpoint + checkpoint / 2;
 }
 
 // --- the thread
@@ -228,6 +243,7 @@ bool SegmentFiles::make_files(std::unique_lock<std::mutex>& lock) {
   making_ = true;
   lock.unlock();
   Done made = fill_reserve();
+  const bool is_filled = made.has_value();
   if (made && !is_ready) {
     made = make_next();
     if (!made) { static_cast<void>(unlink((options_.folder + "/" + kNextName).c_str())); }
@@ -236,7 +252,9 @@ bool SegmentFiles::make_files(std::unique_lock<std::mutex>& lock) {
   making_ = false;
   if (!is_ready) { ready_ = made.has_value(); }
   // If somebody began to use the reserve meanwhile, it is gone again.
-  const bool done = made && reserve_uses_begun_ == uses_begun;
+  const bool is_untouched = reserve_uses_begun_ == uses_begun;
+  if (is_filled && is_untouched) { reserve_spent_at_.reset(); }
+  const bool done = made && is_untouched;
   wanted_ = !done;
   // A disk that cannot be written to is treated like a full one: in both cases new events have to wait.
   lacks_room_.store(!done, std::memory_order_relaxed);

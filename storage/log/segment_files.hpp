@@ -14,6 +14,7 @@
 #include <expected>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <thread>
@@ -79,10 +80,14 @@ class SegmentFiles {
    private:
     std::shared_ptr<SegmentFiles> files_;
   };
-  /// Whether events must leave the disk's free space to an operation that uses the reserve. Without that space it would
-  /// fail, and the disk could stay full for ever. False once the operation has not gone on for Options::reserve_wait:
-  /// it may itself wait for something that is written after those events.
+  /// Whether events must leave the disk's free space to operations that free space: while one uses the reserve, and
+  /// until the reserve is refilled, as it takes several. Otherwise one would fail, and the disk could stay full for
+  /// ever. Either lasts at most Options::reserve_wait, unless the operation goes on: it may itself wait for something
+  /// that is written after those events.
   [[nodiscard]] bool is_reserve_needed();
+  /// Whether a pack of this size leaves the part of the reserve that a checkpoint and a new log file need. Only these
+  /// free what the pack replaces.
+  [[nodiscard]] bool may_take_pack(std::uint64_t bytes);
   /// Reports the size of the newest checkpoint, so that the reserve has room for another one.
   void checkpoint_took(std::uint64_t bytes) { checkpoint_bytes_.store(bytes, std::memory_order_relaxed); }
 
@@ -109,6 +114,7 @@ class SegmentFiles {
   [[nodiscard]] Done fill_reserve() const;
   [[nodiscard]] Done make_next() const;
   [[nodiscard]] std::uint64_t reserve_bytes() const;
+  [[nodiscard]] std::uint64_t checkpoint_room() const;
   void look_at_disk();
 
   const Options options_;
@@ -125,6 +131,8 @@ class SegmentFiles {
   int reserve_uses_ = 0;                  ///< how many are active
   std::uint64_t reserve_uses_begun_ = 0;  ///< how many there have ever been
   std::chrono::steady_clock::time_point reserve_used_at_;  ///< when the first began, or one went on
+  /// When the reserve was given up; empty once it is refilled.
+  std::optional<std::chrono::steady_clock::time_point> reserve_spent_at_;
   std::vector<std::string> to_remove_;
   std::vector<std::string> not_removed_;
   IdRuns to_close_;

@@ -221,8 +221,12 @@ std::expected<PackFilePtr, Error> PackFiles::put(std::uint64_t number, std::stri
   if (!folder) { return replaced_by_snapshot(); }
   const PackRecord record{.number = number, .copy = ++last_copy_, .bytes = bytes.size(), .checksum = xxh3(bytes)};
   const auto pack = std::make_shared<DiskPack>(folder, record);
-  auto stored = with_reserve(
-      segment_files_, [&](SegmentFiles::ReserveUse* /*use*/) { return store_pack(folder->path(), *pack, bytes); });
+  auto stored = with_reserve(segment_files_, [&](SegmentFiles::ReserveUse* /*use*/) -> std::expected<void, Error> {
+    if (const auto files = segment_files_.lock(); files && !files->may_take_pack(bytes.size())) {
+      return in_file(pack->file().path(), {Errc::disk_full, "would leave no room for a checkpoint"});
+    }
+    return store_pack(folder->path(), *pack, bytes);
+  });
   if (const auto files = segment_files_.lock(); files && stored) { files->took(bytes.size()); }
 
   const std::scoped_lock lock(mutex_);

@@ -158,6 +158,7 @@ TEST_F(LmdbPacks, FAULTS42_EventsLeaveTheReserveToPacking) {
   };
   ASSERT_TRUE(packs().index(keys_.packs(1), meanwhile, OldKeys::keep).has_value());
   EXPECT_EQ(calls, 2);
+  store_->wait_for_background();  // which refills the reserve
   EXPECT_TRUE(append_entries(*store_, entries(9, 9, 1, 5'000'000)).has_value());
 }
 

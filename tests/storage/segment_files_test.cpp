@@ -9,6 +9,7 @@
 #include <memory>
 #include <thread>
 
+#include "tests/storage/file_size_limit.hpp"
 #include "tests/storage/flush_hook.hpp"
 #include "tests/storage/free_space.hpp"
 #include "tests/storage/sample.hpp"
@@ -81,6 +82,7 @@ TEST_F(SegmentFilesTest, FAULTS42_EventsDoNotWaitForeverForAnOperationThatDoesNo
     const SegmentFiles::ReserveUse use(files_);
     EXPECT_TRUE(files_->is_reserve_needed());
   }
+  files_->wait_until_idle();
   EXPECT_FALSE(files_->is_reserve_needed());
   const TempFolder other{Medium::memory};
   const auto impatient = std::make_shared<SegmentFiles>(SegmentFiles::Options{
@@ -89,6 +91,29 @@ TEST_F(SegmentFilesTest, FAULTS42_EventsDoNotWaitForeverForAnOperationThatDoesNo
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
   while (impatient->is_reserve_needed() && std::chrono::steady_clock::now() < deadline) { std::this_thread::yield(); }
   EXPECT_FALSE(impatient->is_reserve_needed());
+}
+
+// A pack frees nothing before a checkpoint and a new file have followed it.
+TEST_F(SegmentFilesTest, FAULTS42_EventsWaitUntilTheReserveIsRefilled) {
+  {
+    const FileSizeLimit full(4'096);
+    static_cast<void>(SegmentFiles::ReserveUse(files_));
+    EXPECT_TRUE(files_->is_reserve_needed());
+  }
+  files_->wait_until_idle();
+  EXPECT_FALSE(files_->is_reserve_needed());
+}
+
+TEST_F(SegmentFilesTest, FAULTS42_APackLeavesSomeOfTheReserveToACheckpoint) {
+  disk_.set(1'000'000);
+  files_->checkpoint_took(100'000);
+  EXPECT_TRUE(files_->may_take_pack(1'000'000)) << "the reserve is still there";
+  const SegmentFiles::ReserveUse use(files_);
+  EXPECT_TRUE(files_->may_take_pack(550'000));
+  EXPECT_FALSE(files_->may_take_pack(650'000));
+  disk_.set(102'400);
+  EXPECT_TRUE(files_->may_take_pack(51'200));
+  EXPECT_FALSE(files_->may_take_pack(51'201));
 }
 
 }  // namespace
