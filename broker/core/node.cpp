@@ -90,6 +90,9 @@ void Node::peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage mess
   } else if (const auto* copy = std::get_if<wire::CopyMessage>(&message)) {
     parts_->tiering.receive(peer, *copy);
   } else {
+    if (const auto* report = std::get_if<wire::PackReport>(&message)) {
+      parts_->writes.follower_room().hear(peer, report->lacks_room);
+    }
     parts_->packing.receive(peer, message, parts_->writes.room());
   }
   settle_all();

@@ -67,6 +67,7 @@ void Node::tick() {
 /// Hands leadership over only once each time the disk fills up. Otherwise leadership would go round in a circle if all
 /// disks are full.
 void Node::tend_space() {
+  parts_->writes.follower_room().tend();
   const storage::DiskSpace space = parts_->writes.room();
   const bool has_room = space == storage::DiskSpace::enough;
   if (!has_room && !parts_->recovery.is_installing()) { parts_->trimming.free_space(); }
@@ -87,6 +88,7 @@ void Node::settle_all() {
   }
   if (!parts_->replica.has_begun() || parts_->life.has_failed()) { return; }
   settling_ = true;
+  parts_->packing.report_lack(parts_->writes.room());
   do {
     unsettled_ = false;
     parts_->reads.ask();

@@ -5,6 +5,8 @@ publishing once there is room again. A member whose disk is full does not hold u
 The disks are small tmpfs mounts in a mount namespace that belongs to the test.
 """
 
+import base64
+import os
 import unittest
 
 from cluster import Cluster, wait_until
@@ -110,6 +112,23 @@ class FullDisk(unittest.TestCase):
         self.cluster.wait_for_position(self.stored)
         for broker in self.cluster:
             self.check_serves_all(broker)
+
+    def test_a_leader_refuses_what_its_followers_have_no_room_for_and_can_still_free_it(self):
+        self.start(3, ["n2", "n3"])
+        leader = self.cluster["n1"]
+        self.cluster.wait_for_level()
+        self.cluster.make_leader(leader)
+        for disk in self.disks.values():
+            disk.fill(disk.free_bytes() - 4 * SEGMENT_BYTES)
+
+        def is_refused():
+            # Packing would free the disks of events that can be compressed.
+            answer = leader.client.publish_lines(TOPIC, [{"data": base64.b64encode(os.urandom(150_000)).decode()}])
+            return answer.status == 507 and "too many members" in answer.json()["detail"]
+
+        wait_until(is_refused, 60, "the leader refuses events", every_s=0)
+        wait_until(lambda: leader.client.request("DELETE", f"/v1/topics/{TOPIC}").status < 300, 30, "it is removed")
+        wait_until(lambda: leader.client.publish_lines("other", [{"data": BODY}]).status == 201, 60, "there is room")
 
     def test_a_member_whose_disk_fills_holds_up_nobody_and_comes_back(self):
         self.start(3, ["n1", "n2", "n3"])

@@ -173,5 +173,74 @@ TEST_F(NodeSpace, Fault042WithRoomNothingIsHastened) {
   EXPECT_THAT(alone.disk.rolls, IsEmpty());
 }
 
+/// Three members at the newest level.
+class MembersSpace : public testing::Test {
+ protected:
+  MembersSpace() {
+    three.join();
+    for (const std::uint64_t n : {2U, 3U}) {
+      wire::Hello hello = hello_of("n" + std::to_string(n), "c", n);
+      hello.level = wire::kLevelKnown;
+      three.node->peer_up(hello);
+    }
+    three.lead();
+    live(50);
+  }
+  void hear(std::uint64_t n, bool lacks_room) {
+    three.node->peer_message(id_of("n" + std::to_string(n)), {.incarnation = n, .boot_nonce = 77},
+                             wire::PackReport{.lacks_room = lacks_room});
+  }
+  std::string outcome_of(std::size_t place) {
+    three.settle();
+    return three.outcomes[place];
+  }
+  std::string store() { return outcome_of(three.publish({.events = {{.topic = "t"}}})); }
+  void live(int ticks) {
+    for (int i = 0; i < ticks; ++i) {
+      three.tick();
+      three.settle();
+    }
+  }
+
+  NodeFixture three;
+};
+
+TEST_F(MembersSpace, Fault042TheLeaderRefusesEventsThatNoMajorityHasRoomFor) {
+  hear(2, true);
+  EXPECT_EQ(store(), "0@1");
+  hear(3, true);
+  EXPECT_THAT(store(), HasSubstr("disk_full"));
+  const auto removal =
+      three.write(wire::TopicChange{.topic = "t", .action = wire::TopicAction::remove, .settings = {}});
+  EXPECT_THAT(outcome_of(removal), testing::Not(testing::AnyOf("", HasSubstr("disk_full"))));
+  hear(2, false);
+  EXPECT_EQ(store(), "1@2");
+}
+
+TEST_F(MembersSpace, Fault042AFollowerThatIsDownHasNoRoomToOffer) {
+  three.obedient = {"n2"};
+  live(100);
+  hear(2, true);
+  EXPECT_THAT(store(), HasSubstr("disk_full"));
+  live(400);
+  EXPECT_EQ(store(), "0@1") << "a member that no longer says so has room";
+}
+
+TEST_F(MembersSpace, Fault042AFollowerReportsItsFullDiskAtOnceAndLaterThatItHasRoom) {
+  const NodeStatus before = three.node->status();
+  ASSERT_GE(before.level.in_force, wire::Level::packs);
+  three.follow(before.term.next(), before.last_index.value, before.term.value);
+  three.disk.room = storage::DiskSpace::nearly_full;
+  three.disk.finish_all();
+  const auto full = three.network.take<wire::PackReport>();
+  ASSERT_THAT(full, SizeIs(1));
+  EXPECT_TRUE(full.front().second.lacks_room);
+  three.disk.room = storage::DiskSpace::enough;
+  three.tick(20);
+  const auto freed = three.network.take<wire::PackReport>();
+  ASSERT_THAT(freed, SizeIs(1));
+  EXPECT_FALSE(freed.front().second.lacks_room);
+}
+
 }  // namespace
 }  // namespace weir::broker::test

@@ -13,9 +13,10 @@ constexpr std::uint64_t kRepeatReportUs = 1'000'000;
 }  // namespace
 
 void PackReports::tend(const wire::PackReport& own) {
-  if (state_.level() < wire::Level::packs || !has_wish(own)) { return; }
+  if (state_.level() < wire::Level::packs || !(has_wish(own) || sent_.lacks_room)) { return; }
   const raft::NodeId leader = replica_.raft().leader();
   if (replica_.leads()) {
+    sent_ = {};
     grant(own);
   } else if (leader != raft::kNobody && (own != sent_ || clock_.steady_us() >= repeat_at_us_)) {
     answer(leader, own);

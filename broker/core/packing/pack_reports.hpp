@@ -19,8 +19,9 @@ class PackReports {
               const Clock& clock)
       : state_(state), replica_(replica), proposals_(proposals), network_(network), clock_(clock) {}
 
-  /// Call this every few ticks with this node's own report. A follower sends it if it has a wish.
+  /// Call this every few ticks with this node's own report. A follower sends it if it has a wish, or has room again.
   void tend(const wire::PackReport& own);
+  [[nodiscard]] bool has_reported_lack() const { return sent_.lacks_room; }
   /// Answers a PackPoll.
   void answer(raft::NodeId leader, const wire::PackReport& own);
   /// The leader takes a member's wishes.

@@ -46,6 +46,11 @@ void Packing::tend(storage::DiskSpace room) {
   proposals_.tend();
 }
 
+void Packing::report_lack(storage::DiskSpace room) {
+  const bool is_news = room != storage::DiskSpace::enough && !reports_.has_reported_lack();
+  if (is_news && !node_.replica.leads() && !node_.recovery.is_installing()) { reports_.tend(report(room)); }
+}
+
 void Packing::receive(raft::NodeId peer, const wire::PeerMessage& message, storage::DiskSpace room) {
   if (!node_.replica.has_begun() || !node_.roster.is_current(peer)) { return; }
   if (const auto* theirs = std::get_if<wire::PackReport>(&message)) {

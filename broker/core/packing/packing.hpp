@@ -45,6 +45,8 @@ class Packing {
   void tick(storage::DiskSpace room);
   /// Call this every few ticks.
   void tend(storage::DiskSpace room);
+  /// Call this after each write to the log, as the leader must know of a full disk before it sends much more.
+  void report_lack(storage::DiskSpace room);
   /// Ignores messages that are not about packs.
   void receive(raft::NodeId peer, const wire::PeerMessage& message, storage::DiskSpace room);
   void role_changed() {

@@ -104,6 +104,7 @@ Writes::Writes(const Self& self, const StateMachine& state, Replica& replica, co
       clock_(clock),
       life_(life),
       dispatch_(std::move(dispatch)),
+      follower_room_(replica, clock),
       own_repeats_(state, reader, packs),
       forwarder_(network, clock, self.id(), self.config().random.boot_nonce,
                  [this](WriteJob job) { submit(std::move(job)); }),
@@ -198,6 +199,11 @@ std::optional<wire::Refused> Writes::refuse(const WriteJob& job) const {
     return refusal(wire::RefusalKind::disk_full,
                    "the disk of this node has no room for more events; nothing was stored: remove topics or let them "
                    "keep less, free space, or ask another member");
+  }
+  if (brings_events(job.request) && follower_room_.is_lacking()) {
+    return refusal(wire::RefusalKind::disk_full,
+                   "the disks of too many members have no room for more events (weir cluster status names them); "
+                   "nothing was stored: remove topics or let them keep less, or free space");
   }
   if (pending_bytes_ + bytes > self_.config().pending.bytes_max || pending() >= self_.config().pending.requests_max) {
     return refusal(wire::RefusalKind::overloaded,

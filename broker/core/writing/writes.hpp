@@ -25,6 +25,7 @@
 #include "broker/core/state/log_time.hpp"
 #include "broker/core/state/state_machine.hpp"
 #include "broker/core/writing/coalescer.hpp"
+#include "broker/core/writing/follower_room.hpp"
 #include "broker/core/writing/forwarder.hpp"
 #include "broker/core/writing/own_repeats.hpp"
 #include "broker/core/writing/write_job.hpp"
@@ -73,6 +74,7 @@ class Writes {
   [[nodiscard]] storage::DiskSpace room() const { return disk_.space(refused_bytes_); }
   /// Reports what room() returned. True: that has changed.
   bool saw_room(storage::DiskSpace space);
+  [[nodiscard]] FollowerRoom& follower_room() { return follower_room_; }
   [[nodiscard]] std::uint64_t refused() const { return refused_; }
   [[nodiscard]] std::uint64_t forwarded() const { return forwarder_.forwarded(); }
 
@@ -106,6 +108,7 @@ class Writes {
   const Clock& clock_;
   const Life& life_;
   std::function<void(WriteJob)> dispatch_;
+  FollowerRoom follower_room_;
   OwnRepeats own_repeats_;
   Forwarder forwarder_;
   Coalescer coalescer_;
