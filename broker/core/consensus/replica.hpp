@@ -47,7 +47,8 @@ class Replica {
   Replica(const Replica&) = delete;
   Replica& operator=(const Replica&) = delete;
 
-  /// The node has a log and knows its members. Call once. Until then, only leads() and has_begun() may be called.
+  /// The node has a log and knows its members. Call once. Until then, only leads(), has_begun() and is_in_own_term()
+  /// may be called.
   void begin(const raft::Config& config, raft::Recovered recovered);
   [[nodiscard]] bool has_begun() const { return raft_.has_value(); }
 
@@ -81,6 +82,10 @@ class Replica {
 
   [[nodiscard]] const raft::Raft& raft() const { return *raft_; }
   [[nodiscard]] bool leads() const { return !stopped_ && raft_ && raft_->role() == raft::Role::leader; }
+  /// Whether the state, applied up to `applied`, has everything that earlier leaders have committed.
+  [[nodiscard]] bool is_in_own_term(raft::Index applied) const {
+    return raft_ && raft_->term_at(applied) == raft_->current_term();
+  }
   /// How many entries of the log are not on this node's disk yet.
   [[nodiscard]] std::uint64_t entries_unwritten() const { return raft_->last_index() - raft_->durable_index(); }
   [[nodiscard]] std::uint64_t disk_writes() const { return disk_writes_; }

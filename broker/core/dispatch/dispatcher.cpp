@@ -146,9 +146,7 @@ void Dispatcher::begin(const DeskPtr& desk) {
     return end(desk, 0);
   }
   // Until an entry of its own term is applied, a leader may not know all claims.
-  if (replica_.leads() && replica_.raft().term_at(state_.applied_index()) != replica_.raft().current_term()) {
-    return end(desk, 0);
-  }
+  if (replica_.leads() && !replica_.is_in_own_term(state_.applied_index())) { return end(desk, 0); }
   const auto has_lease = [this](const WaitingWant& want) { return earlier_lease(want.asked()).has_value(); };
   for (auto& want : desk->wants.take_if(has_lease, kWantsPerPlan)) {
     want.job.answer(earlier_lease(want.asked()).value_or(without_lease(wire::GroupWhat::idle)));

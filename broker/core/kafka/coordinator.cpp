@@ -37,7 +37,7 @@ Coordinator::Coordinator(const StateMachine& state, const Replica& replica, cons
       office_(std::make_shared<Coordinator*>(this)) {}
 
 bool Coordinator::is_current() const {
-  return replica_.leads() && replica_.raft().term_at(state_.applied_index()) == replica_.raft().current_term();
+  return replica_.leads() && replica_.is_in_own_term(state_.applied_index());
 }
 
 void Coordinator::take(ConsumerCall call, ConsumerDone done) {

@@ -51,7 +51,7 @@ bool MemberChanges::change(const MemberChange& change, std::uint32_t timeout_ms,
   }
   // Entries of earlier leaders that are not applied yet may raise the level. Until they are, the new member must know
   // everything that this node knows.
-  const bool knows_level = replica_.raft().term_at(state_.applied_index()) == replica_.raft().current_term();
+  const bool knows_level = replica_.is_in_own_term(state_.applied_index());
   auto next = changed(members_.config(), change, roster_.latest_hello(wire::node_id(change.node)),
                       roster_.members_without_data(), knows_level ? levels_.next() : self_.config().level_known);
   if (!next) {

@@ -64,8 +64,7 @@ void PackProposals::begin_anew() {
 void PackProposals::tend() {
   if (!replica_.leads() || state_.level() < wire::Level::packs || disk_.packs() == nullptr) { return; }
   // Until an entry of its own term is applied, a leader may not know all packs.
-  const raft::Raft& raft = replica_.raft();
-  if (state_.applied_index() < proposed_ || raft.term_at(state_.applied_index()) != raft.current_term()) { return; }
+  if (state_.applied_index() < proposed_ || !replica_.is_in_own_term(state_.applied_index())) { return; }
   // Half of the time is left for the purge itself, and for members that lag.
   const std::uint64_t unerased_ms = state_.packs().unerased_since_ms();
   if (unerased_ms != 0 && wanted_.erase_to <= state_.packs().erase_to() &&
@@ -81,7 +80,7 @@ void PackProposals::tend() {
   is_cutting_ = is_measuring_;
   if (propose_change()) { return; }
   if (!is_surveying_ && changes_.empty() && jobs_from(state_, PackSource::packs) == 0) { begin_survey(); }
-  if (raft.last_index() <= wanted_.beyond) { propose({.action = wire::PackAction::mark}); }
+  if (replica_.raft().last_index() <= wanted_.beyond) { propose({.action = wire::PackAction::mark}); }
 }
 
 /// Refused while leadership is being handed over or too much is uncommitted. The next tend() tries again.

@@ -70,7 +70,7 @@ void ScheduleWriter::tend() {
 /// While an entry is applied in steps, some rows have envelopes that cannot be read yet.
 bool ScheduleWriter::may_write() const {
   return replica_.leads() && !life_.has_failed() && !state_.is_applying() &&
-         replica_.raft().term_at(state_.applied_index()) == replica_.raft().current_term();
+         replica_.is_in_own_term(state_.applied_index());
 }
 
 std::uint64_t ScheduleWriter::now_ms() const {

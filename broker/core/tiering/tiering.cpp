@@ -47,9 +47,8 @@ void Tiering::tick() {
 
 /// Until an entry of its own term is applied, a leader may not know all packs and copies.
 bool Tiering::should_write() const {
-  const raft::Raft& raft = node_.replica.raft();
   return node_.replica.leads() && !link_.limits().is_read_only && !node_.members.epoch().empty() &&
-         raft.term_at(node_.state.applied_index()) == raft.current_term();
+         node_.replica.is_in_own_term(node_.state.applied_index());
 }
 
 void Tiering::begin_to_write() {

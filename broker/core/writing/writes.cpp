@@ -80,10 +80,6 @@ template <class Entry, class Request>
   }
 }
 
-[[nodiscard]] bool has_applied_own_term(const Replica& replica, const StateMachine& state) {
-  return replica.has_begun() && replica.raft().term_at(state.applied_index()) == replica.raft().current_term();
-}
-
 }  // namespace
 
 Writes::Writes(const Self& self, const StateMachine& state, Replica& replica, const Levels& levels,
@@ -181,7 +177,7 @@ std::optional<wire::Refused> Writes::refuse(const WriteJob& job) const {
   if (life_.phase() == Phase::waiting) { return refusal(wire::RefusalKind::no_leader, life_.why() + "; ask a member"); }
   if (auto too_low = levels_.refuse_below(level_of(job.request))) {
     // The forwarder has seen that level, and this node may only be behind.
-    if (job.origin != Origin::forwarded || has_applied_own_term(replica_, state_)) { return too_low; }
+    if (job.origin != Origin::forwarded || replica_.is_in_own_term(state_.applied_index())) { return too_low; }
     return refusal(wire::RefusalKind::overloaded,
                    "the leader is new and does not know the feature level yet; nothing was stored, try again");
   }
@@ -263,7 +259,7 @@ std::optional<wire::Refused> Writes::refuse_unknown_topic(const WriteJob& job) c
   };
   if (all_destinations(*events, is_known)) { return std::nullopt; }
   const std::string name(last);
-  if (!has_applied_own_term(replica_, state_)) {
+  if (!replica_.is_in_own_term(state_.applied_index())) {
     return refusal(wire::RefusalKind::overloaded, "the leader is new and does not know yet whether topic '" + name +
                                                       "' exists; nothing was stored, try again");
   }
