@@ -96,7 +96,8 @@ class Coalescing : public testing::Test {
                            [this] {
                              ++encoded;
                              return level;
-                           }}};
+                           },
+                       .knows_log_time = [] { return true; }}};
 };
 
 TEST_F(Coalescing, ALoneWriteWaitsForNobody) {

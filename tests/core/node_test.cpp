@@ -114,6 +114,25 @@ TEST(Node, AnswersProposalsOfTwoOfItsLeadershipsAtTheSameIndex) {
   EXPECT_EQ(three.node->counters().pending_requests, 0U);
 }
 
+TEST(Node, ANewLeaderStampsNoWriteWithAnEarlierTimeThanItsPredecessorHas) {
+  NodeFixture three;
+  three.join();
+  const std::uint64_t ahead_ms = three.clock.wall + 60'000;
+  raft::Entry earlier = publish_entry(2, {{.events = {{.id = "a"}}}}, ahead_ms);
+  earlier.term = raft::Term{2};
+  three.receive("n2", earlier.term,
+                raft::AppendEntries{.prev_log_index = raft::Index{1},
+                                    .prev_log_term = raft::Term{1},
+                                    .leader_commit = raft::Index{},
+                                    .entries = {earlier},
+                                    .read_context = {}});
+  const auto waiting = three.publish({.events = {{.id = "b"}}}, 60'000);
+  three.network.sent.clear();
+  three.lead();
+  ASSERT_EQ(three.outcomes[waiting], "1@2");
+  EXPECT_EQ(decoded(three.disk.log.back())->time_ms(), ahead_ms);
+}
+
 TEST(Node, ThatStepsDownAnswersUnknownForWhatItAppended) {
   NodeFixture three;
   three.join();

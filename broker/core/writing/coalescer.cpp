@@ -75,7 +75,7 @@ void Coalescer::submit(WriteJob job) {
 /// is encoded. So it may queue behind the one that is being written.
 bool Coalescer::is_time_to_propose() const {
   if (waiting_.empty() || !replica_.leads() || !replica_.raft().would_append(refused_bytes_)) { return false; }
-  return replica_.entries_unwritten() <= (waiting_bytes_ >= kEntryCostTarget ? 1 : 0);
+  return replica_.entries_unwritten() <= (waiting_bytes_ >= kEntryCostTarget ? 1 : 0) && hooks_.knows_log_time();
 }
 
 bool Coalescer::flush() {

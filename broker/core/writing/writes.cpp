@@ -109,6 +109,7 @@ Writes::Writes(const Self& self, const StateMachine& state, Replica& replica, co
           {.give_back = [this](WriteJob job) { give_back(std::move(job)); },
            .answer = [this](WriteJob& job, wire::Outcome& outcome) { own_repeats_.answer(job, outcome); },
            .level = [this] { return levels_.next(); },
+           .knows_log_time = [this] { return replica_.is_in_own_term(state_.applied_index()); },
            .appended = [this](const std::vector<WriteJob>& jobs, raft::Index index) { show_appended(jobs, index); }}),
       alive_(std::make_shared<Writes*>(this)) {}
 
