@@ -74,11 +74,10 @@ struct FromGroup {
 using From =
     std::variant<FromEarliest, FromLatest, FromOffset, FromLast, FromTime, FromCursor, FromGroup, FromKey, FromState>;
 
-/// Where a read continues: with everything that matches after `after`, except the first `skip` events and those below
-/// the two floors. The floors hold events back when `from` named an offset or a time that does not exist yet.
+/// Where a read continues: with everything that matches after `after`, except what is below the two floors. They hold
+/// events back when `from` named an offset or a time that does not exist yet.
 struct ReadState {
   Position after;
-  std::uint64_t skip = 0;
   Offset offset_floor;
   std::uint64_t time_floor_ms = 0;
   Position gap_told;  ///< removals up to here need no `gap`: the reader knows of them or did not ask for those events

@@ -26,9 +26,10 @@ class Reading : public testing::Test {
     for (const auto& topic : topics) { publish({{.events = {{.topic = topic}}}}, next_time_ms++); }
   }
   [[nodiscard]] ReadState start(const Selector& selector, const From& from) {
-    const auto started = test::start(reader, selector, from);
-    EXPECT_TRUE(started);
-    return started->state;
+    std::optional<ReadState> state;
+    reader.start(selector, from, "e1", [&state](const auto& started) { state = started.value().state; });
+    disk.finish_all();
+    return state.value();
   }
   ReadBatch read(const Selector& selector, const ReadState& from, ReadLimits limits = {}) {
     return put_together([&](const ReadState& at, ReadLimits left) { return read_once(selector, at, left); }, from,
@@ -165,6 +166,24 @@ TEST_F(Reading, TheLastEventsOfAPatternMayBeginInTheMiddleOfAnEntry) {
   EXPECT_THAT(positions(pattern, FromLast{2}), ElementsAre(4, 5));
   EXPECT_THAT(positions(pattern, FromLast{3}), ElementsAre(3, 4, 5));
   EXPECT_THAT(positions(pattern, FromLast{9}), ElementsAre(1, 3, 4, 5));
+}
+
+TEST_F(Reading, TheLastEventsComeAlsoIfRetentionTakesThoseBeforeThemAfterTheStart) {
+  publish({{.events = {{.topic = "a"}, {.topic = "a"}, {.topic = "a"}, {.topic = "a"}}}});
+  const ReadState begun = start(a, FromLast{2});
+  log.apply(retain_entry({{"a", Offset{2}}}));
+  const ReadBatch batch = read(a, begun);
+  EXPECT_FALSE(batch.removed);
+  ASSERT_EQ(batch.events.size(), 2U);
+  EXPECT_EQ(batch.events.front().offset, Offset{2});
+}
+
+TEST_F(Reading, TheLastEventsMayBeginFarInsideALargeEntry) {
+  Request large;
+  large.events.resize(2'500, {.topic = "a"});
+  publish({large});
+  publish_each({"b", "a"});
+  EXPECT_THAT(positions(a, FromLast{3}), ElementsAre(2'499, 2'500, 2'502));
 }
 
 TEST_F(Reading, GoesOnInTheMiddleOfAnEntryWhereALimitEndedTheLast) {

@@ -40,8 +40,8 @@ class PlainSearch {
     for (const TopicId topic : topics()) { removed = std::max(removed, state_.topics()[topic].removed_to); }
     return removed;
   }
-  [[nodiscard]] ReadState last(std::uint64_t count) const {
-    ReadState start;
+  [[nodiscard]] LastStart last(std::uint64_t count) const {
+    LastStart start;
     if (count == 0) {
       start.after = state_.last_position();
       return start;
@@ -52,7 +52,7 @@ class PlainSearch {
       sum += kept_in(*row);
       if (sum >= count) {
         start.after = row->first_position.prev();
-        start.skip = sum - count;
+        start.of_row = sum == count ? 0 : kept_in(*row) - (sum - count);
         return start;
       }
     }
@@ -154,7 +154,7 @@ TEST_F(SearchModel, Fault072SaysWhatALookAtEverythingWouldHoweverSmallTheSteps) 
     ASSERT_EQ(answer_of(removed, step), plain.removed_to()) << round;
     const std::uint64_t count = random.between(0, 200);
     LastSearch last(log.state, selector, count);
-    ASSERT_EQ(answer_of(last, step), count >= log.state.last_position().value ? ReadState{} : plain.last(count))
+    ASSERT_EQ(answer_of(last, step), count >= log.state.last_position().value ? LastStart{} : plain.last(count))
         << round << ", the last " << count;
     CountSearch behind(log.state, selector, at);
     ASSERT_EQ(answer_of(behind, step), plain.count_after(at)) << round << " " << at.value << " by " << step;

@@ -42,28 +42,27 @@ constexpr std::size_t kCountsMax = std::size_t{1} << 18U;
   return count;
 }
 
-/// Replaces the events that `start` skips by the position of the last of them.
-[[nodiscard]] PackResult<ReadState> without_skip(OpenPack& pack, const OpenPack::Slices& slices,
-                                                 const TopicFloors& floors, ReadState start) {
+/// The position of the `count`th retained event behind `after`. Requires that there is one.
+[[nodiscard]] PackResult<Position> nth_behind(OpenPack& pack, const OpenPack::Slices& slices, const TopicFloors& floors,
+                                              Position after, std::uint64_t count) {
   std::vector<Position> positions;
   for (const OpenPack::Slice& slice : slices.rows) {
-    if (slice.last_position <= start.after) { continue; }
+    if (slice.last_position <= after) { continue; }
     const auto events = pack.events(slice);
     if (!events) { return std::unexpected(events.error()); }
     const Offset first = floor_in(floors, slice.topic);
     for (const OpenPack::Event& event : *events) {
-      if (event.position > start.after && event.offset >= first) { positions.push_back(event.position); }
+      if (event.position > after && event.offset >= first) { positions.push_back(event.position); }
     }
   }
-  const auto last = positions.begin() + static_cast<std::ptrdiff_t>(std::exchange(start.skip, 0) - 1);
+  const auto last = positions.begin() + static_cast<std::ptrdiff_t>(count - 1);
   std::ranges::nth_element(positions, last);
-  start.after = *last;
-  return start;
+  return *last;
 }
 
-/// Where the last `count` events of a pack begin. Requires that it has so many.
-[[nodiscard]] PackResult<ReadState> last_in(const BuiltPack& pack, const PackCounts::Question& question,
-                                            std::uint64_t count) {
+/// The position before the last `count` events of a pack. Requires that it has so many.
+[[nodiscard]] PackResult<Position> last_in(const BuiltPack& pack, const PackCounts::Question& question,
+                                           std::uint64_t count) {
   auto open = OpenPack::open(pack);
   if (!open) { return std::unexpected(std::move(open.error())); }
   const auto slices = open->slices(question.selector);
@@ -75,20 +74,18 @@ constexpr std::size_t kCountsMax = std::size_t{1} << 18U;
     }
   }
   std::ranges::sort(whole, std::greater{});
-  ReadState start;
-  start.after = pack.row.after;
+  Position after = pack.row.after;
   std::uint64_t behind = 0;
   for (const auto& [first, events] : whole) {
     behind += events;
     if (behind >= count) {
-      start.after = first.prev();
+      after = first.prev();
       break;
     }
   }
-  const auto exact = count_slices(*open, *slices, question.floors, start.after);
+  const auto exact = count_slices(*open, *slices, question.floors, after);
   if (!exact) { return std::unexpected(exact.error()); }
-  start.skip = exact->events - count;
-  return question.has_holes && start.skip > 0 ? without_skip(*open, *slices, question.floors, start) : start;
+  return exact->events > count ? nth_behind(*open, *slices, question.floors, after, exact->events - count) : after;
 }
 
 }  // namespace
@@ -135,8 +132,8 @@ std::optional<PackResult<PackedCount>> PackCounts::count(const Question& questio
   return progress.count;
 }
 
-std::optional<PackResult<ReadState>> PackCounts::last(const Question& question, std::uint64_t count,
-                                                      Progress& progress) {
+std::optional<PackResult<Position>> PackCounts::last(const Question& question, std::uint64_t count,
+                                                     Progress& progress) {
   const Shelf& shelf = *question.shelf;
   const std::string text = question.selector.text();
   for (std::size_t opened = 0; progress.packs < shelf.packs.size(); ++progress.packs) {
@@ -149,7 +146,7 @@ std::optional<PackResult<ReadState>> PackCounts::last(const Question& question, 
     }
     progress.count.add(*more);
   }
-  return ReadState{};
+  return Position{};
 }
 
 }  // namespace weir::broker

@@ -33,8 +33,6 @@ class PackCounts {
     ShelfPtr shelf;
     Selector selector;
     TopicFloors floors;
-    /// Compaction may remove events between the start of a read and the read, so it cannot count on `skip`.
-    bool has_holes = false;
   };
   /// How far an answer has come. It begins at {}.
   struct Progress {
@@ -46,9 +44,9 @@ class PackCounts {
   /// The retained events after a position.
   [[nodiscard]] std::optional<PackResult<PackedCount>> count(const Question& question, Position after,
                                                              Progress& progress);
-  /// Where the last `count` retained events of the shelf begin.
-  [[nodiscard]] std::optional<PackResult<ReadState>> last(const Question& question, std::uint64_t count,
-                                                          Progress& progress);
+  /// The position before the last `count` retained events of the shelf.
+  [[nodiscard]] std::optional<PackResult<Position>> last(const Question& question, std::uint64_t count,
+                                                         Progress& progress);
 
  private:
   /// Counts in `opened` if it has to read the pack.

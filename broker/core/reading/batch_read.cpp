@@ -132,10 +132,6 @@ void BatchRead::take_event(const std::shared_ptr<const wire::PublishView>& event
     return selector.single_topic() == events->topics()[events->topic_number(event.ordinal)];
   };
   if ((event.offset < batch.next.offset_floor && is_of_floor()) || event.time_ms < batch.next.time_floor_ms) { return; }
-  if (batch.next.skip > 0) {
-    --batch.next.skip;
-    return;
-  }
   if (state.local_packs().is_compacted(event.position)) { return; }
   event.body_bytes = static_cast<std::uint32_t>(events->body_size(event.ordinal));
   bytes += event.body_bytes;

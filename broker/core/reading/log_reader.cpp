@@ -15,8 +15,6 @@ namespace {
 constexpr std::size_t kEventsPerLook = 16;
 /// How many looks has_events() may take. If that is not enough, a read finds out, as it can take several turns.
 constexpr std::size_t kLooksToWait = 1024;
-/// How many packed events are fetched at a time while a reader has to skip some.
-constexpr std::size_t kSkippedAtOnce = 4096;
 /// A reader that takes this many packed events at once is likely to want the next ones.
 constexpr std::size_t kEventsToGoOn = 64;
 /// Most of a block is only decompressed. That costs this share of what it costs to send as much of the log.
@@ -178,10 +176,8 @@ void LogReader::fetch_packed(std::shared_ptr<BatchRead> read) {
       read->done(std::unexpected(ReadError::stopping));
       return;
     }
-    ReadLimits limits = read->limits;
-    if (read->batch.next.skip > 0) { limits = {.events_max = std::max(limits.events_max, kSkippedAtOnce)}; }
     read->packed_from = (*alive)->state_.shelf();
-    (*alive)->packs_.events(read->selector, read->batch.next.after, limits,
+    (*alive)->packs_.events(read->selector, read->batch.next.after, read->limits,
                             [self, read](std::expected<PackedEvents, ReadError> packed) {
                               const auto still = self.lock();
                               if (!still || !packed) {

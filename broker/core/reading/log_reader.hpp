@@ -47,7 +47,9 @@ class LogReader {
 
  private:
   struct Starting;
+  struct RowTail;
   struct IdRead;
+  using PositionDone = std::move_only_function<void(const std::expected<Position, ReadError>&)>;
   using Entries = std::expected<std::vector<raft::Entry>, storage::Error>;
   /// What the disk returned for the range that begins with `first`.
   struct RangeRead {
@@ -62,8 +64,9 @@ class LogReader {
   /// Whether the selector names one topic, which is or was compacted.
   [[nodiscard]] bool has_holes(const Selector& selector) const;
   [[nodiscard]] ReadState start_at_offset(std::optional<TopicId> topic, Offset offset) const;
-  /// Asks the packs if the start lies in them, and answers.
+  /// Asks the packs or an entry if the start lies in them, and answers.
   void finish(Starting& starting, ReadStart start);
+  void find_tail(const std::shared_ptr<RowTail>& tail);
   /// The position up to which the shelf has nothing to offer to this selector, after `after`.
   [[nodiscard]] Position pass_packs(const Selector& selector, Position after) const;
   void fetch_packed(std::shared_ptr<BatchRead> read);

@@ -1,5 +1,6 @@
 // LogReader: where a read begins.
 #include <algorithm>
+#include <deque>
 #include <utility>
 
 #include "broker/core/reading/log_reader.hpp"
@@ -26,7 +27,7 @@ struct LogReader::Starting {
   std::optional<Position> removed_to;
   ShelfPtr shelf;  ///< as it was when `last` began
   std::optional<LastSearch> last;
-  ReadState last_start;
+  LastStart last_start;
   TopicWalk walk;
   bool meets_holes = false;  ///< a topic matches that is or was compacted
 
@@ -37,6 +38,17 @@ struct LogReader::Starting {
     const auto look = [&](TopicId topic) { meets_holes = meets_holes || state.topics()[topic].has_holes; };
     return needs_none || meets_holes || walk.go_on(state, selector, looks, look) || meets_holes;
   }
+};
+
+/// A search for the last events of one row. It reads them, because a number of events to skip would be wrong as soon as
+/// retention took one of those.
+struct LogReader::RowTail {
+  Selector selector;
+  ReadState from;
+  Position end;
+  std::uint64_t count = 0;
+  PositionDone done;
+  std::deque<Position> last = {};
 };
 
 void LogReader::start(Selector selector, From from, const std::string& epoch, StartDone done) {
@@ -88,34 +100,54 @@ void LogReader::finish(Starting& starting, ReadStart start) {
                                 !state_.events().part_at(*state_.topics().find(*name), at->offset);
   const bool is_packed_time = time != nullptr && state_.shelf()->reaches(time->time_ms);
   const bool is_packed_last = starting.last && starting.last->missing() > 0 && !starting.shelf->packs.empty();
-  if (!is_packed_offset && !is_packed_time && !is_packed_last) {
+  const LastStart last = starting.last_start;
+  if (!is_packed_offset && !is_packed_time && !is_packed_last && last.of_row == 0) {
     starting.done(std::move(start));
     return;
   }
-  auto begin = [start = std::move(start),
-                done = std::move(starting.done)](const std::expected<ReadState, ReadError>& found) mutable {
-    if (!found) {
-      done(std::unexpected(start_error_of(found.error())));
+  auto begin_behind = [start = std::move(start),
+                       done = std::move(starting.done)](const std::expected<Position, ReadError>& after) mutable {
+    if (!after) {
+      done(std::unexpected(start_error_of(after.error())));
       return;
     }
-    start.state.after = found->after;
-    start.state.skip = found->skip;
+    start.state.after = *after;
     done(std::move(start));
   };
-  if (is_packed_last) {
-    packs_.last(starting.shelf, starting.selector, starting.last->missing(), std::move(begin));
+  if (last.of_row > 0) {
+    ReadState from;
+    from.after = last.after;
+    from.gap_told = Position{kNumberLimit};
+    find_tail(std::make_shared<RowTail>(starting.selector, from, starting.last->row_end(), last.of_row,
+                                        std::move(begin_behind)));
     return;
   }
-  auto begin_at = [begin = std::move(begin)](const std::expected<Position, ReadError>& first) mutable {
-    ReadState found;
-    found.after = first ? first->prev() : Position{};
-    begin(first ? std::expected<ReadState, ReadError>(found) : std::unexpected(first.error()));
+  if (is_packed_last) {
+    packs_.last(starting.shelf, starting.selector, starting.last->missing(), std::move(begin_behind));
+    return;
+  }
+  auto begin_at = [begin_behind = std::move(begin_behind)](const std::expected<Position, ReadError>& first) mutable {
+    begin_behind(first ? std::expected<Position, ReadError>(first->prev()) : first);
   };
   if (is_packed_time) {
     packs_.position_at(time->time_ms, std::move(begin_at));
   } else {
     packs_.position_of(std::string(*name), at->offset, std::move(begin_at));
   }
+}
+
+void LogReader::find_tail(const std::shared_ptr<RowTail>& tail) {
+  // A batch never comes once this reader is gone.
+  read(tail->selector, tail->from, {}, [this, tail](const std::expected<ReadBatch, ReadError>& batch) {
+    if (!batch) { return tail->done(std::unexpected(batch.error())); }
+    for (const ReadEvent& event : batch->events) {
+      if (event.position < tail->end) { tail->last.push_back(event.position); }
+      if (tail->last.size() > tail->count) { tail->last.pop_front(); }
+    }
+    tail->from = batch->next;
+    if (!batch->up_to_date && batch->next.after.next() < tail->end) { return find_tail(tail); }
+    tail->done((tail->last.empty() ? tail->end : tail->last.front()).prev());
+  });
 }
 
 ReadStart LogReader::started(const Starting& starting) const {
@@ -137,7 +169,7 @@ ReadStart LogReader::started(const Starting& starting) const {
     start.state = start_at_offset(topic, at->offset);
     if (topic && at->offset < start.first_offset) { start.loss = state_.topics().loss(*topic, {}); }
   } else if (std::holds_alternative<FromLast>(from)) {
-    start.state = starting.last_start;
+    start.state.after = starting.last_start.after;
   } else if (const auto* time = std::get_if<FromTime>(&from)) {
     start.state.after = state_.events().first_at(time->time_ms).prev();
     start.state.time_floor_ms = time->time_ms;
@@ -171,12 +203,11 @@ bool LogReader::has_holes(const Selector& selector) const {
 
 ReadState LogReader::start_at_offset(std::optional<TopicId> topic, Offset offset) const {
   if (topic && offset < state_.topics()[*topic].first_offset) {
-    return {.after = {}, .skip = 0, .offset_floor = offset, .time_floor_ms = 0, .gap_told = {}};
+    return {.after = {}, .offset_floor = offset, .time_floor_ms = 0, .gap_told = {}};
   }
   const auto row = topic ? state_.events().part_at(*topic, offset) : std::nullopt;
   // If the offset does not exist yet, the reader waits for it. It never gets anything older instead (FAULTS 68).
   return {.after = row ? row->first_position.prev() : state_.last_position(),
-          .skip = 0,
           .offset_floor = offset,
           .time_floor_ms = 0,
           .gap_told = {}};

@@ -89,10 +89,7 @@ void PackReads::position_at(std::uint64_t time_ms, Done<Position> done) {
 
 void PackReads::with_floors(ShelfPtr shelf, Selector selector, Position after,
                             std::move_only_function<void(PackCounts::Question)> next) {
-  PackCounts::Question question{.shelf = std::move(shelf),
-                                .selector = std::move(selector),
-                                .floors = {},
-                                .has_holes = state_.topics().has_holes()};
+  PackCounts::Question question{.shelf = std::move(shelf), .selector = std::move(selector), .floors = {}};
   turns_.begin([this, question = std::move(question), after, walk = TopicWalk(),
                 next = std::move(next)](std::size_t looks) mutable {
     TopicFloors& floors = question.floors;
@@ -122,11 +119,11 @@ void PackReads::count(ShelfPtr shelf, Selector selector, Position after, Done<Pa
       });
 }
 
-void PackReads::last(ShelfPtr shelf, Selector selector, std::uint64_t count, Done<ReadState> done) {
+void PackReads::last(ShelfPtr shelf, Selector selector, std::uint64_t count, Done<Position> done) {
   with_floors(
       std::move(shelf), std::move(selector), state_.removed_to(),
       [this, count, done = std::move(done)](PackCounts::Question question) mutable {
-        ask<ReadState>(
+        ask<Position>(
             [caches = caches_, question = std::move(question), count, progress = PackCounts::Progress{}]() mutable {
               return caches->counts.last(question, count, progress);
             },

@@ -39,8 +39,8 @@ class PackReads {
   void position_at(std::uint64_t time_ms, Done<Position> done);
   /// The retained events on this shelf that match after a position.
   void count(ShelfPtr shelf, Selector selector, Position after, Done<PackedCount> done);
-  /// Where the last `count` of them begin.
-  void last(ShelfPtr shelf, Selector selector, std::uint64_t count, Done<ReadState> done);
+  /// The position before the last `count` of them.
+  void last(ShelfPtr shelf, Selector selector, std::uint64_t count, Done<Position> done);
   /// A topic keeps its floor, with nothing known, while the bucket does not give the events that decide it.
   void floors(std::vector<PackedLimits> limits, Done<std::vector<PackedFloor>> done);
   void ids(std::vector<PackedName> names, Done<PackedIds> done);

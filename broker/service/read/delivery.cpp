@@ -49,7 +49,6 @@ Delivery::Delivery(ReadPlan plan, const ReadStart& start)
 }
 
 bool Delivery::is_placed_at(const ReadStart& start) const {
-  if (start.state.skip > 0) { return false; }
   if (const auto* from = std::get_if<FromOffset>(&plan_.from)) {
     return from->offset <= start.first_offset || from->offset == start.next_offset;
   }
@@ -152,7 +151,6 @@ bool Delivery::pass(std::span<const ReadEvent> events, Room room, Step& step) {
       step.gap = std::move(gap);
     }
     state_.after = event.position;
-    state_.skip = 0;  // an event is only returned after all events to be skipped
     position_ = event.position;
     is_placed_ = true;
     next_offset_ = event.offset.next();
@@ -169,7 +167,7 @@ void Delivery::pass_end(const ReadBatch& batch, std::uint64_t now_ms) {
   position_ = std::max(position_, batch.next.after);
   // Everything from here on is wanted, unless the read waits for a future offset or time.
   const bool waits = state_.offset_floor > end_at_start_ || state_.time_floor_ms > now_ms;
-  is_placed_ = is_placed_ || (batch.up_to_date && state_.skip == 0 && !waits);
+  is_placed_ = is_placed_ || (batch.up_to_date && !waits);
   if (batch.up_to_date && (!next_is_known_ || has_holes_)) {
     // No event is left, so reading continues at the end. A time floor may hold events back: then report no gap.
     next_offset_ = std::max(next_offset_, end_at_start_);

@@ -108,7 +108,7 @@ void Seeker::seek(SimNode& node) {
   node.node().start_read(seek->selector, seek->from, [this, &node, seek](const auto& started) {
     if (!started) { return; }
     seek->state = started->state;
-    world_.history.note("seek", node.place(), seek->from.index(), seek->state.after.value, seek->state.skip);
+    world_.history.note("seek", node.place(), seek->from.index(), seek->state.after.value);
     world_.history.coverage.packed_seeks += seek->state.after < node.node().state().shelf()->last_position ? 1 : 0;
     read(node, seek);
   });
@@ -125,8 +125,6 @@ void Seeker::read(SimNode& node, const std::shared_ptr<Seek>& seek) {
 }
 
 void Seeker::got(SimNode& node, const std::shared_ptr<Seek>& seek, const broker::ReadBatch& batch) {
-  // What is skipped was counted before the gap, so it says nothing about what comes behind.
-  if (batch.removed && std::holds_alternative<broker::FromLast>(seek->from) && !seek->has_first) { return; }
   if (!seek->has_first && (!batch.events.empty() || batch.up_to_date)) {
     const Position first = batch.events.empty() ? batch.applied.next() : batch.events.front().position;
     check_soon([this, seek = *seek, first, ended_at = applied_at(node)] { check_start(seek, first.value, ended_at); });

@@ -14,13 +14,6 @@ namespace {
   return end > begin ? end - begin : 0;
 }
 
-[[nodiscard]] ReadState begin_behind(Position after, std::uint64_t skip = 0) {
-  ReadState state;
-  state.after = after;
-  state.skip = skip;
-  return state;
-}
-
 }  // namespace
 
 // --- the next rows
@@ -176,13 +169,13 @@ LastSearch::LastSearch(const StateMachine& state, const Selector& selector, std:
       as_of_(state.last_position()),
       end_(as_of_.next()) {
   if (count == 0) {
-    start_ = begin_behind(as_of_);
+    start_ = LastStart{.after = as_of_};
   } else if (count >= as_of_.value) {
-    start_ = ReadState{};
+    start_ = LastStart{};
   }
 }
 
-std::optional<ReadState> LastSearch::go_on(std::size_t& looks) {
+std::optional<LastStart> LastSearch::go_on(std::size_t& looks) {
   if (!start_) {
     ways_.go_on(
         looks, [this](std::size_t& some) { return walk_rows(some); },
@@ -200,17 +193,19 @@ bool LastSearch::walk_rows(std::size_t& looks) {
       if (looks == 0) { return false; }
       --looks;
       if (matches(state_, selector_, events.topic_of(row, next_part_))) {
-        found_ += kept_of(state_, events.part_of(row, next_part_));
+        in_row_ += kept_of(state_, events.part_of(row, next_part_));
       }
     }
     next_part_ = 0;
-    end_ = events.first_position(row);
+    const Position row_end = std::exchange(end_, events.first_position(row));
+    const std::uint64_t in_row = std::exchange(in_row_, 0);
+    found_ += in_row;
     if (found_ >= count_) {
-      start_ = begin_behind(end_.prev(), found_ - count_);
+      begin_in(end_, row_end, in_row, found_);
       return true;
     }
   }
-  start_ = ReadState{};
+  start_ = LastStart{};
   missing_ = count_ - found_;
   return true;
 }
@@ -223,9 +218,19 @@ bool LastSearch::walk_topics(std::size_t& looks) {
     count_back(looks);
   });
   if (!at_end || counting_) { return false; }
-  start_ = in_rows_ < count_ ? ReadState{} : begin_behind(by_row_.begin()->first.prev(), in_rows_ - count_);
-  missing_ = count_ - std::min(count_, in_rows_);
+  if (in_rows_ < count_) {
+    start_ = LastStart{};
+    missing_ = count_ - in_rows_;
+  } else {
+    const auto first = by_row_.begin();
+    begin_in(first->first, by_row_.size() > 1 ? std::next(first)->first : as_of_.next(), first->second, in_rows_);
+  }
   return true;
+}
+
+void LastSearch::begin_in(Position row, Position row_end, std::uint64_t in_row, std::uint64_t total) {
+  start_ = LastStart{.after = row.prev(), .of_row = total > count_ ? in_row - (total - count_) : 0};
+  row_end_ = row_end;
 }
 
 /// Counts until `looks` are used up, or until nothing is left in this topic that may be among the last events.

@@ -122,14 +122,24 @@ class RemovedSearch {
   std::optional<Position> result_;
 };
 
+/// The last events begin in the row behind `after`. Only its entry knows how its topics alternate.
+struct LastStart {
+  Position after;
+  std::uint64_t of_row = 0;  ///< how many of them that row has; 0 if they are all that match there
+
+  friend bool operator==(const LastStart&, const LastStart&) = default;
+};
+
 /// Finds the place where the last `count` matching events begin. It looks only behind the shelf as it is at first.
 class LastSearch {
  public:
   LastSearch(const StateMachine& state, const Selector& selector, std::uint64_t count);
   /// nullopt = not known yet.
-  std::optional<ReadState> go_on(std::size_t& looks);
+  std::optional<LastStart> go_on(std::size_t& looks);
   /// Once that is known: how many of the events are not in the log. They may be on the shelf.
   [[nodiscard]] std::uint64_t missing() const { return missing_; }
+  /// If LastStart::of_row is set: behind that row, and not behind the next one that matches.
+  [[nodiscard]] Position row_end() const { return row_end_; }
 
  private:
   /// A topic whose events are counted from its end, and the offset that this has reached.
@@ -144,6 +154,8 @@ class LastSearch {
   bool walk_topics(std::size_t& looks);
   void count_back(std::size_t& looks);
   void count(Position row, std::uint64_t events);
+  /// From this row on, `total` events match, and `in_row` of them in it.
+  void begin_in(Position row, Position row_end, std::uint64_t in_row, std::uint64_t total);
 
   const StateMachine& state_;
   const Selector& selector_;
@@ -153,13 +165,15 @@ class LastSearch {
   Position as_of_;
   Position end_;               ///< the rows before this position are left
   std::size_t next_part_ = 0;  ///< the next part to look at in the latest of them
-  std::uint64_t found_ = 0;
+  std::uint64_t found_ = 0;    ///< in the rows from end_ on
+  std::uint64_t in_row_ = 0;   ///< in the parts before next_part_
+  Position row_end_;
   TopicWalk walk_;
   std::optional<Counting> counting_;
   std::map<Position, std::uint64_t> by_row_;  ///< the latest rows that have `count` events together
   std::uint64_t in_rows_ = 0;                 ///< the sum of by_row_
   TwoWays ways_;
-  std::optional<ReadState> start_;
+  std::optional<LastStart> start_;
 };
 
 /// Counts the retained events that match after a position. If the entry that holds the position has several topics,
