@@ -64,19 +64,25 @@ void Node::tick() {
   tick_drain();
 }
 
-/// Hands leadership over only once each time the disk fills up. Otherwise leadership would go round in a circle if all
-/// disks are full.
+/// Hands leadership over once when the disk fills up, and again only if the others are known to have room. Otherwise
+/// leadership would go round in a circle if all disks are full.
 void Node::tend_space() {
-  parts_->writes.follower_room().tend();
+  FollowerRoom& followers = parts_->writes.follower_room();
+  followers.tend();
   const storage::DiskSpace space = parts_->writes.room();
   const bool has_room = space == storage::DiskSpace::enough;
   if (!has_room && !parts_->recovery.is_installing()) { parts_->trimming.free_space(); }
-  if (!parts_->writes.saw_room(space)) { return; }
-  parts_->trimming.free_space_anew();
-  parts_->life.notice(has_room ? "there is room on the disk again: events are taken"
-                               : "the disk has no room for more events: they are refused until there is");
-  if (!has_room && parts_->replica.leads()) {
-    parts_->replica.transfer_leadership();
+  const bool has_changed = parts_->writes.saw_room(space);
+  if (has_changed) {
+    parts_->trimming.free_space_anew();
+    parts_->life.notice(has_room ? "there is room on the disk again: events are taken"
+                                 : "the disk has no room for more events: they are refused until there is");
+  }
+  if (has_room || !parts_->replica.leads()) { return; }
+  const bool followers_report = parts_->state.level() >= wire::Level::packs;
+  const auto successor = followers_report ? followers.take_successor() : std::nullopt;
+  if (successor || has_changed) {
+    parts_->replica.transfer_leadership(successor.value_or(raft::kNobody));
     settle_all();
   }
 }

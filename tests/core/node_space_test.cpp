@@ -2,6 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "tests/core/node_fixture.hpp"
 
 namespace weir::broker::test {
@@ -224,6 +226,26 @@ TEST_F(MembersSpace, Fault042AFollowerThatIsDownHasNoRoomToOffer) {
   EXPECT_THAT(store(), HasSubstr("disk_full"));
   live(400);
   EXPECT_EQ(store(), "0@1") << "a member that no longer says so has room";
+}
+
+TEST_F(MembersSpace, Fault042AFullLeaderHandsOverWheneverTheOthersCanGoOnWithoutIt) {
+  const auto hand_overs = [this](bool is_n2_full) {
+    std::size_t count = 0;
+    for (int i = 0; i < 700; ++i) {
+      hear(2, is_n2_full);
+      three.tick();
+      count += static_cast<std::size_t>(std::ranges::count_if(three.network.sent, [](const auto& sent) {
+        const auto* message = std::get_if<raft::Message>(&sent.second);
+        return message != nullptr && std::holds_alternative<raft::TimeoutNow>(message->body);
+      }));
+      three.settle();
+    }
+    return count;
+  };
+  three.disk.room = storage::DiskSpace::nearly_full;
+  EXPECT_GT(hand_overs(true), 0U) << "as it fills; nobody takes over";
+  EXPECT_EQ(hand_overs(true), 0U);
+  EXPECT_GT(hand_overs(false), 0U);
 }
 
 TEST_F(MembersSpace, Fault042AFollowerReportsItsFullDiskAtOnceAndLaterThatItHasRoom) {

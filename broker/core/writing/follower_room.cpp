@@ -1,6 +1,7 @@
 #include "broker/core/writing/follower_room.hpp"
 
-#include <cstddef>
+#include <algorithm>
+#include <functional>
 
 #include "raft/quorum.hpp"
 
@@ -18,19 +19,43 @@ void FollowerRoom::hear(raft::NodeId member, bool lacks_room) {
 }
 
 void FollowerRoom::tend() {
-  std::erase_if(full_until_us_, [now_us = clock_.steady_us()](const auto& each) { return each.second <= now_us; });
-  is_lacking_ = !full_until_us_.empty() && replica_.leads() && needs_full_follower();
+  const std::uint64_t now_us = clock_.steady_us();
+  std::erase_if(full_until_us_, [now_us](const auto& each) { return each.second <= now_us; });
+  is_lacking_ = false;
+  if (!replica_.leads()) {
+    successor_at_us_ = now_us + kRoomReportLifeUs;
+  } else if (!full_until_us_.empty()) {
+    const Followers others = followers();
+    const std::size_t own = replica_.raft().configuration().is_voter(replica_.raft().leader()) ? 1 : 0;
+    is_lacking_ = others.some_lack_room && others.with_room.size() + own < majority();
+  }
 }
 
-bool FollowerRoom::needs_full_follower() const {
-  const raft::Raft& raft = replica_.raft();
-  std::size_t full = 0;
-  std::size_t with_room = raft.configuration().is_voter(raft.leader()) ? 1 : 0;
-  for (const raft::ProgressView& follower : raft.progress()) {
-    if (follower.is_learner || !follower.recently_active) { continue; }
-    ++(full_until_us_.contains(follower.node) ? full : with_room);
+std::optional<raft::NodeId> FollowerRoom::take_successor() {
+  if (!replica_.leads() || clock_.steady_us() < successor_at_us_) { return std::nullopt; }
+  const Followers others = followers();
+  if (others.with_room.size() < majority()) { return std::nullopt; }
+  successor_at_us_ = clock_.steady_us() + kRoomReportLifeUs;
+  return others.with_room.front();
+}
+
+FollowerRoom::Followers FollowerRoom::followers() const {
+  auto views = replica_.raft().progress();
+  std::ranges::stable_sort(views, std::greater{}, &raft::ProgressView::match_index);
+  Followers found;
+  for (const raft::ProgressView& view : views) {
+    if (view.is_learner || !view.recently_active) { continue; }
+    if (full_until_us_.contains(view.node)) {
+      found.some_lack_room = true;
+    } else {
+      found.with_room.push_back(view.node);
+    }
   }
-  return full > 0 && with_room < raft::majority(raft.configuration().voters.size());
+  return found;
+}
+
+std::size_t FollowerRoom::majority() const {
+  return raft::majority(replica_.raft().configuration().voters.size());
 }
 
 }  // namespace weir::broker
