@@ -254,6 +254,34 @@ TEST(Bucket, NoStateHasAnEvictedInputWhoseObjectItsManifestLetsGo) {
   one.pass_until([&] { return !one.bucket->objects().contains(input); });
 }
 
+TEST(Bucket, NoStateHasAnEvictedInputOfAMergeThatWasStoredAndMergedAgain) {
+  BucketNode one;
+  for (const char* topic : {"first", "first", "first", "first", "second", "second", "stays"}) {
+    one.put(topic, 50'000);
+  }
+  one.evict_all();
+  const std::string input = one.key_of(0);
+  one.pass_ms(5'000);
+  const auto newest = [&one] { return list_states(*one.bucket, ObjectKeys("c")).value().back().key.state.index; };
+  const auto pass_without_checkpoints = [&one] {
+    for (std::uint64_t ms = 0; ms < kDeleteAfterMs; ms += 10) {
+      one.image.fail_next_save(storage::Errc::io);
+      one.pass_ms(10);
+    }
+  };
+  remove_topic(one, "first");
+  pass_without_checkpoints();
+  ASSERT_THAT(one.key_of(0), testing::Not(testing::AnyOf("", input)));
+  one.fail(BucketFault::fails, BucketCall::put, "/packs/");
+  remove_topic(one, "second");
+  const raft::Index removed_at = one.state().applied_index();
+  pass_without_checkpoints();
+  ASSERT_THAT(one.state().packs().stored(), IsEmpty());
+  EXPECT_LT(newest(), removed_at);
+  one.heal();
+  one.pass_until([&] { return newest() > removed_at; });
+}
+
 TEST(Bucket, AnErasureWaitsForALaterMergeThatHasReplacedItsOwn) {
   BucketNode one;
   for (const char* topic : {"erased", "removed_later", "stays"}) { one.put(topic); }

@@ -17,13 +17,13 @@ constexpr std::size_t kSnapshotReadBytes = std::size_t{4} << 20U;
   return {storage::Errc::gone, std::move(why)};
 }
 
-/// Whether this is an evicted pack whose object a sweep by this manifest deletes, since a merge of it has a copy. A
-/// restore that has to build that merge would then lack its input.
+/// Whether this is an evicted input of a merge, which a restore would have to build. Its object goes once a merge of it
+/// has a copy, and the table does not tell: that merge may have been merged again.
 [[nodiscard]] bool is_doomed(const BuiltPack& pack, const StateManifest& manifest) {
   const auto successor = std::ranges::lower_bound(manifest.packs, pack.row.first_index, {},
                                                   [](const StateManifest::Pack& each) { return each.row.last_index; });
-  return successor != manifest.packs.end() && successor->row.first_index <= pack.row.last_index && successor->stored &&
-         eviction_of(pack.file).value_or(std::nullopt);
+  return successor != manifest.packs.end() && successor->row.first_index <= pack.row.last_index &&
+         successor->row.number != pack.row.number && eviction_of(pack.file).value_or(std::nullopt);
 }
 
 /// Fills in the manifest's packs. Returns the numbers of those that the snapshot must have, ascending.
