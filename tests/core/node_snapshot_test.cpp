@@ -307,6 +307,32 @@ TEST(NodeSnapshots, AnInstallWaitsForTheCheckpointThatIsBeingSaved) {
 }
 
 // FAULTS 65: whether the entry it proposed as a leader is among those that the snapshot covers, it cannot know.
+// The snapshot's sender may have packed less, so that its state needs more of the log than this node's did.
+TEST(NodeSnapshots, NothingIsDroppedForTheOldStateBehindAnInstall) {
+  NodeFixture three;
+  three.adapt = [](NodeConfig& config) { config.checkpoints.applied_bytes = 1; };
+  three.restart();
+  three.join();
+  three.lead();
+  for (int i = 0; i < 3; ++i) {
+    three.publish({.events = {{.topic = "t"}}});
+    three.settle();
+    finish_saves(three);
+    three.write(wire::TopicChange{.topic = "t", .action = wire::TopicAction::remove, .settings = {}});
+    three.settle();
+    finish_saves(three);
+  }
+  ASSERT_THAT(three.disk.drops, SizeIs(1)) << "and the next waits for it";
+
+  raft::Snapshot snapshot = OtherMember(50).snapshot();
+  snapshot.term = three.node->status().term.next();
+  send_piece(three, snapshot, snapshot.term);
+  three.disk.finish_piece(storage::PieceAnswer::whole);
+  ASSERT_EQ(three.disk.writes.back().what.install, snapshot);
+  three.disk.finish_drop();
+  EXPECT_THAT(three.disk.drops, IsEmpty());
+}
+
 TEST(NodeSnapshots, WhatWasProposedHereAndIsCoveredIsAnsweredAsUnknown) {
   NodeFixture three;
   three.join();

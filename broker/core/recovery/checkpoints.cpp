@@ -491,6 +491,8 @@ void Checkpoints::run_idle_tasks() {
 void Checkpoints::suspend() {
   WEIR_CHECK(!saving_ && !moving_ids_);
   loading_ = true;
+  // The snapshot may need entries and packs that they did not. Nothing is removed while no needs are known.
+  needs_.clear();
 }
 
 }  // namespace weir::broker
