@@ -236,6 +236,26 @@ TEST(Bucket, AMergeThatHasACopyIsNotBuiltAgainFromEvictedInputs) {
   EXPECT_TRUE(one.read({"stays"}) == before);
 }
 
+// A member may miss the repair of an object, if the pack is merged soon after.
+TEST(Bucket, AMergeTakesAnInputWhoseObjectIsBadFromAnotherCopy) {
+  BucketNode one;
+  for (const char* topic : {"goes", "goes", "stays"}) { one.put(topic, 50'000); }
+  const auto before = one.read({"stays"});
+  one.evict_all();
+  const ObjectKeys keys("c");
+  const std::string lost = one.key_of(0);
+  PackKey other = keys.pack(lost).value();
+  other.begun = one.state().applied_index();
+  auto& objects = one.bucket->objects();
+  objects[keys.of(other)] = "an upload that went wrong";
+  ++other.nonce;
+  objects[keys.of(other)] = objects.at(lost);
+  objects.erase(lost);
+  remove_topic(one, "goes");
+  one.pass_until([&] { return !one.key_of(0).empty() && one.key_of(0) != lost; });
+  EXPECT_TRUE(one.read({"stays"}) == before);
+}
+
 TEST(Bucket, NoStateHasAnEvictedInputWhoseObjectItsManifestLetsGo) {
   BucketNode one;
   for (const char* topic : {"goes", "goes", "stays"}) { one.put(topic, 50'000); }

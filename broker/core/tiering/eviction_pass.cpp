@@ -29,6 +29,30 @@ constexpr std::uint64_t kFreedPerPass = std::uint64_t{64} << 20U;
                   .envelopes_end = envelopes->rows.empty() ? Offset{} : envelopes->rows.back().last_offset.next()};
 }
 
+/// Downloads the pack from any of its objects but `bad_key`. Empty if none has its content.
+[[nodiscard]] BucketResult<std::optional<std::string>> download_other_copy(storage::ObjectStore& bucket,
+                                                                           const ObjectKeys& keys,
+                                                                           const BuiltPack& pack,
+                                                                           const std::string& bad_key) {
+  for (std::string after = keys.of(PackKey{.number = pack.row.number, .first_index = {}, .begun = {}});;) {
+    const auto page = bucket.list(keys.packs(), after);
+    if (!page) { return std::unexpected(page.error()); }
+    for (const storage::ObjectInfo& object : page->objects) {
+      const auto key = keys.pack(object.key);
+      if (!key || key->number != pack.row.number) { return std::nullopt; }
+      if (object.key == bad_key || object.bytes == 0) { continue; }
+      auto whole = download_pack(bucket, {.number = pack.row.number,
+                                          .key = object.key,
+                                          .bytes = object.bytes,
+                                          .content_digest = pack.facts.content_digest});
+      if (whole) { return *std::move(whole); }
+      if (whole.error().code != storage::Errc::bad_object) { return std::unexpected(std::move(whole.error())); }
+    }
+    if (!page->has_more) { return std::nullopt; }
+    after = page->objects.back().key;
+  }
+}
+
 }  // namespace
 
 std::optional<PackResult<EvictionPass::Result>> EvictionPass::operator()(const storage::LogStore& log) {
@@ -52,6 +76,9 @@ void EvictionPass::look_at(const BuiltPack& pack) {
   totals.evicted_bytes += is_evicted ? seen->body_bytes : 0;
 
   const bool has_room = result_.files.size() < kNewFilesMax && new_bytes_ < kNewFileBytesMax;
+  if (has_room && is_evicted && stored == nullptr && rules_.suspected.contains(pack.row.number)) {
+    fetch_back(pack, seen->evicted_to);
+  }
   if (!is_stored || !has_room) { return; }
   const bool is_damaged = rules_.damaged.contains(pack.row.number);
   const bool is_superseded = is_evicted && seen->evicted_to != stored->copy.key;
@@ -98,6 +125,20 @@ void EvictionPass::replace(const BuiltPack& pack, const wire::PackCopy& copy) {
   } else if (file.error().code == storage::Errc::bucket_down) {
     result_.outage = std::move(file.error());
     rules_.is_bucket_down = true;
+  }
+}
+
+/// The table forgets the copy of a pack that is merged. If it had replaced a bad one just before, the file still names
+/// that. The good object stays until the merge has a copy.
+void EvictionPass::fetch_back(const BuiltPack& pack, const std::string& bad_key) {
+  if (rules_.is_bucket_down) { return; }
+  auto whole = download_other_copy(*bucket_, rules_.keys, pack, bad_key);
+  if (!whole) {
+    result_.outage = std::move(whole.error());
+    rules_.is_bucket_down = true;
+  } else if (auto& bytes = *whole) {
+    new_bytes_ += bytes->size();
+    result_.files.push_back({.number = pack.row.number, .bytes = *std::move(bytes)});
   }
 }
 

@@ -73,6 +73,7 @@ class EvictionPass {
   [[nodiscard]] bool should_evict(const BuiltPack& pack, const SeenPack& seen) const;
   [[nodiscard]] BucketResult<std::string> evicted_file(const BuiltPack& pack, const wire::PackCopy& copy) const;
   void replace(const BuiltPack& pack, const wire::PackCopy& copy);
+  void fetch_back(const BuiltPack& pack, const std::string& bad_key);
 
   std::shared_ptr<storage::ObjectStore> bucket_;
   ShelfPtr shelf_;
