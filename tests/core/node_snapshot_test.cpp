@@ -306,7 +306,6 @@ TEST(NodeSnapshots, AnInstallWaitsForTheCheckpointThatIsBeingSaved) {
   EXPECT_EQ(three.node->status().position, Position{20});
 }
 
-// FAULTS 65: whether the entry it proposed as a leader is among those that the snapshot covers, it cannot know.
 // The snapshot's sender may have packed less, so that its state needs more of the log than this node's did.
 TEST(NodeSnapshots, NothingIsDroppedForTheOldStateBehindAnInstall) {
   NodeFixture three;
@@ -333,6 +332,7 @@ TEST(NodeSnapshots, NothingIsDroppedForTheOldStateBehindAnInstall) {
   EXPECT_THAT(three.disk.drops, IsEmpty());
 }
 
+// FAULTS 65: whether the entry it proposed as a leader is among those that the snapshot covers, it cannot know.
 TEST(NodeSnapshots, WhatWasProposedHereAndIsCoveredIsAnsweredAsUnknown) {
   NodeFixture three;
   three.join();
