@@ -32,6 +32,7 @@ enum class Level : std::uint16_t {
   compaction = 5,       ///< the setting `compact`; PACK entries remove single events
   webhooks = 5,         ///< SenderFlag, ids from forms, and events whose id may be stored with other content
   kafka = 5,            ///< KAFKA entries, batches of producers, and partitions
+  saved_state_10 = 6,   ///< the saved state has version 10
   standby = 6,          ///< events whose client has chosen their partition (PublishEntry::placed_event)
 };
 

@@ -315,7 +315,7 @@ TEST(StateLevel, Fault040IsSavedAsTheFirstReleaseDidUntilItRises) {
   EXPECT_NE(log.digest.value(), digest);
   EXPECT_EQ(log.state.level(), kLevelKnown);
   EXPECT_EQ(log.state.level_since(kLevelKnown), raft::Index{2});
-  EXPECT_EQ(version_of(log.state.save()), kVersionWithPacks);
+  EXPECT_EQ(version_of(log.state.save()), kStateVersion);
   LocalState restored;
   ASSERT_TRUE(restored.restore(log.state.save()));
   EXPECT_EQ(restored.level(), kLevelKnown);

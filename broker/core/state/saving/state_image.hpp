@@ -8,9 +8,8 @@
 //
 // WSTM holds the small tables, whole. It has version 5, version 6 from feature level 2 on, version 7 once there is a
 // token, and version 8 while a group has dead letters or events that were given back or handed out alone, an id is
-// claimed with a lease, or a topic has settings for senders. From feature level 5 on it has version 9.
-// Older versions can be read: 1 has no settings, 1 and 2
-// have no groups, 1 to 3 have no ids that outlive their events.
+// claimed with a lease, or a topic has settings for senders. Feature level 5 has version 9, and level 6 version 10.
+// Older versions can be read: 1 has no settings, 1 and 2 have no groups, 1 to 3 have no ids that outlive their events.
 //
 //     16 applied index u64      24 log time u64, ms         32 last position u64
 //     40 first index u64: nothing before it is retained   48 claims before u64 (wire::RetainEntry)
@@ -73,6 +72,8 @@
 //     then, in version 9, count of patterns with defaults u32, then so many {size u16, pattern; four times {kind u8,
 //        value u64}; compact u8: 0 not set 1 off 2 on; senders}
 //
+// Version 10 has all that 9 has, and:
+//
 // A reader refuses later versions and left-over bytes.
 #pragma once
 
@@ -98,7 +99,8 @@ inline constexpr std::uint16_t kVersionWithLevels = 6;
 inline constexpr std::uint16_t kVersionWithTokens = 7;
 inline constexpr std::uint16_t kVersionWithDeliveries = 8;
 inline constexpr std::uint16_t kVersionWithPacks = 9;
-inline constexpr std::uint16_t kStateVersion = kVersionWithPacks;  ///< the newest that can be read
+inline constexpr std::uint16_t kVersionOfLevel6 = 10;
+inline constexpr std::uint16_t kStateVersion = kVersionOfLevel6;  ///< the newest that can be read
 inline constexpr std::uint16_t kDeltaVersion = 5;
 
 /// The size of what both kinds begin with.
