@@ -26,10 +26,17 @@ Faults::Faults(World& world, Dice dice)
       dice_(dice),
       pause_max_ms_(kPausesMaxMs[dice_.below(kPausesMaxMs.size())]),
       short_reigns_of_ten_(kShortReigns[dice_.below(kShortReigns.size())]) {
-  if (dice_.chance(1, 3)) {
-    const wire::Level level = dice_.chance(1, 2) ? wire::Level::first : wire::Level::owned_ids;
+  if (world_.features.has(Feature::old_release)) {
+    constexpr std::array kReleases{wire::Level::first, wire::Level::owned_ids, wire::Level::kafka};
+    const wire::Level level = kReleases[dice_.below(kReleases.size())];
     for (const auto& node : world_.nodes) { node->set_level(level); }
   }
+}
+
+std::string Faults::text() const {
+  return " level=" + to_string(world_.nodes.front()->level()) +
+         " faults.pause_max_ms=" + std::to_string(pause_max_ms_) +
+         " faults.short_reigns_of_ten=" + std::to_string(short_reigns_of_ten_);
 }
 
 void Faults::schedule() {

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "tests/sim/dice.hpp"
@@ -14,6 +15,9 @@ namespace weir::sim {
 class Faults {
  public:
   Faults(World& world, Dice dice);
+
+  /// What it has drawn, like text_of_settings().
+  [[nodiscard]] std::string text() const;
 
   void start() {
     schedule();
@@ -28,7 +32,7 @@ class Faults {
 
  private:
   void schedule();
-  /// A third of the runs begin with an older release and are upgraded node by node while faults happen.
+  /// Nodes with an older release are upgraded one by one while faults happen.
   void schedule_upgrade();
   void upgrade_one();
   void strike();

@@ -1,10 +1,12 @@
 // weir_sim: runs simulations and prints their results.
 //
-//   weir_sim [--seed N] [--seeds COUNT] [--events N] [--seconds N] [--mistake N] [--verbose]
+//   weir_sim [--seed N] [--seeds COUNT] [--with FEATURE,...] [--without FEATURE,...] [--events N] [--seconds N]
+//            [--mistake N] [--verbose]
 //
+// Each seed first prints the features and parameters that it has drawn; --with and --without override the features.
 // A run stores at least --events events and lasts at least --seconds virtual seconds, three quarters of them with
 // faults. Exits with 1 if an invariant did not hold, and prints the seed; with --verbose, it prints the whole run. Also
-// exits with 1 if some kind of fault never happened in 50 or more seeds. --mistake builds one of the mistakes of
+// exits with 1 if some kind of fault never happened in 100 or more seeds. --mistake builds one of the mistakes of
 // settings.hpp into the harness.
 #include <charconv>
 #include <chrono>
@@ -18,7 +20,7 @@
 namespace {
 
 /// From this many seeds on, every kind of fault must have happened.
-constexpr std::uint64_t kSeedsForCoverage = 50;
+constexpr std::uint64_t kSeedsForCoverage = 100;
 
 struct Options {
   weir::sim::Settings settings;
@@ -37,8 +39,16 @@ struct Options {
       options.settings.verbosity = weir::sim::Verbosity::lines;
       continue;
     }
+    if (i + 1 == count) { return false; }
+    const std::string_view value = arguments[++i];
+    if (name == "--with" || name == "--without") {
+      const auto features = weir::sim::Features::parse(value);
+      if (!features) { return false; }
+      (name == "--with" ? options.settings.with : options.settings.without) = *features;
+      continue;
+    }
     std::uint64_t number = 0;
-    if (i + 1 == count || !parse_number(arguments[++i], number)) { return false; }
+    if (!parse_number(value, number)) { return false; }
     if (name == "--seed") {
       options.settings.seed = number;
     } else if (name == "--seeds") {
@@ -70,7 +80,9 @@ void print(const weir::sim::Result& result) {
 int main(int count, char** arguments) {
   Options options;
   if (!parse(count, arguments, options)) {
-    std::fprintf(stderr, "weir_sim [--seed N] [--seeds COUNT] [--events N] [--seconds N] [--mistake N] [--verbose]\n");
+    std::fprintf(stderr,
+                 "weir_sim [--seed N] [--seeds COUNT] [--with FEATURE,...] [--without FEATURE,...] [--events N] "
+                 "[--seconds N] [--mistake N] [--verbose]\n");
     return 2;
   }
   const auto began = std::chrono::steady_clock::now();
@@ -79,7 +91,10 @@ int main(int count, char** arguments) {
   std::size_t events = 0;
   std::uint64_t failed = 0;
   for (std::uint64_t i = 0; i < options.seeds; ++i, ++options.settings.seed) {
-    const auto result = weir::sim::simulate(options.settings);
+    weir::sim::Simulation simulation(options.settings);
+    std::printf("seed %llu %s\n", static_cast<unsigned long long>(options.settings.seed), simulation.setup().c_str());
+    std::fflush(stdout);
+    const auto result = simulation.run();
     print(result);
     coverage += result.coverage;
     tasks += result.tasks;
@@ -91,7 +106,8 @@ int main(int count, char** arguments) {
   std::printf("%llu seeds, %llu failed, %.1f s: %.0f stored events/s, %.0f simulated steps/s\n",
               static_cast<unsigned long long>(options.seeds), static_cast<unsigned long long>(failed), took.count(),
               static_cast<double>(events) / took.count(), static_cast<double>(tasks) / took.count());
-  const std::string missing = options.seeds < kSeedsForCoverage ? std::string() : coverage.missing();
+  const bool must_cover = options.seeds >= kSeedsForCoverage && options.settings.without.empty();
+  const std::string missing = must_cover ? coverage.missing() : std::string();
   if (!missing.empty()) { std::printf("never happened: %s\n", missing.c_str()); }
   return failed == 0 && missing.empty() ? 0 : 1;
 }

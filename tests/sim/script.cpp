@@ -9,7 +9,7 @@
 namespace weir::sim {
 
 Script::Script(std::size_t founder_count, Adapt adapt, std::size_t spare_count, Bucket bucket)
-    : world({.seed = 1}, founder_count, Dice(1), spare_count) {
+    : world({.seed = 1}, {Feature::small_limits}, founder_count, Dice(1), spare_count) {
   world.network->calm_down();
   world.calm_disks = true;
   if (bucket == Bucket::shared) { world.bucket = std::make_unique<SimBucket>(world, Dice(2)); }

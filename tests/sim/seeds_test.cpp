@@ -36,7 +36,7 @@ TEST(Simulation, HoldsEveryInvariantUnderManySeeds) {
 }
 
 TEST(Simulation, IsTheSameForTheSameSeed) {
-  const Settings settings{.seed = 8};  // with a bucket
+  const Settings settings{.seed = 8, .with = {Feature::bucket}};
   const auto once = simulate(settings);
   const auto again = simulate(settings);
   EXPECT_EQ(once.hash, again.hash);

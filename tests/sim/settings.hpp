@@ -4,6 +4,7 @@
 
 #include <cstdint>
 
+#include "tests/sim/features.hpp"
 #include "tests/sim/history.hpp"
 
 namespace weir::sim {
@@ -22,6 +23,9 @@ enum class Mistake : std::uint8_t {
 
 struct Settings {
   std::uint64_t seed = 1;
+  /// Features that the run has, and those that it has not, whatever the seed draws.
+  Features with = {};
+  Features without = {};
   /// The length of the phase with faults, in virtual time.
   std::uint64_t faults_us = 45 * kSecond;
   /// After the faults, a run continues until it has lasted this long and stored this many events.

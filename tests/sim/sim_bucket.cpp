@@ -20,7 +20,7 @@ constexpr std::uint32_t kMoreFaultsOfPacks = 50;
 
 std::shared_ptr<MemoryBucket> SimBucket::connect(SimNode& node) {
   auto bucket = std::make_shared<MemoryBucket>(objects_);
-  bucket->lists_backwards = world_.settings.seed % 8 >= 4;
+  bucket->lists_backwards = world_.features.has(Feature::unordered_listing);
   bucket->on_request = [this, &node](const BucketRequest& request) {
     const BucketFault fault = fault_of(node, request);
     world_.history.note("bucket", node.place(), static_cast<std::uint64_t>(request.call), request.bytes,

@@ -45,6 +45,11 @@ SimNetwork::SimNetwork(World& world, Dice dice)
       lost_per_mille_(dice_.chance(1, 3) ? dice_.between(1, 60) : 0),
       wild_(dice_.chance(1, 4)) {}
 
+std::string SimNetwork::text() const {
+  return " network.delay_us=" + std::to_string(usual_delay_us_) +
+         " network.lost_per_mille=" + std::to_string(lost_per_mille_) + (wild_ ? " network.wild" : "");
+}
+
 // --- connections
 
 void SimNetwork::started(std::size_t node) {

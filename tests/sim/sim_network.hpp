@@ -23,6 +23,9 @@ class SimNetwork {
  public:
   SimNetwork(World& world, Dice dice);
 
+  /// What it has drawn, like text_of_settings().
+  [[nodiscard]] std::string text() const;
+
   void started(std::size_t node);
   /// Makes `from` dial the node of that name, unless it does already.
   void connect(std::size_t from, const std::string& name);

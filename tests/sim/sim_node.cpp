@@ -32,9 +32,19 @@ broker::NodeConfig SimNode::config() {
   config.readmission = world_.readmission;
   config.retention = world_.retention;
   config.packs = world_.packs;
-  if (dice_.chance(1, 3)) { config.packs.cache_bytes = dice_.between(1, 50'000); }
+  config.level_known = level_;
+  const bool has_small_limits = world_.features.has(Feature::small_limits);
+  if (has_small_limits && dice_.chance(1, 3)) { config.packs.cache_bytes = dice_.between(1, 50'000); }
   config.random.boot_nonce = dice_.number() >> 2U;
   config.random.seed = dice_.number();
+  if (has_small_limits) { draw_small_limits(config); }
+  // With few looks, a read takes a turn for nearly every event, and a group reads thousands ahead.
+  tasks_in_second_max_ = std::clamp<std::uint64_t>(300'000 / config.looks_per_turn, 20'000, 100'000);
+  world_.adapt(config);
+  return config;
+}
+
+void SimNode::draw_small_limits(broker::NodeConfig& config) {
   // A small cache sends readers and look-ups to the disk.
   config.entry_cache_bytes = dice_.chance(1, 4) ? dice_.between(200, 20'000) : std::size_t{8} << 20U;
   if (dice_.chance(1, 4)) { config.pending.requests_max = 2; }
@@ -48,15 +58,10 @@ broker::NodeConfig SimNode::config() {
     config.checkpoints.ids_bytes = 1;  // each checkpoint sends its ids to the disk
   }
   if (dice_.chance(1, 2)) { config.looks_per_turn = dice_.between(1, 12); }
-  // A read then takes a turn for nearly every event, and a group reads thousands ahead.
-  tasks_in_second_max_ = std::clamp<std::uint64_t>(300'000 / config.looks_per_turn, 20'000, 100'000);
   config.digest_every_entries = kDigestEvery;
-  config.level_known = level_;
   config.snapshot_piece_bytes = dice_.between(5'000, 150'000);
   if (world_.bucket != nullptr && dice_.chance(1, 2)) { config.packs.bucket.cache_bytes = dice_.between(1, 50'000); }
   if (world_.bucket != nullptr && dice_.chance(1, 4)) { config.packs.bucket.keep_local_ms = dice_.between(0, 20'000); }
-  world_.adapt(config);
-  return config;
 }
 
 broker::NodeEvents SimNode::events() {

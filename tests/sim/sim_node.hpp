@@ -81,6 +81,7 @@ class SimNode {
   void count_task();
   void tick();
   [[nodiscard]] broker::NodeConfig config();
+  void draw_small_limits(broker::NodeConfig& config);
   [[nodiscard]] broker::NodeEvents events();
   [[nodiscard]] SimDiskThread::Hooks disk_hooks();
 

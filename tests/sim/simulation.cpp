@@ -11,6 +11,7 @@
 #include "broker/core/state/tables/ids/known_ids.hpp"
 #include "raft/check.hpp"
 #include "tests/sim/checkers/checkers.hpp"
+#include "tests/sim/setup.hpp"
 #include "tests/sim/sim_bucket.hpp"
 #include "tests/sim/sim_network.hpp"
 #include "tests/sim/sim_node.hpp"
@@ -29,38 +30,6 @@ constexpr std::uint64_t kLookUs = 50 * kMillisecond;
 constexpr std::uint64_t kClocksApartMs = 5'000;
 /// Enough workers to compete for the same positions.
 constexpr std::size_t kWorkers = 3;
-
-[[nodiscard]] std::size_t draw_founder_count(Dice& dice) {
-  constexpr std::array<std::size_t, 10> kCounts{3, 3, 3, 3, 3, 5, 5, 7, 2, 1};
-  return kCounts[dice.below(kCounts.size())];
-}
-
-/// Returns the number of nodes that can be added later.
-[[nodiscard]] std::size_t spare_count_of(std::size_t founder_count) {
-  return founder_count < 3 ? 3 : founder_count < 7 ? 2 : 1;
-}
-
-/// Draws small limits, so that many events are removed while readers still want them. Half of the runs keep everything.
-[[nodiscard]] broker::RetentionLimits draw_retention(Dice& dice) {
-  if (dice.chance(1, 2)) { return {}; }
-  return {.age_ms = dice.chance(1, 2) ? dice.between(1'000, 15'000) : 0U,
-          .bytes = dice.chance(1, 3) ? dice.between(2'000, 40'000) : 0U,
-          .count = dice.chance(1, 2) ? dice.between(20, 800) : 0U};
-}
-
-/// Draws small limits, so that a run has dozens of packs. In some runs only a jump of the clocks leads to one.
-[[nodiscard]] broker::PackLimits draw_packs(Dice& dice) {
-  broker::PackLimits limits;
-  if (dice.chance(1, 8)) { return limits; }
-  if (dice.chance(3, 4)) { limits.after_ms = dice.between(300, 8'000); }
-  if (dice.chance(1, 2) || limits.after_ms == broker::PackLimits{}.after_ms) {
-    limits.log_bytes = dice.between(10'000, 100'000);
-  }
-  if (dice.chance(1, 2)) { limits.erase_within_ms = dice.between(2'000, 20'000); }
-  limits.pack_bytes = dice.chance(1, 2) ? dice.between(30'000, 100'000) : dice.between(100'000, 1'000'000);
-  limits.merges = dice.chance(7, 8);
-  return limits;
-}
 
 [[nodiscard]] broker::Selector selector_of(std::initializer_list<const char*> patterns) {
   broker::Selector selector;
@@ -90,9 +59,10 @@ constexpr std::size_t kWorkers = 3;
 
 Simulation::Simulation(const Settings& settings)
     : dice_(settings.seed),
-      bucket_dice_(~settings.seed),
+      bucket_dice_(dice_.split()),
       founder_count_(draw_founder_count(dice_)),
-      world_(settings, founder_count_, dice_.split(), spare_count_of(founder_count_)),
+      world_(settings, draw_features(settings.seed, settings.with, settings.without), founder_count_, dice_.split(),
+             spare_count_of(founder_count_)),
       maker_(world_.checkers->model, dice_.split()),
       faults_(world_, dice_.split()),
       operator_(world_, founder_count_, dice_.split()),
@@ -100,31 +70,22 @@ Simulation::Simulation(const Settings& settings)
       seeker_(world_, dice_.split()),
       topic_admin_(world_, dice_.split()),
       scheduler_(world_, dice_.split()) {
-  world_.readmission = dice_.chance(4, 5) ? broker::Readmission::automatic : broker::Readmission::by_hand;
-  world_.retention = draw_retention(dice_);
-  world_.checkers->model.set_default_limits(world_.retention);
-  world_.packs = draw_packs(dice_);
+  draw_settings(world_, dice_.split());
   world_.on_leader = [this](SimNode& node) {
     faults_.elected(node);
     operator_.elected(node);
   };
   world_.on_cuts_overtaken = [this](SimNode& node) { faults_.cuts_overtaken(node); };
   draw_clients();
-  draw_key_clients();
-  draw_kafka_clients();
-  draw_bucket();
+  if (has(Feature::compaction)) { draw_key_clients(); }
+  if (has(Feature::kafka)) { draw_kafka_clients(); }
+  if (has(Feature::bucket)) { world_.bucket = std::make_unique<SimBucket>(world_, bucket_dice_.split()); }
 }
 
-/// Every second run has a bucket.
-void Simulation::draw_bucket() {
-  if (world_.settings.seed % 2 != 0) { return; }
-  Dice& dice = bucket_dice_;
-  world_.bucket = std::make_unique<SimBucket>(world_, dice.split());
-  world_.packs.bucket = {
-      .keep_local_ms = dice.chance(1, 3) ? 0 : dice.between(1'000, 15'000),
-      .tail_every_ms = dice.between(200, 3'000),
-      .delete_after_ms = dice.between(3'000, 25'000),
-      .object_bytes = dice.chance(1, 3) ? dice.between(5'000, 30'000) : dice.between(30'000, 500'000)};
+std::string Simulation::setup() const {
+  return "features=" + world_.features.text() + " founders=" + std::to_string(founder_count_) +
+         " publishers=" + std::to_string(publishers_.size()) + text_of_settings(world_) + world_.network->text() +
+         faults_.text();
 }
 
 void Simulation::draw_clients() {
@@ -141,24 +102,15 @@ void Simulation::draw_clients() {
   for (std::size_t i = 0; i < kWorkers; ++i) { workers_.push_back(std::make_unique<Worker>(world_, dice_.split())); }
 }
 
-/// Every third run has compacted topics.
 void Simulation::draw_key_clients() {
-  if (world_.settings.seed % 3 != 0) { return; }
   Dice dice = dice_.split();
-  world_.packs.tombstones_ms = dice.between(200, 8'000);
-  // The least is too little for any table and for one pass of a survey, and the next for all tables at once.
-  constexpr std::array<std::size_t, 4> kKeyBytes{3'000, 20'000, 1'000'000, 1'000'000};
-  world_.packs.key_bytes = kKeyBytes[dice.below(kKeyBytes.size())];
   key_writer_.emplace(world_, dice.split());
   table_readers_.push_back(std::make_unique<TableReader>(world_, "k/*", broker::FromState{}, dice.split()));
   table_readers_.push_back(std::make_unique<TableReader>(world_, "k/2", broker::FromState{}, dice.split()));
   table_readers_.push_back(std::make_unique<TableReader>(world_, "k/1", broker::FromEarliest{}, dice.split()));
 }
 
-/// Three of four runs have them, and topics with partitions.
 void Simulation::draw_kafka_clients() {
-  if (world_.settings.seed % 4 == 2) { return; }
-  world_.has_kafka = true;
   kafka_.emplace(world_, dice_.split());
   const broker::Selector partitions{
       .patterns = {broker::Pattern::partition("b", 1), broker::Pattern::partition("a/2", 0)}};
@@ -181,9 +133,9 @@ Result Simulation::run() {
   look_ups_.start();
   operator_.start();
   seeker_.start();
-  if (dice_.chance(3, 4)) { topic_admin_.start(); }
-  if (dice_.chance(2, 3)) { scheduler_.start(); }
-  if (dice_.chance(1, 2)) { change_tokens(); }
+  if (has(Feature::topic_changes)) { topic_admin_.start(); }
+  if (has(Feature::delays)) { scheduler_.start(); }
+  if (has(Feature::tokens)) { change_tokens(); }
   if (world_.bucket != nullptr) {
     world_.bucket->start_faults();
     try_restores();

@@ -37,13 +37,15 @@ struct Result {
 class Simulation {
  public:
   explicit Simulation(const Settings& settings);
+  /// The features and parameters that the seed has drawn, in one line. Call before run().
+  [[nodiscard]] std::string setup() const;
   Result run();
 
  private:
+  [[nodiscard]] bool has(Feature feature) const { return world_.features.has(feature); }
   void draw_clients();
   void draw_key_clients();
   void draw_kafka_clients();
-  void draw_bucket();
   void change_tokens();
   /// Now and then restores from the bucket.
   void try_restores();

@@ -9,8 +9,9 @@
 
 namespace weir::sim {
 
-World::World(const Settings& run_settings, std::size_t founder_count, Dice dice, std::size_t spare_count)
-    : settings(run_settings), history(timeline, settings.verbosity) {
+World::World(const Settings& run_settings, const Features& run_features, std::size_t founder_count, Dice dice,
+             std::size_t spare_count)
+    : settings(run_settings), features(run_features), history(timeline, settings.verbosity) {
   checkers = std::make_unique<Checkers>(*this);
   network = std::make_unique<SimNetwork>(*this, dice.split());
   const auto name_of = [](std::size_t place) { return "n" + std::to_string(place + 1); };

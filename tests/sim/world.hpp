@@ -22,12 +22,14 @@ class SimNode;
 
 struct World {
   /// Creates the founders, then the spares: empty nodes that are not members until they are added.
-  World(const Settings& run_settings, std::size_t founder_count, Dice dice, std::size_t spare_count = 0);
+  World(const Settings& run_settings, const Features& run_features, std::size_t founder_count, Dice dice,
+        std::size_t spare_count);
   ~World();
   World(const World&) = delete;
   World& operator=(const World&) = delete;
 
   const Settings settings;
+  const Features features;
   Timeline timeline;
   History history;
   std::unique_ptr<Checkers> checkers;
