@@ -2,6 +2,8 @@
 
 #include <zstd.h>
 
+#include <memory>
+
 #include "storage/row_format.hpp"
 
 namespace weir::storage::packs {
@@ -28,6 +30,13 @@ std::expected<void, Error> compress_part(ZSTD_CCtx* context, std::string_view by
     out.resize(output.pos);
   }
   return {};
+}
+
+/// A context takes longer to create than a small block to decompress, so each thread keeps one. It has about 160 KB.
+std::size_t decompress_into(char* out, std::size_t size, std::string_view stored) {
+  thread_local const std::unique_ptr<ZSTD_DCtx, decltype(&ZSTD_freeDCtx)> context(ZSTD_createDCtx(), &ZSTD_freeDCtx);
+  return context == nullptr ? ZSTD_decompress(out, size, stored.data(), stored.size())
+                            : ZSTD_decompressDCtx(context.get(), out, size, stored.data(), stored.size());
 }
 
 }  // namespace
@@ -70,7 +79,7 @@ std::expected<raft::Bytes, Error> decompress_block(const BlockHandle& handle, st
   if (handle.raw_size > kBlockBytesMax) { return wrong(" is too large"); }
   const std::shared_ptr<char[]> raw = std::make_shared_for_overwrite<char[]>(handle.raw_size);
   // An error code is no valid size.
-  if (ZSTD_decompress(raw.get(), handle.raw_size, stored.data(), stored.size()) != handle.raw_size) {
+  if (decompress_into(raw.get(), handle.raw_size, stored) != handle.raw_size) {
     return wrong(" cannot be decompressed");
   }
   return raft::Bytes(raw, {raw.get(), handle.raw_size});
