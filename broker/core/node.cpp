@@ -260,5 +260,8 @@ std::optional<wire::Refused> Node::refuse_below(wire::Level needed) const {
 const LocalState& Node::state() const {
   return parts_->state;
 }
+const raft::Raft* Node::consensus() const {
+  return parts_->replica.has_begun() ? &parts_->replica.raft() : nullptr;
+}
 
 }  // namespace weir::broker

@@ -167,6 +167,8 @@ class Node {
   // --- status
   /// The applied state, for checkers.
   [[nodiscard]] const LocalState& state() const;
+  /// For checkers, which look after every step; null until the node has a log.
+  [[nodiscard]] const raft::Raft* consensus() const;
   [[nodiscard]] NodeStatus status() const;
   [[nodiscard]] Counters counters() const;
   /// Looks at no more topics than one turn of the core strand allows. A page may therefore be short, or even empty,

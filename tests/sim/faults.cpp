@@ -210,7 +210,7 @@ SimNode* Faults::leader() const {
   raft::Term term;
   for (const auto& node : world_.nodes) {
     if (!node->running()) { continue; }
-    const auto status = node->node().status();
+    const RaftStatus status = node->raft_status();
     if (status.role == raft::Role::leader && status.term > term) {
       latest = node.get();
       term = status.term;

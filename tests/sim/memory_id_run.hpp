@@ -14,13 +14,13 @@ class MemoryIdRun final : public storage::IdRun {
  public:
   MemoryIdRun(raft::Index first, raft::Index last, std::vector<storage::KeyedPlace> ids)
       : first_(first), last_(last), ids_(std::move(ids)) {
-    std::ranges::sort(ids_);
+    if (!std::ranges::is_sorted(ids_)) { std::ranges::sort(ids_); }
   }
   /// Merges two runs that follow each other, without ids of entries before `first_needed`.
   [[nodiscard]] static std::shared_ptr<MemoryIdRun> merge(const MemoryIdRun& older, const MemoryIdRun& newer,
                                                           raft::Index first_needed) {
-    std::vector<storage::KeyedPlace> ids = older.ids_;
-    ids.insert(ids.end(), newer.ids_.begin(), newer.ids_.end());
+    std::vector<storage::KeyedPlace> ids(older.ids_.size() + newer.ids_.size());
+    std::ranges::merge(older.ids_, newer.ids_, ids.begin());
     std::erase_if(ids, [first_needed](const storage::KeyedPlace& id) { return id.place.log_index < first_needed; });
     return std::make_shared<MemoryIdRun>(older.first_, newer.last_, std::move(ids));
   }

@@ -361,7 +361,7 @@ std::expected<storage::PieceAnswer, Error> SimLogStore::receive(const raft::Snap
                     piece.data.size() <= piece.snapshot.size - piece.offset;
   if (fits) { disk_.received_.append(piece.data.view()); }
   if (fits && disk_.received_.size() < piece.snapshot.size) { return storage::PieceAnswer::more; }
-  disk_.whole_ = fits && decode(disk_.received_, piece.snapshot).has_value();
+  disk_.whole_ = fits && is_intact(disk_.received_, piece.snapshot);
   if (disk_.whole_) { return storage::PieceAnswer::whole; }
   disk_.received_.clear();
   disk_.incoming_ = {};

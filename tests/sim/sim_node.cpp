@@ -200,6 +200,16 @@ bool SimNode::ready() const {
          status.contact.silent_ms <= kSilenceMaxMs;
 }
 
+RaftStatus SimNode::raft_status() const {
+  const raft::Raft* const consensus = node_->consensus();
+  if (consensus == nullptr) { return {.applied_index = node_->state().applied_index()}; }
+  return {.role = consensus->role(),
+          .term = consensus->current_term(),
+          .commit_index = consensus->commit_index(),
+          .applied_index = node_->state().applied_index(),
+          .durable_index = consensus->durable_index()};
+}
+
 void SimNode::wipe() {
   WEIR_CHECK(!running());
   world_.history.note("wipe", place_);

@@ -22,6 +22,15 @@ namespace weir::sim {
 /// Entries between two digests: few, so that there is always something to compare.
 inline constexpr std::uint64_t kDigestEvery = 16;
 
+/// The part of broker::NodeStatus that is cheap enough to look at after every step.
+struct RaftStatus {
+  raft::Role role = raft::Role::follower;
+  raft::Term term = {};
+  raft::Index commit_index = {};
+  raft::Index applied_index = {};
+  raft::Index durable_index = {};
+};
+
 class SimNode {
  public:
   /// `peers` are the names it is started with, including its own.
@@ -69,6 +78,8 @@ class SimNode {
 
   /// A simplified /readyz, as clients use it: the node is a member that has heard of a leader lately.
   [[nodiscard]] bool ready() const;
+  /// Requires running().
+  [[nodiscard]] RaftStatus raft_status() const;
   /// Requires running(). Call it through later(), so that the checkers see what it did.
   [[nodiscard]] broker::Node& node() { return *node_; }
   /// Runs a task on the node's core strand after `delay_us`, unless the process has ended by then.

@@ -67,7 +67,8 @@ class MemoryPackFile final : public storage::PackFile {
 struct PackDisk {
   using Files = std::map<std::uint64_t, std::shared_ptr<MemoryPackFile>>;
   Files files;
-  Files removed;  ///< since the folder was last flushed, which put() does; a crash brings them back
+  Files removed;               ///< since the folder was last flushed, which put() does; a crash brings them back
+  std::uint64_t removals = 0;  ///< how often remove() was called
   storage::IdRuns runs;
   std::optional<storage::Errc> fail_next_put;
   std::optional<storage::Errc> fail_next_index;  ///< of the next call that has something to write
@@ -123,6 +124,7 @@ class SimPackStore final : public storage::PackStore {
     return storage::PackFilePtr(file);
   }
   void remove(std::span<const std::uint64_t> numbers) override {
+    ++disk_->removals;
     for (const std::uint64_t number : numbers) { disk_->removed.insert(disk_->files.extract(number)); }
   }
 

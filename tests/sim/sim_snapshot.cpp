@@ -1,7 +1,9 @@
 #include "tests/sim/sim_snapshot.hpp"
 
+#include <algorithm>
 #include <utility>
 
+#include "values/checksum.hpp"
 #include "values/little_endian.hpp"
 
 namespace weir::sim {
@@ -24,13 +26,6 @@ void put(std::string& out, const raft::Entry& entry) {
   put(out, static_cast<std::uint64_t>(entry.command));
   put(out, entry.checksum);
   put(out, entry.data);
-}
-
-/// FNV-1a.
-[[nodiscard]] std::uint64_t checksum_of(std::string_view bytes) {
-  std::uint64_t hash = 0xcbf29ce484222325U;
-  for (const char byte : bytes) { hash = (hash ^ static_cast<unsigned char>(byte)) * 0x100000001b3U; }
-  return hash;
 }
 
 /// Reads only what encode() wrote: the checksum is verified first.
@@ -82,14 +77,14 @@ std::string encode(const SnapshotContent& content) {
     put(out, file->size());
     out += file->bytes();
   }
-  put(out, checksum_of(out));
+  put(out, xxh3(out));
   return out;
 }
 
 std::optional<SnapshotContent> decode(std::string_view bytes, const raft::Snapshot& snapshot) {
   if (bytes.size() < kNumberBytes) { return std::nullopt; }
   const auto covered = bytes.substr(0, bytes.size() - kNumberBytes);
-  if (Reader(bytes.substr(covered.size())).number() != checksum_of(covered)) { return std::nullopt; }
+  if (Reader(bytes.substr(covered.size())).number() != xxh3(covered)) { return std::nullopt; }
   Reader reader(covered);
   SnapshotContent content;
   for (std::uint64_t left = reader.number(); left > 0; --left) {
@@ -106,14 +101,18 @@ std::optional<SnapshotContent> decode(std::string_view bytes, const raft::Snapsh
   for (std::uint64_t left = reader.number(); left > 0; --left) { content.entries.push_back(reader.entry()); }
   for (std::uint64_t left = reader.number(); left > 0; --left) {
     const std::uint64_t number = reader.number();
-    const auto file = std::make_shared<MemoryPackFile>(number, std::string(reader.bytes().view()));
-    if (!file->check()) { return std::nullopt; }
-    content.packs[number] = file;
+    content.packs[number] = std::make_shared<MemoryPackFile>(number, std::string(reader.bytes().view()));
   }
   const bool fits = !content.checkpoints.empty() && content.checkpoints.back().index == snapshot.index &&
                     content.checkpoints.back().term == snapshot.term &&
                     content.checkpoints.back().config == snapshot.config && content.last_index() == snapshot.index;
   return fits ? std::optional(std::move(content)) : std::nullopt;
+}
+
+bool is_intact(std::string_view bytes, const raft::Snapshot& snapshot) {
+  const auto content = decode(bytes, snapshot);
+  return content &&
+         std::ranges::all_of(content->packs, [](const auto& pack) { return pack.second->check().has_value(); });
 }
 
 }  // namespace weir::sim

@@ -28,5 +28,7 @@ struct SnapshotContent {
 [[nodiscard]] std::string encode(const SnapshotContent& content);
 /// Returns nullopt if any bit is wrong, or if this is not the content of `snapshot`.
 [[nodiscard]] std::optional<SnapshotContent> decode(std::string_view bytes, const raft::Snapshot& snapshot);
+/// It can be decoded, and none of its packs was damaged before it was encoded.
+[[nodiscard]] bool is_intact(std::string_view bytes, const raft::Snapshot& snapshot);
 
 }  // namespace weir::sim

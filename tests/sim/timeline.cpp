@@ -1,27 +1,29 @@
 #include "tests/sim/timeline.hpp"
 
-#include <algorithm>
 #include <utility>
 
 namespace weir::sim {
 
-bool Timeline::later(const Entry& a, const Entry& b) {
-  return std::pair(a.at_us, a.number) > std::pair(b.at_us, b.number);
-}
-
 void Timeline::after(std::uint64_t delay_us, Task task) {
-  heap_.push_back({.at_us = now_us_ + delay_us, .number = ++last_number_, .task = std::move(task)});
-  std::ranges::push_heap(heap_, later);
+  if (free_slots_.empty()) {
+    free_slots_.push_back(tasks_.size());
+    tasks_.emplace_back();
+  }
+  const std::size_t slot = free_slots_.back();
+  free_slots_.pop_back();
+  tasks_[slot] = std::move(task);
+  queue_.push({.at_us = now_us_ + delay_us, .number = ++last_number_, .slot = slot});
 }
 
 bool Timeline::run_next() {
-  if (heap_.empty()) { return false; }
-  std::ranges::pop_heap(heap_, later);
-  Entry next = std::move(heap_.back());
-  heap_.pop_back();
+  if (queue_.empty()) { return false; }
+  const Entry next = queue_.top();
+  queue_.pop();
+  Task task = std::exchange(tasks_[next.slot], nullptr);
+  free_slots_.push_back(next.slot);
   now_us_ = next.at_us;
   ++tasks_run_;
-  next.task();
+  task();
   return true;
 }
 

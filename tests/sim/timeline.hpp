@@ -1,9 +1,11 @@
 // Virtual time: the tasks to run and when. Tasks for the same moment run in the order of their addition. One thread.
 #pragma once
 
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <queue>
 #include <vector>
 
 namespace weir::sim {
@@ -25,11 +27,13 @@ class Timeline {
   struct Entry {
     std::uint64_t at_us = 0;
     std::uint64_t number = 0;
-    Task task;
+    std::size_t slot = 0;  ///< in tasks_, so that the heap moves no task
+    friend auto operator<=>(const Entry&, const Entry&) = default;
   };
-  static bool later(const Entry& a, const Entry& b);
 
-  std::vector<Entry> heap_;  ///< the earliest in front
+  std::priority_queue<Entry, std::vector<Entry>, std::greater<>> queue_;
+  std::vector<Task> tasks_;
+  std::vector<std::size_t> free_slots_;
   std::uint64_t now_us_ = 0;
   std::uint64_t last_number_ = 0;
   std::uint64_t tasks_run_ = 0;

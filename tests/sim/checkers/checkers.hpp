@@ -29,6 +29,7 @@ class Checkers {
                bucket.committed();
              }),
         messages(verdict),
+        indexes(verdict),
         clients(world, verdict, model, raft),
         readers(verdict, model),
         packs(verdict, model, world.history.coverage),
@@ -50,7 +51,7 @@ class Checkers {
     readers.after();
     packs.after(node);
     bucket.after(node);
-    check_indexes(node, verdict);
+    indexes.after(node);
     if (!node.running()) { return; }
     model.schedule().check(node.name(), node.node().state());
     model.check_kafka(node.name(), node.node().state());
@@ -61,6 +62,7 @@ class Checkers {
   Model model;
   RaftChecker raft;
   MessageChecker messages;
+  IndexChecker indexes;
   ClientChecker clients;
   ReadChecker readers;
   PackChecker packs;

@@ -40,7 +40,7 @@ void ClientChecker::looked_up(const Question& question, const std::optional<wire
 /// FAULTS 15, 16: a read must see everything that any leader had committed when it was requested.
 void ClientChecker::linear_read(SimNode& node, std::uint64_t committed_before) {
   ++world_.history.coverage.linear_reads;
-  const std::uint64_t position = node.node().status().position.value;
+  const std::uint64_t position = node.node().state().last_position().value;
   if (position < committed_before) {
     verdict_.fail("linear read: " + node.name() + " shows position " + std::to_string(position) + ", " +
                   std::to_string(committed_before) + " was committed when it was asked");

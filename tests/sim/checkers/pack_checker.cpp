@@ -22,9 +22,14 @@ void PackChecker::after(SimNode& node) {
                          node.name() + " begins with entry " + std::to_string(state.first_index().value) + ", not " +
                          std::to_string(first.value));
   }
-  check_files(node, state);
+  Seen& seen = seen_[node.place()];
+  const std::uint64_t removals = node.image().packs().removals;
+  const bool has_removed = std::exchange(seen.removals, removals) != removals;
+  check_log(node, state);
+  if (has_removed || seen.shelf != state.shelf()) { check_files(node, state); }
   check_keys(node);
-  if (std::exchange(shelves_[node.place()], state.shelf()) == state.shelf()) { return; }
+  if (seen.shelf == state.shelf()) { return; }
+  seen.shelf = state.shelf();
   for (const broker::BuiltPack& pack : state.shelf()->packs) { check_pack(node, pack); }
   check_topics(node.name() + " does", *state.shelf(), state.shelf()->last_index, state.applied_index());
   check_gaps(node, state);
@@ -68,7 +73,7 @@ void PackChecker::check_keys(const SimNode& node) {
   const storage::IdRuns& runs = node.image().packs().runs;
   std::uint64_t count = 0;
   for (const auto& run : runs) { count += run->size(); }
-  if (count >= std::exchange(key_counts_[node.place()], count) || runs.empty()) { return; }
+  if (count >= std::exchange(seen_[node.place()].key_count, count) || runs.empty()) { return; }
   std::string_view frames = node.image().checkpoints().back().state.view();
   static_cast<void>(broker::take_frame(frames));
   broker::LocalState saved;
@@ -84,20 +89,34 @@ void PackChecker::check_keys(const SimNode& node) {
 
 void PackChecker::check_topics(const std::string& who, const broker::Shelf& shelf, raft::Index up_to,
                                raft::Index as_of) {
-  std::map<std::string_view, std::vector<std::size_t>> packs_of_topic;
-  std::size_t number = 0;
+  for (; indexed_ < model_.events().size(); ++indexed_) {
+    positions_[model_.events()[indexed_].topic].push_back(indexed_ + 1);
+  }
+  std::vector<broker::PackRow> rows;
   for (const broker::BuiltPack& pack : shelf.packs) {
-    if (pack.row.last_index > up_to) { return; }
-    for (const ModelEvent& event : model_.events_in(pack.row.first_index, pack.row.last_index)) {
-      if (event.is_gone(as_of)) { continue; }
-      const auto [found, is_new] = packs_of_topic.try_emplace(event.topic);
-      if (is_new) { found->second = broker::packs_with_topic(shelf, event.topic).value_or(std::vector<std::size_t>()); }
-      if (!std::ranges::binary_search(found->second, number)) {
-        return verdict_.fail(who + " not find topic " + event.topic + " in pack " + std::to_string(pack.row.number));
+    if (pack.row.last_index <= up_to) { rows.push_back(pack.row); }
+  }
+  if (rows.empty()) { return; }
+  for (const auto& [topic, positions] : positions_) {
+    std::vector<bool> is_found(shelf.packs.size());
+    for (const std::size_t place : broker::packs_with_topic(shelf, topic).value_or(std::vector<std::size_t>())) {
+      is_found[place] = true;
+    }
+    for (std::size_t place = 0; place < rows.size(); ++place) {
+      if (!is_found[place] && retains_any(positions, rows[place], as_of)) {
+        return verdict_.fail(who + " not find topic " + topic + " in pack " + std::to_string(rows[place].number));
       }
     }
-    ++number;
   }
+}
+
+bool PackChecker::retains_any(const std::vector<std::uint64_t>& positions, const broker::PackRow& row,
+                              raft::Index as_of) const {
+  for (auto next = std::ranges::upper_bound(positions, row.after.value);
+       next != positions.end() && *next <= row.last_position.value; ++next) {
+    if (!model_.events()[*next - 1].is_gone(as_of)) { return true; }
+  }
+  return false;
 }
 
 void PackChecker::erased(const std::string& owner, const SimDisk& image, raft::Index index) {
@@ -136,14 +155,17 @@ void PackChecker::check_gaps(const SimNode& node, const broker::LocalState& stat
   check_gap(reached, model_.position_before(state.first_needed()));
 }
 
-void PackChecker::check_files(const SimNode& node, const broker::LocalState& state) {
+void PackChecker::check_log(const SimNode& node, const broker::LocalState& state) {
   const SimDisk& image = node.image();
   if (image.first_index() > state.first_needed()) {
     verdict_.fail(node.name() + " needs entry " + std::to_string(state.first_needed().value) +
                   ", and its log begins with " + std::to_string(image.first_index().value));
   }
+}
+
+void PackChecker::check_files(const SimNode& node, const broker::LocalState& state) {
   for (const broker::BuiltPack& pack : state.shelf()->packs) {
-    if (!image.packs().files.contains(pack.row.number)) {
+    if (!node.image().packs().files.contains(pack.row.number)) {
       verdict_.fail(node.name() + " reads from pack " + std::to_string(pack.row.number) + ", whose file is removed");
     }
   }

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "broker/core/history/shelf/local_state.hpp"
 #include "tests/sim/checkers/model.hpp"
@@ -28,19 +29,30 @@ class PackChecker {
   [[nodiscard]] std::string work_left(SimNode& node) const;
 
  private:
+  /// A node as it was when it was checked last.
+  struct Seen {
+    broker::ShelfPtr shelf;
+    std::uint64_t removals = 0;   ///< PackDisk::removals
+    std::uint64_t key_count = 0;  ///< in the runs on its disk
+  };
+
   void check_pack(const SimNode& node, const broker::BuiltPack& pack);
   void check_gaps(const SimNode& node, const broker::LocalState& state);
   void check_keys(const SimNode& node);
   /// The runs must lead to each pack up to `up_to` from every topic that it retains as of `as_of`.
   void check_topics(const std::string& who, const broker::Shelf& shelf, raft::Index up_to, raft::Index as_of);
+  [[nodiscard]] bool retains_any(const std::vector<std::uint64_t>& positions, const broker::PackRow& row,
+                                 raft::Index as_of) const;
+  void check_log(const SimNode& node, const broker::LocalState& state);
   void check_files(const SimNode& node, const broker::LocalState& state);
 
   Verdict& verdict_;
   const Model& model_;
   Coverage& coverage_;
-  std::map<std::size_t, broker::ShelfPtr> shelves_;   ///< by node: the one that was checked last
-  std::map<std::size_t, std::uint64_t> key_counts_;   ///< by node: in the runs on its disk
-  std::map<std::uint64_t, broker::PackFacts> facts_;  ///< by number: as the first member built it
+  std::map<std::size_t, Seen> seen_;                             ///< by node
+  std::map<std::string, std::vector<std::uint64_t>> positions_;  ///< by topic
+  std::uint64_t indexed_ = 0;                                    ///< the last position that is in positions_
+  std::map<std::uint64_t, broker::PackFacts> facts_;             ///< by number: as the first member built it
 };
 
 }  // namespace weir::sim

@@ -192,6 +192,7 @@ void RaftChecker::check_hard_state(const SimNode& node, const raft::HardState& w
 void RaftChecker::raft_event(const SimNode& node, const raft::Event& event) {
   if (const auto* adopted = std::get_if<raft::ConfigurationAdopted>(&event)) {
     views_[node.place()].in_force = *adopted;
+    views_[node.place()].compared = nullptr;
   }
   const auto* changed = std::get_if<raft::RoleChanged>(&event);
   if (changed == nullptr) { return; }
@@ -222,7 +223,7 @@ void RaftChecker::became_leader(const SimNode& node, raft::Term term) {
 
 void RaftChecker::after(SimNode& node) {
   View& view = views_[node.place()];
-  const broker::NodeStatus status = node.node().status();
+  const RaftStatus status = node.raft_status();
   check_leader(node, view, status);
   check_indexes(node, view, status);
   check_standing(node, view, status);
@@ -249,7 +250,7 @@ void RaftChecker::after(SimNode& node) {
 
 void RaftChecker::ticked(SimNode& node) {
   View& view = views_[node.place()];
-  const broker::NodeStatus status = node.node().status();
+  const RaftStatus status = node.raft_status();
   const bool leads = status.role == raft::Role::leader;
   // FAULTS 9, 10: check-quorum. Messages still under way may look like a majority for a while.
   const bool is_past = leads && !leaders_.empty() && leaders_.rbegin()->first > status.term;
@@ -263,7 +264,7 @@ void RaftChecker::ticked(SimNode& node) {
   }
 }
 
-void RaftChecker::check_leader(const SimNode& node, const View& view, const broker::NodeStatus& status) {
+void RaftChecker::check_leader(const SimNode& node, const View& view, const RaftStatus& status) {
   // Pre-vote: only an election raises a term, so some member must have been a candidate in it. Term 1 is that of the
   // founding.
   if (status.term > view.term && status.term > raft::Term{1} && !campaigned_.contains(status.term)) {
@@ -276,7 +277,7 @@ void RaftChecker::check_leader(const SimNode& node, const View& view, const brok
   }
 }
 
-void RaftChecker::check_indexes(const SimNode& node, const View& view, const broker::NodeStatus& status) {
+void RaftChecker::check_indexes(const SimNode& node, const View& view, const RaftStatus& status) {
   const auto fail = [&](const char* what) {
     verdict_.fail(node.name() + ": " + what + " (commit " + std::to_string(status.commit_index.value) + ", applied " +
                   std::to_string(status.applied_index.value) + ", durable " +

@@ -13,7 +13,6 @@
 #include <vector>
 
 #include "broker/core/ports/ports.hpp"
-#include "broker/core/ports/status.hpp"
 #include "raft/entry.hpp"
 #include "raft/output.hpp"
 #include "tests/sim/checkers/configs.hpp"
@@ -23,6 +22,7 @@ namespace weir::sim {
 
 class SimDisk;
 class SimNode;
+struct RaftStatus;
 struct World;
 
 class RaftChecker {
@@ -65,7 +65,8 @@ class RaftChecker {
     Configs configs;                                     ///< the configurations in log
     std::vector<raft::Index> new_configs;                ///< given to the disk in this event
     std::optional<raft::ConfigurationAdopted> in_force;  ///< as Raft last reported since the start
-    std::optional<raft::Index> installing;               ///< the snapshot of this entry is being installed
+    ConfigPtr compared;                     ///< the latest in log when in_force was compared with it; null = it was not
+    std::optional<raft::Index> installing;  ///< the snapshot of this entry is being installed
     raft::Index commit_index;
     raft::Index applied_index;
     raft::Term term;
@@ -99,13 +100,13 @@ class RaftChecker {
   void became_leader(const SimNode& node, raft::Term term);
   void commit(const SimNode& node, const View& view, raft::Index index, raft::Term commit_term);
   void check_hard_state(const SimNode& node, const raft::HardState& was, const raft::HardState& is);
-  void check_leader(const SimNode& node, const View& view, const broker::NodeStatus& status);
-  void check_indexes(const SimNode& node, const View& view, const broker::NodeStatus& status);
+  void check_leader(const SimNode& node, const View& view, const RaftStatus& status);
+  void check_indexes(const SimNode& node, const View& view, const RaftStatus& status);
 
   // --- members (raft_checker_members.cpp)
-  void check_change(const SimNode& node, const View& view, const broker::NodeStatus& status, raft::Index index);
-  void check_standing(const SimNode& node, const View& view, const broker::NodeStatus& status);
-  void check_in_force(const SimNode& node, const View& view);
+  void check_change(const SimNode& node, const View& view, const RaftStatus& status, raft::Index index);
+  void check_standing(const SimNode& node, const View& view, const RaftStatus& status);
+  void check_in_force(const SimNode& node, View& view);
   void check_votes(const SimNode& node, const View& view, raft::Term term);
   void check_majority(const SimNode& node, raft::Index index);
   void count_change(const wire::ConfigEntry& before, const wire::ConfigEntry& after);

@@ -49,7 +49,7 @@ namespace {
 }
 
 /// Returns whether an entry of the node's current term is committed.
-[[nodiscard]] bool has_committed(const std::vector<raft::Entry>& log, const broker::NodeStatus& status) {
+[[nodiscard]] bool has_committed(const std::vector<raft::Entry>& log, const RaftStatus& status) {
   const auto term_start = std::ranges::lower_bound(log, status.term, {}, &raft::Entry::term);
   return term_start != log.end() && term_start->index <= status.commit_index;
 }
@@ -63,8 +63,7 @@ const SimNode* RaftChecker::node_of(raft::NodeId id) const {
 
 /// Thesis §4.1, and the bug of 2015 (FAULTS 30, 31): a change affects one member. It comes after the previous change is
 /// committed, and after an entry of the leader's own term is.
-void RaftChecker::check_change(const SimNode& node, const View& view, const broker::NodeStatus& status,
-                               raft::Index index) {
+void RaftChecker::check_change(const SimNode& node, const View& view, const RaftStatus& status, raft::Index index) {
   const auto& all = view.configs.all();
   const auto change = std::ranges::find(all, index, &PlacedConfig::index);
   if (change == all.end() || change->term != status.term || status.role != raft::Role::leader) { return; }
@@ -84,7 +83,7 @@ void RaftChecker::check_change(const SimNode& node, const View& view, const brok
 /// FAULTS 24, 32, 33: a candidate or leader is a voter of the configuration in force, with the disk that it names. Or
 /// it was one in the previous configuration while the latest is not committed. Or it is a learner whose vote others
 /// counted on: it may lead until an entry of its own term is committed.
-void RaftChecker::check_standing(const SimNode& node, const View& view, const broker::NodeStatus& status) {
+void RaftChecker::check_standing(const SimNode& node, const View& view, const RaftStatus& status) {
   if (status.role == raft::Role::follower) { return; }
   const PlacedConfig* latest = view.configs.latest();
   const PlacedConfig* previous = view.configs.previous();
@@ -103,9 +102,10 @@ void RaftChecker::check_standing(const SimNode& node, const View& view, const br
 }
 
 /// FAULTS 34: Raft uses the latest configuration in its log, from when it is appended until it is truncated.
-void RaftChecker::check_in_force(const SimNode& node, const View& view) {
+void RaftChecker::check_in_force(const SimNode& node, View& view) {
   const PlacedConfig* latest = view.configs.latest();
-  if (!view.in_force || latest == nullptr) { return; }
+  if (!view.in_force || latest == nullptr || view.compared == latest->config) { return; }
+  view.compared = latest->config;
   const raft::Configuration& used = view.in_force->configuration;
   const auto is_of_node = [&](raft::NodeId id) { return node_of(id) != nullptr; };
   std::vector<raft::NodeId> voters;

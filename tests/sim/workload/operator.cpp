@@ -49,7 +49,7 @@ SimNode* Operator::find(const std::string& name) const {
 SimNode* Operator::leader() {
   std::vector<SimNode*> leaders;
   for (const auto& node : world_.nodes) {
-    if (node->running() && node->node().status().role == raft::Role::leader) { leaders.push_back(node.get()); }
+    if (node->running() && node->raft_status().role == raft::Role::leader) { leaders.push_back(node.get()); }
   }
   return leaders.empty() ? nullptr : leaders[dice_.below(leaders.size())];
 }
