@@ -81,12 +81,13 @@ fmt: tools-check ## format C++ and Python in place
 sim: ## run the cluster simulator: make sim SEEDS=1000
 	$(configure) >/dev/null
 	cmake --build --preset release --target weir_sim
-	$(release)/weir_sim --seeds $(SEEDS)
+	$(release)/weir_sim --seeds $(SEEDS) --jobs $(TEST_JOBS)
 
 mutants: ## classic mistakes, each built in: seeds until the simulator sees it
 	$(configure) >/dev/null
 	cmake --build --preset release --target weir_mutants
-	$(release)/weir_mutants --seeds $(SEEDS) --jobs $(TEST_JOBS)
+	$(release)/weir_mutants --seeds $(SEEDS) --jobs $(TEST_JOBS) --hints tests/sim/mutants/hints.txt \
+	  $(if $(filter update,$(HINTS)),--update)
 
 san: tools-check ## build and test under asan+ubsan, then under tsan
 	cmake --preset asan

@@ -57,7 +57,8 @@ if(NOT WEIR_SANITIZE)
   target_link_libraries(weir_mutants PRIVATE weir_mutable_core weir_sim_cluster)
   add_dependencies(weir_extras weir_mutants)
   add_test(NAME Mutants.AreSeen CONFIGURATIONS extras
-           COMMAND weir_mutants --seeds 20 --jobs 1 vote_before_disk half_elects half_commits
+           COMMAND weir_mutants --seeds 100 --jobs 1 --hints ${CMAKE_CURRENT_SOURCE_DIR}/mutants/hints.txt
+                                        vote_before_disk half_elects half_commits
                                         stale_log_elected matched_before_disk dedup_before_entry
                                         change_before_noop two_changes no_fallback learner_counts
                                         removed_leader_stays any_life_counts)

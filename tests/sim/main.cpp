@@ -1,21 +1,22 @@
 // weir_sim: runs simulations and prints their results.
 //
 //   weir_sim [--seed N] [--seeds COUNT] [--with FEATURE,...] [--without FEATURE,...] [--events N] [--seconds N]
-//            [--mistake N] [--verbose]
+//            [--jobs N] [--mistake N] [--verbose]
 //
 // Each seed first prints the features and parameters that it has drawn; --with and --without override the features.
 // A run stores at least --events events and lasts at least --seconds virtual seconds, three quarters of them with
 // faults. Exits with 1 if an invariant did not hold, and prints the seed; with --verbose, it prints the whole run. Also
 // exits with 1 if some kind of fault never happened in 100 or more seeds. --mistake builds one of the mistakes of
-// settings.hpp into the harness.
+// settings.hpp into the harness. With --jobs, that many seeds run at a time, each in a process of its own.
 #include <charconv>
 #include <chrono>
 #include <cstdio>
 #include <cstring>
+#include <functional>
 #include <string>
 #include <string_view>
 
-#include "tests/sim/simulation.hpp"
+#include "tests/sim/child_runs.hpp"
 
 namespace {
 
@@ -25,6 +26,7 @@ constexpr std::uint64_t kSeedsForCoverage = 100;
 struct Options {
   weir::sim::Settings settings;
   std::uint64_t seeds = 1;
+  std::uint64_t jobs = 0;  ///< 0 = all in this process
 };
 
 [[nodiscard]] bool parse_number(std::string_view text, std::uint64_t& number) {
@@ -53,6 +55,8 @@ struct Options {
       options.settings.seed = number;
     } else if (name == "--seeds") {
       options.seeds = number;
+    } else if (name == "--jobs") {
+      options.jobs = number;
     } else if (name == "--events") {
       options.settings.events = number;
     } else if (name == "--seconds") {
@@ -75,6 +79,19 @@ void print(const weir::sim::Result& result) {
   std::fflush(stdout);
 }
 
+void run_seeds(const Options& options, const std::function<void(const weir::sim::Result&)>& ended) {
+  weir::sim::ChildRuns children;
+  weir::sim::Settings settings = options.settings;
+  for (std::uint64_t i = 0; i < options.seeds; ++i, ++settings.seed) {
+    if (options.jobs > 0 && children.running() == options.jobs) { ended(children.wait().result); }
+    weir::sim::Simulation simulation(settings);
+    std::printf("seed %llu %s\n", static_cast<unsigned long long>(settings.seed), simulation.setup().c_str());
+    std::fflush(stdout);
+    options.jobs > 0 ? children.start(settings) : ended(simulation.run());
+  }
+  while (children.running() > 0) { ended(children.wait().result); }
+}
+
 }  // namespace
 
 int main(int count, char** arguments) {
@@ -82,7 +99,7 @@ int main(int count, char** arguments) {
   if (!parse(count, arguments, options)) {
     std::fprintf(stderr,
                  "weir_sim [--seed N] [--seeds COUNT] [--with FEATURE,...] [--without FEATURE,...] [--events N] "
-                 "[--seconds N] [--mistake N] [--verbose]\n");
+                 "[--seconds N] [--jobs N] [--mistake N] [--verbose]\n");
     return 2;
   }
   const auto began = std::chrono::steady_clock::now();
@@ -90,17 +107,13 @@ int main(int count, char** arguments) {
   std::uint64_t tasks = 0;
   std::size_t events = 0;
   std::uint64_t failed = 0;
-  for (std::uint64_t i = 0; i < options.seeds; ++i, ++options.settings.seed) {
-    weir::sim::Simulation simulation(options.settings);
-    std::printf("seed %llu %s\n", static_cast<unsigned long long>(options.settings.seed), simulation.setup().c_str());
-    std::fflush(stdout);
-    const auto result = simulation.run();
+  run_seeds(options, [&](const weir::sim::Result& result) {
     print(result);
     coverage += result.coverage;
     tasks += result.tasks;
     events += result.events;
     failed += result.violation.empty() ? 0 : 1;
-  }
+  });
   const std::chrono::duration<double> took = std::chrono::steady_clock::now() - began;
   std::printf("coverage: %s\n", coverage.text().c_str());
   std::printf("%llu seeds, %llu failed, %.1f s: %.0f stored events/s, %.0f simulated steps/s\n",

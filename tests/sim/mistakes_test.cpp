@@ -1,31 +1,24 @@
 // Do the checkers check? Mistakes that a disk, a network or a deployment could make are built into the harness; the
 // checkers must see each of them within a few seeds. What the core's own WEIR_CHECKs see first does not count here.
 #include <gtest/gtest.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
-#include <cstdio>
-#include <cstdlib>
+#include <cstdint>
+#include <string>
 
-#include "tests/sim/simulation.hpp"
+#include "tests/sim/child_runs.hpp"
 
 namespace weir::sim {
 namespace {
 
 constexpr std::uint64_t kSeedsMax = 60;
-constexpr int kViolation = 3;
 
-/// In a process of its own, because a broken invariant of the core aborts.
+/// These mistakes concern only the log, and runs without packs are cheaper.
 bool is_caught(Mistake mistake, std::uint64_t seed) {
-  const pid_t child = fork();
-  if (child == 0) {
-    static_cast<void>(std::freopen("/dev/null", "w", stderr));
-    const auto result = simulate({.seed = seed, .mistake = mistake});
-    std::_Exit(result.violation.empty() ? 0 : kViolation);
-  }
-  int status = 0;
-  EXPECT_EQ(waitpid(child, &status, 0), child);
-  return WIFEXITED(status) && WEXITSTATUS(status) == kViolation;
+  ChildRuns runs;
+  runs.start(
+      {.seed = seed, .without = {Feature::early_packs, Feature::compaction, Feature::bucket}, .mistake = mistake});
+  const ChildRuns::Ending ending = runs.wait();
+  return !ending.has_aborted && !ending.result.violation.empty();
 }
 
 class Mistakes : public testing::TestWithParam<Mistake> {};

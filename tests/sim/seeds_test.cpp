@@ -15,8 +15,8 @@ namespace {
 
 /// A slice of `make sim`, which runs a thousand. Sanitizers make each six times as long.
 constexpr std::uint64_t kSeeds = kSanitized ? 8 : 30;
-/// So many seeds meet every kind of fault.
-constexpr std::uint64_t kSeedsForCoverage = 30;
+/// More follow until every kind of fault has happened, but no more than these.
+constexpr std::uint64_t kSeedsForCoverage = kSanitized ? 0 : 100;
 
 TEST(Simulation, HoldsEveryInvariantUnderManySeeds) {
   if (const char* seed = std::getenv("WEIR_SEED")) {
@@ -25,23 +25,28 @@ TEST(Simulation, HoldsEveryInvariantUnderManySeeds) {
     return;
   }
   Coverage coverage;
-  for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
+  for (std::uint64_t seed = 1; seed <= kSeeds || (seed <= kSeedsForCoverage && !coverage.missing().empty()); ++seed) {
     const auto result = simulate({.seed = seed});
     ASSERT_EQ(result.violation, "") << "replay with WEIR_SEED=" << seed;
     EXPECT_GE(result.virtual_us, 60 * kSecond);
     EXPECT_GE(result.events, 10'000U);
     coverage += result.coverage;
   }
-  if (kSeeds >= kSeedsForCoverage) { EXPECT_EQ(coverage.missing(), "") << coverage.text(); }
+  if (!kSanitized) { EXPECT_EQ(coverage.missing(), "") << coverage.text(); }
 }
 
 TEST(Simulation, IsTheSameForTheSameSeed) {
-  const Settings settings{.seed = 8, .with = {Feature::bucket}};
+  Settings settings{.seed = 8,
+                    .with = {Feature::early_packs, Feature::kafka, Feature::bucket},
+                    .faults_us = 15 * kSecond,
+                    .whole_us = 20 * kSecond,
+                    .events = 2'000};
   const auto once = simulate(settings);
   const auto again = simulate(settings);
   EXPECT_EQ(once.hash, again.hash);
   EXPECT_EQ(once.tasks, again.tasks);
-  EXPECT_NE(once.hash, simulate({.seed = 7}).hash);
+  ++settings.seed;
+  EXPECT_NE(once.hash, simulate(settings).hash);
 }
 
 }  // namespace

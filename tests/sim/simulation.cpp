@@ -24,8 +24,8 @@ namespace {
 constexpr std::uint64_t kProgressUs = 240 * kSecond;
 /// Once the clients have stopped, it must converge within this time.
 constexpr std::uint64_t kHealedUs = 60 * kSecond;
-/// How often the end of the workers' work is looked for.
-constexpr std::uint64_t kLookUs = 50 * kMillisecond;
+/// How often the end of a wait is looked for. A look costs as much as dozens of steps.
+constexpr std::uint64_t kLookUs = 20 * kMillisecond;
 /// Clocks that have not jumped differ by less.
 constexpr std::uint64_t kClocksApartMs = 5'000;
 /// Enough workers to compete for the same positions.
@@ -142,13 +142,13 @@ Result Simulation::run() {
   }
   run_faults();
   if (world_.checkers->verdict.holds()) { run_healed(); }
-  return {.seed = world_.settings.seed,
-          .violation = world_.checkers->verdict.violation(),
-          .hash = world_.history.hash(),
-          .tasks = world_.timeline.tasks_run(),
-          .virtual_us = world_.timeline.now_us(),
-          .events = world_.checkers->model.events().size(),
-          .coverage = world_.history.coverage};
+  return {Figures{.seed = world_.settings.seed,
+                  .hash = world_.history.hash(),
+                  .tasks = world_.timeline.tasks_run(),
+                  .virtual_us = world_.timeline.now_us(),
+                  .events = world_.checkers->model.events().size(),
+                  .coverage = world_.history.coverage},
+          world_.checkers->verdict.violation()};
 }
 
 /// Now and then creates or removes a token. Nobody waits for the outcome.
@@ -258,14 +258,18 @@ void Simulation::empty_bucket() {
   checker.check_erased(purged_to_);
 }
 
-void Simulation::finish_events() {
+void Simulation::wait_until_none(const std::string& violation, const std::function<std::string()>& left) {
   Verdict& verdict = world_.checkers->verdict;
   const std::uint64_t begun_us = world_.timeline.now_us();
-  while (verdict.holds() && !event_left().empty()) {
-    if (world_.timeline.now_us() > begun_us + kHealedUs) { verdict.fail("after the healing, " + event_left()); }
+  while (verdict.holds() && !left().empty()) {
+    if (world_.timeline.now_us() > begun_us + kHealedUs) { verdict.fail(violation + left()); }
     const std::uint64_t next_look_us = world_.timeline.now_us() + kLookUs;
     while (verdict.holds() && world_.timeline.now_us() < next_look_us) { world_.timeline.run_next(); }
   }
+}
+
+void Simulation::finish_events() {
+  wait_until_none("after the healing, ", [this] { return event_left(); });
 }
 
 /// After a jump of the clocks, log time may stand still for years. Then no lease expires, and no delay ends.
@@ -284,23 +288,11 @@ std::string Simulation::event_left() const {
 }
 
 void Simulation::come_together() {
-  Verdict& verdict = world_.checkers->verdict;
-  const std::uint64_t begun_us = world_.timeline.now_us();
-  while (verdict.holds() && !what_is_missing().empty()) {
-    world_.timeline.run_next();
-    if (world_.timeline.now_us() > begun_us + kHealedUs) {
-      verdict.fail("not together again after the healing: " + what_is_missing());
-    }
-  }
+  wait_until_none("not together again after the healing: ", [this] { return what_is_missing(); });
 }
 
 void Simulation::come_to_rest() {
-  Verdict& verdict = world_.checkers->verdict;
-  const std::uint64_t begun_us = world_.timeline.now_us();
-  while (verdict.holds() && !work_left().empty()) {
-    world_.timeline.run_next();
-    if (world_.timeline.now_us() > begun_us + kHealedUs) { verdict.fail("no rest after the healing: " + work_left()); }
-  }
+  wait_until_none("no rest after the healing: ", [this] { return work_left(); });
 }
 
 std::string Simulation::work_left() const {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,14 +25,17 @@
 
 namespace weir::sim {
 
-struct Result {
+struct Figures {
   std::uint64_t seed = 0;
-  std::string violation;  ///< empty = all invariants held
   std::uint64_t hash = 0;
   std::uint64_t tasks = 0;
   std::uint64_t virtual_us = 0;
   std::size_t events = 0;  ///< in the log at the end
-  Coverage coverage;
+  Coverage coverage = {};
+};
+
+struct Result : Figures {
+  std::string violation;  ///< empty = all invariants held
 };
 
 class Simulation {
@@ -55,6 +59,8 @@ class Simulation {
   void end_outage();
   /// Lets time pass until all but one state and the copies of its packs has left the bucket.
   void empty_bucket();
+  /// Runs until `left` returns an empty text. If that takes too long, its text completes the `violation`.
+  void wait_until_none(const std::string& violation, const std::function<std::string()>& left);
   /// Waits until the workers have finished every event, and no delayed event is overdue.
   void finish_events();
   [[nodiscard]] std::string event_left() const;

@@ -1,180 +1,186 @@
-// weir_mutants: switches on one deliberate mistake after the other, and counts the seeds until the simulator notices
-// it.
+// weir_mutants: switches on one deliberate mistake after the other, and runs seeds until the simulator notices it.
 //
-//   weir_mutants [--seeds MAX] [--seconds VIRTUAL] [--jobs N] [NAME...]
+//   weir_mutants [--seeds MAX] [--seconds VIRTUAL] [--jobs N] [--hints FILE [--update]] [NAME...]
 //
-// Prints one line per mistake: how many seeds it took to catch it, and what did. Only checkers count. If one of the
-// core's WEIR_CHECKs stops the process first, the search for a checker goes on as far as --seeds allows, and both are
-// printed. Exits with 1 if a mistake survives all seeds. Without a mistake the same seeds must hold: see `make sim`.
-#include <sys/wait.h>
-#include <unistd.h>
-
+// Prints a line for each mistake as soon as its search ends. If one of the core's WEIR_CHECKs stops the process before
+// a checker has objected, a few more seeds look for a checker, and both are printed. Exits with 1 if a mistake survives
+// all seeds. Without a mistake the same seeds must hold: see `make sim`. --update stores each seed that has caught a
+// mistake in the file of hints.
 #include <algorithm>
 #include <charconv>
 #include <cstdio>
-#include <cstdlib>
+#include <expected>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "raft/check.hpp"
+#include "tests/sim/child_runs.hpp"
+#include "tests/sim/mutants/hints.hpp"
 #include "tests/sim/mutants/mutants.hpp"
-#include "tests/sim/simulation.hpp"
 
+namespace weir::sim {
 namespace {
 
-using weir::sim::MutantRow;
-
 /// Once the core has stopped itself, this many seeds are tried to find a checker that notices the mistake as well.
-constexpr std::uint64_t kSeedsForChecker = 60;
+constexpr std::uint64_t kSeedsForChecker = 5;
+/// Later seeds have the features that they draw, in case the hint is wrong.
+constexpr std::uint64_t kSeedsWithHint = 200;
 
 struct Options {
   std::uint64_t seeds = 1'000;
   std::uint64_t seconds = 0;
   std::uint64_t jobs = 2;
+  std::string hints;
+  bool updates_hints = false;
   std::vector<std::string_view> names;
 };
 
 struct Catch {
   std::uint64_t seed = 0;  ///< 0 = not caught
-  std::string by;
+  std::uint64_t tries = 0;
+  std::string by = {};
 };
 
-struct Row {
-  Catch checker;
-  Catch core;
+/// For one mistake: first the seed of its hint, then 1, 2, 3, ...
+struct Search {
+  MutantRow row;
+  Hint hint;
+  std::uint64_t tries = 0;
+  double processor_seconds = 0;
+  Catch checker = {};
+  Catch core = {};
+
+  [[nodiscard]] const Catch& best() const { return checker.seed != 0 ? checker : core; }
+  [[nodiscard]] bool is_over(const Options& options) const {
+    const bool has_only_core = core.seed != 0 && (core.seed == hint.seed || tries >= core.tries + kSeedsForChecker);
+    return checker.seed != 0 || has_only_core || tries >= options.seeds;
+  }
+  [[nodiscard]] std::uint64_t next_seed() const {
+    if (hint.seed == 0 || tries >= hint.seed) { return tries + 1; }
+    return tries == 0 ? hint.seed : tries;
+  }
 };
 
-[[nodiscard]] bool parse(int count, char** arguments, Options& options) {
+[[nodiscard]] bool parse_options(int count, char** arguments, Options& options) {
   for (int i = 1; i < count; ++i) {
     const std::string_view name = arguments[i];
-    if (!name.starts_with("--")) {
-      options.names.push_back(name);
-      continue;
-    }
     std::uint64_t* number = name == "--seeds"     ? &options.seeds
                             : name == "--seconds" ? &options.seconds
                             : name == "--jobs"    ? &options.jobs
                                                   : nullptr;
-    if (number == nullptr || i + 1 == count) { return false; }
-    const std::string_view text = arguments[++i];
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), *number);
-    if (error != std::errc() || end != text.data() + text.size() || *number == 0) { return false; }
+    if (!name.starts_with("--")) {
+      options.names.push_back(name);
+    } else if (name == "--update") {
+      options.updates_hints = true;
+    } else if (name == "--hints" && i + 1 < count) {
+      options.hints = arguments[++i];
+    } else if (number != nullptr && i + 1 < count) {
+      const std::string_view text = arguments[++i];
+      const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), *number);
+      if (error != std::errc() || end != text.data() + text.size() || *number == 0) { return false; }
+    } else {
+      return false;
+    }
   }
-  return true;
+  return !options.updates_hints || (!options.hints.empty() && options.seconds == 0);
 }
 
-/// Runs in a process of its own, because a broken invariant of the core aborts. The parent reads its stderr.
-[[noreturn]] void run_seed(const MutantRow& row, std::uint64_t seed, const Options& options) {
-  weir::sim::switch_on(row.name);
-  weir::sim::Settings settings{.seed = seed, .mistake = row.mistake};
+[[nodiscard]] Settings next_settings(const Search& search, const Options& options) {
+  Settings settings{.seed = search.next_seed(), .mistake = search.row.mistake};
+  if (settings.seed <= kSeedsWithHint) {
+    settings.with = search.hint.with;
+    settings.without = search.hint.without;
+  }
   if (options.seconds > 0) {
-    settings.whole_us = options.seconds * weir::sim::kSecond;
+    settings.whole_us = options.seconds * kSecond;
     settings.faults_us = settings.whole_us * 3 / 4;
     settings.events = settings.events * options.seconds / 60;
   }
-  const auto result = weir::sim::simulate(settings);
-  std::fprintf(stderr, "%s", result.violation.c_str());
-  std::fflush(stderr);
-  std::_Exit(0);
+  return settings;
 }
 
-void try_seed(const MutantRow& row, std::uint64_t seed, const Options& options, Row& found) {
-  int ends[2] = {-1, -1};
-  WEIR_CHECK(pipe(ends) == 0);
-  const pid_t child = fork();
-  WEIR_CHECK(child >= 0);
-  if (child == 0) {
-    WEIR_CHECK(dup2(ends[1], STDERR_FILENO) >= 0);
-    close(ends[0]);
-    run_seed(row, seed, options);
-  }
-  close(ends[1]);
-  std::string said;
-  char buffer[512];
-  for (ssize_t count = 0; (count = read(ends[0], buffer, sizeof buffer)) > 0;) {
-    said.append(buffer, static_cast<std::size_t>(count));
-  }
-  close(ends[0]);
-  int status = 0;
-  WEIR_CHECK(waitpid(child, &status, 0) == child);
-  if (WIFEXITED(status) && said.empty()) { return; }
-  Catch& caught = WIFEXITED(status) ? found.checker : found.core;
-  if (caught.seed == 0) {
-    said = said.substr(0, said.find('\n'));
-    const std::size_t path = said.starts_with('/') ? said.find("broken invariant") : 0;
-    caught = {.seed = seed, .by = said.substr(path == std::string::npos ? 0 : path)};
+void note_ending(Search& search, const ChildRuns::Ending& ending) {
+  ++search.tries;
+  search.processor_seconds += ending.processor_seconds;
+  Catch& caught = ending.has_aborted ? search.core : search.checker;
+  if (caught.seed == 0 && !ending.result.violation.empty()) {
+    caught = {.seed = ending.result.seed, .tries = search.tries, .by = ending.result.violation};
   }
 }
 
-[[nodiscard]] Row search(const MutantRow& row, const Options& options) {
-  Row found;
-  std::uint64_t last = options.seeds;
-  for (std::uint64_t seed = 1; seed <= last && found.checker.seed == 0; ++seed) {
-    try_seed(row, seed, options, found);
-    if (found.core.seed != 0) { last = std::min(options.seeds, found.core.seed + kSeedsForChecker); }
-  }
-  return found;
-}
-
-[[nodiscard]] std::string text_of(const Catch& caught) {
-  return caught.seed == 0 ? std::string("-") : std::to_string(caught.seed);
-}
-
-/// Returns false if the mistake survives.
-bool print_row(const MutantRow& row, const Row& found) {
-  const bool survives = found.checker.seed == 0 && found.core.seed == 0;
-  const Catch& first = found.checker.seed != 0 ? found.checker : found.core;
-  std::printf("| %s | %.*s | %s | %s | %s |\n", std::string(row.name).c_str(), static_cast<int>(row.what.size()),
-              row.what.data(), text_of(found.checker).c_str(), text_of(found.core).c_str(),
-              survives ? "SURVIVES" : first.by.c_str());
+void print_search(const Search& search) {
+  const auto seed_text = [](const Catch& caught) { return caught.seed == 0 ? "-" : std::to_string(caught.seed); };
+  std::printf("| %s | %s | %llu | %.1f | %s | %s | %s |\n", std::string(search.row.name).c_str(),
+              std::string(search.row.what).c_str(), static_cast<unsigned long long>(search.tries),
+              search.processor_seconds, seed_text(search.checker).c_str(), seed_text(search.core).c_str(),
+              search.best().seed == 0 ? "SURVIVES" : search.best().by.c_str());
   std::fflush(stdout);
-  return !survives;
 }
 
-/// Handles one process's share of the rows: of `jobs` processes, number `job` takes every `jobs`-th row.
-[[nodiscard]] int run_share(const std::vector<MutantRow>& rows, std::uint64_t job, const Options& options) {
-  int survivors = 0;
-  for (std::size_t i = job; i < rows.size(); i += options.jobs) {
-    survivors += print_row(rows[i], search(rows[i], options)) ? 0 : 1;
+/// Each job searches for one mistake at a time, so that the same seeds are found with any number of jobs.
+void run_searches(std::vector<Search>& searches, const Options& options,
+                  const std::function<void(const Search&)>& ended) {
+  ChildRuns children;
+  const auto try_next = [&](std::size_t number) {
+    children.start(next_settings(searches[number], options), number, [&] { switch_on(searches[number].row.name); });
+  };
+  for (std::size_t begun = 0; begun < searches.size() || children.running() > 0;) {
+    if (begun < searches.size() && children.running() < options.jobs) {
+      try_next(begun++);
+      continue;
+    }
+    const ChildRuns::Ending ending = children.wait();
+    Search& search = searches[ending.tag];
+    note_ending(search, ending);
+    search.is_over(options) ? ended(search) : try_next(ending.tag);
   }
-  return survivors;
+}
+
+[[nodiscard]] int refuse_to_run(const std::string& why) {
+  std::fprintf(stderr, "%s\n", why.c_str());
+  return 2;
+}
+
+[[nodiscard]] int run_mutants(const Options& options) {
+  auto hints = options.hints.empty() ? Hints() : read_hints(options.hints);
+  if (!hints) { return refuse_to_run(hints.error()); }
+  Hints known;  // without those of mistakes that no longer exist
+  std::vector<Search> searches;
+  for (const MutantRow& row : mutant_rows()) {
+    const Hint& hint = known[std::string(row.name)] = (*hints)[std::string(row.name)];
+    if (options.names.empty() || std::ranges::find(options.names, row.name) != options.names.end()) {
+      searches.push_back({.row = row, .hint = hint});
+    }
+  }
+  if (!options.names.empty() && searches.size() != options.names.size()) {
+    return refuse_to_run("a name is unknown or stands twice");
+  }
+  std::printf(
+      "| mistake | what | seeds | processor seconds | seen by a checker in | core stopped in | what was seen |\n");
+  std::printf("|---|---|---|---|---|---|---|\n");
+  int survivors = 0;
+  std::expected<void, std::string> stored;
+  run_searches(searches, options, [&](const Search& search) {
+    print_search(search);
+    survivors += search.best().seed == 0 ? 1 : 0;
+    known[std::string(search.row.name)].seed = search.best().seed;
+    if (options.updates_hints) { stored = write_hints(known, options.hints); }
+  });
+  std::printf("%zu mistakes, %d survive\n", searches.size(), survivors);
+  if (!stored) { return refuse_to_run(stored.error()); }
+  return survivors == 0 ? 0 : 1;
 }
 
 }  // namespace
+}  // namespace weir::sim
 
 int main(int count, char** arguments) {
-  Options options;
-  if (!parse(count, arguments, options)) {
-    std::fprintf(stderr, "weir_mutants [--seeds MAX] [--seconds VIRTUAL] [--jobs N] [NAME...]\n");
-    return 2;
+  weir::sim::Options options;
+  if (!weir::sim::parse_options(count, arguments, options)) {
+    return weir::sim::refuse_to_run(
+        "weir_mutants [--seeds MAX] [--seconds VIRTUAL] [--jobs N] [--hints FILE [--update]] [NAME...]\n"
+        "--update cannot be combined with --seconds");
   }
-  std::vector<MutantRow> rows;
-  for (const MutantRow& row : weir::sim::mutant_rows()) {
-    if (options.names.empty() || std::ranges::find(options.names, row.name) != options.names.end()) {
-      rows.push_back(row);
-    }
-  }
-  if (!options.names.empty() && rows.size() != options.names.size()) {
-    std::fprintf(stderr, "a name is unknown or stands twice\n");
-    return 2;
-  }
-  std::printf("| mistake | what | seeds until a checker sees it | until the core stops itself | what was seen |\n");
-  std::printf("|---|---|---|---|---|\n");
-  std::fflush(stdout);
-  std::vector<pid_t> shares;
-  for (std::uint64_t job = 0; job < options.jobs; ++job) {
-    const pid_t share = fork();
-    WEIR_CHECK(share >= 0);
-    if (share == 0) { std::_Exit(run_share(rows, job, options)); }
-    shares.push_back(share);
-  }
-  int survivors = 0;
-  for (const pid_t share : shares) {
-    int status = 0;
-    WEIR_CHECK(waitpid(share, &status, 0) == share);
-    survivors += WIFEXITED(status) ? WEXITSTATUS(status) : 1;
-  }
-  std::printf("%zu mistakes, %d survive\n", rows.size(), survivors);
-  return survivors == 0 ? 0 : 1;
+  return weir::sim::run_mutants(options);
 }
