@@ -196,6 +196,7 @@ std::vector<std::string> state_request_seeds() {
 void run_json(std::string_view bytes) {
   constexpr std::size_t kDepthMax = 64;
   if (!broker::check_json(bytes, kDepthMax)) { return; }
+  promise(!broker::parse_for_json_fault(bytes, kDepthMax), "the fast path accepts only what the parser accepts");
   boost::json::parse_options options;
   options.max_depth = 2 * kDepthMax;
   boost::system::error_code code;

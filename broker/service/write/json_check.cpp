@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/service/write/usual_json.hpp"
 #include "values/text_file.hpp"
 #include "values/typed.hpp"
 #include "values/utf8.hpp"
@@ -217,6 +218,11 @@ std::string_view json_advice(std::string_view text, std::size_t at) {
 }  // namespace
 
 std::optional<JsonFault> find_json_fault(std::string_view text, std::size_t depth_max) {
+  if (is_usual_json(text, depth_max)) { return std::nullopt; }
+  return parse_for_json_fault(text, depth_max);
+}
+
+std::optional<JsonFault> parse_for_json_fault(std::string_view text, std::size_t depth_max) {
   boost::json::parse_options options;
   options.max_depth = depth_max;
   boost::json::basic_parser<CheckHandler> parser(options);

@@ -24,6 +24,8 @@ struct JsonFault {
 };
 
 [[nodiscard]] std::optional<JsonFault> find_json_fault(std::string_view text, std::size_t depth_max);
+/// The same result without the fast path (usual_json.hpp). This function defines what is accepted.
+[[nodiscard]] std::optional<JsonFault> parse_for_json_fault(std::string_view text, std::size_t depth_max);
 /// The error is the fault's text.
 [[nodiscard]] std::expected<void, std::string> check_json(std::string_view text, std::size_t depth_max);
 
