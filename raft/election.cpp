@@ -189,6 +189,11 @@ void Raft::restart_election_timer() {
   election_timeout_ = random_.between(config_.election_ticks_min, config_.election_ticks_max);
 }
 
+/// Heartbeats wait behind a large message, which may take longer than an election timeout.
+void Raft::receiving_from(NodeId from) {
+  if (role_ == Role::follower && leader_ != kNobody && from == leader_) { election_elapsed_ = 0; }
+}
+
 /// Check-quorum: a leader that no longer hears a majority must step down (FAULTS 9, 10).
 bool Raft::hears_majority() const {
   const auto heard = std::ranges::count_if(leadership_->followers, [&](const Progress& follower) {

@@ -110,6 +110,8 @@ class Raft {
   void step(Message message);
   /// One tick of time passed.
   void tick();
+  /// A message from `from` is arriving, and is not complete yet. If that is the leader, it is not silent.
+  void receiving_from(NodeId from);
   /// Leader only: appends one entry per proposal (at least one) and returns the index of the first. A leader that is
   /// handing over answers not_leader as well: nothing was appended, and another leader will follow.
   [[nodiscard]] std::expected<Index, ProposeError> propose(std::vector<Proposal> proposals);

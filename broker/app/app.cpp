@@ -356,7 +356,7 @@ void App::watch_memory() {
 
 void App::tick() {
   notify_.tick();
-  node_->tick();
+  node_->tick(ticker_.is_making_up() ? TickKind::made_up : TickKind::timely);
   if (ticks_to_weigh_-- == 0) { watch_memory(); }
   arrival_->tick();
 }

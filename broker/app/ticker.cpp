@@ -34,7 +34,10 @@ void Ticker::arm() {
 void Ticker::fire() {
   const Due now_due = due(Clock::now(), next_, tick_);
   next_ = now_due.next;
-  for (int i = 0; i < now_due.ticks && !stopped_; ++i) { on_tick_(); }
+  for (int i = 0; i < now_due.ticks && !stopped_; ++i) {
+    is_making_up_ = i > 0;
+    on_tick_();
+  }
   if (!stopped_) { arm(); }
 }
 

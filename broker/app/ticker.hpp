@@ -13,7 +13,7 @@ class Ticker {
   using Clock = std::chrono::steady_clock;
 
   /// After a stall (a suspended machine, SIGSTOP), at most this many ticks are made up for. A longer burst would look
-  /// like silence from the leader, although its messages are waiting in the socket.
+  /// like silence from the followers, although their replies are waiting in the socket.
   static constexpr int kTicksCaughtUpMax = 3;
 
   struct Due {
@@ -26,6 +26,8 @@ class Ticker {
   Ticker(const boost::asio::any_io_executor& executor, Clock::duration tick, std::function<void()> on_tick);
   void start();
   void stop();
+  /// During a callback: it follows the previous one at once, after a stall.
+  [[nodiscard]] bool is_making_up() const { return is_making_up_; }
 
  private:
   void arm();
@@ -35,6 +37,7 @@ class Ticker {
   Clock::duration tick_;
   std::function<void()> on_tick_;
   Clock::time_point next_;
+  bool is_making_up_ = false;
   bool stopped_ = false;
 };
 

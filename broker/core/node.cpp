@@ -98,6 +98,10 @@ void Node::peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage mess
   settle_all();
 }
 
+void Node::peer_is_sending(raft::NodeId peer) {
+  if (parts_->replica.has_begun() && parts_->roster.is_current(peer)) { parts_->replica.receiving_from(peer); }
+}
+
 void Node::receive(raft::NodeId peer, const PeerLife& life, raft::Message message) {
   if (!parts_->roster.may_receive(peer, life, message)) {
     ++counters_.messages_refused;

@@ -52,7 +52,7 @@ class Node {
   /// anything else.
   void start();
   /// Call every tick_ms.
-  void tick();
+  void tick(TickKind kind = TickKind::timely);
   /// Call after NodeEvents::unsettled. Extra calls do no harm.
   void settle();
   /// Refuses new writes, hands leadership over and answers pending writes. `done` runs when that is finished, after
@@ -82,6 +82,8 @@ class Node {
   void peer_down(raft::NodeId peer);
   /// A message from `peer`, over a connection whose handshake stated `life`.
   void peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage message);
+  /// More of a large Raft message from `peer` has arrived.
+  void peer_is_sending(raft::NodeId peer);
 
   // --- writing (on any node; followers forward to the leader)
   using OutcomeDone = std::move_only_function<void(wire::Outcome)>;

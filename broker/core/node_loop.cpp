@@ -14,8 +14,9 @@ namespace {
 
 }  // namespace
 
-void Node::tick() {
+void Node::tick(TickKind kind) {
   ++ticks_;
+  parts_->replica.ticks_are(kind);
   parts_->fetching.pace.tick(clock_.steady_us());
   if (const auto& observer = parts_->life.observer()) { observer->tick(); }
   if (parts_->life.has_failed()) { return; }

@@ -259,13 +259,24 @@ void PeerDialler::send(const std::vector<OutboundMessage>& messages) {
       give_up(message.cost);
       continue;
     }
-    queue_.push_back({std::move(frame), message.cost});
+    const bool may_wait = is_bulk(message.message);
+    (may_wait ? bulk_ : queue_).push_back({std::move(frame), message.cost, may_wait});
   }
   write_next();
 }
 
+void PeerDialler::admit_bulk() {
+  if (bulk_.empty() || std::ranges::any_of(queue_, &QueuedFrame::is_bulk)) { return; }
+  for (std::size_t bytes = 0; !bulk_.empty() && bytes < kGatherBytesMax; bulk_.pop_front()) {
+    bytes += bulk_.front().frame.size;
+    queue_.push_back(std::move(bulk_.front()));
+  }
+}
+
 void PeerDialler::write_next() {
-  if (writing_ > 0 || queue_.empty() || !is_up_) { return; }
+  if (writing_ > 0 || !is_up_) { return; }
+  admit_bulk();
+  if (queue_.empty()) { return; }
   std::vector<asio::const_buffer> buffers;
   std::size_t bytes = 0;
   while (writing_ < queue_.size()) {
@@ -276,7 +287,7 @@ void PeerDialler::write_next() {
     bytes += frame.size;
     ++writing_;
   }
-  if (bytes <= kSmallWriteBytes && writing_ == queue_.size()) {
+  if (bytes <= kSmallWriteBytes && writing_ == queue_.size() && bulk_.empty()) {
     const asio::const_buffer rest = write_now(buffers);
     if (rest.size() == 0) {
       forget_written();
@@ -324,6 +335,7 @@ void PeerDialler::give_up(std::size_t cost) {
 
 /// Drops all frames except those that are being written, which written() removes.
 void PeerDialler::drop_queue() {
+  for (; !bulk_.empty(); bulk_.pop_front()) { give_up(bulk_.front().cost); }
   while (queue_.size() > writing_) {
     give_up(queue_.back().cost);
     queue_.pop_back();

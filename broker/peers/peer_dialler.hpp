@@ -34,7 +34,7 @@ class PeerDialler : public std::enable_shared_from_this<PeerDialler> {
   void end_plain();
   /// The member has moved to `address`: closes the current connection and dials the new address.
   void move_to(const Endpoint& address);
-  /// Sends in order. Drops the messages if there is no connection.
+  /// Sends in order, except that bulk may be overtaken. Drops the messages if there is no connection.
   void send(const std::vector<OutboundMessage>& messages);
 
  private:
@@ -42,6 +42,7 @@ class PeerDialler : public std::enable_shared_from_this<PeerDialler> {
   struct QueuedFrame {
     wire::EncodedFrame frame;
     std::size_t cost = 0;
+    bool is_bulk = false;
   };
 
   static boost::asio::awaitable<void> run(std::shared_ptr<PeerDialler> self);
@@ -70,6 +71,8 @@ class PeerDialler : public std::enable_shared_from_this<PeerDialler> {
   /// Waits until the connection ends. The peer never sends on it.
   static boost::asio::awaitable<std::string> watch(std::shared_ptr<PeerSocket> socket);
   void write_next();
+  /// Moves bulk for one write into the queue, unless that has some left.
+  void admit_bulk();
   /// Writes what the socket takes without waiting, which is nearly always everything. Returns the rest.
   [[nodiscard]] boost::asio::const_buffer write_now(const std::vector<boost::asio::const_buffer>& buffers);
   void written(const std::shared_ptr<PeerSocket>& socket, const boost::system::error_code& code);
@@ -95,6 +98,7 @@ class PeerDialler : public std::enable_shared_from_this<PeerDialler> {
   bool is_up_ = false;                  ///< the handshake is complete: frames may be queued
   ProofChoice choice_;
   std::map<std::size_t, std::string> last_failures_;  ///< for each turn: already logged, and not logged again
+  std::deque<QueuedFrame> bulk_;                      ///< waits for its place in queue_
   std::deque<QueuedFrame> queue_;
   std::size_t writing_ = 0;  ///< how many frames at the front of queue_ are being written
   std::string small_write_;  ///< their bytes, if they are few. Stays as it is until they are written

@@ -108,7 +108,10 @@ Sent PeerLinks::send(raft::NodeId to, wire::PeerMessage message) {
   if (found == port.outlets.end() || !found->second.up || port.handler == nullptr) { return Sent::dropped; }
   PeerPort::Outlet& outlet = found->second;
   const std::size_t cost = outbound_cost(message);
-  if (outlet.queued_bytes->load(std::memory_order_relaxed) + cost > port.config.queue_bytes_max) {
+  // Bulk leaves the last part of the queue to heartbeats and their replies.
+  constexpr std::size_t kKeptShare = 64;
+  const std::size_t kept = is_bulk(message) ? port.config.queue_bytes_max / kKeptShare : 0;
+  if (outlet.queued_bytes->load(std::memory_order_relaxed) + cost + kept > port.config.queue_bytes_max) {
     return Sent::dropped;
   }
   outlet.queued_bytes->fetch_add(cost, std::memory_order_relaxed);

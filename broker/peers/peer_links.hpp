@@ -1,5 +1,6 @@
 // The peer port. This node dials every other member and only sends on that connection; on connections that members
-// dialled, it only receives. So each direction has one order, one queue, and one place where it ends.
+// dialled, it only receives. So each direction has one queue, and one place where it ends. Messages keep their order,
+// except that others may overtake bulk messages (is_bulk).
 //
 // Frames are read, checked and written on `io`; the handler runs on `core`. The app uses the core's io_context for
 // both: on few processors, two wake-ups for each message cost more than the checksum (see app.cpp).
@@ -47,6 +48,8 @@ class PeerHandler {
   /// The connection that this node dialled is gone; without one, the last connection from the peer is gone.
   virtual void peer_down(raft::NodeId peer) = 0;
   virtual void peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage message) = 0;
+  /// More of a Raft message has arrived that is too large for one read.
+  virtual void peer_is_sending(raft::NodeId /*peer*/) {}
 };
 
 /// What this node does with members that do not prove that they are members.

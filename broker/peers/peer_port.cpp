@@ -53,6 +53,10 @@ struct Cost {
 
 }  // namespace
 
+bool is_bulk(const wire::PeerMessage& message) {
+  return std::holds_alternative<wire::Forward>(message) || std::holds_alternative<wire::PackPiece>(message);
+}
+
 std::size_t outbound_cost(const wire::PeerMessage& message) {
   return std::visit(Cost{}, message) + kMessageOverhead;
 }

@@ -99,6 +99,9 @@ class PeerPort : public std::enable_shared_from_this<PeerPort> {
   std::move_only_function<void()> idle_;
 };
 
+/// Forwarded writes and pieces of packs: they can fill a queue, and nothing depends on their order among the others.
+[[nodiscard]] bool is_bulk(const wire::PeerMessage& message);
+
 /// The approximate size of a message in the outbound queue, in bytes.
 [[nodiscard]] std::size_t outbound_cost(const wire::PeerMessage& message);
 

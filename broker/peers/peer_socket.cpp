@@ -137,7 +137,10 @@ asio::awaitable<std::expected<wire::PeerMessage, PeerFault>> PeerSocket::read(st
   self->begin_ += here;
   if (here < buffer.size) {
     // Asio's own conditions read at most 64 KiB at a time, which would mean 64 wake-ups for a large frame.
-    const auto rest = [](const boost::system::error_code& code, std::size_t) { return code ? 0 : kReadBytesMax; };
+    const auto rest = [self, type = header->type](const boost::system::error_code& code, std::size_t) {
+      if (!code && type == wire::FrameType::raft && self->raft_progress_) { self->raft_progress_(); }
+      return code ? 0 : kReadBytesMax;
+    };
     const auto [code, count] =
         co_await asio::async_read(self->stream_, asio::buffer(buffer.data() + here, buffer.size - here), rest, kAwait);
     if (code) { co_return std::unexpected(self->gone(code)); }

@@ -107,6 +107,31 @@ TEST_F(PeerLinksTest, LargeEntriesArriveWhole) {
   EXPECT_EQ(a->links.send(b->node.id(), message), Sent::queued);
   ASSERT_TRUE(until([&] { return !b->node.received.empty(); }));
   EXPECT_TRUE(std::get<raft::Message>(b->node.received.front().message) == message);
+  ASSERT_GE(b->node.sending.size(), 12U) << "each read shows that the sender is alive";
+  EXPECT_EQ(b->node.sending.back(), a->node.id());
+}
+
+TEST_F(PeerLinksTest, AReplyOfRaftOvertakesForwardedWritesEvenIfTheyFillTheQueue) {
+  use({"n1", "n2"});
+  constexpr std::size_t kWriteBytes = std::size_t{64} << 10U;
+  auto limited = config(0);
+  limited.queue_bytes_max = 128 * kWriteBytes;
+  const auto a = start(0, limited);
+  const auto b = start(1);
+  ASSERT_TRUE(connect(*a, *b));
+  std::uint64_t writes = 0;
+  for (const std::size_t bytes : {kWriteBytes, std::size_t{16}}) {
+    while (a->links.send(b->node.id(), numbered(writes + 1, bytes)) == Sent::queued) { ++writes; }
+  }
+  raft::AppendEntriesReply matched;
+  matched.answer = raft::AppendAnswer::matched;
+  const raft::Message reply{
+      .from = a->node.id(), .to = b->node.id(), .term = raft::Term{2}, .wall_clock_ms = 0, .body = matched};
+  ASSERT_EQ(a->links.send(b->node.id(), reply), Sent::queued);
+  ASSERT_TRUE(until([&] { return b->node.received.size() == writes + 1; }));
+  ASSERT_TRUE(std::holds_alternative<raft::Message>(b->node.received.front().message));
+  for (std::uint64_t i = 1; i <= writes; ++i) { ASSERT_EQ(number_of(b->node.received[i]), i); }
+  EXPECT_TRUE(b->node.sending.empty()) << "only messages of Raft say that their sender leads";
 }
 
 TEST_F(PeerLinksTest, AMemberThatReadsLateGetsEverythingInOrder) {

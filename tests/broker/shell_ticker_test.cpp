@@ -2,6 +2,7 @@
 
 #include <boost/asio/io_context.hpp>
 #include <chrono>
+#include <vector>
 
 #include "broker/app/ticker.hpp"
 
@@ -54,6 +55,21 @@ TEST(Ticker, TicksUntilItIsStopped) {
   context.run_for(seconds(20));
   EXPECT_EQ(ticks, 5);
   EXPECT_TRUE(context.stopped()) << "stopped, it leaves nothing to wait for";
+}
+
+TEST(Ticker, SaysWhichTicksMakeUpForAStall) {
+  boost::asio::io_context context;
+  std::vector<bool> made_up;
+  Ticker* running = nullptr;
+  // With ticks this short, the way to the first callback is a long stall.
+  Ticker ticker(context.get_executor(), std::chrono::nanoseconds(1), [&] {
+    made_up.push_back(running->is_making_up());
+    if (made_up.size() == 4) { running->stop(); }
+  });
+  running = &ticker;
+  ticker.start();
+  context.run_for(seconds(20));
+  EXPECT_EQ(made_up, (std::vector{false, true, true, false}));
 }
 
 }  // namespace

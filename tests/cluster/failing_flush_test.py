@@ -3,6 +3,7 @@
 
 import os
 import subprocess
+import time
 import unittest
 
 import skips
@@ -12,6 +13,7 @@ from workload import Publisher, check_stored_once
 TOPIC = "orders/new"
 FLUSHES_BEFORE = 100
 HANGS_S = 6 * TIME_FACTOR  # a leader gives way after one
+SLOW_S = 0.9 * TIME_FACTOR  # three election timeouts
 
 
 @skips.guarded
@@ -23,14 +25,15 @@ def needs_tracing(name):
 
 @needs_tracing
 class FailingFlush(unittest.TestCase):
-    def cluster_with(self, fault):
-        """Three nodes; the flush after a thread's first FLUSHES_BEFORE ones meets `fault` on n1."""
+    def cluster_with(self, fault, names=("n1",), when=FLUSHES_BEFORE):
+        """Three nodes; the flush after a thread's first FLUSHES_BEFORE ones meets `fault` on those named."""
         cluster = Cluster(3, start=False)
-        inject = f"inject=fdatasync:{fault}:when={FLUSHES_BEFORE}"
-        log = str(cluster.folder / "strace")
+        inject = f"inject=fdatasync:{fault}:when={when}"
         # Under the address sanitizer: it cannot look for leaks in a process that is traced.
         asan = f"ASAN_OPTIONS={os.environ.get('ASAN_OPTIONS', '')}:detect_leaks=0"
-        cluster["n1"].prefix = ["env", asan, "strace", "-D", "-f", "-o", log, "-e", "trace=fdatasync", "-e", inject]
+        for name in names:
+            log = str(cluster.folder / f"strace-{name}")
+            cluster[name].prefix = ["env", asan, "strace", "-D", "-f", "-o", log, "-e", "trace=fdatasync", "-e", inject]
         return cluster
 
     def publish_through(self, cluster, lead_first, until):
@@ -75,6 +78,25 @@ class FailingFlush(unittest.TestCase):
             self.assertEqual(cluster["n2"].status()["term"], term, "n1 disturbed the others")
             publisher.stop()
             check_stored_once(self, cluster, TOPIC, publisher)
+
+    def test_slow_flushes_of_all_followers_do_not_end_a_leadership(self):
+        slow = f"delay_enter={SLOW_S:g}s"
+        with self.cluster_with(slow, ("n2", "n3"), f"{FLUSHES_BEFORE}+") as cluster:
+            for broker in cluster:
+                broker.extra += ["--disk-stall-timeout-ms", "60000"]
+            cluster.start_all()
+            n1 = cluster["n1"]
+            cluster.make_leader(n1)
+            term = n1.status()["term"]
+
+            def is_slow():
+                began = time.monotonic()
+                self.assertEqual(n1.client.publish(TOPIC, "x", timeout="30s").status, 201)
+                return time.monotonic() - began >= SLOW_S
+
+            wait_until(is_slow, 60, "both followers flush slowly", every_s=0)
+            self.assertTrue(is_slow())
+            self.assertEqual((n1.status()["term"], n1.status()["leader"]), (term, "n1"))
 
 
 if __name__ == "__main__":

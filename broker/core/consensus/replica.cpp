@@ -31,6 +31,7 @@ Replica::Replica(Limits limits, Disk& disk, PeerNetwork& network, Clock& clock, 
       log_time_(log_time),
       life_(life),
       hooks_(std::move(hooks)),
+      repeat_after_us_(std::uint64_t{limits.heartbeat_ms} * 1000 / 2),
       disk_stall_timeout_us_(std::uint64_t{limits.disk_stall_timeout_ms} * 1000),
       snapshot_piece_bytes_(limits.snapshot_piece_bytes) {}
 
@@ -47,10 +48,18 @@ void Replica::step(raft::Message message) {
   raft_->step(std::move(message));
 }
 
+void Replica::receiving_from(raft::NodeId peer) {
+  if (stopped_) { return; }
+  raft_->receiving_from(peer);
+  repeat_acknowledgement(peer);
+}
+
 void Replica::tick() {
   if (stopped_) { return; }
   watch_disk();
   const bool led = leads();
+  // Time in which this node did not run says nothing about the leader. A leader owes the heartbeats of that time.
+  if (!led && tick_kind_ == TickKind::made_up) { return; }
   raft_->tick();
   // Time alone ends a leadership only if no majority is heard.
   if (led && !leads() && life_.observer()) { life_.observer()->quorum_lost(raft_->current_term()); }
@@ -144,9 +153,22 @@ void Replica::hold_or_send(std::vector<raft::Message> messages) {
   // FAULTS 121: even a turn without writes waits for the writes of all earlier turns.
   if (writing_.empty()) {
     send(std::move(messages));
-  } else {
-    held_.push_back({.turn = turn_, .messages = std::move(messages)});
+    return;
   }
+  for (const raft::Message& message : messages) {
+    const bool is_reply = std::holds_alternative<raft::AppendEntriesReply>(message.body);
+    if (is_reply && write_under_way_us() >= repeat_after_us_) { repeat_acknowledgement(message.to); }
+  }
+  held_.push_back({.turn = turn_, .messages = std::move(messages)});
+}
+
+/// Shows the leader that this node hears it, while the real reply waits for an fsync or for the rest of a message.
+/// Otherwise check-quorum would end the leadership. To Raft this is a duplicate, such as any network may deliver.
+void Replica::repeat_acknowledgement(raft::NodeId to) {
+  if (!acknowledgement_ || stalled_ || to != raft_->leader()) { return; }
+  const auto& [message, sent_us] = *acknowledgement_;
+  const bool is_current = message.to == to && message.term == raft_->current_term();
+  if (is_current && clock_.steady_us() - sent_us >= repeat_after_us_) { send({message}); }
 }
 
 void Replica::release_held() {
@@ -159,6 +181,10 @@ void Replica::release_held() {
 void Replica::send(std::vector<raft::Message> messages) {
   for (auto& message : messages) {
     if (hooks_.may_send(message)) {
+      const auto* const reply = std::get_if<raft::AppendEntriesReply>(&message.body);
+      if (reply != nullptr && reply->answer == raft::AppendAnswer::matched) {
+        acknowledgement_ = Acknowledgement{.message = message, .sent_us = clock_.steady_us()};
+      }
       message.wall_clock_ms = clock_.wall_ms();
       hooks_.stamp(message);
       if (const auto& observer = life_.observer()) { observer->sends(message); }

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/core/consensus/life.hpp"
+#include "broker/core/ports/node_config.hpp"
 #include "broker/core/ports/ports.hpp"
 #include "broker/core/state/entries/log_time.hpp"
 #include "broker/core/tasks/task.hpp"
@@ -38,6 +39,7 @@ class Replica : public Task {
   };
 
   struct Limits {
+    std::uint32_t heartbeat_ms = 0;
     std::uint32_t disk_stall_timeout_ms = 0;
     std::size_t snapshot_piece_bytes = 0;
   };
@@ -53,7 +55,11 @@ class Replica : public Task {
   // Inputs. Call next_output() after one or several of them.
   /// Requires that the CONFIG entries in the message are decoded (decode_configurations).
   void step(raft::Message message);
+  /// A large message from this member is arriving.
+  void receiving_from(raft::NodeId peer);
   void tick() override;
+  /// Applies to all ticks from now on.
+  void ticks_are(TickKind kind) { tick_kind_ = kind; }
   [[nodiscard]] std::expected<raft::Index, raft::ProposeError> propose(std::vector<raft::Proposal> proposals);
   /// Proposes one entry that the node itself created.
   [[nodiscard]] std::expected<raft::Index, raft::ProposeError> propose(raft::Command command, raft::Bytes data);
@@ -109,10 +115,17 @@ class Replica : public Task {
     bool installs = false;
   };
 
+  /// The latest reply that has told a leader how much of its log is durable here.
+  struct Acknowledgement {
+    raft::Message message;
+    std::uint64_t sent_us = 0;
+  };
+
   void write(raft::Output& output);
   void written(const std::expected<void, storage::Error>& result);
   void hold_or_send(std::vector<raft::Message> messages);
   void release_held();
+  void repeat_acknowledgement(raft::NodeId to);
   void send(std::vector<raft::Message> messages);
   void catch_up(const raft::CatchUpRequest& request);
   void read_snapshot(const raft::SnapshotRequest& request);
@@ -130,12 +143,15 @@ class Replica : public Task {
   LogTime& log_time_;
   Life& life_;  ///< fails if a write or a flush fails; inputs have no effect after that
   Hooks hooks_;
+  std::uint64_t repeat_after_us_;  ///< half a heartbeat, so that each heartbeat gets a reply
   std::uint64_t disk_stall_timeout_us_;
   std::size_t snapshot_piece_bytes_;
   /// Turns that wrote, oldest first; the disk finishes them in this order.
   std::deque<Writing> writing_;
   std::deque<Held> held_;   ///< ascending turns; empty whenever writing_ is
   std::uint64_t turn_ = 0;  ///< the latest turn that wrote
+  std::optional<Acknowledgement> acknowledgement_;
+  TickKind tick_kind_ = TickKind::timely;
   bool stalled_ = false;
   std::uint64_t stalled_since_us_ = 0;  ///< 0 = no stall has been reported that still lasts
   bool stopped_ = false;

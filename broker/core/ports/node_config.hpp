@@ -22,6 +22,11 @@ enum class Readmission : std::uint8_t {
 
 enum class MemoryLeft : std::uint8_t { enough = 1, none = 2 };
 
+enum class TickKind : std::uint8_t {
+  timely = 1,
+  made_up = 2,  ///< follows the previous tick at once, for time in which the node did not run
+};
+
 struct CheckpointLimits {
   /// A checkpoint is taken once this many bytes of entries were applied since the last one, or once the delta for it
   /// has grown to delta_bytes. A start never has to apply more than that again.
