@@ -229,4 +229,10 @@ std::string show_age(std::uint64_t ms) {
   return show(ms, kSpansShown, "ms");
 }
 
+std::string show_rough_age(std::uint64_t ms) {
+  const auto unit = std::ranges::find_if(kSpansShown, [ms](const Unit& each) { return ms / 2 >= each.second; });
+  const std::uint64_t unit_ms = unit == kSpansShown.end() ? kSecond : unit->second;
+  return show_age(std::max((ms + (unit_ms / 2)) / unit_ms * unit_ms, kSecond));
+}
+
 }  // namespace weir::values

@@ -39,5 +39,7 @@ inline constexpr std::uint64_t kSizeMax = 1ULL << 40U;
 /// Shows a value in the largest unit of which it is a whole multiple.
 [[nodiscard]] std::string show_size(std::uint64_t bytes);
 [[nodiscard]] std::string show_age(std::uint64_t ms);
+/// Rounds to whole seconds, minutes, hours or days first: the largest of which the value has two. At least `1s`.
+[[nodiscard]] std::string show_rough_age(std::uint64_t ms);
 
 }  // namespace weir::values

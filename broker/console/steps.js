@@ -277,6 +277,6 @@ export async function wrongClock(/** @type {Showing} */ show) {
   const ahead = Date.parse(answer.time) - now;
   if (ahead < kSkewMs / 60) return show.conclude("The event has the right time: the middle one of all clocks counts.");
   show.conclude(
-    `Most clocks were ahead before. Time never goes back, so it stands still for ${duration(ahead * 1000)}.`,
+    `Most clocks were ahead before. Time never goes back, so it runs at half speed for ${duration(ahead * 2000)}.`,
   );
 }

@@ -9,6 +9,7 @@ Node::Parts::Parts(Node& node, NodeConfig config, storage::Identity identity, ra
     : self(std::move(config), std::move(identity), log),
       life(std::move(events), [&node](const std::string& why) { node.stopped(why); }),
       members(self),
+      log_time(clock.jump_hold_ms()),
       turns([&node] { node.settle_soon(); }, self.config().looks_per_turn),
       replica({.heartbeat_ms = self.config().heartbeat_ms,
                .disk_stall_timeout_ms = self.config().disk_stall_timeout_ms,
@@ -26,7 +27,7 @@ Node::Parts::Parts(Node& node, NodeConfig config, storage::Identity identity, ra
       changes(self, members, roster, levels, replica, state, clock, life),
       agreement(self, members, roster, replica, applier, state, log_time, clock, life),
       trimming(self, state, checkpoints, replica, disk, clock, life),
-      recovery(self, members, state, agreement, levels, applier, checkpoints, log_time, disk, life, std::move(log),
+      recovery(self, members, state, agreement, levels, applier, checkpoints, disk, life, std::move(log),
                {.started = [&node](wire::ConfigEntry latest,
                                    raft::Recovered read) { node.joined(std::move(latest), std::move(read)); },
                 .skipped = [&node](raft::Index reached,
@@ -42,6 +43,7 @@ Node::Parts::Parts(Node& node, NodeConfig config, storage::Identity identity, ra
       backup(self, members, state, replica, agreement.digest(), disk, life),
       tiering(for_packs(disk, network, clock), packing, backup),
       tasks([this] { return stage(); }) {
+  log_time.watch(clock);  // it is believed as it is now
   list_tasks(node, disk);
 }
 

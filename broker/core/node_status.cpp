@@ -54,12 +54,13 @@ NodeStatus Node::status() const {
   status.level = parts_->levels.status();
   status.writes_refused = parts_->agreement.dispute_text();
   status.contact.missing_because = parts_->roster.no_leader_because();
-  status.plain_peers = parts_->roster.plain_peers();
+  status.warnings.plain_peers = parts_->roster.plain_peers();
   if (parts_->writes.room() == storage::DiskSpace::nearly_full) {
     status.disk = "the disk is full: this node takes no more events until there is room";
   } else if (parts_->replica.has_begun() && parts_->replica.disk_is_stalled()) {
     status.disk = "the disk hangs: " + parts_->replica.write_under_way_text();
   }
+  status.warnings.clock = parts_->log_time.status();
   status.bucket = parts_->tiering.status();
   if (status.phase == Phase::forming) { append(status.why, parts_->roster.dialled_in_vain_text()); }
   if (!parts_->replica.has_begun()) { return status; }

@@ -1,4 +1,5 @@
 // The background work of a node: a row for each task, in the order of a tick (docs/design/tasks.md).
+#include "broker/core/consensus/clock_watch.hpp"
 #include "broker/core/node_parts.hpp"
 
 namespace weir::broker {
@@ -30,6 +31,7 @@ void Node::Parts::list_tasks(Node& node, const Disk& disk) {
   };
 
   // --- the log, and what is made from it
+  tasks.add([this, &node] { watch_clock(log_time, node.clock_, life); }, kEveryTick, DependsOn::nothing);
   tasks.add(formation, kEveryTick, DependsOn::nothing);
   tasks.add(applier, kEveryTick, DependsOn::state);
   tasks.add(checkpoints, kNever, DependsOn::state);

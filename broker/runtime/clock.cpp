@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <ctime>
 #include <filesystem>
 #include <string>
 #include <system_error>
@@ -46,6 +47,12 @@ std::uint64_t SystemClock::wall_ms() const {
 std::uint64_t SystemClock::steady_us() const {
   const auto since_boot = std::chrono::steady_clock::now().time_since_epoch();
   return static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::microseconds>(since_boot).count());
+}
+
+std::uint64_t SystemClock::uptime_us() const {
+  timespec up{};
+  if (::clock_gettime(CLOCK_BOOTTIME, &up) != 0) { return steady_us(); }
+  return (static_cast<std::uint64_t>(up.tv_sec) * 1'000'000) + (static_cast<std::uint64_t>(up.tv_nsec) / 1'000);
 }
 
 }  // namespace weir::broker

@@ -10,6 +10,7 @@ class SystemClock final : public Clock {
  public:
   [[nodiscard]] std::uint64_t wall_ms() const override;
   [[nodiscard]] std::uint64_t steady_us() const override;
+  [[nodiscard]] std::uint64_t uptime_us() const override;
 };
 
 }  // namespace weir::broker

@@ -125,6 +125,15 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations: { summary: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off" }
+      - alert: WeirClockJumped
+        expr: weir_clock_jump_seconds > 0
+        labels: { severity: page }
+        annotations: { summary: "The clock of {{ $labels.instance }} has jumped ahead by {{ $value | humanizeDuration }}" }
+      - alert: WeirLogTimeAhead
+        expr: weir_log_time_ahead_seconds > 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations: { summary: "Log time is {{ $value | humanizeDuration }} ahead of the clock of {{ $labels.instance }}" }
       - alert: WeirUpgradeUnfinished
         expr: weir_cluster_level < weir_cluster_level_known
         for: 1d

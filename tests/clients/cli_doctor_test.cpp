@@ -128,6 +128,15 @@ TEST(Doctor, TellsWhoseClockIsWrong) {
   EXPECT_THAT(found[0].text, HasSubstr("this machine's clock is 60000 ms slow"));
 }
 
+TEST(Doctor, TellsWhenLogTimeDiffersFromClocksThatAgree) {
+  const Findings found = cares(judge_members({examined("n1", "weir_clock_jump_seconds 86400"),
+                                              examined("n2", "weir_log_time_ahead_seconds 10790"),
+                                              examined("n3", "weir_clock_jump_seconds 0")}));
+  ASSERT_THAT(found, SizeIs(2));
+  EXPECT_THAT(found[0].text, HasSubstr("n1 has a clock that has jumped ahead by 1d"));
+  EXPECT_THAT(found[1].text, HasSubstr("n2 finds log time ahead of its clock by 3h"));
+}
+
 TEST(Doctor, TellsWhichMemberHasAnotherAdminTokenFile) {
   const MemberExam stranger{.node = "n3", .fault = "401", .refuses_token = true};
   Findings found = cares(judge_members({examined("n1"), stranger}));

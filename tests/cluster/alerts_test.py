@@ -40,6 +40,8 @@ STATES = {
     "WeirCertificateEnds": ("weir_tls_certificate_expires_seconds", lambda: int(time.time()) + 86_400),
     "WeirMemberCertificateEnds": ("weir_tls_member_certificate_expires_seconds", lambda: int(time.time()) + 86_400),
     "WeirClockWrong": ("weir_clock_seconds", lambda: time.time() - 60),
+    "WeirClockJumped": ("weir_clock_jump_seconds", lambda: 86_400),
+    "WeirLogTimeAhead": ("weir_log_time_ahead_seconds", lambda: 3600),
     "WeirUpgradeUnfinished": ("weir_cluster_level", lambda: 1),
 }
 

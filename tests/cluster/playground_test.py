@@ -32,6 +32,10 @@ def clock_ahead_s(client):
     return float(clock) - time.time()
 
 
+def wait_for_warning(client, text):
+    wait_until(lambda: text in client.get("/readyz").body.decode(), 20, f"/readyz says: {text}", every_s=0.05)
+
+
 class Dev:
     """`with Dev("--nodes", "3") as dev:` runs a `weir dev --playground` in folders of its own."""
 
@@ -243,7 +247,7 @@ class Playground(unittest.TestCase):
             # A follower's answer has a link of its own, so two delays pass before a majority is known.
             self.assertGreaterEqual(wait_until(committed_after_us, 20, "its trace"), 80_000)
 
-    def test_time_follows_most_clocks_and_never_goes_back(self):  # FAULTS 17, 122
+    def test_time_follows_most_clocks_but_no_jump_and_never_goes_back_or_stops(self):  # FAULTS 17, 122
         with Dev("--nodes", "3") as dev:
             page = Page(dev)
             page.wait_for_checker(5)
@@ -253,16 +257,26 @@ class Playground(unittest.TestCase):
             self.assertAlmostEqual(clock_ahead_s(dev.client(leader)), HOUR_S, delta=60)
             self.assertAlmostEqual(page.time_of_event(leader), time.time(), delta=60)
             page.order(do="skew", node=other, ms=HOUR_S * 1000)
-            # The leader hears of the other clock with the next message.
+            wait_for_warning(dev.client(other), "has jumped ahead by 1h")
+            page.wait_for_checker(5)
+            self.assertAlmostEqual(page.time_of_event(leader), time.time(), delta=60)
+            # A node believes the clock that it starts with.
+            for node in (leader, other):
+                page.order(do="stop", node=node)
+                page.order(do="start", node=node)
+                page.wait_for_leader()
+            page.wait_for_checker(5)
             wait_until(lambda: page.time_of_event(leader) > time.time() + HOUR_S - 60, 20, "time follows two clocks")
             page.order(do="mend")
             self.assertAlmostEqual(clock_ahead_s(dev.client(leader)), 0, delta=60)
+            wait_for_warning(dev.client(leader), "log time is ahead of this node's clock")
+            ahead = page.time_of_event(leader)
+            self.assertGreater(ahead, time.time() + HOUR_S - 60)
+            page.order(do="stop", node=page.wait_for_leader()[0])
+            page.order(do="mend")
+            page.wait_for_leader()
             page.wait_for_checker(5)
-            stood = page.time_of_event(leader)
-            self.assertGreater(stood, time.time() + HOUR_S - 60)
-            page.order(do="stop", node=leader)
-            page.wait_for_checker(5)
-            self.assertEqual(page.time_of_event(other), stood, "the next leader waits for the clocks, too")
+            self.assertGreater(page.time_of_event(other), ahead, "it goes on under the next leader, too")
 
     def test_only_pages_of_the_nodes_may_use_it(self):
         with Dev("--nodes", "1", "--tokens") as dev:

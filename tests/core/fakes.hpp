@@ -22,14 +22,23 @@ namespace weir::broker::test {
 
 class FakeClock final : public Clock {
  public:
+  static constexpr std::uint64_t kJumpHoldMs = 10'000;
+
   [[nodiscard]] std::uint64_t wall_ms() const override { return wall; }
   [[nodiscard]] std::uint64_t steady_us() const override { return steady; }
+  [[nodiscard]] std::uint64_t uptime_us() const override { return steady + suspended; }
+  [[nodiscard]] std::uint64_t jump_hold_ms() const override { return kJumpHoldMs; }
   void pass_ms(std::uint64_t ms) {
     wall += ms;
     steady += ms * 1'000;
   }
+  void suspend_ms(std::uint64_t ms) {
+    wall += ms;
+    suspended += ms * 1'000;
+  }
   std::uint64_t wall = 1'000'000;
   std::uint64_t steady = 5'000'000;
+  std::uint64_t suspended = 0;
 };
 
 class FakeNetwork final : public PeerNetwork {

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/core/fakes.hpp"
+
 namespace weir::broker {
 namespace {
 
@@ -20,8 +22,75 @@ TEST(LogTime, NeverFalls) {
   LogTime time;
   EXPECT_EQ(time.next(kNow, 0), kNow);
   EXPECT_EQ(time.next(kNow - 1'000, 1'000), kNow);
-  time.at_least(kNow + 7);
+  time.at_least(kNow + 7, 2'000);
   EXPECT_EQ(time.next(kNow + 1, 2'000), kNow + 7);
+}
+
+TEST(LogTime, ThatIsAheadRunsAtHalfSpeedHoweverOftenItIsAsked) {
+  LogTime time;
+  time.at_least(kNow + 1'000, 0);
+  for (std::uint64_t us = 0; us < 2'000'000; us += 700) {
+    const std::uint64_t time_ms = time.next(kNow + (us / 1'000), us);
+    ASSERT_EQ(time_ms, kNow + 1'000 + (us / 2'000));
+    time.at_least(time_ms, us + 300);  // the entry is applied
+  }
+  EXPECT_EQ(time.next(kNow + 3'000, 3'000'000), kNow + 3'000);
+}
+
+TEST(LogTime, FollowsAClockThatIsSteppedAgainAndAgain) {
+  test::FakeClock clock;
+  clock.wall = kNow + kTenYearsMs;
+  LogTime time(100'000);
+  for (int round = 0; round < 100; ++round) {
+    time.watch(clock);
+    ASSERT_LE(clock.wall - time.own_clock_ms(clock), 50'000U);
+    clock.pass_ms(60'000);
+    clock.wall += 10'000;
+  }
+}
+
+TEST(LogTime, FollowsAClockAtOnceThatReturnsFromAJumpBackOrIsSetForTheFirstTime) {
+  for (const std::uint64_t first_ms : {kNow + kTenYearsMs, std::uint64_t{1'000}}) {
+    test::FakeClock clock;
+    LogTime time;
+    for (const std::uint64_t wall_ms : {first_ms, first_ms - 1'000, first_ms / 100 * 99, kNow + kTenYearsMs}) {
+      clock.wall = wall_ms;
+      time.watch(clock);
+      EXPECT_EQ(time.own_clock_ms(clock), wall_ms);
+    }
+  }
+}
+
+TEST(LogTime, OfAFollowerIsNotReportedAsAheadBecauseOfItsLeadersClock) {
+  test::FakeClock clock;
+  LogTime time;
+  time.at_least(clock.wall, clock.steady);
+  time.observe(kSecondId, clock.wall - 60'000, clock.steady);
+  time.watch(clock);
+  EXPECT_EQ(time.status().log_ahead_ms, 0U);
+  clock.wall -= 30'000;
+  time.watch(clock);
+  EXPECT_EQ(time.status().log_ahead_ms, 30'000U);
+}
+
+TEST(TimeLeaps, CountOnlyForAgesThatReachBackBeforeThem) {
+  TimeLeaps leaps(0);
+  leaps.add({.uptime_ms = 0, .now_ms = kNow, .clocks_ms = kNow});
+  leaps.add({.uptime_ms = 1'000, .now_ms = kNow + 61'000, .clocks_ms = kNow + 61'000});
+  leaps.add({.uptime_ms = 3'000, .now_ms = kNow + 63'000, .clocks_ms = kNow + 63'000});
+  EXPECT_EQ(age_in_log_time(2'000, leaps.all()), 2'000U);
+  EXPECT_EQ(age_in_log_time(2'001, leaps.all()), 62'001U);
+  EXPECT_EQ(age_in_log_time(0, leaps.all()), 0U);
+}
+
+TEST(TimeLeaps, AreBoundedAndTheLargestStays) {
+  TimeLeaps leaps(0);
+  leaps.add({.now_ms = kNow, .clocks_ms = kNow});
+  for (std::uint64_t now_ms = kNow + kTenYearsMs; now_ms < kNow + kTenYearsMs + 10'000'000; now_ms += 10'000) {
+    leaps.add({.now_ms = now_ms, .clocks_ms = now_ms});
+  }
+  EXPECT_LT(leaps.all().size(), 100U);
+  EXPECT_EQ(leaps.all().at(0), TimeLeap{.ms = kTenYearsMs});
 }
 
 TEST(LogTime, IsTheMedianOfTheMembersClocks) {

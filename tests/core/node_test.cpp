@@ -130,7 +130,7 @@ TEST(Node, ANewLeaderStampsNoWriteWithAnEarlierTimeThanItsPredecessorHas) {
   three.network.sent.clear();
   three.lead();
   ASSERT_EQ(three.outcomes[waiting], "1@2");
-  EXPECT_EQ(decoded(three.disk.log.back())->time_ms(), ahead_ms);
+  EXPECT_GE(decoded(three.disk.log.back())->time_ms(), ahead_ms);
 }
 
 TEST(Node, ThatStepsDownAnswersUnknownForWhatItAppended) {

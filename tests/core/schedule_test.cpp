@@ -188,7 +188,7 @@ TEST_F(Deliverer, MovesDoNotLeadToFurtherMoves) {
   EXPECT_EQ(alone.state().last_position(), moved);
 }
 
-TEST_F(Deliverer, MovesAnEnvelopeThatIsNearlyDueWhileLogTimeStandsStill) {
+TEST_F(Deliverer, DeliversAndLetsAPurgeEndWhileLogTimeIsAhead) {
   alone.clock.wall += 3'600'000;
   alone.restart();
   schedule("k", 500);
@@ -198,7 +198,7 @@ TEST_F(Deliverer, MovesAnEnvelopeThatIsNearlyDueWhileLogTimeStandsStill) {
   alone.restart();
   alone.node->purge({}, 60'000, [](const auto& /*result*/) {});
   alone.pass_ms(5'000);
-  EXPECT_EQ(bodies(), "");
+  EXPECT_EQ(bodies(), "k");
   EXPECT_EQ(first_envelope(), 2U);
 }
 

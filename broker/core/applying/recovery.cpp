@@ -8,8 +8,7 @@
 namespace weir::broker {
 
 Recovery::Recovery(const Self& self, Members& members, LocalState& state, Agreement& agreement, Levels& levels,
-                   Applier& applier, Checkpoints& checkpoints, LogTime& log_time, Disk& disk, Life& life,
-                   raft::Recovered log, Hooks hooks)
+                   Applier& applier, Checkpoints& checkpoints, Disk& disk, Life& life, raft::Recovered log, Hooks hooks)
     : self_(self),
       members_(members),
       state_(state),
@@ -17,7 +16,6 @@ Recovery::Recovery(const Self& self, Members& members, LocalState& state, Agreem
       levels_(levels),
       applier_(applier),
       checkpoints_(checkpoints),
-      log_time_(log_time),
       disk_(disk),
       life_(life),
       hooks_(std::move(hooks)),
@@ -120,7 +118,6 @@ void Recovery::put_in_place(Checkpoints::Loaded loaded) {
   if (const auto restored = agreement_.restore(loaded.index, loaded.digest_data); !restored) {
     life_.fail("the checkpoint of entry " + std::to_string(loaded.index.value) + ": " + restored.error());
   }
-  log_time_.at_least(state_.time_ms());
   levels_.check();
 }
 

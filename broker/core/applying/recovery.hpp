@@ -18,7 +18,6 @@
 #include "broker/core/history/shelf/local_state.hpp"
 #include "broker/core/members/levels.hpp"
 #include "broker/core/ports/ports.hpp"
-#include "broker/core/state/entries/log_time.hpp"
 #include "broker/core/tasks/scope.hpp"
 
 namespace weir::broker {
@@ -33,8 +32,7 @@ class Recovery {
   };
   /// `log` is what the store held when it was opened.
   Recovery(const Self& self, Members& members, LocalState& state, Agreement& agreement, Levels& levels,
-           Applier& applier, Checkpoints& checkpoints, LogTime& log_time, Disk& disk, Life& life, raft::Recovered log,
-           Hooks hooks);
+           Applier& applier, Checkpoints& checkpoints, Disk& disk, Life& life, raft::Recovered log, Hooks hooks);
 
   // --- a start
   void start();
@@ -63,7 +61,6 @@ class Recovery {
   Levels& levels_;
   Applier& applier_;
   Checkpoints& checkpoints_;
-  LogTime& log_time_;
   Disk& disk_;
   Life& life_;
   Hooks hooks_;

@@ -94,9 +94,7 @@ ScheduleWriter::Rows ScheduleWriter::due(std::uint64_t time_ms, std::size_t byte
 ScheduleWriter::Rows ScheduleWriter::to_move() const {
   const std::uint64_t now = now_ms();
   const ScheduleSweep::Moves moves = sweep_.moves(now);
-  // While log time stands still, nothing becomes due soon.
-  const std::uint64_t soon_ms =
-      std::max(now, log_time_.median(clock_.wall_ms(), clock_.steady_us()) + kTooSoonToMoveMs);
+  const std::uint64_t soon_ms = now + kTooSoonToMoveMs;
   return first_rows(
       state_.schedule(), state_.schedule().rows(), kTakenBytesMax, std::identity{},
       [moves](const ScheduledEvent& event) {

@@ -152,11 +152,19 @@ class PeerNetwork {
   [[nodiscard]] virtual std::vector<Unreached> unreached() const { return {}; }
 };
 
+/// How long a jump of the clock must last before log time follows it: long enough for a time daemon or an alerted
+/// operator to take it back. A virtual machine that was paused gives its events times that are too early for as long.
+inline constexpr std::uint64_t kClockJumpHoldMs = 600'000;
+
 class Clock {
  public:
   virtual ~Clock() = default;
   [[nodiscard]] virtual std::uint64_t wall_ms() const = 0;    ///< ms since 1970; may jump
   [[nodiscard]] virtual std::uint64_t steady_us() const = 0;  ///< microseconds; never goes back
+  /// The same, but it also counts the time for which the machine was suspended.
+  [[nodiscard]] virtual std::uint64_t uptime_us() const { return steady_us(); }
+  /// Simulated clocks are corrected sooner.
+  [[nodiscard]] virtual std::uint64_t jump_hold_ms() const { return kClockJumpHoldMs; }
   /// What steady_us() will return after timeout_ms.
   [[nodiscard]] std::uint64_t deadline_us(std::uint32_t timeout_ms) const {
     return steady_us() + std::uint64_t{timeout_ms} * 1000;

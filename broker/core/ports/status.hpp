@@ -89,6 +89,22 @@ struct BucketStatus {
   std::uint64_t sweeps = 0;
 };
 
+/// Trouble with a node's clock (docs/design/state.md#clock-jumps). All is 0 without any.
+struct ClockStatus {
+  std::uint64_t jump_ms = 0;        ///< the clock has jumped ahead by this much, and log time ignores that
+  std::uint64_t follows_in_ms = 0;  ///< for so much longer
+  std::uint64_t log_ahead_ms = 0;   ///< log time is ahead of the clock
+};
+/// For the log and /readyz. Empty without that trouble.
+[[nodiscard]] std::string jump_warning(const ClockStatus& clock);
+[[nodiscard]] std::string log_ahead_warning(const ClockStatus& clock);
+
+/// What needs attention, although the node may be ready.
+struct NodeWarnings {
+  std::vector<std::string> plain_peers;  ///< who speaks to this node without a proof, although it has one
+  ClockStatus clock;
+};
+
 struct NodeStatus {
   Phase phase = Phase::forming;
   /// Since its start, the node has applied everything that was committed when it first heard of a leader. If it falls
@@ -112,9 +128,9 @@ struct NodeStatus {
   std::vector<MemberStatus> members;
   raft::Index compared_index;  ///< the latest index as of which replicas were compared; 0 = none yet
   LevelStatus level;
-  std::string writes_refused;            ///< why no member accepts writes; empty = they are accepted
-  std::string disk;                      ///< what is wrong with this node's disk; empty = nothing that is known
-  std::vector<std::string> plain_peers;  ///< who speaks to this node without a proof, although it has one
+  std::string writes_refused;  ///< why no member accepts writes; empty = they are accepted
+  std::string disk;            ///< what is wrong with this node's disk; empty = nothing that is known
+  NodeWarnings warnings;
   LeaderContact contact;
   BucketStatus bucket;
 };

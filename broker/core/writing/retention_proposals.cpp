@@ -32,17 +32,21 @@ void RetentionProposals::applied(const DecodedEntry& entry, const Applied& appli
 void RetentionProposals::tick() {
   if (!replica_.leads() || state_.applied_index() < proposed_ || is_asking_packs_) { return; }
   watch_.keep_envelopes_from(sweep_.keep_from());
-  const auto due = watch_.due(log_time_.next(clock_.wall_ms(), clock_.steady_us()), self_.config().looks_per_turn);
-  if (due) { propose(*due); }
-  if (auto packed = watch_.take_packed(); !packed.empty()) { ask_packs(std::move(packed)); }
+  watch_.allow_for(log_time_.leaps());
+  // Only an entry binds log time. A clock that is corrected before the first one leaves no trace.
+  const std::uint64_t now_ms = log_time_.now(state_.time_ms(), clock_);
+  if (auto due = watch_.due(now_ms, self_.config().looks_per_turn)) { propose(std::move(*due)); }
+  if (auto packed = watch_.take_packed(); !packed.empty()) { ask_packs(std::move(packed), now_ms); }
 }
 
 /// Refused while leadership is being handed over or too much is uncommitted. The next tick() tries again.
-void RetentionProposals::propose(const wire::RetainEntry& entry) {
+void RetentionProposals::propose(wire::RetainEntry entry) {
+  log_time_.at_least(entry.time_ms, clock_.steady_us());
+  entry.time_ms = log_time_.next(clock_.wall_ms(), clock_.steady_us());
   if (const auto index = replica_.propose(raft::Command::retain, wire::encode(entry))) { proposed_ = *index; }
 }
 
-void RetentionProposals::ask_packs(std::vector<PackedLimits> limits) {
+void RetentionProposals::ask_packs(std::vector<PackedLimits> limits, std::uint64_t now_ms) {
   is_asking_packs_ = true;
   // If the packs cannot be read, these say that nothing is known, and the topics are looked at again.
   std::vector<PackedFloor> unknown;
@@ -50,16 +54,15 @@ void RetentionProposals::ask_packs(std::vector<PackedLimits> limits) {
   for (const PackedLimits& each : limits) {
     unknown.push_back({.floor = {.topic = each.topic, .first_offset = each.from, .from = each.from}});
   }
-  packs_.floors(std::move(limits), scope().guard([this, unknown = std::move(unknown)](
+  packs_.floors(std::move(limits), scope().guard([this, now_ms, unknown = std::move(unknown)](
                                                      const std::expected<std::vector<PackedFloor>, ReadError>& floors) {
     is_asking_packs_ = false;
     if (!replica_.leads()) { return; }
-    wire::RetainEntry due{
-        .time_ms = log_time_.next(clock_.wall_ms(), clock_.steady_us()), .floors = {}, .claims_before = {}};
+    wire::RetainEntry due{.time_ms = now_ms, .floors = {}, .claims_before = {}};
     for (const PackedFloor& each : floors ? *floors : unknown) {
       if (watch_.found(each)) { due.floors.push_back(each.floor); }
     }
-    if (!due.floors.empty()) { propose(due); }
+    if (!due.floors.empty()) { propose(std::move(due)); }
   }));
 }
 

@@ -40,8 +40,9 @@ class RetentionProposals : public Task {
   void tick() override;
 
  private:
-  void propose(const wire::RetainEntry& entry);
-  void ask_packs(std::vector<PackedLimits> limits);
+  /// The entry has the time as of which it is due, and gets no earlier one.
+  void propose(wire::RetainEntry entry);
+  void ask_packs(std::vector<PackedLimits> limits, std::uint64_t now_ms);
 
   const Self& self_;
   const LocalState& state_;

@@ -50,6 +50,14 @@ Answer raft_log_route(std::shared_ptr<Connection> connection, SharedRequest requ
   co_return json_response(raft_log_json(*status, *outline));
 }
 
+void add_node_warnings(std::vector<std::string>& warnings, const NodeWarnings& node) {
+  for (const std::string& peer : node.plain_peers) {
+    warnings.push_back("the connection with " + peer + " is not encrypted, and proves nothing");
+  }
+  if (node.clock.jump_ms != 0) { warnings.push_back(jump_warning(node.clock)); }
+  if (node.clock.log_ahead_ms != 0) { warnings.push_back(log_ahead_warning(node.clock)); }
+}
+
 /// Publishing and local reads go on, so these do not make a node unready.
 void add_bucket_warnings(std::vector<std::string>& warnings, const BucketStatus& bucket) {
   if (bucket.is_down) {
@@ -73,9 +81,7 @@ Answer ready_route(std::shared_ptr<Connection> connection, SharedRequest /*reque
   if (const std::string& keys = thread->credentials().jwt().key_server_warning; !keys.empty()) {
     warnings.push_back(keys);
   }
-  for (const std::string& peer : status.plain_peers) {
-    warnings.push_back("the connection with " + peer + " is not encrypted, and proves nothing");
-  }
+  add_node_warnings(warnings, status.warnings);
   add_bucket_warnings(warnings, status.bucket);
   co_return ready_response(status, warnings);
 }

@@ -41,6 +41,10 @@ void add_node(MetricsText& out, const NodeStatus& status) {
         status.writes_refused.empty() ? 0 : 1);
   gauge("weir_disk_failing", "1 while there is a problem with this node's disk: it is full, or it hangs.",
         status.disk.empty() ? 0 : 1);
+  gauge("weir_clock_jump_seconds", "By how much this node's clock has jumped ahead, while log time ignores that.",
+        status.warnings.clock.jump_ms / 1000);
+  gauge("weir_log_time_ahead_seconds", "By how much log time is ahead of this node's clock; 0 up to 5 seconds.",
+        status.warnings.clock.log_ahead_ms / 1000);
 }
 
 void add_counters(MetricsText& out, const Counters& counters) {

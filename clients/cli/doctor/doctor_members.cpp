@@ -11,6 +11,7 @@
 #include "clients/cli/base/token_file.hpp"
 #include "clients/cli/cluster/bucket_text.hpp"
 #include "clients/cpp/views.hpp"
+#include "values/quantity.hpp"
 
 namespace weir::cli {
 namespace {
@@ -112,6 +113,18 @@ std::string complain_of_certificates(const MemberExam& member) {
   return end.empty() ? end : "has a certificate for members that " + end;
 }
 
+std::string complain_of_log_time(const MemberExam& member) {
+  const auto span = [](double seconds) { return values::show_rough_age(static_cast<std::uint64_t>(seconds * 1000)); };
+  if (const double jump_s = metric(member, "weir_clock_jump_seconds").value_or(0); jump_s > 0) {
+    return "has a clock that has jumped ahead by " + span(jump_s) +
+           ", which log time ignores for now; if the clock is right, wait or restart the node";
+  }
+  const double ahead_s = metric(member, "weir_log_time_ahead_seconds").value_or(0);
+  if (ahead_s <= 0) { return {}; }
+  return "finds log time ahead of its clock by " + span(ahead_s) +
+         ": until the clocks have caught up, leases and delays last twice as long, and deliver_at comes early";
+}
+
 /// Members are compared with each other. If all of them differ from this machine, this machine is wrong.
 void judge_clocks(Findings& findings, const Members& members) {
   constexpr double kToleranceS = 1;
@@ -130,7 +143,7 @@ void judge_clocks(Findings& findings, const Members& members) {
   }
   check_each(findings, "clocks", members, milliseconds_text(apart) + " apart", [&](const MemberExam& member) {
     const double difference = member.clock_ahead_s - usual;
-    return std::abs(difference) > kToleranceS ? "has a clock that " + off(difference) : std::string();
+    return std::abs(difference) > kToleranceS ? "has a clock that " + off(difference) : complain_of_log_time(member);
   });
 }
 

@@ -1,9 +1,6 @@
 #include "broker/core/state/entries/log_time.hpp"
 
 #include <algorithm>
-#include <vector>
-
-#include "broker/core/ports/ports.hpp"
 
 namespace weir::broker {
 namespace {
@@ -11,28 +8,67 @@ namespace {
 /// A peer's clock is ignored if it was not heard of for this long. In ten minutes, a steady clock drifts less than a
 /// wall clock may be adjusted.
 constexpr std::uint64_t kStampLifeUs = 600'000'000;
+/// How long a millisecond takes while log time is ahead. Leases then last twice as long, and a lead of an hour is gone
+/// after two.
+constexpr std::uint64_t kSlowMillisecondUs = 2'000;
 
 }  // namespace
+
+void LogTime::watch(const Clock& clock) {
+  const JumpFilter::Sample sample{
+      .wall_ms = clock.wall_ms(), .steady_us = clock.steady_us(), .uptime_us = clock.uptime_us()};
+  own_clock_.add(sample, latest_ms_);
+  const std::uint64_t clocks_ms = median(sample.wall_ms, sample.steady_us);
+  const std::uint64_t now_ms = std::max(clocks_ms, slowest(sample.steady_us));
+  leaps_.add({.uptime_ms = sample.uptime_us / 1000, .now_ms = now_ms, .clocks_ms = clocks_ms});
+  // A follower knows only two clocks. If the leader's is behind, so is their median, and nothing is wrong here.
+  const std::uint64_t own_ms = own_clock_.filtered(sample.wall_ms, sample.steady_us);
+  const std::uint64_t ahead_ms = now_ms - std::min(now_ms, std::max(clocks_ms, own_ms));
+  status_ = {.jump_ms = own_clock_.held_ms(),
+             .follows_in_ms = own_clock_.follows_in_ms(),
+             .log_ahead_ms = ahead_ms > kClockStepMsMax ? ahead_ms : 0};
+}
 
 void LogTime::observe(raft::NodeId peer, std::uint64_t wall_ms, std::uint64_t steady_us) {
   if (wall_ms != 0 && wall_ms < kNumberLimit) { peers_[peer] = {.wall_ms = wall_ms, .steady_us = steady_us}; }
 }
 
-void LogTime::at_least(std::uint64_t time_ms) {
-  previous_ms_ = std::max(previous_ms_, time_ms);
+void LogTime::at_least(std::uint64_t time_ms, std::uint64_t steady_us) {
+  if (time_ms <= latest_ms_) { return; }
+  slow_from_ = Stamp{.wall_ms = time_ms, .steady_us = steady_us};
+  reach(time_ms);
 }
 
 std::uint64_t LogTime::next(std::uint64_t own_wall_ms, std::uint64_t steady_us) {
-  previous_ms_ = now(own_wall_ms, steady_us);
-  return previous_ms_;
+  const std::uint64_t clocks_ms = median(own_wall_ms, steady_us);
+  if (clocks_ms >= slowest(steady_us)) { slow_from_ = Stamp{.wall_ms = clocks_ms, .steady_us = steady_us}; }
+  reach(slowest(steady_us));
+  return latest_ms_;
+}
+
+void LogTime::reach(std::uint64_t time_ms) {
+  leaps_.add_entry(time_ms);
+  latest_ms_ = time_ms;
 }
 
 std::uint64_t LogTime::now(std::uint64_t own_wall_ms, std::uint64_t steady_us) const {
-  return std::max(previous_ms_, median(own_wall_ms, steady_us));
+  return std::max(slowest(steady_us), median(own_wall_ms, steady_us));
+}
+
+std::uint64_t LogTime::now(std::uint64_t applied_ms, const Clock& clock) const {
+  return std::max(applied_ms, now(clock.wall_ms(), clock.steady_us()));
+}
+
+std::uint64_t LogTime::own_clock_ms(const Clock& clock) const {
+  return own_clock_.filtered(clock.wall_ms(), clock.steady_us());
+}
+
+std::uint64_t LogTime::slowest(std::uint64_t steady_us) const {
+  return slow_from_ ? slow_from_->wall_ms + ((steady_us - slow_from_->steady_us) / kSlowMillisecondUs) : 0;
 }
 
 std::uint64_t LogTime::median(std::uint64_t own_wall_ms, std::uint64_t steady_us) const {
-  std::vector<std::uint64_t> clocks{own_wall_ms};
+  std::vector<std::uint64_t> clocks{own_clock_.filtered(own_wall_ms, steady_us)};
   for (const auto& [peer, stamp] : peers_) {
     const std::uint64_t age_us = steady_us - stamp.steady_us;
     if (age_us < kStampLifeUs) { clocks.push_back(stamp.wall_ms + age_us / 1000); }
@@ -42,10 +78,6 @@ std::uint64_t LogTime::median(std::uint64_t own_wall_ms, std::uint64_t steady_us
   const auto middle = clocks.begin() + static_cast<std::ptrdiff_t>((clocks.size() - 1) / 2);
   std::ranges::nth_element(clocks, middle);
   return *middle;
-}
-
-std::uint64_t LogTime::now(std::uint64_t applied_ms, const Clock& clock) const {
-  return std::max(applied_ms, now(clock.wall_ms(), clock.steady_us()));
 }
 
 }  // namespace weir::broker

@@ -4,37 +4,62 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
+#include <vector>
 
+#include "broker/core/ports/ports.hpp"
+#include "broker/core/ports/status.hpp"
+#include "broker/core/state/entries/jump_filter.hpp"
+#include "broker/core/state/entries/time_leaps.hpp"
 #include "raft/types.hpp"
 
 namespace weir::broker {
 
-class Clock;
-
-/// Log time is max(previous, median of the voters' wall clocks). A peer's clock is known from its last message. From
-/// there on, it is advanced by this node's steady clock.
+/// Log time is the median of the members' wall clocks, each without its jumps. A peer's clock is known from its last
+/// message, and advanced from there by this node's steady clock. Log time never goes back: while it is ahead of that
+/// median, it runs at half speed.
 class LogTime {
  public:
+  explicit LogTime(std::uint64_t jump_hold_ms = kClockJumpHoldMs) : own_clock_(jump_hold_ms), leaps_(jump_hold_ms) {}
+
+  /// Looks for jumps. Call this at the start, and with every tick.
+  void watch(const Clock& clock);
   /// A message from `peer` arrived at `steady_us` by our clock. It was sent at `wall_ms` by the peer's.
   void observe(raft::NodeId peer, std::uint64_t wall_ms, std::uint64_t steady_us);
   /// The log has an entry with this time, so no later entry may have an earlier one.
-  void at_least(std::uint64_t time_ms);
+  void at_least(std::uint64_t time_ms, std::uint64_t steady_us);
+
   /// The time for the next entry, in ms since 1970; never goes back.
   [[nodiscard]] std::uint64_t next(std::uint64_t own_wall_ms, std::uint64_t steady_us);
   /// What the time of an entry would be now, as far as this node knows.
   [[nodiscard]] std::uint64_t now(std::uint64_t own_wall_ms, std::uint64_t steady_us) const;
   /// The same by a Clock, and no earlier than the time of what was applied.
   [[nodiscard]] std::uint64_t now(std::uint64_t applied_ms, const Clock& clock) const;
-  /// What the members' clocks say. Log time stands still while it is ahead of this.
-  [[nodiscard]] std::uint64_t median(std::uint64_t own_wall_ms, std::uint64_t steady_us) const;
+  /// What this node tells its peers of its clock.
+  [[nodiscard]] std::uint64_t own_clock_ms(const Clock& clock) const;
+
+  // Both are as of the last watch().
+  [[nodiscard]] std::vector<TimeLeap> leaps() const { return leaps_.all(); }
+  [[nodiscard]] const ClockStatus& status() const { return status_; }
 
  private:
+  /// A time of day, and when it was that by the steady clock.
   struct Stamp {
     std::uint64_t wall_ms = 0;
     std::uint64_t steady_us = 0;
   };
+
+  [[nodiscard]] std::uint64_t median(std::uint64_t own_wall_ms, std::uint64_t steady_us) const;
+  /// The least that log time has come to, whatever the clocks say.
+  [[nodiscard]] std::uint64_t slowest(std::uint64_t steady_us) const;
+  void reach(std::uint64_t time_ms);
+
+  JumpFilter own_clock_;
   std::map<raft::NodeId, Stamp> peers_;
-  std::uint64_t previous_ms_ = 0;
+  std::uint64_t latest_ms_ = 0;     ///< of all entries that this node has stamped or applied
+  std::optional<Stamp> slow_from_;  ///< the last of these times that came from the clocks or from another leader
+  TimeLeaps leaps_;
+  ClockStatus status_;
 };
 
 }  // namespace weir::broker

@@ -15,6 +15,9 @@ constexpr std::uint64_t kClaimStepMsMin = 1000;
 /// If compaction has left nothing of a topic in the packs, its floor waits for the next cut. It is looked at this
 /// often.
 constexpr std::uint64_t kHolePauseMs = std::uint64_t{10} * 60 * 1000;
+/// A leap of log time stops counting by itself. So a topic that it holds up is looked at so often in its time of
+/// retention, and at least as often as one with a hole.
+constexpr std::uint64_t kLeapLooksPerAge = 16;
 
 /// The first offset of the topic in entries after `position`.
 [[nodiscard]] Offset first_after(const StateView& state, TopicId topic, Position position) {
@@ -26,12 +29,6 @@ constexpr std::uint64_t kHolePauseMs = std::uint64_t{10} * 60 * 1000;
 [[nodiscard]] Offset whole_entry(const StateView& state, TopicId topic, Offset offset) {
   const auto stored = state.events().part_at(topic, offset);
   return stored ? stored->part.first_offset : offset;
-}
-
-/// The last event that is older than `age_ms`.
-[[nodiscard]] Position too_old(const StateView& state, std::uint64_t age_ms, std::uint64_t now_ms) {
-  const bool aged = age_ms > 0 && now_ms > age_ms;
-  return aged ? state.events().first_at(now_ms - age_ms).prev() : Position{};
 }
 
 [[nodiscard]] Offset floor_of(const RetentionLimits& limits, const StateView& state, TopicId topic, Position old) {
@@ -75,6 +72,15 @@ RetentionLimits RetentionWatch::limits_for(TopicId topic) const {
   return {.age_ms = letters ? limits_of(limits_, topics[*letters].settings).age_ms : limits_.age_ms};
 }
 
+std::uint64_t RetentionWatch::aged_before_ms(std::uint64_t age_ms) const {
+  return age_ms == 0 ? 0 : now_ms_ - std::min(now_ms_, age_in_log_time(age_ms, leaps_));
+}
+
+Position RetentionWatch::too_old(std::uint64_t age_ms) const {
+  const std::uint64_t before_ms = aged_before_ms(age_ms);
+  return before_ms == 0 ? Position{} : state_.events().first_at(before_ms).prev();
+}
+
 RetentionWatch::Known& RetentionWatch::known(TopicId topic) {
   const std::size_t page = topic.value / kKnownPerPage;
   if (page >= known_.size()) { known_.resize(page + 1); }
@@ -101,17 +107,17 @@ std::optional<TopicId> RetentionWatch::next() {
 }
 
 std::optional<wire::RetainEntry> RetentionWatch::due(std::uint64_t now_ms, std::size_t topics_max) {
-  const Position old = too_old(state_, limits_.age_ms, now_ms);
   now_ms_ = now_ms;
+  const Position old = too_old(limits_.age_ms);
   queue_old(now_ms, topics_max);
   wire::RetainEntry due{
-      .time_ms = now_ms, .floors = {}, .claims_before = claims_due(old), .claims_before_ms = packed_claims_due(now_ms)};
+      .time_ms = now_ms, .floors = {}, .claims_before = claims_due(old), .claims_before_ms = packed_claims_due()};
   std::vector<TopicId> again;
   while (topics_max > 0 && due.floors.size() < wire::kFloorsMax && packed_.size() < kPackedTopicsMax) {
     const auto topic = next();
     if (!topic) { break; }
     --topics_max;
-    if (const Offset floor = look(*topic, now_ms, old); floor > state_.topics()[*topic].first_offset) {
+    if (const Offset floor = look(*topic, old); floor > state_.topics()[*topic].first_offset) {
       due.floors.push_back(state_.level() >= wire::Level::packs
                                ? state_.topics().floor_at(*topic, floor)
                                : wire::Floor{.topic = state_.topics()[*topic].name, .first_offset = floor});
@@ -125,7 +131,7 @@ std::optional<wire::RetainEntry> RetentionWatch::due(std::uint64_t now_ms, std::
   return anything ? std::optional(std::move(due)) : std::nullopt;
 }
 
-Offset RetentionWatch::look(TopicId topic, std::uint64_t now_ms, Position old) {
+Offset RetentionWatch::look(TopicId topic, Position old) {
   ++looks_;
   if (state_.topics()[topic].name == kScheduleTopic) { return look_at_envelopes(topic); }
   const RetentionLimits own = limits_for(topic);
@@ -133,10 +139,10 @@ Offset RetentionWatch::look(TopicId topic, std::uint64_t now_ms, Position old) {
   const Offset deleted_before = state_.kafka().notes.deleted_before(state_.topics()[topic].name);
   if (own.none() && deleted_before <= first) { return {}; }
   if (first < state_.events().next_offset(topic) && !state_.events().part_at(topic, first)) {
-    look_at_packed(topic, own, now_ms);
+    look_at_packed(topic, own);
     return {};
   }
-  Offset floor = floor_of(own, state_, topic, own.age_ms == limits_.age_ms ? old : too_old(state_, own.age_ms, now_ms));
+  Offset floor = floor_of(own, state_, topic, own.age_ms == limits_.age_ms ? old : too_old(own.age_ms));
   if (deleted_before > floor) { floor = std::max(floor, whole_entry(state_, topic, deleted_before)); }
   const auto oldest = own.age_ms > 0 && floor == first ? state_.events().part_at(topic, first) : std::nullopt;
   if (oldest) { watch_age(topic, oldest->time_ms, own.age_ms); }
@@ -156,19 +162,22 @@ Offset RetentionWatch::look_at_envelopes(TopicId topic) {
 
 void RetentionWatch::watch_age(TopicId topic, std::uint64_t time_ms, std::uint64_t age_ms) {
   if (age_ms == 0 || age_ms >= kNever - time_ms) { return; }
-  const std::uint64_t old_at_ms = time_ms + age_ms + 1;
+  std::uint64_t old_at_ms = time_ms + age_ms + 1;
+  if (old_at_ms <= now_ms_ && time_ms >= aged_before_ms(age_ms)) {
+    old_at_ms = now_ms_ + 1 + std::min(age_ms / kLeapLooksPerAge, kHolePauseMs);
+  }
   by_age_.erase({std::exchange(known(topic).old_at_ms, old_at_ms), topic});
   by_age_.emplace(old_at_ms, topic);
 }
 
-void RetentionWatch::look_at_packed(TopicId topic, const RetentionLimits& own, std::uint64_t now_ms) {
+void RetentionWatch::look_at_packed(TopicId topic, const RetentionLimits& own) {
   const Topic& packed = state_.topics()[topic];
   const Offset next = state_.events().next_offset(topic);
   PackedLimits limits{.topic = packed.name,
                       .from = packed.first_offset,
                       .removed_to = packed.removed_to,
                       .first_kept = Offset{own.count > 0 && next.value > own.count ? next.value - own.count : 0},
-                      .before_ms = own.age_ms > 0 && now_ms > own.age_ms ? now_ms - own.age_ms : 0,
+                      .before_ms = aged_before_ms(own.age_ms),
                       .excess_bytes = own.bytes > 0 && packed.bytes > own.bytes ? packed.bytes - own.bytes : 0,
                       .hole_bytes = packed.bytes / (next - packed.first_offset)};
   limits.first_kept = std::max(limits.first_kept, state_.kafka().notes.deleted_before(packed.name));
@@ -196,9 +205,8 @@ bool RetentionWatch::found(const PackedFloor& packed) {
   return has_risen;
 }
 
-std::uint64_t RetentionWatch::packed_claims_due(std::uint64_t now_ms) const {
-  if (limits_.age_ms == 0 || now_ms <= limits_.age_ms) { return 0; }
-  const std::uint64_t before_ms = now_ms - limits_.age_ms;
+std::uint64_t RetentionWatch::packed_claims_due() const {
+  const std::uint64_t before_ms = aged_before_ms(limits_.age_ms);
   const std::uint64_t ended_ms = state_.ids().claims_before_ms();
   const bool is_time = before_ms >= ended_ms + std::max(limits_.age_ms / kClaimSteps, kClaimStepMsMin);
   return is_time && state_.built().has_claims(ended_ms, before_ms) ? before_ms : 0;

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/core/ports/retention_limits.hpp"
+#include "broker/core/state/entries/time_leaps.hpp"
 #include "broker/core/state/query/state_view.hpp"
 #include "wire/entry.hpp"
 
@@ -46,6 +47,8 @@ class RetentionWatch {
   void changed(TopicId topic);
   /// The envelopes of delayed events below this offset may go.
   void keep_envelopes_from(Offset offset);
+  /// Events may be younger than log time says, by these.
+  void allow_for(std::vector<TimeLeap> leaps) { leaps_ = std::move(leaps); }
 
   /// What is to be removed as of log time `now_ms`; nothing if all topics that were looked at are within their limits.
   /// Names at most wire::kFloorsMax topics, so ask again once the entry is applied. Claims only follow the broker's age
@@ -73,16 +76,20 @@ class RetentionWatch {
   static constexpr std::size_t kKnownPerPage = 1024;
 
   [[nodiscard]] RetentionLimits limits_for(TopicId topic) const;
+  /// What has an earlier log time is older than `age_ms`; 0 = nothing is.
+  [[nodiscard]] std::uint64_t aged_before_ms(std::uint64_t age_ms) const;
+  /// The last event that is older than `age_ms`.
+  [[nodiscard]] Position too_old(std::uint64_t age_ms) const;
   void queue_old(std::uint64_t now_ms, std::size_t topics_max);
   [[nodiscard]] std::optional<TopicId> next();
   /// The offset that the topic should begin with.
-  [[nodiscard]] Offset look(TopicId topic, std::uint64_t now_ms, Position old);
+  [[nodiscard]] Offset look(TopicId topic, Position old);
   [[nodiscard]] Offset look_at_envelopes(TopicId topic);
-  void look_at_packed(TopicId topic, const RetentionLimits& own, std::uint64_t now_ms);
+  void look_at_packed(TopicId topic, const RetentionLimits& own);
   /// Looks at the topic again when an event of this log time has reached its age.
   void watch_age(TopicId topic, std::uint64_t time_ms, std::uint64_t age_ms);
   [[nodiscard]] Known& known(TopicId topic);
-  [[nodiscard]] std::uint64_t packed_claims_due(std::uint64_t now_ms) const;
+  [[nodiscard]] std::uint64_t packed_claims_due() const;
   [[nodiscard]] raft::Index claims_due(Position old) const;
 
   RetentionLimits limits_;
@@ -94,6 +101,7 @@ class RetentionWatch {
   std::size_t all_ = 0;
   std::vector<PackedLimits> packed_;
   Offset envelopes_from_;
+  std::vector<TimeLeap> leaps_;
   bool is_behind_ = false;
   std::uint64_t looks_ = 0;
   std::uint64_t now_ms_ = 0;  ///< of the last due()
