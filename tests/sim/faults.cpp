@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
+#include <string>
 #include <utility>
 
 #include "tests/sim/checkers/checkers.hpp"
@@ -18,6 +19,7 @@ constexpr std::array<std::uint32_t, 4> kShortReigns{0, 0, 2, 6};
 constexpr std::uint64_t kDamageEchoUs = 6 * kSecond;
 /// The same for an error while a snapshot is loaded.
 constexpr std::uint64_t kLateFaultUs = 6 * kSecond;
+constexpr std::uint32_t kTenYearsS = 315'360'000;
 
 }  // namespace
 
@@ -291,12 +293,27 @@ void Faults::partition() {
 
 // --- clocks and disks
 
+/// One clock is wrong from now on, or all of them are, as with a bad time server.
 void Faults::jump_clock() {
   ++world_.history.coverage.clock_jumps;
-  constexpr std::uint32_t kTenYearsS = 315'360'000;
+  if (world_.timeline.now_us() >= next_glitch_us_ && dice_.chance(1, 2)) { return glitch_clocks(); }
   const auto seconds =
       static_cast<std::int64_t>(dice_.chance(1, 2) ? dice_.between(1, 100) : dice_.between(1, kTenYearsS));
-  some_node().clock().set_wall(dice_.chance(1, 2) ? seconds * 1'000 : -seconds * 1'000);
+  const std::int64_t offset_ms = dice_.chance(1, 2) ? seconds * 1'000 : -seconds * 1'000;
+  world_.history.say([offset_ms] { return "clocks are set to an error of " + std::to_string(offset_ms) + " ms"; });
+  if (dice_.chance(4, 5)) { return some_node().clock().set_wall(offset_ms); }
+  for (const auto& node : world_.nodes) { node->clock().set_wall(offset_ms); }
+}
+
+/// Most clocks jump ahead, and back a moment later.
+void Faults::glitch_clocks() {
+  const auto ms = static_cast<std::int64_t>(kGlitchMsMin + (std::uint64_t{dice_.between(0, kTenYearsS)} * 1'000));
+  world_.history.say([ms] { return "clocks jump ahead by " + std::to_string(ms) + " ms for a moment"; });
+  for (const auto& node : world_.nodes) { node->clock().set_glitch(dice_.chance(5, 6) ? ms : 0); }
+  next_glitch_us_ = world_.timeline.now_us() + (kSimJumpHoldMs * kMillisecond);
+  world_.timeline.after(dice_.between(20, kGlitchLastsMsMax) * kMillisecond, [this] {
+    for (const auto& node : world_.nodes) { node->clock().set_glitch(0); }
+  });
 }
 
 /// The other members may be too few, or far ahead. So the bit flips back after a while, unless the file was replaced.

@@ -56,6 +56,7 @@ class Faults {
   void bridge();
   void cut_one_way();
   void jump_clock();
+  void glitch_clocks();
   /// Flips a bit in one of the node's packs. Only one node has such a pack at a time.
   void damage_pack(SimNode& node);
   void wipe();
@@ -68,6 +69,7 @@ class Faults {
   Dice dice_;
   std::uint32_t pause_max_ms_;         ///< between two faults; some runs have many faults, some quiet periods
   std::uint32_t short_reigns_of_ten_;  ///< how many of ten leaders are removed soon
+  std::uint64_t next_glitch_us_ = 0;   ///< a paused node must not take two glitches for one that lasts
   bool healed_ = false;
 };
 

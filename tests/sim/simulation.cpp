@@ -26,8 +26,6 @@ constexpr std::uint64_t kProgressUs = 240 * kSecond;
 constexpr std::uint64_t kHealedUs = 60 * kSecond;
 /// How often the end of a wait is looked for. A look costs as much as dozens of steps.
 constexpr std::uint64_t kLookUs = 20 * kMillisecond;
-/// Clocks that have not jumped differ by less.
-constexpr std::uint64_t kClocksApartMs = 5'000;
 /// Enough workers to compete for the same positions.
 constexpr std::size_t kWorkers = 3;
 
@@ -240,7 +238,7 @@ void Simulation::end_outage() {
   world_.bucket->heal();
 }
 
-/// The clocks jump, because log time may stand still for years, and so that this takes few ticks.
+/// The machines are suspended until all objects are old, so that this takes few ticks.
 void Simulation::empty_bucket() {
   Verdict& verdict = world_.checkers->verdict;
   BucketChecker& checker = world_.checkers->bucket;
@@ -251,7 +249,7 @@ void Simulation::empty_bucket() {
     if (now_us > begun_us + kHealedUs) { verdict.fail("in the end, the bucket " + checker.untidy()); }
     const std::uint64_t wall_ms = checker.latest_ms() + world_.packs.bucket.delete_after_ms;
     const auto offset_ms = static_cast<std::int64_t>(wall_ms - kWallStartMs - (now_us / kMillisecond));
-    for (const auto& node : world_.nodes) { node->clock().set_wall(offset_ms); }
+    for (const auto& node : world_.nodes) { node->clock().suspend_until(offset_ms); }
     while (verdict.holds() && world_.timeline.now_us() < now_us + kSecond) { world_.timeline.run_next(); }
   }
   checker.restore_newest();
@@ -272,16 +270,12 @@ void Simulation::finish_events() {
   wait_until_none("after the healing, ", [this] { return event_left(); });
 }
 
-/// After a jump of the clocks, log time may stand still for years. Then no lease expires, and no delay ends.
 std::string Simulation::event_left() const {
   const Model& model = world_.checkers->model;
   if (const ModelDelayed* const overdue = model.schedule().overdue(model.time_ms())) {
     return "the delayed event '" + overdue->body + "' is not delivered";
   }
-  const bool stands_still = std::ranges::any_of(
-      world_.nodes, [&model](const auto& node) { return node->clock().wall_ms() + kClocksApartMs < model.time_ms(); });
-  const auto time = stands_still ? GroupModel::LogTime::stands_still : GroupModel::LogTime::moves;
-  if (const auto position = world_.checkers->groups.unfinished(model.log(), time)) {
+  if (const auto position = world_.checkers->groups.unfinished(model.log())) {
     return "the workers do not finish position " + std::to_string(*position);
   }
   return {};
@@ -337,8 +331,7 @@ bool Simulation::is_member(const SimNode& node) const {
   return config != nullptr && find_member(*config, node.id()) != nullptr;
 }
 
-/// An event that a leader was taking away when it died is held until log time has passed its lease. Clocks that jumped
-/// may keep log time still for years, so it does not count until then.
+/// An event that a leader was taking away when it died does not count until log time has passed its lease.
 bool Simulation::has_dead_event(const broker::LocalState& state) {
   const auto& groups = state.groups();
   return std::ranges::any_of(groups.at_limit(), [&](const std::string& name) {

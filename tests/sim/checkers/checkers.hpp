@@ -3,6 +3,7 @@
 
 #include "tests/sim/checkers/bucket_checker.hpp"
 #include "tests/sim/checkers/client_checker.hpp"
+#include "tests/sim/checkers/clock_checker.hpp"
 #include "tests/sim/checkers/group_model.hpp"
 #include "tests/sim/checkers/index_checker.hpp"
 #include "tests/sim/checkers/message_checker.hpp"
@@ -27,15 +28,20 @@ class Checkers {
                world.history.coverage.token_entries += entry.command == raft::Command::token ? 1 : 0;
                model.apply(entry);
                bucket.committed();
+               clocks.committed(entry, model.time_ms());
              }),
         messages(verdict),
         indexes(verdict),
+        clocks(world, verdict),
         clients(world, verdict, model, raft),
         readers(verdict, model),
         packs(verdict, model, world.history.coverage),
         bucket(world, verdict, model, raft, packs) {}
 
-  void started(SimNode& node) { raft.started(node); }
+  void started(SimNode& node) {
+    raft.started(node);
+    clocks.started(node);
+  }
   void given(const SimNode& node, const broker::DiskWrite& write) { raft.given(node, write); }
   void durable(const SimNode& node) { raft.durable(node); }
   void raft_event(const SimNode& node, const raft::Event& event) { raft.raft_event(node, event); }
@@ -63,6 +69,7 @@ class Checkers {
   RaftChecker raft;
   MessageChecker messages;
   IndexChecker indexes;
+  ClockChecker clocks;
   ClientChecker clients;
   ReadChecker readers;
   PackChecker packs;

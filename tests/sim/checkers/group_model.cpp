@@ -106,14 +106,11 @@ void GroupModel::check_cursor(Log log) {
   }
 }
 
-std::optional<std::uint64_t> GroupModel::unfinished(Log log, LogTime time) {
+std::optional<std::uint64_t> GroupModel::unfinished(Log log) {
   follow(log);
-  for (std::uint32_t lane = 0; lane < lanes_.size(); ++lane) {
-    const broker::Group& group = *table_.find(kWorkersGroup);
-    for (const auto& [position, place] : lanes_[lane]) {
-      if (log.events[position - 1].removed_by) { continue; }
-      const auto* const range = group.ranges.next(lane, Position{group.is_ordered() ? 0 : position - 1});
-      if (time == LogTime::moves || range == nullptr || range->due_ms() <= log.time_ms) { return position; }
+  for (const Lane& lane : lanes_) {
+    for (const auto& [position, place] : lane) {
+      if (!log.events[position - 1].removed_by) { return position; }
     }
   }
   return std::nullopt;

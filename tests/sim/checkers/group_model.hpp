@@ -36,7 +36,6 @@ class GroupModel {
     std::span<const ModelEvent> events;
     std::uint64_t time_ms = 0;
   };
-  enum class LogTime : std::uint8_t { moves = 1, stands_still = 2 };
 
   GroupModel(Verdict& verdict, Coverage& coverage) : verdict_(verdict), coverage_(coverage) {}
 
@@ -51,9 +50,8 @@ class GroupModel {
   [[nodiscard]] const std::vector<std::uint64_t>& events_of(std::uint64_t lease) const {
     return leases_.at(lease).events;
   }
-  /// The position of an event that workers have yet to finish. While log time stands still, those that wait for a later
-  /// time do not count.
-  [[nodiscard]] std::optional<std::uint64_t> unfinished(Log log, LogTime time);
+  /// The position of an event that workers have yet to finish.
+  [[nodiscard]] std::optional<std::uint64_t> unfinished(Log log);
 
   /// Records a worker's request and its answer. Checked in after(), when what this event committed is known.
   void told(const wire::GroupChange& asked, const wire::Outcome& outcome);
