@@ -1,5 +1,6 @@
 #include "storage/current_files.hpp"
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -60,6 +61,16 @@ void CurrentFiles::replace(Segments segments, const Segments& dropped) {
     files_.segments.swap(fresh);
   }
   remove(dropped);
+  size_reserve();
+}
+
+void CurrentFiles::size_reserve() const {
+  std::uint64_t largest = 0;
+  for (const LogFile& file : log_files(*segments())) { largest = std::max(largest, file.bytes); }
+  segment_files()->set_largest_log_file(largest);
+  if (const auto saved = checkpoints()->records(); !saved.empty()) {
+    segment_files()->checkpoint_took(saved.back().file_bytes);
+  }
 }
 
 void CurrentFiles::remove(const Segments& segments) const {
@@ -73,9 +84,13 @@ void CurrentFiles::remove(const Segments& segments) const {
 }
 
 GenerationFiles CurrentFiles::switch_to(GenerationFiles next) {
-  const std::scoped_lock lock(mutex_);
-  ++switches_;
-  return std::exchange(files_, std::move(next));
+  {
+    const std::scoped_lock lock(mutex_);
+    ++switches_;
+    std::swap(files_, next);
+  }
+  size_reserve();
+  return next;
 }
 
 }  // namespace weir::storage

@@ -28,7 +28,7 @@ struct GenerationFiles {
 
 class CurrentFiles {
  public:
-  explicit CurrentFiles(GenerationFiles files) : files_(std::move(files)) {}
+  explicit CurrentFiles(GenerationFiles files) : files_(std::move(files)) { size_reserve(); }
 
   [[nodiscard]] std::shared_ptr<SegmentFiles> segment_files() const;
   [[nodiscard]] std::shared_ptr<const Segments> segments() const;
@@ -54,6 +54,9 @@ class CurrentFiles {
   [[nodiscard]] GenerationFiles switch_to(GenerationFiles next);
 
  private:
+  /// Reports the largest log file and the newest checkpoint to the SegmentFiles.
+  void size_reserve() const;
+
   mutable std::mutex mutex_;  // held to copy or replace a pointer
   GenerationFiles files_;
   std::uint64_t switches_ = 0;

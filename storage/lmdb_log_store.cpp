@@ -164,6 +164,7 @@ std::expected<void, Error> LmdbLogStore::tidy_up() {
 // Completes the second generation next to the first. The name in CURRENT decides which one counts.
 std::expected<void, Error> LmdbLogStore::install(const raft::Snapshot& snapshot) {
   const std::unique_ptr<SnapshotInbox> received = snapshots_.take_received(snapshot);
+  files_.segment_files()->release_reserve();
   auto next = complete_generation(*received, identity_, writer_.state().hard_state(), options_);
   if (!next) { return std::unexpected(std::move(next.error())); }
   if (auto finished = folder_.finish_generation(); !finished) { return finished; }
@@ -172,8 +173,11 @@ std::expected<void, Error> LmdbLogStore::install(const raft::Snapshot& snapshot)
   // It may have been writing a file there.
   old_files.segment_files.reset();
   // Reads that are under way in one of its files keep that file's pages, or begin again (EntryReader). Whoever
-  // holds one of its packs keeps the folder.
-  old_files.packs->retire()->remove_when_unused(files_.segment_files());
+  // holds one of its packs keeps the folder. The old state does so until the new packs are indexed, which may need
+  // that space.
+  const auto replaced = old_files.packs->retire();
+  replaced->remove_when_unused(files_.segment_files());
+  files_.segment_files()->take_as_reserve(replaced->path());
   return {};
 }
 
@@ -239,6 +243,10 @@ raft::Index LmdbLogStore::snapshot_index() const {
 
 bool LmdbLogStore::is_filling_up() const {
   return files_.segment_files()->is_filling_up();
+}
+
+std::uint64_t LmdbLogStore::spare_bytes() const {
+  return files_.segment_files()->spare_bytes();
 }
 
 std::expected<SnapshotData, Error> LmdbLogStore::read_snapshot(std::uint64_t number, std::uint64_t offset,

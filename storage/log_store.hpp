@@ -138,6 +138,8 @@ class LogStore {
   [[nodiscard]] virtual DiskSpace space(std::uint64_t bytes) const = 0;
   /// Whether 80 % of the disk is used, or events will soon be refused. From any thread; asks the file system.
   [[nodiscard]] virtual bool is_filling_up() const { return space(0) != DiskSpace::enough; }
+  /// How much can be written without touching the reserve, even if events are refused. Thread rule as above.
+  [[nodiscard]] virtual std::uint64_t spare_bytes() const { return 0; }
 
   // --- checkpoints
 

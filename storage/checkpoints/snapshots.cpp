@@ -28,7 +28,7 @@ std::expected<void, Error> Snapshots::save(const Checkpoint& checkpoint) {
   if (!saved) { return saved; }
   files_.segment_files()->checkpoint_took(checkpoints->records().back().file_bytes);
   files_.forget_checkpoints();
-  if (!files_.segment_files()->is_reserve_needed()) { strip_states(); }
+  strip_states();  // on a full disk too, where each step of freeing space takes a checkpoint
   return saved;
 }
 
@@ -132,6 +132,9 @@ bool Snapshots::strip_oldest_state() {
   const std::vector<CheckpointRecord> old = checkpoints->with_old_state(first_index_of(files_.segments()->back()));
   if (old.empty()) { return false; }
   std::erase_if(sending_, [&](const Sending& each) { return each.source->snapshot().index >= old.front().index; });
+  const auto stripped = checkpoints->strip_state(old.front());
+  if (stripped || stripped.error().code != Errc::disk_full) { return stripped.has_value(); }
+  const SegmentFiles::ReserveUse use(files_.segment_files());
   return checkpoints->strip_state(old.front()).has_value();
 }
 
@@ -145,6 +148,10 @@ std::expected<PieceAnswer, Error> Snapshots::receive(const raft::SnapshotPiece& 
   }
   if (!inbox_) { return PieceAnswer::refused; }
   auto answer = inbox_->take(piece);
+  // An install cannot be retried.
+  if (answer && *answer == PieceAnswer::whole && !files_.segment_files()->has_room_to_install()) {
+    answer = std::unexpected(Error{Errc::disk_full, "the disk has no room to install it"});
+  }
   if (answer && *answer != PieceAnswer::refused) { return answer; }
   inbox_.reset();
   if (auto removed = folder_.remove_other_generations(); !removed) {

@@ -1,6 +1,7 @@
 #include "storage/log/segment_files.hpp"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -10,6 +11,7 @@
 #include <system_error>
 #include <utility>
 
+#include "raft/check.hpp"
 #include "storage/file.hpp"
 #include "storage/lmdb/env.hpp"
 #include "storage/schema.hpp"
@@ -21,15 +23,34 @@ namespace {
 /// The part of the reserve for a new log file with its first commits, and for the overhead of all uses. The rest is for
 /// a checkpoint and a pack.
 constexpr std::uint64_t kReserveBase = std::uint64_t{512} << 10U;
+/// The weight at which the core ends a pack, unless segments are smaller.
+constexpr std::uint64_t kFullPackBytes = std::uint64_t{64} << 20U;
+/// What completes a received snapshot: state.mdb, and as much of a new segment as is allocated at once.
+constexpr std::uint64_t kInstalledStateBytes = std::uint64_t{2} << 20U;
+constexpr std::uint64_t kInstalledSegmentBytes = std::uint64_t{8} << 20U;
 /// If the disk has room for fewer files than this besides the largest entry, it is also checked after each write.
 constexpr std::uint64_t kFilesWatched = 8;
 /// Rows take a little more disk space than their size: parts of pages, the path to them, and what a commit keeps.
 constexpr std::uint64_t kCommitEdges = std::uint64_t{256} << 10U;
 constexpr std::uint64_t kEdgesShare = 32;
+/// The free space of a file system that does not tell. Sums with it do not wrap.
+constexpr std::uint64_t kUnknownFreeBytes = std::uint64_t{1} << 62U;
+
+std::uint64_t free_bytes_in(const std::string& folder) {
+  std::error_code code;
+  const std::filesystem::space_info disk = std::filesystem::space(folder, code);
+  return code ? kUnknownFreeBytes : std::min<std::uint64_t>(disk.available, kUnknownFreeBytes);
+}
+
+/// 0 if the file is missing.
+std::uint64_t allocated_bytes_of(const std::string& path) {
+  struct stat status{};
+  return stat(path.c_str(), &status) == 0 ? static_cast<std::uint64_t>(status.st_blocks) * S_BLKSIZE : 0;
+}
 
 }  // namespace
 
-SegmentFiles::SegmentFiles(Options options) : options_(std::move(options)), free_bytes_(UINT64_MAX) {
+SegmentFiles::SegmentFiles(Options options) : options_(std::move(options)), unused_bytes_(kUnknownFreeBytes) {
   look_at_disk();
 }
 
@@ -124,8 +145,18 @@ SegmentFiles::ReserveUse::ReserveUse(std::shared_ptr<SegmentFiles> files) : file
   ++files_->reserve_uses_begun_;
   if (!files_->reserve_spent_at_) { files_->reserve_spent_at_ = files_->reserve_used_at_; }
   files_->lacks_room_.store(true, std::memory_order_relaxed);
-  files_->changed_.wait(lock, [this] { return !files_->making_; });
-  static_cast<void>(unlink((files_->options_.folder + "/" + kReserveName).c_str()));
+  files_->free_ballast(lock);
+  const std::string replaced = std::exchange(files_->replaced_generation_, {});
+  lock.unlock();
+  // What is left goes with its last holder.
+  std::error_code ignored;
+  if (!replaced.empty()) { std::filesystem::remove_all(replaced, ignored); }
+}
+
+void SegmentFiles::free_ballast(std::unique_lock<std::mutex>& lock) {
+  changed_.wait(lock, [this] { return !making_; });
+  static_cast<void>(unlink((options_.folder + "/" + kReserveName).c_str()));
+  if (std::exchange(ready_, false)) { static_cast<void>(unlink((options_.folder + "/" + kNextName).c_str())); }
 }
 
 SegmentFiles::ReserveUse::~ReserveUse() {
@@ -153,15 +184,41 @@ bool SegmentFiles::is_reserve_needed() {
 // Half of what is left may always be taken: a small pack can replace a large one.
 bool SegmentFiles::may_take_pack(std::uint64_t bytes) {
   if (const std::scoped_lock lock(mutex_); !reserve_spent_at_) { return true; }
-  look_at_disk();
-  const std::uint64_t left = free_bytes_.load(std::memory_order_relaxed);
+  const std::uint64_t left = free_bytes_in(options_.folder);
   return bytes <= left - std::min(left / 2, kCommitEdges + checkpoint_room());
 }
 
+bool SegmentFiles::has_room_to_install() {
+  look_at_disk();
+  const std::uint64_t needed = kInstalledStateBytes + std::min(options_.segment_bytes, kInstalledSegmentBytes);
+  return unused_bytes_.load(std::memory_order_relaxed) >= needed;
+}
+
+void SegmentFiles::release_reserve() {
+  std::unique_lock lock(mutex_);
+  free_ballast(lock);
+  wanted_ = false;
+  changed_.notify_all();
+}
+
+void SegmentFiles::take_as_reserve(std::string replaced_generation) {
+  WEIR_CHECK(replaced_generation != options_.folder, replaced_generation);
+  const std::scoped_lock lock(mutex_);
+  replaced_generation_ = std::move(replaced_generation);
+}
+
+// The result does not depend on whether the reserve and the next file exist at the moment.
 DiskSpace SegmentFiles::space(std::uint64_t bytes) const {
-  const std::uint64_t needed = options_.segment_bytes + bytes + (bytes == 0 ? 0 : kCommitEdges + bytes / kEdgesShare);
-  const bool fits = free_bytes_.load(std::memory_order_relaxed) >= needed;
+  const std::uint64_t events = bytes == 0 ? 0 : bytes + kCommitEdges + (bytes / kEdgesShare);
+  const std::uint64_t needed = reserve_bytes() + (2 * options_.segment_bytes) + events;
+  const bool fits = unused_bytes_.load(std::memory_order_relaxed) >= needed;
   return fits && !lacks_room_.load(std::memory_order_relaxed) ? DiskSpace::enough : DiskSpace::nearly_full;
+}
+
+std::uint64_t SegmentFiles::spare_bytes() {
+  look_at_disk();
+  const std::uint64_t unused = unused_bytes_.load(std::memory_order_relaxed);
+  return unused - std::min(unused, reserve_bytes());
 }
 
 bool SegmentFiles::is_filling_up() const {
@@ -172,9 +229,9 @@ bool SegmentFiles::is_filling_up() const {
 }
 
 void SegmentFiles::took(std::uint64_t bytes) {
-  const std::uint64_t before = free_bytes_.load(std::memory_order_relaxed);
-  free_bytes_.store(before - std::min(bytes, before), std::memory_order_relaxed);
-  const std::uint64_t watched = kFilesWatched * options_.segment_bytes + kEntryDataBytesMax;
+  const std::uint64_t before = unused_bytes_.load(std::memory_order_relaxed);
+  unused_bytes_.store(before - std::min(bytes, before), std::memory_order_relaxed);
+  const std::uint64_t watched = reserve_bytes() + (kFilesWatched * options_.segment_bytes) + kEntryDataBytesMax;
   if (before - std::min(bytes, before) > watched) { return; }
   look_at_disk();
   // The thread notices when there is room again.
@@ -182,15 +239,20 @@ void SegmentFiles::took(std::uint64_t bytes) {
   start();
 }
 
+// The free space comes first: a file that is being made then counts twice for a moment, and refuses nobody.
 void SegmentFiles::look_at_disk() {
-  std::error_code code;
-  const std::filesystem::space_info disk = std::filesystem::space(options_.folder, code);
-  free_bytes_.store(code ? UINT64_MAX : disk.available, std::memory_order_relaxed);
+  std::uint64_t unused = free_bytes_in(options_.folder);
+  for (const char* name : {kReserveName, kNextName}) { unused += allocated_bytes_of(options_.folder + "/" + name); }
+  unused_bytes_.store(unused, std::memory_order_relaxed);
 }
 
-// A quarter of a segment is for a pack, after which the log that it comes from can go.
+// A pack ends with a whole entry, and a log file exceeds its size only by a large one.
 std::uint64_t SegmentFiles::reserve_bytes() const {
-  return kReserveBase + options_.segment_bytes / 4 + std::max(options_.segment_bytes / 8, checkpoint_room());
+  const std::uint64_t segment = options_.segment_bytes;
+  const std::uint64_t large_entry = std::max(largest_log_file_.load(std::memory_order_relaxed), segment) - segment;
+  const std::uint64_t full_pack = std::max(std::min(segment, kFullPackBytes), segment / 4) + large_entry;
+  return kReserveBase + std::max(full_pack, largest_pack_.load(std::memory_order_relaxed)) +
+         std::max(segment / 8, checkpoint_room());
 }
 
 std::uint64_t SegmentFiles::checkpoint_room() const {

@@ -64,9 +64,9 @@ class SegmentFiles {
   /// Whether a removal is announced, waiting or in flight. Those that have failed are tried again.
   [[nodiscard]] bool has_removals();
 
-  /// While one of these lives, the reserve is free space for an operation that found no other. Nothing is prepared
-  /// meanwhile, as that would take the space: the constructor waits for a preparation that is under way. Afterwards the
-  /// reserve is refilled as soon as there is room.
+  /// While one of these lives, the reserve and the next file are free space for an operation that found no other.
+  /// Nothing is prepared meanwhile, as that would take the space: the constructor waits for a preparation that is under
+  /// way. Afterwards both are made again as soon as there is room.
   class ReserveUse {
    public:
     explicit ReserveUse(std::shared_ptr<SegmentFiles> files);
@@ -88,13 +88,26 @@ class SegmentFiles {
   /// Whether a pack of this size leaves the part of the reserve that a checkpoint and a new log file need. Only these
   /// free what the pack replaces.
   [[nodiscard]] bool may_take_pack(std::uint64_t bytes);
-  /// Reports the size of the newest checkpoint, so that the reserve has room for another one.
-  void checkpoint_took(std::uint64_t bytes) { checkpoint_bytes_.store(bytes, std::memory_order_relaxed); }
 
-  /// Whether `bytes` of new events may be accepted. Afterwards a whole segment must still fit on the disk: for events
-  /// that are under way, and for members whose disks are a little fuller. Also nearly_full while there is no room for
-  /// the next file or the reserve.
+  // --- The reserve has room for another checkpoint, and for rewriting the largest pack or entry.
+  void checkpoint_took(std::uint64_t bytes) { checkpoint_bytes_.store(bytes, std::memory_order_relaxed); }
+  void set_largest_pack(std::uint64_t bytes) { largest_pack_.store(bytes, std::memory_order_relaxed); }
+  void set_largest_log_file(std::uint64_t bytes) { largest_log_file_.store(bytes, std::memory_order_relaxed); }
+
+  // --- snapshots
+  /// Whether the files that complete a received snapshot fit once release_reserve() was called. Asks the file system.
+  [[nodiscard]] bool has_room_to_install();
+  /// Frees the reserve and the next file of a generation that is being replaced.
+  void release_reserve();
+  /// A snapshot has replaced that generation. The next use of the reserve removes it, whoever still holds its packs.
+  void take_as_reserve(std::string replaced_generation);
+
+  /// Whether `bytes` of new events may be accepted. Afterwards the disk must still hold the reserve and two segments:
+  /// the next file, and one for events that are under way and for the packs that replace a file. Also nearly_full while
+  /// the next file or the reserve cannot be made.
   [[nodiscard]] DiskSpace space(std::uint64_t bytes) const;
+  /// See LogStore::spare_bytes.
+  [[nodiscard]] std::uint64_t spare_bytes();
   /// See LogStore::is_filling_up.
   [[nodiscard]] bool is_filling_up() const;
   /// Reports that the log has taken `bytes` of disk space.
@@ -111,6 +124,8 @@ class SegmentFiles {
   void remove_files(std::unique_lock<std::mutex>& lock);
   /// False: there was not enough room.
   bool make_files(std::unique_lock<std::mutex>& lock);
+  /// Removes the reserve and the next file, once neither is being made.
+  void free_ballast(std::unique_lock<std::mutex>& lock);
   [[nodiscard]] Done fill_reserve() const;
   [[nodiscard]] Done make_next() const;
   [[nodiscard]] std::uint64_t reserve_bytes() const;
@@ -119,8 +134,11 @@ class SegmentFiles {
 
   const Options options_;
   std::atomic<bool> lacks_room_{false};  ///< for the next file or for the reserve
-  std::atomic<std::uint64_t> free_bytes_;
+  /// The free space, and what the reserve and the next file take.
+  std::atomic<std::uint64_t> unused_bytes_;
   std::atomic<std::uint64_t> checkpoint_bytes_{0};
+  std::atomic<std::uint64_t> largest_pack_{0};
+  std::atomic<std::uint64_t> largest_log_file_{0};
 
   std::mutex mutex_;  // protects everything below except the thread
   std::condition_variable_any changed_;
@@ -133,6 +151,7 @@ class SegmentFiles {
   std::chrono::steady_clock::time_point reserve_used_at_;  ///< when the first began, or one went on
   /// When the reserve was given up; empty once it is refilled.
   std::optional<std::chrono::steady_clock::time_point> reserve_spent_at_;
+  std::string replaced_generation_;  ///< empty = none
   std::vector<std::string> to_remove_;
   std::vector<std::string> not_removed_;
   IdRuns to_close_;

@@ -206,13 +206,18 @@ DiskPackPtr PackFiles::disk_pack(std::uint64_t number) const {
 DiskPackPtr PackFiles::replace(std::uint64_t number, const DiskPackPtr& pack) {
   const PackFilePtr* const found = packs_.find(number);
   DiskPackPtr older = found == nullptr ? nullptr : std::static_pointer_cast<const DiskPack>(*found);
-  if (older) { bytes_ -= older->size(); }
+  if (older) {
+    bytes_ -= older->size();
+    sizes_.erase(sizes_.find(older->size()));
+  }
   if (pack) {
     bytes_ += pack->size();
+    sizes_.insert(pack->size());
     packs_.put(number, pack);
   } else {
     packs_.erase(number);
   }
+  if (const auto files = segment_files_.lock()) { files->set_largest_pack(sizes_.empty() ? 0 : *sizes_.rbegin()); }
   return older;
 }
 
@@ -277,6 +282,7 @@ std::set<std::uint64_t> PackFiles::take_suspects() {
 std::shared_ptr<SharedFile> PackFiles::retire() {
   const std::scoped_lock lock(mutex_);
   packs_ = {};
+  sizes_.clear();
   bytes_ = 0;
   return std::exchange(generation_, nullptr);
 }

@@ -105,6 +105,7 @@ class PackFiles final : public PackStore {
   mutable std::mutex mutex_;  // protects everything below
   std::shared_ptr<SharedFile> generation_;
   PackFileMap packs_;  ///< each is a DiskPack
+  std::multiset<std::uint64_t> sizes_;
   std::uint64_t bytes_ = 0;
   std::set<std::uint64_t> suspects_;
 };

@@ -15,11 +15,11 @@ from small_disk import MIB, SmallDisk
 
 TOPIC = "readings/all"
 SEGMENT_BYTES = 4 * MIB
-DISK_BYTES = 48 * MIB
+DISK_BYTES = 56 * MIB
 BODY = "x" * 8000
 BATCH = 25
 # Once the filler has this much space, the disk is full.
-FILLER_BYTES = 24 * MIB
+FILLER_BYTES = 28 * MIB
 
 
 class FullDisk(unittest.TestCase):

@@ -15,6 +15,7 @@
 #include "tests/sim/memory_id_run.hpp"
 #include "tests/storage/file_size_limit.hpp"
 #include "tests/storage/flush_hook.hpp"
+#include "tests/storage/free_space.hpp"
 #include "tests/storage/sample_packs.hpp"
 #include "tests/storage/unreadable.hpp"
 
@@ -160,6 +161,46 @@ TEST_F(LmdbPacks, FAULTS42_EventsLeaveTheReserveToPacking) {
   EXPECT_EQ(calls, 2);
   store_->wait_for_background();  // which refills the reserve
   EXPECT_TRUE(append_entries(*store_, entries(9, 9, 1, 5'000'000)).has_value());
+}
+
+// The state before the snapshot holds its packs until the new ones are indexed.
+TEST_F(LmdbPacks, FAULTS42_AnIndexWithoutRoomTakesThatOfTheReplacedGeneration) {
+  const PackFilePtr held = must_put(packs(), 3);
+  install_pieces(*store_, pieces_of(*store_, 50'000));
+  const auto given = keys_.packs(1);
+  store_->wait_for_background();
+  ASSERT_TRUE(std::filesystem::exists(data_ + "/gen-000001"));
+  {
+    const FileSizeLimit full(4'096);
+    EXPECT_EQ(packs().index(given, keys_.keys_of(), OldKeys::keep).error().code, Errc::disk_full);
+  }
+  EXPECT_FALSE(std::filesystem::exists(data_ + "/gen-000001"));
+  std::string byte(1, '\0');
+  EXPECT_EQ(held->read_at(0, byte).error().code, Errc::gone);
+  index(given, OldKeys::keep);
+}
+
+TEST_F(LmdbPacks, FAULTS42_ASnapshotThatLeavesNoRoomForItsInstallIsRefused) {
+  const auto pieces = pieces_of(*store_, 50'000);
+  const auto follower = open(folder_ / "follower");
+  {
+    const FreeSpace full(1'000'000);
+    std::expected<PieceAnswer, Error> answer = PieceAnswer::more;
+    for (const raft::SnapshotPiece& piece : pieces) { answer = follower->receive(piece); }
+    ASSERT_FALSE(answer.has_value());
+    EXPECT_EQ(answer.error().code, Errc::disk_full);
+  }
+  install_pieces(*follower, pieces);
+}
+
+TEST_F(LmdbPacks, FAULTS42_TheReserveFollowsTheLargestPack) {
+  store_->wait_for_background();
+  const FreeSpace disk(100'000'000);
+  const std::uint64_t before = store_->spare_bytes();
+  const std::uint64_t size = must_put(packs(), 3, 3'000'000)->size();
+  EXPECT_EQ(before - store_->spare_bytes(), size - (1U << 20U));
+  remove_pack(packs(), 3);
+  EXPECT_EQ(store_->spare_bytes(), before);
 }
 
 TEST_F(LmdbPacks, FAULTS44_TheScrubReportsFlippedUnreadableAndMissingPacksAlone) {

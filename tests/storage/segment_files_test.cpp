@@ -19,6 +19,8 @@ namespace {
 
 constexpr std::uint64_t kFileBytes = std::uint64_t{1} << 20U;
 constexpr std::uint64_t kEventsBytes = 500'000;
+/// Its base, a pack, and a checkpoint.
+constexpr std::uint64_t kReserveBytes = (kFileBytes / 2) + kFileBytes + (kFileBytes / 8);
 
 bool takes_events_soon(const SegmentFiles& files) {
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
@@ -31,7 +33,7 @@ bool takes_events_soon(const SegmentFiles& files) {
 class SegmentFilesTest : public testing::Test {
  protected:
   const TempFolder folder_{Medium::memory};
-  FreeSpace disk_{kFileBytes + kEventsBytes / 2};  // room for one more file, but not for these events
+  FreeSpace disk_{kReserveBytes + (2 * kFileBytes) + (kEventsBytes / 2)};  // no room for these events
   const std::shared_ptr<SegmentFiles> files_ = std::make_shared<SegmentFiles>(SegmentFiles::Options{
       .folder = folder_ / "", .segment_bytes = kFileBytes, .retry = std::chrono::milliseconds(1)});
 };
@@ -102,6 +104,33 @@ TEST_F(SegmentFilesTest, FAULTS42_EventsWaitUntilTheReserveIsRefilled) {
   }
   files_->wait_until_idle();
   EXPECT_FALSE(files_->is_reserve_needed());
+}
+
+TEST_F(SegmentFilesTest, FAULTS42_EventsLeaveRoomToPackAFileAndToRewriteTheLargestPack) {
+  disk_.set(10 * kFileBytes);
+  const std::uint64_t spare = files_->spare_bytes();
+  EXPECT_EQ(spare, (10 * kFileBytes) - kReserveBytes) << "also before the reserve is made";
+  files_->set_largest_log_file(3 * kFileBytes);
+  EXPECT_EQ(files_->spare_bytes(), spare - (2 * kFileBytes));
+  files_->set_largest_pack(7 * kFileBytes);
+  EXPECT_EQ(files_->spare_bytes(), spare - (6 * kFileBytes));
+  EXPECT_EQ(files_->space(0), DiskSpace::enough);
+  files_->set_largest_pack(8 * kFileBytes);
+  EXPECT_EQ(files_->space(0), DiskSpace::nearly_full);
+}
+
+TEST_F(SegmentFilesTest, FAULTS42_TheNextFileIsSpareAndGoesWithTheReserve) {
+  files_->prepare();
+  files_->wait_until_idle();
+  disk_.set(0);
+  EXPECT_GE(files_->spare_bytes(), kFileBytes);
+  {
+    const SegmentFiles::ReserveUse use(files_);
+    EXPECT_TRUE(std::filesystem::is_empty(folder_ / ""));
+    EXPECT_EQ(files_->take(folder_ / "taken.mdb").value(), Taken::none_ready);
+  }
+  files_->wait_until_idle();
+  EXPECT_EQ(files_->take(folder_ / "taken.mdb").value(), Taken::prepared);
 }
 
 TEST_F(SegmentFilesTest, FAULTS42_APackLeavesSomeOfTheReserveToACheckpoint) {
