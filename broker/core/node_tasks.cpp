@@ -27,12 +27,13 @@ void Node::Parts::list_tasks(Node& node, const Disk& disk) {
     if (changes.hand_over()) { node.settle_all(); }
   };
   const auto free_space = [this] {
-    if (writes.room() != storage::DiskSpace::enough) { trimming.free_space(); }
+    if (writes.lacks_room()) { trimming.free_space(); }
   };
 
   // --- the log, and what is made from it
   tasks.add([this, &node] { watch_clock(log_time, node.clock_, life); }, kEveryTick, DependsOn::nothing);
   tasks.add(formation, kEveryTick, DependsOn::nothing);
+  tasks.add([this] { recovery.retry_loading(); }, kEverySecond, DependsOn::nothing);
   tasks.add(applier, kEveryTick, DependsOn::state);
   tasks.add(checkpoints, kNever, DependsOn::state);
   tasks.add(take_checkpoint, kEveryTick, DependsOn::state);

@@ -297,10 +297,17 @@ TEST(WaitingMerges, APackIsDroppedWhileAMergeWaitsForRoom) {
   one.pack_all();
   one.image.set_space(storage::DiskSpace::nearly_full);
   delete_topic(one, "small");
-  one.pass_ms(10'000);
-  ASSERT_THAT(one.notices, Contains(HasSubstr("no room")));
+  const auto pass_without_room = [&one] {
+    for (int tick = 0; tick < 1'000; ++tick) {
+      one.image.fail_next_pack(storage::Errc::disk_full);
+      one.pass_ms(10);
+    }
+  };
+  pass_without_room();
+  ASSERT_THAT(one.notices, Contains(HasSubstr("was not built")));
   delete_topic(one, "large");
-  one.pass_until([&one] { return one.store().packs()->bytes() < (2 * kBlockBody) - 100'000; });
+  pass_without_room();
+  EXPECT_LT(one.store().packs()->bytes(), (2 * kBlockBody) - 100'000);
 }
 
 }  // namespace

@@ -96,6 +96,7 @@ class FakeDisk final : public Disk {
     return sendable.value_or(kept.empty() ? raft::Index{} : kept.back().index);
   }
   [[nodiscard]] std::vector<storage::LogFile> log_files() const override { return files; }
+  [[nodiscard]] std::uint64_t log_bytes() const override { return log_size; }
   [[nodiscard]] raft::Index hollow_to() const override { return hollow; }
   [[nodiscard]] raft::Index first_index() const override { return first; }
   /// Work on the state that is being loaded needs no store, and is done at once.
@@ -270,6 +271,7 @@ class FakeDisk final : public Disk {
     IdRunsDone done;
   };
   std::vector<storage::LogFile> files;
+  std::uint64_t log_size = 0;
   raft::Index hollow;
   struct PendingIdRead {
     storage::IdRuns runs;

@@ -238,6 +238,26 @@ TEST(NodeSnapshots, AnInstallCountsWhenItIsOnDisk) {
   EXPECT_EQ(three.node->status().term, raft::Term{3}) << "its own term is kept";
 }
 
+TEST(NodeSnapshots, Fault042AnInstallWaitsForRoomToIndexItsPacks) {
+  NodeFixture three;
+  const OtherMember other(5);
+  three.join();
+  send_piece(three, other.snapshot(), raft::Term{3});
+  three.disk.finish_piece(storage::PieceAnswer::whole);
+  other.lend(three);
+  three.disk.finish_write();
+  ASSERT_THAT(three.disk.loads, SizeIs(1));
+  auto fail_load = std::move(three.disk.loads.front().second);
+  three.disk.loads.clear();
+  fail_load(std::unexpected(storage::Error{storage::Errc::disk_full, "no room"}));
+  EXPECT_EQ(three.node->status().phase, Phase::running);
+  EXPECT_THAT(three.notices, Contains(HasSubstr("has room for the index")));
+  three.tick(100);
+  three.disk.finish_all();
+  EXPECT_EQ(three.node->status().position, Position{5});
+  EXPECT_EQ(three.node->counters().snapshots_installed, 1U);
+}
+
 TEST(NodeSnapshots, ALeaderElectedDuringTheInstallEnforcesRetentionOnItsTopics) {
   NodeFixture three;
   three.adapt = [](NodeConfig& config) { config.retention.count = 2; };

@@ -65,6 +65,27 @@ TEST_F(NodeSpace, Fault042ARequestThatDoesNotFitIsRefusedBeforeItIsInTheLog) {
   EXPECT_EQ(store("small"), "3@4");
 }
 
+TEST_F(NodeSpace, Fault042WritesWithoutEventsHaveABoundAndRemovalsHaveNone) {
+  const auto is_taken = [this](wire::TopicAction action, const std::string& topic) {
+    const auto place = alone.write(wire::TopicChange{.topic = topic, .action = action, .settings = {}});
+    alone.settle();
+    return !alone.outcomes[place].contains("disk_full");
+  };
+  const std::uint64_t step = PackLimits{}.idle_log_bytes();
+  live(20);
+  alone.disk.log_size = step;
+  EXPECT_TRUE(is_taken(wire::TopicAction::create, "first"));
+  alone.disk.log_size = 2 * step;
+  EXPECT_FALSE(is_taken(wire::TopicAction::create, "second"));
+  EXPECT_TRUE(is_taken(wire::TopicAction::change, "t")) << "it may lower the retention";
+  alone.disk.log_size = 3 * step;
+  EXPECT_FALSE(is_taken(wire::TopicAction::change, "t"));
+  EXPECT_TRUE(is_taken(wire::TopicAction::remove, "t"));
+  EXPECT_FALSE(is_taken(wire::TopicAction::remove, "t")) << "it is gone";
+  alone.disk.log_size = step;
+  EXPECT_TRUE(is_taken(wire::TopicAction::create, "second"));
+}
+
 // No events come, so nothing else would take a checkpoint or begin a file.
 TEST_F(NodeSpace, Fault042WhatWasRemovedIsGivenBackByACheckpointAndANewFile) {
   ASSERT_EQ(remove("t"), "done");

@@ -21,6 +21,18 @@ Recovery::Recovery(const Self& self, Members& members, LocalState& state, Agreem
       hooks_(std::move(hooks)),
       log_(std::move(log)) {}
 
+void Recovery::loading_failed(const storage::Error& error, Load load) {
+  if (error.code != storage::Errc::disk_full) { return life_.fail(error); }
+  waiting_for_room_ = load;
+  if (!std::exchange(has_lacked_room_, true)) {
+    life_.notice("this node applies nothing until its disk has room for the index of its packs: " + error.text);
+  }
+}
+
+void Recovery::retry_loading() {
+  if (const Load load = std::exchange(waiting_for_room_, nullptr)) { (this->*load)(); }
+}
+
 // --- a start
 
 void Recovery::start() {
@@ -28,7 +40,7 @@ void Recovery::start() {
     if (loaded) {
       begin_with(*std::move(loaded));
     } else {
-      life_.fail(loaded.error());
+      loading_failed(loaded.error(), &Recovery::start);
     }
   }));
 }
@@ -131,15 +143,21 @@ void Recovery::installing(const raft::Snapshot& snapshot) {
     return;
   }
   members_.remember(snapshot.config.index, *std::move(config));
+  waiting_for_room_ = nullptr;
+  has_lacked_room_ = false;
   life_.begin_install();
 }
 
 void Recovery::installed() {
   ++snapshots_installed_;
+  load_snapshot();
+}
+
+void Recovery::load_snapshot() {
   checkpoints_.load(scope_.guard([this](std::expected<std::optional<Checkpoints::Loaded>, storage::Error> loaded) {
     if (life_.has_failed()) { return; }
     if (!loaded) {
-      life_.fail(loaded.error());
+      loading_failed(loaded.error(), &Recovery::load_snapshot);
       return;
     }
     if (!*loaded) {

@@ -34,6 +34,9 @@ class Recovery {
   Recovery(const Self& self, Members& members, LocalState& state, Agreement& agreement, Levels& levels,
            Applier& applier, Checkpoints& checkpoints, Disk& disk, Life& life, raft::Recovered log, Hooks hooks);
 
+  /// Loads the checkpoint again if that has found no room to index its packs. Call this every second.
+  void retry_loading();
+
   // --- a start
   void start();
   /// Call this once Raft has begun. The state becomes that of the checkpoint, if there was one.
@@ -47,6 +50,10 @@ class Recovery {
   [[nodiscard]] std::uint64_t snapshots_installed() const { return snapshots_installed_; }
 
  private:
+  using Load = void (Recovery::*)();
+  /// Stops the node, unless the disk is only full: `load` is then called again later.
+  void loading_failed(const storage::Error& error, Load load);
+  void load_snapshot();
   void begin_with(std::optional<Checkpoints::Loaded> loaded);
   [[nodiscard]] std::expected<void, std::string> begin_behind(const Checkpoints::Loaded& loaded);
   void read_configurations(std::size_t number, std::optional<wire::ConfigEntry> latest);
@@ -67,6 +74,8 @@ class Recovery {
   raft::Recovered log_;                        ///< until it is passed to Hooks::started
   std::optional<Checkpoints::Loaded> loaded_;  ///< from start() to restore()
   std::uint64_t snapshots_installed_ = 0;
+  Load waiting_for_room_ = nullptr;
+  bool has_lacked_room_ = false;  ///< since the start, or since the last snapshot has come
   Scope scope_;
 };
 

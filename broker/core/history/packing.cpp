@@ -1,5 +1,7 @@
 #include "broker/core/history/packing.hpp"
 
+#include <algorithm>
+
 namespace weir::broker {
 
 Packing::Packing(const Uses& uses)
@@ -77,7 +79,7 @@ wire::PackReport Packing::report() const {
   const LocalState& state = node_.state;
   const bool has_packed = state.packs().packed_to() != raft::Index{} || state.packs().erase_to() != raft::Index{};
   return {.erased_to = erasure_.erased_to(),
-          .cut_to = erasure_.needs_cut_to(),
+          .cut_to = std::max(erasure_.needs_cut_to(), node_.trimming.needs_cut_to()),
           .go_beyond = has_packed && node_.checkpoints.waits_for_entry() ? state.applied_index() : raft::Index{},
           .lacks_room = node_.room() != storage::DiskSpace::enough};
 }

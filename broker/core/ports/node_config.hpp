@@ -1,6 +1,7 @@
 // The configuration that a node starts with. Values only: no thread rule.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -77,6 +78,10 @@ struct PackLimits {
   /// How long a compacted topic keeps the tombstone of a deleted key.
   std::uint64_t tombstones_ms = std::uint64_t{24} * 60 * 60 * 1000;
   BucketLimits bucket = {};
+
+  /// On a full disk, this much log without events is worth a cut, a checkpoint and a new file. These add less than
+  /// that themselves, however small the files are.
+  [[nodiscard]] std::uint64_t idle_log_bytes() const { return std::max(segment_bytes / 4, std::uint64_t{192} << 10U); }
 };
 
 /// Limits for writes that are accepted here and not yet answered (FAULTS, default limits). Beyond them: 503 overloaded.

@@ -101,6 +101,7 @@ Writes::Writes(const Self& self, const LocalState& state, Replica& replica, cons
       life_(life),
       dispatch_(std::move(dispatch)),
       follower_room_(replica, clock),
+      growth_(self.config().packs, state, disk),
       own_repeats_(state, reader, packs),
       forwarder_(network, clock, self.id(), self.config().random.boot_nonce,
                  [this](WriteJob job) { submit(std::move(job)); }),
@@ -145,13 +146,14 @@ bool Writes::accept(WriteRequest request, std::uint32_t timeout_ms, Done done, c
                .done = nullptr};
   const std::size_t bytes = job.bytes();
   if (auto refused = refuse(job)) {
-    if (refused->kind == wire::RefusalKind::disk_full) {
+    if (refused->kind == wire::RefusalKind::disk_full && brings_events(job.request)) {
       refused_bytes_ = refused_bytes_ == 0 ? bytes : std::min<std::uint64_t>(refused_bytes_, bytes);
     }
     ++refused_;
     done(*std::move(refused));
     return false;
   }
+  if (brings_events(job.request)) { growth_.observe(storage::DiskSpace::enough); }
   pending_bytes_ += bytes;
   job.done = [this, token = scope().token(), bytes, done = std::move(done)](wire::Outcome outcome) mutable {
     if (!token.is_cancelled()) {
@@ -190,17 +192,7 @@ std::optional<wire::Refused> Writes::refuse(const WriteJob& job) const {
     return refusal(wire::RefusalKind::malformed, rule);
   }
   if (agreement_.digest().dispute()) { return refusal(wire::RefusalKind::unfit, agreement_.dispute_text()); }
-  // Settings, removals and commits of groups are small, and may be what frees space.
-  if (brings_events(job.request) && disk_.space(pending_bytes_ + bytes) == storage::DiskSpace::nearly_full) {
-    return refusal(wire::RefusalKind::disk_full,
-                   "the disk of this node has no room for more events; nothing was stored: remove topics or let them "
-                   "keep less, free space, or ask another member");
-  }
-  if (brings_events(job.request) && follower_room_.is_lacking()) {
-    return refusal(wire::RefusalKind::disk_full,
-                   "the disks of too many members have no room for more events (weir cluster status names them); "
-                   "nothing was stored: remove topics or let them keep less, or free space");
-  }
+  if (auto refused = refuse_for_space(job)) { return refused; }
   if (pending_bytes_ + bytes > self_.config().pending.bytes_max || pending() >= self_.config().pending.requests_max) {
     return refusal(wire::RefusalKind::overloaded,
                    std::to_string(pending()) + " requests with " + std::to_string(pending_bytes_) +
@@ -215,6 +207,35 @@ std::optional<wire::Refused> Writes::refuse(const WriteJob& job) const {
     return refusal(wire::RefusalKind::overloaded, backlog_.why_full() + "; nothing was stored, retry a little later");
   }
   return std::nullopt;
+}
+
+std::optional<wire::Refused> Writes::refuse_for_space(const WriteJob& job) const {
+  // Settings, removals and commits of groups are small, and may be what frees space.
+  if (!brings_events(job.request)) {
+    if (!replica_.leads() || growth_.admits(job.request, pending_bytes_)) { return std::nullopt; }
+    return refusal(wire::RefusalKind::disk_full,
+                   "the disk is full, and other changes have used the room that is left for them; nothing was changed: "
+                   "try again a little later, or remove topics");
+  }
+  if (space_for(pending_bytes_ + job.bytes()) == storage::DiskSpace::nearly_full) {
+    return refusal(wire::RefusalKind::disk_full,
+                   "the disk of this node has no room for more events; nothing was stored: remove topics or let them "
+                   "keep less, free space, or ask another member");
+  }
+  if (follower_room_.is_lacking()) {
+    return refusal(wire::RefusalKind::disk_full,
+                   "the disks of too many members have no room for more events (weir cluster status names them); "
+                   "nothing was stored: remove topics or let them keep less, or free space");
+  }
+  return std::nullopt;
+}
+
+/// The store keeps room to pack one log file, but not a larger write. Ids that outlive their events must be written
+/// again before a file can go, and half as much log may wait for that.
+storage::DiskSpace Writes::space_for(std::uint64_t bytes) const {
+  const std::uint64_t beyond_file = bytes - std::min(bytes, self_.config().packs.segment_bytes);
+  const std::uint64_t forever = state_.ids().forever().bytes();
+  return disk_.space(bytes + beyond_file + forever + (forever / 2));
 }
 
 /// If a topic, a group or a token is changed again, that may undo what somebody else changed in between: a token that
@@ -366,6 +387,7 @@ void Writes::stop(const std::string& why) {
 
 bool Writes::saw_room(storage::DiskSpace space) {
   if (space == storage::DiskSpace::enough) { refused_bytes_ = 0; }
+  growth_.observe(follower_room_.is_lacking() ? storage::DiskSpace::nearly_full : space_for(1));
   return std::exchange(seen_space_, space) != space;
 }
 

@@ -28,6 +28,7 @@
 #include "broker/core/writing/coalescer.hpp"
 #include "broker/core/writing/follower_room.hpp"
 #include "broker/core/writing/forwarder.hpp"
+#include "broker/core/writing/full_disk_growth.hpp"
 #include "broker/core/writing/own_repeats.hpp"
 
 namespace weir::broker {
@@ -71,7 +72,9 @@ class Writes : public Task {
   [[nodiscard]] std::size_t pending() const { return forwarder_.pending() + coalescer_.pending(); }
   [[nodiscard]] std::size_t pending_bytes() const { return pending_bytes_; }
   /// Whether the disk has room. If writes were refused for want of it, there must be room for the smallest of them.
-  [[nodiscard]] storage::DiskSpace room() const { return disk_.space(refused_bytes_); }
+  [[nodiscard]] storage::DiskSpace room() const { return space_for(refused_bytes_); }
+  /// Whether this node's disk is full, or those of so many followers that it refuses events.
+  [[nodiscard]] bool lacks_room() const { return room() != storage::DiskSpace::enough || growth_.is_disk_full(); }
   /// Reports what room() returned. True: that has changed.
   bool saw_room(storage::DiskSpace space);
   [[nodiscard]] FollowerRoom& follower_room() { return follower_room_; }
@@ -82,6 +85,9 @@ class Writes : public Task {
   bool accept(WriteRequest request, std::uint32_t timeout_ms, Done done, const HandOver& from);
   /// Why the write is not accepted; nullopt if it is.
   [[nodiscard]] std::optional<wire::Refused> refuse(const WriteJob& job) const;
+  [[nodiscard]] std::optional<wire::Refused> refuse_for_space(const WriteJob& job) const;
+  /// Whether `bytes` of events fit, with what it takes to free them again.
+  [[nodiscard]] storage::DiskSpace space_for(std::uint64_t bytes) const;
   /// Leader: refuses events for an unknown topic, if publishing does not create topics.
   [[nodiscard]] std::optional<wire::Refused> refuse_unknown_topic(const WriteJob& job) const;
   [[nodiscard]] Repeatable repeatable(const WriteRequest& request) const;
@@ -109,6 +115,7 @@ class Writes : public Task {
   const Life& life_;
   std::function<void(WriteJob)> dispatch_;
   FollowerRoom follower_room_;
+  FullDiskGrowth growth_;
   OwnRepeats own_repeats_;
   Forwarder forwarder_;
   Coalescer coalescer_;

@@ -10,11 +10,6 @@
 namespace weir::broker {
 namespace {
 
-/// On a nearly full disk, a pack takes room that is kept for freeing space. So it must be small, or replace this many
-/// times its size.
-constexpr std::uint64_t kFreedPerByte = 4;
-constexpr std::uint64_t kSmallPackBytes = std::uint64_t{16} << 10U;
-
 [[nodiscard]] PackResult<FinishedJob> with_runs(const PackRow& row, std::optional<BuiltPack> pack, const Shelf& shelf,
                                                 storage::PackStore& store) {
   FinishedJob finished{.number = row.number, .pack = std::move(pack), .runs = shelf.runs};
@@ -43,6 +38,7 @@ std::optional<PackResult<FinishedJob>> PackBuild::operator()(const storage::LogS
     }
     rules_ = std::make_unique<const PackRules>(*std::exchange(copy_, std::nullopt));
     content_ = std::make_unique<PackContent>(*rules_);
+    inputs_ = {.packed_to = shelf_->last_index, .last_index = row_.last_index};
     next_input_ = shelf_->packs.first_with(&PackRow::first_index, row_.first_index);
   }
   if (next_input_ == shelf_->packs.size() || shelf_->packs[next_input_].row.last_index > row_.last_index) {
@@ -54,7 +50,7 @@ std::optional<PackResult<FinishedJob>> PackBuild::operator()(const storage::LogS
   }
   const BuiltPack& input = shelf_->packs[next_input_];
   if (auto added = content_->add_pack(input); !added) { return std::unexpected(std::move(added.error())); }
-  replaced_bytes_ += input.file->size();
+  inputs_.pack_bytes += input.file->size();
   ++next_input_;
   return std::nullopt;
 }
@@ -66,11 +62,10 @@ PackResult<FinishedJob> PackBuild::finish(const storage::LogStore& log) {
     rest.after = shelf_->last_position;
     const auto added = add_stretch(log, rest, *content_);
     if (!added) { return failed_in(nullptr, added.error()); }
-    replaced_bytes_ += *added;
+    inputs_.logged_bytes = *added;
   }
   auto written = content_->write(row_, *store_, [this, &log](std::uint64_t bytes) {
-    return relief_ != Relief::none || bytes <= std::max(replaced_bytes_ / kFreedPerByte, kSmallPackBytes) ||
-           log.space(bytes) == storage::DiskSpace::enough;
+    return relief_ != Relief::none || has_room_for_pack(log, inputs_, bytes);
   });
   if (!written) { return std::unexpected(std::move(written.error())); }
   return with_runs(row_, *std::move(written), *shelf_, *store_);

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "broker/core/history/build/pack_content.hpp"
+#include "broker/core/history/build/pack_room.hpp"
 
 namespace weir::broker {
 
@@ -45,7 +46,7 @@ class PackBuild {
   std::unique_ptr<const PackRules> rules_;
   std::unique_ptr<PackContent> content_;
   std::size_t next_input_ = 0;
-  std::uint64_t replaced_bytes_ = 0;
+  PackInputs inputs_;
 };
 
 /// Finishes a job with a file that was made from the copy of its pack in the bucket.

@@ -20,6 +20,13 @@ constexpr std::uint64_t kRoomPauseUs = 2'000'000;
   return std::ranges::count(state.local_packs().jobs(), source, &PackJob::source);
 }
 
+/// Merges in the place of cuts do not count. They may wait for the room that the others make.
+[[nodiscard]] std::ptrdiff_t merges_of_built_packs(const LocalState& state) {
+  return std::ranges::count_if(state.local_packs().jobs(), [&state](const PackJob& job) {
+    return job.source == PackSource::packs && job.row.last_index <= state.shelf()->last_index;
+  });
+}
+
 }  // namespace
 
 std::uint64_t unpacked_bytes(const Disk& disk, raft::Index packed_to) {
@@ -92,7 +99,7 @@ bool PackProposals::propose(wire::PackEntry entry) {
 
 bool PackProposals::propose_change() {
   std::size_t proposed = 0;
-  for (std::ptrdiff_t merges = jobs_from(state_, PackSource::packs); !changes_.empty(); changes_.pop_front()) {
+  for (std::ptrdiff_t merges = merges_of_built_packs(state_); !changes_.empty(); changes_.pop_front()) {
     if (changes_.front().action == wire::PackAction::merge) { ++merges; }
     if (proposed == kChangesAtOnce || merges > kJobsAhead || !propose(changes_.front())) { break; }
     ++proposed;
@@ -110,13 +117,22 @@ void PackProposals::begin_to_make_room() {
   if (oldest_unpacked_ms(state_.first_uncut())) { cut_to(state_.applied_index()); }
   // A pack for which there is no room may be smaller if it is ordered again, without what was removed since.
   const std::uint64_t removals = state_.topics().removal_count();
-  if (!changes_.empty() || is_surveying_ || std::exchange(removals_at_room_, removals) == removals) { return; }
+  if (!changes_.empty() || is_surveying_ || removals_at_room_ == removals) { return; }
   for (const PackJob& job : state_.local_packs().jobs()) {
     const PackRow& row = job.row;
     const PackRow* const in_table = state_.packs().rows().find(row.first_index.value);
-    if (in_table == nullptr || in_table->number != row.number) { continue; }
+    // A pack that is being built would begin again with each removal, and retention makes one every second.
+    const bool waits = packer_.lacks_room() || packer_.lacks_input(row.number);
+    if (!waits || in_table == nullptr || in_table->number != row.number) { continue; }
+    removals_at_room_ = removals;
     static_cast<void>(propose({.action = wire::PackAction::merge, .first = row.first_index, .last = row.last_index}));
   }
+}
+
+/// A member repeats its wish for as long as its disk is full.
+Rewrite PackProposals::usual_rewrite() const {
+  const bool is_room_wanted = room_at_us_ != 0 && clock_.steady_us() < room_at_us_ + kRoomPauseUs;
+  return is_room_wanted ? Rewrite::eighth_gone : Rewrite::half_gone;
 }
 
 // --- cuts
@@ -200,7 +216,7 @@ bool PackProposals::is_erasure_hindered() const {
 }
 
 void PackProposals::begin_survey() {
-  const bool may_merge = jobs_from(state_, PackSource::packs) < kJobsAhead;
+  const bool may_merge = merges_of_built_packs(state_) < kJobsAhead;
   if (!changes_.empty()) {
     if (may_merge || !is_survey_due()) { return; }
     // No drop waits behind merges. Later surveys find these again.
@@ -216,7 +232,7 @@ void PackProposals::begin_survey() {
   if (may_merge && is_erasure_due() && !waits) {
     compacts ? compact(Rewrite::any_gone) : survey(Rewrite::any_gone);
   } else if (is_survey_due()) {
-    survey(Rewrite::half_gone);
+    survey(usual_rewrite());
   } else if (may_merge && is_compaction_due()) {
     compact(Rewrite::half_gone);
   }
@@ -228,6 +244,7 @@ bool PackProposals::is_erasure_due() const {
 
 bool PackProposals::is_survey_due() const {
   if (state_.packs().rows().empty() || clock_.steady_us() < survey_at_us_) { return false; }
+  if (surveyed_.rewrite == Rewrite::half_gone && usual_rewrite() != Rewrite::half_gone) { return true; }
   const Horizon now = state_.horizon();
   const Horizon& then = surveyed_.horizon;
   return surveyed_.shelf.lock() != state_.shelf() || surveyed_.removals != state_.topics().removal_count() ||
@@ -237,7 +254,10 @@ bool PackProposals::is_survey_due() const {
 
 void PackProposals::survey(Rewrite rewrite) {
   is_surveying_ = true;
-  surveyed_ = {.shelf = state_.shelf(), .removals = state_.topics().removal_count(), .horizon = state_.horizon()};
+  surveyed_ = {.shelf = state_.shelf(),
+               .removals = state_.topics().removal_count(),
+               .horizon = state_.horizon(),
+               .rewrite = rewrite};
   const bool is_erasure = rewrite == Rewrite::any_gone;
   const raft::Index erases = is_erasure && !is_erasure_hindered() ? wanted_.erase_to : raft::Index{};
   if (is_erasure) { rewritten_to_ = wanted_.erase_to; }

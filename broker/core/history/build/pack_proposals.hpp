@@ -56,6 +56,7 @@ class PackProposals : public Task {
     std::weak_ptr<const Shelf> shelf;
     std::uint64_t removals = 0;
     Horizon horizon;
+    Rewrite rewrite = Rewrite::half_gone;
   };
   /// The same for compaction.
   struct Compacted {
@@ -72,6 +73,8 @@ class PackProposals : public Task {
   bool propose_change();
 
   void begin_to_make_room();
+  /// Which packs are rewritten without an erasure. More are while a member's disk is full.
+  [[nodiscard]] Rewrite usual_rewrite() const;
   [[nodiscard]] std::uint64_t now_ms() const;
   [[nodiscard]] std::optional<CutLimits> cut_due() const;
   [[nodiscard]] std::optional<std::uint64_t> oldest_unpacked_ms(raft::Index first) const;

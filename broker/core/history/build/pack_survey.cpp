@@ -10,6 +10,9 @@ namespace {
 
 /// Fewer forgotten ids take too little memory to copy a pack for.
 constexpr std::uint64_t kIdsWorthFreeing = 1024;
+/// On a full disk, a pack is rewritten if this part of it is gone. That copies at most seven bytes for each that it
+/// frees, and frees most of a third that was removed, however that is spread over the packs.
+constexpr std::uint64_t kGoneShareOnFullDisk = 8;
 /// Packs are joined if there are this many, and none is larger than the others together. So an event is copied at most
 /// once for each doubling of its pack.
 constexpr std::size_t kJoinedMin = 4;
@@ -48,33 +51,43 @@ PackResult<PackSurvey::Remains> PackSurvey::look_at(const BuiltPack& pack) {
   const auto slices = open->all_slices();
   if (!slices) { return std::unexpected(slices.error()); }
   result_.rows += kRowsToOpen + slices->rows.size();
-  std::uint64_t all = ids_alone * kRowWeight;
-  std::uint64_t kept = 0;
-  std::uint64_t kept_events = 0;
-  bool ids_may_be_gone = ids_alone > 0;
-  for (const OpenPack::Slice& slice : slices->rows) {
-    const Offset first = std::max(slice.first_offset, rules_->first_offset(slice.topic));
-    const std::uint64_t count = first > slice.last_offset ? 0 : std::min(slice.count, slice.last_offset - first + 1);
-    const std::uint64_t weight = slice.body_bytes + (slice.count * kRowWeight);
-    all += weight;
-    kept += weight * count / slice.count;
-    kept_events += count;
-    ids_may_be_gone = ids_may_be_gone || count < slice.count || slice.first_time_ms < rules_->ids_from(slice.topic);
-  }
-  const bool has_ids_left = ids_alone > 0 || (facts.ids > 0 && kept_events > 0);
+  const KeptEvents events = count_events(slices->rows);
+  const bool has_ids_left = ids_alone > 0 || (facts.ids > 0 && events.count > 0);
   PackResult<IdCounts> ids = IdCounts{.kept = has_ids_left ? facts.ids : 0};
-  if (has_ids_left && ids_may_be_gone) { ids = count_ids(pack); }
+  if (has_ids_left && (ids_alone > 0 || events.ids_may_be_gone)) { ids = count_ids(pack); }
   if (!ids) { return std::unexpected(ids.error()); }
   // Ids leave their window in the order of the log, and replaced events are the older ones.
   const std::uint64_t kept_loose = facts.loose_ids - std::min(facts.loose_ids, facts.ids - ids->kept);
-  kept += (ids->kept_others + kept_loose) * kRowWeight;
+  const std::uint64_t all = events.all_weight + (ids_alone * kRowWeight);
+  const std::uint64_t kept = events.weight + ((ids->kept_others + kept_loose) * kRowWeight);
   const std::uint64_t ids_gone = facts.ids - ids->kept;
-  const bool is_any_gone = kept_events < facts.events || ids->kept_others < facts.other_ids;
+  const bool is_any_gone = events.count < facts.events || ids->kept_others < facts.other_ids;
+  // The events of an evicted pack take no room.
+  const bool makes_room = !open->eviction() && (kGoneShareOnFullDisk * (all - std::min(all, kept)) >= all ||
+                                                kGoneShareOnFullDisk * events.gone_bytes >= pack.file->size());
   return Remains{.weight = facts.weight * kept / all,
-                 .is_empty = kept_events == 0 && ids->kept == 0,
-                 .has_only_keys = kept_events == 0 && ids->kept == ids->loose_keys,
+                 .is_empty = events.count == 0 && ids->kept == 0,
+                 .has_only_keys = events.count == 0 && ids->kept == ids->loose_keys,
                  .is_worth_rewriting = 2 * kept <= all || ids_gone >= std::max(ids->kept, kIdsWorthFreeing) ||
-                                       (rewrite_ == Rewrite::any_gone && is_any_gone)};
+                                       (rewrite_ == Rewrite::any_gone && is_any_gone) ||
+                                       (rewrite_ == Rewrite::eighth_gone && makes_room)};
+}
+
+PackSurvey::KeptEvents PackSurvey::count_events(std::span<const storage::packs::Slice> slices) const {
+  KeptEvents kept;
+  for (const storage::packs::Slice& slice : slices) {
+    const Offset first = std::max(slice.first_offset, rules_->first_offset(slice.topic));
+    const std::uint64_t count = first > slice.last_offset ? 0 : std::min(slice.count, slice.last_offset - first + 1);
+    const std::uint64_t weight = slice.body_bytes + (slice.count * kRowWeight);
+    const std::uint64_t gone_bodies = slice.body_bytes * (slice.count - count) / slice.count;
+    kept.all_weight += weight;
+    kept.weight += weight * count / slice.count;
+    kept.count += count;
+    kept.gone_bytes += gone_bodies * slice.block.stored_size / std::max<std::uint64_t>(slice.block.raw_size, 1);
+    kept.ids_may_be_gone =
+        kept.ids_may_be_gone || count < slice.count || slice.first_time_ms < rules_->ids_from(slice.topic);
+  }
+  return kept;
 }
 
 PackResult<PackSurvey::IdCounts> PackSurvey::count_ids(const BuiltPack& pack) {

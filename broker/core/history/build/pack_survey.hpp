@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <vector>
 
 #include "broker/core/history/shelf/pack_rules.hpp"
@@ -18,8 +19,9 @@ namespace weir::broker {
 
 /// Which packs are rewritten.
 enum class Rewrite : std::uint8_t {
-  half_gone = 1,  ///< so that no more is copied than is freed
-  any_gone = 2,   ///< all that hold a removed event or claim
+  half_gone = 1,    ///< so that no more is copied than is freed
+  any_gone = 2,     ///< all that hold a removed event or claim
+  eighth_gone = 3,  ///< for a full disk
 };
 
 struct SurveyResult {
@@ -57,6 +59,15 @@ class PackSurvey {
   };
 
   [[nodiscard]] PackResult<Remains> look_at(const BuiltPack& pack);
+  /// What is retained of a pack's events.
+  struct KeptEvents {
+    std::uint64_t all_weight = 0;
+    std::uint64_t weight = 0;
+    std::uint64_t count = 0;
+    std::uint64_t gone_bytes = 0;  ///< about what the others take in the file
+    bool ids_may_be_gone = false;
+  };
+  [[nodiscard]] KeptEvents count_events(std::span<const storage::packs::Slice> slices) const;
   struct IdCounts {
     std::uint64_t kept = 0;
     std::uint64_t kept_others = 0;  ///< of claims and batches

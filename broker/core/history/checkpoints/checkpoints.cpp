@@ -309,7 +309,9 @@ void Checkpoints::poll(LocalState& state, const Digest& digest, const raft::Entr
     restating_.reset();
     restated_ = true;
   }
-  const bool due = hastened_ || restated_ || (restating_ && state.delta_bytes() >= limits_.delta_bytes) || is_early;
+  // On an idle cluster, each of these checkpoints must ask for an entry.
+  if (restating_ && state.delta_bytes() >= limits_.delta_bytes) { hasten(); }
+  const bool due = hastened_ || restated_ || is_early;
   if (due && !saving_ && applied_index_ > taken_index_) { take(state, digest, config, founding_data); }
 }
 

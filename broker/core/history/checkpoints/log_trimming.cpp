@@ -90,6 +90,7 @@ std::shared_ptr<const raft::Index> LogTrimming::hold() {
 void LogTrimming::tick() {
   check_holds();
   free_packed();
+  is_space_wanted_ = false;
 }
 
 void LogTrimming::check_holds() {
@@ -140,13 +141,26 @@ std::uint64_t LogTrimming::bytes_beyond(const StateNeeds& needs) const {
   return bytes;
 }
 
+/// Such files stay for the deltas of ids that outlive their events, and go when those ids were written again.
+std::optional<raft::Index> LogTrimming::end_of_packed_files(const StateNeeds& needs) const {
+  std::uint64_t bytes = 0;
+  raft::Index end;
+  for (const storage::LogFile& file : disk_.log_files()) {
+    if (file.end <= needs.first_index || file.end > state_.first_needed()) { continue; }
+    bytes += file.bytes;
+    end = file.end;
+  }
+  const std::uint64_t worth = std::max(self_.config().packs.idle_log_bytes(), state_.ids().forever().bytes() / 2);
+  return bytes >= worth ? std::optional(end) : std::nullopt;
+}
+
 /// Files go when the checkpoint that can be sent does not need them. That takes a checkpoint, and then a new file.
 void LogTrimming::free_packed() {
   if (rolling_ || dropping_ || state_.packs().packed_to() == raft::Index{}) { return; }
   // A file that has filled up makes a checkpoint sendable, and no other checkpoint need follow.
   if (trimmed_for_ != disk_.snapshot_index()) { trim(); }
   const std::uint64_t now_us = clock_.steady_us();
-  const bool has_room = disk_.space(0) == storage::DiskSpace::enough;
+  const bool has_room = !is_space_wanted_ && disk_.space(0) == storage::DiskSpace::enough;
   if (has_room && now_us < look_at_us_) { return; }
   look_at_us_ = now_us + kPackedWaitUs;
   const std::uint64_t log_bytes = disk_.log_bytes();
@@ -154,8 +168,8 @@ void LogTrimming::free_packed() {
   const StateNeeds wanted = state_.needs();
   const StateNeeds* const saved = checkpoints_.needs(checkpoints_.newest());
   const StateNeeds* const sent = checkpoints_.needs(disk_.snapshot_index());
-  const auto has_all = [&wanted](const StateNeeds* needs) {
-    return needs != nullptr && needs->shelf->has_packs_of(*wanted.shelf);
+  const auto has_all = [&](const StateNeeds* needs) {
+    return needs != nullptr && needs->shelf->has_packs_of(*wanted.shelf) && (has_room || !end_of_packed_files(*needs));
   };
   const std::uint64_t bytes_min = has_room ? kPackedBytesToFree : 1;
   const bool has_waited = std::exchange(has_packed_to_free_, !has_all(sent) && bytes_beyond(wanted) >= bytes_min);
@@ -165,6 +179,8 @@ void LogTrimming::free_packed() {
     roll();
   } else if (!has_all(saved) && !checkpoints_.is_saving()) {
     checkpoints_.hasten();  // without it, a start would also load the rows and ids of what is packed
+    const auto end = has_room || saved == nullptr ? std::nullopt : end_of_packed_files(*saved);
+    if (end) { checkpoints_.release_deltas_before(*end); }
   }
 }
 
@@ -204,6 +220,8 @@ void LogTrimming::roll() {
 /// A file is removed only if the newest checkpoint covers it and it is not the file in use. Without new events, neither
 /// a checkpoint nor a new file would come by itself.
 void LogTrimming::free_space() {
+  is_space_wanted_ = true;
+  free_idle_log();
   const raft::Index sendable = disk_.snapshot_index();
   if (rolling_ || sendable >= freed_index_) { return; }
   if (checkpoints_.newest() >= freed_index_) {
@@ -212,6 +230,27 @@ void LogTrimming::free_space() {
     give_back_.fail(clock_.steady_us());
     checkpoints_.hasten();
   }
+}
+
+/// Behind a pack, entries are needed until they are cut, whatever they hold. The end of a file is known only here.
+void LogTrimming::free_idle_log() {
+  const std::uint64_t worth = self_.config().packs.idle_log_bytes();
+  const std::uint64_t log_bytes = disk_.log_bytes();
+  log_bytes_low_ = std::min(log_bytes_low_, log_bytes);
+  if (log_bytes - log_bytes_low_ >= worth) {
+    log_bytes_low_ = log_bytes;
+    freed_index_ = state_.applied_index();
+    give_back_.reset();
+  }
+  std::uint64_t unpacked = 0;
+  for (const storage::LogFile& file : disk_.log_files()) {
+    unpacked += file.end > state_.first_needed() ? file.bytes : 0;
+    if (unpacked >= worth) { cut_wanted_to_ = file.end.prev(); }
+  }
+}
+
+raft::Index LogTrimming::needs_cut_to() const {
+  return cut_wanted_to_ >= state_.first_uncut() ? cut_wanted_to_ : raft::Index{};
 }
 
 void LogTrimming::rolled(const std::expected<void, storage::Error>& result) {

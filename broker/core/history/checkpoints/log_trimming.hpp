@@ -7,6 +7,7 @@
 #include <expected>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "broker/core/consensus/life.hpp"
@@ -41,8 +42,11 @@ class LogTrimming : public Task {
 
   void tick() override;
   [[nodiscard]] bool has_packed_to_free() const { return has_packed_to_free_; }
-  /// The disk has little room. Frees what retention and removals have taken now, and not only with the next file.
+  /// The disk has little room. Frees what retention and removals have taken now, and not only with the next file. Also
+  /// frees the entries without events that are written meanwhile. Call it before each tick() while that lasts.
   void free_space();
+  /// free_space() cannot continue until the log is packed up to this entry; 0 = it can.
+  [[nodiscard]] raft::Index needs_cut_to() const;
   /// The disk has room again, or has run out of it again. The next free_space() does not wait.
   void free_space_anew() { give_back_.reset(); }
 
@@ -66,6 +70,9 @@ class LogTrimming : public Task {
   void remove_packs(const StateNeeds& needs);
   /// The size of the files that a start with these needs could do without.
   [[nodiscard]] std::uint64_t bytes_beyond(const StateNeeds& needs) const;
+  /// The end of the log files that are packed, but that a start with these needs uses, if they are worth freeing.
+  [[nodiscard]] std::optional<raft::Index> end_of_packed_files(const StateNeeds& needs) const;
+  void free_idle_log();
   void roll();
   void dropped(const std::expected<void, storage::Error>& result);
   void rolled(const std::expected<void, storage::Error>& result);
@@ -89,6 +96,10 @@ class LogTrimming : public Task {
   bool has_more_to_drop_ = false;  ///< trim() found more meanwhile
   bool rolling_ = false;           ///< the file in use is being ended
   raft::Index freed_index_;        ///< the latest entry that may have removed something from the log
+  bool is_space_wanted_ = false;   ///< free_space() was called since the last tick
+  /// The smallest size that free_space() has seen, since it last ended a file because the log had grown.
+  std::uint64_t log_bytes_low_ = UINT64_MAX;
+  raft::Index cut_wanted_to_;
   /// Between two attempts to free space: each costs a checkpoint and a file, and retention may remove a little every
   /// second.
   Backoff give_back_{Backoff::Limits{.first_us = 1'000'000, .longest_us = 64'000'000}};
