@@ -1,5 +1,5 @@
-"""A million delayed events: their memory, their lateness, and that each is delivered once through faults. Also the
-refusal beyond the limit."""
+"""A million delayed events: their memory, their lateness, and that each is delivered once through faults. Also how
+fast a backlog of overdue events drains, and the refusal beyond the limit."""
 
 import json
 import random
@@ -9,6 +9,7 @@ from argparse import ArgumentParser, Namespace
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from functools import partial
 from typing import Any
 
 from any_broker import AnyBroker
@@ -18,7 +19,8 @@ from cluster import Broker, Cluster, wait_until
 
 from .plan import Benchmark, Failed, Figures, Table, Trial, single
 from .scale import BOUND_S, timed_command
-from .testbed import EXTRA_BOUND_S, MIB, Testbed, ask, client_environment, memory_bytes, quantile
+from .testbed import CPU, EXTRA_BOUND_S, MIB, NO_PACKS, RATE, Testbed, ask, client_environment, cpu_seconds
+from .testbed import memory_bytes, quantile
 
 TOPIC = "reminders"
 BATCH, PUBLISHERS, CANCELLERS = 1000, 4, 16
@@ -29,6 +31,11 @@ PADDING = "x" * 100
 ID_BYTES_MAX, SOURCE_BYTES_MAX = 256, 1024
 # Ten times what the limit admits of such events.
 LIMIT_EVENTS_MAX = 2_600_000
+# Where a backlog waits, and the settings that put it there.
+PLACES = {"in packs": {"WEIR_PACK_AFTER": "1s"}, "in the log": NO_PACKS}
+# The time for scheduling and packing a backlog: this much, and a second for so many events.
+BACKLOG_LEAD_S, BACKLOG_EVENTS_PER_S = 3, 60_000
+BACKLOG_ATTEMPTS = 3
 
 
 class Plan:
@@ -219,6 +226,52 @@ def through_faults(trial: Trial) -> Figures:
         return figures
 
 
+def backlog_batches(options: Namespace) -> list[str]:
+    """Each event is due at a random millisecond of one second, for which "@" stands."""
+    draw = random.Random(options.seed)
+    events = [
+        f'{{"topic":"{TOPIC}","id":"{id_of(number)}","deliver_at":"@.{draw.randrange(1000):03}Z","data":"{PADDING}"}}'
+        for number in range(options.backlog)
+    ]
+    return [f'{{"publish":[{",".join(events[first : first + BATCH])}]}}' for first in range(0, len(events), BATCH)]
+
+
+def prepare_backlog(bed: Testbed, place: str, batches: list[str], due_s: int) -> None:
+    (node,) = bed
+    bed.wait_for_level()
+    requests = [("/v1/batch", batch.replace("@", time_at(due_s).removesuffix(".000Z"))) for batch in batches]
+    with ThreadPoolExecutor(PUBLISHERS) as pool:
+        list(pool.map(lambda first: send_all(bed, "POST", requests[first::PUBLISHERS]), range(PUBLISHERS)))
+    packed = 0 if PLACES[place] is NO_PACKS else bed.trial.options.backlog
+    wait_until(lambda: node.metrics()["weir_packed_events"] >= packed, BOUND_S, "the backlog is packed", 0.1)
+
+
+def drain(bed: Testbed, due_s: int) -> Figures:
+    """From the moment at which the backlog falls due, until it is delivered or --drain-for has passed."""
+    (node,), options = bed, bed.trial.options
+    time.sleep(max(due_s - time.time(), 0))
+    cpu_s, end_s = cpu_seconds(node), due_s + options.drain_for
+    wait_until(lambda: time.time() >= end_s or waiting_on(node) == 0, BOUND_S, "the backlog is delivered", 0.05)
+    delivered, seconds = options.backlog - waiting_on(node), time.time() - due_s
+    if not delivered:
+        raise Failed(f"no event was delivered in {seconds:.0f} s")
+    return {RATE: delivered / seconds, CPU: (cpu_seconds(node) - cpu_s) * 1e6 / delivered, "delivered": delivered}
+
+
+def backlog(place: str, trial: Trial) -> Figures:
+    """The due time must be chosen before anything is scheduled. If that takes too long, it begins again."""
+    batches = backlog_batches(trial.options)
+    lead_s = BACKLOG_LEAD_S + trial.options.backlog / BACKLOG_EVENTS_PER_S
+    for _ in range(BACKLOG_ATTEMPTS):
+        with Testbed(trial, 1, PLACES[place]) as bed:
+            due_s = round(time.time() + lead_s)
+            prepare_backlog(bed, place, batches, due_s)
+            if (late_s := time.time() - due_s) < 0:
+                return drain(bed, due_s)
+        lead_s += late_s + BACKLOG_LEAD_S
+    raise Failed(f"the backlog was due {late_s:.0f} s before it was prepared; the machine is too busy")
+
+
 def beyond_the_limit(trial: Trial) -> Figures:
     """The longest ids and sources reach it soonest. The refusal is printed, and kept among the runs."""
     event = {"topic": TOPIC, "source": "s" * SOURCE_BYTES_MAX, "delay": "300d", "data": "x"}
@@ -240,8 +293,11 @@ def beyond_the_limit(trial: Trial) -> Figures:
 def tables(options: Namespace) -> list[Table]:
     if min(options.events, options.rate * options.seconds) < 1 or min(options.lead, options.drain, options.kills) < 0:
         raise Failed("--events and --rate must be positive; --lead, --drain and --kills cannot be negative")
+    if min(options.backlog, options.drain_for) <= 0:
+        raise Failed("--backlog and --drain-for must be positive")
     return [
         Table("faults", "delayed events", [single("three brokers", through_faults)], upright=True),
+        Table("backlog", "overdue events", [single(place, partial(backlog, place)) for place in PLACES]),
         Table("limit", "at the limit", [single("ids and sources of 1,280 bytes", beyond_the_limit)]),
     ]
 
@@ -253,6 +309,8 @@ def add_options(parser: ArgumentParser) -> None:
     add("--lead", type=float, default=200, help="seconds until the first is due; all must be prepared by then")
     add("--drain", type=float, default=40, help="seconds within which the --events then fall due")
     add("--kills", type=int, default=3, help="leaders that are killed during scheduling, and again during delivery")
+    add("--backlog", type=int, default=300_000, help="how many events of the table `backlog` fall due at once")
+    add("--drain-for", type=float, default=4, help="seconds for which their delivery is measured, at most")
     add("--seed", type=int, default=1, help="chooses the order of publishing")
 
 
