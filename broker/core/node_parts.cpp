@@ -90,8 +90,12 @@ Node::Parts::Chores::Chores(Parts& parts, const Clock& clock, const OwnWrite& wr
     : retention(parts.self, parts.state, parts.replica, parts.fetching.packs, parts.packing.sweep(), parts.log_time,
                 clock),
       dead_letters(parts.state, parts.replica, parts.fetching.log, parts.log_time, clock, parts.life, write),
-      schedule(parts.state, parts.replica, parts.fetching.log, parts.turns, parts.packing.sweep(), parts.log_time,
-               clock, parts.life, write),
+      schedule({.state = parts.state,
+                .log = parts.fetching.log,
+                .packs = parts.fetching.packs,
+                .pace = parts.fetching.pace,
+                .turns = parts.turns},
+               parts.replica, parts.packing.sweep(), parts.log_time, clock, parts.life, write),
       coordinator(parts.state, parts.replica, clock, parts.self.config().random.boot_nonce, write) {}
 
 OwnWrite Node::Parts::own_write(Node& node) {

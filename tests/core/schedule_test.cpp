@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "broker/core/history/read/event_copy.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "tests/core/packed_node.hpp"
 
@@ -154,6 +155,65 @@ TEST_F(Deliverer, PublishesManyInFewEntries) {
   alone.pass_ms(60);
   EXPECT_EQ(bodies(), std::string(500, 'x'));
   EXPECT_LE(alone.state().applied_index() - before, 2U);
+}
+
+TEST_F(Deliverer, DrainsABacklogThatIsScatteredOverPacksWithFewReadsAndWithoutPauses) {
+  constexpr std::uint64_t kCount = 6'000;
+  constexpr std::uint64_t kStride = 2'347;  // coprime to the count
+  erase_within_ms = 3'600'000;
+  alone.restart();
+  const std::uint64_t due_ms = alone.clock.wall + 600'000;
+  Request request;
+  for (std::uint64_t number = 0; number < kCount; ++number) {
+    const std::uint64_t rank = number * kStride % kCount;
+    const std::string text = std::to_string(rank);
+    request.events.push_back({.id = text, .body = text + " ", .key = "k" + text, .due = due_at(due_ms + rank)});
+    // The last ones stay in the log.
+    if (request.events.size() == 1'000) { alone.publish(std::exchange(request, {})); }
+    if (number == 1'999 || number == 4'999) { alone.pack_all(); }
+  }
+  alone.builds = false;
+  alone.clock.pass_ms(700'000);
+  const std::size_t reads = alone.pack_reads;
+  alone.pass_ms(20);
+  EXPECT_EQ(alone.state().schedule().size(), 0U);
+  EXPECT_LT(alone.pack_reads - reads, 10U);
+
+  std::string in_order;
+  for (std::uint64_t rank = 0; rank < kCount; ++rank) { in_order += std::to_string(rank) + " "; }
+  EXPECT_TRUE(bodies() == in_order);
+  EXPECT_THAT(alone.read({"t"}, FromLast{1}), testing::ElementsAre(testing::EndsWith("||5999|k5999||5999 ")));
+}
+
+TEST_F(Deliverer, PicksFewAmongManyWithFewReads) {
+  erase_within_ms = 3'600'000;
+  alone.restart();
+  for (int round = 0; round < 20; ++round) {
+    Request request{.events = std::vector<Event>(100, {.body = "later", .due = due_after(3'600'000)})};
+    request.events[50] = {.body = "x", .due = due_after(100'000)};
+    alone.publish(request);
+  }
+  alone.pack_all();
+  alone.clock.pass_ms(100'000);
+  const std::size_t reads = alone.pack_reads;
+  alone.pass_ms(2'000);
+  EXPECT_LT(alone.pack_reads - reads, 10U) << "it is no read for each";
+  EXPECT_EQ(bodies(), std::string(20, 'x'));
+}
+
+TEST(EventCopy, HasAllTextsOfItsEvent) {
+  const wire::EventView event{.topic = "t",
+                              .id = "i",
+                              .source = "",
+                              .key = "k",
+                              .content_type = "c",
+                              .headers = {{.name = "a", .value = ""}, {.name = "b", .value = "2"}},
+                              .body = std::string_view("\0x", 2)};
+  const EventCopy copy(event);
+  const auto texts = [](const wire::EventView& of) {
+    return std::tuple(of.topic, of.id, of.source, of.key, of.content_type, of.headers, of.body);
+  };
+  EXPECT_TRUE(texts(copy.view()) == texts(event));
 }
 
 TEST_F(Deliverer, MovesEnvelopesThatKeepUsedOnesOnTheDisk) {

@@ -1,92 +1,127 @@
 #include "broker/core/delays/envelope_cache.hpp"
 
-#include <algorithm>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "broker/core/names/internal_topics.hpp"
 
 namespace weir::broker {
 namespace {
 
-/// The tables of a copy, its view, and usual ids and headers.
-constexpr std::size_t kCopyOverheadBytes = 1024;
-/// Envelopes that lie this close are read together, with those between them.
-constexpr std::uint64_t kNearOffsets = 16;
-/// Copying so many takes about a millisecond.
-constexpr std::uint64_t kEnvelopesPerRead = 512;
+/// A node of the map, and the allocator's rounding.
+constexpr std::size_t kCopyOverheadBytes = 96;
+/// The sizes in a copy, the envelope's own headers, and a usual topic, key and content type.
+constexpr std::size_t kUsualTextBytes = 160;
+/// Envelopes that lie this close in the log are read together, with those between them.
+constexpr std::uint64_t kNearOffsets = 64;
+/// Keeping so many takes one or two milliseconds.
+constexpr std::uint64_t kEnvelopesPerRead = 4096;
+constexpr std::size_t kStaleLooks = 64;
 
-[[nodiscard]] std::size_t copy_bytes(const wire::PublishView& envelope) {
-  return kCopyOverheadBytes + envelope.bytes().size();
+[[nodiscard]] std::size_t copy_bytes(const EventCopy& envelope) {
+  return kCopyOverheadBytes + envelope.bytes();
 }
 
 }  // namespace
 
-EnvelopeCache::EnvelopeCache(LogReader& reader, Turns& turns, const Scope& scope)
-    : reader_(reader),
-      turns_(turns),
-      scope_(scope),
-      selector_{.patterns = {Pattern::internal(std::string(kScheduleTopic))}} {}
+EnvelopeCache::EnvelopeCache(const Uses& uses, const Scope& scope)
+    : node_(uses), scope_(scope), selector_{.patterns = {Pattern::internal(std::string(kScheduleTopic))}} {}
 
 std::size_t EnvelopeCache::bytes_of(const ScheduledEvent& event) {
-  return kCopyOverheadBytes + event.payload_bytes;
+  return kCopyOverheadBytes + kUsualTextBytes + event.name.size() + event.payload_bytes;
 }
 
-const wire::PublishView* EnvelopeCache::find(Position position) const {
+const EventCopy* EnvelopeCache::find(Position position) const {
   const auto known = envelopes_.find(position);
   return known == envelopes_.end() ? nullptr : &known->second;
 }
 
-void EnvelopeCache::fetch(std::vector<Place> places, std::function<void()> done) {
-  std::ranges::sort(places, std::greater{}, &Place::position);
-  read(std::make_shared<Fetch>(Fetch{.places = std::move(places), .done = std::move(done)}));
+void EnvelopeCache::fetch(Places places, std::size_t bytes_max, Done done) {
+  read(std::make_shared<Fetch>(Fetch{.places = std::move(places), .bytes_max = bytes_max, .done = std::move(done)}));
 }
 
-void EnvelopeCache::read(const std::shared_ptr<Fetch>& fetch) {
-  std::vector<Place>& places = fetch->places;
-  while (!places.empty() && envelopes_.contains(places.back().position)) { places.pop_back(); }
-  if (places.empty()) { return fetch->done(); }
-  const Offset first = places.back().offset;
+void EnvelopeCache::read(const FetchPtr& fetch) {
+  Places& places = fetch->places;
+  while (!places.empty() && envelopes_.contains(places.begin()->first)) { places.erase(places.begin()); }
+  if (places.empty() || fetch->bytes >= fetch->bytes_max) { return fetch->done(fetch->bytes); }
+  if (places.begin()->first > node_.state.shelf()->last_position) { return read_log(fetch); }
+  node_.pace.ask(scope_.guard([this, fetch] { read_pack(fetch); }));
+}
+
+void EnvelopeCache::continue_later(const FetchPtr& fetch) {
+  node_.turns.later(scope_.guard([this, fetch] { read(fetch); }));
+}
+
+void EnvelopeCache::read_pack(const FetchPtr& fetch) {
+  const Shelf& shelf = *node_.state.shelf();
+  const std::size_t pack = shelf.first_after(fetch->places.begin()->first.prev());
+  const Position end = pack < shelf.packs.size() ? shelf.packs[pack].row.last_position : shelf.last_position;
+  std::vector<Position> positions;
+  for (const auto& [position, offset] : fetch->places) {
+    if (position > end || positions.size() == kEnvelopesPerRead) { break; }
+    positions.push_back(position);
+  }
+  node_.packs.pick(std::string(kScheduleTopic), std::move(positions),
+                   scope_.guard([this, fetch, end](std::expected<PickedEvents, ReadError> picked) {
+                     if (picked) {
+                       node_.pace.unpacked(picked->fetched_bytes);
+                       for (auto& [position, copy] : picked->events) { keep(*fetch, position, std::move(copy)); }
+                     }
+                     // A pack that cannot be read does not keep the others from being read.
+                     fetch->pass(picked ? picked->passed : end);
+                     continue_later(fetch);
+                   }));
+}
+
+void EnvelopeCache::read_log(const FetchPtr& fetch) {
+  const auto [start, first] = *fetch->places.begin();
   Offset last = first;
-  for (auto next = places.rbegin(); next != places.rend(); last = (next++)->offset) {
-    if (next->offset - last > kNearOffsets || next->offset - first >= kEnvelopesPerRead) { break; }
+  for (const auto& [position, offset] : fetch->places) {
+    if (offset - last > kNearOffsets || offset - first >= kEnvelopesPerRead) { break; }
+    last = offset;
   }
   ReadState from;
-  from.after = places.back().position.prev();
+  from.after = start.prev();
   from.gap_told = Position{kNumberLimit};
-  reader_.read(selector_, from, {.events_max = last - first + 1},
-               scope_.guard([this, fetch](const std::expected<ReadBatch, ReadError>& batch) {
-                 if (!batch) {
-                   fetch->places.clear();
-                 } else if (!keep(*fetch, *batch)) {
-                   fetch->places.pop_back();  // it was delivered or cancelled, and is gone
-                 }
-                 turns_.later(scope_.guard([this, fetch] { read(fetch); }));
-               }));
+  node_.log.read(selector_, from, {.events_max = last - first + 1},
+                 scope_.guard([this, fetch](const std::expected<ReadBatch, ReadError>& batch) {
+                   batch ? keep_wanted(*fetch, *batch) : fetch->places.clear();
+                   continue_later(fetch);
+                 }));
 }
 
-bool EnvelopeCache::keep(Fetch& fetch, const ReadBatch& batch) {
-  const std::size_t wanted = fetch.places.size();
+/// If the batch lacks the first one, that was delivered or cancelled, and is gone.
+void EnvelopeCache::keep_wanted(Fetch& fetch, const ReadBatch& batch) {
+  Position passed = fetch.places.begin()->first;
+  auto wanted = fetch.places.begin();
   for (const ReadEvent& event : batch.events) {
-    while (!fetch.places.empty() && fetch.places.back().position <= event.position) {
-      if (fetch.places.back().position == event.position && !envelopes_.contains(event.position)) {
-        const auto copy = wire::PublishView::verify(wire::excerpt(*event.entry, event.ordinal, 1, 0));
-        bytes_ += copy_bytes(envelopes_.emplace(event.position, copy.value()).first->second);
-      }
-      fetch.places.pop_back();
+    for (; wanted != fetch.places.end() && wanted->first <= event.position; ++wanted) {
+      passed = wanted->first;
+      if (passed == event.position) { keep(fetch, passed, EventCopy(event.view())); }
     }
   }
-  return fetch.places.size() < wanted;
+  fetch.pass(passed);
+}
+
+void EnvelopeCache::keep(Fetch& fetch, Position position, EventCopy copy) {
+  const std::size_t bytes = copy_bytes(copy);
+  if (!envelopes_.try_emplace(position, std::move(copy)).second) { return; }
+  bytes_ += bytes;
+  fetch.bytes += bytes;
 }
 
 void EnvelopeCache::erase(Position position) {
   if (const auto erased = envelopes_.extract(position); !erased.empty()) { bytes_ -= copy_bytes(erased.mapped()); }
 }
 
-void EnvelopeCache::follow(const Schedule& schedule) {
-  for (auto place = envelopes_.begin(); place != envelopes_.end();) {
-    const Position position = (place++)->first;
-    if (schedule.find(position) == nullptr) { erase(position); }
+void EnvelopeCache::drop_stale() {
+  auto next = envelopes_.upper_bound(checked_to_);
+  for (std::size_t looks = kStaleLooks; looks > 0 && next != envelopes_.end(); --looks) {
+    checked_to_ = (next++)->first;
+    if (node_.state.schedule().find(checked_to_) == nullptr) { erase(checked_to_); }
   }
+  if (next == envelopes_.end()) { checked_to_ = {}; }
 }
 
 void EnvelopeCache::clear() {

@@ -1,14 +1,17 @@
 // Copies of the envelopes that the leader is about to deliver or move. Events that are due together may lie all over
-// the log, so they are read ahead, many in one pass. Runs on the core strand. Everything that it is given outlives it.
+// the history, and a pass over it costs about the same however many it finds. So copies are small, and many are read in
+// one pass. Runs on the core strand. Everything that it is given outlives it.
 #pragma once
 
 #include <cstddef>
 #include <functional>
 #include <map>
 #include <memory>
-#include <vector>
 
+#include "broker/core/history/read/event_copy.hpp"
+#include "broker/core/history/read/pack_reads.hpp"
 #include "broker/core/reading/log_reader.hpp"
+#include "broker/core/reading/read_pace.hpp"
 #include "broker/core/state/tables/schedule/schedule.hpp"
 #include "broker/core/tasks/scope.hpp"
 #include "broker/core/tasks/turns.hpp"
@@ -17,45 +20,59 @@ namespace weir::broker {
 
 class EnvelopeCache {
  public:
-  /// Where an envelope is.
-  struct Place {
-    Position position;
-    Offset offset;
+  struct Uses {
+    const LocalState& state;
+    LogReader& log;
+    PackReads& packs;
+    ReadPace& pace;
+    Turns& turns;
   };
+  /// Where envelopes are.
+  using Places = std::map<Position, Offset>;
+  /// It is told how much the cache has grown.
+  using Done = std::function<void(std::size_t bytes)>;
 
   /// Fetches end without a call of `done` when `scope`, which is its owner's, is cancelled.
-  EnvelopeCache(LogReader& reader, Turns& turns, const Scope& scope);
+  EnvelopeCache(const Uses& uses, const Scope& scope);
 
-  /// What the copy of an envelope takes.
+  /// What the copy of an envelope takes, unless it has a long key or long headers.
   [[nodiscard]] static std::size_t bytes_of(const ScheduledEvent& event);
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
-  /// An entry with that one event; null if it was not fetched.
-  [[nodiscard]] const wire::PublishView* find(Position position) const;
+  /// Null if it was not fetched.
+  [[nodiscard]] const EventCopy* find(Position position) const;
 
-  /// Reads these envelopes, and then calls `done`. Some may be missing if the disk could not be read. The caller bounds
-  /// how many it asks for.
-  void fetch(std::vector<Place> places, std::function<void()> done);
+  /// Reads these envelopes, until their copies take `bytes_max`. Some may be missing because they could not be read.
+  void fetch(Places places, std::size_t bytes_max, Done done);
   void erase(Position position);
-  /// Forgets those whose events are no longer scheduled there.
-  void follow(const Schedule& schedule);
+  /// Looks at the next few copies, and forgets those whose events are no longer scheduled there.
+  void drop_stale();
   void clear();
 
  private:
   struct Fetch {
-    std::vector<Place> places;  ///< descending, so that the next one is the last
-    std::function<void()> done;
+    Places places;  ///< that are left
+    std::size_t bytes_max = 0;
+    std::size_t bytes = 0;
+    Done done;
+
+    void pass(Position last) { places.erase(places.begin(), places.upper_bound(last)); }
   };
+  using FetchPtr = std::shared_ptr<Fetch>;
 
-  void read(const std::shared_ptr<Fetch>& fetch);
-  /// False: the batch had nothing that was asked for.
-  bool keep(Fetch& fetch, const ReadBatch& batch);
+  /// Each reads some of the first places, and continues in a later turn.
+  void read(const FetchPtr& fetch);
+  void read_pack(const FetchPtr& fetch);
+  void read_log(const FetchPtr& fetch);
+  void continue_later(const FetchPtr& fetch);
+  void keep_wanted(Fetch& fetch, const ReadBatch& batch);
+  void keep(Fetch& fetch, Position position, EventCopy copy);
 
-  LogReader& reader_;
-  Turns& turns_;
+  Uses node_;
   const Scope& scope_;
   Selector selector_;
-  std::map<Position, wire::PublishView> envelopes_;
+  std::map<Position, EventCopy> envelopes_;
   std::size_t bytes_ = 0;
+  Position checked_to_;  ///< by drop_stale()
 };
 
 }  // namespace weir::broker

@@ -9,11 +9,15 @@ namespace weir::broker {
 namespace {
 
 constexpr std::uint32_t kTakeTimeoutMs = 5'000;
-/// One write takes about a thousand small events, by EnvelopeCache::bytes_of.
+/// What one write takes.
+constexpr std::size_t kTakenRowsMax = 1024;
 constexpr std::size_t kTakenBytesMax = std::size_t{1} << 20U;
-/// What is due within this time is read ahead, as far as the cache goes. It is topped up so often.
-constexpr std::uint64_t kReadAheadMs = 10'000;
+/// What is due before the end of the next period of this length is read ahead. So the packs are read once in each.
+constexpr std::uint64_t kReadAheadPeriodMs = 5'000;
+/// Events that were scheduled since are added so often.
 constexpr std::uint64_t kReadAheadEveryUs = 1'000'000;
+/// What one pass is planned to read, by EnvelopeCache::bytes_of: 60,000 small events. The next one begins as soon as
+/// the cache holds no more than that, so that a backlog is read and delivered at the same time.
 constexpr std::size_t kReadAheadBytes = std::size_t{24} << 20U;
 /// How many rows of removed topics one look passes over. Those behind them wait until these are dropped.
 constexpr std::size_t kCancelledPassedMax = 8192;
@@ -24,15 +28,14 @@ constexpr std::uint64_t kTakePauseUs = 500'000;
 
 /// Takes rows in order until `is_end`, without those that are cancelled or not wanted.
 template <class Range, class RowOf, class IsEnd, class IsWanted>
-[[nodiscard]] std::vector<const Schedule::Row*> first_rows(const Schedule& schedule, const Range& range,
-                                                           std::size_t bytes_max, RowOf row_of, IsEnd is_end,
-                                                           IsWanted is_wanted) {
+[[nodiscard]] std::vector<const Schedule::Row*> first_rows(const Schedule& schedule, const Range& range, RowOf row_of,
+                                                           IsEnd is_end, IsWanted is_wanted) {
   std::vector<const Schedule::Row*> rows;
   std::size_t bytes = 0;
   std::size_t passed = 0;
-  for (auto each = range.begin(); each != range.end() && bytes < bytes_max && passed < kCancelledPassedMax; ++each) {
+  for (auto each = range.begin(); each != range.end() && passed < kCancelledPassedMax; ++each) {
     const Schedule::Row& row = row_of(*each);
-    if (is_end(row.second)) { break; }
+    if (is_end(row.second) || rows.size() == kTakenRowsMax || bytes >= kTakenBytesMax) { break; }
     if (schedule.is_cancelled(row) || !is_wanted(row.second)) {
       ++passed;
       continue;
@@ -45,25 +48,26 @@ template <class Range, class RowOf, class IsEnd, class IsWanted>
 
 }  // namespace
 
-ScheduleWriter::ScheduleWriter(const StateView& state, Replica& replica, LogReader& reader, Turns& turns,
-                               const ScheduleSweep& sweep, LogTime& log_time, const Clock& clock, const Life& life,
-                               OwnWrite write)
-    : state_(state),
+ScheduleWriter::ScheduleWriter(const EnvelopeCache::Uses& reading, Replica& replica, const ScheduleSweep& sweep,
+                               LogTime& log_time, const Clock& clock, const Life& life, OwnWrite write)
+    : state_(reading.state),
+      turns_(reading.turns),
       replica_(replica),
       sweep_(sweep),
       log_time_(log_time),
       clock_(clock),
       life_(life),
       write_(std::move(write)),
-      envelopes_(reader, turns, scope()) {}
+      envelopes_(reading, scope()) {}
 
 void ScheduleWriter::tick() {
   if (state_.schedule().rows().empty() || !replica_.leads()) { return envelopes_.clear(); }
   if (!may_write()) { return; }
   drop_cancelled();
+  envelopes_.drop_stale();
+  read_ahead();
   go_on(delivering_);
   go_on(moving_);
-  read_ahead();
 }
 
 void ScheduleWriter::reset() {
@@ -83,9 +87,9 @@ std::uint64_t ScheduleWriter::now_ms() const {
   return log_time_.now(state_.time_ms(), clock_);
 }
 
-ScheduleWriter::Rows ScheduleWriter::due(std::uint64_t time_ms, std::size_t bytes_max) const {
+ScheduleWriter::Rows ScheduleWriter::due(std::uint64_t time_ms) const {
   return first_rows(
-      state_.schedule(), state_.schedule().queue(), bytes_max,
+      state_.schedule(), state_.schedule().queue(),
       [](const auto& queued) -> const Schedule::Row& { return *queued.second; },
       [time_ms](const ScheduledEvent& event) { return event.due_ms > time_ms; },
       [](const ScheduledEvent& /*event*/) { return true; });
@@ -96,17 +100,17 @@ ScheduleWriter::Rows ScheduleWriter::to_move() const {
   const ScheduleSweep::Moves moves = sweep_.moves(now);
   const std::uint64_t soon_ms = now + kTooSoonToMoveMs;
   return first_rows(
-      state_.schedule(), state_.schedule().rows(), kTakenBytesMax, std::identity{},
+      state_.schedule(), state_.schedule().rows(), std::identity{},
       [moves](const ScheduledEvent& event) {
         return event.offset >= moves.before && event.stored_ms >= moves.before_ms;
       },
       [soon_ms](const ScheduledEvent& event) { return event.due_ms > soon_ms; });
 }
 
-std::vector<EnvelopeCache::Place> ScheduleWriter::missing(const Rows& rows) const {
-  std::vector<EnvelopeCache::Place> places;
+EnvelopeCache::Places ScheduleWriter::missing(const Rows& rows) const {
+  EnvelopeCache::Places places;
   for (const Schedule::Row* row : rows) {
-    if (envelopes_.find(row->first) == nullptr) { places.push_back({row->first, row->second.offset}); }
+    if (envelopes_.find(row->first) == nullptr) { places.emplace(row->first, row->second.offset); }
   }
   return places;
 }
@@ -114,41 +118,47 @@ std::vector<EnvelopeCache::Place> ScheduleWriter::missing(const Rows& rows) cons
 /// Writes as many of the rows as are at hand, in their order. If the first is not, reads them.
 void ScheduleWriter::go_on(Job& job) {
   if (job.is_busy || clock_.steady_us() < job.not_before_us || !may_write()) { return; }
-  Rows rows = job.purpose == Purpose::deliver ? due(now_ms(), kTakenBytesMax) : to_move();
-  if (rows.empty()) { return; }
+  Rows rows = job.purpose == Purpose::deliver ? due(now_ms()) : to_move();
+  const auto first_missing =
+      std::ranges::find_if(rows, [this](const Schedule::Row* row) { return envelopes_.find(row->first) == nullptr; });
+  // A pass for only these would take as long as the one that is in flight, and slow that down.
+  const bool is_backlog = job.purpose == Purpose::deliver && rows.size() == kTakenRowsMax;
+  if (rows.empty() || (is_backlog && is_reading_ahead_ && first_missing != rows.end())) { return; }
   job.is_busy = true;
-  const auto is_missing = [this](const Schedule::Row* row) { return envelopes_.find(row->first) == nullptr; };
-  if (!is_missing(rows.front())) {
-    rows.erase(std::ranges::find_if(rows, is_missing), rows.end());
+  if (first_missing != rows.begin()) {
+    rows.erase(first_missing, rows.end());
     return write(job, rows);
   }
-  envelopes_.fetch(missing(rows), [this, &job, first = rows.front()->first] {
+  envelopes_.fetch(missing(rows), SIZE_MAX, [this, &job, first = rows.front()->first](std::size_t /*bytes*/) {
     job.is_busy = false;
     if (envelopes_.find(first) != nullptr) { go_on(job); }
   });
 }
 
+/// Unless the write is full, the next tick goes on, so that events that are due close together share an entry.
 void ScheduleWriter::write(Job& job, const Rows& rows) {
   wire::PublishBuilder builder;
   std::vector<Position> taken;
   std::size_t bytes = 0;
   for (auto row = rows.begin(); row != rows.end() && bytes < kTakenBytesMax; ++row) {
-    const wire::PublishView& copy = *envelopes_.find((*row)->first);
-    bytes += copy.bytes().size();
-    builder.add(job.purpose == Purpose::deliver ? open_envelope(copy.event(0), 0).value().event : copy.event(0));
+    const EventCopy& copy = *envelopes_.find((*row)->first);
+    bytes += copy.bytes();
+    builder.add(job.purpose == Purpose::deliver ? open_envelope(copy.view(), 0).value().event : copy.view());
     builder.take((*row)->first);
     taken.push_back((*row)->first);
   }
+  const bool hurries = job.purpose == Purpose::deliver && (taken.size() == kTakenRowsMax || bytes >= kTakenBytesMax);
   write_(to_write_request(builder.finish().value()).value(), kTakeTimeoutMs,
-         scope().guard([this, &job, taken = std::move(taken)](const wire::Outcome& outcome) {
-           if (std::holds_alternative<wire::Published>(outcome)) {
-             for (const Position position : taken) { envelopes_.erase(position); }
-           }
+         scope().guard([this, &job, hurries, taken = std::move(taken)](const wire::Outcome& outcome) {
            written(job, outcome);
+           if (!std::holds_alternative<wire::Published>(outcome)) { return; }
+           for (const Position position : taken) { envelopes_.erase(position); }
+           if (hurries) {
+             turns_.later(scope().guard([this, &job] { go_on(job); }));
+           }
          }));
 }
 
-/// The next tick goes on, so that events that are due close together share an entry.
 void ScheduleWriter::written(Job& job, const wire::Outcome& outcome) {
   job.is_busy = false;
   const auto* const refused = std::get_if<wire::Refused>(&outcome);
@@ -161,18 +171,38 @@ void ScheduleWriter::written(Job& job, const wire::Outcome& outcome) {
 }
 
 void ScheduleWriter::read_ahead() {
-  if (is_reading_ahead_ || clock_.steady_us() < read_ahead_us_) { return; }
+  if (is_reading_ahead_ || clock_.steady_us() < read_ahead_us_ || envelopes_.bytes() > kReadAheadBytes) { return; }
   read_ahead_us_ = clock_.steady_us() + kReadAheadEveryUs;
-  envelopes_.follow(state_.schedule());
-  // What is cached may lie behind events that were scheduled since.
-  if (envelopes_.bytes() > 2 * kReadAheadBytes) { return; }
   is_reading_ahead_ = true;
-  const Rows rows = due(now_ms() + kReadAheadMs, kReadAheadBytes);
-  const bool is_behind = !rows.empty() && rows.back()->second.due_ms <= now_ms();
-  envelopes_.fetch(missing(rows), [this, is_behind] {
-    is_reading_ahead_ = false;
-    if (is_behind) { read_ahead_us_ -= kReadAheadEveryUs - (kReadAheadEveryUs / 8); }
-  });
+  const std::uint64_t until_ms = ((now_ms() / kReadAheadPeriodMs) + 2) * kReadAheadPeriodMs;
+  turns_.begin(scope().guard_step([this, pass = Pass{.until_ms = until_ms}](std::size_t looks) mutable {
+    if (!plan(pass, looks)) { return false; }
+    read(std::move(pass));
+    return true;
+  }));
+}
+
+bool ScheduleWriter::plan(Pass& pass, std::size_t looks) const {
+  const Schedule& schedule = state_.schedule();
+  for (auto each = schedule.queue().lower_bound(pass.next); each != schedule.queue().end(); ++each) {
+    const auto& [position, event] = *each->second;
+    if (event.due_ms > pass.until_ms || pass.bytes >= kReadAheadBytes) { break; }
+    pass.next = each->first;
+    if (looks-- == 0) { return false; }
+    if (schedule.is_cancelled(*each->second) || envelopes_.find(position) != nullptr) { continue; }
+    pass.places.emplace(position, event.offset);
+    pass.bytes += EnvelopeCache::bytes_of(event);
+  }
+  return true;
+}
+
+/// Long keys and headers may make the copies larger than planned.
+void ScheduleWriter::read(Pass pass) {
+  envelopes_.fetch(std::move(pass.places), 2 * kReadAheadBytes,
+                   [this, has_more = pass.bytes >= kReadAheadBytes](std::size_t bytes) {
+                     is_reading_ahead_ = false;
+                     if (has_more && bytes > 0) { read_ahead_us_ = 0; }
+                   });
 }
 
 /// Each entry drops some rows of removed topics, so an idle log needs entries for it.

@@ -19,8 +19,8 @@ namespace weir::broker {
 
 class ScheduleWriter : public Task {
  public:
-  ScheduleWriter(const StateView& state, Replica& replica, LogReader& reader, Turns& turns, const ScheduleSweep& sweep,
-                 LogTime& log_time, const Clock& clock, const Life& life, OwnWrite write);
+  ScheduleWriter(const EnvelopeCache::Uses& reading, Replica& replica, const ScheduleSweep& sweep, LogTime& log_time,
+                 const Clock& clock, const Life& life, OwnWrite write);
 
   void tick() override;
   void reset() override;
@@ -35,20 +35,31 @@ class ScheduleWriter : public Task {
     std::uint64_t not_before_us = 0;
     std::string why_refused = {};
   };
+  /// The envelopes that one pass will read ahead, as far as the queue was searched for them.
+  struct Pass {
+    std::uint64_t until_ms = 0;
+    Schedule::Queue::key_type next = {};
+    EnvelopeCache::Places places = {};
+    std::size_t bytes = 0;
+  };
 
   [[nodiscard]] bool may_write() const;
   [[nodiscard]] std::uint64_t now_ms() const;
-  /// The first rows that are due by this time, up to so many bytes in the cache.
-  [[nodiscard]] Rows due(std::uint64_t time_ms, std::size_t bytes_max) const;
+  /// Both return the rows for one write.
+  [[nodiscard]] Rows due(std::uint64_t time_ms) const;
   [[nodiscard]] Rows to_move() const;
-  [[nodiscard]] std::vector<EnvelopeCache::Place> missing(const Rows& rows) const;
+  [[nodiscard]] EnvelopeCache::Places missing(const Rows& rows) const;
   void go_on(Job& job);
   void write(Job& job, const Rows& rows);
   void written(Job& job, const wire::Outcome& outcome);
   void read_ahead();
+  /// A step of Turns.
+  [[nodiscard]] bool plan(Pass& pass, std::size_t looks) const;
+  void read(Pass pass);
   void drop_cancelled();
 
   const StateView& state_;
+  Turns& turns_;
   Replica& replica_;
   const ScheduleSweep& sweep_;
   LogTime& log_time_;

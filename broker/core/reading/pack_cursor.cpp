@@ -11,8 +11,6 @@ namespace {
 
 /// A reader that takes this many packed events at once is likely to want the next ones.
 constexpr std::size_t kEventsToGoOn = 64;
-/// Most of a block is only decompressed. That costs this share of what it costs to send as much of the log.
-constexpr std::size_t kPackedCostShare = 8;
 /// The packs of so many topics are looked up in about the time that it takes to open a few packs.
 constexpr std::size_t kListedTopicsMax = 256;
 
@@ -115,7 +113,7 @@ void PackCursor::fetch(std::size_t /*looks*/, Fetched done) {
 }
 
 void PackCursor::hold(PackedEvents packed, ShelfPtr shelf) {
-  pace_.fetched(packed.fetched_bytes / kPackedCostShare);
+  pace_.unpacked(packed.fetched_bytes);
   // A reader that catches up sends these while the next are decompressed.
   if (page_.is_forward() && packed.events.size() >= kEventsToGoOn && !pace_.is_busy()) {
     packs_.prepare(query_from(packed.passed));

@@ -19,6 +19,8 @@ constexpr std::uint64_t kPauseUs = 30'000;
 constexpr std::int64_t kSavedUpUs = 20'000;
 /// A read of the disk takes at least as long as this many bytes do, however small its entries are.
 constexpr std::size_t kReadBytesMin = std::size_t{8} << 10U;
+/// Most of a block is only decompressed. That costs this share of what it costs to send as much of the log.
+constexpr std::size_t kPackedCostShare = 8;
 constexpr std::int64_t kSecondUs = 1'000'000;
 
 }  // namespace
@@ -35,6 +37,10 @@ void ReadPace::ask(Fetch fetch) {
 void ReadPace::fetched(std::size_t bytes) {
   // Without publishers nothing is limited, so no debt may pile up for the time when they return.
   if (busy_) { allowance_ -= static_cast<std::int64_t>(std::max(bytes, kReadBytesMin)); }
+}
+
+void ReadPace::unpacked(std::size_t bytes) {
+  fetched(bytes / kPackedCostShare);
 }
 
 void ReadPace::applied(std::size_t requests, std::size_t bytes) {

@@ -28,6 +28,8 @@ class ReadPace {
   void ask(Fetch fetch);
   /// Reports one read of the disk, and how much it returned.
   void fetched(std::size_t bytes);
+  /// The same for a read of packs, and how much it decompressed.
+  void unpacked(std::size_t bytes);
 
   /// An entry with this many publish requests was applied.
   void applied(std::size_t requests, std::size_t bytes);

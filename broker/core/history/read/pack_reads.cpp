@@ -70,6 +70,12 @@ void PackReads::prepare(PackQuery query) {
       scope_.guard([this](const PackResult<void>& /*result*/) { is_preparing_ = false; }));
 }
 
+void PackReads::pick(std::string topic, std::vector<Position> positions, Done<PickedEvents> done) {
+  ask<PickedEvents>([shelf = state_.shelf(), topic = std::move(topic),
+                     positions = std::move(positions)] { return pick_events(*shelf, topic, positions); },
+                    std::move(done));
+}
+
 void PackReads::position_of(std::string topic, Offset offset, Done<Position> done) {
   ask<Position>(
       [shelf = state_.shelf(), topic = std::move(topic), offset]() -> PackResult<Position> {

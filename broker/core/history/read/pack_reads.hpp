@@ -13,6 +13,7 @@
 
 #include "broker/core/history/objects/bucket_link.hpp"
 #include "broker/core/history/read/pack_counts.hpp"
+#include "broker/core/history/read/pack_picks.hpp"
 #include "broker/core/history/read/pack_windows.hpp"
 #include "broker/core/history/read/read_ahead.hpp"
 #include "broker/core/history/shelf/local_state.hpp"
@@ -34,6 +35,8 @@ class PackReads {
   void events(PackQuery query, Done<PackedEvents> done);
   /// Puts what a forward reader will ask for next into the cache. Does nothing while another call is in flight.
   void prepare(PackQuery query);
+  /// pick_events.
+  void pick(std::string topic, std::vector<Position> positions, Done<PickedEvents> done);
   /// The position of the topic's first event at or above the offset, or the one behind the shelf.
   void position_of(std::string topic, Offset offset, Done<Position> done);
   /// find_time.
