@@ -20,9 +20,16 @@ enum class Errc : std::uint8_t {
   evicted = 11,     ///< these events are only in the bucket, and must be fetched first
 };
 
+/// What the server has said about an error with the code bucket_down.
+enum class Outage : std::uint8_t {
+  unexplained = 1,
+  no_bucket = 2,  ///< the bucket does not exist, so neither do the objects that were seen in it
+};
+
 struct Error {
   Errc code;
   std::string text;  ///< names the file and the way out
+  Outage outage = Outage::unexplained;
 };
 
 }  // namespace weir::storage

@@ -20,6 +20,7 @@ constexpr std::array<std::string_view, 6> kTransientCodes = {
 
 /// The object is in an archive class, such as Glacier.
 constexpr std::string_view kArchivedCode = "InvalidObjectState";
+constexpr std::string_view kNoBucketCode = "NoSuchBucket";
 
 Cause cause_of(unsigned status, const std::string& code) {
   // A 404 without its code may come from a proxy, and says nothing about the object.
@@ -67,7 +68,7 @@ std::string advice_on(const ResponseHead& head, const ErrorDocument& error, cons
            (target.empty() ? "" : ", so point bucket.url at " + quotable(target, request.credentials));
   }
   if (!advice.empty()) { return advice; }
-  if (error.code == "NoSuchBucket") { return "; create the bucket, or correct bucket.url"; }
+  if (error.code == kNoBucketCode) { return "; create the bucket, or correct bucket.url"; }
   if (const std::string clock = clock_advice(head.date, request.at); !clock.empty()) { return "; " + clock; }
   if (error.code == "RequestTimeTooSkewed") { return "; synchronize this machine's clock"; }
   if (error.code == "AuthorizationHeaderMalformed") { return "; check bucket.region, which is " + request.region; }
@@ -83,6 +84,7 @@ Failure failure_of(const ResponseHead& head, const ErrorDocument& error, const S
   if (!error.message.empty()) { failure.text += " (" + quotable(error.message, request.credentials) + ')'; }
   if (failure.cause == Cause::refused) { failure.text += advice_on(head, error, request); }
   if (error.code == kArchivedCode) { failure.text += "; move the object back from its archive class"; }
+  if (error.code == kNoBucketCode) { failure.outage = storage::Outage::no_bucket; }
   return failure;
 }
 

@@ -9,6 +9,7 @@
 
 #include "broker/s3/credentials.hpp"
 #include "broker/s3/documents.hpp"
+#include "storage/error.hpp"
 
 namespace weir::broker::s3 {
 
@@ -23,6 +24,7 @@ enum class Cause : std::uint8_t {
 struct Failure {
   Cause cause;
   std::string text;
+  storage::Outage outage = storage::Outage::unexplained;
 };
 
 template <class T>

@@ -121,7 +121,9 @@ class Client final : public storage::ObjectStore {
     for (int pages = 0; pages < kEmptyPagesMax; ++pages) {
       const auto document = list_once(query);
       // Only objects can be bad: NoSuchKey means that the server took the bucket's name for a key.
-      if (!document) { return failed("list of", prefix, {Cause::refused, document.error().text}); }
+      if (!document) {
+        return failed("list of", prefix, {Cause::refused, document.error().text, document.error().outage});
+      }
       storage::ObjectPage page = page_of(*document, prefix, after);
       if (!page.objects.empty() || !page.has_more) { return page; }
       if (document->next_token.empty()) { break; }
@@ -142,7 +144,8 @@ class Client final : public storage::ObjectStore {
     const std::string scheme = address_.server.scheme == Scheme::https ? "https://" : "http://";
     return std::unexpected(storage::Error{
         .code = failure.cause == Cause::bad_object ? storage::Errc::bad_object : storage::Errc::bucket_down,
-        .text = action + ' ' + scheme + address_.authority + path_of(key) + ": " + failure.text});
+        .text = action + ' ' + scheme + address_.authority + path_of(key) + ": " + failure.text,
+        .outage = failure.outage});
   }
 
   [[nodiscard]] Attempted<ListDocument> list_once(const Fields& query) {

@@ -5,7 +5,7 @@ servers."""
 import os
 import unittest
 
-from s3_driven import BadObject, BucketDown, Client
+from s3_driven import BadObject, BucketDown, Client, NoBucket
 from s3_servers import BUCKET, PREFIX, write_credentials
 from s3_stand_in import open_bucket_server
 from secrets_in_output import new_secret
@@ -87,14 +87,14 @@ class Contract(unittest.TestCase):
             calls = [self.client.begin_get("pack", part * MIB, MIB) for part in range(16)]
             self.assertTrue(b"".join(map(self.client.bytes_of, calls)) == data)
 
-    def assert_down(self, client: Client, text: str) -> None:
+    def assert_down(self, client: Client, text: str, kind: type[BucketDown] = BucketDown) -> None:
         for call in (["size", "a"], ["get", "a", 0, 1, client.new_file()], ["list", "", ""], ["remove", "a"]):
-            with self.subTest(call=call[0]), self.assertRaisesRegex(BucketDown, text):
+            with self.subTest(call=call[0]), self.assertRaisesRegex(kind, text):
                 client.call(*call)
 
     def test_a_missing_bucket_is_no_missing_object(self) -> None:
         with Client(self.server, self.server.url.replace(BUCKET, "no-such-bucket")) as client:
-            self.assert_down(client, "NoSuchBucket.*create the bucket")
+            self.assert_down(client, "NoSuchBucket.*create the bucket", NoBucket)
 
     def test_a_wrong_key_is_no_missing_object(self) -> None:
         file, key_id, secret = self.server.credentials_file, self.server.key_id, self.server.secret

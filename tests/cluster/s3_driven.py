@@ -15,6 +15,10 @@ class BucketDown(Exception):
     pass
 
 
+class NoBucket(BucketDown):
+    pass
+
+
 class BadObject(Exception):
     pass
 
@@ -59,7 +63,7 @@ class Client:
             self.results[int(done)] = fields
         outcome, *fields = self.results.pop(number)
         if outcome != "ok":
-            raise {"bad_object": BadObject, "bucket_down": BucketDown}[outcome](*fields)
+            raise {"bad_object": BadObject, "bucket_down": BucketDown, "no_bucket": NoBucket}[outcome](*fields)
         return fields
 
     def call(self, *words: object) -> list[str]:

@@ -4,7 +4,7 @@
 //
 // NAME is `proxy` or one of AWS's variables. Its own environment does not count.
 // Each line of input is a call, `NUMBER OPERATION ARGUMENT...` with tabs in between, and runs on a thread of its own.
-// Its result is a line `NUMBER ok|bad_object|bucket_down FIELD...`. Objects are passed in files.
+// Its result is a line `NUMBER ok|bad_object|bucket_down|no_bucket FIELD...`. Objects are passed in files.
 #include <fstream>
 #include <future>
 #include <iostream>
@@ -25,6 +25,7 @@ using Words = std::vector<std::string>;
 template <class T, class Show>
 std::string result_line(const std::expected<T, weir::storage::Error>& result, Show show) {
   if (!result) {
+    if (result.error().outage == weir::storage::Outage::no_bucket) { return "no_bucket\t" + result.error().text; }
     const bool is_bad_object = result.error().code == weir::storage::Errc::bad_object;
     return (is_bad_object ? "bad_object\t" : "bucket_down\t") + result.error().text;
   }

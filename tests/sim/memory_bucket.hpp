@@ -117,7 +117,8 @@ class MemoryBucket final : public storage::ObjectStore {
   }
   [[nodiscard]] static Result<void> end(BucketFault fault) {
     if (fault == BucketFault::no_bucket) {
-      return std::unexpected(storage::Error{storage::Errc::bucket_down, "status 404 NoSuchBucket"});
+      return std::unexpected(
+          storage::Error{storage::Errc::bucket_down, "the bucket does not exist", storage::Outage::no_bucket});
     }
     if (fault != BucketFault::fails && fault != BucketFault::fails_after) { return {}; }
     return std::unexpected(storage::Error{storage::Errc::bucket_down, "the bucket does not respond"});

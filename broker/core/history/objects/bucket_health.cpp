@@ -10,8 +10,6 @@ namespace {
 
 constexpr std::uint64_t kProbeInOutageUs = 500'000;
 constexpr std::uint64_t kProbeMaxUs = 60'000'000;
-/// The error code of S3, which the text of a refusal quotes.
-constexpr std::string_view kNoSuchBucket = "NoSuchBucket";
 
 [[nodiscard]] std::string_view failure_text(BucketUse use) {
   switch (use) {
@@ -56,7 +54,7 @@ void BucketHealth::failed(BucketUse use, const storage::Error& error) {
   const bool is_outage = error.code == storage::Errc::bucket_down;
   if (!is_outage && error.code != storage::Errc::bad_object) { return; }
   ++failures_;
-  losses_ += error.text.contains(kNoSuchBucket) ? 1 : 0;
+  losses_ += error.outage == storage::Outage::no_bucket ? 1 : 0;
   if (use == BucketUse::reading && !is_outage) { return; }
   if (use == BucketUse::reading && !is_down()) { probed_us_ = clock_.steady_us(); }
   if (use != BucketUse::reading && is_outage && !is_down()) { probed_us_.reset(); }
