@@ -272,6 +272,8 @@ enum class PackAction : std::uint8_t {
   mark = 4,   ///< changes nothing; a member needs an entry to take a checkpoint
   erase = 5,  ///< what was removed up to entry `last` must leave all disks
   store = 6,  ///< the pack from `first` to `last` has a verified copy in the bucket
+  // --- from Level::upload_bound on
+  archive = 7,  ///< no entry behind `last` was uploaded to the bucket; 0 = this entry's leader may upload any
 };
 
 /// The last tombstone of a deleted key that a topic loses.

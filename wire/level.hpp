@@ -34,6 +34,7 @@ enum class Level : std::uint16_t {
   kafka = 5,            ///< KAFKA entries, batches of producers, and partitions
   saved_state_10 = 6,   ///< the saved state has version 10
   standby = 6,          ///< events whose client has chosen their partition (PublishEntry::placed_event)
+  upload_bound = 6,     ///< PackAction::archive
 };
 
 /// The highest level that this build knows.

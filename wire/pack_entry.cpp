@@ -121,9 +121,10 @@ std::expected<PackEntry, Error> decode_pack(const raft::Bytes& data) {
   rules.that(table->time_ms().has_value(), "time: present");
   rules.number(entry.time_ms, "time: below 2^62");
   rules.number(entry.last.value, "last: below 2^62");
-  rules.that(entry.action >= PackAction::cut && entry.action <= PackAction::store, "action: a known one");
+  rules.that(entry.action >= PackAction::cut && entry.action <= PackAction::archive, "action: a known one");
   rules.that(names_packs == (entry.first != raft::Index{}), "first: of a merge, a drop or a store");
-  rules.that((entry.action == PackAction::mark) == (entry.last == raft::Index{}), "last: of all but a mark");
+  rules.that(entry.action == PackAction::archive || (entry.action == PackAction::mark) == (entry.last == raft::Index{}),
+             "last: of all but a mark");
   rules.that(entry.first <= entry.last, "first: at most last");
   rules.that(entry.action == PackAction::merge || entry.compaction == Compaction{}, "compaction: of a merge");
   if (!rules.hold()) { return rules.error(); }

@@ -39,6 +39,7 @@ void Node::Parts::list_tasks(Node& node, const Disk& disk) {
   tasks.add(take_checkpoint, kEveryTick, DependsOn::state);
   tasks.add(packing.packer(), kEveryTick, DependsOn::state);
   tasks.add(go_on_cutting, kEveryTick, DependsOn::role);
+  tasks.add(tiering.terms(), kEveryTick, DependsOn::role);
   if (disk.bucket() != nullptr) { list_bucket_tasks(); }
   tasks.add(tiering.eviction(), kEveryTick, DependsOn::state);
   tasks.add(replica, kEveryTick, DependsOn::log);

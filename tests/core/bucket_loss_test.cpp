@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "broker/core/history/archive/archive_format.hpp"
 #include "broker/core/history/archive/sweep.hpp"
 #include "tests/core/bucket_node.hpp"
@@ -242,6 +244,30 @@ TEST(CopiedDisks, ThatAreBehindTheBucketStayFencedAfterARestart) {
 
 TEST(CopiedDisks, ThatAreAheadOfTheBucketAreFencedToo) {
   expect_fence(20);
+}
+
+TEST(CopiedDisks, ThatAreAheadOfTheBucketAndHaveTrimmedTheirLogAreFenced) {
+  for (const bool has_original_written : {true, false}) {
+    BucketNode original;
+    for (int event = 0; event < 10; ++event) { original.put("original"); }
+    original.pass_until([&original] { return is_all_safe(original); });
+    const raft::Index last_uploaded = original.state().applied_index();
+
+    BucketNode copy;  // it shares the first entries
+    copy.fail(BucketFault::fails);
+    copy.restart();
+    for (int event = 0; event < 100; ++event) { copy.put("copy", 20'000); }
+    copy.pack_all();
+    copy.pass_until([&] { return copy.store().first_index() > last_uploaded; });
+    if (has_original_written) { copy.bucket->objects() = original.bucket->objects(); }
+    copy.heal();
+    copy.restart();
+    copy.pass_ms(3 * kDeleteAfterMs);
+    EXPECT_EQ(copy.status().trouble.contains("weir recover"), has_original_written);
+    EXPECT_EQ(copy.keys_with("/manifests/") == original.keys_with("/manifests/"), has_original_written);
+    EXPECT_EQ(std::ranges::includes(copy.keys_with(""), original.keys_with("")), has_original_written);
+    EXPECT_EQ(is_all_safe(copy), !has_original_written) << "a long outage is no other history";
+  }
 }
 
 // --- merges that wait

@@ -450,6 +450,8 @@ TEST(PackEntry, ComesBackAsItWasMade) {
                                        {7, PackAction::drop, raft::Index{9}, raft::Index{9}},
                                        {7, PackAction::store, raft::Index{2}, raft::Index{9}, {}, sample_copy()},
                                        {0, PackAction::mark},
+                                       {7, PackAction::archive},
+                                       {7, PackAction::archive, {}, raft::Index{9}},
                                        {7, PackAction::erase, {}, raft::Index{9}}};
   for (const PackEntry& entry : entries) {
     const auto bytes = encode(entry);
@@ -470,7 +472,7 @@ TEST(PackEntry, Fault088LiesAreRefused) {
   EXPECT_TRUE(refused(PackAction::cut, 0, 9, kNumberLimit));
   EXPECT_TRUE(refused(PackAction::cut, 0, kNumberLimit));
   EXPECT_TRUE(refused(PackAction{0}, 0, 9));
-  EXPECT_TRUE(refused(PackAction{7}, 0, 9));
+  EXPECT_TRUE(refused(PackAction{8}, 0, 9));
   for (const auto spoil :
        {+[](PackCopy& copy) { copy.pack = 0; }, +[](PackCopy& copy) { copy.key = ""; },
         +[](PackCopy& copy) { copy.key = "a\nb"; }, +[](PackCopy& copy) { copy.key.resize(256, 'k'); },

@@ -35,7 +35,8 @@ Tiering::Tiering(const Packing::Uses& uses, Packing& packing, const BackupSource
                  .log_time = uses.log_time,
                  .clock = uses.clock,
                  .life = uses.life}),
-      lost_(uses.state, uses.replica, uses.log_time, uses.disk, uses.clock) {}
+      lost_(uses.state, uses.replica, uses.log_time, uses.disk, uses.clock),
+      terms_(uses.state, uses.replica) {}
 
 void Tiering::check_objects() {
   for (wire::CopyMessage& bad : link_.bad_objects().poll()) { report(std::move(bad)); }
@@ -68,7 +69,7 @@ void Tiering::follow_fence() {
 /// Until an entry of its own term is applied, a leader may not know all packs and copies.
 bool Tiering::should_write() const {
   return node_.replica.leads() && !link_.is_read_only() && !node_.members.epoch().empty() &&
-         node_.replica.is_in_own_term(node_.state.applied_index());
+         node_.replica.is_in_own_term(node_.state.applied_index()) && !terms_.lacks_bound();
 }
 
 void Tiering::begin_to_write() {
@@ -95,6 +96,7 @@ void Tiering::begin_to_write() {
                                .trimming = node_.trimming,
                                .erasure = packing_.erasure(),
                                .backup = backup_,
+                               .terms = terms_,
                                .link = link_,
                                .disk = node_.disk,
                                .clock = node_.clock,

@@ -30,6 +30,7 @@ class Tiering : public Task {
 
   [[nodiscard]] Eviction& eviction() { return eviction_; }
   [[nodiscard]] LostPacks& lost_packs() { return lost_; }
+  [[nodiscard]] UploadTerms& terms() { return terms_; }
 
   [[nodiscard]] BucketStatus status() const;
   /// Adds what becomes of the bucket's objects, if the members have erased their files now.
@@ -56,6 +57,7 @@ class Tiering : public Task {
   CopyTasks tasks_;
   Eviction eviction_;
   LostPacks lost_;
+  UploadTerms terms_;
   bool is_fenced_ = false;
   // --- while this node leads
   bool has_proposed_fence_ = false;

@@ -132,6 +132,10 @@ void Model::apply(const wire::PackEntry& entry) {
   if (level_ < wire::Level::packs) { return verdict_.fail("a PACK entry is committed below its feature level"); }
   coverage_.erasures += entry.action == wire::PackAction::erase ? 1 : 0;
   if (entry.action == wire::PackAction::mark || entry.action == wire::PackAction::erase) { return; }
+  if (entry.action == wire::PackAction::archive) {
+    if (level_ < wire::Level::upload_bound) { verdict_.fail("a bound of uploads is committed below its level"); }
+    return;
+  }
   if (entry.action == wire::PackAction::store) { return record(entry); }
   const auto first = std::ranges::find(packs_, entry.first, &Pack::first);
   const auto last = std::ranges::find(packs_, entry.last, &Pack::last);

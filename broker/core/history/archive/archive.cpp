@@ -22,7 +22,7 @@ constexpr std::uint64_t kSweepsPerDelay = 24;
 void Archive::poll() {
   if (has_other_history_) { return; }
   const bool is_down = node_.link.health().is_down();
-  if (tail_) {
+  if (tail_ && node_.terms.may_upload()) {
     follow_tail();
     follow_distrusted();
     const bool may_begin = !is_down && pause_.is_over(node_.clock.steady_us()) && !node_.state.is_applying();
@@ -85,9 +85,9 @@ void Archive::audit() {
       }));
 }
 
-/// The bucket has only committed entries. One that the log no longer has cannot be compared.
+/// The bucket has only committed entries. For one that the log no longer has, the bound must suffice.
 void Archive::compare_history(const Begun& begun, const Audit& found) {
-  if (found.last > node_.state.applied_index()) { return stop_for_other_history(); }
+  if (!node_.terms.may_have_uploaded(found.last)) { return stop_for_other_history(); }
   if (!found.last_entry || found.last_entry->index != found.last) { return audited(begun, found); }
   node_.read_entries(
       found.last, found.last, scope_,
@@ -107,6 +107,7 @@ void Archive::stop_for_other_history() {
 void Archive::audited(const Begun& begun, const Audit& found) {
   check_ = Check::sweep_due;
   check_pause_.reset();
+  node_.terms.begin_uploads();
   audited_losses_ = begun.losses;
   for (const wire::PackCopy& copy : found.missing) {
     const StoredPack* const stored = node_.state.packs().stored().find(copy.pack);

@@ -1,6 +1,7 @@
 // What the parts need that keep a restorable copy of the log in the bucket. All of it outlives them.
 #pragma once
 
+#include "broker/core/history/archive/upload_terms.hpp"
 #include "broker/core/history/checkpoints/backup_source.hpp"
 #include "broker/core/history/checkpoints/checkpoints.hpp"
 #include "broker/core/history/checkpoints/log_trimming.hpp"
@@ -20,6 +21,7 @@ struct ArchiveUses {
   LogTrimming& trimming;
   const Erasure& erasure;
   const BackupSource& backup;
+  UploadTerms& terms;
   BucketLink& link;
   Disk& disk;
   const Clock& clock;

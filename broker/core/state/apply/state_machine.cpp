@@ -115,7 +115,7 @@ Applied StateMachine::apply_at_once(const DecodedEntry& entry, const Past& past)
   } else if (const auto* raised = entry.level(); raised != nullptr && raised->level > level()) {
     raise_level(raised->level);
   } else if (const auto* packing = entry.pack()) {
-    pack(*packing);
+    pack(*packing, entry.term);
   }
   return applied;
 }
@@ -297,7 +297,7 @@ void StateMachine::free_packed() {
 
 // --- packs: what a PACK entry does
 
-void StateMachine::pack(const wire::PackEntry& entry) {
+void StateMachine::pack(const wire::PackEntry& entry, raft::Term term) {
   if (level() < wire::Level::packs || entry.last >= applied_index_) { return; }
   switch (entry.action) {
     case wire::PackAction::cut:
@@ -320,6 +320,11 @@ void StateMachine::pack(const wire::PackEntry& entry) {
       return;
     case wire::PackAction::store:
       tables_.packs.store(entry.first, {.copy = entry.copy, .stored_at = applied_index_});
+      return;
+    case wire::PackAction::archive:
+      if (level() >= wire::Level::upload_bound) {
+        tables_.upload_bound = {.term = entry.last == raft::Index{} ? term : upload_bound().term, .last = entry.last};
+      }
       return;
     case wire::PackAction::mark:
       return;

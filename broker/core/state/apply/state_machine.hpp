@@ -111,7 +111,7 @@ class StateMachine : public StateView {
   void raise_level(wire::Level level);
   /// This entry has removed events or claims.
   void note_removal();
-  void pack(const wire::PackEntry& entry);
+  void pack(const wire::PackEntry& entry, raft::Term term);
   void compact(const wire::Compaction& compaction);
   void cut(raft::Index last);
   /// Floors have risen: drops what is no longer needed.

@@ -28,6 +28,7 @@ class StateView {
   [[nodiscard]] const Senders& senders() const { return tables_.senders; }
   [[nodiscard]] const KafkaState& kafka() const { return tables_.kafka; }
   [[nodiscard]] const PackTable& packs() const { return tables_.packs; }
+  [[nodiscard]] const UploadBound& upload_bound() const { return tables_.upload_bound; }
 
   /// The lease under which this id is claimed at the moment; null if there is none. `hash` is that of topic, source and
   /// id.

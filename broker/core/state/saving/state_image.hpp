@@ -73,6 +73,7 @@
 //        value u64}; compact u8: 0 not set 1 off 2 on; senders}
 //
 // Version 10 has all that 9 has, and:
+//     the term u64 and the last index u64 of the UploadBound
 //
 // A reader refuses later versions and left-over bytes.
 #pragma once

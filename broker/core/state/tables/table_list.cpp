@@ -184,6 +184,27 @@ constexpr Section kRulesSection{
     .save = [](const Tables& tables, const BuiltHistory&, ImageWriter& image) { tables.topics.save_rules(image); },
     .restore = [](ImageReader& image, const RestoreTarget& to) { return to.tables.topics.restore_rules(image); }};
 
+constexpr Section kUploadBoundSection{.since = kVersionOfLevel6,
+                                      .save =
+                                          [](const Tables& tables, const BuiltHistory&, ImageWriter& image) {
+                                            image.number(tables.upload_bound.term.value);
+                                            image.number(tables.upload_bound.last.value);
+                                          },
+                                      .restore =
+                                          [](ImageReader& image, const RestoreTarget& to) {
+                                            to.tables.upload_bound = {.term = raft::Term{image.u64()},
+                                                                      .last = raft::Index{image.u64()}};
+                                            return true;
+                                          },
+                                      .tag = 27,
+                                      .digest =
+                                          [](const Tables& tables, std::uint64_t tag, std::string& out) {
+                                            const UploadBound& bound = tables.upload_bound;
+                                            if (bound.term != raft::Term{}) {
+                                              put_numbers(out, {tag, bound.term.value, bound.last.value});
+                                            }
+                                          }};
+
 // --- the list
 
 /// In the order of the saved state. A new table comes last, with a new version, and a tag that neither another table
@@ -203,6 +224,7 @@ constexpr std::array kSections{
     kPacksSection,
     kBuiltSection,
     kRulesSection,
+    kUploadBoundSection,
 };
 
 constexpr auto kSectionsByTag = [] {

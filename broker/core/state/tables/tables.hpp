@@ -12,6 +12,7 @@
 #include "broker/core/state/tables/tokens.hpp"
 #include "broker/core/state/tables/topics/senders.hpp"
 #include "broker/core/state/tables/topics/topics.hpp"
+#include "broker/core/state/tables/upload_bound.hpp"
 
 namespace weir::broker {
 
@@ -26,6 +27,7 @@ struct Tables {
   Schedule schedule;
   KafkaState kafka;
   PackTable packs;
+  UploadBound upload_bound;
 };
 
 }  // namespace weir::broker
