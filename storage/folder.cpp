@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "raft/check.hpp"
 #include "storage/file.hpp"
 #include "storage/log/segment_seal.hpp"
 
@@ -74,7 +75,14 @@ std::expected<std::vector<std::string>, Error> list_generations(const std::strin
   return names;
 }
 
+/// By what the disk says, and not by what this process remembers.
+bool is_named_by_current(const fs::path& generation) {
+  const auto current = File::open(generation.parent_path() / "CURRENT", O_RDONLY, "read");
+  return current && read_text(current->descriptor()).starts_with(generation.filename().string());
+}
+
 std::expected<void, Error> remove_generation(const std::string& generation) {
+  WEIR_CHECK(!is_named_by_current(generation), generation);
   std::error_code code;
   for (fs::directory_iterator it(generation, code), end; !code && it != end; it.increment(code)) {
     if (unlink(it->path().c_str()) != 0 && errno != ENOENT) {

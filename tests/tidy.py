@@ -89,6 +89,13 @@ OWN_TASK_WAYS = {
     r"(\.|->)work\(": "work gets onto a lane with in_lane()",
 }
 
+# The sources whose deletions docs/design/deletions.md accounts for.
+DELETION = re.compile(r"\b(unlink|rmdir|remove_all|(fs|filesystem)::remove|bucket_?(\.|->)remove)\(")
+DELETING_SOURCES = set(
+    """bucket_probe checkpoint_file env folder id_run id_run_files pack_files restore sealed_object segment_files
+    segment_open segment_seal sweep""".split()
+)
+
 LINES_MAX_RAFT = 400
 LINES_MAX = 500
 LINES_MAX_TESTS = 800
@@ -240,6 +247,12 @@ def tasks_have_one_shape(source):
         for way, text in OWN_TASK_WAYS.items():
             for match in re.finditer(way, source.code):
                 yield line_of(source.code, match.start()), f"{text} (docs/design/tasks.md)"
+
+
+def deletions_are_listed(source):
+    if source.is_cpp and source.folder in ("broker", "storage") and source.path.stem not in DELETING_SOURCES:
+        for match in DELETION.finditer(source.code):
+            yield line_of(source.code, match.start()), "list it in docs/design/deletions.md and in DELETING_SOURCES"
 
 
 def lmdb_has_one_includer(source):
@@ -491,6 +504,7 @@ RULES = [
     raft_is_pure,
     core_has_no_shell,
     tasks_have_one_shape,
+    deletions_are_listed,
     lmdb_has_one_includer,
     generated_headers_stay_in_wire,
     file_length,

@@ -73,6 +73,8 @@ BAD = [
     ("tasks_have_one_shape", "broker/core/node.cpp", "std::weak_ptr<void> alive;\n"),
     ("tasks_have_one_shape", "broker/core/node.cpp", "auto f = [self = weak_from_this()] {};\n"),
     ("tasks_have_one_shape", "broker/core/node.cpp", "void f() { disk_.work(lane, step, done); }\n"),
+    ("deletions_are_listed", "storage/scrub.cpp", "void f() { unlink(path); }\n"),
+    ("deletions_are_listed", "broker/core/node.cpp", "void f() { bucket.remove(key); }\n"),
     ("lmdb_has_one_includer", "storage/log_store.cpp", "#include <lmdb.h>\n"),
     ("lmdb_has_one_includer", "broker/env.cpp", "#include <lmdb.h>\n"),
     ("generated_headers_stay_in_wire", "wire/entry.hpp", HEADER + '#include "wire/entry_generated.h"\n'),

@@ -332,6 +332,7 @@ void CheckpointFiles::strip_states(raft::Index after, raft::Index active_first) 
 // The old file is verified as it is read, so damaged bytes never get a fresh checksum. `record` keeps it from being
 // unlinked before the rename, if it is forgotten meanwhile.
 std::expected<void, Error> CheckpointFiles::strip_state(const CheckpointRecord& record) {
+  WEIR_CHECK(record.index < records().back().index, record.index);
   auto checkpoint = read_checkpoint(record.file->path());
   if (!checkpoint) { return std::unexpected(std::move(checkpoint.error())); }
   checkpoint->state = {};
@@ -362,6 +363,9 @@ std::vector<CheckpointRecord> CheckpointFiles::forget(raft::Index first_index, r
   const auto kept = std::ranges::lower_bound(records_, needed, {}, &CheckpointRecord::index);
   std::vector<CheckpointRecord> forgotten(records_.begin(), kept);
   records_.erase(records_.begin(), kept);
+  WEIR_CHECK(forgotten.empty() ||
+                 (forgotten.back().index < first_index && sendable_index(records_, active_first) != raft::Index{}),
+             first_index, active_first);
   const auto is_passed = [this](const CheckpointRecord& record) {
     return !records_.empty() && record.index < records_.back().index;
   };

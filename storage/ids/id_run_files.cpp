@@ -13,6 +13,7 @@
 #include <string_view>
 #include <system_error>
 
+#include "raft/check.hpp"
 #include "storage/checkpoints/checkpoint_file.hpp"
 #include "storage/file.hpp"
 #include "storage/folder.hpp"
@@ -207,6 +208,9 @@ void IdRunFiles::merge(raft::Index first_needed) {
     }
     auto run = put_in_place(parts.front()->first_index(), parts.back()->last_index());
     if (!run) { return; }
+    WEIR_CHECK(
+        (*run)->first_index() == parts.front()->first_index() && (*run)->last_index() == parts.back()->last_index(),
+        (*run)->first_index(), (*run)->last_index());
     all.erase(begin, all.cend());
     all.push_back(*std::move(run));
     publish(std::move(all));

@@ -190,11 +190,13 @@ std::expected<void, Error> LogWriter::drop_before(raft::Index index) {
   const auto after = std::ranges::upper_bound(*segments, needed, {}, first_index_of);
   if (after == segments->begin() || std::prev(after) == segments->begin()) { return {}; }
   const auto oldest = std::prev(after);
+  const raft::Index first = first_index_of(*oldest);
+  WEIR_CHECK(first <= index && first <= files_.snapshot_index().next(), first, index, files_.snapshot_index());
   Segments now(oldest, segments->end());
   if (auto saved = state_.save(state_.hard_state(), records_of(now)); !saved) { return fail(std::move(saved.error())); }
   files_.replace(std::move(now), {segments->begin(), oldest});
   files_.forget_checkpoints();
-  tail_.forget_before(first_index_of(*oldest));
+  tail_.forget_before(first);
   return {};
 }
 

@@ -82,6 +82,7 @@ std::expected<Taken, Error> SegmentFiles::take(const std::string& path) {
 
 void SegmentFiles::remove(std::vector<std::string> paths) {
   if (paths.empty()) { return; }
+  WEIR_CHECK(std::ranges::find(paths, options_.folder) == paths.end(), options_.folder);
   {
     const std::scoped_lock lock(mutex_);
     for (std::string& path : paths) { to_remove_.push_back(std::move(path)); }

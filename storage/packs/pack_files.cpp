@@ -12,6 +12,7 @@
 #include <system_error>
 #include <utility>
 
+#include "raft/check.hpp"
 #include "storage/file.hpp"
 #include "storage/folder.hpp"
 #include "storage/log/segment_files.hpp"
@@ -237,7 +238,10 @@ std::expected<PackFilePtr, Error> PackFiles::put(std::uint64_t number, std::stri
   const std::scoped_lock lock(mutex_);
   if (!generation_) { return replaced_by_snapshot(); }
   if (!stored) { return std::unexpected(std::move(stored.error())); }
-  if (const auto older = replace(number, pack)) { older->file_.remove_when_unused(segment_files_); }
+  if (const auto older = replace(number, pack)) {
+    WEIR_CHECK(older->record().copy < record.copy, number, record.copy);  // a start keeps the highest
+    older->file_.remove_when_unused(segment_files_);
+  }
   return PackFilePtr(pack);
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "raft/check.hpp"
+
 namespace weir::broker {
 
 std::optional<BucketResult<Swept>> Sweep::operator()(storage::ObjectStore& bucket) {
@@ -32,8 +34,13 @@ BucketResult<void> Sweep::choose_base(storage::ObjectStore& bucket) {
     if (!*is_whole) { continue; }
     base_ = base.key.state;
     manifest_ = *std::move(manifest);
+    named_.insert(base.manifest.key);
   }
   if (!base_) { return {}; }
+  for (std::size_t part = 0; part < manifest_.part_bytes.size(); ++part) { named_.insert(keys_.of(*base_, part)); }
+  for (const StateManifest::Pack& pack : manifest_.packs) {
+    if (pack.stored) { named_.insert(pack.stored->copy.key); }
+  }
   for (auto older = states->begin(); older != behind; ++older) { outdated_.push_back(older->key.state); }
   std::ranges::sort(outdated_);
   listings_ = {Listing(keys_.packs()), Listing(keys_.tails()), Listing(keys_.parts()), Listing(keys_.manifests())};
@@ -45,11 +52,21 @@ BucketResult<void> Sweep::sweep_page(storage::ObjectStore& bucket) {
   if (!page) { return std::unexpected(page.error()); }
   for (const storage::ObjectInfo& object : *page) {
     if (!is_obsolete(object.key)) { continue; }
+    WEIR_CHECK(!must_stay(object.key), object.key);
     if (auto removed = bucket.remove(object.key); !removed) { return removed; }
     ++swept_.deleted;
   }
   if (listings_.back().is_over()) { listings_.pop_back(); }
   return {};
+}
+
+bool Sweep::must_stay(const std::string& key) const {
+  raft::Index index;
+  if (const auto pack = keys_.pack(key)) { index = raft::Index{pack->number}; }
+  if (const auto tail = keys_.tail(key)) { index = tail->last; }
+  if (const auto part = keys_.part(key)) { index = part->index; }
+  if (const auto manifest = keys_.manifest(key)) { index = manifest->state.index; }
+  return !keys_.is_own(key) || named_.contains(key) || index > base_->index;
 }
 
 /// A key that weir does not make is never obsolete.

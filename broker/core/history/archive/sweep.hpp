@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -33,12 +34,15 @@ class Sweep {
   [[nodiscard]] BucketResult<void> choose_base(storage::ObjectStore& bucket);
   [[nodiscard]] BucketResult<void> sweep_page(storage::ObjectStore& bucket);
   [[nodiscard]] bool is_obsolete(const std::string& key) const;
+  /// Whether the base names the object, or it is newer, or another cluster's. No such object is obsolete.
+  [[nodiscard]] bool must_stay(const std::string& key) const;
 
   ObjectKeys keys_;
   std::uint64_t base_ms_;
   StoredPacks in_use_;
   std::optional<StateKey> base_;
   StateManifest manifest_;          ///< of the base
+  std::set<std::string> named_;     ///< the keys of the base's own objects, and of the copies in its manifest
   std::vector<StateKey> outdated_;  ///< complete states that are older than the base, ascending
   std::vector<Listing> listings_;   ///< that are left; the last one comes first
   Swept swept_;

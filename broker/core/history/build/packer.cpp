@@ -5,6 +5,7 @@
 
 #include "broker/core/history/objects/pack_objects.hpp"
 #include "broker/core/history/shelf/pack_keys.hpp"
+#include "raft/check.hpp"
 
 namespace weir::broker {
 namespace {
@@ -167,6 +168,7 @@ std::optional<BuiltPack> Packer::take_into_use(FinishedJob built) {
 
 /// No shelf has had it. The checkpoint that made its job needless may have been the last for a long time.
 void Packer::discard(std::uint64_t number) {
+  WEIR_CHECK(state_.shelf()->packs.find(number) == nullptr && state_.local_packs().job(number) == nullptr, number);
   disk_.packs()->remove({&number, 1});
 }
 

@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "raft/check.hpp"
+
 namespace weir::broker {
 namespace {
 
@@ -74,6 +76,8 @@ void LogTrimming::trim() {
   const raft::Index needed = first_to_keep(*needs);
   kept_from_ = needed;
   if (needed <= disk_.first_index()) { return; }
+  WEIR_CHECK(needed <= state_.first_needed() && needed <= trimmed_for_.next(), needed, state_.first_needed(),
+             trimmed_for_);
   if (dropping_) {
     has_more_to_drop_ = true;
   } else {
@@ -127,7 +131,17 @@ void LogTrimming::remove_packs(const StateNeeds& needs) {
   if (store == nullptr) { return; }
   std::vector<std::uint64_t> numbers;
   for (const storage::PackFilePtr& file : packs_beyond(*store, needs)) { numbers.push_back(file->number()); }
+  for (const std::uint64_t number : numbers) { check_is_unused(number); }
   if (!numbers.empty()) { store->remove(numbers); }
+}
+
+/// A start begins with the newest checkpoint, and a follower with the one that can be sent.
+void LogTrimming::check_is_unused(std::uint64_t pack) const {
+  WEIR_CHECK(state_.shelf()->packs.find(pack) == nullptr && state_.local_packs().job(pack) == nullptr, pack);
+  for (const raft::Index checkpoint : {trimmed_for_, checkpoints_.newest()}) {
+    const StateNeeds* const needs = checkpoints_.needs(checkpoint);
+    WEIR_CHECK(needs == nullptr || needs->shelf->packs.find(pack) == nullptr, pack, checkpoint);
+  }
 }
 
 std::uint64_t LogTrimming::bytes_beyond(const StateNeeds& needs) const {

@@ -68,6 +68,7 @@ class LogTrimming : public Task {
   /// Brings the holds up to date, and returns the first entry that must stay.
   [[nodiscard]] raft::Index first_to_keep(const StateNeeds& needs);
   void remove_packs(const StateNeeds& needs);
+  void check_is_unused(std::uint64_t pack) const;
   /// The size of the files that a start with these needs could do without.
   [[nodiscard]] std::uint64_t bytes_beyond(const StateNeeds& needs) const;
   /// The end of the log files that are packed, but that a start with these needs uses, if they are worth freeing.

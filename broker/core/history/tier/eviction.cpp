@@ -57,9 +57,17 @@ void Eviction::passed(EvictionPass::Result result) {
     node_.link.bad_objects().suspect(bad.copy.pack, bad.copy.key, bad.why);
   }
   for (EvictionPass::NewFile& file : result.files) {
-    // It may have been erased meanwhile, and must not come back.
-    if (node_.state.shelf()->packs.find(file.number) != nullptr) { store(std::move(file)); }
+    if (may_store(file)) { store(std::move(file)); }
   }
+}
+
+bool Eviction::may_store(const EvictionPass::NewFile& file) const {
+  // A pack that was erased must not come back.
+  if (node_.state.shelf()->packs.find(file.number) == nullptr) { return false; }
+  if (file.evicts_to.empty()) { return true; }
+  const StoredPack* const stored = node_.state.packs().stored().find(file.number);
+  return stored != nullptr && stored->copy.key == file.evicts_to && !node_.link.is_read_only() &&
+         !node_.link.bad_objects().is_suspected(file.number);
 }
 
 void Eviction::store(EvictionPass::NewFile file) {

@@ -43,6 +43,8 @@ class Eviction : public Task {
  private:
   [[nodiscard]] EvictionPass::Rules rules() const;
   void passed(EvictionPass::Result result);
+  /// A pass takes time. False if what it has relied on no longer holds.
+  [[nodiscard]] bool may_store(const EvictionPass::NewFile& file) const;
   void store(EvictionPass::NewFile file);
 
   Uses node_;

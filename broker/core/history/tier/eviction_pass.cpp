@@ -6,6 +6,7 @@
 #include "broker/core/history/objects/pack_objects.hpp"
 #include "broker/core/history/shelf/open_pack.hpp"
 #include "broker/core/names/internal_topics.hpp"
+#include "raft/check.hpp"
 #include "storage/bucket/sealed_object.hpp"
 
 namespace weir::broker {
@@ -59,7 +60,7 @@ void EvictionPass::look_at(const BuiltPack& pack) {
   const bool is_damaged = rules_.damaged.contains(pack.row.number);
   const bool is_superseded = is_evicted && seen->evicted_to != stored->copy.key;
   const bool goes = seen != nullptr && !is_evicted && stored->copy.body_bytes > 0 && should_evict(pack, *seen);
-  if (is_damaged || is_superseded || goes) { replace(pack, *stored); }
+  if (is_damaged || is_superseded || goes) { replace(pack, *stored, goes && !is_damaged ? stored->copy.key : ""); }
 }
 
 const SeenPack* EvictionPass::see(const BuiltPack& pack) {
@@ -91,13 +92,15 @@ BucketResult<std::string> EvictionPass::evicted_file(const BuiltPack& pack, cons
   return *std::move(file);
 }
 
-void EvictionPass::replace(const BuiltPack& pack, const StoredPack& stored) {
+void EvictionPass::replace(const BuiltPack& pack, const StoredPack& stored, std::string evicts_to) {
   const wire::PackCopy& copy = stored.copy;
   auto file = evicted_file(pack, stored);
   if (file) {
+    WEIR_CHECK(rules_.keys.is_own(copy.key) && PackFacts::of(copy) == pack.facts, copy.key);
+    WEIR_CHECK(!rules_.is_bucket_down || rules_.listed.has(stored), copy.key);
     new_bytes_ += file->size();
     freed_bytes_ += copy.body_bytes;
-    result_.files.push_back({.number = copy.pack, .bytes = *std::move(file)});
+    result_.files.push_back({.number = copy.pack, .bytes = *std::move(file), .evicts_to = std::move(evicts_to)});
   } else if (file.error().code == storage::Errc::bad_object) {
     result_.bad.push_back({.step = wire::CopyStep::bad, .copy = copy, .why = file.error().text});
   } else if (file.error().code == storage::Errc::bucket_down) {

@@ -52,6 +52,7 @@ class EvictionPass {
   struct NewFile {
     std::uint64_t number = 0;
     std::string bytes;
+    std::string evicts_to = {};  ///< the key of the object, if the old file has events that can be read
   };
   struct Result {
     SeenPacks seen;
@@ -75,7 +76,7 @@ class EvictionPass {
   [[nodiscard]] const SeenPack* see(const BuiltPack& pack);
   [[nodiscard]] bool should_evict(const BuiltPack& pack, const SeenPack& seen) const;
   [[nodiscard]] BucketResult<std::string> evicted_file(const BuiltPack& pack, const StoredPack& stored) const;
-  void replace(const BuiltPack& pack, const StoredPack& stored);
+  void replace(const BuiltPack& pack, const StoredPack& stored, std::string evicts_to);
   void fetch_back(const BuiltPack& pack, const std::string& bad_key);
   void note_outage(storage::Error error);
 
