@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "bench/command.hpp"
+#include "broker/app/copy_commands.hpp"
 #include "broker/app/serve_command.hpp"
 #include "broker/config/config.hpp"
 #include "broker/config/member_credential.hpp"
@@ -79,6 +80,12 @@ std::expected<LocalBroker, std::string> local_broker(const std::string& config_f
   return broker;
 }
 
+weir::cli::ExitCode give_up_pack(const weir::cli::LocalPack& pack) {
+  using weir::broker::Recover;
+  const Recover how = pack.is_confirmed ? Recover::go : Recover::look;
+  return static_cast<weir::cli::ExitCode>(weir::broker::give_up_offline(pack.folder, pack.number, how));
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -92,6 +99,7 @@ int main(int argc, char** argv) {
                                                weir::bench::add_bench(root, exit_code);
                                                weir::cli::add_dev(root, exit_code, dev);
                                              },
-                                         .local_broker = local_broker};
+                                         .local_broker = local_broker,
+                                         .give_up_pack = give_up_pack};
   return weir::cli::run(argc, argv, server);
 }

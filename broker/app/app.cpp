@@ -471,6 +471,8 @@ int live(RunningSettings& settings) {
       goes_on = goes_on && !app.was_told_to_stop();
     }
     if (damage.empty()) { return exit_code; }
+    const std::string advice = may_rejoin(config) ? "" : advice_on_missing_pack(config.data, config.node.name);
+    if (!advice.empty()) { throw TransientFailure(advice); }
     if (auto condemned = storage::condemn_folder(config.data, damage); !condemned) { fail_start(condemned.error()); }
     if (!goes_on) { return exit_code; }
   }

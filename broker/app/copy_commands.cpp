@@ -19,6 +19,7 @@
 
 #include "broker/app/backup_input.hpp"
 #include "broker/app/bucket_restore.hpp"
+#include "broker/app/given_up_packs.hpp"
 #include "broker/app/restore.hpp"
 #include "broker/config/config.hpp"
 #include "broker/process/process.hpp"
@@ -219,6 +220,31 @@ Config offline_config(std::initializer_list<const CLI::Option*> flags) {
   auto config = load_settings(sources_of(given_among(flags)), {"data", "node", "disk.segment_bytes"});
   if (!config) { throw std::runtime_error(config.error()); }
   return std::move(*config);
+}
+
+int give_up_offline(const std::string& folder, std::uint64_t pack, Recover how) {
+  const auto loss = give_up_pack_file(folder, pack, how);
+  if (!loss) {
+    fail(loss.error(), [](int /*exit_code*/) {});
+    return kRefused;
+  }
+  std::string packs = loss->packs.size() == 1 ? "pack" : "packs";
+  for (const std::uint64_t number : loss->packs) { packs += " " + std::to_string(number); }
+  const std::string lost = loss_text(loss->floors);
+  say(stdout, how == Recover::go ? "gave up " + packs + " and " + lost : "giving up " + packs + " loses " + lost);
+  if (loss->exact_to) {
+    say(stderr,
+        "warning: behind position " + std::to_string(loss->exact_to->value) +
+            ", the log may repeat an id of a lost pack. That event then counts as new, so later events get other "
+            "offsets than were acknowledged, and later conditional writes and commits may end otherwise. Cursors "
+            "behind that position are refused (410 epoch-changed)");
+  }
+  if (how == Recover::go) {
+    print_new_life(loss->life);
+    return 0;
+  }
+  say(stderr, "weir: nothing was changed; --yes does it, which cannot be undone, and gives the cluster a new id");
+  return kRefused;
 }
 
 void add_copy_commands(CLI::App& root, const std::function<void(int exit_code)>& report) {

@@ -47,7 +47,7 @@ struct TopicTrail {
 
 }  // namespace
 
-BucketResult<void> put_empty_pack(const PackRow& row, storage::PackStore& store) {
+BucketResult<std::string> empty_pack(const PackRow& row) {
   std::string bytes;
   storage::packs::PackWriter writer(
       {.number = row.number, .first_index = row.first_index, .last_index = row.last_index},
@@ -56,7 +56,13 @@ BucketResult<void> put_empty_pack(const PackRow& row, storage::PackStore& store)
         return storage::packs::PackWriter::Done{};
       });
   if (auto finished = writer.finish(); !finished) { return std::unexpected(std::move(finished.error())); }
-  if (auto stored = store.put(row.number, bytes); !stored) { return std::unexpected(std::move(stored.error())); }
+  return bytes;
+}
+
+BucketResult<void> put_empty_pack(const PackRow& row, storage::PackStore& store) {
+  const auto bytes = empty_pack(row);
+  if (!bytes) { return std::unexpected(bytes.error()); }
+  if (auto stored = store.put(row.number, *bytes); !stored) { return std::unexpected(std::move(stored.error())); }
   return {};
 }
 
@@ -91,6 +97,23 @@ BucketResult<std::vector<wire::Floor>> floors_behind_empty_packs(const LocalStat
     floors.push_back(floor_of_trail(topic, state.events().next_offset(TopicId{id}), trails[id]));
   }
   return floors;
+}
+
+std::vector<raft::Entry> floor_entries(std::span<const wire::Floor> floors, raft::Index after, raft::Term term,
+                                       std::uint64_t time_ms) {
+  std::vector<raft::Entry> entries;
+  while (!floors.empty()) {
+    const auto some = floors.first(std::min(floors.size(), wire::kFloorsMax));
+    floors = floors.subspan(some.size());
+    const raft::Bytes data =
+        wire::encode(wire::RetainEntry{.time_ms = time_ms, .floors = {some.begin(), some.end()}, .claims_before = {}});
+    entries.push_back({.index = after.next() + entries.size(),
+                       .term = term,
+                       .command = raft::Command::retain,
+                       .checksum = wire::entry_checksum(raft::Command::retain, data.view()),
+                       .data = data});
+  }
+  return entries;
 }
 
 std::string loss_text(const std::vector<wire::Floor>& floors) {

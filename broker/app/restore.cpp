@@ -12,6 +12,7 @@
 
 #include "broker/app/given_up_packs.hpp"
 #include "broker/app/restored_packs.hpp"
+#include "broker/app/stand_in_packs.hpp"
 #include "broker/core/consensus/configuration.hpp"
 #include "broker/core/history/objects/pack_objects.hpp"
 #include "broker/core/members/bootstrap.hpp"
@@ -42,12 +43,15 @@ wire::ConfigEntry successor_of(const wire::ConfigEntry& before, Position common,
   return config;
 }
 
-/// The last event of a node's log that the rest of its cluster has too, or would have got.
-Position committed_in(const LogContents& log, const storage::Identity& identity) {
-  const bool is_only_voter = std::ranges::all_of(log.config.members, [&identity](const wire::Member& member) {
+bool is_only_voter(const wire::ConfigEntry& config, const storage::Identity& identity) {
+  return std::ranges::all_of(config.members, [&identity](const wire::Member& member) {
     return (member.kind == wire::MemberKind::voter) == (member.name == identity.node);
   });
-  return is_only_voter ? log.position : log.committed;
+}
+
+/// The last event of a node's log that the rest of its cluster has too, or would have got.
+Position committed_in(const LogContents& log, const storage::Identity& identity) {
+  return is_only_voter(log.config, identity) ? log.position : log.committed;
 }
 
 /// Appends the CONFIG entry of the new cluster after the last entry, in a new term.
@@ -180,21 +184,10 @@ BucketResult<raft::Index> Restore::give_up(const std::vector<wire::Floor>& floor
                    end.lost_packs + "; put the object back, or add --give-up-packs, which loses " + loss_text(floors));
   }
   options.warn(end.lost_packs + "; the restore gives up " + loss_text(floors));
-  raft::Index index = end.index;
-  for (std::span rest(floors); !rest.empty();) {
-    const auto some = rest.first(std::min(rest.size(), wire::kFloorsMax));
-    rest = rest.subspan(some.size());
-    const raft::Bytes data =
-        wire::encode(wire::RetainEntry{.time_ms = time_ms, .floors = {some.begin(), some.end()}, .claims_before = {}});
-    index = index.next();
-    auto written = put_entries({{.index = index,
-                                 .term = end.term,
-                                 .command = raft::Command::retain,
-                                 .checksum = wire::entry_checksum(raft::Command::retain, data.view()),
-                                 .data = data}});
-    if (!written) { return std::unexpected(std::move(written.error())); }
-  }
-  return index;
+  const std::vector<raft::Entry> entries = floor_entries(floors, end.index, end.term, time_ms);
+  if (entries.empty()) { return end.index; }
+  if (auto written = put_entries(entries); !written) { return std::unexpected(std::move(written.error())); }
+  return entries.back().index;
 }
 
 /// Checks the restored data against the digest of the node that wrote it, then starts the new cluster.
@@ -264,6 +257,47 @@ std::expected<NewCluster, storage::Error> restore_into(const std::string& begun,
   return life;
 }
 
+/// Changes no data.
+std::expected<GivenUpFiles, storage::Error> replay_without(std::span<const PackRow> lost, storage::LogStore& store) {
+  GivenUpFiles result;
+  const auto packs = std::make_shared<StandInPacks>(store.packs());
+  for (const PackRow& row : lost) {
+    if (auto added = packs->stand_in_for(row); !added) { return std::unexpected(std::move(added.error())); }
+    result.packs.push_back(row.number);
+  }
+  const auto looks_up = [&](const LocalState& state, std::span<const PackedName> names) {
+    if (!result.exact_to && packs->may_have_had(*state.shelf(), names)) { result.exact_to = state.last_position(); }
+  };
+  BucketResult<std::vector<wire::Floor>> floors;
+  auto before = contents_of_log(store, store.recovered().last_index,
+                                [&floors](const LocalState& state) { floors = floors_behind_empty_packs(state); },
+                                {.store = packs, .looks_up = looks_up});
+  if (!before) { return std::unexpected(std::move(before.error())); }
+  if (!floors) { return std::unexpected(std::move(floors.error())); }
+  if (result.exact_to == before->position) { result.exact_to.reset(); }
+  result.floors = *std::move(floors);
+  result.life = {.before = *before, .after = *std::move(before)};
+  return result;
+}
+
+/// The empty packs come last. Until they are there no node starts, or none reads past the loss without a gap.
+std::expected<LogContents, storage::Error> do_without(std::span<const PackRow> lost, const GivenUpFiles& loss,
+                                                      storage::LmdbLogStore& store) {
+  const LogContents& before = loss.life.before;
+  const std::vector<raft::Entry> entries = floor_entries(loss.floors, before.index, before.term, before.time_ms);
+  const storage::LogWrite write{.hard_state = std::nullopt, .truncate_from = std::nullopt, .entries = entries};
+  const raft::Index last = before.index + entries.size();
+  const wire::ConfigEntry config =
+      successor_of(before.config, loss.exact_to.value_or(before.position), store.identity());
+  auto done = store.append({&write, 1});
+  if (done) { done = begin_life(store, config, last, store.recovered().hard_state.current_term); }
+  for (const PackRow& row : lost) {
+    if (done) { done = put_empty_pack(row, *store.packs()); }
+  }
+  if (!done) { return std::unexpected(std::move(done.error())); }
+  return contents_of_log(store, last.next());
+}
+
 }  // namespace
 
 std::expected<NewCluster, storage::Error> restore_backup(const BackupSource& source, const RestoreOptions& options,
@@ -310,6 +344,33 @@ std::expected<NewCluster, storage::Error> recover_folder(const std::string& fold
   if (!after) { return std::unexpected(std::move(after.error())); }
   life.after = *std::move(after);
   return life;
+}
+
+std::expected<GivenUpFiles, storage::Error> give_up_pack_file(const std::string& folder, std::uint64_t pack,
+                                                              Recover how) {
+  const auto identity = storage::identity_of_folder(folder);
+  if (!identity) { return std::unexpected(identity.error()); }
+  const auto store = storage::LmdbLogStore::open({.folder = folder, .node_name = identity->node});
+  if (!store) { return std::unexpected(store.error()); }
+  const auto lost = lost_packs_in(**store, pack);
+  if (!lost) { return std::unexpected(lost.error()); }
+  if (std::ranges::find(*lost, pack, &PackRow::number) == lost->end()) {
+    return failure(storage::Errc::setup, folder + ": pack " + std::to_string(pack) +
+                                             " is not lost: it can be read, or this node does not need it");
+  }
+  auto loss = replay_without(*lost, **store);
+  if (!loss) { return loss; }
+  if (!is_only_voter(loss->life.before.config, *identity)) {
+    return failure(
+        storage::Errc::setup,
+        folder +
+            ": this node is not the only voter; start it with an empty folder, and it gets the pack from the others");
+  }
+  if (how == Recover::look) { return loss; }
+  auto after = do_without(*lost, *loss, **store);
+  if (!after) { return std::unexpected(std::move(after.error())); }
+  loss->life.after = *std::move(after);
+  return loss;
 }
 
 }  // namespace weir::broker

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "broker/core/history/checkpoints/log_contents.hpp"
 #include "storage/bucket/object_store.hpp"
@@ -63,5 +64,16 @@ enum class Recover : std::uint8_t {
 };
 /// Makes a stopped node the only member of a new cluster that continues its log. Verifies all of the log first.
 [[nodiscard]] std::expected<NewCluster, storage::Error> recover_folder(const std::string& folder, Recover how);
+
+struct GivenUpFiles {
+  NewCluster life;
+  std::vector<std::uint64_t> packs;
+  std::vector<wire::Floor> floors;  ///< what is lost
+  /// Set if the log behind this position repeats an id of a lost pack, which now counts as new.
+  std::optional<Position> exact_to;
+};
+/// The same for the only member of a cluster, which does without this pack and all whose files are missing.
+[[nodiscard]] std::expected<GivenUpFiles, storage::Error> give_up_pack_file(const std::string& folder,
+                                                                            std::uint64_t pack, Recover how);
 
 }  // namespace weir::broker

@@ -13,6 +13,8 @@
 #include "broker/core/history/shelf/local_state.hpp"
 #include "broker/core/state/saving/checkpoint_frames.hpp"
 #include "storage/bucket/sealed_object.hpp"
+#include "storage/lmdb_log_store.hpp"
+#include "storage/packs/pack_check.hpp"
 
 namespace weir::broker {
 namespace {
@@ -78,6 +80,11 @@ using Made = BucketResult<std::optional<MadeFile>>;
   return tables && state.restore(*tables).has_value();
 }
 
+[[nodiscard]] std::string way_without_pack(std::uint64_t number) {
+  return "put its file back; or, on the only member, restore a backup or see: weir give-up " + std::to_string(number) +
+         " --data DIR";
+}
+
 }  // namespace
 
 BucketResult<LostObjects> add_evicted_packs(storage::ObjectStore& bucket, std::span<const wire::PackCopy> copies,
@@ -118,12 +125,39 @@ BucketResult<std::vector<std::uint64_t>> fetch_missing_packs(storage::ObjectStor
     auto whole = download_any_copy(bucket, keys, *state.shelf()->packs.find(number));
     if (!whole) { return std::unexpected(std::move(whole.error())); }
     if (auto& bytes = *whole) { return MadeFile{.number = number, .bytes = *std::move(bytes)}; }
-    return storage::bad_object(keys.copies_of(number), "pack " + std::to_string(number) + " has no good copy");
+    return storage::bad_object(keys.copies_of(number),
+                               "pack " + std::to_string(number) + " has no good copy; " + way_without_pack(number));
   };
   if (auto stored = store_all(numbers.size(), fetch, *store.packs()); !stored) {
     return std::unexpected(std::move(stored.error()));
   }
   return numbers;
+}
+
+BucketResult<std::vector<PackRow>> lost_packs_in(const storage::LogStore& store, std::uint64_t suspect) {
+  std::vector<PackRow> lost;
+  LocalState state;
+  if (!load_newest_tables(store, state)) { return lost; }
+  for (const BuiltPack& pack : state.shelf()->packs) {
+    const storage::PackFilePtr file = store.packs()->find(pack.row.number);
+    if (file != nullptr && pack.row.number != suspect) { continue; }
+    if (file != nullptr) {
+      const auto reader = storage::open_pack(file);
+      auto checked = reader ? storage::packs::check_pack(*reader) : std::unexpected(reader.error());
+      if (checked) { continue; }
+      if (checked.error().code != storage::Errc::damaged) { return std::unexpected(std::move(checked.error())); }
+    }
+    lost.push_back(pack.row);
+  }
+  return lost;
+}
+
+std::string advice_on_missing_pack(const std::string& folder, const std::string& node) {
+  const auto store = storage::LmdbLogStore::open({.folder = folder, .node_name = node});
+  const auto lost = store ? lost_packs_in(**store) : std::unexpected(store.error());
+  if (!lost || lost->empty()) { return {}; }
+  const std::uint64_t number = lost->front().number;
+  return "the file of pack " + std::to_string(number) + " is missing; " + way_without_pack(number);
 }
 
 BucketResult<void> copy_objects(storage::ObjectStore& bucket, const NewHome& home,

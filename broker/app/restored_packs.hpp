@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/core/history/objects/object_keys.hpp"
+#include "broker/core/state/tables/pack_table.hpp"
 #include "broker/core/tasks/lane.hpp"
 #include "wire/pack_copy.hpp"
 
@@ -29,6 +30,12 @@ using LostObjects = std::map<std::string, std::string>;
 [[nodiscard]] BucketResult<std::vector<std::uint64_t>> fetch_missing_packs(storage::ObjectStore& bucket,
                                                                            const ObjectKeys& keys,
                                                                            storage::LogStore& store);
+
+/// The packs of the newest checkpoint whose files are missing, and the pack `suspect` if its file is damaged.
+[[nodiscard]] BucketResult<std::vector<PackRow>> lost_packs_in(const storage::LogStore& store,
+                                                               std::uint64_t suspect = 0);
+/// After a node has stopped: what to do if the file of a pack is missing. Empty if none is.
+[[nodiscard]] std::string advice_on_missing_pack(const std::string& folder, const std::string& node);
 
 struct NewHome {
   ObjectKeys keys;

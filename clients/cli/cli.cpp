@@ -81,7 +81,7 @@ void add_verbs(CLI::App& root, Command& command, const ServerCommands& server) {
   add_backup(root, command.invocation, command.backup);
   add_mirror(root, command.invocation, command.mirror);
   add_purge(root, command.invocation, command.members);
-  add_give_up(root, command.invocation, command.members);
+  add_give_up(root, command.invocation, command.members, server);
   add_tokens(add_parent(root, "token", "Tokens: who may do what"), command.invocation, command.tokens);
   add_secrets(add_parent(root, "secret", "The secret that members share"), command.exit_code);
   add_certificates(add_parent(root, "certificate", "TLS certificates"), command.exit_code);

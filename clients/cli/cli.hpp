@@ -36,6 +36,13 @@ struct LocalBroker {
   std::function<std::expected<std::string, std::string>()> try_bucket = {};
 };
 
+/// A pack in the data folder of a stopped node.
+struct LocalPack {
+  std::string folder;
+  std::uint64_t number = 0;
+  bool is_confirmed = false;  ///< --yes
+};
+
 /// What the broker adds to the command line.
 struct ServerCommands {
   /// Adds `serve`, `dev` and others to `root`, before anything is parsed. A command registered here reports by
@@ -48,6 +55,8 @@ struct ServerCommands {
   std::function<void(CLI::App& root, ExitCode& exit_code)> add;
   /// Reads the settings in this file; empty: those without a file. The error names the setting.
   std::function<std::expected<LocalBroker, std::string>(const std::string& config_file)> local_broker = {};
+  /// `weir give-up --data`. It may throw like a callback.
+  std::function<ExitCode(const LocalPack&)> give_up_pack = {};
 };
 
 /// Parses the command line and runs the verb; returns the exit code. Without `server.add` there is no `serve`.

@@ -367,15 +367,23 @@ void add_purge(CLI::App& root, Invocation& invocation, MemberOptions& options) {
   purge.callback([&] { invocation.exit_code = run_purge(options, invocation); });
 }
 
-void add_give_up(CLI::App& root, Invocation& invocation, MemberOptions& options) {
-  auto& verb = *root.add_subcommand("give-up", "Give up a pack whose object in the bucket is lost");
+void add_give_up(CLI::App& root, Invocation& invocation, MemberOptions& options, const ServerCommands& server) {
+  auto& verb = *root.add_subcommand("give-up", "Give up a pack that neither a member nor the bucket has");
   verb.add_option("pack", options.pack, "Its number, as 'weir cluster status' shows it")
       ->required()
       ->transform(CLI::Validator(read_whole_number, ""));
   verb.add_flag("--yes", options.yes, "Do it; without this, only show what would be lost, and exit with 1");
   add_shared_options(verb, invocation);
+  if (server.give_up_pack) {
+    verb.add_option("--data", options.data, "For a single node whose own file is lost: its folder; stop it first")
+        ->check(CLI::Validator(check_not_empty, ""))
+        ->excludes("--server");
+  }
   verb.footer("Each topic of the pack then begins behind it: its older events go too, and readers are told of a gap.");
-  verb.callback([&] { invocation.exit_code = run_give_up(options, invocation); });
+  verb.callback([&] {
+    const LocalPack local{.folder = options.data, .number = options.pack, .is_confirmed = options.yes};
+    invocation.exit_code = local.folder.empty() ? run_give_up(options, invocation) : server.give_up_pack(local);
+  });
 }
 
 }  // namespace weir::cli

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "clients/cli/base/read.hpp"
+#include "clients/cli/cli.hpp"
 
 namespace weir::cli {
 
@@ -15,6 +16,7 @@ struct MemberOptions {
   bool end = false;      ///< --end: put the node back into service
   double wait_s = 600;   ///< --wait: how long a purge may take
   std::uint64_t pack = 0;
+  std::string data;  ///< --data: the folder of a stopped node
   bool yes = false;  ///< --yes: give the pack up
 };
 
@@ -23,6 +25,6 @@ void add_members(const Parents& parents, Invocation& invocation, MemberOptions& 
 /// `purge`.
 void add_purge(CLI::App& root, Invocation& invocation, MemberOptions& options);
 /// `give-up`.
-void add_give_up(CLI::App& root, Invocation& invocation, MemberOptions& options);
+void add_give_up(CLI::App& root, Invocation& invocation, MemberOptions& options, const ServerCommands& server);
 
 }  // namespace weir::cli

@@ -24,7 +24,8 @@ constexpr std::size_t kCacheBytes = std::size_t{32} << 20U;
 /// Offers only the checkpoints and packs of a store, to code that reads them from a Disk.
 class CheckpointDisk final : public Disk {
  public:
-  explicit CheckpointDisk(storage::LogStore& store) : store_(store) {}
+  CheckpointDisk(storage::LogStore& store, std::shared_ptr<storage::PackStore> packs)
+      : store_(store), packs_(std::move(packs)) {}
   /// Runs tasks until none is left.
   void run() {
     while (!tasks_.empty()) {
@@ -41,7 +42,7 @@ class CheckpointDisk final : public Disk {
   [[nodiscard]] storage::IdRuns id_runs() const override { return store_.id_runs(); }
   [[nodiscard]] raft::Index snapshot_index() const override { return store_.snapshot_index(); }
   [[nodiscard]] raft::Index first_index() const override { return store_.first_index(); }
-  [[nodiscard]] std::shared_ptr<storage::PackStore> packs() const override { return store_.packs(); }
+  [[nodiscard]] std::shared_ptr<storage::PackStore> packs() const override { return packs_; }
   void work(Lane /*lane*/, Step step, std::move_only_function<void()> done) override {
     while (!step(store_)) {}
     tasks_.push_back(std::move(done));
@@ -66,13 +67,14 @@ class CheckpointDisk final : public Disk {
   static void refuse() { WEIR_CHECK(false); }
 
   storage::LogStore& store_;
+  std::shared_ptr<storage::PackStore> packs_;
   std::deque<std::move_only_function<void()>> tasks_;
 };
 
 /// A state machine that gets its entries from a store, one after the other.
 class Replay {
  public:
-  explicit Replay(storage::LogStore& store) : store_(store) {}
+  Replay(storage::LogStore& store, const ReplayPacks& packs) : store_(store), packs_(packs) {}
 
   [[nodiscard]] std::expected<void, storage::Error> load_checkpoints();
   [[nodiscard]] std::expected<void, storage::Error> apply_to(raft::Index last);
@@ -88,6 +90,7 @@ class Replay {
   [[nodiscard]] Done take_config(const raft::Bytes& data);
 
   storage::LogStore& store_;
+  const ReplayPacks& packs_;
   LocalState state_;
   Digest digest_{1'024};  ///< it does not matter here where it leaves marks
   EntryCache cache_{kCacheBytes};
@@ -104,7 +107,7 @@ std::expected<void, storage::Error> Replay::take_config(const raft::Bytes& data)
 }
 
 std::expected<void, storage::Error> Replay::load_checkpoints() {
-  CheckpointDisk disk(store_);
+  CheckpointDisk disk(store_, packs_.store == nullptr ? store_.packs() : packs_.store);
   Life life({}, [](const std::string&) {});
   Checkpoints checkpoints(disk, {}, life, {.saved = [] {}});
   std::expected<std::optional<Checkpoints::Loaded>, storage::Error> loaded;
@@ -143,6 +146,7 @@ std::expected<void, storage::Error> Replay::apply(const raft::Entry& entry) {
   if (!places) { return std::unexpected(std::move(places.error())); }
   std::map<raft::Index, DecodedEntryPtr> at_hand;
   const Lookups lookups = IdSearch(state_).lookups(**decoded, hashes, *places);
+  if (packs_.looks_up) { packs_.looks_up(state_, lookups.packed); }
   const auto packed = find_packed_ids(*state_.shelf(), lookups.packed);
   if (!packed) { return std::unexpected(packed.error().error); }
   for (const raft::Index index : lookups.entries) {
@@ -211,8 +215,9 @@ LogContents Replay::contents() const {
 }  // namespace
 
 std::expected<LogContents, storage::Error> contents_of_log(storage::LogStore& store, raft::Index last,
-                                                           const std::function<void(const LocalState&)>& look) {
-  Replay replay(store);
+                                                           const std::function<void(const LocalState&)>& look,
+                                                           const ReplayPacks& packs) {
+  Replay replay(store, packs);
   auto done = replay.load_checkpoints();
   if (done) { done = replay.apply_to(last); }
   if (!done) { return std::unexpected(std::move(done.error())); }

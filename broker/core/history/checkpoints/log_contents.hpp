@@ -6,7 +6,9 @@
 #include <cstdint>
 #include <expected>
 #include <functional>
+#include <memory>
 #include <set>
+#include <span>
 #include <string>
 
 #include "raft/types.hpp"
@@ -16,6 +18,7 @@
 namespace weir::broker {
 
 class LocalState;
+struct PackedName;
 
 /// Everything is as of `index`.
 struct LogContents {
@@ -34,10 +37,18 @@ struct LogContents {
   std::set<std::uint64_t> packs;  ///< the numbers of those that the log has in use
 };
 
+/// For a replay with other packs than those of the store.
+struct ReplayPacks {
+  std::shared_ptr<storage::PackStore> store = nullptr;
+  /// Gets the state before each entry, and the ids that the entry looks for in packs.
+  std::function<void(const LocalState&, std::span<const PackedName>)> looks_up = nullptr;
+};
+
 /// Applies what the store holds up to `last`, beginning with its newest checkpoint. Requires that nothing writes to it.
 /// `look` gets the state there.
 [[nodiscard]] std::expected<LogContents, storage::Error> contents_of_log(
-    storage::LogStore& store, raft::Index last, const std::function<void(const LocalState&)>& look = nullptr);
+    storage::LogStore& store, raft::Index last, const std::function<void(const LocalState&)>& look = nullptr,
+    const ReplayPacks& packs = {});
 
 /// `position 12, 11 events (340 bytes) in 2 topics, 5 ids, digest 00f1…`
 [[nodiscard]] std::string to_text(const LogContents& contents);

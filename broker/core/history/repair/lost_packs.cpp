@@ -10,6 +10,8 @@ namespace weir::broker {
 namespace {
 
 constexpr std::size_t kLostTopicsNamed = 16;
+/// Without its directory, only a replay of the stopped node can tell what a pack had.
+constexpr const char* kIfFileIsLost = "; if the only member has lost the pack's file, stop it and add --data DIR";
 
 }  // namespace
 
@@ -19,7 +21,9 @@ void LostPacks::give_up(std::uint64_t number, GiveUp how, GiveUpDone done) {
   };
   if (!replica_.leads()) { return refused(ChangeRefusalKind::not_leader, "not the leader"); }
   if (request_) { return refused(ChangeRefusalKind::busy, "another pack is being given up; try again"); }
-  if (disk_.bucket() == nullptr) { return refused(ChangeRefusalKind::conflict, "the leader has no bucket"); }
+  if (disk_.bucket() == nullptr) {
+    return refused(ChangeRefusalKind::conflict, std::string("the leader has no bucket") + kIfFileIsLost);
+  }
   const BuiltPack* const pack = state_.shelf()->packs.find(number);
   if (pack == nullptr) {
     return refused(ChangeRefusalKind::conflict, "the leader has no pack " + std::to_string(number));
@@ -29,6 +33,9 @@ void LostPacks::give_up(std::uint64_t number, GiveUp how, GiveUpDone done) {
   in_lane(
       disk_, Lane::transfers, [pack = *pack](storage::ObjectStore& bucket) { return ends_if_lost(bucket, pack); },
       scope().guard([this, number](BucketResult<Ends> ends) {
+        if (!ends && ends.error().code == storage::Errc::damaged) {
+          return refuse(ChangeRefusalKind::conflict, ends.error().text + kIfFileIsLost);
+        }
         if (!ends) { return refuse(ChangeRefusalKind::busy, "the pack cannot be checked now: " + ends.error().text); }
         if (!*ends) {
           return refuse(ChangeRefusalKind::conflict, "pack " + std::to_string(number) + " can be read: it is not lost");

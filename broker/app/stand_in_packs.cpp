@@ -1,0 +1,83 @@
+#include "broker/app/stand_in_packs.hpp"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "broker/app/given_up_packs.hpp"
+#include "broker/core/state/tables/ids/known_ids.hpp"
+#include "raft/check.hpp"
+
+namespace weir::broker {
+namespace {
+
+class StandInFile final : public storage::PackFile {
+ public:
+  StandInFile(std::uint64_t number, std::string bytes) : number_(number), bytes_(std::move(bytes)) {}
+
+  [[nodiscard]] std::uint64_t number() const override { return number_; }
+  [[nodiscard]] std::uint64_t size() const override { return bytes_.size(); }
+  [[nodiscard]] std::expected<void, storage::Error> read_at(std::uint64_t offset, std::span<char> out) const override {
+    return storage::packs::reading(bytes_)(offset, out);
+  }
+
+ private:
+  std::uint64_t number_;
+  std::string bytes_;
+};
+
+}  // namespace
+
+StandInPacks::~StandInPacks() {
+  if (lacks_keys_) { store_->forget_runs_behind(raft::Index{}); }
+}
+
+std::expected<void, storage::Error> StandInPacks::stand_in_for(const PackRow& row) {
+  auto bytes = empty_pack(row);
+  if (!bytes) { return std::unexpected(std::move(bytes.error())); }
+  stand_ins_.put(row.number, std::make_shared<const StandInFile>(row.number, *std::move(bytes)));
+  return {};
+}
+
+bool StandInPacks::may_have_had(const Shelf& shelf, std::span<const PackedName> names) const {
+  const auto is_lost = [&](const storage::KeyedPlace& found) {
+    const std::size_t pack = shelf.holding(found.place.log_index);
+    return pack < shelf.packs.size() && stand_ins_.find(shelf.packs[pack].row.number) != nullptr;
+  };
+  return lacks_keys_ || std::ranges::any_of(names, [&](const PackedName& name) {
+           const auto places = storage::find_ids(shelf.runs, {key_of(name.hash)});
+           return !places || std::ranges::any_of(*places, is_lost);
+         });
+}
+
+storage::PackFileMap StandInPacks::files() const {
+  storage::PackFileMap all = store_->files();
+  for (const storage::PackFilePtr& file : stand_ins_) { all.put(file->number(), file); }
+  return all;
+}
+
+storage::PackFilePtr StandInPacks::find(std::uint64_t number) const {
+  const storage::PackFilePtr* const stand_in = stand_ins_.find(number);
+  return stand_in == nullptr ? store_->find(number) : *stand_in;
+}
+
+std::expected<storage::PackFilePtr, storage::Error> StandInPacks::put(std::uint64_t number, std::string_view bytes) {
+  WEIR_CHECK(stand_ins_.find(number) == nullptr, number);
+  return store_->put(number, bytes);
+}
+
+void StandInPacks::remove(std::span<const std::uint64_t> numbers) {
+  WEIR_CHECK(numbers.empty(), numbers.size());
+}
+
+std::expected<storage::IdRuns, storage::Error> StandInPacks::index(std::span<const storage::IndexedPack> packs,
+                                                                   const storage::KeysOf& keys_of,
+                                                                   storage::OldKeys old_keys) {
+  const auto watched = [&](const storage::PackFilePtr& file, std::vector<storage::KeyedPlace>& keys) {
+    lacks_keys_ = lacks_keys_ || stand_ins_.find(file->number()) != nullptr;
+    return keys_of(file, keys);
+  };
+  return store_->index(packs, watched, old_keys);
+}
+
+}  // namespace weir::broker
