@@ -1,7 +1,6 @@
 #include "broker/core/reading/key_reads.hpp"
 
 #include <algorithm>
-#include <deque>
 #include <utility>
 
 #include "broker/core/tasks/lane.hpp"
@@ -11,9 +10,8 @@ namespace {
 
 /// A batch is looked through in one turn, which takes about a millisecond.
 constexpr ReadLimits kScanLimits{.events_max = 1024, .bytes_max = std::size_t{4} << 20U};
-/// A search goes backwards in stretches of positions, each this many times as long as the one before.
-constexpr std::uint64_t kFirstStretch = 256;
-constexpr std::uint64_t kStretchGrowth = 4;
+/// Most keys that are searched for lie near the end.
+constexpr ReadLimits kSearchLimits{.events_max = 256, .bytes_max = kScanLimits.bytes_max};
 
 /// Events that are gone need no gap: they are no part of the state.
 [[nodiscard]] ReadState scan_after(Position after) {
@@ -29,35 +27,23 @@ constexpr std::uint64_t kStretchGrowth = 4;
 
 }  // namespace
 
-/// Looks for the last events of a key. Each stretch (begin, end] is read forwards.
+/// Reads backward until it has the last events of a key.
 struct KeyReads::Search {
   Selector selector;
-  FromKey missing;  ///< its count falls with each stretch
-  ReadStart start;  ///< before the first event that was found so far
+  FromKey missing;  ///< its count falls with each event that is found
+  ReadStart start;  ///< before the oldest event that was found so far
   LogReader::StartDone done;
-  Position begin = start.last_position;
-  Position end = begin;
-  Position read_to = begin;
-  std::deque<Position> found = {};  ///< the last ones in this stretch
+  ReadState next = scan_after(start.last_position);
 
-  void take(const ReadBatch& batch) {
+  /// True: the search is over.
+  [[nodiscard]] bool take(const ReadBatch& batch) {
     for (const ReadEvent& event : batch.events) {
-      if (event.position > end || event.view().key != missing.key) { continue; }
-      found.push_back(event.position);
-      if (found.size() > missing.count) { found.pop_front(); }
+      if (missing.count == 0 || event.entry->key(event.ordinal) != missing.key) { continue; }
+      start.state.after = event.position.prev();
+      --missing.count;
     }
-    read_to = passed_by(batch);
-  }
-
-  /// False: the search is over. No event up to `removed_to` is retained.
-  [[nodiscard]] bool take_next_stretch(Position removed_to) {
-    if (!found.empty()) { start.state.after = found.front().prev(); }
-    missing.count -= std::exchange(found, {}).size();
-    if (missing.count == 0 || begin <= removed_to) { return false; }
-    const std::uint64_t length = std::max(kFirstStretch, (end - begin) * kStretchGrowth);
-    end = begin;
-    read_to = begin = Position{end.value - std::min(end.value, length)};
-    return true;
+    next = batch.next;
+    return missing.count == 0 || batch.up_to_date;
   }
 };
 
@@ -77,7 +63,7 @@ void KeyReads::start(Selector selector, FromKey from, ReadStart start, LogReader
     return;
   }
   const Search& held = *asked;
-  with_table(held.selector, held.end,
+  with_table(held.selector, held.start.last_position,
              [this, asked = std::move(asked)](const std::expected<TablePtr, ReadError>& table) mutable {
                if (!table && table.error() != ReadError::too_many_keys) {
                  asked->done(std::unexpected(start_error_of(table.error())));
@@ -92,24 +78,18 @@ void KeyReads::start(Selector selector, FromKey from, ReadStart start, LogReader
 }
 
 void KeyReads::search(std::unique_ptr<Search> search) {
-  if (search->read_to >= search->end && !search->take_next_stretch(state_.removed_to())) {
-    search->done(std::move(search->start));
-    return;
-  }
   const Search& held = *search;
-  const ReadLimits limits{.events_max = std::min<std::size_t>(kScanLimits.events_max, held.end - held.read_to),
-                          .bytes_max = kScanLimits.bytes_max};
-  reader_.read(
-      held.selector, scan_after(held.read_to), limits,
-      [this, token = scope_.token(),
-       search = std::move(search)](const std::expected<ReadBatch, ReadError>& batch) mutable {
-        if (token.is_cancelled() || !batch) {
-          search->done(std::unexpected(batch ? StartError::unreadable : start_error_of(batch.error())));
-          return;
-        }
-        search->take(*batch);
-        turns_.later(scope_.guard([this, search = std::move(search)]() mutable { this->search(std::move(search)); }));
-      });
+  auto take_batch = [this, token = scope_.token(),
+                     search = std::move(search)](const std::expected<ReadBatch, ReadError>& batch) mutable {
+    if (token.is_cancelled() || !batch) {
+      search->done(std::unexpected(batch ? StartError::unreadable : start_error_of(batch.error())));
+    } else if (search->take(*batch)) {
+      search->done(std::move(search->start));
+    } else {
+      turns_.later(scope_.guard([this, search = std::move(search)]() mutable { this->search(std::move(search)); }));
+    }
+  };
+  reader_.read(held.selector, held.next, kSearchLimits, std::move(take_batch), Direction::backward);
 }
 
 void KeyReads::read_state(const Selector& selector, ReadState from, ReadLimits limits, LogReader::BatchDone done) {
