@@ -124,6 +124,8 @@ class PublishView {
   [[nodiscard]] std::string_view id(std::uint32_t ordinal) const;
   [[nodiscard]] std::string_view source(std::uint32_t ordinal) const;
   [[nodiscard]] std::string_view key(std::uint32_t ordinal) const;
+  /// Whether its key is empty and not null, as that of a Kafka record can be.
+  [[nodiscard]] bool has_empty_key(std::uint32_t ordinal) const;
   [[nodiscard]] std::size_t body_size(std::uint32_t ordinal) const;
   [[nodiscard]] bool every_event_has_id() const;
   [[nodiscard]] bool has_takes() const;

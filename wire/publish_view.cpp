@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "values/stored_header.hpp"
 #include "wire/entry_generated.h"
 #include "wire/flat.hpp"
 #include "wire/publish_columns.hpp"
@@ -157,6 +158,16 @@ std::uint64_t PublishView::number_of(std::uint32_t request) const {
 std::uint32_t PublishView::request_of(std::uint32_t ordinal) const {
   const auto& ends = state_->columns.request_end;
   return static_cast<std::uint32_t>(std::ranges::upper_bound(ends, ordinal) - ends.begin());
+}
+
+bool PublishView::has_empty_key(std::uint32_t ordinal) const {
+  const auto& columns = state_->columns;
+  if (!columns.key.at(ordinal).empty()) { return false; }
+  const auto rows = rows_with(columns.header_event, ordinal);
+  for (auto row = rows.from; row < rows.to; ++row) {
+    if (columns.header_name.at(row) == values::kEmptyKeyHeader) { return true; }
+  }
+  return false;
 }
 
 EventView PublishView::event(std::uint32_t ordinal) const {

@@ -108,7 +108,8 @@ struct Coverage {
   std::uint64_t damaged_packs = 0;
   std::uint64_t repaired_packs = 0;
   std::uint64_t purges = 0;
-  std::uint64_t compacted = 0;  ///< events
+  std::uint64_t compacted = 0;     ///< events
+  std::uint64_t moved_values = 0;  ///< that a tombstone in another partition has removed
   std::uint64_t lost_tombstones = 0;
   std::uint64_t tombstone_gaps = 0;
   std::uint64_t tables_compared = 0;

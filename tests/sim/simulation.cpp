@@ -106,6 +106,7 @@ void Simulation::draw_key_clients() {
   table_readers_.push_back(std::make_unique<TableReader>(world_, "k/*", broker::FromState{}, dice.split()));
   table_readers_.push_back(std::make_unique<TableReader>(world_, "k/2", broker::FromState{}, dice.split()));
   table_readers_.push_back(std::make_unique<TableReader>(world_, "k/1", broker::FromEarliest{}, dice.split()));
+  table_readers_.push_back(std::make_unique<TableReader>(world_, "k/3", broker::FromEarliest{}, dice.split()));
 }
 
 void Simulation::draw_kafka_clients() {

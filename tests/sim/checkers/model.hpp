@@ -64,7 +64,7 @@ class Model {
 
   /// The event at position p is at index p - 1, even if retention has removed it.
   [[nodiscard]] const std::vector<ModelEvent>& events() const { return events_; }
-  /// The positions of the events below `k/`, by topic and key.
+  /// The positions of the events below `k/`, by whole topic and key.
   using Keys = std::map<std::pair<std::string, std::string>, std::vector<std::uint64_t>>;
   [[nodiscard]] const Keys& keys() const { return keys_; }
   [[nodiscard]] bool is_stored(const std::string& body) const { return bodies_.contains(body); }

@@ -1,12 +1,14 @@
 // An event as the model keeps it. Values only.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "raft/types.hpp"
+#include "wire/event.hpp"
 
 namespace weir::sim {
 
@@ -21,6 +23,10 @@ namespace weir::sim {
   return number == 0 ? topic : topic + "$" + std::to_string(number);
 }
 
+[[nodiscard]] inline bool has_header_named(const wire::EventView& event, std::string_view name) {
+  return std::ranges::find(event.headers, name, &wire::Header::name) != event.headers.end();
+}
+
 struct ModelEvent {
   std::string topic;  ///< with its partition
   std::string source;
@@ -33,6 +39,8 @@ struct ModelEvent {
   raft::Index log_index;
   std::optional<raft::Index> removed_by = {};
   bool is_tombstone = false;
+  bool is_record = false;  ///< of a Kafka client
+  bool has_empty_key = false;
   bool is_compacted = false;  ///< that is what has removed it
   bool is_needed = true;      ///< a reader that misses it must be told
 

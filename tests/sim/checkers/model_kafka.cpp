@@ -48,7 +48,16 @@ wire::Outcome Model::apply_record_batch(const wire::PublishView& entry, const wi
   if (partition_in(partition) >= partition_count(topic_in(partition))) {
     return wire::refusal(wire::RefusalKind::no_topic, {});
   }
-  if (auto outcome = producers_.decide(*request.producer, partition, request.event_count)) { return *outcome; }
+  const bool is_idempotent = request.producer->id != 0;
+  if (auto outcome =
+          is_idempotent ? producers_.decide(*request.producer, partition, request.event_count) : std::nullopt) {
+    return *outcome;
+  }
+  for (std::uint32_t i = 0; i < request.event_count && settings_of(partition).back().compact == true; ++i) {
+    const wire::EventView event = entry.event(request.first_event + i);
+    const bool has_empty_key = level_ >= wire::Level::empty_keys && has_header_named(event, "$empty-key");
+    if (event.key.empty() && !has_empty_key) { return wire::refusal(wire::RefusalKind::malformed, {}); }
+  }
   wire::Published published;
   // Producers use an id again only with the same content, so nothing else refuses their batches.
   for (const std::uint64_t position : apply(entry, request)) {
@@ -56,7 +65,7 @@ wire::Outcome Model::apply_record_batch(const wire::PublishView& entry, const wi
     published.results.push_back(
         {.offset = Offset{event.offset}, .position = {}, .partition = partition_in(event.topic)});
   }
-  producers_.stored(*request.producer, partition, published, time_ms_);
+  if (is_idempotent) { producers_.stored(*request.producer, partition, published, time_ms_); }
   return published;
 }
 

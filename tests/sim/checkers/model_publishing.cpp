@@ -168,8 +168,12 @@ std::uint64_t Model::store(const wire::EventView& event) {
                      .position = position,
                      .time_ms = time_ms_,
                      .log_index = applied_index_,
-                     .is_tombstone = wire::is_tombstone(event.content_type, event.body)});
-  if (event.topic.starts_with("k/")) { keys_[{events_.back().topic, events_.back().key}].push_back(position); }
+                     .is_tombstone = wire::is_tombstone(event.content_type, event.body),
+                     .is_record = has_header_named(event, "$created"),
+                     .has_empty_key = has_header_named(event, "$empty-key")});
+  if (event.topic.starts_with("k/")) {
+    keys_[{std::string(topic_in(event.topic)), events_.back().key}].push_back(position);
+  }
   event_ids_.push_back(
       event.id.empty() || event.topic == broker::kScheduleTopic ? nullptr : ids_.add_event(id_of(event), position));
   coverage_.partitioned_events += partition_in(event.topic) != 0 ? 1 : 0;

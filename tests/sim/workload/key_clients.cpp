@@ -6,6 +6,7 @@
 
 #include "tests/sim/checkers/checkers.hpp"
 #include "tests/sim/sim_node.hpp"
+#include "values/stored_header.hpp"
 
 namespace weir::sim {
 namespace {
@@ -14,6 +15,7 @@ namespace {
 constexpr wire::Setting kNoLimit{.kind = wire::Setting::Kind::off, .value = 0};
 constexpr wire::TopicSettings kCompacted{
     .age_ms = kNoLimit, .bytes = kNoLimit, .count = kNoLimit, .dedup_ms = {}, .compact = true};
+constexpr std::uint32_t kKeyPartitionsMax = 4;
 
 }  // namespace
 
@@ -29,25 +31,47 @@ void KeyWriter::start() {
 }
 
 broker::WriteRequest KeyWriter::draw() {
-  // Compaction looks at each partition alone, so k/3 has all of them before its first event.
-  const bool has_third = world_.checkers->model.partition_count("k/3") > 1;
-  if (world_.has_kafka && !has_third && dice_.chance(1, 10)) {
-    return wire::TopicChange{.topic = "k/3", .settings = kCompacted, .partitions = 3};
+  // k/3 gets one partition after the other, and each moves its keys.
+  const std::uint32_t partitions = world_.checkers->model.partition_count("k/3");
+  if (world_.has_kafka && partitions < kKeyPartitionsMax && dice_.chance(1, partitions == 0 ? 10 : 40)) {
+    return wire::TopicChange{
+        .topic = "k/3", .settings = kCompacted, .partitions = static_cast<std::uint16_t>(partitions + 1)};
   }
-  const auto topic = [&] { return has_third && dice_.chance(1, 3) ? "k/3" : dice_.chance(1, 2) ? "k/1" : "k/2"; };
+  if (partitions > 0 && dice_.chance(1, 5)) { return draw_records(partitions); }
+  const auto topic = [&] { return partitions > 0 && dice_.chance(1, 3) ? "k/3" : dice_.chance(1, 2) ? "k/1" : "k/2"; };
   if (dice_.chance(1, 300)) {
     return wire::TopicChange{.topic = "k/2", .action = wire::TopicAction::remove, .settings = {}};
   }
   if (dice_.chance(1, 20)) { return wire::TopicChange{.topic = topic(), .settings = kCompacted}; }
   wire::PublishBuilder builder;
-  for (std::size_t left = 1 + dice_.below(4); left > 0; --left) {
-    // The higher keys are rare, so they stay deleted for long.
-    const std::string key(dice_.below(1 + dice_.below(1 + dice_.below(24))), 'k');
-    const bool deletes = dice_.chance(1, 3);
-    const std::string body = deletes ? "" : "value " + std::to_string(++written_);
-    builder.add({.topic = topic(), .key = key, .content_type = deletes ? wire::kTombstoneType : "", .body = body});
-  }
+  for (std::size_t left = 1 + dice_.below(4); left > 0; --left) { add_event(builder, topic(), {}); }
   return broker::to_write_request(builder.finish().value()).value();
+}
+
+broker::WriteRequest KeyWriter::draw_records(std::uint32_t partitions) {
+  const std::string partition = partition_name("k/3", dice_.below(partitions));
+  wire::PublishBuilder builder;
+  for (std::size_t left = 1 + dice_.below(4); left > 0; --left) {
+    add_event(builder, partition, {{.name = values::kCreatedHeader, .value = "1"}});
+  }
+  builder.set_producer({});
+  return broker::to_write_request(builder.finish().value()).value();
+}
+
+void KeyWriter::add_event(wire::PublishBuilder& builder, std::string_view topic, std::vector<wire::Header> headers) {
+  // The higher keys are rare, so they stay deleted for long.
+  const std::string key(dice_.below(1 + dice_.below(1 + dice_.below(24))), 'k');
+  const bool deletes = dice_.chance(1, 3);
+  const std::string body = deletes ? "" : "value " + std::to_string(++written_);
+  const bool is_record = !headers.empty();
+  if (key.empty() && is_record && dice_.chance(9, 10)) {
+    headers.push_back({.name = values::kEmptyKeyHeader, .value = {}});
+  }
+  builder.add({.topic = topic,
+               .key = key,
+               .content_type = deletes ? wire::kTombstoneType : "",
+               .headers = std::move(headers),
+               .body = body});
 }
 
 TableReader::TableReader(World& world, const std::string& pattern, broker::From beginning, Dice dice)
@@ -99,7 +123,7 @@ void TableReader::take(const broker::ReadBatch& batch, raft::Index applied) {
   }
   for (const broker::ReadEvent& event : batch.events) {
     const wire::EventView view = event.view();
-    const std::pair key{std::string(view.topic), std::string(view.key)};
+    const std::pair key{std::string(topic_in(view.topic)), std::string(view.key)};
     table_[key] = event.position.value;
     if (wire::is_tombstone(view.content_type, view.body)) { table_.erase(key); }
   }

@@ -1,12 +1,15 @@
-// Clients of compacted topics: one writes and deletes a few keys, and others keep a table of them. Whenever such a
-// reader has caught up, its table must be the model's, unless it was told of a gap. One thread.
+// Clients of compacted topics: one writes and deletes a few keys, which move between partitions, and others keep a
+// table of them. Whenever such a reader has caught up, its table must be the model's, unless it was told of a gap. One
+// thread.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "broker/core/node.hpp"
 #include "tests/sim/dice.hpp"
@@ -22,6 +25,9 @@ class KeyWriter {
 
  private:
   [[nodiscard]] broker::WriteRequest draw();
+  /// As a Kafka client with a partitioner of its own writes them.
+  [[nodiscard]] broker::WriteRequest draw_records(std::uint32_t partitions);
+  void add_event(wire::PublishBuilder& builder, std::string_view topic, std::vector<wire::Header> headers);
 
   World& world_;
   Dice dice_;
@@ -46,7 +52,7 @@ class TableReader {
   broker::From beginning_;
   Dice dice_;
   std::optional<broker::ReadState> state_;                              ///< empty = it has yet to begin
-  std::map<std::pair<std::string, std::string>, std::uint64_t> table_;  ///< positions, by topic and key
+  std::map<std::pair<std::string, std::string>, std::uint64_t> table_;  ///< positions, by whole topic and key
   std::optional<std::pair<Position, raft::Index>> caught_up_;           ///< as of then, and not compared yet
   Position seen_to_;           ///< the longest log that the table was read from
   std::uint64_t attempt_ = 0;  ///< responses to earlier ones are ignored

@@ -1,16 +1,13 @@
 #include "broker/core/history/build/compaction_survey.hpp"
 
 #include <algorithm>
-#include <ranges>
 #include <utility>
-
-#include "values/checksum.hpp"
 
 namespace weir::broker {
 namespace {
 
-/// What a key takes in memory besides its text.
-constexpr std::size_t kSurveyedKeyBytes = 96;
+/// What the last expired tombstone of a partition takes in memory besides its name.
+constexpr std::size_t kLastExpiredBytes = 96;
 /// So that a survey ends whatever its memory is.
 constexpr std::size_t kPassesMax = 4096;
 constexpr std::size_t kFindingBytesMax = std::size_t{64} << 20U;
@@ -18,47 +15,66 @@ constexpr std::size_t kFindingBytesMax = std::size_t{64} << 20U;
 /// all of it.
 constexpr std::uint64_t kReplacedShare = 3;
 constexpr std::uint64_t kLeastShareOfPack = 256;
-/// Tombstones go together, once the oldest is over its time by a quarter.
+/// Events whose time is over go together, once the oldest is over it by a quarter.
 constexpr std::uint64_t kOverdueShare = 4;
+/// The waits of a topic end at multiples of an eighth of their length, so it has about that many.
+constexpr std::uint64_t kWaitsPerTopic = 8;
 /// An event costs this much less than a row of the other survey, which leaves it more of the processor.
 constexpr std::uint64_t kEventsPerSurveyRow = 4;
+
+void lower_to(std::uint64_t& time_ms, std::uint64_t at_most_ms) {
+  time_ms = std::min(time_ms, at_most_ms);
+}
 
 }  // namespace
 
 CompactionSurvey::CompactionSurvey(ShelfPtr shelf, std::set<std::uint64_t> left_out, RuleCopy rules,
-                                   const PackLimits& limits, Rewrite rewrite, std::uint64_t now_ms)
+                                   CompactionTerms terms, const PackLimits& limits, Rewrite rewrite,
+                                   std::uint64_t now_ms)
     : shelf_(std::move(shelf)),
       left_out_(std::move(left_out)),
       copy_(std::move(rules)),
+      terms_(std::move(terms)),
       limits_(limits),
       rewrite_(rewrite),
       now_ms_(now_ms),
-      packs_left_(shelf_->packs.size()),
       findings_(shelf_->packs.size()) {}
 
 std::optional<PackResult<CompactionResult>> CompactionSurvey::step() {
-  if (copy_) { rules_ = std::make_unique<const PackRules>(*std::exchange(copy_, std::nullopt)); }
+  if (copy_) { begin(); }
   if (packs_left_ == 0) {
-    is_deleted_.clear();
-    key_bytes_ = 0;
-    if (++pass_ == passes_) {
+    end_pass();
+    ++pass_;
+    begin_pass();
+    if (pass_ == passes_) {
       decide();
       return std::move(result_);
     }
-    packs_left_ = shelf_->packs.size();
   }
-  Finding given_up;
   const std::size_t pack = packs_left_ - 1;
-  if (auto looked = look_at(shelf_->packs[pack], pack < findings_.size() ? findings_[pack] : given_up); !looked) {
-    return std::unexpected(std::move(looked.error()));
-  }
+  auto events = events_of(shelf_->packs[pack]);
+  if (!events) { return std::unexpected(std::move(events.error())); }
+  Finding given_up;
+  take(*events, pack, pack < findings_.size() ? findings_[pack] : given_up);
   packs_left_ = pack;
-  if (key_bytes_ > limits_.key_bytes && passes_ < kPassesMax) { divide_keys(); }
+  if (keys_.bytes() > limits_.key_bytes && passes_ < kPassesMax) { divide_keys(); }
   limit_findings();
   return std::nullopt;
 }
 
-PackResult<void> CompactionSurvey::look_at(const BuiltPack& pack, Finding& finding) {
+void CompactionSurvey::begin() {
+  rules_ = std::make_unique<const PackRules>(std::exchange(copy_, std::nullopt).value());
+  result_.waits = *terms_.waits;
+  std::erase_if(result_.waits, [this](const auto& wait) { return wait.first.second <= now_ms_; });
+  begin_pass();
+}
+
+void CompactionSurvey::begin_pass() {
+  keys_ = KeyScan(pass_, passes_);
+  packs_left_ = shelf_->packs.size();
+}
+
+PackResult<std::vector<KeyScan::Event>> CompactionSurvey::events_of(const BuiltPack& pack) {
   auto open = OpenPack::open(pack);
   if (!open) { return std::unexpected(std::move(open.error())); }
   auto slices = open->all_slices();
@@ -67,64 +83,115 @@ PackResult<void> CompactionSurvey::look_at(const BuiltPack& pack, Finding& findi
   std::erase_if(slices->rows, [this](const OpenPack::Slice& slice) {
     return !rules_->is_compacted(slice.topic) || slice.last_offset < rules_->first_offset(slice.topic);
   });
+  std::vector<KeyScan::Event> met;
   if (!slices->rows.empty() && left_out_.contains(pack.row.number)) {
     result_.has_left_out = true;
-    return {};
+    return met;
   }
-  if (auto needed = open->need(slices->rows); !needed) { return needed; }
-  Found found;
-  for (const OpenPack::Slice& slice : slices->rows | std::views::reverse) {
+  if (auto needed = open->need(slices->rows); !needed) { return std::unexpected(std::move(needed.error())); }
+  for (const OpenPack::Slice& slice : slices->rows) {
     const Offset first = rules_->first_offset(slice.topic);
+    const KafkaConfigs& configs = terms_.configs->of(slice.topic);
     const auto events = open->events(slice);
     if (!events) { return std::unexpected(events.error()); }
     result_.survey.rows += events->size() / kEventsPerSurveyRow;
-    for (const OpenPack::Event& event : *events | std::views::reverse) {
-      if (event.offset >= first) { look_at(event, finding, found); }
+    for (const OpenPack::Event& event : *events) {
+      if (event.offset < first || is_young(event, configs)) { continue; }
+      if (const auto scanned = keys_.meet(event, configs)) { met.push_back(*scanned); }
     }
   }
-  finding.replaced.add(wire::PositionSet(std::move(found.replaced)));
-  finding.expired.add(wire::PositionSet(std::move(found.expired)));
-  return {};
+  // A pack is sorted by partition, and tombstones concern the others too.
+  std::ranges::sort(met, std::ranges::greater{}, &KeyScan::Event::position);
+  return met;
 }
 
-void CompactionSurvey::look_at(const OpenPack::Event& event, Finding& finding, Found& found) {
-  key_.assign(event.topic).append(1, '\0').append(event.key);
-  if (passes_ > 1 && xxh3(key_) % passes_ != pass_) { return; }
-  const bool is_tombstone = wire::is_tombstone(event.content_type, event.body);
-  const auto [known, is_latest] = is_deleted_.try_emplace(key_, is_tombstone);
-  finding.weight += weight_of(event);
-  if (is_latest) {
-    key_bytes_ += kSurveyedKeyBytes + key_.size();
-    if (is_tombstone) { look_at_tombstone(event, finding, found); }
-    return;
-  }
-  found.replaced.push_back(event.position);
-  finding.replaced_weight += weight_of(event);
-  finding.has_deleted = finding.has_deleted || known->second;
+bool CompactionSurvey::is_young(const OpenPack::Event& event, const KafkaConfigs& configs) {
+  const std::uint64_t lag_ms = configs.min_lag_ms;
+  if (event.time_ms + lag_ms <= now_ms_) { return false; }
+  const std::uint64_t latest_ms = std::max(lag_ms, configs.max_lag_ms);
+  lower_to(result_.due_ms, event.time_ms + std::min(lag_ms + (lag_ms / kOverdueShare), latest_ms));
+  return true;
 }
 
-void CompactionSurvey::look_at_tombstone(const OpenPack::Event& event, Finding& finding, Found& found) {
-  if (event.time_ms + limits_.tombstones_ms > now_ms_) {
-    oldest_tombstone_ms_ = std::min(oldest_tombstone_ms_, event.time_ms);
-    return;
+void CompactionSurvey::take(const std::vector<KeyScan::Event>& events, std::size_t pack, Finding& finding) {
+  std::vector<Position> replaced;
+  std::vector<Position> cleaned;
+  for (const KeyScan::Event& event : events) {
+    const KeyScan::Fate fate = keys_.take(event, pack);
+    finding.weight += event.weight;
+    // A pack that cannot be read now may have a value that only this one deletes.
+    if (event.kind == KeyScan::Kind::own_tombstone && !left_out_.empty()) { continue; }
+    finding.has_deleted = finding.has_deleted || fate.is_deleted;
+    if (fate.is_urgent) { cleaning_ms_ = 0; }
+    if (fate.replaced_ms) {
+      replaced.push_back(event.position);
+      finding.replaced_weight += event.weight;
+      lower_to(finding.overdue_ms, *fate.replaced_ms + event.configs->max_lag_ms);
+    } else if (fate.is_deleted) {
+      cleaned.push_back(event.position);
+    }
   }
-  oldest_expired_ms_ = std::min(oldest_expired_ms_, event.time_ms);
-  const std::string topic(event.topic);
-  if (finding.last_expired.size() == wire::kLostTombstonesMax && !finding.last_expired.contains(topic)) {
-    oldest_tombstone_ms_ = std::min(oldest_tombstone_ms_, event.time_ms);
-    return;
+  finding.replaced.add(wire::PositionSet(std::move(replaced)));
+  finding.cleaned.add(wire::PositionSet(std::move(cleaned)));
+}
+
+// --- tombstones
+
+void CompactionSurvey::end_pass() {
+  std::map<std::size_t, std::vector<Position>> expired;  // by pack
+  keys_.visit_tombstones([&](const KeyScan::Tombstone& tombstone) {
+    if (tombstone.deletes_value) { wait_for_readers(tombstone.event); }
+    if (!tombstone.hides_value && expires(tombstone)) { expired[tombstone.pack].push_back(tombstone.event.position); }
+  });
+  for (auto& [pack, positions] : expired) { findings_[pack].cleaned.add(wire::PositionSet(std::move(positions))); }
+  limit_findings();
+}
+
+std::uint64_t CompactionSurvey::kept_ms(const KeyScan::Event& tombstone) const {
+  return tombstone.configs->tombstones_ms.value_or(limits_.tombstones_ms);
+}
+
+void CompactionSurvey::wait_for_readers(const KeyScan::Event& tombstone) {
+  const KafkaConfigs& configs = *tombstone.configs;
+  const std::uint64_t wait_ms = kept_ms(tombstone);
+  lower_to(cleaning_ms_,
+           tombstone.time_ms + std::min(configs.min_lag_ms + (wait_ms / kOverdueShare), configs.max_lag_ms));
+  const std::uint64_t step_ms = std::max<std::uint64_t>(wait_ms / kWaitsPerTopic, 1);
+  const std::uint64_t until_ms = (now_ms_ + wait_ms + step_ms - 1) / step_ms * step_ms;
+  Position& from =
+      result_.waits.try_emplace({std::string(tombstone.topic()), until_ms}, tombstone.position).first->second;
+  from = std::min(from, tombstone.position);
+  lower_to(next_round_ms_, until_ms + (wait_ms / kOverdueShare));
+}
+
+bool CompactionSurvey::expires(const KeyScan::Tombstone& tombstone) {
+  if (tombstone.pack >= findings_.size()) { return false; }
+  const KeyScan::Event& event = tombstone.event;
+  const std::string topic(event.topic());
+  std::uint64_t until_ms = event.time_ms + event.configs->min_lag_ms + kept_ms(event);
+  for (auto wait = result_.waits.lower_bound({topic, 0}); wait != result_.waits.end() && wait->first.first == topic;
+       ++wait) {
+    if (wait->second <= event.position) { until_ms = std::max(until_ms, wait->first.second); }
   }
-  Position& last = finding.last_expired[topic];
+  const std::uint64_t due_ms = until_ms + (kept_ms(event) / kOverdueShare);
+  lower_to(cleaning_ms_, due_ms);
+  auto& last_expired = findings_[tombstone.pack].last_expired;
+  const std::string partition = event.partition();
+  if (until_ms > now_ms_ || (last_expired.size() == wire::kLostTombstonesMax && !last_expired.contains(partition))) {
+    lower_to(next_round_ms_, due_ms);
+    return false;
+  }
+  Position& last = last_expired[partition];
   last = std::max(last, event.position);
-  found.expired.push_back(event.position);
+  return true;
 }
+
+// --- the result
 
 void CompactionSurvey::divide_keys() {
   passes_ *= 2;
   pass_ = 0;
-  packs_left_ = shelf_->packs.size();
-  is_deleted_.clear();
-  key_bytes_ = 0;
+  begin_pass();
   findings_.assign(findings_.size(), {});
 }
 
@@ -132,31 +199,30 @@ void CompactionSurvey::limit_findings() {
   std::size_t bytes = 0;
   for (std::size_t pack = 0; pack < findings_.size(); ++pack) {
     const Finding& finding = findings_[pack];
-    bytes += (finding.replaced.words().size() + finding.expired.words().size()) * sizeof(wire::PositionSet::Word);
-    bytes += finding.last_expired.size() * (kSurveyedKeyBytes + kTopicBytesMax);
+    bytes += (finding.replaced.words().size() + finding.cleaned.words().size()) * sizeof(wire::PositionSet::Word);
+    bytes += finding.last_expired.size() * (kLastExpiredBytes + kTopicBytesMax);
     if (bytes > kFindingBytesMax) { findings_.resize(pack + 1); }
   }
 }
 
 void CompactionSurvey::decide() {
-  const auto due_ms = [this](std::uint64_t stored_ms) {
-    return stored_ms == UINT64_MAX ? stored_ms
-                                   : stored_ms + limits_.tombstones_ms + (limits_.tombstones_ms / kOverdueShare);
-  };
   // Then nothing is left of deleted keys but their tombstones, and those go whose time is over.
-  const bool cleans = !result_.has_left_out && (rewrite_ == Rewrite::any_gone || due_ms(oldest_expired_ms_) <= now_ms_);
+  const bool cleans = !result_.has_left_out && (rewrite_ == Rewrite::any_gone || cleaning_ms_ <= now_ms_);
   std::vector<wire::PackEntry>& changes = result_.survey.changes;
   for (std::size_t place = 0; place < findings_.size(); ++place) {
     Finding& finding = findings_[place];
     const BuiltPack& pack = shelf_->packs[place];
-    const bool is_worth_it =
-        rewrite_ == Rewrite::any_gone || (kReplacedShare * finding.replaced_weight >= finding.weight &&
-                                          kLeastShareOfPack * finding.replaced_weight >= pack.facts.weight);
-    const bool must_be_cleaned = cleans && (finding.has_deleted || !finding.expired.empty());
-    if (!must_be_cleaned && (finding.replaced.empty() || !is_worth_it)) { continue; }
+    const bool is_worth_it = rewrite_ == Rewrite::any_gone || finding.overdue_ms <= now_ms_ ||
+                             (kReplacedShare * finding.replaced_weight >= finding.weight &&
+                              kLeastShareOfPack * finding.replaced_weight >= pack.facts.weight);
+    const bool must_be_cleaned = cleans && (finding.has_deleted || !finding.cleaned.empty());
+    if (!must_be_cleaned && (finding.replaced.empty() || !is_worth_it)) {
+      lower_to(result_.due_ms, finding.overdue_ms);
+      continue;
+    }
     wire::Compaction compaction{.events = std::move(finding.replaced)};
     if (cleans) {
-      compaction.events.add(finding.expired);
+      compaction.events.add(finding.cleaned);
       for (const auto& [topic, position] : finding.last_expired) { compaction.tombstones.push_back({topic, position}); }
       compaction.cleaned_to = pack.row.last_position;
     }
@@ -169,8 +235,7 @@ void CompactionSurvey::decide() {
     changes.back().compaction.cleaned_to = shelf_->packs[findings_.size() - 1].row.last_position;
   }
   result_.is_complete = findings_.size() == shelf_->packs.size() || changes.empty();
-  if (result_.has_left_out) { return; }
-  result_.due_ms = due_ms(cleans ? oldest_tombstone_ms_ : std::min(oldest_tombstone_ms_, oldest_expired_ms_));
+  if (!result_.has_left_out) { lower_to(result_.due_ms, cleans ? next_round_ms_ : cleaning_ms_); }
 }
 
 }  // namespace weir::broker

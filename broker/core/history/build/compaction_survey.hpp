@@ -11,27 +11,39 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <unordered_map>
+#include <utility>
 #include <vector>
 
+#include "broker/core/history/build/key_scan.hpp"
 #include "broker/core/history/build/pack_survey.hpp"
 #include "broker/core/history/shelf/open_pack.hpp"
 
 namespace weir::broker {
 
+/// By topic and log time: until then, its tombstones from this position on stay. A reader may have just read a value
+/// that one of them deletes.
+using TombstoneWaits = std::map<std::pair<std::string, std::uint64_t>, Position>;
+
+/// What a survey goes by, besides the settings. Neither is null.
+struct CompactionTerms {
+  std::shared_ptr<const KafkaConfigTable> configs;
+  std::shared_ptr<const TombstoneWaits> waits;  ///< as the last survey has left them
+};
+
 struct CompactionResult {
-  /// Merges of one pack each. They must enter the log in this order, so that no tombstone goes before what it deletes.
+  /// Merges of one pack each. They must enter the log in this order, so that no event outlives one that deletes it.
   SurveyResult survey;
   bool is_complete = true;            ///< false: there was more than one survey can name
   bool has_left_out = false;          ///< events of compacted topics; one of them may need any tombstone, so all stay
-  std::uint64_t due_ms = UINT64_MAX;  ///< the log time at which the tombstones that stay are worth another survey
+  std::uint64_t due_ms = UINT64_MAX;  ///< the log time at which the events that stay are worth another survey
+  TombstoneWaits waits;
 };
 
 class CompactionSurvey {
  public:
   /// `left_out`: the numbers of packs that it must not read or change. Requires the inputs of all unbuilt merges there.
-  CompactionSurvey(ShelfPtr shelf, std::set<std::uint64_t> left_out, RuleCopy rules, const PackLimits& limits,
-                   Rewrite rewrite, std::uint64_t now_ms);
+  CompactionSurvey(ShelfPtr shelf, std::set<std::uint64_t> left_out, RuleCopy rules, CompactionTerms terms,
+                   const PackLimits& limits, Rewrite rewrite, std::uint64_t now_ms);
 
   /// Looks at one pack. Empty: there are more.
   [[nodiscard]] std::optional<PackResult<CompactionResult>> step();
@@ -40,21 +52,28 @@ class CompactionSurvey {
   /// What one pack could lose.
   struct Finding {
     wire::PositionSet replaced;
-    wire::PositionSet expired;                                  ///< tombstones of deleted keys
-    std::map<std::string, Position, std::less<>> last_expired;  ///< by topic
+    wire::PositionSet
+        cleaned;  ///< only in a cleaning round: expired tombstones, and values that another series deletes
+    std::map<std::string, Position, std::less<>> last_expired;  ///< by partition
     std::uint64_t weight = 0;                                   ///< of all its events of compacted topics
     std::uint64_t replaced_weight = 0;
-    bool has_deleted = false;  ///< an event of a key that was deleted later
-  };
-  /// The same of one look at it, in any order.
-  struct Found {
-    std::vector<Position> replaced;
-    std::vector<Position> expired;
+    std::uint64_t overdue_ms = UINT64_MAX;  ///< from then on, it must lose what is replaced, however little
+    bool has_deleted = false;               ///< an event of a key that was deleted later
   };
 
-  [[nodiscard]] PackResult<void> look_at(const BuiltPack& pack, Finding& finding);
-  void look_at(const OpenPack::Event& event, Finding& finding, Found& found);
-  void look_at_tombstone(const OpenPack::Event& event, Finding& finding, Found& found);
+  void begin();
+  void begin_pass();
+  /// The events of compacted topics that this pass is about, newest first.
+  [[nodiscard]] PackResult<std::vector<KeyScan::Event>> events_of(const BuiltPack& pack);
+  /// Whether the event is younger than its topic's minimum lag. Then it neither goes nor replaces anything.
+  [[nodiscard]] bool is_young(const OpenPack::Event& event, const KafkaConfigs& configs);
+  void take(const std::vector<KeyScan::Event>& events, std::size_t pack, Finding& finding);
+  void end_pass();
+  /// The values that it deletes go now or soon, and its time counts from then.
+  void wait_for_readers(const KeyScan::Event& tombstone);
+  /// Requires a tombstone without older values. True: it goes if this is a cleaning round.
+  [[nodiscard]] bool expires(const KeyScan::Tombstone& tombstone);
+  [[nodiscard]] std::uint64_t kept_ms(const KeyScan::Event& tombstone) const;
   /// Begins again, with twice as many passes over the packs.
   void divide_keys();
   /// Gives up the newest packs until the findings are within their bound.
@@ -65,6 +84,7 @@ class CompactionSurvey {
   std::set<std::uint64_t> left_out_;
   std::optional<RuleCopy> copy_;
   std::unique_ptr<const PackRules> rules_;  ///< made of copy_ by the first step
+  CompactionTerms terms_;
   PackLimits limits_;
   Rewrite rewrite_;
   std::uint64_t now_ms_;
@@ -72,14 +92,12 @@ class CompactionSurvey {
   /// Each pass goes from the newest pack to the oldest, with those keys whose hash belongs to it.
   std::size_t passes_ = 1;
   std::size_t pass_ = 0;
-  std::size_t packs_left_;                            ///< in this pass
-  std::unordered_map<std::string, bool> is_deleted_;  ///< by topic and key, of all that this pass has met
-  std::size_t key_bytes_ = 0;
-  std::string key_;  ///< reused for each event
+  std::size_t packs_left_ = 0;  ///< in this pass
+  KeyScan keys_;
 
-  std::vector<Finding> findings_;  ///< of the oldest packs
-  std::uint64_t oldest_expired_ms_ = UINT64_MAX;
-  std::uint64_t oldest_tombstone_ms_ = UINT64_MAX;  ///< of those that are not expired
+  std::vector<Finding> findings_;             ///< of the oldest packs
+  std::uint64_t cleaning_ms_ = UINT64_MAX;    ///< when a cleaning round is due
+  std::uint64_t next_round_ms_ = UINT64_MAX;  ///< the same, once there has been one now
   CompactionResult result_;
 };
 

@@ -79,6 +79,7 @@ void PackProposals::tick() {
     erase_to(state_.applied_index());
   }
   if (std::exchange(wanted_.room, false) && clock_.steady_us() >= room_at_us_) { begin_to_make_room(); }
+  cut_for_compaction();
   if (measured_) {
     if (propose({.action = wire::PackAction::cut, .last = *measured_})) { measured_.reset(); }
     return;
@@ -311,7 +312,14 @@ bool PackProposals::is_compaction_due() const {
     return false;
   }
   return compacted_.packed_to != state_.shelf()->last_index ||
-         compacted_.settings != state_.topics().settings_digest() || now_ms() >= compacted_.due_ms;
+         compacted_.settings != state_.topics().settings_digest() ||
+         compacted_.configs != state_.kafka().notes.in_effect() || now_ms() >= compacted_.due_ms;
+}
+
+void PackProposals::cut_for_compaction() {
+  if (state_.kafka().notes.in_effect()->buckets().empty() || wanted_.cut_to >= state_.first_uncut()) { return; }
+  const auto oldest_ms = oldest_unpacked_ms(state_.first_uncut());
+  if (oldest_ms && lags_.needs_cut(state_, now_ms() - *oldest_ms)) { cut_to(state_.applied_index()); }
 }
 
 void PackProposals::compact(Rewrite rewrite) {
@@ -322,7 +330,9 @@ void PackProposals::compact(Rewrite rewrite) {
                       .erase_to = rewrite == Rewrite::any_gone ? wanted_.erase_to : compacted_.erase_to};
   with_rules([this, rewrite, looked_at = std::move(looked_at)](RuleCopy rules) mutable {
     looked_at.left_out = unreadable_packs();
-    CompactionSurvey survey(state_.shelf(), looked_at.left_out, std::move(rules), limits_, rewrite, now_ms());
+    looked_at.configs = state_.kafka().notes.in_effect();
+    CompactionSurvey survey(state_.shelf(), looked_at.left_out, std::move(rules),
+                            {.configs = looked_at.configs, .waits = tombstone_waits_}, limits_, rewrite, now_ms());
     bucket_.fetches().run<CompactionResult>(
         Lane::building, [survey = std::move(survey)](const storage::LogStore&) mutable { return survey.step(); },
         scope().guard(
@@ -340,6 +350,7 @@ void PackProposals::compacted(PackResult<CompactionResult> result, Compacted loo
   }
   changes_.assign(std::move_iterator(result->survey.changes.begin()), std::move_iterator(result->survey.changes.end()));
   looked_at.due_ms = result->due_ms;
+  tombstone_waits_ = std::make_shared<const TombstoneWaits>(std::move(result->waits));
   if (!result->has_left_out) { looked_at.left_out.clear(); }
   if (result->is_complete) { compacted_ = std::move(looked_at); }
 }

@@ -12,6 +12,7 @@
 #include "broker/core/consensus/life.hpp"
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/history/build/compaction_survey.hpp"
+#include "broker/core/history/build/lag_watch.hpp"
 #include "broker/core/history/build/log_stretch.hpp"
 #include "broker/core/history/build/pack_survey.hpp"
 #include "broker/core/history/build/packer.hpp"
@@ -62,6 +63,7 @@ class PackProposals : public Task {
   struct Compacted {
     raft::Index packed_to;  ///< the end of the shelf
     std::uint64_t settings = 0;
+    std::shared_ptr<const KafkaConfigTable> configs = nullptr;
     std::uint64_t due_ms = 0;
     raft::Index erase_to;  ///< the erasure that it has served
     /// If it has left out events: unreadable_packs() at the time.
@@ -96,6 +98,7 @@ class PackProposals : public Task {
   [[nodiscard]] bool is_erasure_hindered() const;
   void begin_survey();
   [[nodiscard]] bool is_compaction_due() const;
+  void cut_for_compaction();
   void compact(Rewrite rewrite);
   void compacted(PackResult<CompactionResult> result, Compacted looked_at);
 
@@ -120,6 +123,8 @@ class PackProposals : public Task {
   std::uint64_t survey_at_us_ = 0;
   raft::Index rewritten_to_;  ///< the hindered erasure for which the other packs were surveyed
   Compacted compacted_;
+  std::shared_ptr<const TombstoneWaits> tombstone_waits_ = std::make_shared<const TombstoneWaits>();
+  LagWatch lags_;
   std::uint64_t compact_at_us_ = 0;
   bool has_compaction_failed_ = false;
   std::uint64_t room_at_us_ = 0;

@@ -144,8 +144,13 @@ std::optional<wire::Outcome> PublishPass::check_batch() {
     if (events_.topic_number(i) != events_.topic_number(request.first_event)) {
       return refuse(wire::refusal(wire::RefusalKind::malformed, "a record batch is for one partition"));
     }
-    if (is_compacted && events_.key(i).empty()) {
+    if (!is_compacted || !events_.key(i).empty()) { continue; }
+    if (!events_.has_empty_key(i)) {
       return refuse(wire::refusal(wire::RefusalKind::malformed, "the records of a compacted topic need keys"));
+    }
+    if (state_.level() < wire::Level::empty_keys) {
+      return refuse(wire::refusal(wire::RefusalKind::malformed,
+                                  "a compacted topic takes an empty key only once all members are upgraded"));
     }
   }
   return std::nullopt;

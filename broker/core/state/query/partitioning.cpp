@@ -104,8 +104,10 @@ std::expected<wire::PublishView, wire::Refused> in_partitions(const wire::Publis
       continue;
     }
     const auto& [count, keyless] = placings[number];
-    const std::string_view by = request.key(ordinal).empty() && !keyless ? request.id(ordinal) : request.key(ordinal);
-    const std::uint32_t partition = by.empty() ? keyless.value_or(turn % count) : partition_of_key(by, count);
+    const bool has_key = !request.key(ordinal).empty() || request.has_empty_key(ordinal);
+    const std::string_view by = has_key || keyless ? request.key(ordinal) : request.id(ordinal);
+    const std::uint32_t partition =
+        has_key || !by.empty() ? partition_of_key(by, count) : keyless.value_or(turn % count);
     std::string& name = names[{number, partition}];
     if (name.empty()) { name = values::partition_name(values::whole_topic(request.topics()[number]), partition); }
     placed[ordinal] = name;

@@ -46,7 +46,7 @@ struct KafkaState {
     return producers.saved_bytes() + groups.saved_bytes() + notes.table().saved_bytes();
   }
   [[nodiscard]] bool restore(ImageReader& image) {
-    return producers.restore(image) && groups.restore(image) && notes.table().restore(image);
+    return producers.restore(image) && groups.restore(image) && notes.restore(image);
   }
 };
 

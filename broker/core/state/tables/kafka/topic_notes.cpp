@@ -68,6 +68,7 @@ wire::Outcome TopicNotes::truncate(const wire::KafkaOffset& before, const Topics
 wire::Outcome TopicNotes::put(const std::string& partition, Row row, wire::KafkaChanged changed) {
   if (row.configs.empty() && row.deleted_before == Offset{}) {
     table_.erase(partition);
+    follow(partition);
     return changed;
   }
   const std::size_t others = table_.saved_bytes() - saved_size(partition, table_.find(partition));
@@ -75,7 +76,24 @@ wire::Outcome TopicNotes::put(const std::string& partition, Row row, wire::Kafka
     return wire::refusal(wire::RefusalKind::quota, "the configs of all topics have at most 16 MiB; remove some");
   }
   table_.put(partition, std::move(row));
+  follow(partition);
   return changed;
+}
+
+void TopicNotes::follow(const std::string& partition) {
+  if (values::is_later_partition(partition)) { return; }
+  const Row* const row = table_.find(partition);
+  const KafkaConfigs configs = row == nullptr ? KafkaConfigs{} : KafkaConfigs::of(row->configs);
+  if (configs == in_effect_->of(partition)) { return; }
+  auto changed = std::make_shared<KafkaConfigTable>(*in_effect_);
+  changed->set(partition, configs);
+  in_effect_ = std::move(changed);
+}
+
+bool TopicNotes::restore(ImageReader& image) {
+  if (!table_.restore(image)) { return false; }
+  for (const auto& [partition, row] : table_.rows()) { follow(partition); }
+  return true;
 }
 
 void TopicNotes::forget(const std::string& topic) {
@@ -84,6 +102,7 @@ void TopicNotes::forget(const std::string& topic) {
     const std::string partition = (row++)->first;
     table_.erase(partition);
   }
+  follow(topic);
 }
 
 void TopicNotes::Row::save(ImageWriter& image, const std::string& partition) const {

@@ -1,13 +1,15 @@
-// What Kafka's admin tools have said of topics besides their settings: configs that weir only keeps and reports, and
-// the offsets before which records are deleted. Runs on the core strand. Deterministic.
+// What Kafka's admin tools have said of topics besides their settings: configs, as they were given, and the offsets
+// before which records are deleted. Runs on the core strand. Deterministic.
 #pragma once
 
 #include <cstddef>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "broker/core/state/saving/saved_table.hpp"
+#include "broker/core/state/tables/kafka/kafka_configs.hpp"
 #include "broker/core/state/tables/topics/topics.hpp"
 #include "wire/outcome.hpp"
 
@@ -30,6 +32,8 @@ class TopicNotes {
   using Table = SavedTable<std::string, Row>;
 
   [[nodiscard]] std::vector<wire::NamedBytes> configs(std::string_view topic) const;
+  /// What they mean. Never null. It is replaced when that changes, so any thread may read it.
+  [[nodiscard]] const std::shared_ptr<const KafkaConfigTable>& in_effect() const { return in_effect_; }
   /// Kafka clients read nothing before this offset, and retention removes it entry by entry.
   [[nodiscard]] Offset deleted_before(std::string_view partition) const;
 
@@ -41,14 +45,19 @@ class TopicNotes {
   [[nodiscard]] const Table& table() const { return table_; }
   /// For checkpoints.
   [[nodiscard]] Table& table() { return table_; }
+  /// Requires an empty object. False = what was saved makes no sense.
+  [[nodiscard]] bool restore(ImageReader& image);
 
  private:
   wire::Outcome configure(const wire::KafkaChange& asked);
   wire::Outcome truncate(const wire::KafkaOffset& before, const Topics& topics);
   wire::Outcome put(const std::string& partition, Row row, wire::KafkaChanged changed);
   [[nodiscard]] Row row_of(std::string_view partition) const;
+  /// Brings in_effect() up to date with the row of this partition.
+  void follow(const std::string& partition);
 
   Table table_;
+  std::shared_ptr<const KafkaConfigTable> in_effect_ = std::make_shared<const KafkaConfigTable>();
 };
 
 }  // namespace weir::broker
