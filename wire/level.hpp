@@ -34,6 +34,7 @@ enum class Level : std::uint16_t {
   kafka = 5,            ///< KAFKA entries, batches of producers, and partitions
   saved_state_10 = 6,   ///< the saved state has version 10
   empty_keys = 6,       ///< a compacted topic takes records whose key is empty
+  retained_ids = 6,     ///< Setting::Kind::retained
   standby = 6,          ///< events whose client has chosen their partition (PublishEntry::placed_event)
   upload_bound = 6,     ///< PackAction::archive
 };

@@ -13,6 +13,14 @@ SenderSettings SenderChange::applied_to(SenderSettings settings) const {
   return settings;
 }
 
+bool TopicSettings::are_like(TopicSettings other) const {
+  const auto may_be_retained = [](Setting dedup) {
+    return dedup.kind == Setting::Kind::unset || dedup.kind == Setting::Kind::retained;
+  };
+  if (may_be_retained(dedup_ms) && may_be_retained(other.dedup_ms)) { other.dedup_ms = dedup_ms; }
+  return *this == other;
+}
+
 TopicSettings TopicChange::applied_to(const TopicSettings& before) const {
   auto all = settings.in_order();
   for (std::size_t i = 0; i < all.size(); ++i) {
@@ -21,10 +29,15 @@ TopicSettings TopicChange::applied_to(const TopicSettings& before) const {
   TopicSettings after = TopicSettings::from(all);
   const bool keeps_compact = action == TopicAction::change && !settings.compact && !unsets_compact;
   after.compact = keeps_compact ? before.compact : settings.compact;
+  // A creation never shortens the window of a topic that exists.
+  if (action == TopicAction::create && after.dedup_ms == Setting{} && before.dedup_ms.kind == Setting::Kind::retained) {
+    after.dedup_ms = before.dedup_ms;
+  }
   return after;
 }
 
 Level TopicChange::level() const {
+  if (settings.dedup_ms.kind == Setting::Kind::retained) { return Level::retained_ids; }
   if (is_of_pattern()) { return Level::topic_defaults; }
   if (partitions != 0) { return Level::kafka; }
   if (settings.compact || unsets_compact) { return Level::compaction; }

@@ -20,7 +20,8 @@ struct Setting {
     unset = 1,  ///< the broker's default
     off = 2,
     value = 3,
-    forever = 4,  ///< only for dedup_ms
+    forever = 4,   ///< only for dedup_ms
+    retained = 5,  ///< likewise, from Level::retained_ids on: as long as the event, whatever the default is
   };
   Kind kind = Kind::unset;
   std::uint64_t value = 0;  ///< not 0 for Kind::value, otherwise 0
@@ -31,10 +32,12 @@ struct TopicSettings {
   Setting age_ms;    ///< by log time
   Setting bytes;     ///< of bodies
   Setting count;     ///< events
-  Setting dedup_ms;  ///< how long an id is remembered; unset = as long as its event is retained
+  Setting dedup_ms;  ///< how long an id is remembered; unset = as long as its event, unless that is compacted
   /// Whether events go once a later one has their key; empty = not set.
   std::optional<bool> compact = {};
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;
+  /// Whether they are the same, if a `dedup_ms` that is unset counts as `retained`. Earlier levels have stored it so.
+  [[nodiscard]] bool are_like(TopicSettings other) const;
   /// All settings but `compact`, in the order that every format uses.
   [[nodiscard]] std::array<Setting, 4> in_order() const { return {age_ms, bytes, count, dedup_ms}; }
   [[nodiscard]] static TopicSettings from(const std::array<Setting, 4>& settings) {

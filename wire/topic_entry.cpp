@@ -45,7 +45,7 @@ TopicChange decode_change(const fbs::TopicChange& table, std::string_view topic,
                      .settings = {.age_ms = decode_setting(table.age(), value, rules),
                                   .bytes = decode_setting(table.bytes(), value, rules),
                                   .count = decode_setting(table.count(), value, rules),
-                                  .dedup_ms = decode_setting(table.dedup(), forever, rules)},
+                                  .dedup_ms = decode_setting(table.dedup(), retained, rules)},
                      .senders = decode_senders(table, rules),
                      .unsets_compact = table.unsets_compact(),
                      .partitions = table.partitions()};

@@ -101,7 +101,7 @@ TEST(HttpTopics, ArePutChangedShownAndRemoved) {
       ask(broker, "PATCH /v1/topics/a/b", kJson, R"({"retention":{"age":null,"bytes":"off"},"dedup":"retained"})");
   EXPECT_EQ(changed.status, 200U) << changed.body;
   EXPECT_THAT(changed.body, HasSubstr(R"("settings":{"retention":{"age":null,"bytes":"off","count":1000},)"
-                                      R"("dedup":null},"in_force":{"retention":{"age":"off","bytes":"off",)"
+                                      R"("dedup":"retained"},"in_force":{"retention":{"age":"off","bytes":"off",)"
                                       R"("count":1000},"dedup":"retained"},"kafka_name":"a.b"})"));
 
   EXPECT_EQ(ask(broker, "POST /v1/events/a/b?id=i", "", "1").status, 201U);

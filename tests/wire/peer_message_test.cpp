@@ -300,11 +300,13 @@ TEST(PeerMessage, LiesAboutPacksAreRefused) {
   EXPECT_TRUE(round_trip(PackPiece{{5, 1, 0}, PackAnswer::piece, kPackPieceBytesMax, bytes(kPackPieceBytesMax)}));
 }
 
-TEST(PeerMessage, ATopicThatRemembersForeverComesBackAsOne) {
-  TopicChanged told;
-  told.settings.dedup_ms = {Setting::Kind::forever, 0};
-  const ForwardReply reply{1, 2, told};
-  EXPECT_EQ(round_trip(reply).value(), PeerMessage(reply));
+TEST(PeerMessage, AWindowWithoutALengthComesBackAsItWas) {
+  for (const Setting::Kind kind : {Setting::Kind::forever, Setting::Kind::retained}) {
+    TopicChanged told;
+    told.settings.dedup_ms = {kind, 0};
+    const ForwardReply reply{1, 2, told};
+    EXPECT_EQ(round_trip(reply).value(), PeerMessage(reply));
+  }
 }
 
 TEST(PeerMessage, ATopicSaysWhatItWantsOfSenders) {

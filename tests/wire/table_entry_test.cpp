@@ -134,8 +134,9 @@ TEST(TopicEntry, Fault088LiesAreRefused) {
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].settings.age_ms = {Setting::Kind::value, 0}; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[1].settings.bytes = {Setting::Kind::off, 1}; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[1].settings.count = {Setting::Kind::forever, 0}; }));
+  EXPECT_TRUE(refused([](auto& e) { e.changes[1].settings.count = {Setting::Kind::retained, 0}; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[1].settings.dedup_ms = {Setting::Kind::forever, 1}; }));
-  EXPECT_TRUE(refused([](auto& e) { e.changes[1].settings.dedup_ms = {Setting::Kind{5}, 0}; }));
+  EXPECT_TRUE(refused([](auto& e) { e.changes[1].settings.dedup_ms = {Setting::Kind{6}, 0}; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[1].settings.dedup_ms = {Setting::Kind::value, kNumberLimit}; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[3].senders.lines = LineForm{3}; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[3].senders.keep = Texts{""}; }));

@@ -50,7 +50,7 @@ std::expected<wire::Setting, Failure> parse_setting(const std::string& name, std
 std::expected<wire::Setting, Failure> parse_dedup(std::string_view value) {
   const std::string word = json_kind(value) == JsonKind::string ? values::word(json_unquoted(value)) : std::string{};
   if (word == "forever") { return wire::Setting{.kind = Kind::forever, .value = 0}; }
-  if (word == "retained") { return wire::Setting{}; }
+  if (word == "retained") { return wire::Setting{.kind = Kind::retained, .value = 0}; }
   return parse_setting("dedup", value, values::parse_age, "retained, off, forever, or ");
 }
 
@@ -188,6 +188,7 @@ std::string json_quoted(const std::string& text) {
 std::string setting_json(const wire::Setting& setting, const std::string& shown, std::string_view otherwise) {
   if (setting.kind == Kind::unset) { return std::string(otherwise); }
   if (setting.kind == Kind::forever) { return R"("forever")"; }
+  if (setting.kind == Kind::retained) { return R"("retained")"; }
   return setting.kind == Kind::off ? R"("off")" : shown;
 }
 

@@ -13,6 +13,7 @@
 #include "broker/http/connection/body_writer.hpp"
 #include "broker/http/message/query.hpp"
 #include "broker/http/routes/route_parts.hpp"
+#include "broker/http/routes/topic_write.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/runtime/time_text.hpp"
 #include "broker/service/access/authorize.hpp"
@@ -292,7 +293,7 @@ Answer change(std::shared_ptr<Connection> connection, SharedRequest request, wir
   asked.topic = *std::move(name);
   const auto timeout = timeout_of(*request, *thread);
   if (!timeout) { co_return to_response(timeout.error()); }
-  const Written written = co_await write_for(*connection, asked, *timeout);
+  const Written written = co_await write_topic_change(connection, asked, *timeout);
   if (!written) { co_return to_response(written.error()); }
   const wire::Outcome& outcome = *written;
   if (!std::holds_alternative<wire::Refused>(outcome)) {

@@ -121,6 +121,9 @@ Applied StateMachine::apply_at_once(const DecodedEntry& entry, const Past& past)
 }
 
 wire::Outcome StateMachine::change(const wire::TopicChange& asked) {
+  if (asked.level() >= wire::Level::retained_ids && asked.level() > level()) {
+    return wire::refusal(wire::RefusalKind::level_too_low, "the change needs level " + to_string(asked.level()));
+  }
   if (asked.is_of_pattern()) {
     wire::Outcome outcome = tables_.topics.change(asked, {});
     tables_.senders.take(tables_.topics.defaults());

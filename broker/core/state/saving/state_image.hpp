@@ -74,6 +74,7 @@
 //
 // Version 10 has all that 9 has, and:
 //     the term u64 and the last index u64 of the UploadBound
+//     in a topic, a dedup of 2^64 - 1 for `retained`
 //
 // A reader refuses later versions and left-over bytes.
 #pragma once

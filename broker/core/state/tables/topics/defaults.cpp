@@ -83,7 +83,8 @@ wire::Outcome Defaults::change(const wire::TopicChange& asked) {
   } else if (known != nullptr && known->settings == changed.settings && known->senders == changed.senders) {
     changed.what = wire::TopicWhat::unchanged;
     return changed;
-  } else if (known != nullptr && asked.action == Action::create) {
+  } else if (known != nullptr && asked.action == Action::create &&
+             (!known->settings.are_like(changed.settings) || known->senders != changed.senders)) {
     return wire::refusal(wire::RefusalKind::conflict, "the pattern '" + asked.topic + "' has other defaults");
   }
   std::vector<Row> rows = *rows_;

@@ -17,8 +17,8 @@ namespace weir::broker {
 
 /// Each new topic is compared with all patterns.
 inline constexpr std::size_t kDefaultsMax = 256;
-/// How long a compacted topic remembers ids unless it says otherwise. Its events are retained for ever, and so would be
-/// the ids of all that were replaced.
+/// How long a compacted topic remembers ids unless it says otherwise. Its offsets are retained for ever, and so would
+/// be the ids of all events that were replaced.
 inline constexpr std::uint64_t kCompactedDedupMs = std::uint64_t{60} * 60 * 1000;
 
 class Defaults {

@@ -41,7 +41,7 @@ std::optional<wire::TopicSettings> restore_topic_settings(ImageReader& image) {
   std::array<wire::Setting, 4> all;
   for (wire::Setting& setting : all) {
     setting = {.kind = wire::Setting::Kind{image.u8()}, .value = image.u64()};
-    if (setting.kind < wire::Setting::Kind::unset || setting.kind > wire::Setting::Kind::forever) {
+    if (setting.kind < wire::Setting::Kind::unset || setting.kind > wire::Setting::Kind::retained) {
       return std::nullopt;
     }
   }

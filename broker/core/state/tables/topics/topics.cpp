@@ -215,7 +215,8 @@ wire::Outcome Topics::change(const wire::TopicChange& asked, When when) {
   if (before == after && asked.partitions <= topics_[known->value].partitions) {
     return set(*known, after, 0, wire::TopicWhat::unchanged, when);
   }
-  if (asked.action == wire::TopicAction::create) {
+  if (asked.action == wire::TopicAction::create &&
+      (!before.are_like(after) || asked.partitions > topics_[known->value].partitions)) {
     return refused_change(wire::RefusalKind::conflict, "topic '" + asked.topic + "' exists with other settings");
   }
   return set(*known, after, asked.partitions, wire::TopicWhat::changed, when);

@@ -17,6 +17,8 @@ constexpr unsigned kHasClaimsBefore = 16;
 constexpr unsigned kIsRemoved = 32;
 constexpr unsigned kIsForever = 64;
 constexpr unsigned kHasIdsFrom = 128;
+/// In place of a setting's value.
+constexpr std::uint64_t kSavedAsRetained = UINT64_MAX;
 
 void restore_settings(Topic& topic, ImageReader& image) {
   const unsigned flags = image.u8();
@@ -25,6 +27,7 @@ void restore_settings(Topic& topic, ImageReader& image) {
     if ((flags & (1U << i)) != 0) {
       const std::uint64_t value = image.u64();
       settings[i] = {.kind = value == 0 ? wire::Setting::Kind::off : wire::Setting::Kind::value, .value = value};
+      if (value == kSavedAsRetained) { settings[i] = {.kind = wire::Setting::Kind::retained, .value = 0}; }
     }
   }
   if ((flags & kHasClaimsBefore) != 0) { topic.claims_before = raft::Index{image.u64()}; }
@@ -127,7 +130,8 @@ void Topics::save(TopicId id, ImageWriter& image, std::uint16_t version) const {
   }
   image.number(static_cast<std::uint8_t>(flags));
   for (const auto& setting : settings) {
-    if (setting.kind != wire::Setting::Kind::unset) { image.number(setting.value); }
+    if (setting.kind == wire::Setting::Kind::unset) { continue; }
+    image.number(setting.kind == wire::Setting::Kind::retained ? kSavedAsRetained : setting.value);
   }
   if (topic.claims_before != raft::Index{}) { image.number(topic.claims_before.value); }
   if (is_forever) { image.number(topic.forever_from.value); }
