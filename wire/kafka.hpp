@@ -16,6 +16,8 @@ inline constexpr std::size_t kKafkaNameBytesMax = 255;
 inline constexpr std::size_t kKafkaMembersMax = 1000;
 /// Kafka's own default for what a client stores with an offset. Values of configs have the same limit.
 inline constexpr std::size_t kKafkaNoteBytesMax = 4096;
+/// Kafka has about 40.
+inline constexpr std::size_t kTopicConfigsMax = 64;
 /// Leaves room for an entry's own tables below kEntryBytesMax.
 inline constexpr std::size_t kKafkaChangeBytesMax = std::size_t{10} << 20U;
 /// Sequence numbers wrap here.
@@ -95,6 +97,7 @@ struct KafkaChange {
   KafkaCommitter committer = {};
   std::vector<KafkaOffset> offsets = {};
   std::vector<NamedBytes> configs = {};
+  std::uint16_t partitions = 0;  ///< from Level::topic_configs on: of a topic that open_topic creates; 0 = one
   friend bool operator==(const KafkaChange&, const KafkaChange&) = default;
 
   [[nodiscard]] bool is_of_group() const {
@@ -119,7 +122,9 @@ enum class KafkaResult : std::uint8_t {
 
 struct KafkaChanged {
   KafkaResult result = KafkaResult::done;
-  std::uint64_t number = 0;  ///< the new producer's id, or the first offset of the truncated partition
+  /// The new producer's id, the first offset of the truncated partition, or, if open_topic names partitions, how many
+  /// the topic has.
+  std::uint64_t number = 0;
   friend bool operator==(const KafkaChanged&, const KafkaChanged&) = default;
 };
 

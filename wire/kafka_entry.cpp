@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "values/partition_name.hpp"
 #include "wire/entry.hpp"
 #include "wire/entry_generated.h"
 #include "wire/flat.hpp"
@@ -97,7 +98,8 @@ flatbuffers::Offset<fbs::KafkaChange> KafkaEncoder::table(const KafkaChange& cha
   const auto offsets = list(change.offsets);
   return fbs::CreateKafkaChange(builder_, static_cast<fbs::KafkaAction>(change.action), name, change.term.value,
                                 generation.number, protocol_type, protocol, leader, members,
-                                change.committer.generation, member_id, instance_id, offsets, list(change.configs));
+                                change.committer.generation, member_id, instance_id, offsets, list(change.configs),
+                                change.partitions);
 }
 
 /// Copies no more text than the entry has, whatever its tables share.
@@ -119,7 +121,8 @@ class KafkaDecoder {
                           .member_id = text(table.member_id()),
                           .instance_id = text(table.instance_id())},
             .offsets = list<KafkaOffset>(table.offsets()),
-            .configs = list<NamedBytes>(table.configs())};
+            .configs = list<NamedBytes>(table.configs()),
+            .partitions = table.partitions()};
   }
 
  private:
@@ -192,6 +195,7 @@ const char* KafkaChange::broken_rule() const {
   if (!all_valid(offsets)) { return "an offset has a partition, is below 2^62, and has at most 4,096 bytes with it"; }
   if (action == KafkaAction::truncate && offsets.size() != 1) { return "one partition is truncated at a time"; }
   if (!all_valid(configs)) { return "a config has a name of 1 to 255 bytes, and a value of at most 4,096"; }
+  if (partitions > values::kPartitionsMax) { return "a topic has at most 1,000 partitions"; }
   return bytes() > kKafkaChangeBytesMax ? "a change has at most 10 MiB" : nullptr;
 }
 

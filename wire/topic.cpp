@@ -37,6 +37,7 @@ TopicSettings TopicChange::applied_to(const TopicSettings& before) const {
 }
 
 Level TopicChange::level() const {
+  if (kafka_configs) { return Level::topic_configs; }
   if (settings.dedup_ms.kind == Setting::Kind::retained) { return Level::retained_ids; }
   if (is_of_pattern()) { return Level::topic_defaults; }
   if (partitions != 0) { return Level::kafka; }

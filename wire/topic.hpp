@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "raft/types.hpp"
+#include "wire/kafka.hpp"
 #include "wire/level.hpp"
 
 namespace weir::wire {
@@ -106,6 +107,8 @@ struct TopicChange {
   SenderChange senders = {};
   bool unsets_compact = false;   ///< with TopicAction::change, an empty `compact` otherwise leaves it as it is
   std::uint16_t partitions = 0;  ///< 0 = as many as it has, with any action
+  /// From Level::topic_configs on. They replace those of the topic; empty = those stay, with any action.
+  std::optional<std::vector<NamedBytes>> kafka_configs = {};
   friend bool operator==(const TopicChange&, const TopicChange&) = default;
 
   [[nodiscard]] bool is_of_pattern() const { return topic.contains('*'); }

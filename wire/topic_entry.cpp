@@ -38,6 +38,24 @@ SenderChange decode_senders(const fbs::TopicChange& table, Rules& rules) {
   return change;
 }
 
+std::vector<std::string> config_texts(const std::vector<NamedBytes>& configs) {
+  std::vector<std::string> texts;
+  for (const NamedBytes& config : configs) { texts.insert(texts.end(), {config.name, config.bytes}); }
+  return texts;
+}
+
+std::vector<NamedBytes> decode_kafka_configs(const Strings* list, Rules& rules) {
+  const std::vector<std::string_view> texts = texts_of(list);
+  rules.that(texts.size() % 2 == 0, "configs: a value for each name");
+  std::vector<NamedBytes> configs;
+  for (std::size_t i = 0; i + 1 < texts.size(); i += 2) {
+    rules.that(!texts[i].empty() && texts[i].size() <= kKafkaNameBytesMax && texts[i + 1].size() <= kKafkaNoteBytesMax,
+               "configs: names of 1 to 255 bytes, and values of at most 4,096");
+    configs.push_back({std::string(texts[i]), std::string(texts[i + 1])});
+  }
+  return configs;
+}
+
 TopicChange decode_change(const fbs::TopicChange& table, std::string_view topic, Rules& rules) {
   using enum fbs::SettingKind;
   TopicChange change{.topic = std::string(topic),
@@ -51,6 +69,7 @@ TopicChange decode_change(const fbs::TopicChange& table, std::string_view topic,
                      .partitions = table.partitions()};
   rules.that(change.partitions <= values::kPartitionsMax, "partitions: at most 1,000");
   change.settings.compact = table.compact();
+  if (table.kafka_configs() != nullptr) { change.kafka_configs = decode_kafka_configs(table.kafka_configs(), rules); }
   const auto settings = change.settings.in_order();
   rules.that(table.action() >= fbs::TopicAction::put && table.action() <= fbs::TopicAction::remove,
              "action: a known one");
@@ -77,10 +96,11 @@ raft::Bytes encode(const TopicEntry& entry) {
     const auto lines = static_cast<fbs::LineForm>(change.senders.lines.value_or(LineForm{}));
     const auto id_from = change.senders.id_from ? builder.CreateVectorOfStrings(*change.senders.id_from) : 0;
     const auto keep = change.senders.keep ? builder.CreateVectorOfStrings(*change.senders.keep) : 0;
+    const auto configs = change.kafka_configs ? builder.CreateVectorOfStrings(config_texts(*change.kafka_configs)) : 0;
     changes.push_back(fbs::CreateTopicChange(builder, topic, static_cast<fbs::TopicAction>(change.action), &age, &bytes,
                                              &count, &dedup, lines, id_from, keep, change.senders.flags_on,
                                              change.senders.flags_off, change.settings.compact, change.unsets_compact,
-                                             change.partitions));
+                                             change.partitions, configs));
   }
   builder.Finish(fbs::CreateTopicEntry(builder, entry.time_ms, builder.CreateVector(changes)));
   return release(builder);
@@ -110,6 +130,10 @@ std::expected<TopicEntry, Error> decode_topic(const raft::Bytes& data) {
       if (!rules.hold()) { return rules.error(); }
       for (const auto text : texts_of(texts)) { bytes_copied += text.size(); }
     }
+    const Strings* const configs = change->kafka_configs();
+    rules.that(configs == nullptr || configs->size() <= 2 * kTopicConfigsMax, "configs: at most 64");
+    if (!rules.hold()) { return rules.error(); }
+    for (const auto text : texts_of(configs)) { bytes_copied += text.size(); }
     rules.that(bytes_copied <= bytes.size(), "changes: no shared strings");
     if (!rules.hold()) { return rules.error(); }
     entry.changes.push_back(decode_change(*change, topic, rules));

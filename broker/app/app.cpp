@@ -251,6 +251,7 @@ void App::build_node() {
   events.progress = [this](const std::string& text) { node_log_.progress(text); };
   events.tokens = [this](const std::shared_ptr<const TokenTable>& table) { ports_->service().set_tokens(table); };
   events.senders = [this](const std::shared_ptr<const SenderTable>& table) { ports_->service().set_senders(table); };
+  events.kafka_configs = [this](const auto& table) { ports_->service().set_kafka_configs(table); };
   events.unsettled = [this] { asio::post(core_.context, [this] { node_->settle(); }); };
   auto founding = [this](std::string cluster_id, raft::Entry entry, Disk::WriteDone done) {
     log_.info("beginning the log of the cluster", {{"cluster", cluster_id}});

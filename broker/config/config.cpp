@@ -144,6 +144,7 @@ class Completion {
     share_processors();
     if (is_default("pack.log_bytes")) { config_.node.packs.log_bytes = 0; }
     config_.limits.retention = config_.node.retention;
+    config_.limits.tombstones_ms = config_.node.packs.tombstones_ms;
     if (config_.net_threads == 0) { config_.net_threads = threads_beside_core(); }
     for (const Peer& peer : config_.peers) { config_.node.members.push_back(peer.name); }
     return {};

@@ -85,7 +85,7 @@ constexpr auto kMainSettings = std::to_array<MainSetting>({
     {"data", "the data directory"},
     {"http.listen", "the address for clients", "http.advertise"},
     {"raft.listen", "the address for other members", "raft.advertise"},
-    {"kafka.listen", "the address for Kafka clients", "kafka.advertise"},
+    {"kafka.listen", "the address for Kafka clients", "kafka.advertise kafka.partitions"},
     {"http.origins", "web pages that may use the broker (CORS)"},
     {"admin_token_file", "the first admin's token", "insecure"},
     {"http.tls_cert", "TLS for clients", "http.tls_key"},

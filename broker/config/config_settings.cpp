@@ -10,6 +10,7 @@
 #include "broker/config/config_rows.hpp"
 #include "broker/runtime/web_address.hpp"
 #include "values/address.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
 namespace {
@@ -278,6 +279,11 @@ constexpr std::array kAddresses = row::section(
              .advice = "Required when `kafka.listen` is `0.0.0.0` or `[::]`. Clients dial each member by itself."},
             [](Config& c, std::string_view t) { return set_advertised(c.node.clients.kafka, t); },
             [](const Config& c) { return c.node.clients.kafka; }),
+        row::count<[](auto& c) -> auto& { return c.limits.kafka_partitions; }, values::kPartitionsMax>(
+            "kafka.partitions", "kafka-partitions",
+            {.help = "Partitions of a topic that a Kafka client creates without naming a number",
+             .advice = "This is Kafka's `num.partitions`. Use the same number on all members. Other clients' topics "
+                       "begin with one partition."}),
         row::other(
             "http.origins", "http-origins",
             {.help = "Origins of web pages that may use this broker, besides its own address",

@@ -101,6 +101,7 @@ void Node::joined(wire::ConfigEntry config, raft::Recovered recovered) {
   parts_->log_time.at_least(parts_->state.time_ms(), clock_.steady_us());
   parts_->life.tokens_are(parts_->state.tokens());
   parts_->life.senders_are(parts_->state.senders());
+  parts_->life.kafka_configs_are(parts_->state.kafka().notes.in_effect());
   if (parts_->life.phase() != Phase::draining) { parts_->changes.take_part(); }
   members_changed();
   parts_->trimming.trim();
@@ -170,6 +171,7 @@ void Node::applied(const DecodedEntry& entry, Applied& applied) {
     parts_->life.tokens_are(parts_->state.tokens());
   }
   if (entry.topic() != nullptr) { parts_->life.senders_are(parts_->state.senders()); }
+  parts_->life.kafka_configs_are(parts_->state.kafka().notes.in_effect());
   // This comes before any answer, because a client that is answered may call again at once.
   parts_->checkpoints.applied(parts_->state, parts_->agreement.digest(), entry, parts_->applier.config(),
                               parts_->members.founding_data());
@@ -217,6 +219,7 @@ void Node::skipped(raft::Index reached, raft::Entry config) {
   parts_->log_time.at_least(parts_->state.time_ms(), clock_.steady_us());
   parts_->life.tokens_are(parts_->state.tokens());
   parts_->life.senders_are(parts_->state.senders());
+  parts_->life.kafka_configs_are(parts_->state.kafka().notes.in_effect());
   parts_->writes.skipped(reached);
   parts_->reads.forget_topics();
   parts_->changes.skipped(reached);

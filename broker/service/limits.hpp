@@ -41,6 +41,8 @@ struct HttpLimits {
   std::uint32_t publish_timeout_ms = 5'000;     ///< `timeout` default; 503 or 504
   bool websocket_deflate = false;               ///< whether a WebSocket's text messages may be compressed
   RetentionLimits retention;                    ///< shown where a topic has no limits of its own
+  std::uint64_t tombstones_ms = 0;              ///< likewise: PackLimits::tombstones_ms
+  std::size_t kafka_partitions = 1;             ///< of a topic whose Kafka client names no number
 };
 
 }  // namespace weir::broker

@@ -124,6 +124,12 @@ void Service::set_senders(const std::shared_ptr<const SenderTable>& table) {
   }
 }
 
+void Service::set_kafka_configs(const std::shared_ptr<const KafkaConfigTable>& table) {
+  for (const auto& thread : threads_) {
+    asio::post(thread->net(), [thread, table] { thread->set_kafka_configs(table); });
+  }
+}
+
 void Service::knows_all_tokens() {
   for (const auto& thread : threads_) {
     asio::post(thread->net(), [thread] { thread->credentials().complete(); });

@@ -38,6 +38,8 @@ class Service {
   void set_jwt(const JwtRules& rules, const KeyRequest& request_key);
   /// The settings of topics for senders, from NodeEvents::senders. Any thread.
   void set_senders(const std::shared_ptr<const SenderTable>& table);
+  /// From NodeEvents::kafka_configs. Any thread.
+  void set_kafka_configs(const std::shared_ptr<const KafkaConfigTable>& table);
   /// The node has applied what was committed when it started, so its tokens are all there are. Until then, writes wait
   /// for a barrier of their own. Any thread.
   void knows_all_tokens();

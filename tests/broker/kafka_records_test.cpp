@@ -1,7 +1,6 @@
-// Records as events and back, and Kafka's configs as settings. tests/kafka has the real clients.
+// Records as events and back. tests/kafka has the real clients.
 #include <gtest/gtest.h>
 
-#include "broker/kafka/apis/topic_configs.hpp"
 #include "broker/kafka/records/batch_reader.hpp"
 #include "broker/kafka/records/batch_writer.hpp"
 #include "broker/service/read/kafka_name.hpp"
@@ -10,7 +9,6 @@ namespace weir::broker::kafka {
 namespace {
 
 using namespace std::string_view_literals;
-using SettingKind = wire::Setting::Kind;
 
 std::expected<wire::PublishView, Refusal> stored(const Record& record) {
   std::string batch;
@@ -63,55 +61,6 @@ TEST(KafkaNames, DotsAreSlashes) {
   }
   EXPECT_EQ(kafka_name("orders/new"), "orders.new");
   for (const char* topic : {"a.b", "a@b", "é"}) { EXPECT_FALSE(kafka_name(topic)) << topic; }
-}
-
-/// A topic, as its changes leave it.
-class KafkaConfigsTest : public testing::Test {
- protected:
-  Error alter(const std::vector<ConfigEdit>& edits, Others others = Others::stay) {
-    const auto change = change_configs(topic, edits, others, limits);
-    if (!change) { return change.error().error; }
-    if (change->settings) { topic.in_force = topic.settings = change->settings->applied_to(topic.settings); }
-    topic.kafka_configs = change->notes.configs;
-    return Error::none;
-  }
-  std::string reported(std::string_view name) const {
-    for (const auto& each : topic_configs(topic, limits)) {
-      if (each.config.name == name) { return each.config.value.value(); }
-    }
-    return "none";
-  }
-  TopicInfo topic;
-  HttpLimits limits{.retention = {.age_ms = 7}};
-};
-
-TEST_F(KafkaConfigsTest, ATopicThatIsOnlyCompactedLosesNothingByItsLimits) {
-  alter({{{"cleanup.policy", "compact"}}});
-  alter({{{"retention.ms", "1000"}}});
-  EXPECT_TRUE(limits_of(limits.retention, topic.in_force).none());
-  EXPECT_EQ(reported("retention.ms"), "1000");
-  alter({{{"cleanup.policy", "delete"}, ConfigEdit::kAppend}});
-  EXPECT_EQ(reported("cleanup.policy"), "compact,delete");
-  EXPECT_EQ(limits_of(limits.retention, topic.in_force).age_ms, 1000);
-}
-
-TEST_F(KafkaConfigsTest, SettingsAreReportedHoweverTheyWereSet) {
-  EXPECT_EQ(reported("retention.ms"), "7");
-  alter({{{"retention.ms", "1000"}}, {{"segment.ms", "5"}}});
-  topic.in_force.age_ms = topic.settings.age_ms = {.kind = SettingKind::off};
-  EXPECT_EQ(reported("retention.ms"), "-1");
-  alter({{{"retention.bytes", "9"}}});
-  EXPECT_EQ(topic.settings.age_ms.kind, SettingKind::off);
-  EXPECT_EQ(reported("segment.ms"), "5");
-  alter({}, Others::go);
-  EXPECT_EQ(topic.settings, wire::TopicSettings{});
-  EXPECT_EQ(reported("segment.ms"), "none");
-}
-
-TEST_F(KafkaConfigsTest, AWrongValueChangesNothing) {
-  EXPECT_EQ(alter({{{"retention.ms", "1h"}}}), Error::invalid_config);
-  EXPECT_EQ(alter({{{"cleanup.policy", "keep"}}}), Error::invalid_config);
-  EXPECT_EQ(alter({{{"segment.ms", "1"}, ConfigEdit::kAppend}}), Error::invalid_config);
 }
 
 }  // namespace

@@ -152,6 +152,29 @@ class State(unittest.TestCase):
             self.assertEqual(pairs(state), [("bo", "kept-7f3a")])
             self.assertEqual(broker.client.get("/v1/keys/users/profiles?key=ann").status, 404)
 
+    def test_a_purge_erases_a_deleted_key_from_the_partition_that_it_has_left(self):
+        self.start(1, "--segment-bytes", "256KiB", "--compact-tombstones", "1s")
+        keys = [f"user{number}" for number in range(6)]
+        self.change("PUT", "/v1/topics/users", {"compact": True})
+        self.put("users", *((key, "moved-7f3a") for key in keys))
+        self.change("PATCH", "/v1/topics/users", {"partitions": 3})
+        for key in keys:
+            self.change("DELETE", f"/v1/keys/users?key={key}")
+        self.change("POST", "/v1/cluster/purge")
+        self.wait_until_left("users", [])
+        self.assertEqual(found_on(self.cluster["n1"], {"moved-7f3a"}), set())
+
+    def test_a_compacted_topic_retains_ids_if_it_says_so(self):
+        self.start(1, "--hold-level", "5", level=False)
+        retained = {"dedup": "retained"}
+        self.assertEqual(self.change("PUT", "/v1/topics/t", {"compact": True}).json()["in_force"]["dedup"], "1h")
+        self.assertEqual(self.change("PUT", "/v1/topics/plain", retained).json()["in_force"]["dedup"], "retained")
+        refused = self.client.request("PATCH", "/v1/topics/t", json.dumps(retained), JSON)
+        self.assertEqual(refused.status, 503, "older members would make it an hour")
+        self.cluster["n1"].extra = []
+        self.cluster["n1"].restart()
+        self.assertEqual(self.change("PATCH", "/v1/topics/t", retained).json()["in_force"]["dedup"], "retained")
+
     def test_a_state_that_does_not_fit_is_refused(self):
         self.start(1, "--compact-key-bytes", "1MiB")
         self.change("PUT", "/v1/topics/large", {"compact": True})

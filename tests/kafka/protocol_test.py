@@ -84,8 +84,8 @@ class Versions(OneNode):
             "ListGroups": (lambda r: group in all_of("group", r), True),
             "ApiVersions": (lambda r: len(r["apis"]), len(wire.APIS)),
             "CreateTopics": (
-                lambda _: (self.partitions(f"{topic}-new"), self.config(f"{topic}-new", "a")),
-                ([0, 1, 2], ["b"]),
+                lambda _: (self.partitions(f"{topic}-new"), self.config(f"{topic}-new", "segment.ms")),
+                ([0, 1, 2], ["5"]),
             ),
             "DeleteTopics": (lambda r: (all_of("name", r), self.partitions(topic)), ([topic], [])),
             "DeleteRecords": (lambda r: all_of("start", r), [1]),
@@ -405,7 +405,7 @@ class ThreeNodes(unittest.TestCase):
             ("ListOffsets", example("ListOffsets", topic, topic), "offset", [3]),
             ("Metadata", example("Metadata", new, topic), "index", [0, 1, 2]),
             ("OffsetFetch", example("OffsetFetch", topic, topic), "offset", [2]),
-            ("DescribeConfigs", {"resources": [{"name": new, "keys": ["a"]}]}, "value", ["b"]),
+            ("DescribeConfigs", {"resources": [{"name": new, "keys": ["segment.ms"]}]}, "value", ["5"]),
         ]
 
     def fall_behind(self, topic, stop):

@@ -28,7 +28,7 @@ RECORDS = [
     (b"deleted", None, [("why", b"asked")]),
     (None, b"no key", []),
 ]
-# kafka-python cannot send the first, and compacted topics refuse the second.
+# kafka-python cannot send the first.
 RARE_RECORDS = [(b"null header", b"x", [("null", None), ("$created", b"1"), ("$null:a", b"2")]), (b"", b"x", [])]
 CREATED_MS = 1_000_000_000_123
 KAFKAJS_FETCH_WAIT_S = 5

@@ -137,9 +137,10 @@ GUIDE = {
     ),
     "DescribeConfigs": (
         (32, 4, 4),
-        "resources:[kind:i8=2 name:str keys:[str]?] synonyms:bool documentation:bool@3-",
+        "resources:[kind:i8=2 name:str keys:[str]?] synonyms:bool@1- documentation:bool@3-",
         """throttle:i32 resources:[error:i16 text:str? kind:i8 name:str configs:[name:str value:str? fixed:bool
-           source:i8 sensitive:bool synonyms:[name:str value:str? source:i8] type:i8@3- documentation:str?@3-]]""",
+           default:bool@0-0 source:i8@1- sensitive:bool synonyms:[name:str value:str? source:i8]@1- type:i8@3-
+           documentation:str?@3-]]""",
     ),
     "AlterConfigs": (
         (33, 2, 2),
@@ -406,7 +407,9 @@ def example(name, topic, group):
         "ListGroups": {},
         "SaslHandshake": {"mechanism": "PLAIN"},
         "ApiVersions": {"software": "raw", "release": "1"},
-        "CreateTopics": {"topics": [{"name": f"{topic}-new", "count": 3, "configs": [{"name": "a", "value": "b"}]}]},
+        "CreateTopics": {
+            "topics": [{"name": f"{topic}-new", "count": 3, "configs": [{"name": "segment.ms", "value": "5"}]}]
+        },
         "DeleteTopics": {"names": [topic], "topics": [{"name": topic}]},
         "DeleteRecords": {"topics": one_partition(topic, offset=1)},
         "InitProducerId": {},

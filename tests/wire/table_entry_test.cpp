@@ -104,7 +104,9 @@ TopicEntry topic() {
            {"paid", TopicAction::put, {{}, {}, {}, {Setting::Kind::forever, 0}}},
            {"hooks", TopicAction::put, {}, {LineForm::data, Texts{"header:x-id", "json:/a"}, Texts{"x-event"}}},
            {"hooks", TopicAction::change, {}, {LineForm::events, Texts{}, {}}},
-           {"old", TopicAction::remove, {}}}};
+           {"old", TopicAction::remove, {}},
+           {.topic = "table", .settings = {}, .kafka_configs = std::vector<NamedBytes>{{"segment.ms", "1"}, {"a", ""}}},
+           {.topic = "table", .settings = {}, .kafka_configs = std::vector<NamedBytes>{}}}};
 }
 
 TEST(TopicEntry, ComesBackAsItWasMade) {
@@ -144,6 +146,8 @@ TEST(TopicEntry, Fault088LiesAreRefused) {
   EXPECT_TRUE(refused([](auto& e) { e.changes[3].senders.id_from = Texts(kIdPlacesMax + 1, "p"); }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[3].senders.id_from = Texts{std::string(kSenderBytesMax + 1, 'p')}; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[5].senders.lines = LineForm::data; })) << "of a topic that is removed";
+  EXPECT_TRUE(refused([](auto& e) { e.changes[7].kafka_configs.emplace(1, NamedBytes{"", "1"}); }));
+  EXPECT_TRUE(refused([](auto& e) { e.changes[7].kafka_configs.emplace(kTopicConfigsMax + 1, NamedBytes{"a", "1"}); }));
 }
 
 GroupEntry group() {

@@ -42,4 +42,10 @@ void Life::senders_are(const Senders& senders) {
   events_.senders(senders_);
 }
 
+void Life::kafka_configs_are(const std::shared_ptr<const KafkaConfigTable>& configs) {
+  if (!events_.kafka_configs || kafka_configs_ == configs) { return; }
+  kafka_configs_ = configs;
+  events_.kafka_configs(configs);
+}
+
 }  // namespace weir::broker

@@ -10,6 +10,7 @@
 
 #include "broker/core/ports/observer.hpp"
 #include "broker/core/ports/status.hpp"
+#include "broker/core/state/tables/kafka/kafka_configs.hpp"
 #include "broker/core/state/tables/tokens.hpp"
 #include "broker/core/state/tables/topics/senders.hpp"
 #include "raft/output.hpp"
@@ -34,6 +35,8 @@ struct NodeEvents {
   std::function<void(std::shared_ptr<const TokenTable>)> tokens = {};
   /// The settings of topics for senders, at the same times.
   std::function<void(std::shared_ptr<const SenderTable>)> senders = {};
+  /// Kafka's configs of topics, likewise.
+  std::function<void(std::shared_ptr<const KafkaConfigTable>)> kafka_configs = {};
   /// A write is waiting, or long work has more steps: call Node::settle() soon, but not from this callback. Writes that
   /// arrive until then share a log entry and its flush. Required.
   std::function<void()> unsettled = {};
@@ -68,6 +71,7 @@ class Life {
   void tokens_are(const Tokens& tokens) const;
   /// Passes them on if they have changed.
   void senders_are(const Senders& senders);
+  void kafka_configs_are(const std::shared_ptr<const KafkaConfigTable>& configs);
 
   // --- for people who watch the consensus
   void observe(std::shared_ptr<Observer> observer) { observer_ = std::move(observer); }
@@ -82,8 +86,9 @@ class Life {
   NodeEvents events_;
   std::function<void(const std::string&)> stopped_;
   std::shared_ptr<Observer> observer_;
-  std::shared_ptr<const SenderTable> senders_;  ///< as they were passed on last; null = never
-  Phase phase_ = Phase::forming;                ///< never changes again once it is `failed`
+  std::shared_ptr<const SenderTable> senders_;             ///< as they were passed on last; null = never
+  std::shared_ptr<const KafkaConfigTable> kafka_configs_;  ///< likewise
+  Phase phase_ = Phase::forming;                           ///< never changes again once it is `failed`
   std::string why_ = "starting";
   bool is_installing_ = false;
 };

@@ -45,6 +45,11 @@ void StandbyFeed::applied(const DecodedEntry& entry, const Applied& applied) {
       remember({.index = entry.index, .what = topics->changes[i].topic});
     }
   }
+  if (const wire::KafkaEntry* const kafka = entry.kafka()) {
+    for (const wire::KafkaChange& change : kafka->changes) {
+      if (change.partitions != 0) { remember({.index = entry.index, .what = change.name}); }
+    }
+  }
 }
 
 void StandbyFeed::follow(raft::Index index) {

@@ -198,7 +198,7 @@ struct TopicInfo {
   std::vector<PartitionInfo> partitions = {};  ///< empty if it has only one
   // --- not in a list of topics
   wire::TopicSettings in_force = {};                 ///< with the defaults of patterns
-  std::vector<wire::NamedBytes> kafka_configs = {};  ///< those that weir only keeps
+  std::vector<wire::NamedBytes> kafka_configs = {};  ///< as they were given
 };
 
 /// Selects the topics to list. They are listed in order of name.

@@ -110,6 +110,10 @@ struct WriteJob {
         if (!texts->has_value()) { continue; }
         for (const std::string& text : **texts) { bytes += kSenderTextBytes + text.size(); }
       }
+      if (!change->kafka_configs) { return bytes; }
+      for (const auto& [name, value] : *change->kafka_configs) {
+        bytes += (2 * kSenderTextBytes) + name.size() + value.size();
+      }
       return bytes;
     }
     if (const auto* change = std::get_if<wire::GroupChange>(&request)) {

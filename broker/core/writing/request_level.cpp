@@ -26,7 +26,9 @@ struct LevelOfRequest {
     return with_names(change.level(), std::ranges::any_of(change.patterns, is_wide) ||
                                           (change.dead_letters && is_wide(change.dead_letters->topic)));
   }
-  Level operator()(const wire::KafkaChange& /*change*/) const { return Level::kafka; }
+  Level operator()(const wire::KafkaChange& change) const {
+    return change.partitions == 0 ? Level::kafka : Level::topic_configs;
+  }
   Level operator()(const wire::PublishView& events) const {
     if (events.has_placed()) { return Level::standby; }
     if (events.has_producers() || std::ranges::any_of(events.topics(), values::is_later_partition)) {

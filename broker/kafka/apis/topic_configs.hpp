@@ -1,7 +1,8 @@
-// Kafka's configs of a topic. `cleanup.policy`, `retention.ms` and `retention.bytes` are weir's settings; all others
-// are kept and reported, and do nothing. Pure: no thread rule.
+// Kafka's configs of a topic, as they are changed and reported (docs/design/kafka.md#configs). `cleanup.policy`,
+// `retention.ms` and `retention.bytes` are weir's settings; all others are stored as texts. Pure: no thread rule.
 #pragma once
 
+#include <cstddef>
 #include <expected>
 #include <optional>
 #include <vector>
@@ -15,10 +16,13 @@ namespace weir::broker::kafka {
 
 using Configs = std::vector<DescribeConfigsResponse::Config>;
 
-/// In order of name. The three settings are reported as they are in force, however they were set.
-[[nodiscard]] Configs topic_configs(const TopicInfo& topic, const HttpLimits& limits);
+/// In order of name. The three settings are reported as they are in force, however they were set. `voters` are those of
+/// the cluster.
+[[nodiscard]] Configs topic_configs(const TopicInfo& topic, const HttpLimits& limits, std::size_t voters);
 /// What clients and tools ask a broker for.
-[[nodiscard]] Configs broker_configs(const HttpLimits& limits);
+[[nodiscard]] Configs broker_configs(const HttpLimits& limits, std::size_t voters);
+/// No `max.message.bytes` is reported that is more than a value may have.
+[[nodiscard]] ConfigValue as_reported(ConfigValue config, const HttpLimits& limits);
 
 enum class Others : std::uint8_t { stay = 1, go = 2 };
 
@@ -26,11 +30,15 @@ struct ConfigChange {
   /// For a TopicChange with the action `change`. Empty if none of the three is concerned.
   std::optional<wire::TopicChange> settings;
   wire::KafkaChange notes;
+
+  /// Both as one change, from Level::topic_configs on.
+  [[nodiscard]] wire::TopicChange joined() const;
 };
 
-/// `others`: what becomes of the configs that `edits` do not name.
+/// `others`: what becomes of the configs that `edits` do not name. A config that the topic has with the same value is
+/// never refused: earlier releases have stored any text, and tools send back what they have read.
 [[nodiscard]] std::expected<ConfigChange, Refusal> change_configs(const TopicInfo& topic,
                                                                   const std::vector<ConfigEdit>& edits, Others others,
-                                                                  const HttpLimits& limits);
+                                                                  const HttpLimits& limits, std::size_t voters);
 
 }  // namespace weir::broker::kafka

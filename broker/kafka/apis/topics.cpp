@@ -45,9 +45,20 @@ asio::awaitable<Refusal> make_change(Call call, WriteRequest request) {
   co_return changed ? Refusal() : changed.error();
 }
 
-/// Settings are the ones that count, so they come first.
+asio::awaitable<std::size_t> count_voters(Call call) {
+  const auto status = co_await call.thread().status();
+  co_return static_cast<std::size_t>(std::ranges::count(status->members, wire::MemberKind::voter, &MemberStatus::kind));
+}
+
+/// In one entry, so that no topic is ever compacted without its lag. Older members need two, the settings first.
 asio::awaitable<Refusal> make_changes(Call call, ConfigChange change, bool has_notes) {
+  const auto status = co_await call.thread().status();
   Refusal refusal;
+  if (status->level.in_force >= wire::Level::topic_configs) {
+    WriteRequest joined(change.joined());
+    refusal = co_await make_change(call, std::move(joined));
+    co_return refusal;
+  }
   if (change.settings) { refusal = co_await make_change(call, *std::move(change.settings)); }
   if (refusal.error == Error::none && (has_notes || !change.notes.configs.empty())) {
     refusal = co_await make_change(call, std::move(change.notes));
@@ -68,18 +79,19 @@ asio::awaitable<Refusal> make_changes(Call call, ConfigChange change, bool has_n
                   " partitions"};
 }
 
-[[nodiscard]] std::int32_t partitions_of(const CreateTopicsRequest::Topic& topic) {
+[[nodiscard]] std::int32_t partitions_of(const CreateTopicsRequest::Topic& topic, const HttpLimits& limits) {
   if (!topic.assignments.empty()) { return static_cast<std::int32_t>(topic.assignments.size()); }
-  return topic.partitions == -1 ? 1 : topic.partitions;
+  return topic.partitions == -1 ? static_cast<std::int32_t>(limits.kafka_partitions) : topic.partitions;
 }
 
 /// Any replication factor is accepted: each member has all events.
 asio::awaitable<Refusal> create_topic(Call call, CreateTopicsRequest::Topic asked, bool only_validates) {
   const FoundTopic topic = co_await find_topic(call, asked.name, wire::Verb::topic, IfMissing::expect);
   if (!topic) { co_return topic.error(); }
-  const std::int32_t partitions = partitions_of(asked);
+  const std::int32_t partitions = partitions_of(asked, call.thread().limits());
   if (partitions < 1 || std::cmp_greater(partitions, values::kPartitionsMax)) { co_return too_many_partitions(1); }
-  auto change = change_configs(*topic, edits_of(asked.configs), Others::go, call.thread().limits());
+  const std::size_t voters = co_await count_voters(call);
+  auto change = change_configs(*topic, edits_of(asked.configs), Others::go, call.thread().limits(), voters);
   if (!change || only_validates) { co_return change ? Refusal() : change.error(); }
   wire::TopicChange& settings = *change->settings;
   settings.settings = settings.applied_to({});
@@ -116,7 +128,8 @@ asio::awaitable<Refusal> alter_topic(Call call, ResourceWith<ConfigEdit> asked, 
   }
   const FoundTopic topic = co_await find_topic(call, asked.name, wire::Verb::topic, IfMissing::refuse);
   if (!topic) { co_return topic.error(); }
-  auto change = change_configs(*topic, asked.configs, others, call.thread().limits());
+  const std::size_t voters = co_await count_voters(call);
+  auto change = change_configs(*topic, asked.configs, others, call.thread().limits(), voters);
   if (!change || only_validates) { co_return change ? Refusal() : change.error(); }
   const Refusal refusal = co_await make_changes(call, *std::move(change), !topic->kafka_configs.empty());
   if (refusal.error == Error::none) { log_change(call, AlterConfigsRequest::kApi.name, topic->name); }
@@ -133,11 +146,12 @@ Served alter_topics(Call call, IncrementalAlterConfigsRequest request, Others ot
 }
 
 asio::awaitable<std::expected<Configs, Refusal>> configs_of(Call call, std::int8_t kind, std::string name) {
-  if (kind == kBrokerResource) { co_return broker_configs(call.thread().limits()); }
+  const std::size_t voters = co_await count_voters(call);
+  if (kind == kBrokerResource) { co_return broker_configs(call.thread().limits(), voters); }
   if (kind != kTopicResource) { co_return refused(Error::invalid_request, "only topics and brokers have configs"); }
   const FoundTopic topic = co_await find_topic(call, std::move(name), std::nullopt, IfMissing::refuse);
   if (!topic) { co_return std::unexpected(topic.error()); }
-  co_return topic_configs(*topic, call.thread().limits());
+  co_return topic_configs(*topic, call.thread().limits(), voters);
 }
 
 }  // namespace
@@ -151,9 +165,11 @@ Served serve(Call call, CreateTopicsRequest request) {
     result.error = refusal.error;
     result.text = std::move(refusal.text);
     if (refusal.error != Error::none) { continue; }
-    result.partitions = partitions_of(asked);
+    result.partitions = partitions_of(asked, call.thread().limits());
     result.replication_factor = static_cast<std::int16_t>(status->members.size());
-    for (const ConfigValue& config : asked.configs) { result.configs.push_back({.config = config}); }
+    for (const ConfigValue& config : asked.configs) {
+      result.configs.push_back({.config = as_reported(config, call.thread().limits())});
+    }
   }
   call.respond(response);
 }

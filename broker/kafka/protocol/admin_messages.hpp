@@ -162,7 +162,7 @@ inline constexpr std::int8_t kTopicResource = 2;
 inline constexpr std::int8_t kBrokerResource = 4;
 
 struct DescribeConfigsRequest {
-  static constexpr Api kApi{.key = 32, .name = "DescribeConfigs", .oldest = 1, .newest = 4, .flexible = 4};
+  static constexpr Api kApi{.key = 32, .name = "DescribeConfigs", .oldest = 0, .newest = 4, .flexible = 4};
   struct Resource {
     std::int8_t kind = 0;
     std::string name;
@@ -173,7 +173,8 @@ struct DescribeConfigsRequest {
   bool wants_synonyms = false;
   bool wants_documentation = false;
   void fields(Fields& f) {
-    f(resources, wants_synonyms);
+    f(resources);
+    f.since(1, wants_synonyms);
     f.since(3, wants_documentation);
   }
 };
@@ -188,7 +189,12 @@ struct DescribeConfigsResponse {
     std::int8_t type = 0;  ///< not stated
     NullableText documentation = {};
     void fields(Fields& f) {
-      f(config.name, config.value, is_read_only, source, is_sensitive, synonyms);
+      bool is_default = source == kSetByDefault;
+      f(config.name, config.value, is_read_only);
+      f.until(0, is_default);
+      f.since(1, source);
+      f(is_sensitive);
+      f.since(1, synonyms);
       f.since(3, type, documentation);
     }
   };

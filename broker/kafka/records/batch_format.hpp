@@ -20,10 +20,13 @@ inline constexpr std::size_t kBatchRestAt = 12;
 inline constexpr std::size_t kBatchVersionAt = 16;
 inline constexpr std::size_t kBatchChecksumAt = 17;
 inline constexpr std::size_t kBatchCheckedAt = 21;
+inline constexpr std::size_t kBatchAttributesAt = 21;
 inline constexpr std::size_t kBatchLastDeltaAt = 23;
 inline constexpr std::size_t kBatchLatestTimeAt = 35;
 inline constexpr std::size_t kBatchCountAt = 57;
 inline constexpr std::size_t kBatchHeadBytes = 61;
+/// Among the attributes: all records have the batch's latest time, at which the broker appended them.
+inline constexpr std::int16_t kAppendTimeBit = 0x08;
 
 /// The headers of a record that are fields of its event.
 inline constexpr std::string_view kIdHeader = "weir-id";

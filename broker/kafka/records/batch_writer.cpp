@@ -46,9 +46,14 @@ constexpr std::size_t kRecordHeadBytesMax = 5 + 1 + 10 + 5;
 
 }  // namespace
 
+bool BatchWriter::Open::takes(Offset offset, const Record& record) const {
+  return offset - first <= INT32_MAX && record.has_append_time == has_append_time &&
+         (!has_append_time || record.time_ms == latest_time_ms);
+}
+
 bool BatchWriter::add(Offset offset, const Record& record, std::size_t bytes_max) {
   const std::size_t size = content_size(record);
-  if (open_ && offset - open_->first > INT32_MAX) { finish(); }
+  if (open_ && !open_->takes(offset, record)) { finish(); }
   if (out_.size() + (open_ ? 0 : kBatchHeadBytes) + kRecordHeadBytesMax + size > bytes_max) { return false; }
   const std::int64_t time_ms = std::max<std::int64_t>(record.time_ms, 0);
   if (!open_) { begin(offset, time_ms); }
@@ -64,6 +69,7 @@ bool BatchWriter::add(Offset offset, const Record& record, std::size_t bytes_max
   });
   open_->last = offset;
   open_->latest_time_ms = std::max(open_->latest_time_ms, time_ms);
+  open_->has_append_time = record.has_append_time;
   ++open_->count;
   return true;
 }
@@ -91,6 +97,7 @@ void BatchWriter::finish() {
   if (!open_) { return; }
   const Open batch = *std::exchange(open_, std::nullopt);
   store_number(out_, batch.at + kBatchSizeAt, static_cast<std::int32_t>(out_.size() - batch.at - kBatchRestAt));
+  if (batch.has_append_time) { store_number(out_, batch.at + kBatchAttributesAt, kAppendTimeBit); }
   store_number(out_, batch.at + kBatchLastDeltaAt, static_cast<std::int32_t>(batch.last - batch.first));
   store_number(out_, batch.at + kBatchLatestTimeAt, batch.latest_time_ms);
   store_number(out_, batch.at + kBatchCountAt, batch.count);

@@ -31,6 +31,9 @@ class BatchWriter {
     std::int64_t base_time_ms = 0;
     std::int64_t latest_time_ms = 0;
     std::int32_t count = 0;
+    bool has_append_time = false;
+
+    [[nodiscard]] bool takes(Offset offset, const Record& record) const;
   };
   void begin(Offset first, std::int64_t time_ms);
 

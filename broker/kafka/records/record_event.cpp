@@ -116,11 +116,13 @@ void to_record(const wire::EventView& event, std::uint64_t time_ms, Record& reco
   record.key = event.key.empty() ? std::nullopt : std::optional(event.key);
   record.value = is_tombstone ? std::nullopt : std::optional(event.body);
   record.headers.clear();
+  record.has_append_time = false;
   bool was_record = false;
   for (const wire::Header& stored : event.headers) {
     const auto [kind, name] = values::read_header_name(stored.name);
     if (kind == values::HeaderKind::created) {
       was_record = true;
+      record.has_append_time = stored.value.empty();
       std::from_chars(stored.value.begin(), stored.value.end(), record.time_ms);
     } else if (kind == values::HeaderKind::empty_key) {
       record.key = event.key;

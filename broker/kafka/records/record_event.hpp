@@ -29,6 +29,7 @@ struct Record {
   std::optional<std::string_view> key = {};
   std::optional<std::string_view> value = {};
   std::vector<RecordHeader> headers = {};
+  bool has_append_time = false;  ///< for a fetch: no producer's timestamp was stored, so `time_ms` is the log time
   friend bool operator==(const Record&, const Record&) = default;
 };
 

@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/core/state/tables/kafka/kafka_configs.hpp"
 #include "broker/core/state/tables/topics/senders.hpp"
 #include "broker/service/access/credentials.hpp"
 #include "broker/service/certificates.hpp"
@@ -90,6 +91,9 @@ class NetThread : public std::enable_shared_from_this<NetThread> {
   /// What topics say of their senders, as far as this node has applied it.
   [[nodiscard]] const SenderTable& senders() const { return *senders_; }
   void set_senders(std::shared_ptr<const SenderTable> table) { senders_ = std::move(table); }
+  /// The same for Kafka's configs. Never null.
+  [[nodiscard]] const std::shared_ptr<const KafkaConfigTable>& kafka_configs() const { return kafka_configs_; }
+  void set_kafka_configs(std::shared_ptr<const KafkaConfigTable> table) { kafka_configs_ = std::move(table); }
 
   /// How new connections are encrypted. Connections that are open keep what they began with.
   [[nodiscard]] const Encryption& encryption() const { return encryption_; }
@@ -134,6 +138,7 @@ class NetThread : public std::enable_shared_from_this<NetThread> {
   std::shared_ptr<ReadTurns> turns_;
   Credentials credentials_;
   std::shared_ptr<const SenderTable> senders_ = std::make_shared<const SenderTable>();
+  std::shared_ptr<const KafkaConfigTable> kafka_configs_ = std::make_shared<const KafkaConfigTable>();
   Encryption encryption_;
   tls::SharedContext machine_trust_;  ///< loaded on first use
   boost::asio::steady_timer ticker_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <string>
 #include <utility>
 #include <variant>
 
@@ -130,6 +131,10 @@ wire::Outcome StateMachine::change(const wire::TopicChange& asked) {
     return outcome;
   }
   if (auto refused = refuse_senders(asked)) { return *std::move(refused); }
+  const bool has_configs = asked.kafka_configs && asked.action != wire::TopicAction::remove;
+  if (auto refused = has_configs ? tables_.kafka.notes.refuse(asked, tables_.topics) : std::nullopt) {
+    return *std::move(refused);
+  }
   wire::Outcome outcome =
       tables_.topics.change(asked, {.index = applied_index_, .time_ms = level() >= wire::Level::packs ? time_ms_ : 0});
   if (auto* changed = std::get_if<wire::TopicChanged>(&outcome)) {
@@ -146,6 +151,9 @@ wire::Outcome StateMachine::change(const wire::TopicChange& asked) {
       follow_floors();
     }
     change_senders(asked, *changed);
+    const bool has_new_configs =
+        has_configs && tables_.kafka.notes.set_configs(asked.topic, asked.kafka_configs.value());
+    if (has_new_configs && changed->what == wire::TopicWhat::unchanged) { changed->what = wire::TopicWhat::changed; }
   }
   return outcome;
 }
@@ -211,13 +219,24 @@ wire::Outcome StateMachine::change(const wire::KafkaChange& asked, raft::Term te
   if (asked.action == wire::KafkaAction::new_producer) {
     return wire::KafkaChanged{.number = tables_.kafka.producers.new_id(time_ms_)};
   }
-  if (asked.action == wire::KafkaAction::open_topic) {
-    static_cast<void>(tables_.topics.find_or_create(values::whole_topic(asked.name), applied_index_));
-    return wire::KafkaChanged{};
-  }
+  if (asked.action == wire::KafkaAction::open_topic) { return open_topic(asked); }
   if (!asked.is_of_group()) { return tables_.kafka.notes.change(asked, tables_.topics); }
   if (tables_.groups.find(asked.name) != nullptr) { return name_is_taken(asked.name, "one of weir's own groups"); }
   return tables_.kafka.groups.change(asked, term, time_ms_);
+}
+
+wire::Outcome StateMachine::open_topic(const wire::KafkaChange& asked) {
+  const std::string topic(values::whole_topic(asked.name));
+  if (asked.partitions == 0 || level() < wire::Level::topic_configs) {
+    static_cast<void>(tables_.topics.find_or_create(topic, applied_index_));
+    return wire::KafkaChanged{};
+  }
+  if (!tables_.topics.find_live(topic)) {
+    wire::Outcome created = change(wire::TopicChange{
+        .topic = topic, .action = wire::TopicAction::create, .settings = {}, .partitions = asked.partitions});
+    if (std::holds_alternative<wire::Refused>(created)) { return created; }
+  }
+  return wire::KafkaChanged{.number = tables_.topics.partition_count(topic)};
 }
 
 void StateMachine::remove_replays(std::string_view group) {

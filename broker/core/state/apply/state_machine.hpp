@@ -105,6 +105,7 @@ class StateMachine : public StateView {
   void change_senders(const wire::TopicChange& asked, wire::TopicChanged& changed);
   wire::Outcome change(const wire::GroupChange& asked);
   wire::Outcome change(const wire::KafkaChange& asked, raft::Term term);
+  wire::Outcome open_topic(const wire::KafkaChange& asked);
   /// Removes the dead letters that were replayed to this group, if there are any.
   void remove_replays(std::string_view group);
   void retain(const wire::RetainEntry& entry);

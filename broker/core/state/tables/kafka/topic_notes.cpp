@@ -42,13 +42,28 @@ wire::Outcome TopicNotes::change(const wire::KafkaChange& asked, const Topics& t
 }
 
 wire::Outcome TopicNotes::configure(const wire::KafkaChange& asked) {
-  if (asked.configs.size() > kTopicConfigsMax) {
-    return wire::refusal(wire::RefusalKind::quota,
-                         "a topic has at most " + std::to_string(kTopicConfigsMax) + " configs");
+  if (auto refused = refuse_row(asked.name, {asked.configs, deleted_before(asked.name)})) {
+    return *std::move(refused);
   }
-  Row row = row_of(asked.name);
-  row.configs = asked.configs;
-  return put(asked.name, std::move(row), {});
+  set_configs(asked.name, asked.configs);
+  return wire::KafkaChanged{};
+}
+
+std::optional<wire::Refused> TopicNotes::refuse(const wire::TopicChange& asked, const Topics& topics) const {
+  const Row row{asked.kafka_configs.value(), deleted_before(asked.topic)};
+  if (asked.action == wire::TopicAction::create && topics.find_live(asked.topic) &&
+      configs(asked.topic) != row.configs) {
+    return wire::refusal(wire::RefusalKind::conflict, "topic '" + asked.topic + "' exists with other configs");
+  }
+  return refuse_row(asked.topic, row);
+}
+
+bool TopicNotes::set_configs(const std::string& topic, std::vector<wire::NamedBytes> configs) {
+  Row row = row_of(topic);
+  if (row.configs == configs) { return false; }
+  row.configs = std::move(configs);
+  put(topic, std::move(row));
+  return true;
 }
 
 wire::Outcome TopicNotes::truncate(const wire::KafkaOffset& before, const Topics& topics) {
@@ -62,22 +77,28 @@ wire::Outcome TopicNotes::truncate(const wire::KafkaOffset& before, const Topics
   Row row = row_of(before.partition);
   row.deleted_before = std::max(row.deleted_before, before.offset);
   const Offset first = std::max(row.deleted_before, bounds.first_offset);
-  return put(before.partition, std::move(row), {.number = first.value});
+  if (auto refused = refuse_row(before.partition, row)) { return *std::move(refused); }
+  put(before.partition, std::move(row));
+  return wire::KafkaChanged{.number = first.value};
 }
 
-wire::Outcome TopicNotes::put(const std::string& partition, Row row, wire::KafkaChanged changed) {
-  if (row.configs.empty() && row.deleted_before == Offset{}) {
-    table_.erase(partition);
-    follow(partition);
-    return changed;
+std::optional<wire::Refused> TopicNotes::refuse_row(const std::string& partition, const Row& row) const {
+  if (row.configs.size() > wire::kTopicConfigsMax) {
+    return wire::refusal(wire::RefusalKind::quota,
+                         "a topic has at most " + std::to_string(wire::kTopicConfigsMax) + " configs");
   }
   const std::size_t others = table_.saved_bytes() - saved_size(partition, table_.find(partition));
-  if (others + saved_size(partition, &row) > kTopicNoteBytesMax) {
-    return wire::refusal(wire::RefusalKind::quota, "the configs of all topics have at most 16 MiB; remove some");
+  if (row.is_empty() || others + saved_size(partition, &row) <= kTopicNoteBytesMax) { return std::nullopt; }
+  return wire::refusal(wire::RefusalKind::quota, "the configs of all topics have at most 16 MiB; remove some");
+}
+
+void TopicNotes::put(const std::string& partition, Row row) {
+  if (row.is_empty()) {
+    table_.erase(partition);
+  } else {
+    table_.put(partition, std::move(row));
   }
-  table_.put(partition, std::move(row));
   follow(partition);
-  return changed;
 }
 
 void TopicNotes::follow(const std::string& partition) {

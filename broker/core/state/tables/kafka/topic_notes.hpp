@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,8 +18,6 @@ namespace weir::broker {
 
 /// Enough for 100,000 topics with the few configs that Kafka Streams and Kafka Connect set.
 inline constexpr std::size_t kTopicNoteBytesMax = std::size_t{16} << 20U;
-/// Kafka has about 35.
-inline constexpr std::size_t kTopicConfigsMax = 64;
 
 class TopicNotes {
  public:
@@ -26,6 +25,7 @@ class TopicNotes {
     std::vector<wire::NamedBytes> configs;  ///< only of a topic's first partition
     Offset deleted_before;
 
+    [[nodiscard]] bool is_empty() const { return configs.empty() && deleted_before == Offset{}; }
     void save(ImageWriter& image, const std::string& partition) const;
     std::string restore(ImageReader& image);
   };
@@ -39,6 +39,10 @@ class TopicNotes {
 
   /// Requires a change that is of a topic.
   wire::Outcome change(const wire::KafkaChange& asked, const Topics& topics);
+  /// Requires a change with configs. Call it before anything else is changed, and set_configs() afterwards.
+  [[nodiscard]] std::optional<wire::Refused> refuse(const wire::TopicChange& asked, const Topics& topics) const;
+  /// False: the topic had these already.
+  bool set_configs(const std::string& topic, std::vector<wire::NamedBytes> configs);
   /// The topic was removed.
   void forget(const std::string& topic);
 
@@ -51,7 +55,8 @@ class TopicNotes {
  private:
   wire::Outcome configure(const wire::KafkaChange& asked);
   wire::Outcome truncate(const wire::KafkaOffset& before, const Topics& topics);
-  wire::Outcome put(const std::string& partition, Row row, wire::KafkaChanged changed);
+  [[nodiscard]] std::optional<wire::Refused> refuse_row(const std::string& partition, const Row& row) const;
+  void put(const std::string& partition, Row row);
   [[nodiscard]] Row row_of(std::string_view partition) const;
   /// Brings in_effect() up to date with the row of this partition.
   void follow(const std::string& partition);
