@@ -57,6 +57,17 @@ void store_two_packs(BucketNode& one) {
   one.pass_ms(2'000);
 }
 
+/// A pack that has a copy and is in no checkpoint, so that a start finds it as a job. Returns the copy.
+wire::PackCopy store_unsaved_pack(BucketNode& one) {
+  one.put("t", 50'000);
+  one.pass_until([&one] { return !one.shelf().packs.empty(); });
+  one.pass_until([&one] {
+    one.image.fail_next_save(storage::Errc::io);
+    return !one.state().packs().stored().empty();
+  });
+  return one.state().packs().stored()[0].copy;
+}
+
 // --- eviction
 
 TEST(LostObjects, NothingIsEvictedOnceTheServerHasSaidThatTheBucketIsGone) {
@@ -111,7 +122,34 @@ TEST(LostObjects, APackStaysIfItsObjectIsListedButCannotBeRead) {
   EXPECT_THAT(one.read({"a"}), SizeIs(1));
 }
 
+// Otherwise the pack is built after all, and an outage may evict it to that object.
+TEST(LostObjects, ACopyThatFailsToStandInForAPackIsSuspected) {
+  BucketNode one(keep_packs_local);
+  const wire::PackCopy copy = store_unsaved_pack(one);
+  one.fail(BucketFault::missing, BucketCall::get, copy.key);
+  one.image.set_used_percent(80);
+  one.restart();
+  one.pass_until([&one] { return !one.shelf().packs.empty(); });
+  EXPECT_THAT(one.status().bad_packs, ElementsAre(copy.pack));
+}
+
 // --- the audit
+
+TEST(LostObjects, NothingIsSafeWhileTheCopyOfAPackThatIsNotBuiltHereIsMissing) {
+  BucketNode one(keep_packs_local);
+  const wire::PackCopy copy = store_unsaved_pack(one);
+  one.bucket->objects().erase(copy.key);
+  one.builds = false;
+  one.restart();
+  one.pass_ms(5'000);
+  ASSERT_TRUE(one.shelf().packs.empty());
+  EXPECT_THAT(one.status().bad_packs, ElementsAre(copy.pack));
+  EXPECT_EQ(one.status().safe_index, raft::Index{});
+
+  one.builds = true;
+  one.pass_until([&one] { return is_all_safe(one); });
+  EXPECT_EQ(one.status().repaired_objects, 1U);
+}
 
 TEST(LostObjects, ASweepHasACopyUploadedAgainThatNobodyReads) {
   BucketNode one(keep_packs_local);

@@ -111,9 +111,12 @@ void Packer::build(const PackJob& job, RuleCopy rules) {
 }
 
 void Packer::adopt(const PackRow& row, const wire::PackCopy& copy) {
-  const auto fetched = [this, row, facts = PackFacts::of(copy)](BucketResult<std::string> file) {
+  const auto fetched = [this, row, key = copy.key, facts = PackFacts::of(copy)](BucketResult<std::string> file) {
     if (!file) {
       bucket_.health().failed(BucketUse::reading, file.error());
+      if (file.error().code == storage::Errc::bad_object) {
+        bucket_.bad_objects().suspect(row.number, key, file.error().text);
+      }
       return ended(row.number, failed_in(nullptr, std::move(file.error())));
     }
     // It may have been erased meanwhile, and must not come back.

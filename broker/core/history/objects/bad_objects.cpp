@@ -36,25 +36,30 @@ std::vector<wire::CopyMessage> BadObjects::poll() {
     auto next = suspects_.upper_bound(looked_at_);
     if (next == suspects_.end()) { next = suspects_.begin(); }
     looked_at_ = next->first;
-    const BuiltPack* const pack = state_.shelf()->packs.find(next->first);
-    if (pack == nullptr) {
+    // States in the bucket may need a recorded copy before this node has built its pack.
+    if (state_.shelf()->packs.find(next->first) == nullptr && !recorded_copy(next->first, next->second.key)) {
       suspects_.erase(next);
     } else if (next->second.checks.is_over(clock_.steady_us()) && next->second.retries.is_over(clock_.steady_us())) {
-      check(*pack, next->second.key);
+      check(next->first, next->second.key);
     }
   }
   return std::exchange(found_, {});
 }
 
-void BadObjects::check(const BuiltPack& pack, const std::string& key) {
-  const StoredPack* const stored = state_.packs().stored().find(pack.row.number);
-  const auto copy = stored != nullptr && stored->copy.key == key ? std::optional(stored->copy) : std::nullopt;
+std::optional<wire::PackCopy> BadObjects::recorded_copy(std::uint64_t pack, const std::string& key) const {
+  const StoredPack* const stored = state_.packs().stored().find(pack);
+  return stored != nullptr && stored->copy.key == key ? std::optional(stored->copy) : std::nullopt;
+}
+
+void BadObjects::check(std::uint64_t pack, const std::string& key) {
+  const BuiltPack* const built = state_.shelf()->packs.find(pack);
   is_checking_ = true;
   in_lane(
       disk_, Lane::transfers,
-      [pack, copy](storage::ObjectStore& bucket) { return check_object_of(bucket, pack, copy); },
-      scope_.guard(
-          [this, number = pack.row.number, key](const BucketResult<void>& result) { checked(number, key, result); }));
+      [own = built == nullptr ? BuiltPack() : *built, copy = recorded_copy(pack, key)](storage::ObjectStore& bucket) {
+        return check_object_of(bucket, own, copy);
+      },
+      scope_.guard([this, pack, key](const BucketResult<void>& result) { checked(pack, key, result); }));
 }
 
 void BadObjects::checked(std::uint64_t pack, const std::string& key, const BucketResult<void>& result) {

@@ -47,7 +47,10 @@ class BadObjects {
     Backoff retries = {};                                       ///< of checks that the bucket has not served
   };
 
-  void check(const BuiltPack& pack, const std::string& key);
+  /// Empty unless the table has this key for the pack.
+  [[nodiscard]] std::optional<wire::PackCopy> recorded_copy(std::uint64_t pack, const std::string& key) const;
+  /// Requires that the pack is on the shelf, or that the copy is recorded.
+  void check(std::uint64_t pack, const std::string& key);
   void checked(std::uint64_t pack, const std::string& key, const BucketResult<void>& result);
 
   const LocalState& state_;
