@@ -49,6 +49,30 @@ TEST(Bucket, ALostObjectIsReplacedByTheOneMemberThatHasThePack) {
   EXPECT_EQ(script.converge(), "even");
 }
 
+TEST(Bucket, ANewLeaderFillsAnEmptyOneThatHasTakenItsPlace) {
+  const auto keep_packs = [](broker::NodeConfig& config) {
+    evict_soon(config);
+    config.packs.bucket.keep_local_ms = UINT32_MAX;
+  };
+  Script script(3, keep_packs, 0, Script::Bucket::shared);
+  const Model& model = script.world.checkers->model;
+  const auto becomes_safe = [&](SimNode& leader) {
+    return script.run_until([&] { return bucket_of(leader).safe_index >= model.applied_index(); });
+  };
+  ASSERT_EQ(script.ask(script.leader(), "a", "a"), "stored 0");
+  ASSERT_TRUE(script.run_until([&] { return model.copies().size() == 1; }));
+  ASSERT_TRUE(becomes_safe(script.leader()));
+
+  script.world.bucket->losses().lose({});
+  script.crash_and_start(script.leader());
+  ASSERT_TRUE(script.run_until([&] { return model.copies().size() == 2; }));
+  ASSERT_TRUE(becomes_safe(script.leader()));
+
+  script.world.checkers->bucket.restore_newest();
+  EXPECT_GT(script.world.history.coverage.restores_after_losses, 0U);
+  EXPECT_EQ(script.converge(), "even");
+}
+
 TEST(Bucket, ANewMemberCopiesNoEvictedEvents) {
   Script script(3, evict_soon, 1, Script::Bucket::shared);
   ASSERT_EQ(script.ask(script.leader(), "a", "a"), "stored 0");

@@ -32,10 +32,14 @@ constexpr std::array kFeatureRows{
     FeatureRow{Feature::kafka, "kafka", 75, FeatureKind::setting},
     FeatureRow{Feature::compaction, "compaction", 35, FeatureKind::setting},
     FeatureRow{Feature::bucket, "bucket", 55, FeatureKind::setting},
+    FeatureRow{Feature::small_disks, "small_disks", 25, FeatureKind::setting},
     FeatureRow{Feature::unordered_listing, "unordered_listing", 50, FeatureKind::other, Feature::bucket},
+    FeatureRow{Feature::lost_objects, "lost_objects", 40, FeatureKind::other, Feature::bucket},
+    FeatureRow{Feature::swapped_bucket, "swapped_bucket", 20, FeatureKind::other, Feature::bucket},
     FeatureRow{Feature::topic_changes, "topic_changes", 75},
     FeatureRow{Feature::delays, "delays", 65},
     FeatureRow{Feature::tokens, "tokens", 50},
+    FeatureRow{Feature::chosen_partitions, "chosen_partitions", 50, FeatureKind::other, Feature::kafka},
 };
 
 [[nodiscard]] bool is_drawn(std::uint64_t seed, std::string_view name, std::uint32_t percent) {

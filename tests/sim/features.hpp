@@ -22,12 +22,16 @@ enum class Feature : std::uint8_t {
   kafka,        ///< topics get partitions, and Kafka's clients take part
   compaction,
   bucket,
+  small_disks,  ///< they have a size, and small log files
   // --- the bucket
   unordered_listing,
+  lost_objects,
+  swapped_bucket,  ///< it is replaced by an empty one
   // --- clients
   topic_changes,
   delays,
   tokens,
+  chosen_partitions,
 };
 
 class Features {

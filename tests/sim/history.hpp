@@ -52,6 +52,8 @@ struct Coverage {
   std::uint64_t pauses = 0;
   std::uint64_t stalls = 0;
   std::uint64_t full_disks = 0;
+  std::uint64_t filled_disks = 0;
+  std::uint64_t emptied_disks = 0;
   std::uint64_t disk_errors = 0;
   std::uint64_t clock_jumps = 0;
   std::uint64_t stored = 0;
@@ -121,11 +123,15 @@ struct Coverage {
   std::uint64_t bucket_faults = 0;
   std::uint64_t transfer_crashes = 0;
   std::uint64_t lost_objects = 0;
+  std::uint64_t vanished_objects = 0;
+  std::uint64_t swapped_buckets = 0;
+  std::uint64_t restores_after_losses = 0;
   std::uint64_t repaired_objects = 0;
   std::uint64_t archived_states = 0;
   std::uint64_t swept_objects = 0;
   std::uint64_t restores = 0;
   std::uint64_t partitioned_events = 0;
+  std::uint64_t placed_events = 0;
   std::uint64_t misplaced_requests = 0;
   std::uint64_t truncated_partitions = 0;
   std::uint64_t record_batches = 0;

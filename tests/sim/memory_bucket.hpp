@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "storage/bucket/object_store.hpp"
+#include "values/checksum.hpp"
 
 namespace weir::sim {
 
@@ -88,28 +89,36 @@ class MemoryBucket final : public storage::ObjectStore {
     return {};
   }
   [[nodiscard]] Result<storage::ObjectPage> list(const std::string& prefix, const std::string& after) override {
-    constexpr std::size_t kPageKeys = 1'000;
     const BucketFault fault = begin({.call = BucketCall::list, .key = prefix});
     if (const auto ended = end(fault); !ended) { return std::unexpected(ended.error()); }
     storage::ObjectPage page;
     for (auto next = objects_->lower_bound(prefix); next != objects_->end() && next->first.starts_with(prefix);
          ++next) {
-      if (after.empty() || (lists_backwards ? next->first < after : next->first > after)) {
+      if (after.empty() || is_listed_before(after, next->first)) {
         page.objects.push_back({.key = next->first, .bytes = next->second.size()});
       }
     }
-    if (lists_backwards) { std::ranges::reverse(page.objects); }
-    const std::size_t keys_max = fault == BucketFault::short_page ? 1 : kPageKeys;
+    if (lists_backwards || shuffle != 0) {
+      std::ranges::sort(page.objects, std::bind_front(&MemoryBucket::is_listed_before, this),
+                        &storage::ObjectInfo::key);
+    }
+    const std::size_t keys_max = fault == BucketFault::short_page ? 1 : page_keys;
     page.has_more = page.objects.size() > keys_max;
     page.objects.resize(std::min(page.objects.size(), keys_max));
     return page;
   }
 
   bool lists_backwards = false;
+  std::uint64_t shuffle = 0;  ///< any other number stands for another order of all keys
+  std::size_t page_keys = 1'000;
   /// Called before each request has its effect.
   std::function<BucketFault(const BucketRequest&)> on_request = [](const BucketRequest&) { return BucketFault::none; };
 
  private:
+  [[nodiscard]] bool is_listed_before(std::string_view one, std::string_view other) const {
+    if (shuffle != 0) { return std::pair(xxh3(one, shuffle), one) < std::pair(xxh3(other, shuffle), other); }
+    return lists_backwards ? one > other : one < other;
+  }
   [[nodiscard]] BucketFault begin(const BucketRequest& request) {
     if (calls_left_ == std::size_t{0}) { return BucketFault::fails; }
     if (calls_left_) { --*calls_left_; }

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "tests/sim/checkers/checkers.hpp"
+#include "tests/sim/small_disks.hpp"
 
 namespace weir::sim {
 namespace {
@@ -67,6 +68,7 @@ void draw_settings(World& world, Dice dice) {
   world.checkers->model.set_default_limits(world.retention);
   if (features.has(Feature::early_packs)) { world.packs = draw_packs(dice); }
   if (features.has(Feature::compaction)) { draw_compaction(world.packs, dice); }
+  if (features.has(Feature::small_disks)) { world.packs.segment_bytes = kSmallSegmentBytes; }
   if (features.has(Feature::bucket)) { world.packs.bucket = draw_bucket_limits(dice); }
 }
 
@@ -82,6 +84,7 @@ std::string text_of_settings(const World& world) {
   add("retention.count", world.retention, &broker::RetentionLimits::count);
   add("pack.after_ms", world.packs, &broker::PackLimits::after_ms);
   add("pack.log_bytes", world.packs, &broker::PackLimits::log_bytes);
+  add("pack.segment_bytes", world.packs, &broker::PackLimits::segment_bytes);
   add("pack.erase_within_ms", world.packs, &broker::PackLimits::erase_within_ms);
   add("pack.pack_bytes", world.packs, &broker::PackLimits::pack_bytes);
   add("pack.merges", world.packs, &broker::PackLimits::merges);

@@ -4,6 +4,7 @@
 #include <array>
 #include <vector>
 
+#include "broker/core/history/objects/pack_objects.hpp"
 #include "raft/check.hpp"
 #include "storage/packs/pack_writer.hpp"
 #include "tests/sim/checkers/checkers.hpp"
@@ -15,12 +16,29 @@ namespace {
 
 /// Of a thousand requests.
 constexpr std::uint32_t kMoreFaultsOfPacks = 50;
+/// How often the operator looks for events that are lost.
+constexpr std::uint64_t kRescueUs = 500 * kMillisecond;
 
 }  // namespace
 
+SimBucket::SimBucket(World& world, Dice dice) : world_(world), dice_(dice) {
+  constexpr std::array<std::uint32_t, 4> kFaultsOfThousand{0, 5, 20, 60};
+  faults_of_thousand_ = kFaultsOfThousand[dice_.below(kFaultsOfThousand.size())];
+  if (world_.features.has(Feature::unordered_listing)) {
+    shuffle_ = dice_.number() | 1U;
+    page_keys_ = dice_.between(10, 100);
+  }
+}
+
+std::string SimBucket::text() const {
+  return " bucket.faults_of_thousand=" + std::to_string(faults_of_thousand_) +
+         " bucket.page_keys=" + std::to_string(page_keys_);
+}
+
 std::shared_ptr<MemoryBucket> SimBucket::connect(SimNode& node) {
   auto bucket = std::make_shared<MemoryBucket>(objects_);
-  bucket->lists_backwards = world_.features.has(Feature::unordered_listing);
+  bucket->shuffle = shuffle_;
+  bucket->page_keys = page_keys_;
   bucket->on_request = [this, &node](const BucketRequest& request) {
     const BucketFault fault = fault_of(node, request);
     world_.history.note("bucket", node.place(), static_cast<std::uint64_t>(request.call), request.bytes,
@@ -30,32 +48,33 @@ std::shared_ptr<MemoryBucket> SimBucket::connect(SimNode& node) {
       return node.name() + " " + kCalls.at(static_cast<std::size_t>(request.call)) + " " + request.key +
              (fault == BucketFault::none ? "" : " with fault " + std::to_string(static_cast<int>(fault)));
     });
-    world_.checkers->bucket.request(node, request, fault);
+    world_.checkers->requested(node, request, fault);
     return fault;
   };
   return bucket;
 }
 
 void SimBucket::start_faults() {
-  constexpr std::array<std::uint32_t, 4> kFaultsOfThousand{0, 5, 20, 60};
   has_faults_ = true;
-  faults_of_thousand_ = kFaultsOfThousand[dice_.below(kFaultsOfThousand.size())];
-  schedule();
+  repeat(&SimBucket::strike, 4'000);
+  if (world_.features.has(Feature::lost_objects)) { repeat(&SimBucket::lose_objects, 6'000); }
+  if (world_.features.has(Feature::swapped_bucket)) { repeat(&SimBucket::swap, 35'000); }
 }
 
 void SimBucket::heal() {
   has_faults_ = false;
   down_until_us_ = 0;
+  absent_until_us_ = 0;
   read_only_until_us_ = 0;
   cut_until_us_.clear();
   spoilt_.clear();
 }
 
-void SimBucket::schedule() {
-  world_.timeline.after(dice_.between(200, 4'000) * kMillisecond, [this] {
+void SimBucket::repeat(void (SimBucket::*fault)(), std::uint32_t pause_max_ms) {
+  world_.timeline.after(dice_.between(200, pause_max_ms) * kMillisecond, [this, fault, pause_max_ms] {
     if (has_faults_) {
-      strike();
-      schedule();
+      (this->*fault)();
+      repeat(fault, pause_max_ms);
     }
   });
 }
@@ -94,7 +113,75 @@ void SimBucket::spoil_some_object() {
   world_.timeline.after(dice_.between(1'000, 12'000) * kMillisecond, [this, key] { spoilt_.erase(key); });
 }
 
+// --- losses
+
+/// One object, mostly a young one, which the newest state needs; or all of a kind, as by a lifecycle rule.
+void SimBucket::lose_objects() {
+  const ConfigPtr config = world_.checkers->raft.config();
+  if (config == nullptr) { return; }
+  const broker::ObjectKeys keys(config->cluster_id);
+  const std::array kinds{keys.packs(), keys.tails(), keys.parts(), keys.manifests()};
+  const std::string& kind = kinds[dice_.below(kinds.size())];
+  std::vector<std::string> found;
+  for (const auto& [key, bytes] : *objects_) {
+    if (key.starts_with(kind)) { found.push_back(key); }
+  }
+  if (found.empty()) { return; }
+  const std::size_t age = dice_.below(dice_.chance(2, 3) ? std::min<std::size_t>(found.size(), 3) : found.size());
+  const std::string& lost = dice_.chance(1, 8) ? kind : found[found.size() - 1 - age];
+  ++world_.history.coverage.vanished_objects;
+  world_.history.note(lost);
+  world_.history.say([&] { return "the bucket loses " + lost; });
+  losses_.lose(lost);
+}
+
+/// The bucket is deleted and created again, or its name leads to another one. Disks that fill up meanwhile tempt the
+/// nodes to evict.
+void SimBucket::swap() {
+  ++world_.history.coverage.swapped_buckets;
+  world_.history.note("swap");
+  world_.history.say([] { return std::string("the bucket is replaced by an empty one"); });
+  losses_.lose({});
+  if (dice_.chance(1, 3)) { return; }
+  const std::uint64_t absent_us = dice_.between(500, 5'000) * kMillisecond;
+  const std::uint64_t down_us = dice_.chance(1, 2) ? 0 : dice_.between(500, 3'000) * kMillisecond;
+  absent_until_us_ = world_.timeline.now_us() + absent_us;
+  down_until_us_ = absent_until_us_ + down_us;
+  world_.timeline.after(dice_.below(absent_us), [this, lasts_us = absent_us + down_us] {
+    for (const auto& node : world_.nodes) {
+      if (has_faults_ && node->running()) { node->disk().fill_mostly(lasts_us); }
+    }
+  });
+}
+
+/// The copy of a pack that was merged is needed until the merge has one.
+void SimBucket::rescue_last_copies() {
+  if (losses_.count() == 0) { return; }
+  for (const Model::Copy& copy : world_.checkers->model.copies()) {
+    if (copy.needless_from || !losses_.is_lost(copy.copy.key)) { continue; }
+    if (copy.left_table_at || !is_whole_on_a_member(copy.copy.pack)) {
+      world_.history.say([&] { return "the operator puts back " + copy.copy.key; });
+      losses_.put_back(copy.copy.key);
+    }
+  }
+  world_.timeline.after(kRescueUs, [this] { rescue_last_copies(); });
+}
+
+bool SimBucket::is_whole_on_a_member(std::uint64_t pack) const {
+  const ConfigPtr config = world_.checkers->raft.config();
+  return std::ranges::any_of(world_.nodes, [&](const auto& node) {
+    if (!node->running() || find_member(*config, node->id()) == nullptr) { return false; }
+    const broker::BuiltPack* const built = node->node().state().shelf()->packs.find(pack);
+    if (built == nullptr) { return false; }
+    const auto eviction = broker::eviction_of(built->file);
+    return eviction.has_value() && !eviction->has_value();
+  });
+}
+
+// --- requests
+
 BucketFault SimBucket::fault_of(const SimNode& node, const BucketRequest& request) {
+  if (world_.timeline.now_us() < absent_until_us_) { return BucketFault::no_bucket; }
   const bool writes = request.call == BucketCall::put || request.call == BucketCall::remove;
   const std::uint64_t until_us =
       std::max({down_until_us_, cut_until_us_[node.place()], writes ? read_only_until_us_ : 0});

@@ -11,6 +11,8 @@ namespace weir::sim {
 namespace {
 
 constexpr std::uint32_t kCalmBuildUs = 50'000;
+/// As in broker::DiskThread.
+constexpr std::uint64_t kRoomRetryUs = 250'000;
 
 }  // namespace
 
@@ -103,7 +105,11 @@ void SimDiskThread::begin() {
 }
 
 void SimDiskThread::end() {
-  const std::uint64_t room_at_us = is_write(flushing_.front()) ? full_until_us_ : 0;
+  std::uint64_t room_at_us = is_write(flushing_.front()) ? full_until_us_ : 0;
+  if (std::max(stalled_until_us_, room_at_us) <= timeline_.now_us() && !find_room()) {
+    give_back_space();
+    room_at_us = timeline_.now_us() + kRoomRetryUs;
+  }
   if (std::max(stalled_until_us_, room_at_us) > timeline_.now_us()) {
     flush_ends_us_ = std::max(stalled_until_us_, room_at_us);
     timeline_.after(flush_ends_us_ - timeline_.now_us(), [self = std::weak_ptr(self_)] {
@@ -120,6 +126,38 @@ void SimDiskThread::end() {
   report(std::move(jobs), result);
   busy_ = false;
   begin();
+}
+
+bool SimDiskThread::find_room() {
+  if (image_.has_room_for(0)) {
+    spare_bytes_used_ = 0;
+    return true;
+  }
+  std::uint64_t bytes = 0;
+  for (const Job& job : flushing_) {
+    const auto* const write = std::get_if<broker::DiskWrite>(&job.what);
+    if (write == nullptr || write->install) { return true; }
+    for (const raft::Entry& entry : write->entries) {
+      bytes += entry.command == raft::Command::publish || entry.command == raft::Command::batch ? entry.data.size() : 0;
+    }
+  }
+  if (bytes > 0 && spare_bytes_used_ + bytes > image_.size().spare_bytes) { return false; }
+  spare_bytes_used_ += bytes;
+  return true;
+}
+
+void SimDiskThread::give_back_space() {
+  for (Job& job : std::exchange(waiting_, {})) {
+    if (!std::holds_alternative<Drop>(job.what) && !std::holds_alternative<Roll>(job.what)) {
+      waiting_.push_back(std::move(job));
+      continue;
+    }
+    std::deque<Job> alone;
+    alone.push_back(std::move(job));
+    const Result result = carry_out(alone);
+    hooks_.durable();
+    report(std::move(alone), result);
+  }
 }
 
 SimDiskThread::Result SimDiskThread::carry_out(std::deque<Job>& jobs) {
@@ -255,11 +293,23 @@ void SimDiskThread::end_save() {
 
 void SimDiskThread::work(broker::Lane lane, Step step, std::move_only_function<void()> done) {
   if (lane == broker::Lane::fetches || lane == broker::Lane::transfers) {
-    transfers_.push_back({.step = std::move(step), .done = std::move(done)});
-    return begin_transfer(lane, std::prev(transfers_.end()));
+    return order_transfer(lane, std::move(step), std::move(done));
   }
-  queue_of(lane).push_back({.step = std::move(step), .done = std::move(done)});
+  queue_of(lane).push_back({.step = std::move(step), .done = std::move(done), .cause = answering_});
   if (queue_of(lane).size() == 1) { begin_step(lane); }
+}
+
+void SimDiskThread::order_transfer(broker::Lane lane, Step step, std::move_only_function<void()> done) {
+  unanswered_.insert(++last_transfer_);
+  const Cause cause{.transfer = last_transfer_, .answered_before = *unanswered_.begin()};
+  auto answer = [this, cause, done = std::move(done)]() mutable {
+    answering_ = cause;
+    done();
+    answering_ = {};
+    unanswered_.erase(cause.transfer);
+  };
+  transfers_.push_back({.step = std::move(step), .done = std::move(answer), .cause = cause});
+  begin_transfer(lane, std::prev(transfers_.end()));
 }
 
 /// Some processes build so slowly that several cuts, merges and drops are applied meanwhile.
@@ -310,9 +360,12 @@ bool SimDiskThread::take_step(broker::Lane lane) {
     if (dice_.chance(1, 25)) { packs.fail_next_index = storage::Errc::disk_full; }
   }
   packs.repack = compresses_otherwise_ ? compress_anew : nullptr;
+  packs.on_put = hooks_.put;
+  stepping_ = queue_of(lane).front().cause;
   const bool has_fault = packs.fail_next_put.has_value();
   const bool is_finished = queue_of(lane).front().step(store_);
   hooks_.worked(lane, has_fault == packs.fail_next_put.has_value());
+  packs.on_put = nullptr;
   packs.fail_next_put.reset();
   packs.fail_next_index.reset();
   return is_finished;
@@ -345,6 +398,7 @@ void SimDiskThread::end_transfer(broker::Lane lane, Transfer transfer) {
 
 bool SimDiskThread::take_step(LaneWork& transfer) {
   image_.set_used_percent(timeline_.now_us() < std::max(filling_until_us_, full_until_us_) ? 90 : 10);
+  stepping_ = transfer.cause;
   is_in_transfer_ = true;
   const bool is_finished = transfer.step(store_);
   is_in_transfer_ = false;

@@ -25,6 +25,14 @@
 
 namespace weir::sim {
 
+/// Where a piece of work comes from, which tells what the core had heard from the bucket when it decided on it.
+struct Cause {
+  /// Transfers are numbered from 1. Other work has the number of the one whose result has led to it, or 0.
+  std::uint64_t transfer = 0;
+  /// When that transfer was ordered, the core had the results of all with a lower number than this.
+  std::uint64_t answered_before = 0;
+};
+
 class SimDiskThread final : public broker::Disk {
  public:
   struct Hooks {
@@ -44,6 +52,8 @@ class SimDiskThread final : public broker::Disk {
     std::function<void(std::size_t found)> asked_runs;
     /// Called after each step of work on packs. `had_room` is false if it could not write a pack for that reason.
     std::function<void(broker::Lane, bool had_room)> worked;
+    /// See PackDisk::on_put.
+    std::function<void(const MemoryPackFile* before, const storage::PackFilePtr& file)> put;
     std::function<std::uint64_t()> steady_us;
   };
 
@@ -82,6 +92,10 @@ class SimDiskThread final : public broker::Disk {
   /// The step that is being taken is one of a lane that may do so.
   [[nodiscard]] bool may_wait_for_bucket() const { return is_in_transfer_; }
   [[nodiscard]] bool has_transfers() const { return !transfers_.empty(); }
+  /// The number of the latest transfer that was ordered.
+  [[nodiscard]] std::uint64_t last_transfer() const { return last_transfer_; }
+  /// Of the step that is being taken.
+  [[nodiscard]] const Cause& cause() const { return stepping_; }
   /// Makes the disk so full for this time that packs are evicted early.
   void fill_mostly(std::uint64_t us) { filling_until_us_ = timeline_.now_us() + us; }
 
@@ -132,6 +146,7 @@ class SimDiskThread final : public broker::Disk {
   struct LaneWork {
     Step step;
     std::move_only_function<void()> done;
+    Cause cause = {};
   };
   struct Saving {
     storage::Checkpoint checkpoint;
@@ -146,7 +161,12 @@ class SimDiskThread final : public broker::Disk {
   void give(Job job);
   void begin();
   void end();
+  /// Whether the disk's size lets the flush end. Takes its events from the spare bytes if need be.
+  [[nodiscard]] bool find_room();
+  /// Drops and rolls overtake a write that waits for room.
+  void give_back_space();
   void end_save();
+  void order_transfer(broker::Lane lane, Step step, std::move_only_function<void()> done);
   [[nodiscard]] std::deque<LaneWork>& queue_of(broker::Lane lane) { return lanes_[std::to_underlying(lane) - 1U]; }
   [[nodiscard]] std::uint64_t step_us(broker::Lane lane);
   void begin_step(broker::Lane lane);
@@ -181,6 +201,11 @@ class SimDiskThread final : public broker::Disk {
   std::array<std::deque<LaneWork>, 3> lanes_;  ///< the first of each is taking a step
   std::list<LaneWork> transfers_;              ///< of the lanes that may wait for the bucket; each is taking a step
   std::shared_ptr<MemoryBucket> bucket_;
+  std::uint64_t last_transfer_ = 0;
+  std::set<std::uint64_t> unanswered_;  ///< transfers whose result the core has yet to get
+  Cause answering_;                     ///< of the transfer whose result the core is handling
+  Cause stepping_;
+  std::uint64_t spare_bytes_used_ = 0;
   bool is_in_transfer_ = false;
   bool compresses_otherwise_ = false;
   std::uint64_t filling_until_us_ = 0;

@@ -86,10 +86,23 @@ void SimDisk::wipe(std::uint64_t incarnation, Loss loss) {
   WEIR_CHECK(!open_);
   const std::uint64_t writes_done = writes_done_;
   const std::uint64_t entries_in_use = entries_in_use_;
+  const DiskSize size = size_;
   *this = SimDisk(identity_.node, incarnation);
   identity_.lost_data = loss == Loss::noticed;
   writes_done_ = writes_done;
   entries_in_use_ = entries_in_use;
+  size_ = size;
+}
+
+std::uint64_t SimDisk::used_bytes() const {
+  const std::pair now(writes_done_, packs_->puts + packs_->removals);
+  if (std::exchange(used_as_of_, now) == now) { return used_bytes_; }
+  used_bytes_ = bytes_in_file(entries_) + (checkpoints_.empty() ? 0 : checkpoints_.back().state.size());
+  for (const auto& [number, file] : packs_->files) { used_bytes_ += file->size(); }
+  for (const storage::Checkpoint& checkpoint : checkpoints_) {
+    for (const raft::Bytes& part : checkpoint.delta) { used_bytes_ += part.size(); }
+  }
+  return used_bytes_;
 }
 
 std::expected<std::unique_ptr<SimLogStore>, Error> SimLogStore::open(SimDisk& disk, const std::string& node_name) {
@@ -116,6 +129,7 @@ std::expected<std::unique_ptr<SimLogStore>, Error> SimLogStore::open(SimDisk& di
   disk.packs_->fail_next_index.reset();
   forget_fetched(disk.packs_->files);
   disk.tear_next_.reset();
+  disk.used_as_of_.reset();
   disk.received_.clear();
   disk.whole_ = false;
   store->recover();
@@ -396,9 +410,14 @@ void SimLogStore::install(const raft::Snapshot& snapshot) {
 
 // --- files
 
+storage::DiskSpace SimLogStore::space(std::uint64_t bytes) const {
+  return disk_.has_room_for(bytes) ? disk_.space_ : storage::DiskSpace::nearly_full;
+}
+
 bool SimLogStore::is_filling_up() const {
   constexpr unsigned kFillingPercent = 80;
-  return disk_.used_percent_ >= kFillingPercent || disk_.space_ != storage::DiskSpace::enough;
+  const std::uint64_t last_share = disk_.size_.bytes * (100 - kFillingPercent) / 100;
+  return disk_.used_percent_ >= kFillingPercent || space(last_share) != storage::DiskSpace::enough;
 }
 
 std::expected<bool, Error> SimLogStore::erase_dropped() {

@@ -14,6 +14,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "storage/log_store.hpp"
@@ -23,6 +24,13 @@ namespace weir::sim {
 
 /// When a disk is lost: whether the node that starts anew knows of it (storage::Identity::lost_data).
 enum class Loss : std::uint8_t { noticed = 1, unnoticed = 2 };
+
+/// Checkpoints, packs and entries without events always find room, as they do in the reserve of a real folder.
+struct DiskSize {
+  std::uint64_t bytes = 0;  ///< events are refused beyond this; 0 = the disk never fills up
+  /// So many bytes of events can still be written then, as into a log file that is preallocated. Later ones wait.
+  std::uint64_t spare_bytes = 0;
+};
 
 /// The data that survives a crash, and the faults that are requested.
 class SimDisk {
@@ -79,6 +87,14 @@ class SimDisk {
   void set_space(storage::DiskSpace space) { space_ = space; }
   /// Sets how much of the disk is used, for is_filling_up().
   void set_used_percent(unsigned percent) { used_percent_ = percent; }
+  /// Also for the disk that replaces a lost one.
+  void set_size(const DiskSize& size) { size_ = size; }
+  [[nodiscard]] const DiskSize& size() const { return size_; }
+  /// By the log, the packs, the deltas and the newest state.
+  [[nodiscard]] std::uint64_t used_bytes() const;
+  [[nodiscard]] bool has_room_for(std::uint64_t bytes) const {
+    return size_.bytes == 0 || used_bytes() + bytes <= size_.bytes;
+  }
 
   /// The durable log; the first entry has first_index().
   [[nodiscard]] const std::vector<raft::Entry>& entries() const { return entries_; }
@@ -116,6 +132,10 @@ class SimDisk {
   raft::Index hollow_to_;
   storage::DiskSpace space_ = storage::DiskSpace::enough;
   unsigned used_percent_ = 0;
+  DiskSize size_;
+  mutable std::uint64_t used_bytes_ = 0;
+  /// The numbers of writes and of changed packs when it was counted: a node asks for its space at every step.
+  mutable std::optional<std::pair<std::uint64_t, std::uint64_t>> used_as_of_;
   std::set<raft::Index> rotten_;
   std::set<raft::Index> rotten_checkpoints_;
   std::optional<storage::Errc> fail_next_;
@@ -165,7 +185,7 @@ class SimLogStore final : public storage::LogStore {
   [[nodiscard]] std::vector<storage::LogFile> log_files() const override;
   [[nodiscard]] raft::Index hollow_to() const override { return disk_.hollow_to_; }
   [[nodiscard]] std::expected<void, storage::Error> roll() override;
-  [[nodiscard]] storage::DiskSpace space(std::uint64_t /*bytes*/) const override { return disk_.space_; }
+  [[nodiscard]] storage::DiskSpace space(std::uint64_t bytes) const override;
   [[nodiscard]] bool is_filling_up() const override;
   [[nodiscard]] std::expected<std::vector<raft::Entry>, storage::Error> read(raft::Index first, raft::Index last,
                                                                              std::size_t bytes_max) const override;

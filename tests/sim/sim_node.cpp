@@ -134,6 +134,8 @@ SimDiskThread::Hooks SimNode::disk_hooks() {
                 world_.history.coverage.fetches += lane == broker::Lane::fetches ? 1 : 0;
                 world_.history.coverage.failed_builds += had_room ? 0 : 1;
               },
+          .put = [this](const MemoryPackFile* before,
+                        const storage::PackFilePtr& file) { world_.checkers->evictions.stored(*this, before, file); },
           .steady_us = [this] { return clock_.steady_us(); }};
 }
 

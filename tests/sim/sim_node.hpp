@@ -62,6 +62,7 @@ class SimNode {
   [[nodiscard]] SimDiskThread& disk() { return *disk_; }
   [[nodiscard]] const SimDisk& image() const { return *image_; }
   void set_entries_in_use(std::uint64_t count) { image_->set_entries_in_use(count); }
+  void set_disk_size(const DiskSize& size) { image_->set_size(size); }
   /// Replaces the disk by an older copy or by a changed one. Requires that the process is not running.
   void put_back(const SimDisk& image);
 

@@ -68,12 +68,23 @@ struct PackDisk {
   using Files = std::map<std::uint64_t, std::shared_ptr<MemoryPackFile>>;
   Files files;
   Files removed;               ///< since the folder was last flushed, which put() does; a crash brings them back
+  std::uint64_t puts = 0;      ///< how many files were stored
   std::uint64_t removals = 0;  ///< how often remove() was called
   storage::IdRuns runs;
   std::optional<storage::Errc> fail_next_put;
   std::optional<storage::Errc> fail_next_index;  ///< of the next call that has something to write
   /// If set, put() stores what this makes of a pack, as another version of the compressor would.
   std::function<std::string(std::string_view)> repack;
+  /// If set, add() calls this first. `before` is the file that is replaced, or null.
+  std::function<void(const MemoryPackFile* before, const storage::PackFilePtr& file)> on_put;
+
+  void add(const std::shared_ptr<MemoryPackFile>& file) {
+    const auto before = files.find(file->number());
+    if (on_put) { on_put(before == files.end() ? nullptr : before->second.get(), file); }
+    files[file->number()] = file;
+    removed.clear();
+    ++puts;
+  }
 
   /// Flips a bit of the byte at `place` modulo the pack's size, also for those who hold it. False: there is no such
   /// pack.
@@ -119,8 +130,7 @@ class SimPackStore final : public storage::PackStore {
     const auto file =
         std::make_shared<MemoryPackFile>(number, disk_->repack ? disk_->repack(bytes) : std::string(bytes));
     if (auto checked = file->check(); !checked) { return std::unexpected(std::move(checked.error())); }
-    disk_->files[number] = file;
-    disk_->removed.clear();
+    disk_->add(file);
     return storage::PackFilePtr(file);
   }
   void remove(std::span<const std::uint64_t> numbers) override {

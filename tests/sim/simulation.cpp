@@ -61,7 +61,7 @@ Simulation::Simulation(const Settings& settings)
       founder_count_(draw_founder_count(dice_)),
       world_(settings, draw_features(settings.seed, settings.with, settings.without), founder_count_, dice_.split(),
              spare_count_of(founder_count_)),
-      maker_(world_.checkers->model, dice_.split()),
+      maker_(world_.checkers->model, world_.features, dice_.split()),
       faults_(world_, dice_.split()),
       operator_(world_, founder_count_, dice_.split()),
       look_ups_(world_, maker_, dice_.split()),
@@ -78,12 +78,13 @@ Simulation::Simulation(const Settings& settings)
   if (has(Feature::compaction)) { draw_key_clients(); }
   if (has(Feature::kafka)) { draw_kafka_clients(); }
   if (has(Feature::bucket)) { world_.bucket = std::make_unique<SimBucket>(world_, bucket_dice_.split()); }
+  if (has(Feature::small_disks)) { small_disks_.emplace(world_, dice_.split()); }
 }
 
 std::string Simulation::setup() const {
   return "features=" + world_.features.text() + " founders=" + std::to_string(founder_count_) +
          " publishers=" + std::to_string(publishers_.size()) + text_of_settings(world_) + world_.network->text() +
-         faults_.text();
+         faults_.text() + (world_.bucket ? world_.bucket->text() : "") + (small_disks_ ? small_disks_->text() : "");
 }
 
 void Simulation::draw_clients() {
@@ -139,6 +140,7 @@ Result Simulation::run() {
     world_.bucket->start_faults();
     try_restores();
   }
+  if (small_disks_) { small_disks_->start(); }
   run_faults();
   if (world_.checkers->verdict.holds()) { run_healed(); }
   return {Figures{.seed = world_.settings.seed,
@@ -191,16 +193,27 @@ bool Simulation::is_long_enough() const {
          world_.checkers->model.events().size() >= world_.settings.events;
 }
 
-void Simulation::run_healed() {
+bool Simulation::heal() {
   world_.history.note("heal");
   world_.history.say([] { return std::string("--- healed"); });
   faults_.heal();
   operator_.heal();
-  if (world_.bucket != nullptr) { world_.bucket->heal(); }
+  if (small_disks_) { small_disks_->heal(); }
+  if (world_.bucket != nullptr) {
+    world_.bucket->heal();
+    world_.bucket->rescue_last_copies();
+  }
   const bool has_outage = world_.bucket != nullptr && bucket_dice_.chance(1, 4);
   if (has_outage) { world_.bucket->go_down(); }
   for (const auto& worker : workers_) { worker->heal(); }
   if (kafka_) { kafka_->heal(); }
+  return has_outage;
+}
+
+void Simulation::run_healed() {
+  const bool has_outage = heal();
+  // With a bucket, the disks would never stay full.
+  if (small_disks_ && world_.bucket == nullptr) { small_disks_->fill_and_empty(); }
   Verdict& verdict = world_.checkers->verdict;
   const std::uint64_t healed_us = world_.timeline.now_us();
   while (verdict.holds() && !is_long_enough()) {
@@ -210,6 +223,7 @@ void Simulation::run_healed() {
     }
   }
   if (has_outage) { end_outage(); }
+  if (world_.bucket != nullptr) { have_losses_noticed(); }
   for (const auto& publisher : publishers_) { publisher->retire(); }
   if (kafka_) { kafka_->retire(); }
   seeker_.retire();
@@ -237,6 +251,14 @@ void Simulation::end_outage() {
     if (world_.timeline.now_us() > begun_us + kHealedUs) { verdict.fail("a member waits for the bucket to apply"); }
   }
   world_.bucket->heal();
+}
+
+void Simulation::have_losses_noticed() {
+  for (const auto& node : world_.nodes) {
+    if (!world_.checkers->bucket.may_be_unaware(*node)) { continue; }
+    node->crash();
+    node->start();
+  }
 }
 
 /// The machines are suspended until all objects are old, so that this takes few ticks.

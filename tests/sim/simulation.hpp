@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "tests/sim/faults.hpp"
+#include "tests/sim/small_disks.hpp"
 #include "tests/sim/workload/kafka_clients.hpp"
 #include "tests/sim/workload/key_clients.hpp"
 #include "tests/sim/workload/look_ups.hpp"
@@ -55,6 +56,10 @@ class Simulation {
   void try_restores();
   void run_faults();
   void run_healed();
+  /// Returns whether the bucket is down.
+  [[nodiscard]] bool heal();
+  /// A new leader audits the bucket at once. So no run has to last for the hour that may pass between two audits.
+  void have_losses_noticed();
   /// Members must apply all that is committed while the bucket is still down.
   void end_outage();
   /// Lets time pass until all but one state and the copies of its packs has left the bucket.
@@ -100,6 +105,7 @@ class Simulation {
   std::optional<KeyWriter> key_writer_;
   std::vector<std::unique_ptr<TableReader>> table_readers_;
   std::optional<KafkaClients> kafka_;
+  std::optional<SmallDisks> small_disks_;
   std::size_t open_reads_ = 0;
   raft::Index purged_to_;  ///< what was removed up to this entry is erased
 };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <ranges>
+#include <utility>
 
 #include "broker/core/history/objects/pack_objects.hpp"
 #include "tests/sim/checkers/restored_copy.hpp"
@@ -30,6 +31,10 @@ void check_safe_index(SimNode& node, raft::Index reached, Verdict& verdict) {
 
 const Objects& BucketChecker::objects() const {
   return *world_.bucket->objects();
+}
+
+const BucketLosses& BucketChecker::losses() const {
+  return world_.bucket->losses();
 }
 
 broker::ObjectKeys BucketChecker::keys() const {
@@ -64,7 +69,7 @@ std::uint64_t BucketChecker::latest_ms() const {
 
 void BucketChecker::request(SimNode& node, const BucketRequest& request, BucketFault fault) {
   if (!node.disk().may_wait_for_bucket()) { verdict_.fail(node.name() + " waits for the bucket in the wrong lane"); }
-  if (fault == BucketFault::fails) { return; }
+  if (fault == BucketFault::fails || fault == BucketFault::no_bucket) { return; }
   if (request.call == BucketCall::put) {
     put(node, request.key);
   } else if (request.call == BucketCall::remove && request.key != just_created_) {
@@ -74,12 +79,14 @@ void BucketChecker::request(SimNode& node, const BucketRequest& request, BucketF
     upload.readers.insert(node.place());
     upload.was_alone = upload.was_alone || is_only_voter(node);
   }
-  if (request.call == BucketCall::list) { just_created_.clear(); }
+  if (request.call != BucketCall::list) { return; }
+  just_created_.clear();
+  if (request.key == keys().manifests()) { listed_states(node); }
 }
 
 void BucketChecker::put(SimNode& node, const std::string& key) {
   just_created_ = objects().contains(key) ? std::string() : key;
-  if (keys().tail(key)) {
+  if (keys().tail(key) && losses().count() == 0) {
     MemoryBucket bucket(world_.bucket->objects());
     const auto all = states();
     const raft::Index reached =
@@ -90,7 +97,8 @@ void BucketChecker::put(SimNode& node, const std::string& key) {
     uploads_[key] = {.by = node.place(), .was_alone = is_only_voter(node)};
   } else if (const auto manifest = keys().manifest(key)) {
     ++world_.history.coverage.archived_states;
-    const auto all = states();
+    MemoryBucket bucket(all_objects());
+    const auto all = broker::list_states(bucket, keys()).value();
     if (!all.empty() && rank_of(all.back().key) > rank_of(*manifest)) { overtaken_.insert(key); }
   }
 }
@@ -104,7 +112,8 @@ void BucketChecker::check_removal(const SimNode& node, const std::string& key) {
   if (!from || (!is_state && !all.empty() && all.front().key.state.index < *from)) {
     return verdict_.fail(node.name() + " deletes " + key + ", which is needed");
   }
-  MemoryBucket bucket(world_.bucket->objects());
+  // The base may have been lost since the sweep has chosen it.
+  MemoryBucket bucket(all_objects());
   const auto may_be_base = [&](const broker::ListedState& state) {
     return state.manifest.key != key && state.key.state.index >= *from &&
            state.key.finished_ms + world_.packs.bucket.delete_after_ms <= latest_ms();
@@ -126,7 +135,7 @@ std::optional<raft::Index> BucketChecker::needless_from(const std::string& key) 
   return !part || std::ranges::any_of(states(), has_it) ? std::nullopt : std::optional(part->index);
 }
 
-// --- copies and files
+// --- copies
 
 void BucketChecker::committed() {
   for (; copies_checked_ < model_.copies().size(); ++copies_checked_) {
@@ -136,9 +145,9 @@ void BucketChecker::committed() {
 
 void BucketChecker::check_copy(const wire::PackCopy& copy) {
   const std::string what = "the copy of pack " + std::to_string(copy.pack) + " is recorded, and ";
-  const auto object = objects().find(copy.key);
-  if (object == objects().end()) { return verdict_.fail(what + "the bucket does not have it"); }
-  if (object->second.size() != copy.bytes || !MemoryPackFile(copy.pack, object->second).check()) {
+  const std::string* const object = losses().find(copy.key);
+  if (object == nullptr) { return verdict_.fail(what + "the bucket does not have it"); }
+  if (object->size() != copy.bytes || !MemoryPackFile(copy.pack, *object).check()) {
     return verdict_.fail(what + "its object is no such pack");
   }
   const Upload& upload = uploads_.at(copy.key);
@@ -150,25 +159,12 @@ void BucketChecker::check_copy(const wire::PackCopy& copy) {
 void BucketChecker::after(SimNode& node) {
   if (world_.bucket == nullptr || !node.running() || !verdict_.holds()) { return; }
   const broker::LocalState& state = node.node().state();
-  if (std::exchange(shelves_[node.place()], state.shelf()) != state.shelf()) { check_files(node); }
   if (state.is_applying() || state.applied_index() != model_.applied_index()) { return; }
   if (std::exchange(tables_[node.place()], state.packs().digest()) != state.packs().digest()) {
     check_table(node, state.packs());
   }
   if (digests_.empty() || digests_.rbegin()->first < state.applied_index()) {
     if (const auto head = node.node().backup_head()) { digests_.emplace(head->index, head->digest); }
-  }
-}
-
-void BucketChecker::check_files(const SimNode& node) {
-  for (const auto& [number, file] : node.image().packs().files) {
-    const auto evicted = file->is_rotten() ? std::nullopt : broker::eviction_of(file).value();
-    if (!evicted || !evictions_.emplace(node.place(), evicted->key).second) { continue; }
-    ++world_.history.coverage.evictions;
-    const Model::Copy* const copy = copy_with(evicted->key);
-    if (copy == nullptr || copy->copy.pack != number) {
-      verdict_.fail(node.name() + " has evicted pack " + std::to_string(number) + " to an object that is not its copy");
-    }
   }
 }
 
@@ -188,7 +184,8 @@ void BucketChecker::restore_newest() {
   const auto all = states();
   const raft::Index reached = all.empty() ? raft::Index{} : restore(all.back(), model_.applied_index());
   for (const auto& node : world_.nodes) {
-    if (node->running()) { check_safe_index(*node, reached, verdict_); }
+    if (!node->running()) { continue; }
+    losses().count() == 0 ? check_safe_index(*node, reached, verdict_) : check_claim(*node);
   }
 }
 
@@ -202,7 +199,7 @@ void BucketChecker::restore_some(Dice& dice) {
 
 raft::Index BucketChecker::restore(const broker::ListedState& state, raft::Index until) {
   ++world_.history.coverage.restores;
-  RestoredCopy copy(world_.bucket->objects(), keys());
+  RestoredCopy copy(all_objects(), keys());
   const auto restored = copy.restore(state, until);
   const std::string name = "the restore of the state of entry " + std::to_string(state.key.state.index.value);
   if (const std::string wrong = restored ? difference_of(copy) : restored.error(); !wrong.empty()) {
@@ -245,6 +242,17 @@ std::string BucketChecker::work_left(SimNode& node) const {
   if (status.role == raft::Role::leader && status.bucket.safe_index < status.applied_index) {
     return "has not stored entry " + std::to_string(status.bucket.safe_index.next().value) + " in the bucket";
   }
+  return losses().count() == 0 ? std::string() : lost_copy_of(state);
+}
+
+std::string BucketChecker::lost_copy_of(const broker::LocalState& state) const {
+  for (const broker::StoredPack& stored : state.packs().stored()) {
+    if (losses().is_lost(stored.copy.key)) { return "has no other copy than the lost " + stored.copy.key; }
+  }
+  for (const broker::BuiltPack& pack : state.shelf()->packs) {
+    const auto evicted = broker::eviction_of(pack.file).value_or(std::nullopt);
+    if (evicted && losses().is_lost(evicted->key)) { return "has a file that names the lost " + evicted->key; }
+  }
   return {};
 }
 
@@ -267,10 +275,13 @@ std::string BucketChecker::untidy() const {
 }
 
 void BucketChecker::check_erased(raft::Index index) {
+  if (!verdict_.holds()) { return; }
   RestoredCopy copy(world_.bucket->objects(), keys());
-  if (verdict_.holds() && copy.restore(states().back(), model_.applied_index())) {
-    packs_.erased("the bucket", copy.image(), index);
+  const auto restored = copy.restore(states().back(), model_.applied_index());
+  if (const std::string wrong = restored ? difference_of(copy) : restored.error(); !wrong.empty()) {
+    return verdict_.fail("in the end, a restore fails: " + wrong);
   }
+  packs_.erased("the bucket", copy.image(), index);
 }
 
 }  // namespace weir::sim

@@ -4,6 +4,7 @@
 #include "tests/sim/checkers/bucket_checker.hpp"
 #include "tests/sim/checkers/client_checker.hpp"
 #include "tests/sim/checkers/clock_checker.hpp"
+#include "tests/sim/checkers/eviction_checker.hpp"
 #include "tests/sim/checkers/group_model.hpp"
 #include "tests/sim/checkers/index_checker.hpp"
 #include "tests/sim/checkers/message_checker.hpp"
@@ -36,6 +37,7 @@ class Checkers {
         clients(world, verdict, model, raft),
         readers(verdict, model),
         packs(verdict, model, world.history.coverage),
+        evictions(world, verdict, model),
         bucket(world, verdict, model, raft, packs) {}
 
   void started(SimNode& node) {
@@ -44,11 +46,23 @@ class Checkers {
   }
   void given(const SimNode& node, const broker::DiskWrite& write) { raft.given(node, write); }
   void durable(const SimNode& node) { raft.durable(node); }
-  void raft_event(const SimNode& node, const raft::Event& event) { raft.raft_event(node, event); }
+  void raft_event(const SimNode& node, const raft::Event& event) {
+    raft.raft_event(node, event);
+    const auto* changed = std::get_if<raft::RoleChanged>(&event);
+    if (changed != nullptr && changed->role == raft::Role::leader) { bucket.elected(node); }
+  }
   void sent(const SimNode& node, const wire::PeerMessage& message) {
     if (const auto* raft_message = std::get_if<raft::Message>(&message)) { messages.sent(node, *raft_message); }
   }
-  void ticked(SimNode& node) { raft.ticked(node); }
+  /// Called before the request has its effect.
+  void requested(SimNode& node, const BucketRequest& request, BucketFault fault) {
+    bucket.request(node, request, fault);
+    evictions.request(node, request, fault);
+  }
+  void ticked(SimNode& node) {
+    raft.ticked(node);
+    bucket.ticked(node);
+  }
   /// Called after each event on this node. Commits first: answers and reads of the same event are compared with them.
   void after(SimNode& node) {
     raft.after(node);
@@ -73,6 +87,7 @@ class Checkers {
   ClientChecker clients;
   ReadChecker readers;
   PackChecker packs;
+  EvictionChecker evictions;
   BucketChecker bucket;
 };
 

@@ -113,6 +113,10 @@ void ClientChecker::check_event(const Attempt& attempt, const RequestEvent& even
   }
   if (result.storing == wire::Storing::stored) {
     ++world_.history.coverage.stored;
+    world_.history.coverage.placed_events += event.partition.value_or(0) > 0 ? 1 : 0;
+    if (event.partition.value_or(result.partition) != result.partition) {
+      fail(request, what + " is not in the partition that its client has chosen");
+    }
     if (!told_stored_.insert(stored.position).second) { fail(request, what + " was told twice that it is new"); }
     if (stored.position <= attempt.acked_before) {
       fail(request, what + " stands before an event that was acknowledged before it was sent");
@@ -207,7 +211,7 @@ void ClientChecker::check_refused(const Attempt& attempt, const wire::Refused& r
     case wire::RefusalKind::disk_full:
       break;
     default:
-      if (is_refused_claim(attempt, refused.kind)) { break; }
+      if (is_refused_claim(attempt, refused.kind) || is_refused_choice(attempt, refused.kind)) { break; }
       // Its keys lead to other partitions than its expectation is of.
       if (refused.kind == wire::RefusalKind::conflict && request.expected && world_.has_kafka) { break; }
       fail(request, "a refusal no client should see: " + refused.detail);
@@ -221,6 +225,14 @@ bool ClientChecker::is_refused_claim(const Attempt& attempt, wire::RefusalKind k
   if (!claim) { return false; }
   return (kind == wire::RefusalKind::level_too_low && claim->level() != wire::Level::first) ||
          (kind == wire::RefusalKind::conflict && model_.ids().was_refused_after(*claim, attempt.begun_at));
+}
+
+/// The partition that an event has chosen may not exist, and a member may run an older release.
+bool ClientChecker::is_refused_choice(const Attempt& attempt, wire::RefusalKind kind) const {
+  const auto has_chosen = [](const RequestEvent& event) { return event.partition.has_value(); };
+  return std::ranges::any_of(attempt.request->events, has_chosen) &&
+         (kind == wire::RefusalKind::level_too_low ||
+          (kind == wire::RefusalKind::no_topic && model_.misplaced_at() > attempt.begun_at));
 }
 
 bool ClientChecker::is_same(const KnownId& known, const wire::Claimed& claimed) const {

@@ -61,6 +61,7 @@ class ClientChecker {
   [[nodiscard]] bool is_same(const KnownId& known, const wire::Claimed& claimed) const;
   /// Whether this refusal can only be one of a claim.
   [[nodiscard]] bool is_refused_claim(const Attempt& attempt, wire::RefusalKind kind) const;
+  [[nodiscard]] bool is_refused_choice(const Attempt& attempt, wire::RefusalKind kind) const;
   void check_refused(const Attempt& attempt, const wire::Refused& refused);
   void fail(const Request& request, const std::string& what);
 

@@ -181,7 +181,8 @@ class Model {
   void apply_takes(const wire::PublishView& entry, const wire::RequestView& request);
 
   // --- Kafka (model_kafka.cpp)
-  /// Whether each event stands in a partition that exists, and in that of its key if it has one.
+  /// Whether each event stands in a partition that exists, and in that of its key if it has one and its client has
+  /// not chosen.
   [[nodiscard]] bool is_placed(const wire::PublishView& entry, const wire::RequestView& request) const;
   [[nodiscard]] wire::Outcome apply_record_batch(const wire::PublishView& entry, const wire::RequestView& request);
   void apply(const wire::KafkaEntry& entry, raft::Term term);

@@ -37,7 +37,7 @@ bool Model::is_placed(const wire::PublishView& entry, const wire::RequestView& r
   for (std::uint32_t i = request.first_event; i < request.first_event + request.event_count; ++i) {
     const std::string_view name = entry.topics()[entry.topic_number(i)];
     const std::uint32_t count = std::max(1U, partition_count(topic_in(name)));
-    const std::string_view key = entry.key(i);
+    const std::string_view key = entry.is_placed(i) ? std::string_view() : entry.key(i);
     if (key.empty() ? partition_in(name) >= count : partition_in(name) != murmur2(key) % count) { return false; }
   }
   return true;

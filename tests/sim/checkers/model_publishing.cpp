@@ -17,6 +17,9 @@ namespace {
 
 void Model::apply(const wire::PublishView& entry) {
   pass(entry.time_ms());
+  if (entry.has_placed() && level_ < wire::Level::standby) {
+    return verdict_.fail("an event with a chosen partition is committed below its feature level");
+  }
   for (std::uint32_t number = 0; number < entry.request_count(); ++number) {
     const wire::RequestView request = entry.request(number);
     if (request.producer) {

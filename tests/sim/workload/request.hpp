@@ -18,6 +18,7 @@ struct RequestEvent {
   std::string topic;
   std::string id;
   std::string body;
+  std::optional<std::uint16_t> partition = {};  ///< if the client chooses it
 };
 
 /// One of a few keys, or none. It follows from the body, so that events with the same body have the same content.

@@ -14,12 +14,14 @@ constexpr std::size_t kBatchMax = 40;
 void finish(Request& request) {
   wire::PublishBuilder builder;
   for (const auto& event : request.events) {
+    const std::string name = partition_name(event.topic, event.partition.value_or(0));
     wire::EventView view;
-    view.topic = event.topic;
+    view.topic = name;
     view.id = event.id;
     view.key = key_for(event.body);
     view.body = event.body;
     builder.add(view);
+    if (event.partition) { builder.place(); }
     request.repeatable = request.repeatable && (!event.id.empty() || !request.key.empty());
   }
   if (!request.key.empty()) { builder.set_request_id(request.key); }
@@ -94,6 +96,14 @@ void RequestMaker::draw_events(Request& request, std::size_t kind) {
   }
 }
 
+void RequestMaker::choose_partitions(Request& request) {
+  for (RequestEvent& event : request.events) {
+    if (dice_.chance(1, 2)) { continue; }
+    const std::uint32_t count = std::max(1U, model_.partition_count(event.topic));
+    event.partition = static_cast<std::uint16_t>(dice_.chance(1, 60) ? count : dice_.below(count));
+  }
+}
+
 void RequestMaker::draw_key(Request& request) {
   request.key = "k" + std::to_string(request.number);
   if (repeatable_.empty()) { return; }
@@ -117,6 +127,7 @@ std::shared_ptr<Request> RequestMaker::draw() {
     return request;
   }
   draw_events(*request, kind);
+  if (chooses_partitions_ && dice_.chance(1, 5)) { choose_partitions(*request); }
   if (dice_.chance(1, 6)) { draw_key(*request); }
   if (dice_.chance(1, 8)) {
     const std::uint64_t next = model_.next_offset(request->events.front().topic);

@@ -9,6 +9,7 @@
 
 #include "tests/sim/checkers/model.hpp"
 #include "tests/sim/dice.hpp"
+#include "tests/sim/features.hpp"
 #include "tests/sim/workload/request.hpp"
 
 namespace weir::sim {
@@ -19,7 +20,11 @@ inline constexpr std::uint32_t kPartitionsDrawnMax = 4;
 
 class RequestMaker {
  public:
-  RequestMaker(const Model& model, Dice dice) : model_(model), dice_(dice), has_busy_id_(dice_.chance(1, 4)) {}
+  RequestMaker(const Model& model, const Features& features, Dice dice)
+      : model_(model),
+        dice_(dice),
+        has_busy_id_(dice_.chance(1, 4)),
+        chooses_partitions_(features.has(Feature::chosen_partitions)) {}
 
   /// Returns a new request, or an earlier one again. A repeat has the same ids, so that it is stored at most once.
   std::shared_ptr<Request> next();
@@ -39,6 +44,8 @@ class RequestMaker {
   void draw_events(Request& request, std::size_t kind);
   /// Gives the request a key, seldom a used one. Some such requests repeat events, or consist of them.
   void draw_key(Request& request);
+  /// For some of the events, whatever their keys. Seldom, there is no such partition.
+  void choose_partitions(Request& request);
   void add_event(Request& request, std::string id);
   void draw_reuse(Request& request);
   [[nodiscard]] std::string topic();
@@ -47,6 +54,7 @@ class RequestMaker {
   const Model& model_;
   Dice dice_;
   bool has_busy_id_;
+  bool chooses_partitions_;
   std::vector<std::shared_ptr<Request>> repeatable_;  ///< oldest first
   std::uint64_t last_number_ = 0;
   std::uint64_t last_id_ = 0;
