@@ -36,6 +36,7 @@ enum class Level : std::uint16_t {
   empty_keys = 6,       ///< a compacted topic takes records whose key is empty
   retained_ids = 6,     ///< Setting::Kind::retained
   topic_configs = 6,    ///< TopicChange::kafka_configs, and KafkaChange::partitions
+  backlog_reports = 6,  ///< members tell each other how far their packing is behind
   standby = 6,          ///< events whose client has chosen their partition (PublishEntry::placed_event)
   upload_bound = 6,     ///< PackAction::archive
 };

@@ -72,6 +72,12 @@ EncodedFrame encode_pack_message(const CopyMessage& message) {
   return seal(FrameType::copy, finished(builder), {copy});
 }
 
+EncodedFrame encode_pack_message(const BacklogReport& report) {
+  flatbuffers::FlatBufferBuilder builder;
+  builder.FinishSizePrefixed(fbs::CreateBacklogReport(builder, report.pressure), kFrameIdentifier);
+  return seal(FrameType::backlog_report, finished(builder), {});
+}
+
 std::expected<PackReport, Error> decode_pack_report(const Payload& payload) {
   const auto* table = verified_prefixed<fbs::PackReport>(payload.table(), kFrameIdentifier, kPackMessageLimits);
   if (table == nullptr) { return malformed("PackReport: not a FlatBuffer of this schema"); }
@@ -141,6 +147,15 @@ std::expected<CopyMessage, Error> decode_copy_message(Payload& payload) {
   auto copy = data ? decode_pack_copy(*data) : std::unexpected(data.error());
   if (!copy) { return std::unexpected(std::move(copy.error())); }
   return CopyMessage{.step = step, .order = table->order(), .copy = *std::move(copy), .why = std::string(why)};
+}
+
+std::expected<BacklogReport, Error> decode_backlog_report(const Payload& payload) {
+  const auto* table = verified_prefixed<fbs::BacklogReport>(payload.table(), kFrameIdentifier, kPackMessageLimits);
+  if (table == nullptr) { return malformed("BacklogReport: not a FlatBuffer of this schema"); }
+  Rules rules("BacklogReport");
+  rules.that(table->pressure() <= kPressureMax, "pressure: at most 1,000");
+  if (!rules.hold()) { return rules.error(); }
+  return BacklogReport{.pressure = table->pressure()};
 }
 
 }  // namespace weir::wire

@@ -66,6 +66,7 @@ struct Encoder {
   EncodedFrame operator()(const PackPiece& piece) const { return encode_pack_message(piece); }
   EncodedFrame operator()(const PackDigest& digest) const { return encode_pack_message(digest); }
   EncodedFrame operator()(const CopyMessage& message) const { return encode_pack_message(message); }
+  EncodedFrame operator()(const BacklogReport& report) const { return encode_pack_message(report); }
 
  private:
   template <class Table>
@@ -211,6 +212,8 @@ std::expected<PeerMessage, Error> decode(const FrameHeader& header, raft::Bytes 
       return whole(decode_pack_digest(*opened), *opened);
     case FrameType::copy:
       return whole(decode_copy_message(*opened), *opened);
+    case FrameType::backlog_report:
+      return whole(decode_backlog_report(*opened), *opened);
   }
   return std::unexpected(Error{Errc::unknown_type, "frame type " + std::to_string(static_cast<unsigned>(header.type))});
 }

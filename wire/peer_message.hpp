@@ -154,8 +154,16 @@ struct CopyMessage {
   friend bool operator==(const CopyMessage&, const CopyMessage&) = default;
 };
 
+/// The pressure of a member that refuses events.
+inline constexpr std::uint32_t kPressureMax = 1000;
+/// From Level::backlog_reports on: how far packing is behind on the sender (docs/design/limits.md#backpressure).
+struct BacklogReport {
+  std::uint32_t pressure = 0;  ///< up to kPressureMax; 0 = publishers need not slow down for it
+  friend bool operator==(const BacklogReport&, const BacklogReport&) = default;
+};
+
 using PeerMessage = std::variant<Hello, Welcome, FirstConfig, raft::Message, Forward, ForwardReply, PackReport,
-                                 PackPoll, PackRequest, PackPiece, PackDigest, CopyMessage>;
+                                 PackPoll, PackRequest, PackPiece, PackDigest, CopyMessage, BacklogReport>;
 
 /// Numbers are on the wire: never re-used.
 enum class FrameType : std::uint8_t {
@@ -171,6 +179,7 @@ enum class FrameType : std::uint8_t {
   pack_piece = 10,
   pack_digest = 11,
   copy = 12,
+  backlog_report = 13,
 };
 
 struct FrameHeader {

@@ -358,7 +358,10 @@ void App::watch_memory() {
 void App::tick() {
   notify_.tick();
   node_->tick(ticker_.is_making_up() ? TickKind::made_up : TickKind::timely);
-  if (ticks_to_weigh_-- == 0) { watch_memory(); }
+  if (ticks_to_weigh_-- == 0) {
+    watch_memory();
+    ports_->service().set_backpressure(node_->backpressure());
+  }
   arrival_->tick();
 }
 

@@ -89,6 +89,8 @@ void Node::peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage mess
     parts_->writes.receive(peer, std::move(*reply));
   } else if (const auto* copy = std::get_if<wire::CopyMessage>(&message)) {
     parts_->tiering.receive(peer, *copy);
+  } else if (const auto* backlog = std::get_if<wire::BacklogReport>(&message)) {
+    parts_->writes.cluster_backlog().hear(peer, *backlog);
   } else {
     if (const auto* report = std::get_if<wire::PackReport>(&message)) {
       parts_->writes.follower_room().hear(peer, report->lacks_room);
@@ -127,6 +129,10 @@ void Node::receive(raft::NodeId peer, const PeerLife& life, raft::Message messag
 
 void Node::write(WriteRequest request, std::uint32_t timeout_ms, OutcomeDone done, TraceId trace) {
   if (parts_->writes.write(std::move(request), timeout_ms, std::move(done), trace)) { settle_soon(); }
+}
+
+Backpressure Node::backpressure() const {
+  return parts_->writes.cluster_backlog().backpressure();
 }
 
 // --- reading

@@ -91,6 +91,8 @@ class Node {
   /// (docs/design/state.md#topics), a consumer group or a token. Also hands out events of a group for a want,
   /// or commits them. Answered within timeout_ms. `trace`: if the observer follows this write.
   void write(WriteRequest request, std::uint32_t timeout_ms, OutcomeDone done, TraceId trace = 0);
+  /// How fast the shell should hand over its clients' events. write() itself refuses them only at the bound.
+  [[nodiscard]] Backpressure backpressure() const;
 
   // --- reading (this node's applied prefix)
   void start_read(Selector selector, From from,

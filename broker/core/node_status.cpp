@@ -172,6 +172,7 @@ Counters Node::counters() const {
   counters.packs.bytes_written = parts_->packing.packer().bytes_written();
   counters.packs.unpacked_bytes = parts_->packing.backlog().bytes();
   counters.packs.unpacked_bytes_max = parts_->packing.backlog().bytes_max();
+  counters.packs.backpressure = backpressure();
   if (const std::uint64_t since_ms = parts_->state.packs().unerased_since_ms(); since_ms != 0) {
     const std::uint64_t now_ms = parts_->log_time.now(clock_.wall_ms(), clock_.steady_us());
     counters.packs.unerased_ms = now_ms - std::min(now_ms, since_ms);

@@ -56,6 +56,7 @@ void Node::Parts::list_tasks(Node& node, const Disk& disk) {
   tasks.add(free_space, kEvery200Ms, DependsOn::state);
   tasks.add([&node] { node.tend_space(); }, kEvery200Ms, DependsOn::nothing);
   tasks.add([this] { packing.observe_backlog(); }, kEvery200Ms, DependsOn::nothing);
+  tasks.add(writes.cluster_backlog(), kEvery200Ms, DependsOn::log);
   tasks.add(packing.purges(), kEvery200Ms, DependsOn::log);
   tasks.add(trimming, kEvery200Ms, DependsOn::state);
   tasks.add(packing.erasure(), kEvery200Ms, DependsOn::state);

@@ -153,11 +153,36 @@ void forget_body(Connection& connection, Request& request) {
   connection.session()->release();
 }
 
+/// Tells the throttle of a body with events. It must not count one that may go to the leader instead.
+Decision announce_events(Connection& connection, const Request& request, std::size_t bytes) {
+  return request.has_token("prefer", "redirect") ? Decision{} : connection.session()->announce(bytes);
+}
+
+/// Before the body is read, with the size that the head states. A body that is too large will be refused anyway.
+Decision announce_head(Connection& connection, const Request& request, std::size_t bytes_max) {
+  const bool is_known = request.framing == BodyCoding::length && request.content_length <= bytes_max;
+  connection.clear_deadline();  // the time in which the body is not read does not count against the client
+  return announce_events(connection, request, is_known ? request.content_length : 0);
+}
+
+/// After the body was read, and before it is parsed.
+Decision admit_body(Connection& connection, const Request& request) {
+  if (auto announced = announce_events(connection, request, request.body.size()); !announced) { return announced; }
+  return connection.session()->reserve(request.body.size());
+}
+
 /// Why a body was not read to its end.
 Problem unread_body(Connection& connection, HeadError error) {
   constexpr unsigned kNoRoom = 503;
   if (error.status == kNoRoom) { return problem_of(refusal(connection.share().ruling())); }
   return protocol_error(error.status, std::move(error.text));
+}
+
+asio::awaitable<void> give_up_body(SharedConnection connection, std::shared_ptr<Request> request, HeadError error) {
+  if (error.status == kNobody) { co_return; }
+  Problem problem = unread_body(*connection, std::move(error));
+  forget_body(*connection, *request);
+  co_await refuse_and_close(connection, request, std::move(problem));
 }
 
 asio::awaitable<Next> serve_request(SharedConnection connection, SharedEncoders encoders,
@@ -180,30 +205,29 @@ asio::awaitable<Next> serve_request(SharedConnection connection, SharedEncoders 
     match = std::unexpected(protocol.error());
   }
   if (!match && request->framing != BodyCoding::none) {
-    Problem problem = match.error();
-    co_await refuse_and_close(connection, request, std::move(problem));
+    co_await refuse_and_close(connection, request, std::move(match.error()));
     co_return Next::close;
   }
   const std::size_t row = match ? match->row() : HttpMetrics::kNoRoute;
   const std::size_t bytes_max = body_bytes_max(*request, match, connection->thread());
+  const bool stores_events = match && match->route->is(kStoresEvents);
+  Decision admitted = stores_events ? announce_head(*connection, *request, bytes_max) : Decision{};
+  if (stores_events && admitted && connection->session()->is_throttled()) {
+    co_await ClientSession::wait_for_turn(connection->session());
+  }
   auto read = begin_request_body(*connection, *parser, bytes_max);
   if (!read) { read = co_await read_rest_of_body(connection, parser, bytes_max); }
   if (!*read) {
-    const HeadError& error = read->error();
-    if (error.status == kNobody) { co_return Next::close; }
-    Problem problem = unread_body(*connection, error);
-    forget_body(*connection, *request);
-    co_await refuse_and_close(connection, request, std::move(problem));
+    co_await give_up_body(connection, request, std::move(read->error()));
     co_return Next::close;
   }
   connection->clear_deadline();
   const auto began = Clock::now();
-  if (match && match->route->is(kStoresEvents)) {
-    if (auto reserved = connection->session()->reserve(request->body.size()); !reserved) {
-      forget_body(*connection, *request);
-      co_await connection->fair().hold_back(reserved.error().retry_after_ms.value_or(0));
-      match = std::unexpected(problem_of(std::move(reserved.error())));
-    }
+  if (stores_events && admitted) { admitted = admit_body(*connection, *request); }
+  if (!admitted) {
+    forget_body(*connection, *request);
+    co_await connection->fair().hold_back(admitted.error().retry_after_ms.value_or(0));
+    match = std::unexpected(problem_of(std::move(admitted.error())));
   }
   std::optional<Response> response;
   if (!match) {

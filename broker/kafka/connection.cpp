@@ -43,10 +43,12 @@ Connection::Connection(asio::ip::tcp::socket socket, std::shared_ptr<ClientSessi
   share_.belongs_to(session_->fair().place());
   queued_.belongs_to(session_->fair().place());
   thread().add(this);
+  session_->on_resume([this] { wake(); });
 }
 
 Connection::~Connection() {
   thread().remove(this);
+  session_->on_resume(nullptr);
 }
 
 std::string Connection::host() const {
@@ -112,6 +114,7 @@ void Connection::forget_frame() {
   }
   share_.release();
   reserved_ = 0;
+  session_->release();
 }
 
 /// The buffer grows with what arrives, so a size that lies takes no memory.

@@ -52,6 +52,8 @@ class Service {
   /// Fits the clients' memory budget into a process that uses `in_use` of its `allowed` bytes. Returns what the rest of
   /// the process leaves for clients. Any thread.
   std::uint64_t fit_memory(std::uint64_t in_use, std::uint64_t allowed);
+  /// From Node::backpressure(). Any thread.
+  void set_backpressure(const Backpressure& backpressure) { state_->throttle.set(backpressure, SteadyClock::now()); }
   /// For a node that is taken out of service: sends subscribers away, and continues to serve requests. `to`: another
   /// member's address; may be empty.
   void send_away(const std::string& to);

@@ -182,7 +182,9 @@ Result<ClusterView> decode_cluster(std::string_view body) {
                      .members = list_from<MemberView>(*object, "members", member_from),
                      .level = json_u64(*object, "level").value_or(0),
                      .level_known = json_u64(*object, "level_known").value_or(0),
-                     .held_back = list_from<std::string>(*object, "level_held_back", held_back_from)};
+                     .held_back = list_from<std::string>(*object, "level_held_back", held_back_from),
+                     .throttle_bytes_per_s = json_u64(*object, "throttle_bytes_per_s").value_or(0),
+                     .throttled_by = json_text(*object, "throttled_by").value_or("")};
 }
 
 Result<TopicView> decode_topic(std::string_view body) {

@@ -55,9 +55,11 @@ struct ClusterView {
   MemberView self;     ///< node, role, term and indexes of the node that answered
   std::string leader;  ///< empty: it knows of none
   std::vector<MemberView> members;
-  std::uint64_t level = 0;             ///< the feature level in force; 0: a broker that knows of none
-  std::uint64_t level_known = 0;       ///< a higher one that is held back; 0: none is
-  std::vector<std::string> held_back;  ///< by these members, and why: "n3 (is not connected)"
+  std::uint64_t level = 0;                 ///< the feature level in force; 0: a broker that knows of none
+  std::uint64_t level_known = 0;           ///< a higher one that is held back; 0: none is
+  std::vector<std::string> held_back;      ///< by these members, and why: "n3 (is not connected)"
+  std::uint64_t throttle_bytes_per_s = 0;  ///< what publishers may send to the node that answered; 0: no limit
+  std::string throttled_by = {};           ///< the member whose backlog of packing sets it
 
   /// The http addresses that can be connected to.
   [[nodiscard]] std::vector<Endpoint> endpoints() const;

@@ -46,8 +46,12 @@ class Peer : public Client, public std::enable_shared_from_this<Peer> {
         may_read_(thread_.executor()),
         has_output_(thread_.executor()) {
     thread_.add(this);
+    session_->on_resume([this] { may_read_.notify(); });
   }
-  ~Peer() override { thread_.remove(this); }
+  ~Peer() override {
+    session_->on_resume(nullptr);
+    thread_.remove(this);
+  }
   Peer(const Peer&) = delete;
   Peer& operator=(const Peer&) = delete;
 

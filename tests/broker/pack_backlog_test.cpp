@@ -27,6 +27,29 @@ TEST_F(PackBacklogTest, TheLogMayGrowToFourTimesItsLimitAndAFile) {
   EXPECT_FALSE(is_full_at(410));
 }
 
+TEST_F(PackBacklogTest, ThePressureRisesOnTheLastPartOfTheWay) {
+  const auto pressure_at = [this](std::uint64_t bytes, Packing packing = Packing::active) {
+    backlog_.observe(bytes, packing);
+    return backlog_.pressure();
+  };
+  EXPECT_EQ(pressure_at(0), 0U);
+  EXPECT_EQ(pressure_at(210), 0U);
+  EXPECT_EQ(pressure_at(260), 250U);
+  EXPECT_EQ(pressure_at(410), 1000U);
+  EXPECT_EQ(pressure_at(9000), 1000U);
+  EXPECT_EQ(pressure_at(400, Packing::blocked), 0U);
+  EXPECT_EQ(pressure_at(400, Packing::unavailable), 0U);
+}
+
+TEST(PublishLimit, FallsAsThePressureRisesAndNeverStopsPublishers) {
+  EXPECT_EQ(publish_limit(0), 0U);
+  EXPECT_GT(publish_limit(1), std::uint64_t{10} << 30U) << "it begins above what any node takes";
+  for (std::uint32_t pressure = 2; pressure <= 1001; ++pressure) {
+    ASSERT_LE(publish_limit(pressure), publish_limit(pressure - 1));
+  }
+  EXPECT_EQ(publish_limit(1000), 1U << 20U);
+}
+
 TEST_F(PackBacklogTest, TheBoundOfALongLogFollowsItDownButNeverUp) {
   EXPECT_FALSE(is_full_at(9'000));
   EXPECT_FALSE(is_full_at(9'300));

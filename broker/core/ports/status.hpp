@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/core/ports/backpressure.hpp"
 #include "raft/output.hpp"
 #include "raft/types.hpp"
 #include "wire/entry.hpp"
@@ -175,6 +176,7 @@ struct PackCounters {
   std::uint64_t unpacked_bytes_max = 0;  ///< beyond it, events are refused; 0 = no bound below wire::Level::packs
   std::uint64_t unerased_ms = 0;         ///< how long the oldest removal has waited for its erasure
   std::uint64_t erase_within_ms = 0;
+  Backpressure backpressure = {};
 };
 
 /// Counters since the start. The core writes them; Node::counters() returns them.

@@ -94,7 +94,6 @@ Writes::Writes(const Self& self, const LocalState& state, Replica& replica, cons
       changes_(changes),
       roster_(roster),
       packs_(packs),
-      backlog_(backlog),
       network_(network),
       disk_(disk),
       clock_(clock),
@@ -102,6 +101,7 @@ Writes::Writes(const Self& self, const LocalState& state, Replica& replica, cons
       dispatch_(std::move(dispatch)),
       follower_room_(replica, clock),
       growth_(self.config().packs, state, disk),
+      cluster_backlog_(self, roster, replica, state, backlog, network, clock),
       own_repeats_(state, reader, packs),
       forwarder_(network, clock, self.id(), self.config().random.boot_nonce,
                  [this](WriteJob job) { submit(std::move(job)); }),
@@ -203,8 +203,9 @@ std::optional<wire::Refused> Writes::refuse(const WriteJob& job) const {
                    "this node has reached its memory limit (limits.memory; /metrics says what takes it); nothing was "
                    "stored: ask another member, remove topics, or raise the limit");
   }
-  if (backlog_.is_full() && std::holds_alternative<wire::PublishView>(job.request)) {
-    return refusal(wire::RefusalKind::overloaded, backlog_.why_full() + "; nothing was stored, retry a little later");
+  const PackBacklog& backlog = cluster_backlog_.own();
+  if (backlog.is_full() && std::holds_alternative<wire::PublishView>(job.request)) {
+    return refusal(wire::RefusalKind::overloaded, backlog.why_full() + "; nothing was stored, retry a little later");
   }
   return std::nullopt;
 }

@@ -25,6 +25,7 @@
 #include "broker/core/reading/log_reader.hpp"
 #include "broker/core/state/entries/log_time.hpp"
 #include "broker/core/tasks/task.hpp"
+#include "broker/core/writing/cluster_backlog.hpp"
 #include "broker/core/writing/coalescer.hpp"
 #include "broker/core/writing/follower_room.hpp"
 #include "broker/core/writing/forwarder.hpp"
@@ -78,6 +79,7 @@ class Writes : public Task {
   /// Reports what room() returned. True: that has changed.
   bool saw_room(storage::DiskSpace space);
   [[nodiscard]] FollowerRoom& follower_room() { return follower_room_; }
+  [[nodiscard]] ClusterBacklog& cluster_backlog() { return cluster_backlog_; }
   [[nodiscard]] std::uint64_t refused() const { return refused_; }
   [[nodiscard]] std::uint64_t forwarded() const { return forwarder_.forwarded(); }
 
@@ -108,7 +110,6 @@ class Writes : public Task {
   const MemberChanges& changes_;
   const Roster& roster_;
   PackReads& packs_;
-  const PackBacklog& backlog_;
   PeerNetwork& network_;
   const Disk& disk_;
   const Clock& clock_;
@@ -116,6 +117,7 @@ class Writes : public Task {
   std::function<void(WriteJob)> dispatch_;
   FollowerRoom follower_room_;
   FullDiskGrowth growth_;
+  ClusterBacklog cluster_backlog_;
   OwnRepeats own_repeats_;
   Forwarder forwarder_;
   Coalescer coalescer_;

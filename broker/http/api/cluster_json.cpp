@@ -123,6 +123,9 @@ std::string cluster_json(const NodeStatus& status, const Counters& counters) {
   if (!status.level.held_back.empty()) { append_held_back(json, object, status.level); }
   if (!status.writes_refused.empty()) { object.text("writes_refused", status.writes_refused); }
   if (!status.disk.empty()) { object.text("disk", status.disk); }
+  if (const Backpressure& limit = counters.packs.backpressure; limit.bytes_per_s > 0) {
+    object.number("throttle_bytes_per_s", limit.bytes_per_s).text("throttled_by", limit.member);
+  }
   if (status.bucket.is_configured || status.bucket.is_down) { object.raw("bucket", bucket_json(status.bucket)); }
   object.raw("members", "[");
   for (std::size_t i = 0; i < status.members.size(); ++i) {

@@ -329,6 +329,8 @@ R"json({
     "last_index": {"type": "integer"}, "compared_index": {"type": "integer"},
     "level": {"type": "integer", "description": "The feature level in force."}, "level_known": {"type": "integer"},
     "level_held_back": {"type": "array", "items": {"type": "object", "properties": {"node": {"type": "string"}, "why": {"type": "string"}}}},
+    "throttle_bytes_per_s": {"type": "integer", "description": "While packing is behind: what publishers may send to this node."},
+    "throttled_by": {"type": "string", "description": "The member whose backlog sets that limit."},
     "writes_refused": {"type": "string"}, "disk": {"type": "string"}, "bucket": {"$ref": "#/components/schemas/Bucket"},
     "members": {"type": "array", "items": {"$ref": "#/components/schemas/Member"}}
   }},

@@ -340,14 +340,16 @@ void WebSocket::handle_message(std::string_view message, FrameKind kind) {
 }
 
 void WebSocket::handle_binary(raft::Bytes message) {
-  auto publish = parse_publish_message(std::move(message), thread_->limits());
+  auto publish = parse_publish_message(std::move(message), thread_->limits(),
+                                       [this](std::size_t bytes) { return session_->announce(bytes); });
   if (publish) {
     perform(*std::move(publish));
-    return;
+  } else {
+    handle(publish.error());
+    // Without a rid, the client cannot tell which message was refused: the two sides disagree about the format.
+    if (!publish.error().rid) { close(ws::close_code::bad_payload); }
   }
-  handle(publish.error());
-  // Without a rid, the client cannot tell which message was refused: the two sides disagree about the format.
-  if (!publish.error().rid) { close(ws::close_code::bad_payload); }
+  session_->release();
 }
 
 void WebSocket::handle(const WsRefused& operation) {

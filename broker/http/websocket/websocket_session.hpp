@@ -108,10 +108,12 @@ class WebSocket : public Client, public std::enable_shared_from_this<WebSocket> 
         may_read_(thread_->executor()) {
     http_->metrics().websockets_open.fetch_add(1, std::memory_order_relaxed);
     thread_->add(this);
+    session_->on_resume([this] { may_read_.notify(); });
   }
   ~WebSocket() override {
     http_->metrics().websockets_open.fetch_sub(1, std::memory_order_relaxed);
     thread_->remove(this);
+    session_->on_resume(nullptr);
   }
   WebSocket(const WebSocket&) = delete;
   WebSocket& operator=(const WebSocket&) = delete;

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -21,9 +22,10 @@
 namespace weir::broker::http {
 
 /// Checks every field as strictly as HTTP does, because readers of all protocols get what one protocol accepts. If the
-/// message's rid cannot be read, the refusal has none.
-[[nodiscard]] std::expected<wire::PublishMessage, WsRefused> parse_publish_message(raft::Bytes message,
-                                                                                   const HttpLimits& limits);
+/// message's rid cannot be read, the refusal has none. `admit` is asked with the size of the request, before the events
+/// are checked.
+[[nodiscard]] std::expected<wire::PublishMessage, WsRefused> parse_publish_message(
+    raft::Bytes message, const HttpLimits& limits, const std::function<Decision(std::size_t)>& admit = nullptr);
 
 /// The answer: an Ack, or the error frame of weir.json.v1, which is text.
 struct BinAnswer {

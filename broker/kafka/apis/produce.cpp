@@ -117,6 +117,15 @@ class Producing {
   return bytes >= kLongTextBytes;
 }
 
+/// Asks the throttle before any batch is read.
+[[nodiscard]] Decision announce_batches(ProduceRequest& request, ClientSession& session) {
+  std::size_t bytes = 0;
+  for (const ProduceRequest::Partition* partition : in_a_row(request.topics)) {
+    bytes += partition->records.bytes.size();
+  }
+  return session.announce(bytes);
+}
+
 }  // namespace
 
 Served serve(Call call, ProduceRequest request) {
@@ -125,7 +134,13 @@ Served serve(Call call, ProduceRequest request) {
   const HttpLimits limits = call.thread().limits();
   auto read = [&] { return read_batches(request, places, limits, connection); };
   ReadBatches batches;
-  if (takes_long(request)) {
+  if (const Decision admitted = announce_batches(request, connection.session()); !admitted) {
+    const Refusal throttled = refusal_of(std::unexpected(admitted.error()), Asked::produce);
+    for (const Place& place : places) {
+      const Refusal own = check_produce(request, place);
+      batches.emplace_back(std::unexpected(own.error == Error::none ? throttled : own));
+    }
+  } else if (takes_long(request)) {
     batches = co_await offload<ReadBatches>(call.thread(), read);
   } else {
     batches = read();

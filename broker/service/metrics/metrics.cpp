@@ -123,6 +123,8 @@ void add_packs(MetricsText& out, const PackCounters& packs) {
             packs.unpacked_bytes);
   out.gauge("weir_log_unpacked_bytes_max", "Beyond this size, publishes are refused. 0 below feature level 5.",
             packs.unpacked_bytes_max);
+  out.gauge("weir_throttle_bytes_per_second", "What publishers may send while packing is behind. 0: no limit.",
+            packs.backpressure.bytes_per_s);
   out.gauge_seconds("weir_erasure_waiting_seconds",
                     "How long a removal has waited for its erasure to begin, or this node has been erasing.",
                     packs.unerased_ms * 1000);
@@ -200,7 +202,9 @@ std::string ServiceMetrics::text(const Scrape& scrape) const {
   add_process(out, start_time_ms_);
   add_node(out, scrape.status);
   add_members(out, scrape.status);
-  add_counters(out, scrape.counters);
+  Counters counters = scrape.counters;
+  counters.requests_refused += throttle_refusals;
+  add_counters(out, counters);
   add_packs(out, scrape.counters.packs);
   add_bucket(out, scrape.status.bucket);
   if (!scrape.shell.data.empty()) { add_disk_room(out, scrape.shell.data); }
@@ -224,6 +228,9 @@ void ServiceMetrics::add_clients(MetricsText& out, std::size_t queued_bytes) con
             queued_bytes);
   out.gauge("weir_http_connections", "Open connections.", connections_open);
   out.counter("weir_http_connections_refused_total", "Connections closed at the limit.", connections_refused);
+  out.counter("weir_throttle_pauses_total", "Times that a publisher's connection had to wait for packing.",
+              throttle_pauses);
+  out.counter("weir_throttle_refused_total", "Publish requests that the throttle has refused.", throttle_refusals);
   if (const std::uint64_t end_s = certificate_end_s; end_s > 0) {
     out.gauge("weir_tls_certificate_expires_seconds", "Unix time at which the certificate for clients ends.", end_s);
     out.counter("weir_tls_handshakes_failed_total", "Connections of clients that failed to become encrypted.",

@@ -43,6 +43,8 @@ class ServiceMetrics {
   Count bytes_received = 0;
   Count bytes_sent = 0;
   Count handshakes_failed = 0;
+  Count throttle_pauses = 0;
+  Count throttle_refusals = 0;
   Count certificate_end_s = 0;         ///< in Unix time; 0: the port speaks plain HTTP
   Count member_certificate_end_s = 0;  ///< in Unix time; 0: members use no certificates
   Count key_fetches = 0;               ///< from jwt.keys_url, counted when they begin

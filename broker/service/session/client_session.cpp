@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/this_coro.hpp>
+#include <chrono>
 #include <utility>
 
 #include "broker/core/state/tables/schedule/envelope.hpp"
@@ -19,6 +22,8 @@ constexpr std::size_t kInFlightMax = 4096;
 constexpr std::size_t kInFlightBytesMax = std::size_t{16} << 20U;
 /// Deferred writes take no quota yet. At this many the session is saturated, and further ones fail as overloaded.
 constexpr std::size_t kDeferredMax = 2;
+/// A throttled connection looks again after this time at the latest, as the rate and the other publishers change.
+constexpr std::chrono::milliseconds kThrottleLookMax{250};
 
 /// A deleter that only empties its container.
 struct ClearContainer {
@@ -123,14 +128,17 @@ Decision ClientSession::admit(const WriteRequest& request) {
   if (!visitor_.is_admitted()) { return std::unexpected(visitor_.refusal()); }
   if (auto allowed = authorize_write(caller(), request); !allowed) { return allowed; }
   // Only events are refused for their quota: commits and removals are how clients make room.
-  const bool needs_quota = reserved_bytes_ == 0 && std::holds_alternative<wire::PublishView>(request);
-  return needs_quota ? fair_.admit_write() : Decision{};
+  const auto* const events = std::get_if<wire::PublishView>(&request);
+  if (events == nullptr) { return {}; }
+  if (auto admitted = reserved_bytes_ == 0 ? fair_.admit_write() : Decision{}; !admitted) { return admitted; }
+  return pay(events->bytes().size());
 }
 
 Decision ClientSession::admit(const wire::EventView& event) {
   if (!visitor_.is_admitted()) { return std::unexpected(visitor_.refusal()); }
   if (auto allowed = authorize(caller(), wire::Verb::publish, destination(event)); !allowed) { return allowed; }
-  return fair_.admit_write();
+  if (auto admitted = fair_.admit_write(); !admitted) { return admitted; }
+  return pay(unencoded_bytes(event));
 }
 
 void ClientSession::submit(WriteRequest request, WriteOptions options, Done done) {
@@ -168,7 +176,7 @@ void ClientSession::fail(Failure failure, Done done) {
 }
 
 Decision ClientSession::reserve(std::size_t bytes) {
-  release();
+  fair_.end_write(std::exchange(reserved_bytes_, 0));
   Decision admitted = fair_.admit_write();
   if (admitted) {
     reserved_bytes_ = std::max(bytes, kWriteBytesMin);
@@ -178,12 +186,88 @@ Decision ClientSession::reserve(std::size_t bytes) {
 }
 
 void ClientSession::release() {
+  announced_bytes_.reset();
   fair_.end_write(std::exchange(reserved_bytes_, 0));
 }
 
 bool ClientSession::is_saturated() const {
   return deferred_.size() >= kDeferredMax || in_flight_ >= kInFlightMax || in_flight_bytes_ >= kInFlightBytesMax ||
-         (in_flight_ > 0 && !fair_.may_write());
+         (in_flight_ > 0 && !fair_.may_write()) || (is_throttled_ && resume_ && !announced_bytes_);
+}
+
+// --- the throttle
+
+Decision ClientSession::announce(std::size_t bytes) {
+  const std::size_t known = announced_bytes_.value_or(0);
+  if (announced_bytes_ && bytes <= known) { return {}; }
+  if (throttle().is_on()) {
+    if (auto open = throttle().admit_any(); !open) { return refuse_for_throttle(std::move(open.error())); }
+    if (auto charged = admit_and_charge(bytes - known); !charged) { return charged; }
+  }
+  announced_bytes_ = bytes;
+  return {};
+}
+
+/// A request that is parsed already costs little more if it is the core that refuses it at the bound.
+Decision ClientSession::pay(std::size_t bytes) {
+  if (!throttle().is_on()) { return {}; }
+  if (!announced_bytes_) { return admit_and_charge(bytes); }
+  const std::size_t covered = std::min(bytes, *announced_bytes_);
+  *announced_bytes_ -= covered;
+  if (bytes > covered) { charge(bytes - covered); }
+  return {};
+}
+
+Decision ClientSession::admit_and_charge(std::size_t bytes) {
+  Decision admitted = throttle().admit(account_, fair_.place(), bytes, SteadyClock::now());
+  if (!admitted) { return refuse_for_throttle(std::move(admitted.error())); }
+  charge(bytes);
+  return {};
+}
+
+Decision ClientSession::refuse_for_throttle(Failure failure) {
+  thread_->metrics().throttle_refusals.fetch_add(1, std::memory_order_relaxed);
+  return std::unexpected(std::move(failure));
+}
+
+void ClientSession::charge(std::size_t bytes) {
+  const Throttle::Seconds wait = throttle().charge(account_, fair_.place(), bytes, SteadyClock::now());
+  if (wait <= Throttle::kLead || std::exchange(is_throttled_, true)) { return; }
+  thread_->metrics().throttle_pauses.fetch_add(1, std::memory_order_relaxed);
+  if (resume_) { spawn(thread_->executor(), wait_for_turn(weak_from_this())); }
+}
+
+void ClientSession::on_resume(std::function<void()> resume) {
+  resume_ = std::move(resume);
+  is_throttled_ = false;  // nobody would end a pause that has begun without `resume`
+}
+
+SteadyClock::duration ClientSession::next_pause(SteadyClock::time_point began) {
+  const auto now = SteadyClock::now();
+  const Throttle::Seconds wait = throttle().wait(account_, now);
+  const Throttle::Seconds left = began + Throttle::kWaitMax - now;
+  if (wait <= Throttle::kLead || left <= Throttle::Seconds::zero() || thread_->draining()) { return {}; }
+  // It goes on with a little debt left, so that the rate is used while it reads.
+  const Throttle::Seconds pause = std::min<Throttle::Seconds>({wait - (Throttle::kLead / 2), left, kThrottleLookMax});
+  return std::chrono::ceil<SteadyClock::duration>(pause);
+}
+
+boost::asio::awaitable<void> ClientSession::wait_for_turn(std::weak_ptr<ClientSession> session) {
+  const auto executor = co_await boost::asio::this_coro::executor;
+  boost::asio::steady_timer timer(executor);
+  const auto began = SteadyClock::now();
+  // The session is not held during a pause: a connection that closes must not count against the limits.
+  for (auto self = session.lock(); self; self = session.lock()) {
+    const SteadyClock::duration pause = self->next_pause(began);
+    if (pause == SteadyClock::duration::zero()) {
+      self->is_throttled_ = false;
+      if (self->resume_) { self->resume_(); }
+      co_return;
+    }
+    self.reset();
+    timer.expires_after(pause);
+    co_await timer.async_wait(kAwait);
+  }
 }
 
 }  // namespace weir::broker

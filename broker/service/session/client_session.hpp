@@ -51,13 +51,24 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   /// Takes the quota ahead of write(), for a request that is expensive to decode: an overloaded node then refuses it
   /// cheaply. Until release(), writes take no quota of their own.
   [[nodiscard]] Decision reserve(std::size_t bytes);
+  /// Asks the throttle ahead of write(), for a request with events that is not parsed yet. It may be called again when
+  /// more of the request's size is known. Until release(), the throttle neither refuses writes nor pauses reading.
+  [[nodiscard]] Decision announce(std::size_t bytes);
+  /// Ends reserve() and announce().
   void release();
 
   /// Writes whose `done` has not run yet.
   [[nodiscard]] std::size_t in_flight() const { return in_flight_; }
-  /// Backpressure for protocols that pipeline: while this is true, read nothing more until a `done` has run. A client
-  /// that has its share is thus slowed down rather than refused.
+  /// Backpressure for protocols that pipeline: while this is true, read nothing more until a `done` or `resume` has
+  /// run. A client that has its share is thus slowed down rather than refused.
   [[nodiscard]] bool is_saturated() const;
+  /// `resume` runs when the throttle lets the connection go on. Whoever it refers to must reset it before its end.
+  void on_resume(std::function<void()> resume);
+
+  /// The connection is ahead of its share of the rate. Protocols without on_resume() then await wait_for_turn().
+  [[nodiscard]] bool is_throttled() const { return is_throttled_; }
+  /// Takes at most Throttle::kWaitMax.
+  static boost::asio::awaitable<void> wait_for_turn(std::weak_ptr<ClientSession> session);
 
  private:
   struct Deferred {
@@ -72,6 +83,14 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   void submit(WriteRequest request, WriteOptions options, Done done);
   [[nodiscard]] Decision admit(const WriteRequest& request);
   [[nodiscard]] Decision admit(const wire::EventView& event);
+  /// Charges the throttle for events, as far as they were not announced.
+  [[nodiscard]] Decision pay(std::size_t bytes);
+  [[nodiscard]] Decision admit_and_charge(std::size_t bytes);
+  [[nodiscard]] Decision refuse_for_throttle(Failure failure);
+  void charge(std::size_t bytes);
+  /// How much longer the connection waits before it looks again; zero: it may go on.
+  [[nodiscard]] SteadyClock::duration next_pause(SteadyClock::time_point began);
+  [[nodiscard]] Throttle& throttle() { return thread_->server().throttle; }
   [[nodiscard]] bool must_defer() const;
   [[nodiscard]] bool merges(const wire::EventView& event);
   /// Takes the quota of a write, and returns what gives it back before it calls `done`.
@@ -82,6 +101,10 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   Visitor visitor_;
   FairClient fair_;
   std::size_t reserved_bytes_ = 0;  ///< 0: nothing is reserved
+  Throttle::Account account_;
+  std::optional<std::size_t> announced_bytes_;  ///< that no write has used yet
+  bool is_throttled_ = false;
+  std::function<void()> resume_;
   std::size_t in_flight_ = 0;
   std::size_t in_flight_bytes_ = 0;  ///< of those that took quota of their own
   std::vector<Deferred> deferred_;

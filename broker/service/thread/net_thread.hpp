@@ -23,6 +23,7 @@
 #include "broker/service/gateway.hpp"
 #include "broker/service/metrics/metrics.hpp"
 #include "broker/service/quota/memory_budget.hpp"
+#include "broker/service/quota/throttle.hpp"
 #include "broker/service/thread/delivery_rounds.hpp"
 #include "broker/service/thread/read_turns.hpp"
 #include "broker/service/thread/service_config.hpp"
@@ -39,6 +40,7 @@ struct ServiceState {
   Gateway& gateway;
   ServiceMetrics metrics;
   MemoryBudget budget;
+  Throttle throttle;
   boost::asio::thread_pool offload{1};  ///< see offload.hpp
 };
 

@@ -94,6 +94,11 @@ ExitCode run_status(const Invocation& invocation) {
       if (!what.empty()) { text += escape(row.member.node + ": " + what) + "\n"; }
     }
   }
+  if (view->throttle_bytes_per_s > 0) {
+    text += escape(view->throttled_by + ": packing is behind; " + view->self.node + " limits its publishers to " +
+                   std::to_string(view->throttle_bytes_per_s >> 20U) + " MiB/s") +
+            "\n";
+  }
   for (const StatusRow& row : rows) { text += bucket_lines(row.member); }
   print_data(text);
   if (const std::string left_out = broker.members().left_out(); !left_out.empty()) { say("weir: " + escape(left_out)); }

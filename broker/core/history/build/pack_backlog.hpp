@@ -29,6 +29,8 @@ class PackBacklog {
   /// 0 while packing is unavailable.
   [[nodiscard]] std::uint64_t bytes_max() const;
   [[nodiscard]] bool is_full() const { return is_full_; }
+  /// Rises from 0 to wire::kPressureMax over the last part of the way to bytes_max(). 0 if waiting would not help.
+  [[nodiscard]] std::uint32_t pressure() const { return pressure_; }
   /// Requires is_full().
   [[nodiscard]] std::string why_full() const;
 
@@ -37,7 +39,11 @@ class PackBacklog {
   std::uint64_t segment_bytes_;
   std::uint64_t bytes_ = 0;
   std::optional<std::uint64_t> lowest_;  ///< since packing became available
+  std::uint32_t pressure_ = 0;
   bool is_full_ = false;
 };
+
+/// The bytes per second that publishers may send at this pressure; 0 = no limit.
+[[nodiscard]] std::uint64_t publish_limit(std::uint32_t pressure);
 
 }  // namespace weir::broker
