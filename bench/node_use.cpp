@@ -2,6 +2,7 @@
 
 #include <sys/resource.h>
 
+#include <algorithm>
 #include <charconv>
 
 #include "clients/cpp/http.hpp"
@@ -34,10 +35,15 @@ std::optional<NodeSample> parse_metrics(std::string_view text) {
   const auto stored = metric(text, "weir_events_stored_total");
   const auto entries = metric(text, "weir_entries_applied_total");
   if (!cpu || !writes || !stored || !entries) { return std::nullopt; }
+  const auto gauge = [text](std::string_view name) {
+    return static_cast<std::uint64_t>(metric(text, name).value_or(0));
+  };
   return NodeSample{.cpu_s = *cpu,
                     .disk_writes = static_cast<std::uint64_t>(*writes),
                     .events_stored = static_cast<std::uint64_t>(*stored),
                     .entries_applied = static_cast<std::uint64_t>(*entries),
+                    .unpacked_bytes = gauge("weir_log_unpacked_bytes"),
+                    .throttle_bytes_per_s = gauge("weir_throttle_bytes_per_second"),
                     .at = {}};
 }
 
@@ -65,6 +71,9 @@ std::vector<NodeUse> use_between(const Targets& targets, const std::vector<std::
       use.disk_writes = after[i]->disk_writes - before[i]->disk_writes;
       use.events_stored = after[i]->events_stored - before[i]->events_stored;
       use.entries = after[i]->entries_applied - before[i]->entries_applied;
+      use.unpacked_growth_bytes =
+          after[i]->unpacked_bytes - std::min(after[i]->unpacked_bytes, before[i]->unpacked_bytes);
+      use.throttle_bytes_per_s = after[i]->throttle_bytes_per_s;
     }
     uses.push_back(std::move(use));
   }

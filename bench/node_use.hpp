@@ -18,6 +18,8 @@ struct NodeSample {
   std::uint64_t disk_writes = 0;
   std::uint64_t events_stored = 0;
   std::uint64_t entries_applied = 0;
+  std::uint64_t unpacked_bytes = 0;        ///< at this moment; 0 in releases without packs
+  std::uint64_t throttle_bytes_per_s = 0;  ///< at this moment; 0: no limit
   std::chrono::steady_clock::time_point at;
 };
 
@@ -37,6 +39,8 @@ struct NodeUse {
   std::uint64_t disk_writes = 0;
   std::uint64_t events_stored = 0;
   std::uint64_t entries = 0;
+  std::uint64_t unpacked_growth_bytes = 0;  ///< 0 if the unpacked log has shrunk
+  std::uint64_t throttle_bytes_per_s = 0;   ///< at the end
 };
 [[nodiscard]] std::vector<NodeUse> use_between(const Targets& targets,
                                                const std::vector<std::optional<NodeSample>>& before,

@@ -1,4 +1,6 @@
 #include <fmt/format.h>
+
+#include <algorithm>
 #include <iterator>
 
 #include "bench/tally.hpp"
@@ -119,6 +121,30 @@ std::string node_lines(const BenchOptions& options, const Tally& tally) {
   return cpu + "\n" + disk + "\n";
 }
 
+/// The node whose unpacked log has grown most, if that is more than it varies from pack to pack.
+const NodeUse* node_with_backlog(const BenchOptions& options, const Tally& tally) {
+  constexpr std::uint64_t kGrowthBytesMin = std::uint64_t{64} << 20U;
+  const auto most = std::ranges::max_element(tally.nodes, {}, &NodeUse::unpacked_growth_bytes);
+  const std::uint64_t published_bytes = tally.acknowledged * options.payload_size;
+  const bool grows =
+      most != tally.nodes.end() && most->unpacked_growth_bytes > std::max(kGrowthBytesMin, published_bytes / 10);
+  return grows ? &*most : nullptr;
+}
+
+std::string backlog_lines(const BenchOptions& options, const Tally& tally) {
+  std::string text;
+  if (const NodeUse* const use = node_with_backlog(options, tally)) {
+    text += fmt::format("backlog      the unpacked log of {} grew by {} MiB: this is a burst, not a sustained rate\n",
+                        use->node, grouped(use->unpacked_growth_bytes >> 20U));
+  }
+  for (const NodeUse& use : tally.nodes) {
+    if (!use.leads || use.throttle_bytes_per_s == 0) { continue; }
+    text += fmt::format("throttled    packing is behind: at the end, publishers were limited to {} MiB/s\n",
+                        grouped(use.throttle_bytes_per_s >> 20U));
+  }
+  return text;
+}
+
 std::string json_latency(const Histogram& histogram) {
   std::string text = "{";
   for (const auto& [name, share] : kQuantiles) {
@@ -139,6 +165,8 @@ std::string json_nodes(const BenchOptions& options, const Tally& tally) {
           "\"events_stored\":{},\"entries\":{}",
           use.cpu_s, per_million(use.cpu_s, costed_events(options, tally, use)),
           per_second(use.disk_writes, use.seconds), use.disk_writes, use.events_stored, use.entries);
+      text += fmt::format(R"(,"unpacked_growth_bytes":{},"throttle_bytes_per_s":{})", use.unpacked_growth_bytes,
+                          use.throttle_bytes_per_s);
     }
     text += '}';
   }
@@ -156,7 +184,7 @@ std::string report_text(const BenchOptions& options, const Targets& targets, con
   }
   if (options.readers > 0) { text += rate_line("delivered", tally.delivered, options, tally.seconds) + "\n"; }
   if (tally.delivering.count() > 0) { text += latency_line("delivery ms", tally.delivering); }
-  return text + outcome_line(tally) + node_lines(options, tally);
+  return text + outcome_line(tally) + node_lines(options, tally) + backlog_lines(options, tally);
 }
 
 std::string report_json(const BenchOptions& options, const Targets& targets, const Tally& tally) {
@@ -183,6 +211,7 @@ std::string report_json(const BenchOptions& options, const Targets& targets, con
       R"("totals":{{"sent":{},"stored":{},"duplicates":{},"refused":{},"unanswered":{},"delivered":{},"undelivered":{}}},)",
       totals.sent, totals.stored, totals.duplicates, totals.refused, totals.unanswered, totals.delivered,
       totals.undelivered);
+  text += node_with_backlog(options, tally) != nullptr ? R"("burst":true,)" : R"("burst":false,)";
   text += "\"problems\":{";
   for (const auto& [name, count] : tally.problems) {
     text += (text.ends_with('{') ? "" : ",") + client::json_quoted(name) + ":" + std::to_string(count);

@@ -1,5 +1,6 @@
 // What the bench says and understands, without a broker. Every reader of bytes is cut at every byte.
 #include "bench/protocol.hpp"
+#include "bench/tally.hpp"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -201,6 +202,26 @@ TEST(BenchNodes, CostsAreDifferencesOfCounters) {
   EXPECT_EQ(uses[0].events_stored, 4000U);
   EXPECT_FALSE(uses[1].known) << "counters that fell: it was started anew";
   EXPECT_EQ(parse_metrics("weir_disk_writes_total 10\n"), std::nullopt);
+}
+
+TEST(BenchNodes, TheReportSaysWhenABacklogBuildsUp) {
+  const Targets targets{.nodes = {{"n1", kServer, true}}, .durability = "quorum-disk"};
+  const auto report = [&targets](std::uint64_t events, std::uint64_t mib_after, std::uint64_t limit) {
+    const std::string counters =
+        "\nprocess_cpu_seconds_total 1\nweir_disk_writes_total 1\nweir_events_stored_total 1\n"
+        "weir_entries_applied_total 1\nweir_log_unpacked_bytes_max 9\nweir_log_unpacked_bytes ";
+    const std::string after =
+        counters + std::to_string(mib_after << 20U) + "\nweir_throttle_bytes_per_second " + std::to_string(limit);
+    Tally tally;
+    tally.acknowledged = events;
+    tally.nodes = use_between(targets, {parse_metrics(counters + "104857600")}, {parse_metrics(after)});
+    return report_text({}, targets, tally);
+  };
+  EXPECT_TRUE(report(4'000'000, 600, 0).contains("the unpacked log of n1 grew by 500 MiB"));
+  EXPECT_FALSE(report(4'000'000, 50, 0).contains("backlog"));
+  EXPECT_FALSE(report(400'000'000, 600, 0).contains("backlog")) << "a hundredth of what was published";
+  EXPECT_FALSE(report(4'000'000, 100, 0).contains("throttled"));
+  EXPECT_TRUE(report(4'000'000, 100, 24U << 20U).contains("limited to 24 MiB/s"));
 }
 
 }  // namespace
