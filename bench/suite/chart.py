@@ -1,10 +1,10 @@
 """Draws charts as SVG. Bar charts show the events per second of each broker. Curves show how figures change with one
-quantity. A thin line at each bar or point spans the worst and the best round."""
+quantity. A thin line at each bar or point spans the worst and the best round. Timelines show each round as a line."""
 
 from collections.abc import Sequence
 from xml.sax.saxutils import escape
 
-from .plan import Table
+from .plan import Run, Table
 from .tables import Samples, Spread, shown, spread_of
 
 WIDTH = 900
@@ -110,3 +110,40 @@ def curve(table: Table, samples: Samples) -> str:
         parts.append(f'<text x="{PANEL_LEFT + number * step:.1f}" y="{y}" text-anchor="middle">{escape(words)}</text>')
     parts.append(f'<text x="{WIDTH / 2}" y="{y + 22}" text-anchor="middle">{escape(table.title)}</text>')
     return document(y + 34, f"Publishing, by {table.title}", parts)
+
+
+TIMELINE = 110
+Points = Sequence[Sequence[float]]
+
+
+def timeline_panel(name: str, lines: Sequence[tuple[str, Points]], seconds: float, top: int) -> list[str]:
+    """Draws one figure. Each line has its colour, and points of seconds and value. The axes begin at 0."""
+    most = max((value for _, points in lines for _, value in points), default=0) or 1
+    base, right = top + TIMELINE, WIDTH - PANEL_LEFT
+    parts = [
+        f'<text x="{PANEL_LEFT}" y="{top - 8}">{escape(name)}</text>',
+        f'<polyline points="{PANEL_LEFT},{top} {PANEL_LEFT},{base} {right},{base}" fill="none" stroke="{TEXT}"/>',
+        f'<text x="{PANEL_LEFT - 4}" y="{top + 10}" text-anchor="end" font-size="11">{shown(most)}</text>',
+        f'<text x="{PANEL_LEFT - 4}" y="{base}" text-anchor="end" font-size="11">0</text>',
+        f'<text x="{right}" y="{base + 14}" text-anchor="end" font-size="11">{seconds:.0f} s</text>',
+    ]
+    for color, points in lines:
+        places = ((PANEL_LEFT + (right - PANEL_LEFT) * at / seconds, base - TIMELINE * y / most) for at, y in points)
+        line = " ".join(f"{x:.1f},{y:.1f}" for x, y in places)
+        parts.append(f'<polyline points="{line}" fill="none" stroke="{color}" stroke-width="1.5"/>')
+    return parts
+
+
+def timelines(table: Table, runs: Sequence[Run], first_binary: str) -> str:
+    """Draws the figures of each row over time, with a line for each run."""
+    parts: list[str] = []
+    top = TOP + 16
+    for row in table.rows:
+        own = [(COLORS[run["weir"] != first_binary], run["timeline"]) for run in runs if run["row"] == row]
+        seconds = max((at for _, curves in own for points in curves.values() for at, _ in points), default=1)
+        for figure in dict.fromkeys(figure for _, curves in own for figure in curves):
+            parts += timeline_panel(f"{row}: {figure}", [(color, of[figure]) for color, of in own], seconds, top)
+            top += TIMELINE + PANEL_GAP
+    for x, color, words in zip((WIDTH - 220, WIDTH - 140), COLORS, ("--weir", "--against")):
+        parts.append(f'<text x="{x}" y="24" font-weight="bold" fill="{color}">{words}</text>')
+    return document(top - 16, f"Over time: {table.title}", parts)

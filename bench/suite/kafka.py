@@ -25,6 +25,8 @@ PRODUCER = Path(__file__).with_name("librdkafka_producer.py")
 PRODUCER_SETTINGS = ["enable.idempotence=true", "acks=all", f"queue.buffering.max.messages={IN_FLIGHT}"]
 # librdkafka before 2.2 stops fetching for a second whenever its queue is full.
 CONSUMER_SETTINGS = ["queued.min.messages=10000000", "queued.max.messages.kbytes=2097151", "check.crcs=true"]
+# Without -F, kcat would read the user's own settings.
+KCAT = ["kcat", "-F", "/dev/null", "-q"]
 SAMPLE_EVERY_S = 0.02
 NATIVE_LOADS = {
     "batches of 100, 64,000 in flight": BATCHES,
@@ -85,18 +87,23 @@ def commands(bed: Testbed, row: str, topic: str, bootstrap: str) -> tuple[list[s
         return write + NATIVE[row], bed.command(f"sub {load} --stored")
     name = topic.replace("/", ".")
     write = [sys.executable, "-I", str(PRODUCER), name, str(events), payload(bed), f"bootstrap.servers={bootstrap}"]
-    # Without -F, kcat would read the user's own settings.
-    read = f"kcat -F /dev/null -q -C -b {bootstrap} -t {name} -o beginning -c {events}".split()
+    read = KCAT + f"-C -b {bootstrap} -t {name} -o beginning -c {events}".split()
     return write + PRODUCER_SETTINGS, read + [f"-X{setting}" for setting in CONSUMER_SETTINGS]
+
+
+def open_kafka_ports(bed: Testbed) -> str:
+    """Before the start. Returns the value of `bootstrap.servers`."""
+    addresses = [f"{LOOPBACK}:{port}" for port in free_ports(len(bed.brokers))]
+    for broker, address in zip(bed, addresses):
+        broker.extra += ["--kafka", address]
+    return ",".join(addresses)
 
 
 def side_by_side(trial: Trial) -> Rows:
     if not shutil.which("kcat"):
         raise Failed("kcat is missing; install the package of that name")
     bed = Testbed(trial, env=NO_PACKS)
-    addresses = [f"{LOOPBACK}:{port}" for port in free_ports(len(bed.brokers))]
-    for broker, address in zip(bed, addresses):
-        broker.extra += ["--kafka", address]
+    bootstrap = open_kafka_ports(bed)
 
     def stored() -> float:
         shown = ask(leader.client, "GET", f"/v1/topics/{topic}").json()
@@ -109,7 +116,7 @@ def side_by_side(trial: Trial) -> Rows:
         for number, row in enumerate(in_turn(trial.rows, trial.round_number)):
             leader, topic = bed.wait_for_leader(), f"bench/row{number}"
             ask(leader.client, "PUT", f"/v1/topics/{topic}", {"partitions": LIBRDKAFKA.get(row, 1)})
-            write, read = commands(bed, row, topic, ",".join(addresses))
+            write, read = commands(bed, row, topic, bootstrap)
             yield row, timed(bed, "written", write, stored) | timed(bed, "read", read, delivered)
 
 

@@ -17,7 +17,7 @@ from pathlib import Path
 from broker_client import Unreachable
 
 from . import chart, clients, compare, console, curves, delays, groups, history, memory, neighbours, overload, programs
-from . import bucket, kafka, keys, rates, scale, speed, start, tables, users
+from . import bucket, kafka, keys, rates, scale, speed, start, sustained, tables, users
 from .packages import ROOT
 from .plan import Benchmark, Failed, Run, Step, Table, Trial, in_turn
 
@@ -26,6 +26,8 @@ BENCHMARKS = (
     rates.RATES,
     rates.COSTS,
     speed.SPEED,
+    sustained.SUSTAINED,
+    sustained.FLOOD,
     curves.CURVES,
     compare.COMPARE,
     clients.CLIENTS,
@@ -171,7 +173,10 @@ class Session:
         }
         (out / f"{name}.json").write_text(json.dumps(result, indent=1, default=str) + "\n")
         for table in self.plan:
-            if table.chart and (samples := self.samples[0][table.name]):
+            if table.chart == "timeline":
+                runs = [run for run in self.runs if "timeline" in run and run["row"] in table.rows]
+                (out / f"{name}_{table.name}.svg").write_text(chart.timelines(table, runs, str(self.binaries[0])))
+            elif table.chart and (samples := self.samples[0][table.name]):
                 draw = chart.bars if table.chart == "bars" else chart.curve
                 (out / f"{name}_{table.name}.svg").write_text(draw(table, samples))
 

@@ -14,7 +14,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parent.parent.parent
 sys.path[:0] = [str(ROOT / "bench"), str(ROOT / "tests" / "cluster")]
 
-from suite import chart, curves, delays, main, overload, packages, peers, start, tables
+from suite import chart, curves, delays, main, overload, packages, peers, start, tables, timeline
 from suite.plan import Failed, Table, single
 from suite.testbed import CPU, P99, RATE, figures_of, meanwhile
 
@@ -189,6 +189,36 @@ class Verdicts(unittest.TestCase):
     def test_the_full_rate_is_back_at_the_end_of_the_first_window_that_has_it(self):
         stored = [(second, max(0, second - 3) * 100) for second in range(12)]
         self.assertEqual([overload.seconds_until(rate, stored) for rate in (100, 101)], [8, float("inf")])
+
+
+class OverTime(unittest.TestCase):
+    @staticmethod
+    def of(rates, backlog=lambda second: 0, packed=lambda second: second):
+        """A sample a second; `rates` are those between them."""
+        seconds = range(len(rates) + 1)
+        samples = [timeline.Sample(s, sum(rates[:s]), needed_backlog=backlog(s), packed=packed(s)) for s in seconds]
+        return timeline.Timeline(samples)
+
+    def test_it_is_steady_once_packs_are_built_and_the_backlog_no_longer_grows(self):
+        rates = [1000] * 30  # 200,000 bytes a second
+        self.assertTrue(timeline.is_steady(self.of(rates, lambda second: second % 5 * 200_000).samples))
+        self.assertTrue(timeline.is_steady(self.of(rates, lambda second: second * 8_000).samples))
+        self.assertFalse(timeline.is_steady(self.of(rates, lambda second: second * 12_000).samples))
+        self.assertFalse(timeline.is_steady(self.of(rates, packed=lambda second: 0).samples))
+
+    def test_the_lowest_window_may_begin_at_any_sample_after_the_warm_up(self):
+        dips = self.of([0] * 5 + [100] * 12 + [40] * 5 + [100] * 12)
+        self.assertEqual(dips.lowest_rate(5, 10), 70)
+        self.assertEqual(dips.lowest_rate(0, 10), 50)
+        self.assertEqual(timeline.rate(dips.between(24.2)), 100)
+        with self.assertRaises(Failed):
+            dips.lowest_rate(30, 10)
+
+    def test_each_run_is_a_line_in_the_colour_of_its_binary(self):
+        runs = [{"row": "weir", "weir": name, "timeline": self.of([5, 9]).curves()} for name in ("new", "old")]
+        lines = xml.dom.minidom.parseString(chart.timelines(TABLE, runs, "new")).getElementsByTagName("polyline")
+        self.assertEqual([line.getAttribute("stroke") for line in lines], [chart.TEXT, *chart.COLORS] * 3)
+        self.assertTrue(lines[1].getAttribute("points").endswith(f"{chart.WIDTH - chart.PANEL_LEFT}.0,72.0"))
 
 
 class Servers(unittest.TestCase):

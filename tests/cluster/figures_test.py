@@ -115,6 +115,21 @@ class Figures(unittest.TestCase):
         self.assertGreater(one["fetched"], 0)
         self.assertLessEqual(one["fetched"], 1.1 * one["own blocks, KiB"] + 1)
 
+    def test_a_flood_is_drawn_over_time(self):
+        brief = ["--seconds", str(3 * TIME_FACTOR), "--every", "0.1", "--window", "0.5"]
+        (one,) = self.take("flood", "--only", "Kafka", *brief)[1]["protocols"]["Kafka"]
+        self.assertGreater(one["last third, events/s"], 0)
+        self.assertIn("Kafka: unpacked log, MiB", (self.out / "flood_protocols.svg").read_text())
+
+    def test_a_run_that_reaches_no_steady_state_has_no_figures(self):
+        done = self.finish("sustained", "--only", "binary batches", "--longest", "0.3", "--every", "0.1")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("no steady state within 0.3 s", done.stdout)
+
+    def test_catch_up_reads(self):
+        rows = self.take("sustained", "--only", "from the log", "--events", "20000")[1]["catch-up"]
+        self.assertEqual(list(rows), ["from the log, native", "from the log, Kafka"])
+
     def test_librdkafka_beside_the_native_protocol(self):
         rows = self.take("kafka", "--only", "6 partitions", "--events", "50000")[1]["clients"]
         self.assertEqual(list(rows), ["weir.bin.v1 with ids", "librdkafka, 6 partitions"])
