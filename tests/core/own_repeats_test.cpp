@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "broker/core/state/tables/schedule/envelope.hpp"
 #include "broker/core/writing/own_repeats.hpp"
 #include "tests/core/node_fixture.hpp"
 
@@ -102,6 +103,43 @@ TEST_F(OwnRepeat, IsKnownByTheKeyOfABatchToo) {
   EXPECT_EQ(first, "0@1 1@2");
   EXPECT_EQ(publish(7, Try::again, request), first);
   EXPECT_EQ(publish(8, Try::first, request), "0@1d 1@2d");
+}
+
+TEST_F(OwnRepeat, OfDelayedEventsHasScheduledThemWhetherTheyStillWaitOrNot) {
+  join(wire::kLevelKnown);
+  const std::uint64_t now_ms = three.clock.wall;
+  const Request request{.events = {{.id = "soon", .due = due_after(20)},
+                                   {.id = "a"},
+                                   {.id = "later", .due = due_after(60'000)},
+                                   {.id = "later", .due = due_after(60'000)}}};
+  const std::string soon = "due " + std::to_string(now_ms + 20);
+  const std::string later = "due " + std::to_string(now_ms + 60'000);
+  const std::string first = soon + " 0@2 " + later + " " + later + "d";
+  EXPECT_EQ(publish(7, Try::first, request), first);
+  EXPECT_EQ(publish(7, Try::again, request), first);
+  for (int i = 0; i < 5; ++i) {
+    three.tick();
+    three.settle();
+  }
+  EXPECT_EQ(publish(7, Try::again, request), first) << "one is delivered";
+  EXPECT_EQ(publish(8, Try::again, request), "1@4d 0@2d " + later + "d " + later + "d") << "another client's";
+}
+
+TEST_F(OwnRepeat, OfABatchWithDelayedEventsNeedsNoIds) {
+  join(wire::kLevelKnown);
+  const Request request{.events = {{.due = due_at(9'000'000)}, {}}, .key = "batch"};
+  EXPECT_EQ(publish(7, Try::first, request), "due 9000000 0@2");
+  EXPECT_EQ(publish(7, Try::again, request), "due 9000000 0@2");
+  EXPECT_EQ(publish(8, Try::first, request), "due 9000000d 0@2d");
+}
+
+TEST_F(OwnRepeat, OfADelayedEventIsKnownToANodeThatHasOnlyAppliedTheFirstTry) {
+  join(wire::kLevelKnown);
+  const Request request{.events = {{.id = "a", .due = due_at(9'000'000)}}};
+  EXPECT_EQ(publish(7, Try::first, request), "due 9000000");
+  three.restart();
+  join(wire::kLevelKnown);
+  EXPECT_EQ(publish(7, Try::again, request), "due 9000000");
 }
 
 TEST_F(OwnRepeat, IsKnownWhereIdsOutliveTheirEvents) {

@@ -6,11 +6,21 @@
 #include <utility>
 #include <vector>
 
+#include "broker/core/names/internal_topics.hpp"
 #include "broker/core/state/query/stored_entry.hpp"
 
 namespace weir::broker {
 
 namespace {
+
+/// A request is tried again if it was in flight when its leader was lost, so it is among the latest. This holds 50,000
+/// single events, or 250,000 in batches.
+constexpr std::size_t kSchedulingBytesMax = std::size_t{8} << 20U;
+
+[[nodiscard]] std::size_t bytes_of_results(const std::vector<wire::EventResult>& results) {
+  constexpr std::size_t kRowBytes = 128;
+  return kRowBytes + (results.size() * sizeof(wire::EventResult));
+}
 
 /// The names under which a pack would know the request, if the outcome says that it was seen before.
 [[nodiscard]] std::vector<PackedName> repeated_names(const WriteRequest& request, const wire::Outcome& outcome) {
@@ -66,8 +76,43 @@ void put_right_by(const PackedIds& found, std::uint64_t number, wire::Outcome& o
 
 }  // namespace
 
+void OwnRepeats::applied(const DecodedEntry& entry, std::span<const wire::Outcome> outcomes) {
+  const wire::PublishView* const events = entry.publish();
+  if (events == nullptr || std::ranges::find(events->topics(), kScheduleTopic) == events->topics().end()) { return; }
+  const auto is_newly_scheduled = [](const wire::EventResult& result) {
+    return result.storing == wire::Storing::scheduled;
+  };
+  for (std::uint32_t request = 0; request < outcomes.size(); ++request) {
+    const std::uint64_t number = events->number_of(request);
+    const auto* const published = std::get_if<wire::Published>(&outcomes[request]);
+    if (number == 0 || published == nullptr || std::ranges::none_of(published->results, is_newly_scheduled)) {
+      continue;
+    }
+    if (scheduling_.try_emplace(number, published->results).second) {
+      scheduling_order_.push_back(number);
+      scheduling_bytes_ += bytes_of_results(published->results);
+    }
+  }
+  for (; scheduling_bytes_ > kSchedulingBytesMax; scheduling_order_.pop_front()) {
+    scheduling_bytes_ -= bytes_of_results(scheduling_.extract(scheduling_order_.front()).mapped());
+  }
+}
+
+/// An event that was cancelled since is scheduled again by the second try, and keeps that result.
+bool OwnRepeats::put_right_scheduled(std::uint64_t number, wire::Outcome& outcome) const {
+  const auto first = scheduling_.find(number);
+  auto* const published = std::get_if<wire::Published>(&outcome);
+  if (first == scheduling_.end() || published == nullptr || published->results.size() != first->second.size()) {
+    return false;
+  }
+  for (std::size_t i = 0; i < published->results.size(); ++i) {
+    if (published->results[i].is_duplicate()) { published->results[i] = first->second[i]; }
+  }
+  return true;
+}
+
 void OwnRepeats::answer(WriteJob& job, wire::Outcome& outcome) {
-  if (!job.is_tried_again()) {
+  if (!job.is_tried_again() || put_right_scheduled(job.log_number, outcome)) {
     job.answer(std::move(outcome));
     return;
   }

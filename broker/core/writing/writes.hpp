@@ -62,7 +62,10 @@ class Writes : public Task {
   bool flush() { return coalescer_.flush(); }
 
   // --- outcomes
-  void applied(const DecodedEntry& entry, std::vector<wire::Outcome>& outcomes) { coalescer_.applied(entry, outcomes); }
+  void applied(const DecodedEntry& entry, std::vector<wire::Outcome>& outcomes) {
+    own_repeats_.applied(entry, outcomes);
+    coalescer_.applied(entry, outcomes);
+  }
   /// A snapshot has replaced the entries up to `index`.
   void skipped(raft::Index index) { coalescer_.skipped(index); }
   /// Ends the writes whose time is over.
