@@ -105,6 +105,10 @@ TEST(HttpTopics, ArePutChangedShownAndRemoved) {
                                       R"("count":1000},"dedup":"retained"},"kafka_name":"a.b"})"));
 
   EXPECT_EQ(ask(broker, "POST /v1/events/a/b?id=i", "", "1").status, 201U);
+  EXPECT_THAT(ask(broker, "DELETE /v1/topics/a/*").body, HasSubstr("topics are removed one by one"));
+  EXPECT_EQ(ask(broker, "PUT /v1/topics/a/*", kJson, R"({"dedup":"1h"})").status, 201U);
+  EXPECT_EQ(ask(broker, "DELETE /v1/topics/a/*").body,
+            "{\"pattern\":\"a/*\",\"removed\":\"defaults\",\"topics_removed\":0}\n");
   const Reply removed = ask(broker, "DELETE /v1/topics/a/b");
   EXPECT_EQ(removed.status, 200U);
   EXPECT_EQ(removed.body, "{\"topic\":\"a/b\",\"removed\":true,\"next_offset\":1}\n");

@@ -379,7 +379,7 @@ R"json({
     "ready": {"const": true}, "node": {"type": "string"}, "role": {"type": "string"}, "leader": {"type": "string"}, "term": {"type": "integer"},
     "disk": {"type": "string"}, "warnings": {"type": "array", "items": {"type": "string"}}
   }},
-  "TopicRemoved": {"type": "object", "required": ["removed"], "properties": {"topic": {"type": "string"}, "pattern": {"type": "string"}, "removed": {"const": true}, "next_offset": {"type": "integer"}}},
+  "TopicRemoved": {"type": "object", "required": ["removed"], "properties": {"topic": {"type": "string"}, "pattern": {"type": "string"}, "removed": {"enum": [true, "defaults"], "description": "`true` for a topic. A pattern loses only its defaults."}, "topics_removed": {"const": 0}, "next_offset": {"type": "integer"}}},
   "Token": {"type": "object", "required": ["name", "allow", "created", "expires"], "properties": {
     "name": {"type": "string"}, "allow": {"type": "array", "items": {"type": "string"}}, "created": {"type": "string"}, "expires": {"type": ["string", "null"]}, "in_url": {"const": true}, "token": {"type": "string"}
   }}

@@ -261,7 +261,11 @@ Response topic_response(const wire::TopicChange& asked, const wire::Outcome& out
   response.status = changed->what == wire::TopicWhat::created ? 201 : 200;
   response.add_header("Weir-Durability", "quorum-disk");
   if (asked.is_of_pattern() && changed->what == wire::TopicWhat::removed) {
-    JsonObject(response.body).text("pattern", asked.topic).raw("removed", "true").end();
+    JsonObject(response.body)
+        .text("pattern", asked.topic)
+        .text("removed", "defaults")
+        .number("topics_removed", 0)
+        .end();
   } else if (asked.is_of_pattern()) {
     response.body = defaults_json(asked.topic, changed->settings, changed->senders);
   } else if (changed->what == wire::TopicWhat::removed) {
@@ -484,7 +488,7 @@ constexpr Operation kTopicChangeOperation{
 constexpr Operation kTopicRemoveOperation{
     .handle = topic_remove_route,
     .description = R"json({
-  "summary": "Remove a topic with its events and ids",
+  "summary": "Remove a topic with its events and ids; of a pattern, only the defaults",
   "parameters": ["timeout"],
   "headers": ["Weir-Durability"],
   "responses": {"200": {"description": "Removed.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/TopicRemoved"}}}}},

@@ -66,7 +66,8 @@ wire::Outcome Defaults::change(const wire::TopicChange& asked) {
   if (!pattern) { return wire::refusal(wire::RefusalKind::malformed, std::move(pattern.error())); }
   const Row* const known = find(asked.topic);
   if (known == nullptr && (asked.action == Action::remove || asked.action == Action::change)) {
-    return wire::refusal(wire::RefusalKind::no_topic, "the pattern '" + asked.topic + "' has no defaults");
+    const char* const hint = asked.action == Action::remove ? "; topics are removed one by one, by name" : "";
+    return wire::refusal(wire::RefusalKind::no_topic, "the pattern '" + asked.topic + "' has no defaults" + hint);
   }
   if (known == nullptr && rows_->size() == kDefaultsMax) {
     return wire::refusal(wire::RefusalKind::quota, std::to_string(kDefaultsMax) +
