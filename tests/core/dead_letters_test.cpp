@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <map>
+#include <tuple>
 
 #include "tests/core/node_fixture.hpp"
 
@@ -125,6 +126,37 @@ TEST_F(DeadLetters, WaitUntilTheirTopicCanBeWritten) {
   pass_ms(21'000);
   EXPECT_EQ(letters(), 1U);
   EXPECT_EQ(alone.node->group("g")->committed, Position{1});
+}
+
+TEST_F(DeadLetters, ThatCannotBeWrittenAreShownAsDeadAllTheTimeAndAsNobodysLease) {
+  alone.adapt = [](NodeConfig& config) { config.topics_auto_create = false; };
+  for (const bool is_nacked : {true, false}) {
+    is_nacked ? start() : static_cast<void>(put({.start = wire::GroupStart::earliest}));
+    for (const auto kind : {wire::ClaimKind::events, wire::ClaimKind::single}) {
+      write(wire::GroupChange{.group = "g",
+                              .action = GroupAction::claim,
+                              .lease_ms = 100,
+                              .kind = kind,
+                              .parts = {{.lane = 0, .count = 1, .from = Position{}, .to = Position{1}}},
+                              .claim_id = 7});
+      const GroupInfo held = alone.node->group("g").value();
+      ASSERT_EQ(std::tuple(held.dead, held.leases.size()), std::tuple(0U, 1U)) << "a worker may yet finish it";
+      if (is_nacked) {
+        write(wire::GroupChange{
+            .group = "g", .action = GroupAction::nack, .lease = held.leases[0].lease, .reason = "no price"});
+      }
+      pass_ms(200);
+    }
+    for (int look = 0; look < 25; ++look) {
+      pass_ms(1'000);
+      const GroupInfo group = alone.node->group("g").value();
+      ASSERT_EQ(std::tuple(group.dead, group.waiting, group.leases.size(), group.oldest_waiting.size()),
+                std::tuple(1U, 0U, 0U, 1U));
+      ASSERT_EQ(group.oldest_waiting[0].reason, is_nacked ? "no price" : "lease expired");
+      ASSERT_FALSE(group.oldest_waiting[0].due_ms);
+    }
+  }
+  EXPECT_THAT(alone.notices, Contains(HasSubstr("cannot be written to the topic 'dead'")));
 }
 
 TEST_F(DeadLetters, AnEventThatRetentionRemovedIsPassedOver) {

@@ -11,8 +11,8 @@ namespace {
 /// Enough to see what the events that fail have in common.
 constexpr std::size_t kOldestWaitingMax = 10;
 
-[[nodiscard]] bool is_waiting(const GroupRange& range, std::uint64_t now_ms) {
-  return range.state == GroupRange::State::held ? !range.is_held(now_ms) : range.was_given_back();
+[[nodiscard]] bool is_waiting(const Group& group, const GroupRange& range, std::uint64_t now_ms) {
+  return range.state == GroupRange::State::held ? !group.is_with_worker(range, now_ms) : range.was_given_back();
 }
 
 [[nodiscard]] std::uint64_t queued_behind(const Group& group, const GroupRange& head) {
@@ -26,7 +26,7 @@ constexpr std::size_t kOldestWaitingMax = 10;
 
 void add_leases(GroupInfo& info, const Group& group, std::uint64_t now_ms) {
   for (const auto& [key, range] : group.ranges.held()) {
-    if (!range->is_held(now_ms)) {
+    if (!group.is_with_worker(*range, now_ms)) {
       info.waiting += range->events();
       continue;
     }
@@ -47,7 +47,7 @@ void add_leases(GroupInfo& info, const Group& group, std::uint64_t now_ms) {
 }
 
 void add_waiting(GroupInfo& info, const Group& group, const GroupRange& range, std::uint64_t now_ms) {
-  if (!is_waiting(range, now_ms)) { return; }
+  if (!is_waiting(group, range, now_ms)) { return; }
   const std::uint64_t blocked = group.is_ordered() ? queued_behind(group, range) : 0;
   info.blocked += blocked;
   if (info.oldest_waiting.size() == kOldestWaitingMax) { return; }
@@ -56,7 +56,7 @@ void add_waiting(GroupInfo& info, const Group& group, const GroupRange& range, s
                                  .events = range.events(),
                                  .deliveries = range.deliveries,
                                  .reason = range.why_waiting(),
-                                 .due_ms = group.is_dead(range, now_ms) ? std::nullopt : std::optional(due_ms),
+                                 .due_ms = group.ranges.is_last_delivery(range) ? std::nullopt : std::optional(due_ms),
                                  .blocked = blocked});
 }
 

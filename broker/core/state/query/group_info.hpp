@@ -41,7 +41,7 @@ struct GroupInfo {
   Position frontier = {};
   Position gap_told;
   std::uint64_t generation = 0;
-  std::vector<GroupLease> leases;  ///< in order of position; without those that have expired
+  std::vector<GroupLease> leases;  ///< of workers, in order of position; without those that have expired
   wire::DeadLetters dead_letters = {};
   wire::GroupOrder order = {};
   std::uint64_t last_commit_ms = 0;  ///< 0 = unknown

@@ -74,6 +74,12 @@ struct Group {
   [[nodiscard]] bool is_dead(const GroupRange& range, std::uint64_t now_ms) const {
     return ranges.is_last_delivery(range) && !range.is_held(now_ms);
   }
+  /// Whether a lease of a worker has it. The leader's own lease on a dead event does not count. That one keeps the nack
+  /// of the range, and has no claim id, which all claims have that come with a count.
+  [[nodiscard]] bool is_with_worker(const GroupRange& range, std::uint64_t now_ms) const {
+    const bool is_leaders = range.not_before_ms != 0 || (range.count != 0 && range.claim_id == 0);
+    return range.is_held(now_ms) && !(is_leaders && ranges.is_last_delivery(range));
+  }
   /// Events that were lost or failed come one at a time. Otherwise nobody could tell which one is at fault.
   [[nodiscard]] static bool comes_singly(const GroupRange& range, wire::Level level) {
     return level >= wire::Level::deliveries && range.state != GroupRange::State::queued;
