@@ -182,16 +182,18 @@ KafkaGroupPage Node::kafka_groups(std::string_view from) const {
 // --- copying
 
 std::shared_ptr<const raft::Index> Node::hold_log() {
-  return parts_->trimming.hold();
+  return parts_->packing.erasure().admits_backup() ? parts_->trimming.hold_for_download() : nullptr;
 }
 std::expected<wire::BackupHead, std::string> Node::backup_head() const {
   return parts_->backup.head();
 }
 void Node::read_backup_snapshot(std::uint64_t number, std::uint64_t offset, std::size_t bytes_max,
                                 Disk::SnapshotDone done) {
+  parts_->trimming.download_moved();
   parts_->backup.read_snapshot(number, offset, bytes_max, std::move(done));
 }
 void Node::read_backup_entries(raft::Index first, raft::Index last, std::size_t bytes_max, Disk::ReadDone done) {
+  parts_->trimming.download_moved();
   parts_->backup.read_entries(first, last, bytes_max, std::move(done));
 }
 void Node::list_evicted(Disk::Done<std::vector<EvictedPack>> done) {

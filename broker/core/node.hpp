@@ -131,8 +131,8 @@ class Node {
   [[nodiscard]] KafkaGroupPage kafka_groups(std::string_view from) const;
 
   // --- backup. Read the first piece of the snapshot before the head, so that the head's index covers the snapshot.
-  /// Keeps the entries behind the newest snapshot while the result lives, which may end on any thread. An erasure or a
-  /// disk that is nearly full overrides it.
+  /// Keeps the entries behind the newest snapshot while the result lives, which may end on any thread. An erasure waits
+  /// for it while the backup reads on. A disk that is nearly full overrides it. Null: an erasure comes first.
   [[nodiscard]] std::shared_ptr<const raft::Index> hold_log();
   /// Describes what this node has applied so far. The error says why there is nothing to copy.
   [[nodiscard]] std::expected<wire::BackupHead, std::string> backup_head() const;

@@ -61,6 +61,7 @@ NodeStatus Node::status() const {
     status.disk = "the disk hangs: " + parts_->replica.write_under_way_text();
   }
   status.warnings.clock = parts_->log_time.status();
+  status.warnings.is_erasure_late_for_backup = parts_->packing.erasure().is_late_for_backup();
   status.bucket = parts_->tiering.status();
   if (status.phase == Phase::forming) { append(status.why, parts_->roster.dialled_in_vain_text()); }
   if (!parts_->replica.has_begun()) { return status; }

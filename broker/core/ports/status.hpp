@@ -100,10 +100,16 @@ struct ClockStatus {
 [[nodiscard]] std::string jump_warning(const ClockStatus& clock);
 [[nodiscard]] std::string log_ahead_warning(const ClockStatus& clock);
 
+/// For the log and /readyz.
+inline constexpr std::string_view kErasureLateForBackup =
+    "deleted events are not erased within pack.erase_within, because this node is still sending a backup: let it "
+    "finish, or stop it";
+
 /// What needs attention, although the node may be ready.
 struct NodeWarnings {
   std::vector<std::string> plain_peers;  ///< who speaks to this node without a proof, although it has one
   ClockStatus clock;
+  bool is_erasure_late_for_backup = false;
 };
 
 struct NodeStatus {

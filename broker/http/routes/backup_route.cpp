@@ -1,6 +1,10 @@
 // GET /v1/backup: streams everything that this node had applied when the request was answered (wire/README.md).
 #include "broker/http/routes/backup_route.hpp"
 
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/this_coro.hpp>
+#include <boost/asio/use_awaitable.hpp>
+#include <chrono>
 #include <map>
 #include <utility>
 
@@ -22,6 +26,8 @@ namespace {
 constexpr std::uint64_t kBackupsMax = 2;
 /// The size of one read of the disk and one write to the client. A backup holds it twice: as read and as sent.
 constexpr std::size_t kPartBytes = std::size_t{1} << 20U;
+/// An erasure takes a step this often.
+constexpr std::chrono::milliseconds kHoldRetryPause{200};
 
 /// Holds one of the kBackupsMax places for as long as it lives.
 class BackupPlace {
@@ -124,6 +130,21 @@ asio::awaitable<std::expected<EvictedPacks, Failure>> with_evicted(std::shared_p
   co_return known;
 }
 
+/// The last steps of an erasure take a moment, which a backup can wait for. Null: it has not ended in time.
+asio::awaitable<std::shared_ptr<const raft::Index>> wait_for_hold(std::shared_ptr<NetThread> thread,
+                                                                  std::uint32_t timeout_ms) {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(timeout_ms);
+  const auto executor = co_await asio::this_coro::executor;
+  asio::steady_timer pause(executor);
+  auto hold = co_await thread->gateway().hold_log();
+  while (hold == nullptr && std::chrono::steady_clock::now() < deadline) {
+    pause.expires_after(kHoldRetryPause);
+    co_await pause.async_wait(asio::use_awaitable);
+    hold = co_await thread->gateway().hold_log();
+  }
+  co_return hold;
+}
+
 asio::awaitable<void> write_backup(std::shared_ptr<Backup> backup, storage::SnapshotData snapshot) {
   std::string begin =
       backup->writer.head(backup_head(backup->head)) + backup->writer.piece(backup->text.head(backup->head));
@@ -158,7 +179,10 @@ Answer backup_route(std::shared_ptr<Connection> connection, SharedRequest reques
   if (!confirmed) { co_return to_response(confirmed.error()); }
   Gateway& gateway = connection->thread().gateway();
   // Otherwise the entries behind the snapshot would be packed and removed while it is sent.
-  auto hold = co_await gateway.hold_log();
+  auto hold = co_await wait_for_hold(connection->thread_ptr(), *timeout_ms);
+  if (hold == nullptr) {
+    co_return to_response(overloaded("this node is erasing deleted events; ask another node, or try again later"));
+  }
   std::expected<EvictedPacks, Failure> evicted;
   if (!*refers) { evicted = co_await with_evicted(connection->thread_ptr(), *evicted); }
   // Read the snapshot first: the state applied when the head is taken then includes it.

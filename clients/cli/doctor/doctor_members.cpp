@@ -224,7 +224,8 @@ void judge_packs(Findings& findings, const Members& members) {
     }
     const bool is_late =
         metric(member, "weir_erasure_waiting_seconds") > metric(member, "weir_erasure_waiting_seconds_max");
-    return is_late ? "has removed events that were not erased within pack.erase_within; see the leader's log" : "";
+    return is_late ? "has removed events that were not erased within pack.erase_within; see its log and the leader's"
+                   : "";
   });
 }
 

@@ -19,6 +19,13 @@ class LogHolds {
   /// Holds the entries from `first` on while the result lives. It may end on any thread.
   [[nodiscard]] std::shared_ptr<const raft::Index> hold(raft::Index first);
 
+  /// The same for a backup that a client downloads.
+  [[nodiscard]] std::shared_ptr<const raft::Index> hold_for_download(raft::Index first, std::uint64_t now_us);
+  /// One of those has asked for its next part.
+  void download_moved(std::uint64_t now_us) { download_moved_us_ = now_us; }
+  /// Whether one still has its hold, and they have not all stalled.
+  [[nodiscard]] bool has_moving_download(std::uint64_t now_us) const;
+
   /// The entries from `first` to before `needed` are on disk, and only held ones need stay.
   struct Spare {
     raft::Index first;
@@ -34,12 +41,17 @@ class LogHolds {
   [[nodiscard]] std::optional<raft::Index> first_held() const;
 
  private:
+  struct Backup {
+    std::weak_ptr<const raft::Index> first;
+    bool is_download = false;
+  };
   struct Follower {
     raft::Index first;
     std::uint64_t heard_us = 0;
   };
 
-  std::vector<std::weak_ptr<const raft::Index>> backups_;
+  std::vector<Backup> backups_;
+  std::uint64_t download_moved_us_ = 0;
   std::map<raft::NodeId, Follower> followers_;
 };
 

@@ -91,6 +91,19 @@ std::shared_ptr<const raft::Index> LogTrimming::hold() {
   return holds_.hold(disk_.snapshot_index().next());
 }
 
+std::shared_ptr<const raft::Index> LogTrimming::hold_for_download() {
+  return holds_.hold_for_download(disk_.snapshot_index().next(), clock_.steady_us());
+}
+
+bool LogTrimming::serves_download() const {
+  return holds_.has_moving_download(clock_.steady_us()) && has_room_for_holds();
+}
+
+/// Holds give way while there is still room for another file, so that no publisher is refused for their sake.
+bool LogTrimming::has_room_for_holds() const {
+  return disk_.space(self_.config().packs.segment_bytes) == storage::DiskSpace::enough;
+}
+
 void LogTrimming::tick() {
   check_holds();
   free_packed();
@@ -102,13 +115,10 @@ void LogTrimming::check_holds() {
   if (needs != nullptr && first_to_keep(*needs) > kept_from_) { trim(); }
 }
 
-/// Holds give way while there is still room for another file, so that no publisher is refused for their sake.
 raft::Index LogTrimming::first_to_keep(const StateNeeds& needs) {
   holds_.follow(replica_.raft().progress(), {.first = disk_.first_index(), .needed = needs.first_index},
                 clock_.steady_us());
-  if (disk_.space(self_.config().packs.segment_bytes) != storage::DiskSpace::enough) {
-    holds_.break_before(needs.first_index);
-  }
+  if (!has_room_for_holds()) { holds_.break_before(needs.first_index); }
   return std::min(needs.first_index, holds_.first_held().value_or(needs.first_index));
 }
 
@@ -208,7 +218,7 @@ bool LogTrimming::advance_snapshot(const Suffices& suffices) {
     return needs != nullptr && suffices(checkpoint, *needs);
   };
   if (const raft::Index sendable = disk_.snapshot_index(); has(sendable)) {
-    holds_.break_before(checkpoints_.needs(sendable)->first_index);
+    if (!serves_download()) { holds_.break_before(checkpoints_.needs(sendable)->first_index); }
     trim();
     return true;
   }

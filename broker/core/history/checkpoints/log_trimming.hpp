@@ -35,10 +35,15 @@ class LogTrimming : public Task {
   void applied(const DecodedEntry& entry);
   /// Call this after each checkpoint.
   void trim();
-  /// As Node::hold_log.
+  /// Keeps the entries behind the newest snapshot while the result lives.
   [[nodiscard]] std::shared_ptr<const raft::Index> hold();
   /// The same for the entries from this one on.
   [[nodiscard]] std::shared_ptr<const raft::Index> hold_from(raft::Index first) { return holds_.hold(first); }
+  // The same for a backup that a client downloads.
+  [[nodiscard]] std::shared_ptr<const raft::Index> hold_for_download();
+  void download_moved() { holds_.download_moved(clock_.steady_us()); }
+  /// Such a backup makes progress, and the disk has room to keep its files.
+  [[nodiscard]] bool serves_download() const;
 
   void tick() override;
   [[nodiscard]] bool has_packed_to_free() const { return has_packed_to_free_; }
@@ -61,6 +66,7 @@ class LogTrimming : public Task {
   void free_pack(std::uint64_t number);
 
  private:
+  [[nodiscard]] bool has_room_for_holds() const;
   /// Frees what was kept for holds that have ended.
   void check_holds();
   /// Frees what packs have replaced, unless the next checkpoint and the next file come soon by themselves.

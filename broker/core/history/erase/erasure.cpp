@@ -9,6 +9,9 @@
 namespace weir::broker {
 namespace {
 
+/// More than the last steps of an erasure usually take. If they are stuck, backups must still be possible.
+constexpr std::uint64_t kNoBackupsUs = 30'000'000;
+
 /// A merge that an erasure has ordered may have given way to a later one before this node has built it.
 [[nodiscard]] bool waits_for_merge_of_older(const LocalState& state, raft::Index entry) {
   const BuiltPacks& packs = state.shelf()->packs;
@@ -23,9 +26,15 @@ namespace {
 
 }  // namespace
 
-Erasure::Erasure(const LocalState& state, Checkpoints& checkpoints, LogTrimming& trimming, Disk& disk,
-                 const Clock& clock, Life& life)
-    : state_(state), checkpoints_(checkpoints), trimming_(trimming), disk_(disk), clock_(clock), life_(life) {}
+Erasure::Erasure(const PackLimits& limits, const LocalState& state, Checkpoints& checkpoints, LogTrimming& trimming,
+                 Disk& disk, const Clock& clock, Life& life)
+    : allowed_ms_(limits.erase_within_ms / 2),
+      state_(state),
+      checkpoints_(checkpoints),
+      trimming_(trimming),
+      disk_(disk),
+      clock_(clock),
+      life_(life) {}
 
 void Erasure::reset() {
   round_.reset();
@@ -41,7 +50,9 @@ void Erasure::tick() {
     round_ = Round{.erase_to = table.erase_to(), .entry = table.erase_entry(), .begun_us = clock_.steady_us()};
   }
   needs_cut_to_ = {};
-  const bool are_packs_ready = find_replaced_packs();
+  // Packing goes on meanwhile. Only the removal of files would cut a backup off.
+  const bool is_held_up = wait_for_backup();
+  const bool may_remove = find_replaced_packs() && !is_held_up;
   const auto last = last_delta();
   if (!last) { return; }
   // A checkpoint goes with the file of its entry, and a file goes only when all of it is packed.
@@ -51,11 +62,27 @@ void Erasure::tick() {
     trimming_.end_file();
   } else if (state_.first_needed() < *log_from) {
     needs_cut_to_ = log_from->prev();
-  } else if (are_packs_ready && is_file_gone && disk_.snapshot_index() > *last && !has_replaced_packs()) {
+  } else if (may_remove && is_file_gone && disk_.snapshot_index() > *last && !has_replaced_packs()) {
     finish();
-  } else if (are_packs_ready) {
+  } else if (may_remove) {
     drop_files(*last, *log_from);
   }
+}
+
+std::uint64_t Erasure::busy_ms() const {
+  if (!round_) { return 0; }
+  return ((clock_.steady_us() - round_->begun_us) / 1000) + (round_->is_late_for_backup ? allowed_ms_ : 0);
+}
+
+bool Erasure::wait_for_backup() {
+  Round& round = *round_;
+  const bool waits = trimming_.serves_download();
+  const bool is_late = waits && (clock_.steady_us() - round.begun_us) / 1000 > allowed_ms_;
+  if (is_late) { round.no_backups_until_us = clock_.steady_us() + kNoBackupsUs; }
+  if (!std::exchange(round.is_late_for_backup, is_late) && is_late) {
+    life_.notice(std::string(kErasureLateForBackup));
+  }
+  return waits;
 }
 
 /// Once that checkpoint is gone, the next one would be taken for it. So later checkpoints remember which it was.
@@ -114,6 +141,7 @@ void Erasure::drop_files(raft::Index last_delta, raft::Index log_from) {
 }
 
 void Erasure::finish() {
+  if (!std::exchange(round_->is_finishing, true)) { round_->no_backups_until_us = clock_.steady_us() + kNoBackupsUs; }
   waits_for_disk_ = true;
   disk_.erase_dropped(scope().guard([this](const std::expected<bool, storage::Error>& erased) {
     waits_for_disk_ = false;

@@ -11,6 +11,7 @@
 #include "broker/core/history/checkpoints/checkpoints.hpp"
 #include "broker/core/history/checkpoints/log_trimming.hpp"
 #include "broker/core/history/shelf/local_state.hpp"
+#include "broker/core/ports/node_config.hpp"
 #include "broker/core/ports/ports.hpp"
 #include "broker/core/tasks/task.hpp"
 
@@ -18,8 +19,8 @@ namespace weir::broker {
 
 class Erasure : public Task {
  public:
-  Erasure(const LocalState& state, Checkpoints& checkpoints, LogTrimming& trimming, Disk& disk, const Clock& clock,
-          Life& life);
+  Erasure(const PackLimits& limits, const LocalState& state, Checkpoints& checkpoints, LogTrimming& trimming,
+          Disk& disk, const Clock& clock, Life& life);
 
   void tick() override;
   /// Nothing is known about the files that a snapshot brings.
@@ -29,8 +30,13 @@ class Erasure : public Task {
   [[nodiscard]] raft::Index erased_to() const { return erased_to_; }
   /// It cannot continue until the log is packed up to this entry; 0 = it can.
   [[nodiscard]] raft::Index needs_cut_to() const { return needs_cut_to_; }
-  /// For how long it has been at work on one erasure; 0 = it is not.
-  [[nodiscard]] std::uint64_t busy_ms() const { return round_ ? (clock_.steady_us() - round_->begun_us) / 1000 : 0; }
+  /// For how long it has been at work on one erasure; 0 = it is not. While it is late because of a backup, this
+  /// includes the time that the removal had waited for the leader.
+  [[nodiscard]] std::uint64_t busy_ms() const;
+  /// It waits for a backup, and has used up its half of PackLimits::erase_within_ms.
+  [[nodiscard]] bool is_late_for_backup() const { return round_ && round_->is_late_for_backup; }
+  /// False while it would cut a new backup off, or backups that follow each other would keep it waiting for ever.
+  [[nodiscard]] bool admits_backup() const { return !round_ || clock_.steady_us() >= round_->no_backups_until_us; }
 
  private:
   /// The work for one ERASE entry. It is finished before that for a later one begins, however many follow.
@@ -40,6 +46,9 @@ class Erasure : public Task {
     std::uint64_t begun_us = 0;
     /// The packs that entries up to `entry` have replaced, and that are still in the store. Empty = not known yet.
     std::optional<std::vector<std::uint64_t>> replaced = std::nullopt;
+    bool is_late_for_backup = false;
+    bool is_finishing = false;
+    std::uint64_t no_backups_until_us = 0;
   };
 
   /// The last checkpoint whose delta may hold what was removed. Empty: it is yet to be taken.
@@ -49,9 +58,12 @@ class Erasure : public Task {
   /// False until all packs that were ordered before the ERASE entry are built, and Round::replaced is known.
   [[nodiscard]] bool find_replaced_packs();
   [[nodiscard]] bool has_replaced_packs() const;
+  /// Returns whether it must.
+  [[nodiscard]] bool wait_for_backup();
   void drop_files(raft::Index last_delta, raft::Index log_from);
   void finish();
 
+  std::uint64_t allowed_ms_;
   const LocalState& state_;
   Checkpoints& checkpoints_;
   LogTrimming& trimming_;
