@@ -135,6 +135,23 @@ class Purge(unittest.TestCase):
             self.assertEqual([event["id"] for event in broker.client.events("kept")], ["id-stays-7f3a"])
             self.assertEqual(broker.metric("weir_forever_ids"), 2)
 
+    def test_the_reason_of_a_nack_goes_with_its_event(self):
+        self.start(1)
+        (broker,) = self.cluster
+        reasons = {topic: f"{topic}-reason-7f3a" for topic in ("gone", "kept")}
+        for topic, reason in reasons.items():
+            self.store(topic, topic)
+            lease = broker.client.request("POST", f"/v1/groups/of-{topic}/claim?topic={topic}&wait=10s").json()["lease"]
+            self.change("POST", f"/v1/groups/of-{topic}/nack?lease={lease}&delay=1h&reason={reason}")
+        self.purge(broker)
+        self.assertEqual(found_on(broker, reasons.values()), set(reasons.values()))
+
+        self.change("DELETE", "/v1/topics/gone")
+        self.purge(broker)
+        self.assertEqual(found_on(broker, reasons.values()), {reasons["kept"]})
+        self.assertEqual(found_in(broker.client.get("/v1/backup").body, reasons.values()), {reasons["kept"]})
+        self.assertEqual(broker.client.get("/v1/groups/of-gone").json()["oldest_waiting"][0]["reason"], "erased")
+
     def test_a_restart_does_not_erase_again(self):
         self.start(1)
         (broker,) = self.cluster

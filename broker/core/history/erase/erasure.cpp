@@ -58,11 +58,13 @@ void Erasure::tick() {
   // A checkpoint goes with the file of its entry, and a file goes only when all of it is packed.
   const bool is_file_gone = disk_.first_index() > *last;
   const auto log_from = is_file_gone ? disk_.first_index() : end_of_file(*last);
+  // The states of checkpoints before the ERASE entry have the reasons that it has erased.
+  const bool is_snapshot_clean = disk_.snapshot_index() >= std::max(last->next(), round_->entry);
   if (!log_from) {
     trimming_.end_file();
   } else if (state_.first_needed() < *log_from) {
     needs_cut_to_ = log_from->prev();
-  } else if (may_remove && is_file_gone && disk_.snapshot_index() > *last && !has_replaced_packs()) {
+  } else if (may_remove && is_file_gone && is_snapshot_clean && !has_replaced_packs()) {
     finish();
   } else if (may_remove) {
     drop_files(*last, *log_from);

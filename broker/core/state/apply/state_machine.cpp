@@ -9,6 +9,7 @@
 #include "broker/core/names/internal_topics.hpp"
 #include "broker/core/state/apply/expired_tokens.hpp"
 #include "broker/core/state/apply/publish_pass.hpp"
+#include "broker/core/state/apply/reason_erasure.hpp"
 #include "broker/core/state/query/group_start.hpp"
 #include "raft/check.hpp"
 #include "values/partition_name.hpp"
@@ -46,7 +47,8 @@ struct StateMachine::Applying {
   EntrySource with_this;  ///< ids of this very entry are found like those of earlier ones
   Past past;
   std::optional<PublishPass> events;  ///< only of an entry with events
-  std::optional<Applied> done;        ///< of another entry, while topics still follow the defaults that it has set
+  std::optional<Applied> done;        ///< of another entry, while follow_up() is not finished
+  ReasonErasure reasons;
 };
 
 StateMachine::StateMachine(std::unique_ptr<BuiltHistory> built) : StateView(std::move(built)) {}
@@ -71,10 +73,7 @@ std::optional<Applied> StateMachine::go_on(std::size_t looks) {
   const raft::Index index_before = std::exchange(applied_index_, entry.index);
   const std::uint64_t time_before = std::exchange(time_ms_, std::max(time_ms_, entry.time_ms()));
   if (!applying_->events && !applying_->done) { applying_->done = apply_at_once(entry, applying_->past); }
-  const auto forget_forever = [this](TopicId topic) { tables_.ids.forget_forever(topic); };
-  if (applying_->events
-          ? !applying_->events->go_on(looks)
-          : !tables_.topics.follow_defaults({.index = applied_index_, .time_ms = time_ms_}, looks, forget_forever)) {
+  if (applying_->events ? !applying_->events->go_on(looks) : !follow_up(looks)) {
     applied_index_ = index_before;
     time_ms_ = time_before;
     return std::nullopt;
@@ -85,6 +84,12 @@ std::optional<Applied> StateMachine::go_on(std::size_t looks) {
   trim();
   applied.ended_delays = tables_.schedule.take_ended();
   return applied;
+}
+
+bool StateMachine::follow_up(std::size_t looks) {
+  const auto forget_forever = [this](TopicId topic) { tables_.ids.forget_forever(topic); };
+  return tables_.topics.follow_defaults({.index = applied_index_, .time_ms = time_ms_}, looks, forget_forever) &&
+         applying_->reasons.go_on(*this, tables_.groups, looks);
 }
 
 Applied StateMachine::apply(const DecodedEntryPtr& entry, const IdHashes& hashes, EntrySource earlier,
@@ -191,11 +196,8 @@ void StateMachine::change_senders(const wire::TopicChange& asked, wire::TopicCha
 wire::Outcome StateMachine::change(const wire::GroupChange& asked) {
   switch (asked.action) {
     case wire::GroupAction::put:
-    case wire::GroupAction::create: {
-      if (tables_.kafka.groups.find(asked.group) != nullptr) { return name_is_taken(asked.group, "a Kafka group"); }
-      const auto start = start_of(asked, *this);
-      return start ? tables_.groups.put(asked, *start) : wire::Outcome{start.error()};
-    }
+    case wire::GroupAction::create:
+      return put_group(asked);
     case wire::GroupAction::claim:
       return tables_.groups.claim(asked, now());
     case wire::GroupAction::commit:
@@ -203,7 +205,7 @@ wire::Outcome StateMachine::change(const wire::GroupChange& asked) {
     case wire::GroupAction::renew:
       return tables_.groups.renew(asked, now());
     case wire::GroupAction::nack:
-      return tables_.groups.give_back(asked, now());
+      return give_back(asked);
     case wire::GroupAction::queue:
       return tables_.groups.queue(asked, now());
     case wire::GroupAction::want:
@@ -213,6 +215,34 @@ wire::Outcome StateMachine::change(const wire::GroupChange& asked) {
   }
   remove_replays(asked.group);
   return tables_.groups.remove(asked.group);
+}
+
+wire::Outcome StateMachine::put_group(const wire::GroupChange& asked) {
+  if (tables_.kafka.groups.find(asked.group) != nullptr) { return name_is_taken(asked.group, "a Kafka group"); }
+  const auto start = start_of(asked, *this);
+  if (!start) { return start.error(); }
+  const Group* const known = tables_.groups.find(asked.group);
+  const bool drops_pattern = known != nullptr && !asked.patterns.empty() &&
+                             std::ranges::any_of(known->patterns, [&asked](const std::string& pattern) {
+                               return std::ranges::find(asked.patterns, pattern) == asked.patterns.end();
+                             });
+  wire::Outcome outcome = tables_.groups.put(asked, *start);
+  if (drops_pattern && level() >= wire::Level::erased_reasons && !std::holds_alternative<wire::Refused>(outcome)) {
+    applying_->reasons.add_whole(asked.group);
+  }
+  return outcome;
+}
+
+/// A worker may still have had an event that is erased already. Its reason then calls for another erasure, also if the
+/// nack is refused, as it is in the log.
+wire::Outcome StateMachine::give_back(const wire::GroupChange& asked) {
+  wire::Outcome outcome = tables_.groups.give_back(asked, now());
+  const auto* const changed = std::get_if<wire::GroupChanged>(&outcome);
+  const Position finished_to = changed == nullptr ? Position{} : changed->committed;
+  if (level() >= wire::Level::erased_reasons && !asked.reason.empty() && any_lost_to(*this) > finished_to) {
+    note_removal();
+  }
+  return outcome;
 }
 
 wire::Outcome StateMachine::change(const wire::KafkaChange& asked, raft::Term term) {
@@ -339,6 +369,7 @@ void StateMachine::pack(const wire::PackEntry& entry, raft::Term term) {
       break;
     case wire::PackAction::erase:
       tables_.packs.erase(entry.last, applied_index_, time_ms_);
+      if (level() >= wire::Level::erased_reasons) { applying_->reasons.add_all(*this); }
       return;
     case wire::PackAction::store:
       tables_.packs.store(entry.first, {.copy = entry.copy, .stored_at = applied_index_});

@@ -99,11 +99,15 @@ class StateMachine : public StateView {
 
   /// Applies an entry that has no events.
   Applied apply_at_once(const DecodedEntry& entry, const Past& past);
+  /// The part of such an entry that may take several steps. True: it is finished.
+  [[nodiscard]] bool follow_up(std::size_t looks);
   wire::Outcome change(const wire::TopicChange& asked);
   [[nodiscard]] std::optional<wire::Refused> refuse_senders(const wire::TopicChange& asked) const;
   /// The topic has changed as asked; its settings for senders follow.
   void change_senders(const wire::TopicChange& asked, wire::TopicChanged& changed);
   wire::Outcome change(const wire::GroupChange& asked);
+  wire::Outcome put_group(const wire::GroupChange& asked);
+  wire::Outcome give_back(const wire::GroupChange& asked);
   wire::Outcome change(const wire::KafkaChange& asked, raft::Term term);
   wire::Outcome open_topic(const wire::KafkaChange& asked);
   /// Removes the dead letters that were replayed to this group, if there are any.

@@ -6,6 +6,9 @@
 namespace weir::broker {
 namespace {
 
+/// It is in the saved state and in the digest, so it must never change.
+constexpr std::string_view kErasedReason = "erased";
+
 [[nodiscard]] wire::Refused group_conflict(const wire::GroupChange& asked, const std::string& what) {
   return wire::refusal(wire::RefusalKind::conflict, "group '" + asked.group + "' " + what);
 }
@@ -116,6 +119,23 @@ wire::Outcome Groups::remove(std::string_view name) {
   at_limit_.erase(place->first);
   groups_.erase(place);
   return removed;
+}
+
+bool Groups::erase_reasons(std::string_view name, Position lost_to, std::size_t& next, std::size_t& looks) {
+  const auto place = groups_.find(name);
+  if (place == groups_.end()) { return true; }
+  alter(place, [&](Group& group) {
+    for (; next < group.ranges.size() && looks > 0; ++next, --looks) {
+      const GroupRange& range = *group.ranges.rows()[next];
+      // A first delivery shares its reason with the other lanes of its lease, which may be finished by now.
+      const bool may_quote = range.from < lost_to || (group.is_ordered() && range.deliveries == 0);
+      if (!may_quote || range.reason.empty() || range.reason == kErasedReason) { continue; }
+      GroupRange erased = range;
+      erased.reason = kErasedReason;
+      group.ranges.put(std::move(erased));
+    }
+  });
+  return next == place->second.ranges.size();
 }
 
 void Groups::raise(wire::Level level) {

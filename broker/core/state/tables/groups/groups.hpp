@@ -61,6 +61,10 @@ class Groups {
   /// Call this when the feature level has risen.
   void raise(wire::Level level);
 
+  /// Replaces the reasons that may quote an event up to `lost_to`, from the range with the number `next` on. Each takes
+  /// a look. True: it has come to the end.
+  [[nodiscard]] bool erase_reasons(std::string_view name, Position lost_to, std::size_t& next, std::size_t& looks);
+
   // --- handing events out (groups_leases.cpp)
   wire::Outcome queue(const wire::GroupChange& asked, Now now);
   wire::Outcome claim(const wire::GroupChange& asked, Now now);
