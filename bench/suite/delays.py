@@ -19,8 +19,19 @@ from cluster import Broker, Cluster, wait_until
 
 from .plan import Benchmark, Failed, Figures, Table, Trial, single
 from .scale import BOUND_S, timed_command
-from .testbed import CPU, EXTRA_BOUND_S, MIB, NO_PACKS, RATE, Testbed, ask, client_environment, cpu_seconds
-from .testbed import memory_bytes, quantile
+from .testbed import (
+    CPU,
+    EXTRA_BOUND_S,
+    MIB,
+    NO_PACKS,
+    RATE,
+    Testbed,
+    ask,
+    client_environment,
+    cpu_seconds,
+    memory_bytes,
+    quantile,
+)
 
 TOPIC = "reminders"
 BATCH, PUBLISHERS, CANCELLERS = 1000, 4, 16
