@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "raft/types.hpp"
+#include "wire/known_losses.hpp"
 #include "wire/level.hpp"
 
 namespace weir::wire {
@@ -122,12 +123,15 @@ struct GroupChange {
   std::vector<GroupPart> parts = {};  ///< for a claim, in place of `from` and `to`, and for queue; by ascending lane
   std::uint64_t claim_id = 0;         ///< for a claim and a want: while its lease is held, there is no second one
   Want want = {};
+  // --- from Level::dated_losses on
+  KnownLosses known_losses = {};  ///< for GroupStart::position: those of the cursor, if they are dated
   friend bool operator==(const GroupChange&, const GroupChange&) = default;
 
   /// The level from which on all members understand the change.
   [[nodiscard]] Level level() const {
     // Below Level::dispatch, a want is not forwarded.
     if (action == GroupAction::want) { return Level::first; }
+    if (known_losses != KnownLosses{}) { return Level::dated_losses; }
     if (order || !parts.empty() || claim_id != 0) { return Level::dispatch; }
     if (delivered == Delivered::uncounted) { return Level::uncounted_nack; }
     const bool is_known_to_all =
@@ -158,7 +162,7 @@ struct HandedOut {
   std::vector<std::string> patterns;
   std::string dead_letter_topic;
   GroupOrder order;
-  Position gap_told;
+  KnownLosses known_losses = {};
   friend bool operator==(const HandedOut&, const HandedOut&) = default;
 };
 

@@ -61,6 +61,10 @@ void check_action(const GroupChange& change, Rules& rules) {
              "to: of a claim, a commit or a start");
   rules.that(sets || !change.dead_letters, "dead letters: where set");
   rules.that(claims || change.kind == ClaimKind::events, "kind: of a claim");
+  const KnownLosses& known = change.known_losses;
+  rules.that(known == KnownLosses{} ||
+                 (change.start == GroupStart::position && known.to > change.to && known.as_of != raft::Index{}),
+             "known losses: dated, and behind the position of a start");
   check_lease(change, rules);
   check_dispatch(change, rules);
 }
@@ -93,6 +97,7 @@ GroupChange decode_change(const fbs::GroupChange& table, Rules& rules) {
   change.parts = decode_parts(table.parts(), rules);
   change.claim_id = table.claim_id();
   change.want = {.events_max = table.events_max(), .bytes_max = table.bytes_max(), .wait_ms = table.wait_ms()};
+  change.known_losses = {.to = Position{table.known_to()}, .as_of = raft::Index{table.known_as_of()}};
   const auto reason = text_of(table.reason());
   rules.that(reason.size() <= kNackReasonBytesMax, "reason: at most 128 bytes");
   rules.that(change.kind <= ClaimKind::dead, "kind: a known one");
@@ -101,8 +106,8 @@ GroupChange decode_change(const fbs::GroupChange& table, Rules& rules) {
     rules.that(!pattern.empty() && pattern.size() <= kTopicBytesMax, "pattern: 1 to 255 bytes");
     if (rules.hold()) { change.patterns.emplace_back(pattern); }
   }
-  for (const auto number :
-       {table.from(), table.to(), table.time_ms(), table.lease_ms(), table.lease(), table.delay_ms()}) {
+  for (const auto number : {table.from(), table.to(), table.time_ms(), table.lease_ms(), table.lease(),
+                            table.delay_ms(), table.known_to(), table.known_as_of()}) {
     rules.number(number, "numbers: below 2^62");
   }
   check_action(change, rules);
@@ -136,7 +141,8 @@ raft::Bytes encode(const GroupEntry& entry) {
         change.lease, static_cast<fbs::ClaimKind>(change.kind), change.delay_ms, reason,
         change.dead_letters ? change.dead_letters->max_deliveries : 0, dead_letter,
         change.delivered == Delivered::uncounted, order, change.order ? change.order->lanes : 0, parts, change.claim_id,
-        change.want.events_max, change.want.bytes_max, change.want.wait_ms));
+        change.want.events_max, change.want.bytes_max, change.want.wait_ms, change.known_losses.to.value,
+        change.known_losses.as_of.value));
   }
   builder.Finish(fbs::CreateGroupEntry(builder, entry.time_ms, builder.CreateVector(changes)));
   return release(builder);

@@ -33,6 +33,7 @@ enum class Level : std::uint16_t {
   webhooks = 5,         ///< SenderFlag, ids from forms, and events whose id may be stored with other content
   kafka = 5,            ///< KAFKA entries, batches of producers, and partitions
   erased_reasons = 6,   ///< an erasure also removes the reasons of nacks that may quote a removed event
+  dated_losses = 6,     ///< removals and groups record their entry, and cursors carry one (KnownLosses::as_of)
   saved_state_10 = 6,   ///< the saved state has version 10
   empty_keys = 6,       ///< a compacted topic takes records whose key is empty
   retained_ids = 6,     ///< Setting::Kind::retained

@@ -78,7 +78,7 @@ struct OutcomeEncoder {
             fbs::CreateGroupChanged(builder, static_cast<fbs::GroupWhat>(changed.what), changed.committed.value,
                                     changed.generation, changed.lease, changed.expires_ms, changed.deliveries, parts,
                                     patterns, dead_letter, static_cast<std::uint8_t>(events.order.by),
-                                    events.order.lanes, events.gap_told.value)
+                                    events.order.lanes, events.known_losses.to.value, events.known_losses.as_of.value)
                 .Union()};
   }
   Encoded operator()(const TokenChanged& changed) const {
@@ -184,13 +184,13 @@ std::optional<HandedOut> decode_handed_out(const fbs::GroupChanged& table, Rules
   rules.that((order.by == OrderBy::none) == (order.lanes == 0), "lanes: of an order");
   rules.that(patterns.size() <= kGroupPatternsMax && std::ranges::all_of(patterns, is_name), "patterns: at most 16");
   rules.that(is_name(text_of(table.dead_letter())), "dead letters: a topic of at most 255 bytes");
-  rules.number(table.gap_told(), "gap told: below 2^62");
+  for (const auto number : {table.known_to(), table.known_as_of()}) { rules.number(number, "losses: below 2^62"); }
   if (!rules.hold()) { return std::nullopt; }
   return HandedOut{.parts = decode_parts(table.parts(), rules),
                    .patterns = {patterns.begin(), patterns.end()},
                    .dead_letter_topic = std::string(text_of(table.dead_letter())),
                    .order = order,
-                   .gap_told = Position{table.gap_told()}};
+                   .known_losses = {.to = Position{table.known_to()}, .as_of = raft::Index{table.known_as_of()}}};
 }
 
 GroupChanged decode_outcome(const fbs::GroupChanged& table, Rules& rules) {

@@ -146,7 +146,7 @@ TEST(Delivery, ReadersThatHaveComeEquallyFarAskForTheSameWhereverTheyBegan) {
   ReadState from_time;
   from_time.time_floor_ms = kNowMs - 998;
   ReadState after_retention;
-  after_retention.gap_told = Position{101};
+  after_retention.known_losses = {.to = Position{101}, .as_of = raft::Index{9}};
   ReadState same;
   same.after = Position{104};
   for (const ReadState& began : {from_offset, from_time, after_retention}) {
@@ -157,8 +157,9 @@ TEST(Delivery, ReadersThatHaveComeEquallyFarAskForTheSameWhereverTheyBegan) {
     batch.next = began;  // as the core leaves it
     batch.next.after = same.after;
     EXPECT_EQ(offsets(delivery.take(std::make_shared<ReadBatch>(batch), kNowMs)), "2 3 4 caught-up ");
-    EXPECT_TRUE(delivery.state() == same) << delivery.state().offset_floor.value << ' '
-                                          << delivery.state().time_floor_ms << ' ' << delivery.state().gap_told.value;
+    EXPECT_TRUE(delivery.state() == same)
+        << delivery.state().offset_floor.value << ' ' << delivery.state().time_floor_ms << ' '
+        << delivery.state().known_losses.to.value;
   }
 }
 
@@ -180,11 +181,11 @@ std::string streamed(Format format) {
 TEST(Delivery, Fault056WhatRetentionTookFromUnderAPatternOrACursorIsToldByPositions) {
   ReadBatch removed;
   removed.removed = RemovedRange{Position{3}, Position{8}};
-  removed.next.gap_told = Position{8};
+  removed.next.known_losses.to = Position{8};
   const std::string told = "gap of positions 3-8";
   Delivery pattern(plan_for("a/**", FromEarliest{}), {});
   EXPECT_EQ(offsets(pattern.take(std::make_shared<ReadBatch>(removed), kNowMs)), told);
-  EXPECT_EQ(pattern.state().gap_told, Position{8}) << "once";
+  EXPECT_EQ(pattern.state().known_losses.to, Position{8}) << "once";
   Delivery cursor(plan_for("a", FromCursor{"e7", Position{2}}), start_at(4, 9));
   EXPECT_EQ(offsets(cursor.take(std::make_shared<ReadBatch>(removed), kNowMs)), told);
   Delivery counted(plan_for("a", FromOffset{Offset{4}}), start_at(4, 9));
@@ -192,6 +193,21 @@ TEST(Delivery, Fault056WhatRetentionTookFromUnderAPatternOrACursorIsToldByPositi
   removed.removed->last = {.topic = "a", .first_offset = Offset{7}};
   EXPECT_EQ(offsets(counted.take(std::make_shared<ReadBatch>(removed), kNowMs)), "gap 4-6 ") << "without a next event";
   EXPECT_EQ(counted.next_offset(), Offset{7});
+}
+
+TEST(Delivery, CursorsHaveNoNewPartBelowTheLevelThatDatesLosses) {
+  ReadStart start;
+  start.state.known_losses = {.to = Position{5}, .as_of = raft::Index{27}};
+  ReadBatch removed;
+  removed.removed = RemovedRange{Position{1}, Position{8}};
+  removed.next.known_losses = {.to = Position{8}, .as_of = raft::Index{55}};
+  Delivery delivery(plan_for("a/**", FromEarliest{}), start);
+  EXPECT_EQ(resume_cursor(delivery.take(std::make_shared<ReadBatch>(removed), kNowMs).gap.value(), "e7"), "e7.0~8");
+  EXPECT_EQ(delivery.context(), CursorContext{});
+  removed.dates_losses = true;
+  EXPECT_EQ(resume_cursor(delivery.take(std::make_shared<ReadBatch>(removed), kNowMs).gap.value(), "e7"), "e7.0~8cd");
+  EXPECT_EQ(delivery.context().known_losses, removed.next.known_losses);
+  EXPECT_EQ(delivery.context_at_start(), CursorContext{});
 }
 
 TEST(StreamText, SseDataHasNoEventNameControlsDo) {

@@ -194,9 +194,9 @@ TEST_F(GroupsTest, ANewGroupIsNotToldOfWhatWasGoneBefore) {
   retain.checksum = wire::entry_checksum(retain.command, retain.data.view());
   log.apply(retain);
   put();
-  EXPECT_EQ(group().gap_told, Position{4});
+  EXPECT_EQ(group().known_losses.to, Position{4});
   seek(wire::GroupStart::position, 1);
-  EXPECT_EQ(group().gap_told, Position{}) << "who asks for them is";
+  EXPECT_EQ(group().known_losses.to, Position{}) << "who asks for them is";
 }
 
 // A restart frees the memory of removed events at once. Without one, that takes many entries.
@@ -222,7 +222,7 @@ TEST_F(GroupsTest, Fault062AreToBeginAtTheEarliestEventWhileOlderMembersWouldDis
   settle_start(change, log.state);
   EXPECT_EQ(outcome(log.change(change)), outcome(restarted.change(change)));
   EXPECT_EQ(restarted.digest.value(), log.digest.value());
-  EXPECT_EQ(group().gap_told, Position{605});
+  EXPECT_EQ(group().known_losses.to, Position{605});
   change = since(1'500);
   settle_start(change, log.state);
   EXPECT_EQ(change, since(1'500)) << "all have the events from there on";

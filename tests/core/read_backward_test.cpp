@@ -45,7 +45,7 @@ struct Pager {
                                            Direction direction) {
     ReadState state;
     state.after = from;
-    state.gap_told = direction == Direction::forward ? kEnd : Position{};
+    state.known_losses = direction == Direction::forward ? wire::kAllLosses : wire::KnownLosses{};
     std::optional<std::expected<ReadBatch, ReadError>> batch;
     reader.read(selector, state, limits, [&batch](auto result) { batch = std::move(result); }, direction);
     for (int turn = 0; turn < 1'000'000 && !batch; ++turn) {

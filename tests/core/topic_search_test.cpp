@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <array>
 
+#include "broker/core/state/query/loss_search.hpp"
 #include "raft/random.hpp"
 #include "tests/core/samples.hpp"
 
@@ -150,7 +151,7 @@ TEST_F(SearchModel, Fault072SaysWhatALookAtEverythingWouldHoweverSmallTheSteps) 
     const std::size_t step = random.between(1, random.between(0, 1) == 0 ? 9 : 500);
     const Position at{random.between(0, static_cast<std::uint32_t>(log.state.last_position().value))};
     ASSERT_EQ(rows_after(selector, at, step), plain.rows_after(at)) << round << " " << at.value << " by " << step;
-    RemovedSearch removed(log.state, selector, {});
+    LossSearch removed(log.state, selector, {});
     ASSERT_EQ(answer_of(removed, step), plain.removed_to()) << round;
     const std::uint64_t count = random.between(0, 200);
     LastSearch last(log.state, selector, count);
@@ -211,7 +212,7 @@ TEST_F(ManyTopics, Fault072ALagIsCountedAlongTheShorterWay) {
 }
 
 TEST_F(ManyTopics, Fault072WhatWasRemovedOfOthersIsNotLookedThrough) {
-  EXPECT_LT(looks_of(RemovedSearch(state(), none, {})), 500U);
+  EXPECT_LT(looks_of(LossSearch(state(), none, {})), 500U);
 }
 
 TEST_F(ManyTopics, Fault072AWalkThatIsLongEndsWithItsLooks) {

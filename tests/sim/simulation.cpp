@@ -98,6 +98,9 @@ void Simulation::draw_clients() {
     subscribers_.push_back(
         std::make_unique<Subscriber>(world_, "s" + std::to_string(i + 1), selectors[i], dice_.split()));
   }
+  for (const broker::Selector& selector : {selector_of({"**"}), selector_of({"a/1", "a/2", "b"})}) {
+    latecomers_.push_back(std::make_unique<Latecomer>(world_, selector, dice_.split()));
+  }
   for (std::size_t i = 0; i < kWorkers; ++i) { workers_.push_back(std::make_unique<Worker>(world_, dice_.split())); }
 }
 
@@ -126,6 +129,7 @@ Result Simulation::run() {
   }
   for (const auto& publisher : publishers_) { publisher->start(); }
   for (const auto& subscriber : subscribers_) { subscriber->start(); }
+  for (const auto& latecomer : latecomers_) { latecomer->start(); }
   for (const auto& worker : workers_) { worker->start(); }
   for (const auto& reader : table_readers_) { reader->start(); }
   if (key_writer_) { key_writer_->start(); }

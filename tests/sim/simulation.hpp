@@ -13,6 +13,7 @@
 #include "tests/sim/small_disks.hpp"
 #include "tests/sim/workload/kafka_clients.hpp"
 #include "tests/sim/workload/key_clients.hpp"
+#include "tests/sim/workload/latecomer.hpp"
 #include "tests/sim/workload/look_ups.hpp"
 #include "tests/sim/workload/operator.hpp"
 #include "tests/sim/workload/publisher.hpp"
@@ -97,6 +98,7 @@ class Simulation {
   Operator operator_;
   std::vector<std::unique_ptr<Publisher>> publishers_;
   std::vector<std::unique_ptr<Subscriber>> subscribers_;
+  std::vector<std::unique_ptr<Latecomer>> latecomers_;
   LookUps look_ups_;
   Seeker seeker_;
   TopicAdmin topic_admin_;

@@ -334,14 +334,16 @@ TEST(PeerMessage, DelayedEventsAndWantsHaveTheirOutcomes) {
     return got.has_value();
   };
   EXPECT_TRUE(comes_back(GroupWhat::withdrawn, {}));
-  const HandedOut honest{{{3, 2, Position{1}, Position{9}}}, {"a/**", "b"}, "dead", {OrderBy::topic, 4}, Position{1}};
+  const HandedOut honest{
+      {{3, 2, Position{1}, Position{9}}}, {"a/**", "b"}, "dead", {OrderBy::topic, 4}, {Position{1}, raft::Index{7}}};
   EXPECT_TRUE(comes_back(GroupWhat::claimed, honest));
-  std::vector<HandedOut> lies(5, honest);
+  std::vector<HandedOut> lies(6, honest);
   lies[0].order.lanes = 0;
   lies[1].order.by = OrderBy{3};
   lies[2].parts[0].to = {};
   lies[3].patterns.resize(kGroupPatternsMax + 1, "t");
-  lies[4].gap_told = Position{kTooHigh};
+  lies[4].known_losses.to = Position{kTooHigh};
+  lies[5].known_losses.as_of = raft::Index{kTooHigh};
   for (std::size_t i = 0; i < lies.size(); ++i) { EXPECT_FALSE(comes_back(GroupWhat::claimed, lies[i])) << i; }
 }
 

@@ -278,6 +278,20 @@ TEST(GroupEntry, AStartByTimeMayCarryItsPosition) {
   EXPECT_EQ(decode_group(encode(entry)).value(), entry);
 }
 
+TEST(GroupEntry, AStartAtAPositionMayKnowDatedLossesBehindIt) {
+  const GroupChange seek{.group = "audit",
+                         .start = GroupStart::position,
+                         .to = Position{5},
+                         .known_losses = {.to = Position{8}, .as_of = raft::Index{55}}};
+  EXPECT_EQ(decode_group(encode(GroupEntry{7, {seek}})).value(), (GroupEntry{7, {seek}}));
+  std::vector<GroupChange> lies(4, seek);
+  lies[0].known_losses.to = seek.to;
+  lies[1].known_losses.as_of = {};
+  lies[2].known_losses.as_of = raft::Index{kNumberLimit};
+  lies[3] = {.group = "audit", .start = GroupStart::earliest, .known_losses = seek.known_losses};
+  for (const GroupChange& lie : lies) { EXPECT_FALSE(decode_group(encode(GroupEntry{7, {lie}}))); }
+}
+
 TEST(GroupEntry, WhatOnlyNewerMembersUnderstandNamesTheirLevel) {
   const auto changes = group().changes;
   for (std::size_t i = 0; i < changes.size(); ++i) {

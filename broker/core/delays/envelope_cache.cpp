@@ -83,7 +83,7 @@ void EnvelopeCache::read_log(const FetchPtr& fetch) {
   }
   ReadState from;
   from.after = start.prev();
-  from.gap_told = Position{kNumberLimit};
+  from.known_losses = wire::kAllLosses;
   node_.log.read(selector_, from, {.events_max = last - first + 1},
                  scope_.guard([this, fetch](const std::expected<ReadBatch, ReadError>& batch) {
                    batch ? keep_wanted(*fetch, *batch) : fetch->places.clear();

@@ -25,7 +25,7 @@ constexpr std::size_t kOrderedReadAhead = 4;
 }  // namespace
 
 ClaimPlan::ClaimPlan(const Groups& groups, const Group& group, Groups::Now now, Turn turn)
-    : order_(group.order), gap_told_(group.gap_told) {
+    : order_(group.order), known_losses_(group.known_losses) {
   const bool dispatches = now.level >= wire::Level::dispatch;
   const bool may_split = !dispatches || groups.has_room(group, Groups::Growth::split, now.level);
   std::vector<const GroupRange*> due;
@@ -94,13 +94,14 @@ std::optional<ClaimPlan::Read> ClaimPlan::next_read(std::span<const wire::Want> 
   if (is_ordered()) { events = std::max(events * kOrderedReadAhead, kOrderedEventsPerReadMin); }
   Read read{.from = {}, .limits = {.events_max = std::min(events, kEventsPerRead), .bytes_max = kBytesPerRead}};
   read.from.after = reading_after_;
-  read.from.gap_told = std::max(gap_told_, lost_to_);
+  read.from.known_losses = known_losses_;
   return read;
 }
 
 void ClaimPlan::take(const ReadBatch& batch) {
   if (batch.removed) {
-    lost_to_ = batch.removed->to;
+    lost_to_ = std::max(lost_to_, batch.removed->to);
+    known_losses_ = batch.next.known_losses;
     return;
   }
   for (const ReadEvent& event : batch.events) { add(event); }

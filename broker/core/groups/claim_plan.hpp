@@ -89,8 +89,8 @@ class ClaimPlan {
   [[nodiscard]] std::optional<wire::GroupPart> cut(std::size_t number, Rest& rest, Room& room) const;
 
   wire::GroupOrder order_;
-  Position gap_told_;
-  Position lost_to_;  ///< up to here, reads have found events removed
+  wire::KnownLosses known_losses_;  ///< those of the group, and those up to lost_to_
+  Position lost_to_;                ///< up to here, reads have found events removed
   /// The ranges by position, then the new events, and in an ordered group those of the lanes that were empty.
   std::vector<Source> sources_;
   std::size_t new_events_ = 0;  ///< the number of that source

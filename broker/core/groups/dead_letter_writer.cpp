@@ -113,7 +113,7 @@ void DeadLetterWriter::read(Dead dead) {
   }
   ReadState from;
   from.after = dead.to.prev();
-  from.gap_told = Position{kNumberLimit};
+  from.known_losses = wire::kAllLosses;
   const Selector selector = group_selector(dead.group, group->patterns, {});
   reader_.read(selector, from, {.events_max = 1},
                scope().guard([this, dead = std::move(dead)](const std::expected<ReadBatch, ReadError>& batch) mutable {

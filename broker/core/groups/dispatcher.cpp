@@ -30,7 +30,7 @@ constexpr std::uint32_t kRoundTimeoutMs = 5'000;
           .patterns = group.patterns,
           .dead_letter_topic = group.dead_letters.topic,
           .order = order,
-          .gap_told = group.gap_told};
+          .known_losses = group.known_losses};
 }
 
 [[nodiscard]] bool is_any_want(const WaitingWant& /*want*/) {

@@ -1,6 +1,7 @@
 // What readers ask for and get, as the core and its clients' sessions exchange it. Values only: no thread rule.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -12,6 +13,7 @@
 #include "broker/core/names/topic.hpp"
 #include "raft/types.hpp"
 #include "wire/entry.hpp"
+#include "wire/known_losses.hpp"
 
 namespace weir::broker {
 
@@ -63,8 +65,7 @@ struct Baseline {
 struct FromCursor {
   std::string epoch;
   Position position;  ///< the read starts after it
-  /// Removals up to here need no `gap`: the reader knows of them or did not ask for those events.
-  Position gap_told = {};
+  wire::KnownLosses known_losses = {};
   Baseline baseline = {};
 };
 /// The position of a consumer group. It is resolved before the core is asked, which only knows cursors.
@@ -77,19 +78,21 @@ using From =
 /// Where a read continues: with everything that matches after `after`, except what is below the two floors. They hold
 /// events back when `from` named an offset or a time that does not exist yet.
 struct ReadState {
-  Position after;
-  Offset offset_floor;
+  Position after = {};
+  Offset offset_floor = {};
   std::uint64_t time_floor_ms = 0;
-  Position gap_told;  ///< removals up to here need no `gap`: the reader knows of them or did not ask for those events
+  wire::KnownLosses known_losses = {};
   Baseline baseline = {};
 
+  /// A loss up to here is no gap. Events that are gone are no part of a state.
+  [[nodiscard]] Position needs_after() const { return baseline.is_state ? std::max(after, baseline.position) : after; }
   friend bool operator==(const ReadState&, const ReadState&) = default;
 };
 
 enum class StartError : std::uint8_t {
   epoch_changed = 1,  ///< the cursor belongs to another life of the log
-  /// The cursor's position is not applied here. Either this node is behind the one that issued the cursor or, if that
-  /// is still so after a barrier, the cursor is from another log or made up.
+  /// The cursor's position, or a loss that it knows, is not applied here. Either this node is behind the one that
+  /// issued the cursor or, if that is still so after a barrier, the cursor is from another log or made up.
   beyond_log = 2,
   unreadable = 3,          ///< the start lies in a pack that cannot be read here at the moment: try again in a while
   bucket_unavailable = 4,  ///< as that of ReadError
@@ -118,6 +121,7 @@ struct ReadStart {
   TopicLoss loss = {};     ///< for a single topic that is read from an offset below its first
   /// Of a single topic. If a read is of several, the two offsets are those of the first.
   std::uint32_t partitions = 1;
+  bool dates_losses = false;  ///< StateView::dates_losses
 };
 
 /// Where a batch may end at its limits.
@@ -166,6 +170,8 @@ struct ReadBatch {
   bool spans_partitions = false;  ///< the single topic is read in several partitions, each with its own offsets
   /// For a read of the state: some keys may have no event before this position any more.
   Position complete_at = {};
+  raft::Index last_loss = {};  ///< Topics::last_loss
+  bool dates_losses = false;   ///< StateView::dates_losses
 };
 
 enum class ReadError : std::uint8_t {

@@ -8,30 +8,48 @@ namespace {
 /// While retention continues, a search may be outdated again and again. After this many, it is finished in one turn.
 constexpr int kGapSearchesMax = 3;
 
+/// Whether all that the selector's topics have lost behind `after` are the oldest events of this one.
+[[nodiscard]] bool is_only_floor(const Topics& topics, const Selector& selector, TopicId topic, Position after) {
+  const auto has_no_other = [&](const Pattern& pattern) {
+    // A topic that was deleted has one partition again, but the others have lost their events.
+    if (!pattern.is_partition() && !topics.later_partitions(pattern.text()).empty()) { return false; }
+    const auto named = topics.find(pattern.text());
+    return !named || (topics[*named].tombstones_to <= after && (*named == topic || topics[*named].removed_to <= after));
+  };
+  return topics.names_partitions(selector) && std::ranges::all_of(selector.patterns, has_no_other);
+}
+
 }  // namespace
 
 bool GapSearch::go_on(const ReadState& reader, std::size_t looks) {
   const Topics& topics = state_.topics();
-  const Position known = std::max(reader.after, reader.gap_told);
-  const bool is_same = loss_count_ == topics.loss_count();
-  if (known >= topics.some_removed_to() || (is_same && is_nothing_removed_)) { return true; }
+  const bool is_same = last_loss_ == topics.last_loss();
+  if (reader.after >= topics.some_removed_to() || (is_same && is_nothing_removed_)) { return true; }
   if (!search_ || !is_same) {
-    search_.emplace(state_, selector_, known, reader.baseline.position);
-    loss_count_ = topics.loss_count();
+    search_.emplace(state_, selector_, reader);
+    last_loss_ = topics.last_loss();
     ++searches_;
     is_nothing_removed_ = false;
   }
   std::size_t left = searches_ > kGapSearchesMax ? kAllLooks : looks;
   const auto highest = search_->go_on(left);
   if (!highest) { return false; }
+  is_nothing_removed_ = *highest == Position{};
+  if (!is_nothing_removed_) { gap_ = range_of(reader, search_->topic(), *highest); }
   search_.reset();
-  is_nothing_removed_ = *highest <= known;
-  if (is_nothing_removed_) { return true; }
-  // No two topics have lost an event at the same position.
-  const TopicId topic = topics.removals().lower_bound({*highest, TopicId{}})->second;
-  gap_ = RemovedRange{.from = known.next(), .to = *highest, .last = topics.loss(topic, known)};
-  if (gap_->last.to != *highest) { gap_->last.cause = LossCause::compaction; }
   return true;
+}
+
+RemovedRange GapSearch::range_of(const ReadState& reader, TopicId topic, Position to) const {
+  const Topics& topics = state_.topics();
+  Position after = reader.needs_after();
+  // One topic continues where it has left off. With several, a new loss may lie among the known ones.
+  if (reader.known_losses.to < to && is_only_floor(topics, selector_, topic, after)) {
+    after = std::max(after, reader.known_losses.to);
+  }
+  RemovedRange range{.from = after.next(), .to = to, .last = topics.loss(topic, after)};
+  if (range.last.to != to) { range.last.cause = LossCause::compaction; }
+  return range;
 }
 
 }  // namespace weir::broker

@@ -1,13 +1,12 @@
-// Finds out whether events were removed that a forward read has yet to reach (docs/design/state.md#gaps).
+// Finds out whether a forward read is due a gap (docs/design/gaps.md).
 // Runs on the core strand. The state and the selector outlive it.
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <optional>
 
 #include "broker/core/ports/reading.hpp"
-#include "broker/core/state/query/topic_search.hpp"
+#include "broker/core/state/query/loss_search.hpp"
 
 namespace weir::broker {
 
@@ -21,12 +20,14 @@ class GapSearch {
   [[nodiscard]] const std::optional<RemovedRange>& gap() const { return gap_; }
 
  private:
+  [[nodiscard]] RemovedRange range_of(const ReadState& reader, TopicId topic, Position to) const;
+
   const StateView& state_;
   const Selector& selector_;
-  std::optional<RemovedSearch> search_;
-  std::uint64_t loss_count_ = 0;  ///< that of the state when the search began
+  std::optional<LossSearch> search_;
+  raft::Index last_loss_;  ///< that of the state when the search began
   int searches_ = 0;
-  bool is_nothing_removed_ = false;  ///< valid for loss_count_
+  bool is_nothing_removed_ = false;  ///< valid for last_loss_
   std::optional<RemovedRange> gap_;
 };
 

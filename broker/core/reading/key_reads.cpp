@@ -17,7 +17,7 @@ constexpr ReadLimits kSearchLimits{.events_max = 256, .bytes_max = kScanLimits.b
 [[nodiscard]] ReadState scan_after(Position after) {
   ReadState from;
   from.after = after;
-  from.gap_told = Position{kNumberLimit};
+  from.known_losses = wire::kAllLosses;
   return from;
 }
 
@@ -101,7 +101,6 @@ void KeyReads::read_state(const Selector& selector, ReadState from, ReadLimits l
                  done(std::unexpected(table.error()));
                  return;
                }
-               from.gap_told = std::max(from.gap_told, as_of);
                from.after = (*table)->next(from.after, as_of).value_or(as_of.next()).prev();
                reader_.read(
                    selector, from, limits,

@@ -7,6 +7,7 @@
 #include "broker/core/reading/joined_cursor.hpp"
 #include "broker/core/reading/log_cursor.hpp"
 #include "broker/core/reading/pack_cursor.hpp"
+#include "broker/core/state/query/loss_search.hpp"
 #include "broker/core/state/query/topic_search.hpp"
 
 namespace weir::broker {
@@ -57,7 +58,7 @@ bool LogReader::has_events(const Selector& selector, Position after) const {
   std::size_t looks = std::min(kLooksToWait, turns_.looks());
   if (after < state_.topics().some_removed_to()) {
     // The reader must be told of events that were removed before it read them.
-    const auto removed = RemovedSearch(state_, selector, after).go_on(looks);
+    const auto removed = LossSearch(state_, selector, {.after = after}).go_on(looks);
     if (!removed || *removed > after) { return true; }
   }
   after = skip_packs(state_, selector, after);
@@ -88,6 +89,7 @@ bool LogReader::go_on(const std::shared_ptr<PageRead>& read, std::size_t looks) 
     read->done(page.finish());
     return true;
   }
+  if (page.is_forward()) { page.note_no_gap(); }
   const Stop stop = read->history.fill(looks);
   if (stop == Stop::needs_turn) { return false; }
   // Events that are at hand go out first: nothing is held back while the reader waits for the disk.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/core/reading/log_reader.hpp"
+#include "broker/core/state/query/loss_search.hpp"
 #include "broker/core/state/query/topic_search.hpp"
 #include "values/partition_name.hpp"
 
@@ -14,7 +15,8 @@ struct LogReader::Starting {
   Starting(const LocalState& state, Selector wanted, From asked)
       : selector(std::move(wanted)),
         from(std::move(asked)),
-        removed(state, selector, {}, Position{kNumberLimit}),
+        losses(state, selector, {.baseline = {.position = state.packs().cleaned_to()}}),
+        last_loss(state.topics().last_loss()),
         shelf(state.shelf()) {
     if (const auto* of = std::get_if<FromLast>(&from)) { last.emplace(state, selector, of->count); }
   }
@@ -23,8 +25,9 @@ struct LogReader::Starting {
   From from;
   std::string epoch;
   StartDone done;
-  RemovedSearch removed;
-  std::optional<Position> removed_to;
+  LossSearch losses;
+  raft::Index last_loss;  ///< the reader begins here, however long the searches take
+  std::optional<Position> lost_to;
   ShelfPtr shelf;  ///< as it was when `last` began
   std::optional<LastSearch> last;
   LastStart last_start;
@@ -57,7 +60,8 @@ void LogReader::start(Selector selector, From from, const std::string& epoch, St
       done(std::unexpected(StartError::epoch_changed));
       return;
     }
-    if (std::max(cursor->position, cursor->baseline.position) > state_.last_position()) {
+    if (std::max(cursor->position, cursor->baseline.position) > state_.last_position() ||
+        cursor->known_losses.as_of > state_.topics().last_loss()) {
       done(std::unexpected(StartError::beyond_log));
       return;
     }
@@ -69,10 +73,12 @@ void LogReader::start(Selector selector, From from, const std::string& epoch, St
 }
 
 bool LogReader::go_on(Starting& starting, std::size_t looks) {
-  // A cursor itself says which removals the reader knows of.
-  if (!std::holds_alternative<FromCursor>(starting.from) && !starting.removed_to) {
-    starting.removed_to = starting.removed.go_on(looks);
-    if (!starting.removed_to) { return false; }
+  // A cursor itself says which losses the reader knows of, and the baseline of a state covers them all.
+  const bool knows_losses =
+      std::holds_alternative<FromCursor>(starting.from) || std::holds_alternative<FromState>(starting.from);
+  if (!knows_losses && !starting.lost_to) {
+    starting.lost_to = starting.losses.go_on(looks);
+    if (!starting.lost_to) { return false; }
   }
   if (!starting.look_for_holes(state_, looks)) { return false; }
   if (starting.last) {
@@ -115,7 +121,7 @@ void LogReader::finish(Starting& starting, ReadStart start) {
   if (last.of_row > 0) {
     ReadState from;
     from.after = last.after;
-    from.gap_told = Position{kNumberLimit};
+    from.known_losses = wire::kAllLosses;
     find_tail(std::make_shared<RowTail>(starting.selector, from, starting.last->row_end(), last.of_row,
                                         std::move(begin_behind)));
     return;
@@ -151,6 +157,7 @@ void LogReader::find_tail(const std::shared_ptr<RowTail>& tail) {
 ReadStart LogReader::started(const Starting& starting) const {
   ReadStart start;
   start.last_position = state_.last_position();
+  start.dates_losses = state_.dates_losses();
   std::optional<TopicId> topic;
   if (const auto name = starting.selector.single_topic()) {
     topic = state_.topics().find(*name);
@@ -173,7 +180,7 @@ ReadStart LogReader::started(const Starting& starting) const {
     start.state.time_floor_ms = time->time_ms;
   } else if (const auto* cursor = std::get_if<FromCursor>(&from)) {
     start.state.after = cursor->position;
-    start.state.gap_told = cursor->gap_told;
+    start.state.known_losses = cursor->known_losses;
     start.state.baseline = cursor->baseline;
     // This node may still have values of deleted keys that the node where the read began had lost.
     if (!cursor->baseline.is_state) {
@@ -189,20 +196,18 @@ ReadStart LogReader::started(const Starting& starting) const {
   // Removed events are a gap only for a reader that asked for them, which means by a cursor or by an offset below the
   // first.
   const auto* offset = std::get_if<FromOffset>(&from);
-  if (offset == nullptr || offset->offset >= start.first_offset) { start.state.gap_told = *starting.removed_to; }
+  const Position lost_to = starting.lost_to.value_or(Position{});
+  if (lost_to != Position{} && (offset == nullptr || offset->offset >= start.first_offset)) {
+    start.state.known_losses = {.to = lost_to, .as_of = starting.last_loss};
+  }
   return start;
 }
 
 ReadState LogReader::start_at_offset(std::optional<TopicId> topic, Offset offset) const {
-  if (topic && offset < state_.topics()[*topic].first_offset) {
-    return {.after = {}, .offset_floor = offset, .time_floor_ms = 0, .gap_told = {}};
-  }
+  if (topic && offset < state_.topics()[*topic].first_offset) { return {.offset_floor = offset}; }
   const auto row = topic ? state_.events().part_at(*topic, offset) : std::nullopt;
   // If the offset does not exist yet, the reader waits for it. It never gets anything older instead (FAULTS 68).
-  return {.after = row ? row->first_position.prev() : state_.last_position(),
-          .offset_floor = offset,
-          .time_floor_ms = 0,
-          .gap_told = {}};
+  return {.after = row ? row->first_position.prev() : state_.last_position(), .offset_floor = offset};
 }
 
 }  // namespace weir::broker

@@ -43,12 +43,24 @@ void ReadPage::add(const std::shared_ptr<const wire::PublishView>& entry, ReadEv
 
 void ReadPage::note_gap(RemovedRange gap) {
   if (!is_empty()) { return; }
-  batch_.next.gap_told = gap.to;
+  batch_.next.known_losses.to = std::max(next().known_losses.to, gap.to);
+  know_losses_so_far();
   batch_.removed = std::move(gap);
+}
+
+void ReadPage::note_no_gap() {
+  // The reader may resume at any event of the page, and those behind that one may be gone by now.
+  if (is_empty() && next().known_losses.to > place()) { know_losses_so_far(); }
+}
+
+void ReadPage::know_losses_so_far() {
+  batch_.next.known_losses.as_of = std::max(next().known_losses.as_of, state_.topics().last_loss());
 }
 
 ReadBatch ReadPage::finish() {
   batch_.applied = state_.last_position();
+  batch_.last_loss = state_.topics().last_loss();
+  batch_.dates_losses = state_.dates_losses();
   batch_.has_holes = names_topic_with_holes(state_.topics(), selector_);
   batch_.spans_partitions = selector_.single_topic() && !state_.topics().names_partitions(selector_);
   if (next().baseline.is_state) { batch_.complete_at = state_.packs().replaced_to(); }

@@ -43,6 +43,8 @@ class ReadPage {
   // --- what else the reader learns
   /// Events from before the gap go out first. The next read then reports it.
   void note_gap(RemovedRange gap);
+  /// No gap is due at this moment, so the next search can skip all losses so far.
+  void note_no_gap();
   void note_fetch() { batch_.fetched = true; }
   void note_end() { batch_.up_to_date = true; }
 
@@ -50,6 +52,8 @@ class ReadPage {
   [[nodiscard]] ReadBatch finish();
 
  private:
+  void know_losses_so_far();
+
   const LocalState& state_;
   Selector selector_;
   ReadLimits limits_;

@@ -13,6 +13,7 @@
 #include "broker/http/api/problem.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/service/limits.hpp"
+#include "broker/service/read/cursor.hpp"
 
 namespace weir::broker::http {
 
@@ -31,7 +32,8 @@ inline constexpr std::string_view kCloudTypeDefault = "weir.event";
 
 /// Appends the members of a valid CloudEvent, however the event was published, on one line and without the braces.
 void append_cloud_members(JsonObject& object, std::string& out, const ReadEvent& event, std::string_view epoch,
-                          Baseline baseline);
-void append_cloud_event(std::string& out, const ReadEvent& event, std::string_view epoch, Baseline baseline = {});
+                          const CursorContext& context);
+void append_cloud_event(std::string& out, const ReadEvent& event, std::string_view epoch,
+                        const CursorContext& context = {});
 
 }  // namespace weir::broker::http

@@ -119,7 +119,7 @@ void append_payload(JsonObject& object, std::string& out, const wire::EventView&
 }  // namespace
 
 void append_cloud_members(JsonObject& object, std::string& out, const ReadEvent& event, std::string_view epoch,
-                          Baseline baseline) {
+                          const CursorContext& context) {
   const ShownEvent shown = shown_event(event.view());
   const wire::EventView& view = shown.view;
   const std::string cursor = format_cursor(epoch, event.position);
@@ -135,13 +135,14 @@ void append_cloud_members(JsonObject& object, std::string& out, const ReadEvent&
   // Attributes have only numbers of 32 bits, so an offset is a string.
   object.text("weirtopic", view.topic).text("weiroffset", std::to_string(event.offset.value));
   if (shown.partition != 0) { object.text("weirpartition", std::to_string(shown.partition)); }
-  object.text("weircursor", format_cursor(epoch, event.position, baseline));
+  object.text("weircursor", format_cursor(epoch, event.position, context));
   append_payload(object, out, view);
 }
 
-void append_cloud_event(std::string& out, const ReadEvent& event, std::string_view epoch, Baseline baseline) {
+void append_cloud_event(std::string& out, const ReadEvent& event, std::string_view epoch,
+                        const CursorContext& context) {
   JsonObject object(out);
-  append_cloud_members(object, out, event, epoch, baseline);
+  append_cloud_members(object, out, event, epoch, context);
   object.end();
 }
 

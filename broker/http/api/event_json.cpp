@@ -63,7 +63,7 @@ void append_content(JsonObject& object, std::string& out, const ShownEvent& show
 
 void append_event_members(JsonObject& object, std::string& out, const ReadEvent& event, const EventShape& shape) {
   if (shape.data == DataForm::cloud_event) {
-    append_cloud_members(object, out, event, shape.epoch, shape.baseline);
+    append_cloud_members(object, out, event, shape.epoch, shape.context);
     return;
   }
   const ShownEvent shown = shown_event(event.view());
@@ -73,7 +73,7 @@ void append_event_members(JsonObject& object, std::string& out, const ReadEvent&
   object.number("offset", event.offset.value).number("position", event.position.value);
   if (shape.cursor == ShowCursor::yes) {
     object.raw("cursor", "\"");
-    append_cursor(out, shape.epoch, event.position, shape.baseline);
+    append_cursor(out, shape.epoch, event.position, shape.context);
     out += '"';
   }
   object.text_or_null("id", view.id);

@@ -7,6 +7,7 @@
 
 #include "broker/core/ports/reading.hpp"
 #include "broker/http/text/json_text.hpp"
+#include "broker/service/read/cursor.hpp"
 
 namespace weir::broker::http {
 
@@ -19,7 +20,7 @@ struct EventShape {
   std::string_view epoch;  ///< must outlive the shape
   DataForm data = DataForm::natural;
   ShowCursor cursor = ShowCursor::no;
-  Baseline baseline = {};  ///< for the cursor
+  CursorContext context = {};
 };
 
 /// Appends the members of an event without the braces, so that a frame can put its own members first.

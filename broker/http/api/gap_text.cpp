@@ -69,7 +69,7 @@ std::string gap_detail(const Gap& gap) {
 }
 
 std::string resume_cursor(const Gap& gap, std::string_view epoch) {
-  return format_cursor({std::string(epoch), gap.after, gap.told, std::nullopt, gap.baseline});
+  return format_cursor(epoch, gap.after, gap.context);
 }
 
 Failure gap_failure(const Gap& gap, std::string_view epoch) {

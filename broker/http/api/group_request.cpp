@@ -39,14 +39,11 @@ std::expected<void, Failure> start_at(wire::GroupChange& change, const From& fro
     change.start = wire::GroupStart::time;
     change.time_ms = time->time_ms;
   } else if (const auto* cursor = std::get_if<FromCursor>(&from)) {
-    Decision holds = check_cursor({.epoch = cursor->epoch,
-                                   .position = cursor->position,
-                                   .gap_told = cursor->gap_told,
-                                   .baseline = cursor->baseline},
-                                  lineage);
-    if (!holds) { return holds; }
+    FromCursor adopted = *cursor;
+    if (Decision holds = adopt_cursor(adopted, lineage); !holds) { return holds; }
     change.start = wire::GroupStart::position;
-    change.to = cursor->position;
+    change.to = adopted.position;
+    if (adopted.known_losses.as_of != raft::Index{}) { change.known_losses = adopted.known_losses; }
   } else {
     return refuse(std::string(kStartForms) + values::quoted(text));
   }
@@ -235,10 +232,7 @@ Change commit_of(std::string group, std::string_view cursor, std::string_view le
 std::expected<void, Failure> take_start(wire::GroupChange& change, std::string_view text, const Lineage& lineage,
                                         std::uint64_t now_ms) {
   const auto cursor = parse_cursor(text);
-  if (cursor) {
-    return start_at(change, FromCursor{cursor->epoch, cursor->position, cursor->gap_told, cursor->baseline}, text,
-                    lineage);
-  }
+  if (cursor) { return start_at(change, from_cursor(*cursor), text, lineage); }
   const auto from = parse_from(text, now_ms);
   if (!from) { return refuse(std::string(kStartForms) + values::quoted_time(text)); }
   return start_at(change, *from, text, lineage);

@@ -45,7 +45,7 @@ void PullBody::add_octets(const ReadEvent& event) {
   }
 }
 
-void PullBody::add(const ReadEvent& event) {
+void PullBody::add(const ReadEvent& event, const CursorContext& context) {
   switch (rendering_.format) {
     case Format::octets:
       add_octets(event);
@@ -56,14 +56,14 @@ void PullBody::add(const ReadEvent& event) {
     case Format::ce_event:
     case Format::ce_batch:
       text_ += count_ == 0 ? "" : ",";
-      append_cloud_event(text_, event, epoch_, rendering_.baseline);
+      append_cloud_event(text_, event, epoch_, context);
       break;
     case Format::json:
       text_ += count_ == 0 ? "" : ",";
-      append_event_json(text_, event, {epoch_, rendering_.data, rendering_.cursor, rendering_.baseline});
+      append_event_json(text_, event, {epoch_, rendering_.data, rendering_.cursor, context});
       break;
     default:
-      append_event_json(text_, event, {epoch_, rendering_.data, rendering_.cursor, rendering_.baseline});
+      append_event_json(text_, event, {epoch_, rendering_.data, rendering_.cursor, context});
       text_ += '\n';
   }
   ++count_;

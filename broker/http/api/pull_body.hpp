@@ -17,7 +17,7 @@ class PullBody {
   /// `plan` and `epoch` must outlive this object.
   PullBody(Rendering rendering, std::string_view epoch) : rendering_(rendering), epoch_(epoch) {}
 
-  void add(const ReadEvent& event);
+  void add(const ReadEvent& event, const CursorContext& context);
   [[nodiscard]] std::size_t count() const { return count_; }
   /// The total size of the payloads.
   [[nodiscard]] std::size_t bytes() const { return bytes_; }

@@ -19,6 +19,8 @@ constexpr std::string_view kFromForms =
     "from must be earliest, latest, state, an offset below 2^53, -N (the last N), a time (2026-11-20T08:00:00Z or 1h), "
     "after:<cursor> or group:<name>, not ";
 
+constexpr std::string_view kFullCursors = "full-cursors";
+
 /// Parses a time, or a duration, which means that long ago.
 std::optional<std::uint64_t> parse_moment(std::string_view text, std::uint64_t now_ms) {
   if (const auto ago = values::parse_span_ms(text)) { return now_ms - std::min(now_ms, *ago); }
@@ -102,7 +104,7 @@ Taken take_range(ReadQuery& plan, const Request& request, const Query& query, st
     if (!cursor) {
       return refuse("Last-Event-ID '" + std::string(last_event_id) + "' is not a cursor that weir has issued");
     }
-    plan.from = FromCursor{cursor->epoch, cursor->position, cursor->gap_told, cursor->baseline};
+    plan.from = from_cursor(*cursor);
     plan.left = cursor->left;
     // The stream began with an offset, and so in the first partition.
     const bool is_of_first = from && parse_unsigned(*from) && plan.single_topic() && !query.get("partition");
@@ -120,6 +122,13 @@ Taken take_range(ReadQuery& plan, const Request& request, const Query& query, st
   if (auto checked = check_range(plan.from, plan.until, *plan.selector); !checked) {
     return refuse(std::move(checked.error()));
   }
+  return {};
+}
+
+Taken take_cursor_form(ReadQuery& plan, const Request& request, const Query& query) {
+  const auto preference = query.get("prefer");
+  if (preference && *preference != kFullCursors) { return refuse("prefer= can only be full-cursors"); }
+  plan.cursor_form = preference ? CursorForm::full : cursor_form_of(request);
   return {};
 }
 
@@ -179,6 +188,11 @@ Taken take_choices(ReadQuery& plan, const Query& query, const HttpLimits& limits
 
 }  // namespace
 
+CursorForm cursor_form_of(const Request& request) {
+  const bool is_in_url = ('&' + request.query + '&').contains("&prefer=" + std::string(kFullCursors) + '&');
+  return is_in_url || request.has_token("prefer", kFullCursors) ? CursorForm::full : CursorForm::plain;
+}
+
 std::expected<From, std::string> parse_from(std::string_view given, std::uint64_t now_ms) {
   const std::string_view text = values::bare(given);
   const std::string word = values::word(text);
@@ -188,7 +202,7 @@ std::expected<From, std::string> parse_from(std::string_view given, std::uint64_
   if (text.starts_with("after:")) {
     const auto cursor = parse_cursor(text.substr(6));
     if (!cursor) { return std::unexpected("the text after 'after:' is not a valid cursor"); }
-    return FromCursor{cursor->epoch, cursor->position, cursor->gap_told, cursor->baseline};
+    return from_cursor(*cursor);
   }
   if (text.starts_with("group:")) {
     const std::string_view name = text.substr(6);
@@ -237,16 +251,17 @@ std::expected<void, std::string> take_partition(ReadPlan& plan, std::string_view
 
 std::expected<ReadQuery, Failure> parse_read(const Request& request, std::string_view name, const HttpLimits& limits,
                                              std::uint64_t now_ms, Transport transport) {
-  const auto query =
-      Query::parse(request.query,
-                   {"topic", "from", "limit", "max_bytes", "wait", "follow", "until", "key", "data", "consistency",
-                    "missing", "min_position", "timeout", "partition", "lastEventId", "lastEventID", "Last-Event-ID"},
-                   "topic");
+  const auto query = Query::parse(
+      request.query,
+      {"topic", "from", "limit", "max_bytes", "wait", "follow", "until", "key", "data", "consistency", "missing",
+       "min_position", "timeout", "partition", "prefer", "lastEventId", "lastEventID", "Last-Event-ID"},
+      "topic");
   if (!query) { return refuse(query.error()); }
   ReadQuery plan;
   Taken taken = take_selector(plan, *query, name);
   if (taken) { taken = take_mode(plan, request, *query, transport); }
   if (taken) { taken = take_range(plan, request, *query, now_ms); }
+  if (taken) { taken = take_cursor_form(plan, request, *query); }
   if (taken) { taken = take_sizes(plan, *query); }
   if (taken) { taken = take_choices(plan, *query, limits); }
   if (!taken) { return std::unexpected(std::move(taken.error())); }

@@ -40,8 +40,8 @@ std::string goaway_members(std::string_view to, std::string_view cursor) {
   return members;
 }
 
-StreamText::StreamText(Format format, std::string epoch, DataForm data, ShowCursor cursor, Baseline baseline)
-    : format_(format), epoch_(std::move(epoch)), data_(data), cursor_(cursor), baseline_(baseline) {}
+StreamText::StreamText(Format format, std::string epoch, DataForm data, ShowCursor cursor)
+    : format_(format), epoch_(std::move(epoch)), data_(data), cursor_(cursor) {}
 
 void StreamText::append_opening(std::string& out, std::string_view id) const {
   if (format_ != Format::sse) { return; }
@@ -50,11 +50,12 @@ void StreamText::append_opening(std::string& out, std::string_view id) const {
   out += '\n';
 }
 
-void StreamText::append_event(std::string& out, const ReadEvent& event, std::optional<std::uint64_t> left) const {
+void StreamText::append_event(std::string& out, const ReadEvent& event, const CursorContext& context,
+                              std::optional<std::uint64_t> left) const {
   switch (format_) {
     case Format::sse:
       out += "id: ";
-      append_cursor(out, epoch_, event.position, baseline_);
+      append_cursor(out, epoch_, event.position, context);
       if (left) { out += '-' + std::to_string(*left); }
       out += "\ndata: ";
       append_event_json(out, event, {epoch_, data_, ShowCursor::no});
@@ -64,7 +65,7 @@ void StreamText::append_event(std::string& out, const ReadEvent& event, std::opt
       append_payload_line(out, event, data_);
       break;
     default:
-      append_event_json(out, event, {epoch_, data_, cursor_, baseline_});
+      append_event_json(out, event, {epoch_, data_, cursor_, context});
       out += '\n';
   }
 }

@@ -21,14 +21,14 @@ namespace weir::broker::http {
 class StreamText {
  public:
   /// `format`: ndjson, sse or text.
-  StreamText(Format format, std::string epoch, DataForm data, ShowCursor cursor = ShowCursor::yes,
-             Baseline baseline = {});
+  StreamText(Format format, std::string epoch, DataForm data, ShowCursor cursor = ShowCursor::yes);
 
   /// `id`: where the stream starts, so that an EventSource that loses its connection before the first event resumes
   /// there. If `id` is empty, it repeats its request.
   void append_opening(std::string& out, std::string_view id) const;
   /// `left`: how many events a bounded stream still has to send after this one.
-  void append_event(std::string& out, const ReadEvent& event, std::optional<std::uint64_t> left = std::nullopt) const;
+  void append_event(std::string& out, const ReadEvent& event, const CursorContext& context = {},
+                    std::optional<std::uint64_t> left = std::nullopt) const;
   /// Writes nothing between bare payloads, which leave no room for control messages.
   void append_control(std::string& out, std::string_view name, std::string_view members, std::string_view id) const;
   /// Writes nothing between bare payloads, where a heartbeat would be an empty event.
@@ -39,7 +39,6 @@ class StreamText {
   std::string epoch_;
   DataForm data_;
   ShowCursor cursor_;
-  Baseline baseline_;
 };
 
 }  // namespace weir::broker::http

@@ -32,7 +32,6 @@ boost::asio::awaitable<std::expected<std::shared_ptr<HttpSubscription>, Failure>
   ReadPlan plan = std::move(query);
   auto opened = co_await open_existing(std::move(session), std::move(plan));
   if (!opened) { co_return std::unexpected(std::move(opened.error())); }
-  rendering.baseline = opened->start.state.baseline;
   // Without one sequence of offsets, a reader can only resume by cursor.
   const bool spans = opened->start.partitions > 1 && !opened->plan.selector->patterns.front().is_partition();
   if (spans && rendering.format != Format::sse) { rendering.cursor = ShowCursor::yes; }
@@ -45,11 +44,18 @@ std::optional<std::uint16_t> HttpSubscription::partition() const {
   return values::split_partition(pattern.text()).number;
 }
 
+CursorContext HttpSubscription::event_context() const {
+  const CursorContext context = delivery().context();
+  // The id of a server-sent event goes back to the broker unread.
+  const bool is_full = rendering_.cursor_form == CursorForm::full || rendering_.format == Format::sse;
+  return is_full ? context : CursorContext{.baseline = context.baseline};
+}
+
 std::string HttpSubscription::event_id() const {
   const auto position = delivery().position();
   if (!position) { return {}; }
   const auto left = delivery().finished() ? std::optional<std::uint64_t>(0) : delivery().left();
-  return format_cursor({epoch(), *position, {}, left, delivery().baseline()});
+  return format_cursor({epoch(), *position, delivery().context(), left});
 }
 
 }  // namespace weir::broker::http

@@ -62,7 +62,8 @@ asio::awaitable<std::expected<Page, Failure>> collect(std::shared_ptr<Connection
       page.behind = *std::move(step);
       break;
     }
-    for (const ReadEvent& event : step->events) { body->add(event); }
+    const CursorContext context = subscription->event_context();
+    for (const ReadEvent& event : step->events) { body->add(event, context); }
     held.grow_to(body->text_bytes());
     page.end_here(*subscription);
     page.up_to_date = step->caught_up;
@@ -196,7 +197,7 @@ constexpr Operation kReadOperation{
   "summary": "Read events: a page, everything, or a stream",
   "description": "`Accept` chooses the format. Without `limit`, `max_bytes` or `wait`, lines return all events that are stored now. An upgrade to a WebSocket subscribes (see /asyncapi.json).",
   "parameters": ["partition", "from", "until", "limit", "max_bytes", "wait", "follow", "only_key", "data", "missing", "consistency", "min_position", "timeout",
-    "last_event_id", "last_event_id_query", "prefer_finished"],
+    "last_event_id", "last_event_id_query", "prefer_of_read", "prefer_query"],
   "headers": ["Weir-Cursor", "Weir-Next", "Weir-Applied", "Weir-Partition", "Weir-Offset", "Weir-Position", "Weir-Time", "Weir-Created", "Weir-Topic", "Weir-Id", "Weir-Key", "Weir-Content-Type", "Preference-Applied"],
   "responses": {
     "200": {"description": "Events, in order.", "content": {

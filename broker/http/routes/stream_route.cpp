@@ -73,8 +73,7 @@ struct Piece {
 /// `left`: how many events a bounded stream has yet to send.
 void append_gap(std::string& out, const Gap& gap, const StreamText& text, const std::string& epoch,
                 std::optional<std::uint64_t> left) {
-  text.append_control(out, "gap", gap_members(gap, epoch),
-                      format_cursor({epoch, gap.after, gap.told, left, gap.baseline}));
+  text.append_control(out, "gap", gap_members(gap, epoch), format_cursor({epoch, gap.after, gap.context, left}));
 }
 
 void append_step(std::string& out, const Step& step, const StreamText& text, const HttpSubscription& subscription) {
@@ -88,11 +87,12 @@ void append_step(std::string& out, const Step& step, const StreamText& text, con
     const auto left_then = left.transform([&](std::uint64_t count) { return count + to_come; });
     append_gap(out, *step.gap, text, subscription.epoch(), left_then);
   }
+  const CursorContext context = subscription.event_context();
   for (const ReadEvent& event : step.events) {
     --to_come;
     const bool is_last = step.finished && to_come == 0;
     const auto left_then = left.transform([&](std::uint64_t count) { return count + to_come; });
-    text.append_event(out, event, is_last ? std::optional<std::uint64_t>(0) : left_then);
+    text.append_event(out, event, context, is_last ? std::optional<std::uint64_t>(0) : left_then);
   }
 }
 
@@ -108,12 +108,26 @@ void add_end_of_replay(Response& head, const HttpSubscription& subscription) {
   if (reaches_all) {
     head.add_header("Weir-Cursor", format_cursor(subscription.epoch(), start.last_position));
   } else if (until_cursor != nullptr) {
-    head.add_header("Weir-Cursor", format_cursor(subscription.epoch(), until_cursor->position));
+    const CursorContext& context = subscription.delivery().context_at_start();
+    head.add_header("Weir-Cursor", format_cursor(subscription.epoch(), until_cursor->position, context));
   }
   if (subscription.delivery().has_offsets() && (reaches_all || until != nullptr)) {
     head.add_header("Weir-Next", std::to_string(reaches_all ? start.next_offset.value : until->next().value));
   }
   head.add_header("Weir-Applied", std::to_string(start.last_position.value));
+}
+
+/// The head is written before a gap that may have been found already.
+std::string head_cursor(const HttpSubscription& subscription) {
+  CursorContext context = subscription.delivery().context_at_start();
+  // The JavaScript client of 92a7117 makes the cursor behind a gap of this one, by replacing its last digits. Without
+  // any, it would meet the gap again and again. A reader that has come with known losses needs no copy of them.
+  const Rendering& rendering = subscription.rendering();
+  const bool has_resumed = std::holds_alternative<FromCursor>(subscription.delivery().plan().from);
+  if (rendering.format == Format::ndjson && rendering.cursor_form == CursorForm::plain && has_resumed) {
+    context.known_losses = {};
+  }
+  return subscription.cursor(context);
 }
 
 Response stream_head(Format format, const NodeStatus& status) {
@@ -133,7 +147,7 @@ Response stream_head(const HttpSubscription& subscription, const NodeStatus& sta
   }
   if (plan.mode == Mode::replay) {
     add_end_of_replay(head, subscription);
-  } else if (const std::string cursor = subscription.cursor(); !cursor.empty()) {
+  } else if (const std::string cursor = head_cursor(subscription); !cursor.empty()) {
     head.add_header("Weir-Cursor", cursor);
   }
   return head;
@@ -141,7 +155,7 @@ Response stream_head(const HttpSubscription& subscription, const NodeStatus& sta
 
 StreamText text_of(const HttpSubscription& subscription) {
   const Rendering& rendering = subscription.rendering();
-  return {rendering.format, subscription.epoch(), rendering.data, rendering.cursor, rendering.baseline};
+  return {rendering.format, subscription.epoch(), rendering.data, rendering.cursor};
 }
 
 /// Ends a stream with a problem, as when its caller is no longer admitted. What was read is dropped, so no cursor is

@@ -18,7 +18,7 @@ constexpr Operation kWebsocketOperation{
     .handle = upgrade_route,
     .description = R"json({
   "summary": "Open a WebSocket (see /asyncapi.json)",
-  "parameters": ["ws_topic"],
+  "parameters": ["ws_topic", "prefer_query"],
   "responses": {"101": {"description": "The connection is a WebSocket."}},
   "problems": [426]
 })json",

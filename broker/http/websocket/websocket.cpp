@@ -66,7 +66,7 @@ void WebSocket::configure(const Request& request) {
   const bool may_compress = limits.websocket_deflate && subprotocol_ != Subprotocol::bin;
   const auto deflate = negotiate_deflate(may_compress ? request.list("sec-websocket-extensions").value_or("") : "");
   if (deflate) {
-    packing_ = deflate->packing;
+    negotiated_.packing = deflate->packing;
     stream_.next_layer().accept_compressed();
   }
   stream_.set_option(ws::stream_base::decorator(
@@ -94,6 +94,7 @@ asio::awaitable<void> WebSocket::run(std::shared_ptr<const Request> request, std
   const auto status = co_await thread_->status();
   lineage_ = lineage_of(*status);
   node_name_ = status->name;
+  negotiated_.cursor_form = cursor_form_of(*request);
   count_for_caller();
   if (subprotocol_ == Subprotocol::cloud_events) { cloud_.emplace(*request, name); }
   configure(*request);
@@ -252,11 +253,11 @@ void WebSocket::append_message(std::string& out, std::string_view message, Frame
     message = cloud_event;
   }
   std::string packed;
-  if (packing_ == Packing::deflate) {
+  if (negotiated_.packing == Packing::deflate) {
     encoders_->deflater.append(packed, message);
     message = packed;
   }
-  append_frame(out, kind, packing_, message);
+  append_frame(out, kind, negotiated_.packing, message);
 }
 
 void WebSocket::push(const std::shared_ptr<Feed>& feed, std::string frames) {

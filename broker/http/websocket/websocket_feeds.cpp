@@ -21,9 +21,14 @@ constexpr ReadTurns::Size kBinaryRead{.events = 4096, .bytes = std::size_t{256} 
 /// The memory that a subscription needs with nothing queued.
 constexpr std::size_t kFeedBytes = 2048;
 
-/// Whether others get the same text. A cursor with a baseline is this reader's own.
+/// Whether others get the same text. A cursor with a context is this reader's own.
 bool is_shared(const Subscription& subscription, const EventShape& shape) {
-  return subscription.follows() && shape.baseline == Baseline{};
+  return subscription.follows() && shape.context == CursorContext{};
+}
+
+/// The cursor for a control message, in the form that the client has asked for.
+std::string message_cursor(const HttpSubscription& subscription) {
+  return subscription.cursor(subscription.event_context());
 }
 
 /// Appends a frame of weir.json.v1 for each event.
@@ -56,6 +61,7 @@ void WebSocket::handle(WsSubscribe operation) {
   auto feed = std::make_shared<Feed>(operation.sid);
   feed->credit = operation.credit;
   feeds_.emplace(operation.sid, feed);
+  if (negotiated_.cursor_form == CursorForm::full) { operation.plan.cursor_form = CursorForm::full; }
   spawn(open_feed(shared_from_this(), std::move(feed), std::move(operation.plan)));
 }
 
@@ -91,7 +97,7 @@ asio::awaitable<void> WebSocket::open_feed(Self /*self*/, std::shared_ptr<Feed> 
   feed->subscription = std::move(*opened);
   if (!check_feed(feed)) { co_return; }
   feed->counted.emplace(http_->metrics().subscriptions_open);
-  std::string subscribed = subscribed_frame(feed->sid, feed->subscription->cursor(), node_name_);
+  std::string subscribed = subscribed_frame(feed->sid, message_cursor(*feed->subscription), node_name_);
   if (const auto partition = feed->subscription->partition()) {
     add_last_member(subscribed, "partition", std::to_string(*partition));
   }
@@ -197,7 +203,7 @@ void WebSocket::deliver(const std::shared_ptr<Feed>& feed, const std::expected<S
   feed->was_caught_up = step->caught_up;
   if (tell) {
     push_control(feed, control_frame(step->finished ? "finished" : "caught-up", feed->sid,
-                                     caught_up_members(subscription.cursor())));
+                                     caught_up_members(message_cursor(subscription))));
   }
   if (step->finished) {
     remove(feed);
@@ -243,7 +249,7 @@ std::string WebSocket::goaway_frame() const {
   std::string cursors;
   JsonObject places(cursors);
   for (const auto& [sid, feed] : feeds_) {
-    places.text_or_null(std::to_string(sid), feed->subscription ? feed->subscription->cursor() : std::string{});
+    places.text_or_null(std::to_string(sid), feed->subscription ? message_cursor(*feed->subscription) : std::string{});
   }
   places.end();
   std::string frame;
@@ -259,8 +265,8 @@ void WebSocket::push_events(const std::shared_ptr<Feed>& feed, const Step& step)
   const HttpSubscription& subscription = *feed->subscription;
   const ReadPlan& plan = subscription.delivery().plan();
   EventShape shape{subscription.epoch(), subscription.rendering().data, ShowCursor::yes};
-  if (const Baseline own = subscription.rendering().baseline; step.events.front().position < own.position) {
-    shape.baseline = own;
+  if (const CursorContext own = subscription.event_context(); own.matters_at(step.events.front().position)) {
+    shape.context = own;
   }
   std::string frames;
   if (subprotocol_ == Subprotocol::bin) {

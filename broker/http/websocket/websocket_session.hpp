@@ -70,6 +70,12 @@ struct Feed {
   bool stopped = false;
 };
 
+/// What the handshake has settled besides the subprotocol.
+struct Negotiated {
+  Packing packing = Packing::none;
+  CursorForm cursor_form = CursorForm::plain;  ///< for all subscriptions
+};
+
 struct Ping {
   Clock::time_point sent = Clock::time_point::min();
   bool is_due = false;
@@ -172,7 +178,7 @@ class WebSocket : public Client, public std::enable_shared_from_this<WebSocket> 
 
   void subscribe_from_url(const Request& request, const std::string& name);
   /// True if the handshake has settled another form than that of weir.json.v1 or weir.bin.v1.
-  [[nodiscard]] bool has_own_form() const { return cloud_ || packing_ != Packing::none; }
+  [[nodiscard]] bool has_own_form() const { return cloud_ || negotiated_.packing != Packing::none; }
   /// Appends a frame with this message in the client's form, or nothing if this client does not get it.
   void append_message(std::string& out, std::string_view message, FrameKind kind = FrameKind::text);
   void answer(std::string_view message, FrameKind kind = FrameKind::text);
@@ -240,7 +246,7 @@ class WebSocket : public Client, public std::enable_shared_from_this<WebSocket> 
   const Subprotocol subprotocol_;
   ws::stream<WsWire, false> stream_;
   std::optional<CloudMessages> cloud_;  ///< for cloudevents.json
-  Packing packing_ = Packing::none;
+  Negotiated negotiated_;
   BudgetShare message_share_;  ///< holds memory for the message that is being read
   BudgetShare feeds_share_;    ///< holds memory for subscriptions; it never shrinks
   SignIn sign_in_;

@@ -12,7 +12,9 @@ namespace weir::broker::http {
 CloudMessages::CloudMessages(const Request& request, const std::optional<std::string>& name)
     : connection_(request.field("sec-websocket-key").value_or("")), topic_(name.value_or("")) {
   if (!topic_.empty()) { return; }
-  if (const auto query = Query::parse(request.query, {"topic"})) { topic_ = query->get("topic").value_or(""); }
+  if (const auto query = Query::parse(request.query, {"topic", "prefer"})) {
+    topic_ = query->get("topic").value_or("");
+  }
 }
 
 WsOperation CloudMessages::parse(std::string_view text, const HttpLimits& limits) {

@@ -8,6 +8,7 @@
 #include "broker/core/state/tables/groups/group.hpp"
 #include "broker/runtime/decimal.hpp"
 #include "broker/runtime/hop.hpp"
+#include "broker/service/session/barrier.hpp"
 #include "values/partition_name.hpp"
 
 namespace weir::broker {
@@ -56,7 +57,9 @@ constexpr std::size_t kLaneEventsPerRead = 4096;
 /// True: the range has as many events as it may.
 bool take_leased(Claimable& range, ReadBatch batch, const LeaseRead& asked) {
   if (batch.removed) {
-    range.gap = range.gap ? RemovedRange{range.gap->from, batch.removed->to, batch.removed->last} : *batch.removed;
+    const Position from = range.gap ? std::min(range.gap->from, batch.removed->from) : batch.removed->from;
+    if (!range.gap || batch.removed->to > range.gap->to) { range.gap = batch.removed; }
+    range.gap->from = from;
   }
   for (ReadEvent& event : batch.events) {
     if (!is_handed_out(asked.events, event)) { continue; }
@@ -79,7 +82,7 @@ boost::asio::awaitable<std::expected<Claimable, Failure>> read_lease(std::shared
   const Position end = std::ranges::max_element(lease.parts, {}, &wire::GroupPart::to)->to;
   Claimable range{.to = end, .events = {}, .gap = {}};
   ReadState state;
-  state.gap_told = lease.gap_told;
+  state.known_losses = lease.known_losses;
   while (const auto next = next_stretch(lease.parts, state.after)) {
     state.after = *next;
     const std::size_t wanted = lease.order.lanes > 1 ? kLaneEventsPerRead : asked.events_max + 1 - range.events.size();
@@ -89,6 +92,12 @@ boost::asio::awaitable<std::expected<Claimable, Failure>> read_lease(std::shared
     if (batch->applied < end) {
       const bool has_applied = co_await thread->gateway().wait_applied(end, asked.timeout_ms);
       if (!has_applied) { co_return std::unexpected(behind("this node lacks the claimed events; ask another node")); }
+      continue;
+    }
+    // This node still has events of which the group expects none, such as values whose tombstones it will not get.
+    if (batch->last_loss < lease.known_losses.as_of) {
+      auto passed = co_await pass_barrier(thread, asked.timeout_ms);
+      if (!passed) { co_return std::unexpected(std::move(passed.error())); }
       continue;
     }
     state = batch->next;

@@ -46,7 +46,7 @@ boost::asio::awaitable<std::expected<Letters, Failure>> read_letters(std::shared
     state = {};
     state.after = Position{std::clamp<std::uint64_t>(asked.from.value, 1, end.value) - 1};
   }
-  state.gap_told = Position{kNumberLimit};
+  state.known_losses = wire::kAllLosses;
   Letters letters;
   std::size_t bytes = 0;
   for (bool is_at_end = false; !is_at_end;) {

@@ -5,6 +5,34 @@
 #include "broker/runtime/decimal.hpp"
 
 namespace weir::broker {
+namespace {
+
+/// A date is written in the letters from `a`, which is 0, to `z`.
+constexpr std::uint64_t kDateBase = 26;
+
+void append_known_losses(std::string& out, wire::KnownLosses known) {
+  out += '~';
+  out += std::to_string(known.to.value);
+  const std::size_t date = out.size();
+  for (std::uint64_t rest = known.as_of.value; rest > 0; rest /= kDateBase) {
+    out.insert(date, 1, static_cast<char>('a' + (rest % kDateBase)));
+  }
+}
+
+[[nodiscard]] std::optional<wire::KnownLosses> parse_known_losses(std::string_view text) {
+  const std::string_view date = text.substr(std::min(text.find_first_not_of("0123456789"), text.size()));
+  const auto to = parse_unsigned(text.substr(0, text.size() - date.size()));
+  if (!to || date.starts_with('a')) { return std::nullopt; }
+  std::uint64_t as_of = 0;
+  for (const char letter : date) {
+    if (letter < 'a' || letter > 'z') { return std::nullopt; }
+    as_of = (as_of * kDateBase) + static_cast<std::uint64_t>(letter - 'a');
+    if (as_of >= kNumberEnd) { return std::nullopt; }
+  }
+  return wire::KnownLosses{.to = Position{*to}, .as_of = raft::Index{as_of}};
+}
+
+}  // namespace
 
 // An 'e' and up to 16 characters. Real epochs have 8 (docs/api.md), those in examples fewer.
 bool is_epoch(std::string_view text) {
@@ -12,25 +40,25 @@ bool is_epoch(std::string_view text) {
          std::ranges::all_of(text, [](char c) { return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9'); });
 }
 
-void append_cursor(std::string& out, std::string_view epoch, Position position, Baseline baseline) {
+void append_cursor(std::string& out, std::string_view epoch, Position position, const CursorContext& context) {
   out += epoch;
   out += '.';
-  // The position comes last, because the released JavaScript client replaces it after a gap.
-  if (position < baseline.position) {
+  // The baseline comes first, because the JavaScript client of 92a7117 replaces a cursor's last digits after a gap.
+  if (const Baseline& baseline = context.baseline; position < baseline.position) {
     out += (baseline.is_state ? "s" : "") + std::to_string(baseline.position.value) + '_';
   }
   out += std::to_string(position.value);
+  if (position < context.known_losses.to) { append_known_losses(out, context.known_losses); }
 }
 
-std::string format_cursor(std::string_view epoch, Position position, Baseline baseline) {
+std::string format_cursor(std::string_view epoch, Position position, const CursorContext& context) {
   std::string text;
-  append_cursor(text, epoch, position, baseline);
+  append_cursor(text, epoch, position, context);
   return text;
 }
 
 std::string format_cursor(const Cursor& cursor) {
-  std::string text = format_cursor(cursor.epoch, cursor.position, cursor.baseline);
-  if (cursor.gap_told > cursor.position) { text += '~' + std::to_string(cursor.gap_told.value); }
+  std::string text = format_cursor(cursor.epoch, cursor.position, cursor.context);
   if (cursor.left) { text += '-' + std::to_string(*cursor.left); }
   return text;
 }
@@ -49,20 +77,28 @@ std::optional<Cursor> parse_cursor(std::string_view text) {
     const bool is_state = text.starts_with('s');
     const auto baseline = parse_unsigned(text.substr(0, line).substr(is_state ? 1 : 0));
     if (!baseline) { return std::nullopt; }
-    cursor.baseline = {.position = Position{*baseline}, .is_state = is_state};
+    cursor.context.baseline = {.position = Position{*baseline}, .is_state = is_state};
     text = text.substr(line + 1);
   }
   if (const auto tilde = text.find('~'); tilde != std::string_view::npos) {
-    const auto told = parse_unsigned(text.substr(tilde + 1));
-    if (!told) { return std::nullopt; }
-    cursor.gap_told = Position{*told};
+    const auto known = parse_known_losses(text.substr(tilde + 1));
+    if (!known) { return std::nullopt; }
+    cursor.context.known_losses = *known;
     text = text.substr(0, tilde);
   }
   const auto position = parse_unsigned(text);
   if (!position) { return std::nullopt; }
   cursor.position = Position{*position};
-  if (cursor.position >= cursor.baseline.position) { cursor.baseline = {}; }
+  if (cursor.position >= cursor.context.baseline.position) { cursor.context.baseline = {}; }
+  if (cursor.position >= cursor.context.known_losses.to) { cursor.context.known_losses = {}; }
   return cursor;
+}
+
+FromCursor from_cursor(const Cursor& cursor) {
+  return {.epoch = cursor.epoch,
+          .position = cursor.position,
+          .known_losses = cursor.context.known_losses,
+          .baseline = cursor.context.baseline};
 }
 
 }  // namespace weir::broker

@@ -26,6 +26,9 @@ Delivery::Delivery(ReadPlan plan, const ReadStart& start)
     : plan_(std::move(plan)),
       state_(start.state),
       baseline_(start.state.baseline),
+      known_losses_(start.state.known_losses),
+      dates_losses_(start.dates_losses),
+      context_at_start_(context()),
       position_(start.state.after),
       is_placed_(is_placed_at(start)),
       applied_at_start_(start.last_position),
@@ -39,6 +42,7 @@ Delivery::Delivery(ReadPlan plan, const ReadStart& start)
     next_is_known_ = true;
     if (from->offset < start.first_offset) {
       gap_at_start_ = offsets_lost(from->offset, start.first_offset, start.loss);
+      gap_at_start_->context = context_behind_gap();
     }
   } else if (std::holds_alternative<FromLatest>(plan_.from)) {
     next_offset_ = start.next_offset;
@@ -54,6 +58,17 @@ bool Delivery::is_placed_at(const ReadStart& start) const {
   }
   // All events of an entry have the same time, so if an entry was found, everything from it on is wanted.
   return !std::holds_alternative<FromTime>(plan_.from) || start.state.after < start.last_position;
+}
+
+CursorContext Delivery::context() const {
+  // Without their date, known losses would hide later ones.
+  const bool is_dated = dates_losses_ && known_losses_.as_of != raft::Index{};
+  return {.baseline = baseline_, .known_losses = is_dated ? known_losses_ : wire::KnownLosses{}};
+}
+
+CursorContext Delivery::context_behind_gap() const {
+  return {.baseline = baseline_,
+          .known_losses = dates_losses_ ? known_losses_ : wire::KnownLosses{.to = known_losses_.to}};
 }
 
 std::optional<std::uint64_t> Delivery::left() const {
@@ -88,6 +103,7 @@ std::optional<Gap> Delivery::gap_before(const ReadEvent& event) const {
   Gap gap{std::string(*plan_.single_topic()), next_offset_, event.offset.prev()};
   gap.after = event.position.prev();
   gap.cause = LossCause::unknown;
+  gap.context = context_behind_gap();
   return gap;
 }
 
@@ -105,9 +121,7 @@ std::optional<Gap> Delivery::pass_removed(const RemovedRange& removed) {
              .to = {},
              .positions = removed,
              .after = lost_oldest ? removed.to : position_,
-             .told = removed.to,
-             .cause = removed.last.cause,
-             .baseline = baseline_};
+             .cause = removed.last.cause};
 }
 
 Step Delivery::take(std::shared_ptr<const ReadBatch> batch, std::uint64_t now_ms, Room room) {
@@ -115,9 +129,12 @@ Step Delivery::take(std::shared_ptr<const ReadBatch> batch, std::uint64_t now_ms
   has_holes_ = has_holes_ || batch->has_holes;
   single_ = single_ && !batch->spans_partitions;
   applied_at_start_ = std::max(applied_at_start_, batch->complete_at);
+  known_losses_ = batch->next.known_losses;
+  dates_losses_ = dates_losses_ || batch->dates_losses;
   if (const auto& removed = batch->removed) {
     state_ = batch->next;
     step.gap = pass_removed(*removed);
+    if (step.gap) { step.gap->context = context_behind_gap(); }
     return step;
   }
   if (pass(batch->events, room, step)) {
@@ -177,7 +194,7 @@ void Delivery::pass_end(const ReadBatch& batch, std::uint64_t now_ms) {
   // Readers that have come equally far share their reads if they ask for the same (Tail::read), wherever they began.
   // So what is settled is forgotten: removals that lie behind, and the floors once an event has passed them, as all
   // later ones do.
-  if (state_.gap_told <= state_.after) { state_.gap_told = {}; }
+  if (state_.known_losses.to <= state_.after) { state_.known_losses = {}; }
   if (state_.baseline.position <= state_.after) { state_.baseline = {}; }
   if (!batch.events.empty()) {
     state_.offset_floor = {};

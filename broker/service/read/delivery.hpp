@@ -12,6 +12,7 @@
 
 #include "broker/core/ports/reading.hpp"
 #include "broker/service/quota/memory_budget.hpp"
+#include "broker/service/read/cursor.hpp"
 #include "broker/service/read/read_plan.hpp"
 
 namespace weir::broker {
@@ -23,11 +24,10 @@ struct Gap {
   Offset from;
   Offset to;
   std::optional<RemovedRange> positions = {};  ///< if set, the two offsets are unused
-  /// To continue after the gap, read after this position and treat removals up to `told` as reported.
+  /// With `context`, the cursor that continues behind the gap.
   Position after = {};
-  Position told = {};
   LossCause cause = LossCause::retention;  ///< for `topic`, which lost the last of the events
-  Baseline baseline = {};                  ///< of the reader
+  CursorContext context = {};
 };
 
 /// What to deliver from one batch, in this order: the gap, the events, the end.
@@ -49,8 +49,10 @@ class Delivery {
   /// How much to read next, at most `events` and `bytes`.
   [[nodiscard]] ReadLimits limits(std::uint64_t events, std::size_t bytes) const;
   [[nodiscard]] const ReadState& state() const { return state_; }
-  /// For cursors.
-  [[nodiscard]] Baseline baseline() const { return baseline_; }
+  /// For the cursors of the last step, and of position(). It counts the step's gap as reported.
+  [[nodiscard]] CursorContext context() const;
+  /// For a cursor that may reach the reader before a gap does.
+  [[nodiscard]] const CursorContext& context_at_start() const { return context_at_start_; }
   [[nodiscard]] const ReadPlan& plan() const { return plan_; }
   /// The position for cursors: the reader has seen everything up to it. nullopt if no position can express what is
   /// still wanted: the read waits for a future offset or time, or began in the middle of a log entry.
@@ -80,11 +82,16 @@ class Delivery {
   /// The gap that a batch without events reports, unless the reader has heard of it.
   std::optional<Gap> pass_removed(const RemovedRange& removed);
   std::optional<Gap> gap_before(const ReadEvent& event) const;
+  /// For the cursor that continues behind a gap.
+  CursorContext context_behind_gap() const;
   bool is_placed_at(const ReadStart& start) const;
 
   ReadPlan plan_;
   ReadState state_;
   Baseline baseline_;
+  wire::KnownLosses known_losses_;  ///< as in `state_`, which forgets them sooner
+  bool dates_losses_;               ///< the feature level allows them in cursors
+  CursorContext context_at_start_;
   Position position_;
   bool is_placed_;             ///< see position()
   Position applied_at_start_;  ///< where a replay ends

@@ -22,6 +22,8 @@ struct Lineage {
 /// Passes if the positions of `cursor` mean the same in this log as in the one that issued it. Otherwise fails as
 /// epoch_changed, or transiently while there is no epoch.
 [[nodiscard]] Decision check_cursor(const Cursor& cursor, const Lineage& lineage);
+/// The same for the start of a read or a group, which becomes one of the present epoch.
+[[nodiscard]] Decision adopt_cursor(FromCursor& from, const Lineage& lineage);
 
 /// Tells the client where it can start again in `epoch`.
 [[nodiscard]] Failure epoch_changed(std::string detail, std::string_view epoch);

@@ -36,12 +36,7 @@ Decision adopt_cursors(ReadPlan& plan, const Lineage& lineage) {
     if (!holds) { return std::unexpected(std::move(holds.error()).at("until is a cursor of another epoch: ")); }
   }
   auto* const from = std::get_if<FromCursor>(&plan.from);
-  if (from == nullptr) { return {}; }
-  return check_cursor({.epoch = std::exchange(from->epoch, lineage.epoch),
-                       .position = from->position,
-                       .gap_told = from->gap_told,
-                       .baseline = from->baseline},
-                      lineage);
+  return from == nullptr ? Decision{} : adopt_cursor(*from, lineage);
 }
 
 /// True if the read starts after a position that this node has not applied.
@@ -103,7 +98,7 @@ asio::awaitable<std::expected<FromCursor, Failure>> find_group(std::shared_ptr<N
   if (!passed) { co_return std::unexpected(std::move(passed.error())); }
   const auto group = co_await thread->gateway().group(name);
   if (!group) { co_return std::unexpected(no_group(name)); }
-  co_return FromCursor{.epoch = epoch, .position = group->committed, .gap_told = group->gap_told};
+  co_return FromCursor{.epoch = epoch, .position = group->committed, .known_losses = group->known_losses};
 }
 
 }  // namespace
@@ -197,9 +192,9 @@ Tail::Waiting Subscription::watch(Tail::Wake wake) {
   return tail().wait(delivery_.state().after, std::move(wake));
 }
 
-std::string Subscription::cursor() const {
+std::string Subscription::cursor(const CursorContext& context) const {
   const auto position = delivery_.position();
-  return position ? format_cursor(epoch_, *position, delivery_.baseline()) : std::string{};
+  return position ? format_cursor(epoch_, *position, context) : std::string{};
 }
 
 }  // namespace weir::broker

@@ -64,7 +64,8 @@ class Subscription : public std::enable_shared_from_this<Subscription> {
   /// True for an endless stream that has caught up once: it shares its reads with others.
   [[nodiscard]] bool follows() const { return follows_; }
   /// Empty if no cursor can express what is still wanted (Delivery::position).
-  [[nodiscard]] std::string cursor() const;
+  [[nodiscard]] std::string cursor() const { return cursor(delivery_.context()); }
+  [[nodiscard]] std::string cursor(const CursorContext& context) const;
   /// True if this stream must end, because the node was taken out of service or stops.
   [[nodiscard]] bool is_sent_away() const { return thread_->draining() || thread_->goaways() != goaways_at_start_; }
 

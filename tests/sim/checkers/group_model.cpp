@@ -76,10 +76,15 @@ void GroupModel::follow(Log log) {
 /// Workers create the group at the log's beginning, and seek only to positions.
 void GroupModel::put(const wire::GroupChange& asked, Log log) {
   const bool seeks = asked.start == wire::GroupStart::position;
-  const auto start = seeks ? std::optional(broker::Groups::Start{asked.to, asked.to}) : std::nullopt;
+  const auto start = seeks ? std::optional(broker::Groups::Start{.committed = asked.to}) : std::nullopt;
   const wire::Outcome outcome = table_.put(asked, start);
   const auto* const changed = std::get_if<wire::GroupChanged>(&outcome);
   if (changed == nullptr) { return; }
+  if (seeks) {
+    beginning_ = {.at = asked.known_losses.as_of, .is_dated = true};
+  } else if (changed->what == wire::GroupWhat::created) {
+    beginning_ = {.at = log.index, .is_dated = level_ >= wire::Level::dated_losses};
+  }
   if (asked.dead_letters) { max_deliveries_ = asked.dead_letters->max_deliveries; }
   if (!seeks && !lanes_.empty() && asked.order.value_or(order_) == order_) { return; }
   if (seeks) {

@@ -35,6 +35,12 @@ class GroupModel {
   struct Log {
     std::span<const ModelEvent> events;
     std::uint64_t time_ms = 0;
+    raft::Index index;
+  };
+  /// The group needs no gap for what the entries up to `at` removed.
+  struct Beginning {
+    raft::Index at;
+    bool is_dated = false;  ///< then it gets none
   };
 
   GroupModel(Verdict& verdict, Coverage& coverage) : verdict_(verdict), coverage_(coverage) {}
@@ -49,6 +55,10 @@ class GroupModel {
   /// The positions of the events that a lease got, ascending. Requires a lease that the log has granted.
   [[nodiscard]] const std::vector<std::uint64_t>& events_of(std::uint64_t lease) const {
     return leases_.at(lease).events;
+  }
+  /// Empty if the log has not granted this lease, or a seek has ended it.
+  [[nodiscard]] std::optional<Beginning> beginning_for(std::uint64_t lease) const {
+    return lease > revoked_to_ && leases_.contains(lease) ? std::optional(beginning_) : std::nullopt;
   }
   /// The position of an event that workers have yet to finish.
   [[nodiscard]] std::optional<std::uint64_t> unfinished(Log log);
@@ -116,6 +126,7 @@ class GroupModel {
   wire::GroupOrder order_;
   std::uint32_t max_deliveries_ = 0;  ///< 0 = no limit
   std::vector<Lane> lanes_;           ///< empty until the group exists
+  Beginning beginning_;
   std::uint64_t followed_to_ = 0;
   std::map<std::uint64_t, Lease> leases_;
   std::map<std::uint64_t, std::uint64_t> claims_;  ///< the latest lease of each claim id

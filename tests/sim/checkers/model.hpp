@@ -60,7 +60,9 @@ class Model {
   [[nodiscard]] raft::Index applied_index() const { return applied_index_; }
   [[nodiscard]] std::uint64_t time_ms() const { return time_ms_; }
   [[nodiscard]] wire::Level level() const { return level_; }
-  [[nodiscard]] GroupModel::Log log() const { return {.events = events_, .time_ms = time_ms_}; }
+  [[nodiscard]] GroupModel::Log log() const {
+    return {.events = events_, .time_ms = time_ms_, .index = applied_index_};
+  }
 
   /// The event at position p is at index p - 1, even if retention has removed it.
   [[nodiscard]] const std::vector<ModelEvent>& events() const { return events_; }

@@ -8,6 +8,7 @@ namespace {
 
 /// A pattern is of whole topics, unless it names a partition.
 [[nodiscard]] bool is_selected(const broker::Selector& selector, const ModelEvent& event) {
+  if (topic_in(event.topic) == selector.except) { return false; }
   return std::ranges::any_of(selector.patterns, [&event](const broker::Pattern& pattern) {
     return pattern.is_partition() ? pattern.text() == event.topic : pattern.matches(topic_in(event.topic));
   });
@@ -16,11 +17,12 @@ namespace {
 }  // namespace
 
 void ReadChecker::read(std::string reader, broker::Selector selector, const broker::ReadState& from,
-                       const broker::ReadBatch& batch, raft::Index applied) {
+                       const broker::ReadBatch& batch, raft::Index applied, std::shared_ptr<Awareness> awareness) {
   Read read{.reader = std::move(reader),
             .selector = std::move(selector),
             .from = from.after.value,
-            .gap_told = std::max(from.gap_told, batch.next.gap_told).value,
+            .known_losses = from.known_losses,
+            .awareness = std::move(awareness),
             .baseline = from.baseline.position.value,
             .removed = batch.removed,
             .applied_index = applied,
@@ -59,6 +61,17 @@ bool ReadChecker::is_missing(const Read& read, const ModelEvent& event) {
   return is_selected(read.selector, event) && !event.is_gone(read.applied_index);
 }
 
+/// The reader needs no gap for this event, which is gone.
+bool ReadChecker::is_aware(const Read& read, const ModelEvent& event) {
+  const Position position{event.position};
+  if (event.is_compacted && event.position <= read.baseline) { return true; }
+  if (!read.awareness) { return position <= read.known_losses.to && event.is_gone(read.known_losses.as_of); }
+  const auto has_told = [&](const Awareness::Gap& gap) {
+    return gap.range.from <= position && position <= gap.range.to && event.is_gone(gap.applied);
+  };
+  return event.is_gone(read.awareness->began_by) || std::ranges::any_of(read.awareness->gaps, has_told);
+}
+
 void ReadChecker::check(const Read& read) {
   const auto& stored = model_.events();
   if (read.next < read.from) { return fail(read, "goes back to", read.next); }
@@ -77,7 +90,7 @@ void ReadChecker::check(const Read& read) {
       ++given;
     } else if (is_missing(read, event)) {
       return fail(read, "is not given", position);
-    } else if (event.is_needed && position > std::max(read.gap_told, event.is_compacted ? read.baseline : 0)) {
+    } else if (event.is_needed && !is_aware(read, event)) {
       return fail(read, "is not told that retention took", position);
     }
   }
@@ -97,11 +110,23 @@ void ReadChecker::check_gap(const Read& read) {
   if (from.value <= read.from || to < from || to.value > read.applied || !read.events.empty()) {
     return fail(read, "is told a gap that cannot be, up to", to.value);
   }
+  if (read.awareness) { check_news(read, *read.removed, *read.awareness); }
   for (std::uint64_t position = from.value; position <= to.value; ++position) {
     const ModelEvent& event = model_.events()[position - 1];
     if (is_selected(read.selector, event) && event.is_gone(read.applied_index)) { return; }
   }
   fail(read, "is told a gap in which nothing is missing, up to", to.value);
+}
+
+/// Checks that the gap is news to its reader. A floor may pass events that compaction has removed long before, and two
+/// merges may name the same tombstone, so a gap that ends at such an event is believed.
+void ReadChecker::check_news(const Read& read, const broker::RemovedRange& gap, Awareness& awareness) {
+  const ModelEvent& last = model_.events()[gap.to.value - 1];
+  if (!last.is_compacted && last.is_gone(awareness.informed_to)) {
+    fail(read, "is told a gap for what was gone when it began or was last told, up to", gap.to.value);
+  }
+  awareness.informed_to = read.applied_index;
+  awareness.gaps.push_back({.range = gap, .applied = read.applied_index});
 }
 
 }  // namespace weir::sim

@@ -1,8 +1,9 @@
 // Compares what readers get with the model: only committed events, in order, none twice, and none skipped except those
-// that retention removed, which the reader is told. One thread.
+// that were removed. A reader gets a gap exactly when it has missed one that was there when it began. One thread.
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -14,11 +15,23 @@ namespace weir::sim {
 
 class ReadChecker {
  public:
+  /// What a reader knows of removals by its own history, whatever its cursor says.
+  struct Awareness {
+    struct Gap {
+      broker::RemovedRange range;
+      raft::Index applied;
+    };
+    raft::Index began_by;     ///< it has not asked for what the entries up to here removed
+    raft::Index informed_to;  ///< a gap for what the entries up to here removed is needless
+    std::vector<Gap> gaps;
+  };
+
   ReadChecker(Verdict& verdict, const Model& model) : verdict_(verdict), model_(model) {}
 
   /// `from` is where the read began, without floors and skips. `applied` is what the node had applied at the end.
+  /// Without `awareness`, the known losses of `from` are believed.
   void read(std::string reader, broker::Selector selector, const broker::ReadState& from,
-            const broker::ReadBatch& batch, raft::Index applied);
+            const broker::ReadBatch& batch, raft::Index applied, std::shared_ptr<Awareness> awareness = {});
   void after();
 
  private:
@@ -34,7 +47,8 @@ class ReadChecker {
     std::string reader;
     broker::Selector selector;
     std::uint64_t from = 0;
-    std::uint64_t gap_told = 0;  ///< the reader knows of all gaps up to here
+    wire::KnownLosses known_losses;
+    std::shared_ptr<Awareness> awareness;
     std::uint64_t baseline = 0;  ///< it needs no tombstone up to here
     std::optional<broker::RemovedRange> removed;
     raft::Index applied_index;
@@ -46,8 +60,10 @@ class ReadChecker {
 
   void check(const Read& read);
   void check_gap(const Read& read);
+  void check_news(const Read& read, const broker::RemovedRange& gap, Awareness& awareness);
   void fail(const Read& read, const std::string& what, std::uint64_t position);
   [[nodiscard]] static bool is_missing(const Read& read, const ModelEvent& event);
+  [[nodiscard]] static bool is_aware(const Read& read, const ModelEvent& event);
   [[nodiscard]] static bool is_same(const Event& event, const ModelEvent& stored);
 
   Verdict& verdict_;

@@ -98,8 +98,10 @@ void TableReader::start() {
 void TableReader::read(SimNode& node) {
   broker::From from = beginning_;
   if (state_) {
-    from = broker::FromCursor{
-        .epoch = node.node().status().epoch, .position = state_->after, .gap_told = {}, .baseline = state_->baseline};
+    from = broker::FromCursor{.epoch = node.node().status().epoch,
+                              .position = state_->after,
+                              .known_losses = state_->known_losses,
+                              .baseline = state_->baseline};
   }
   node.node().start_read(selector_, from, [this, &node, attempt = ++attempt_](const auto& started) {
     if (!started) { return; }

@@ -1,6 +1,7 @@
 #include "tests/sim/workload/worker.hpp"
 
 #include <algorithm>
+#include <memory>
 #include <span>
 #include <string>
 #include <utility>
@@ -93,6 +94,10 @@ std::optional<wire::GroupChange> Worker::draw_put(const broker::Group& group, co
   const std::uint64_t near = dice_.chance(1, 2) ? group.committed().value : state.last_position().value;
   put.start = wire::GroupStart::position;
   put.to = Position{near - std::min<std::uint64_t>(near, dice_.below(20))};
+  if (state.dates_losses() && put.to < state.last_position() && dice_.chance(1, 2)) {
+    // The cursor of a reader that has just begun.
+    put.known_losses = {.to = state.last_position(), .as_of = state.topics().last_loss()};
+  }
   return put;
 }
 
@@ -165,8 +170,29 @@ void Worker::claimed(const wire::GroupChange& asked, const wire::GroupChanged& l
            .done_to = 0,
            .is_redelivery = lease.deliveries > 0,
            .has_results = dice_.chance(1, 2)};
+  if (SimNode& node = *world_.nodes[dice_.below(world_.nodes.size())]; node.ready() && !is_healed_) {
+    node.later(dice_.between(100, 5'000),
+               [this, &node, number = lease.lease, events = *lease.handed_out] { look_for_gap(node, number, events); });
+  }
   // Some workers take longer than their lease.
   go_on(misbehaves(3) ? asked.lease_ms + dice_.between(0, 500) : dice_.between(1, is_healed_ ? 5 : 200));
+}
+
+void Worker::look_for_gap(SimNode& node, std::uint64_t lease, const wire::HandedOut& events) {
+  const broker::LocalState& state = node.node().state();
+  const auto beginning = world_.checkers->groups.beginning_for(lease);
+  const broker::ReadState from{.after = std::ranges::min(events.parts, {}, &wire::GroupPart::from).from,
+                               .known_losses = events.known_losses};
+  const bool lags = state.last_position() < from.after || state.topics().last_loss() < from.known_losses.as_of;
+  if (!beginning || lags || !state.dates_losses()) { return; }
+  const auto awareness = std::make_shared<ReadChecker::Awareness>();
+  awareness->began_by = beginning->at;
+  awareness->informed_to = beginning->is_dated ? beginning->at : raft::Index{};
+  const broker::Selector selector = broker::group_selector(kWorkersGroup, events.patterns, events.dead_letter_topic);
+  node.node().read(selector, from, {.events_max = 5}, [this, &node, selector, from, awareness](const auto& batch) {
+    if (!batch) { return; }
+    world_.checkers->readers.read("of a lease", selector, from, *batch, node.node().state().applied_index(), awareness);
+  });
 }
 
 }  // namespace weir::sim

@@ -45,6 +45,8 @@ class Worker {
   [[nodiscard]] wire::GroupChange draw_for_lease();
   void answered(std::uint64_t number, const wire::GroupChange& asked, const wire::Outcome& outcome);
   void claimed(const wire::GroupChange& asked, const wire::GroupChanged& lease);
+  /// Reads the beginning of a lease as a broker does for its worker, to see whether it gets a gap.
+  void look_for_gap(SimNode& node, std::uint64_t lease, const wire::HandedOut& events);
 
   World& world_;
   Dice dice_;

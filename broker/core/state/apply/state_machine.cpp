@@ -88,7 +88,9 @@ std::optional<Applied> StateMachine::go_on(std::size_t looks) {
 
 bool StateMachine::follow_up(std::size_t looks) {
   const auto forget_forever = [this](TopicId topic) { tables_.ids.forget_forever(topic); };
-  return tables_.topics.follow_defaults({.index = applied_index_, .time_ms = time_ms_}, looks, forget_forever) &&
+  return tables_.topics.follow_defaults(
+             {.index = applied_index_, .time_ms = time_ms_, .packed_to = tables_.packs.last_position()}, looks,
+             forget_forever) &&
          applying_->reasons.go_on(*this, tables_.groups, looks);
 }
 
@@ -140,8 +142,9 @@ wire::Outcome StateMachine::change(const wire::TopicChange& asked) {
   if (auto refused = has_configs ? tables_.kafka.notes.refuse(asked, tables_.topics) : std::nullopt) {
     return *std::move(refused);
   }
-  wire::Outcome outcome =
-      tables_.topics.change(asked, {.index = applied_index_, .time_ms = level() >= wire::Level::packs ? time_ms_ : 0});
+  wire::Outcome outcome = tables_.topics.change(asked, {.index = applied_index_,
+                                                        .time_ms = level() >= wire::Level::packs ? time_ms_ : 0,
+                                                        .packed_to = tables_.packs.last_position()});
   if (auto* changed = std::get_if<wire::TopicChanged>(&outcome)) {
     const TopicId topic = *tables_.topics.find(asked.topic);
     if (tables_.topics[topic].forever_from == raft::Index{}) { tables_.ids.forget_forever(topic); }
@@ -280,6 +283,9 @@ void StateMachine::remove_replays(std::string_view group) {
 void StateMachine::raise_level(wire::Level level) {
   tables_.levels.raise(level, applied_index_);
   tables_.groups.raise(level);
+  if (level_since(wire::Level::dated_losses) == applied_index_) {
+    tables_.topics.date_earlier_losses(applied_index_, tables_.packs.last_position());
+  }
   // What was removed before there were packs may still be on the disks.
   if (tables_.topics.some_removed_to() != Position{} || tables_.topics.live_count() < tables_.topics.size()) {
     note_removal();
@@ -297,10 +303,10 @@ void StateMachine::retain(const wire::RetainEntry& entry) {
   for (const auto& floor : entry.floors) {
     const auto topic = tables_.topics.find(floor.topic);
     if (topic && has_packs && floor.removed_to != Position{}) {
-      tables_.topics.raise_floor(*topic, floor);
+      tables_.topics.raise_floor(*topic, floor, applied_index_);
     } else if (topic && tables_.packs.packed_to() == raft::Index{}) {
       // After a cut, only some members would have the rows that say what goes.
-      tables_.topics.raise_floor(*topic, std::min(floor.first_offset, events().next_offset(*topic)));
+      tables_.topics.raise_floor(*topic, std::min(floor.first_offset, events().next_offset(*topic)), applied_index_);
     }
   }
   tables_.ids.forget_claims_before(std::min(entry.claims_before, applied_index_));
@@ -392,7 +398,7 @@ void StateMachine::compact(const wire::Compaction& compaction) {
   for (const wire::LostTombstone& lost : compaction.tombstones) {
     const auto topic = tables_.topics.find(lost.topic);
     if (topic && tables_.topics[*topic].has_holes && lost.position <= tables_.packs.last_position()) {
-      tables_.topics.lose_tombstone(*topic, lost.position);
+      tables_.topics.lose_tombstone(*topic, lost.position, applied_index_);
     }
   }
 }

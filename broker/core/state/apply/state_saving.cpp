@@ -69,6 +69,7 @@ std::expected<void, std::string> StateMachine::restore(std::string_view state) {
       (has_packs && tables_.packs.packed_to() >= applied_index_)) {
     return unusable_state("its tables do not fit together");
   }
+  tables_.topics.date_earlier_losses(level_since(wire::Level::dated_losses).value_or(applied_index_), {});
   if (has_packs) {
     tables_.senders.take(tables_.topics.defaults());
     tables_.ids.pack_claims(tables_.packs.packed_to());

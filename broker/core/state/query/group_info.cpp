@@ -67,7 +67,7 @@ GroupInfo describe(std::string name, const Group& group, std::uint64_t now_ms) {
                  .patterns = group.patterns,
                  .committed = group.committed(),
                  .frontier = group.frontier,
-                 .gap_told = group.gap_told,
+                 .known_losses = group.known_losses,
                  .generation = group.generation,
                  .leases = {},
                  .dead_letters = group.dead_letters,

@@ -39,7 +39,7 @@ struct GroupInfo {
   std::vector<std::string> patterns;
   Position committed;
   Position frontier = {};
-  Position gap_told;
+  wire::KnownLosses known_losses = {};
   std::uint64_t generation = 0;
   std::vector<GroupLease> leases;  ///< of workers, in order of position; without those that have expired
   wire::DeadLetters dead_letters = {};

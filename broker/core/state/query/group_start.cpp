@@ -4,21 +4,22 @@
 #include <string>
 #include <vector>
 
-#include "broker/core/state/query/topic_search.hpp"
+#include "broker/core/state/query/loss_search.hpp"
 
 namespace weir::broker {
 namespace {
 
-/// The position up to which events of matching topics were removed. Apply depends on the result, so the search is
-/// finished in one go. It looks at the topics that the patterns may name, or at those that lost events later than any
-/// matching one, whichever are fewer.
-[[nodiscard]] Position removed_of(const wire::GroupChange& asked, const StateView& state) {
+/// What the matching topics have lost. Apply depends on the result, so the search is finished in one go. It looks at
+/// the topics that the patterns may name, or at those that lost events later than any matching one, whichever are
+/// fewer.
+[[nodiscard]] wire::KnownLosses losses_so_far(const wire::GroupChange& asked, const StateView& state) {
   const Group* known = state.groups().find(asked.group);
   const wire::DeadLetters unchanged = known == nullptr ? wire::DeadLetters{} : known->dead_letters;
   const auto& patterns = asked.patterns.empty() && known != nullptr ? known->patterns : asked.patterns;
   const Selector selector = group_selector(asked.group, patterns, asked.dead_letters.value_or(unchanged).topic);
   std::size_t looks = kAllLooks;
-  return RemovedSearch(state, selector, {}).go_on(looks).value_or(Position{});
+  const Position to = LossSearch(state, selector, {}).go_on(looks).value_or(Position{});
+  return {.to = to, .as_of = state.dates_losses() && to != Position{} ? state.topics().last_loss() : raft::Index{}};
 }
 
 /// The position before the first event at or after the time. Members free the memory of removed and packed events at
@@ -42,13 +43,13 @@ std::expected<std::optional<Groups::Start>, wire::Refused> start_of(const wire::
   switch (asked.start) {
     case wire::GroupStart::keep:
       if (known != nullptr) { return std::nullopt; }
-      return Groups::Start{.committed = {}, .gap_told = removed_of(asked, state)};
+      return Groups::Start{.committed = {}, .known_losses = losses_so_far(asked, state)};
     case wire::GroupStart::earliest:
-      return Groups::Start{.committed = {}, .gap_told = removed_of(asked, state)};
+      return Groups::Start{.committed = {}, .known_losses = losses_so_far(asked, state)};
     case wire::GroupStart::latest:
-      return Groups::Start{.committed = last, .gap_told = last};
+      return Groups::Start{.committed = last, .known_losses = {.to = last}};
     case wire::GroupStart::time:
-      return Groups::Start{.committed = before_time(asked, state), .gap_told = removed_of(asked, state)};
+      return Groups::Start{.committed = before_time(asked, state), .known_losses = losses_so_far(asked, state)};
     case wire::GroupStart::position:
       break;
   }
@@ -59,7 +60,12 @@ std::expected<std::optional<Groups::Start>, wire::Refused> start_of(const wire::
                       .offset = {},
                       .detail = "the cursor lies beyond the end of the log, position " + std::to_string(last.value)});
   }
-  return Groups::Start{.committed = asked.to, .gap_told = {}};
+  const wire::KnownLosses told = state.dates_losses() ? asked.known_losses : wire::KnownLosses{};
+  if (told.to > last || told.as_of > state.topics().last_loss()) {
+    return std::unexpected(
+        wire::refusal(wire::RefusalKind::malformed, "the cursor names removals that this log lacks"));
+  }
+  return Groups::Start{.committed = asked.to, .known_losses = told};
 }
 
 void settle_start(wire::GroupChange& asked, const StateView& state) {

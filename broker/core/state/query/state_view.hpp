@@ -51,6 +51,9 @@ class StateView {
   [[nodiscard]] wire::Level level() const { return tables_.levels.level(); }
   [[nodiscard]] std::optional<raft::Index> level_since(wire::Level level) const { return tables_.levels.since(level); }
 
+  /// Whether all members agree on the entry of each loss, so that a cursor can name one.
+  [[nodiscard]] bool dates_losses() const { return level() >= wire::Level::dated_losses; }
+
   // --- what retention left
   /// No event and no claim before this entry is retained, in the log or in a pack.
   [[nodiscard]] raft::Index first_index() const { return first_index_; }

@@ -200,44 +200,6 @@ void ReverseRowSearch::add_head(TopicId topic) {
   if (heads_.size() > kHeadsMax) { left_out_ = std::max(left_out_, heads_.extract(heads_.begin()).value().first); }
 }
 
-// --- removed events
-
-std::optional<Position> RemovedSearch::go_on(std::size_t& looks) {
-  ways_.go_on(
-      looks, [this](std::size_t& some) { return walk_down(some); },
-      [this](std::size_t& some) { return walk_topics(some); });
-  return result_;
-}
-
-Position RemovedSearch::lost_to(TopicId topic) const {
-  const Topic& lost = state_.topics()[topic];
-  return std::max(lost.removed_to, lost.tombstones_to > baseline_ ? lost.tombstones_to : Position{});
-}
-
-bool RemovedSearch::walk_down(std::size_t& looks) {
-  const auto& removals = state_.topics().removals();
-  auto place = last_ ? removals.lower_bound(*last_) : removals.end();
-  while (place != removals.begin()) {
-    if (looks == 0) { return false; }
-    --looks;
-    last_ = *--place;
-    if (last_->first <= known_) { break; }
-    if (last_->first == lost_to(last_->second) && matches(state_, selector_, last_->second)) {
-      result_ = last_->first;
-      return true;
-    }
-  }
-  result_ = known_;
-  return true;
-}
-
-bool RemovedSearch::walk_topics(std::size_t& looks) {
-  const bool at_end =
-      walk_.go_on(state_, selector_, looks, [this](TopicId topic) { highest_ = std::max(highest_, lost_to(topic)); });
-  if (at_end) { result_ = std::max(known_, highest_); }
-  return at_end;
-}
-
 // --- the last events
 
 LastSearch::LastSearch(const StateView& state, const Selector& selector, std::uint64_t count)

@@ -135,31 +135,6 @@ class ReverseRowSearch {
   bool has_all_heads_ = false;
 };
 
-/// Finds the position up to which matching events were removed.
-class RemovedSearch {
- public:
-  /// Tombstones that compaction has removed count too, if they are behind `baseline`.
-  RemovedSearch(const StateView& state, const Selector& selector, Position known, Position baseline = {})
-      : state_(state), selector_(selector), known_(known), baseline_(baseline) {}
-  /// The highest such position, or `known` if that is higher; nullopt = not known yet.
-  std::optional<Position> go_on(std::size_t& looks);
-
- private:
-  bool walk_down(std::size_t& looks);
-  bool walk_topics(std::size_t& looks);
-  [[nodiscard]] Position lost_to(TopicId topic) const;
-
-  const StateView& state_;
-  const Selector& selector_;
-  Position known_;
-  Position baseline_;
-  std::optional<Topics::Removal> last_;  ///< the latest one that the way down from the highest has looked at
-  Position highest_;                     ///< the highest that the way along the topics has found
-  TopicWalk walk_;
-  TwoWays ways_;
-  std::optional<Position> result_;
-};
-
 /// The last events begin in the row behind `after`. Only its entry knows how its topics alternate.
 struct LastStart {
   Position after;

@@ -75,6 +75,9 @@
 // Version 10 has all that 9 has, and:
 //     the term u64 and the last index u64 of the UploadBound
 //     in a topic, a dedup of 2^64 - 1 for `retained`
+//     in each topic, behind what version 9 ends with: unless `removed to` is 0, the log index of that removal u64; if a
+//        tombstone went, the log index of that u64; if it has holes, Topics::compacted_after u64 (a position)
+//     behind the UploadBound, count of groups whose `gap told` is dated u32, then so many {size u16, name; log index u64}
 //
 // A reader refuses later versions and left-over bytes.
 #pragma once

@@ -205,6 +205,12 @@ constexpr Section kUploadBoundSection{.since = kVersionOfLevel6,
                                             }
                                           }};
 
+/// Their digest is part of that of the groups.
+constexpr Section kLossDatesSection{
+    .since = kVersionOfLevel6,
+    .save = [](const Tables& tables, const BuiltHistory&, ImageWriter& image) { tables.groups.save_loss_dates(image); },
+    .restore = [](ImageReader& image, const RestoreTarget& to) { return to.tables.groups.restore_loss_dates(image); }};
+
 // --- the list
 
 /// In the order of the saved state. A new table comes last, with a new version, and a tag that neither another table
@@ -225,6 +231,7 @@ constexpr std::array kSections{
     kBuiltSection,
     kRulesSection,
     kUploadBoundSection,
+    kLossDatesSection,
 };
 
 constexpr auto kSectionsByTag = [] {

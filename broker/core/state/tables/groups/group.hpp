@@ -55,7 +55,7 @@ struct Group {
   wire::DeadLetters dead_letters = {};  ///< from Level::deliveries on
   wire::GroupOrder order = {};          ///< from Level::dispatch on
   Position frontier;                    ///< up to here, every event is in a range or finished
-  Position gap_told;                    ///< removals up to here need no `gap`: nobody asked for those events
+  wire::KnownLosses known_losses = {};  ///< what was gone when it began, or was last moved
   std::uint64_t generation = 0;
   std::uint64_t last_commit_ms = 0;  ///< from Level::dispatch on; 0 = there was none
   RangeTable ranges;

@@ -102,7 +102,7 @@ wire::GroupChanged Groups::amend(Place place, const wire::GroupChange& asked, st
     group.order = order;
     if (start) {
       group.seek(start->committed);
-      group.gap_told = start->gap_told;
+      group.known_losses = start->known_losses;
     }
     group.follow_settings();
   });

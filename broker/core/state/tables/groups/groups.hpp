@@ -41,7 +41,7 @@ class Groups {
   /// Where a group begins, or where it is moved to: the meaning of `start` in a change.
   struct Start {
     Position committed;
-    Position gap_told;
+    wire::KnownLosses known_losses = {};
   };
   /// How a claim adds a range.
   enum class Growth : std::uint8_t { new_events = 1, split = 2 };
@@ -98,6 +98,11 @@ class Groups {
   [[nodiscard]] bool go_on_saving_deliveries(std::size_t& looks, ImageWriter& image);
   /// Comes after restore().
   [[nodiscard]] bool restore_deliveries(ImageReader& image);
+
+  // --- a third table, from Level::dated_losses on: the dates of their known losses
+  void save_loss_dates(ImageWriter& image) const;
+  /// Comes after restore().
+  [[nodiscard]] bool restore_loss_dates(ImageReader& image);
 
  private:
   using Place = std::map<std::string, Group, std::less<>>::iterator;

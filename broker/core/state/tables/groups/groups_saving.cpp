@@ -16,6 +16,8 @@ constexpr std::size_t kCommitBytes = 8 + 8;
 /// The same for the second table: a group without its name, and a range without its reason.
 constexpr std::size_t kDeliveriesBytesMin = 2 + 4;
 constexpr std::size_t kRangeBytesMin = 2 + 1 + 4 + 4 + 6 * 8 + 2;
+/// And for the third: a group without its name.
+constexpr std::size_t kLossDateBytesMin = 2 + 8;
 /// What one look (Turns) saves.
 constexpr std::size_t kCommitsPerLook = 8;
 
@@ -25,7 +27,7 @@ void save_beginning(ImageWriter& image, const std::string& name, const Group& gr
   image.number(static_cast<std::uint32_t>(group.patterns.size()));
   for (const auto& pattern : group.patterns) { image.sized_text(pattern); }
   image.number(position.value);
-  image.number(group.gap_told.value);
+  image.number(group.known_losses.to.value);
   image.number(group.generation);
 }
 
@@ -57,7 +59,7 @@ void save_head(ImageWriter& image, const std::string& name, const Group& group) 
     group.patterns.emplace_back(image.text(image.u16()));
   }
   group.frontier = Position{image.u64()};
-  group.gap_told = Position{image.u64()};
+  group.known_losses.to = Position{image.u64()};
   group.generation = image.u64();
   const bool has_rows = image.version() >= kVersionWithPacks;
   if (!(has_rows ? restore_settings(image, group) : restore_whole_ranges(image, group))) { return false; }
@@ -199,6 +201,27 @@ bool Groups::restore_deliveries(ImageReader& image) {
   return fits;
 }
 
+// --- the third table
+
+void Groups::save_loss_dates(ImageWriter& image) const {
+  const auto is_dated = [](const auto& row) { return row.second.known_losses.as_of != raft::Index{}; };
+  image.number(static_cast<std::uint32_t>(std::ranges::count_if(groups_, is_dated)));
+  for (const auto& row : groups_) {
+    if (!is_dated(row)) { continue; }
+    image.sized_text(row.first);
+    image.number(row.second.known_losses.as_of.value);
+  }
+}
+
+bool Groups::restore_loss_dates(ImageReader& image) {
+  for (std::uint32_t left = image.count(kLossDateBytesMin); left > 0; --left) {
+    const auto place = groups_.find(image.text(image.u16()));
+    if (place == groups_.end()) { return false; }
+    alter(place, [&image](Group& group) { group.known_losses.as_of = raft::Index{image.u64()}; });
+  }
+  return true;
+}
+
 // --- totals
 
 void Groups::take_out(const std::string& name, const Group& group) {
@@ -230,6 +253,8 @@ Groups::Totals Groups::totals_of(const std::string& name, const Group& group) co
     save_head(image, name, group);
     image.number(group.commits.digest());
     image.number(group.ranges.totals().digest());
+    // Below Level::dated_losses there is no date, and the digest is that of the earlier release.
+    if (group.known_losses.as_of != raft::Index{}) { image.number(group.known_losses.as_of.value); }
     const std::size_t rest = name.size() + group.ranges.totals().bytes() + (group.commits.all().size() * kCommitBytes);
     return {.digest = xxh3(image.content()), .bytes = image.content().size() + rest, .ranges = group.ranges.size()};
   }

@@ -141,18 +141,6 @@ TopicRule Topics::rule_as_of(std::uint64_t entry, TopicId topic) const {
   return earlier == nullptr ? topics_[topic.value].rule() : *earlier;
 }
 
-TopicLoss Topics::loss(TopicId topic, Position known) const {
-  const Topic& lost = topics_[topic.value];
-  const bool was_ever_deleted = lost.claims_before != raft::Index{};
-  LossCause cause = LossCause::unknown;
-  if (lost.removed || lost.deleted_to == lost.removed_to) {
-    cause = LossCause::deleted;
-  } else if (!was_ever_deleted || (lost.deleted_to && *lost.deleted_to <= known)) {
-    cause = LossCause::retention;
-  }
-  return {.topic = lost.name, .cause = cause, .first_offset = lost.first_offset, .to = lost.removed_to};
-}
-
 // --- changes
 
 TopicId Topics::find_or_create(std::string_view name, raft::Index index) {
@@ -284,11 +272,13 @@ wire::TopicChanged Topics::remove(TopicId topic, When when) {
   before_new_rule(topic);
   const Topic& known = topics_[topic.value];
   const Offset end = events_.next_offset(topic);
-  raise_floor(topic, {.topic = {},
-                      .first_offset = end,
-                      .from = known.first_offset,
-                      .removed_to = known.last_position,
-                      .bytes = known.bytes});
+  raise_floor(topic,
+              {.topic = {},
+               .first_offset = end,
+               .from = known.first_offset,
+               .removed_to = known.last_position,
+               .bytes = known.bytes},
+              when.index);
   topics_[topic.value].claims_before = when.index;
   topics_[topic.value].last_time_ms = 0;
   amend(topic, {}, Presence::removed, when);
@@ -311,6 +301,10 @@ void Topics::amend(TopicId topic, const wire::TopicSettings& own, Presence prese
   }
   count_settings(amended, ~std::uint64_t{0});
   if (settings.dedup_ms != amended.settings.dedup_ms) { amended.ids_from_ms = amended.rule().ids_from(when.time_ms); }
+  // A round that was surveyed before may still be on its way into the log, unless no topic was ever compacted.
+  if (settings.compact == true && amended.settings.compact != true && has_holes_) {
+    amended.compacted_after = std::max(amended.compacted_after, when.packed_to);
+  }
   amended.settings = settings;
   amended.inherited = inherited_of(own, settings);
   amended.has_holes = amended.has_holes || settings.compact == true;
@@ -355,8 +349,8 @@ void Topics::add(const EntryRow& row) {
   events_.add(row);
 }
 
-void Topics::raise_floor(TopicId topic, Offset first_offset) {
-  if (first_offset > topics_[topic.value].first_offset) { raise_floor(topic, floor_at(topic, first_offset)); }
+void Topics::raise_floor(TopicId topic, Offset first_offset, raft::Index index) {
+  if (first_offset > topics_[topic.value].first_offset) { raise_floor(topic, floor_at(topic, first_offset), index); }
 }
 
 wire::Floor Topics::floor_at(TopicId topic, Offset first_offset) const {
@@ -373,7 +367,7 @@ wire::Floor Topics::floor_at(TopicId topic, Offset first_offset) const {
           .bytes = events_.kept_bytes(topic) - events_.bytes_from(topic, first_offset)};
 }
 
-void Topics::raise_floor(TopicId topic, const wire::Floor& floor) {
+void Topics::raise_floor(TopicId topic, const wire::Floor& floor, raft::Index index) {
   Topic& raised = topics_[topic.value];
   const Offset next = events_.next_offset(topic);
   if (floor.from != raised.first_offset || floor.first_offset <= floor.from || floor.first_offset > next) { return; }
@@ -382,28 +376,15 @@ void Topics::raise_floor(TopicId topic, const wire::Floor& floor) {
   raised.first_offset = floor.first_offset;
   raised.bytes -= floor.first_offset == next ? raised.bytes : std::min(raised.bytes, floor.bytes);
   events_.raise_floor(topic, floor.first_offset);
-  set_loss(topic, &Topic::removed_to, floor.removed_to);
+  unlist_losses(topic);
+  raised.removed_to = floor.removed_to;
+  raised.removed_at = index;
+  list_losses(topic);
 }
 
 void Topics::before_new_rule(TopicId topic) {
   before_change(topic);
   history_.before_change(topic, topics_[topic.value].rule());
-}
-
-void Topics::lose_tombstone(TopicId topic, Position position) {
-  const Position before = topics_[topic.value].tombstones_to;
-  if (position <= before) { return; }
-  before_change(topic);
-  tombstone_sum_ += position - before;
-  set_loss(topic, &Topic::tombstones_to, position);
-}
-
-void Topics::set_loss(TopicId topic, Position Topic::* loss, Position to) {
-  Topic& lost = topics_[topic.value];
-  removals_.erase({std::exchange(lost.*loss, to), topic});
-  for (const Position position : {lost.removed_to, lost.tombstones_to}) {
-    if (position != Position{}) { removals_.emplace(position, topic); }
-  }
 }
 
 }  // namespace weir::broker

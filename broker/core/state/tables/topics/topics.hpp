@@ -2,6 +2,7 @@
 // Runs on the core strand. Deterministic.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -49,6 +50,10 @@ struct Topic {
   std::uint64_t bytes = 0;        ///< of the bodies that are retained, in packs and in the log
   std::uint64_t ids_from_ms = 0;  ///< ids from before this log time had left a window that the topic once had
   Position tombstones_to = {};    ///< the last tombstone of a deleted key that compaction has removed
+  /// Read these three through the functions of Topics that have their names.
+  raft::Index removed_at = {};
+  raft::Index tombstones_at = {};
+  Position compacted_after = {};
 
   [[nodiscard]] wire::TopicSettings own_settings() const;
   [[nodiscard]] TopicRule rule() const {
@@ -114,7 +119,7 @@ class Topics {
   /// Whether an event of this row is not below its topic's floor.
   [[nodiscard]] bool keeps(const EntryRow& row) const;
 
-  // --- what retention took
+  // --- what they have lost (topics_losses.cpp)
   using Removal = std::pair<Position, TopicId>;
   /// Topic::removed_to and Topic::tombstones_to of each topic, unless they are 0; ascending.
   [[nodiscard]] const std::set<Removal>& removals() const { return removals_; }
@@ -125,8 +130,22 @@ class Topics {
   /// How many events have been removed. What was found out about removals holds while this stays the same, even if a
   /// snapshot has replaced the state.
   [[nodiscard]] std::uint64_t removal_count() const;
-  /// The same, but it also changes when tombstones are removed.
-  [[nodiscard]] std::uint64_t loss_count() const { return removal_count() + tombstone_sum_; }
+  /// The last entry that removed events or tombstones. All that one entry removes goes in the same turn.
+  [[nodiscard]] raft::Index last_loss() const { return last_loss_; }
+  /// The losses up to this entry have no date of their own. They count as its losses.
+  [[nodiscard]] raft::Index undated_to() const { return undated_to_; }
+  /// The entry that last raised the topic's floor, and the one that last removed a tombstone of a deleted key.
+  [[nodiscard]] raft::Index removed_at(TopicId topic) const { return std::max((*this)[topic].removed_at, undated_to_); }
+  [[nodiscard]] raft::Index tombstones_at(TopicId topic) const {
+    return std::max((*this)[topic].tombstones_at, undated_to_);
+  }
+  /// A cleaning round that did not know the topic as compacted has reached this position at most.
+  [[nodiscard]] Position compacted_after(TopicId topic) const {
+    return std::max((*this)[topic].compacted_after, undated_position_);
+  }
+  using DatedLoss = std::pair<raft::Index, TopicId>;
+  /// The entry of each topic's latest loss; ascending. Undated ones may be missing.
+  [[nodiscard]] const std::set<DatedLoss>& latest_losses() const { return latest_losses_; }
 
   // --- rules as of earlier entries
   /// RuleHistory::keep.
@@ -138,6 +157,7 @@ class Topics {
   struct When {
     raft::Index index;
     std::uint64_t time_ms = 0;  ///< 0 below Level::packs, where a longer window brings ids back
+    Position packed_to = {};    ///< PackTable::last_position
   };
   /// The topic that events for this name go to. Creates it, or brings it back, if need be.
   TopicId find_or_create(std::string_view name, raft::Index index);
@@ -147,16 +167,19 @@ class Topics {
   /// remembers ids forever. False: `looks` did not suffice.
   [[nodiscard]] bool follow_defaults(When when, std::size_t looks, const std::function<void(TopicId)>& forever_ended);
   /// Compaction has removed the tombstone of a deleted key.
-  void lose_tombstone(TopicId topic, Position position);
+  void lose_tombstone(TopicId topic, Position position, raft::Index index);
+  /// All losses so far count as those of this entry, and compaction as turned on when the packs ended at this
+  /// position. Members that have restored them from a state without dates then agree with the others.
+  void date_earlier_losses(raft::Index index, Position packed_to);
   /// For events that are about to be added (EventIndex::make_room).
   void make_room(TopicId topic) { events_.make_room(topic); }
   /// An entry stored events. Requires a row that EventIndex::add accepts.
   void add(const EntryRow& row);
   /// Events below `first_offset` are no longer retained. Has no effect if the floor is as high already.
   /// Requires that the index has the rows of the events that go.
-  void raise_floor(TopicId topic, Offset first_offset);
+  void raise_floor(TopicId topic, Offset first_offset, raft::Index index);
   /// The same by a floor that says what it removes. Has no effect unless it begins where the topic does.
-  void raise_floor(TopicId topic, const wire::Floor& floor);
+  void raise_floor(TopicId topic, const wire::Floor& floor, raft::Index index);
   /// The floor that removes the events below `first_offset`. Requires that some go, and that the index has their rows.
   [[nodiscard]] wire::Floor floor_at(TopicId topic, Offset first_offset) const;
   /// EventIndex::drop_before.
@@ -202,8 +225,9 @@ class Topics {
   /// The only function that changes settings or presence, and with them what is counted over all topics.
   void amend(TopicId topic, const wire::TopicSettings& own, Presence presence, When when);
   void count_settings(const Topic& topic, std::uint64_t more);
-  /// The only function that changes Topic::removed_to and Topic::tombstones_to.
-  void set_loss(TopicId topic, Position Topic::* loss, Position to);
+  /// Call these before and after a change of what a topic has lost.
+  void unlist_losses(TopicId topic);
+  void list_losses(TopicId topic);
   /// Called before anything changes that is saved of a topic.
   void before_change(TopicId topic);
   /// The same if its rule changes too.
@@ -214,6 +238,10 @@ class Topics {
   std::map<std::string, TopicId, std::less<>> by_name_;
   EventIndex events_;
   std::set<Removal> removals_;
+  std::set<DatedLoss> latest_losses_;
+  raft::Index last_loss_;
+  raft::Index undated_to_;
+  Position undated_position_;
   std::uint64_t kept_event_count_ = 0;
   std::uint64_t settings_digest_ = 0;
   std::size_t removed_count_ = 0;
@@ -222,7 +250,6 @@ class Topics {
   std::size_t partitioned_count_ = 0;
   std::size_t later_partition_count_ = 0;  ///< without those that were removed
   bool has_holes_ = false;
-  std::uint64_t tombstone_sum_ = 0;  ///< of Topic::tombstones_to
   Defaults defaults_;
   /// While an entry is applied: topics whose names begin with `prefix` may lack their defaults from `next` on.
   struct Unfollowed {

@@ -10,7 +10,7 @@ namespace {
 
 /// What the record of a topic takes without its name.
 constexpr std::size_t kTopicRecordMin = 2 + 4 * 8;
-constexpr std::size_t kTopicRecordMax = 136;
+constexpr std::size_t kTopicRecordMax = 160;
 
 /// Bits of the byte that says what follows a topic. The lowest four stand for its settings.
 constexpr unsigned kHasClaimsBefore = 16;
@@ -51,13 +51,25 @@ void save_compaction(const Topic& topic, ImageWriter& image) {
   if (topic.has_holes) { image.number(topic.tombstones_to.value); }
 }
 
-/// Returns Topic::tombstones_to.
-[[nodiscard]] Position restore_compaction(Topic& topic, ImageReader& image) {
+void restore_compaction(Topic& topic, ImageReader& image) {
   const unsigned bits = image.u8();
   topic.inherited = static_cast<std::uint8_t>(bits % (1U << kCompactShift));
   topic.settings.compact = compact_of((bits & ~kHasHoles) >> kCompactShift);
   topic.has_holes = (bits & kHasHoles) != 0;
-  return Position{topic.has_holes ? image.u64() : 0};
+  if (topic.has_holes) { topic.tombstones_to = Position{image.u64()}; }
+}
+
+void save_loss_dates(const Topics& topics, TopicId id, ImageWriter& image) {
+  const Topic& topic = topics[id];
+  if (topic.removed_to != Position{}) { image.number(topics.removed_at(id).value); }
+  if (topic.tombstones_to != Position{}) { image.number(topics.tombstones_at(id).value); }
+  if (topic.has_holes) { image.number(topics.compacted_after(id).value); }
+}
+
+void restore_loss_dates(Topic& topic, ImageReader& image) {
+  if (topic.removed_to != Position{}) { topic.removed_at = raft::Index{image.u64()}; }
+  if (topic.tombstones_to != Position{}) { topic.tombstones_at = raft::Index{image.u64()}; }
+  if (topic.has_holes) { topic.compacted_after = Position{image.u64()}; }
 }
 
 }  // namespace
@@ -142,6 +154,7 @@ void Topics::save(TopicId id, ImageWriter& image, std::uint16_t version) const {
     image.number(topic.partitions);
     save_compaction(topic, image);
   }
+  if (version >= kVersionOfLevel6) { save_loss_dates(*this, id, image); }
 }
 
 std::size_t Topics::saved_bytes_max() const {
@@ -156,23 +169,22 @@ bool Topics::restore(ImageReader& image, Position last_position) {
     topic.name = image.text(image.u16());
     topic.last_time_ms = image.u64();
     topic.first_offset = Offset{image.u64()};
-    const Position removed_to{image.u64()};
+    topic.removed_to = Position{image.u64()};
     next_offsets.emplace_back(image.u64());
     kept_event_count_ += next_offsets.back() - topic.first_offset;
     if (image.version() >= 2) { restore_settings(topic, image); }
-    Position tombstones_to;
     if (has_totals_) {
       topic.last_position = Position{image.u64()};
       topic.bytes = image.u64();
       topic.partitions = std::max<std::uint16_t>(1, image.u16());
-      tombstones_to = restore_compaction(topic, image);
+      restore_compaction(topic, image);
     }
+    if (image.version() >= kVersionOfLevel6) { restore_loss_dates(topic, image); }
     count_settings(topic, 1);
     by_name_.emplace(topic.name, TopicId{topics_.size()});
     name_bytes_ += topic.name.size();
     topics_.push_back(std::move(topic));
-    set_loss(TopicId{topics_.size() - 1}, &Topic::removed_to, removed_to);
-    lose_tombstone(TopicId{topics_.size() - 1}, tombstones_to);
+    list_losses(TopicId{topics_.size() - 1});
   }
   events_.resume(last_position, next_offsets);
   return by_name_.size() == topics_.size();
