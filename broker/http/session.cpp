@@ -17,6 +17,7 @@
 #include "broker/http/routes/leader_route.hpp"
 #include "broker/http/routes/min_cursor.hpp"
 #include "broker/http/routes/route.hpp"
+#include "broker/http/routes/route_parts.hpp"
 #include "broker/http/websocket/websocket.hpp"
 #include "broker/runtime/hop.hpp"
 #include "broker/runtime/log.hpp"
@@ -237,6 +238,7 @@ asio::awaitable<Next> serve_request(SharedConnection connection, SharedEncoders 
   } else if (match->route->is(kReadsReplica) && request->field(kMinCursorHeader)) {
     response = co_await await_min_cursor(connection->thread_ptr(), request);
   }
+  if (!response && match->route->is(kReadsTables)) { response = co_await await_tables(connection); }
   if (!response) { response = co_await match->route->operation->handle(connection, request, std::move(match->name)); }
   if (match) { response = checked_answer(*connection, *request, *match->route, *std::move(response)); }
   forget_body(*connection, *request);

@@ -55,6 +55,8 @@ inline constexpr Traits kReturnsEvents = 8U;  ///< like a GET, its response is w
 inline constexpr Traits kUpgrades = 16U;      ///< may become a WebSocket
 inline constexpr Traits kHealthCheck = 32U;   ///< served beyond the limit of connections
 inline constexpr Traits kReadsReplica = 64U;  ///< served from this node's replica, so `Weir-Min-Cursor` applies
+/// Reads this node's tables itself, so it waits until they are whole after a start. open_read() does so for events.
+inline constexpr Traits kReadsTables = 128U;
 
 struct Route {
   std::string_view name;  ///< the label in metrics, and the operationId

@@ -5,6 +5,7 @@
 #include "broker/http/api/publish_request.hpp"
 #include "broker/http/message/query.hpp"
 #include "broker/runtime/hop.hpp"
+#include "broker/service/session/barrier.hpp"
 
 namespace weir::broker::http {
 
@@ -33,6 +34,15 @@ std::uint32_t timeout_in(std::string_view query, std::uint32_t default_ms) {
     query.remove_prefix(std::min(end + 1, query.size()));
   }
   return default_ms;
+}
+
+boost::asio::awaitable<std::optional<Response>> await_tables(std::shared_ptr<Connection> connection) {
+  const std::uint32_t timeout_ms = connection->thread().limits().publish_timeout_ms;
+  const auto caught_up = co_await await_first_catch_up(connection->thread_ptr(), timeout_ms);
+  if (!caught_up) { co_return to_response(caught_up.error()); }
+  // The rest of the log may have had the first token, or the end of this one.
+  if (!connection->visitor().is_admitted()) { co_return to_response(connection->visitor().refusal()); }
+  co_return std::nullopt;
 }
 
 boost::asio::awaitable<Written> write_for(Connection& connection, WriteContent content, std::uint32_t timeout_ms) {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -22,6 +23,9 @@ namespace weir::broker::http {
 
 /// `timeout=`, whatever else the query has; the route will check it.
 [[nodiscard]] std::uint32_t timeout_in(std::string_view query, std::uint32_t default_ms);
+
+/// For kReadsTables. Empty if the route may be served.
+[[nodiscard]] boost::asio::awaitable<std::optional<Response>> await_tables(std::shared_ptr<Connection> connection);
 
 /// ClientSession::write() for the client of this connection.
 [[nodiscard]] boost::asio::awaitable<Written> write_for(Connection& connection, WriteContent content,

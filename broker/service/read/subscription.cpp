@@ -71,8 +71,8 @@ asio::awaitable<std::expected<ReadStart, StartError>> look_up_start(std::shared_
   co_return start;
 }
 
-/// A node that is ahead may have issued the cursor or created the topic, and after a restart nothing is applied at
-/// first. So this node applies everything committed before it rejects either.
+/// A node that is ahead may have issued the cursor or created the topic. So this node applies everything committed
+/// before it rejects either.
 asio::awaitable<std::expected<ReadStart, Failure>> find_start(std::shared_ptr<NetThread> thread, ReadPlan plan,
                                                               std::string epoch) {
   auto start = co_await look_up_start(thread, plan);
@@ -113,6 +113,12 @@ asio::awaitable<std::expected<OpenedRead, Failure>> open_read(std::shared_ptr<Cl
   if (!met) { co_return std::unexpected(std::move(met.error())); }
   const auto status = co_await thread->status();
   if (status->epoch.empty()) { co_return std::unexpected(not_running()); }
+  if (!status->caught_up) {
+    auto caught_up = co_await await_first_catch_up(thread, plan.timeout_ms);
+    if (!caught_up) { co_return std::unexpected(std::move(caught_up.error())); }
+    // The rest of the log may have had the first token, or the end of this one.
+    if (!session->visitor().is_admitted()) { co_return std::unexpected(session->visitor().refusal()); }
+  }
   if (status->bucket.is_configured) { thread->turns()->expect_slow_reads(); }
   if (auto adopted = adopt_cursors(plan, lineage_of(*status)); !adopted) {
     co_return std::unexpected(std::move(adopted.error()));

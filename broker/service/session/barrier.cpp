@@ -16,4 +16,21 @@ boost::asio::awaitable<std::expected<void, Failure>> pass_barrier(std::shared_pt
   co_return std::unexpected(no_leader(std::move(why)));
 }
 
+boost::asio::awaitable<std::expected<void, Failure>> await_first_catch_up(std::shared_ptr<NetThread> thread,
+                                                                          std::uint32_t timeout_ms) {
+  if (const auto known = thread->known_status(); known && known->caught_up) {
+    co_return std::expected<void, Failure>{};
+  }
+  // The thread's copy may be from just before.
+  NodeStatus status = co_await thread->gateway().status();
+  if (status.caught_up) { co_return std::expected<void, Failure>{}; }
+  auto passed = co_await pass_barrier(thread, timeout_ms);
+  if (passed) { co_return passed; }
+  status = co_await thread->gateway().status();
+  if (!status.leader) { co_return passed; }
+  co_return std::unexpected(behind(status.name + " has just started and is applying its log, at entry " +
+                                   std::to_string(status.applied_index.value) + " of " +
+                                   std::to_string(status.last_index.value) + "; retry, or ask another node"));
+}
+
 }  // namespace weir::broker

@@ -1,4 +1,5 @@
-// Makes sure that this node has applied everything committed, before it reports that something does not exist.
+// Makes sure that this node has applied everything committed: before its first read after a start, and before it
+// reports that something does not exist.
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
@@ -15,5 +16,10 @@ namespace weir::broker {
 /// no_leader after `timeout_ms`. Runs on the net thread.
 [[nodiscard]] boost::asio::awaitable<std::expected<void, Failure>> pass_barrier(std::shared_ptr<NetThread> thread,
                                                                                 std::uint32_t timeout_ms);
+
+/// After a start, a node has only its checkpoint until it has learnt what is committed and applied that. Call this
+/// before any read of its state that passes no barrier. Fails transiently after `timeout_ms`. Runs on the net thread.
+[[nodiscard]] boost::asio::awaitable<std::expected<void, Failure>> await_first_catch_up(
+    std::shared_ptr<NetThread> thread, std::uint32_t timeout_ms);
 
 }  // namespace weir::broker
