@@ -108,7 +108,7 @@ export class Tail {
     let last = "";
     this.#stream = new Stream({
       path: () => this.#path(last === "" ? from : "after:" + (JSON.parse(last).resume ?? JSON.parse(last).cursor)),
-      headers: this.#weir.credentials,
+      headers: {...this.#weir.credentials, Prefer: "full-cursors"},
       take: (line) => {
         if (line.includes('"cursor":"') || line.includes('"resume":"')) last = line;
         this.#lines.push(line);

@@ -14,6 +14,8 @@ namespace {
 
 using std::chrono::milliseconds;
 
+/// A full cursor resumes without a gap for what was gone before the subscription began. Older brokers ignore the query.
+constexpr std::string_view kSubscriptionsTarget = "/v1/ws?prefer=full-cursors";
 /// Events sent ahead: enough to keep a broker writing while credit travels back, few enough for a slow reader.
 constexpr std::uint64_t kCredit = 1'024;
 /// After this time a resumed subscription without new events reports Resumed, even if the broker sent no `caught-up`.
@@ -147,8 +149,8 @@ bool Subscription::given_up() const {
 
 Result<void> Subscription::connect_once() {
   const auto server = client_.members().current();
-  auto socket = WebSocket::connect(server, "/v1/ws", "weir.json.v1", Clock::now() + client_.options().connect_timeout,
-                                   token_, client_.trust());
+  auto socket = WebSocket::connect(server, kSubscriptionsTarget, "weir.json.v1",
+                                   Clock::now() + client_.options().connect_timeout, token_, client_.trust());
   if (!socket) {
     if (socket.error().certificate_refused) { return failure(errc::bad_argument, socket.error().text); }
     const auto& answer = socket.error().answer;
@@ -209,8 +211,9 @@ Result<void> Subscription::handle(const std::string& frame) {
     // A cursor does not say that the read began with an offset, and so in one partition.
     if (json_at(*object, "partition") != nullptr) { options_.partition = json_partition(*object); }
     if (cursor_.empty()) { return advance(cursor); }
-    // A broker that has accepted the cursor has the same events up to it, also if it was restored meanwhile.
-    if (!cursor.empty()) { cursor_.replace(0, epoch_of(cursor_).size(), epoch_of(cursor)); }
+    // A broker that has accepted the cursor has the same events up to it, also if it was restored meanwhile. The
+    // rest of the cursor may not hold in its epoch.
+    if (!cursor.empty() && epoch_of(cursor) != epoch_of(cursor_)) { cursor_ = cursor; }
   } else if (op == "caught-up") {
     if (resuming_) { finish_resuming(0); }
     if (auto advanced = advance(cursor); !advanced) { return advanced; }

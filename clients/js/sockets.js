@@ -29,7 +29,7 @@ class SharedSocket {
     this.token = token;
     this.#probeEvery = Math.min(silenceTimeout / 3, 15_000);
     this.#onEnd = onEnd;
-    this.#socket = new WebSocket(`${origin.replace(/^http/, "ws")}/v1/ws`);
+    this.#socket = new WebSocket(`${origin.replace(/^http/, "ws")}/v1/ws?prefer=full-cursors`);
     this.#socket.onopen = () => this.#begin();
     this.#socket.onmessage = ({data}) => this.#receive(data);
     // A WebSocket that a page's security policy forbids is never closed.

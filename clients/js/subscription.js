@@ -241,8 +241,9 @@ export class Subscription {
 
   async #open() {
     if (this.#until === "latest") this.#until = await this.#end();
-    const prefer = this.#until === undefined ? undefined : {Prefer: "finished"};
-    const exchange = await this.#stream({headers: {Accept: "application/x-ndjson", ...prefer}});
+    // A full cursor resumes without a gap for what was gone before the subscription began.
+    const prefer = this.#until === undefined ? "full-cursors" : "full-cursors, finished";
+    const exchange = await this.#stream({headers: {Accept: "application/x-ndjson", Prefer: prefer}});
     // A stream that breaks before its first event then begins again at the same place.
     this.#cursor ??= exchange.response.headers.get("Weir-Cursor") ?? undefined;
     // A cursor does not say that the read began with an offset, and so in one partition.

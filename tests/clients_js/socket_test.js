@@ -62,7 +62,7 @@ test("a quiet WebSocket is kept, and a silent one is replaced", (t) => inVirtual
   await Promise.all(subscriptions.map((events) => events.next()));
   assert.ok(performance.now() > 5_000 && performance.now() < 6_500, `after ${performance.now()} ms`);
   assert.deepEqual(sockets.map(({url, readyState}) => [url, readyState]),
-      [["wss://a.example/v1/ws", 3], ["wss://b.example/v1/ws", 1]]);
+      [["wss://a.example/v1/ws?prefer=full-cursors", 3], ["wss://b.example/v1/ws?prefer=full-cursors", 1]]);
   await Promise.all(subscriptions.map((events) => events.return()));
 }));
 

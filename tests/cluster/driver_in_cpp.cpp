@@ -166,6 +166,7 @@ class Commands {
       if (!notice) { return failed(notice.error()); }
       if (!*notice) { continue; }
       if (const auto* event = std::get_if<ReceivedEvent>(&**notice)) { texts.emplace_back(event->data); }
+      if (std::holds_alternative<Gap>(**notice)) { texts.emplace_back("gap"); }
       if (std::holds_alternative<CaughtUp>(**notice) && wanted.until.empty()) { break; }
     }
     return {{"texts", texts}};

@@ -79,7 +79,10 @@ const commands = {
 
   async read({topic, until}) {
     const [control, texts] = [new AbortController(), []];
-    const onNotice = ({kind}) => kind === "caught-up" && until === undefined && control.abort();
+    const onNotice = ({kind}) => {
+      if (kind === "gap") texts.push("gap");
+      if (kind === "caught-up" && until === undefined) control.abort();
+    };
     const options = {from: "earliest", until, onNotice, signal: control.signal};
     for await (const {text} of weir.subscribe(topic, options)) texts.push(text);
     return {texts};

@@ -14,7 +14,7 @@ its result, or with `error`, `status`, `reason` and `detail`.
     cancel            id -> cancelled
     get_key           key -> bytes
     get               path -> lines, how many the body has
-    read              until -> texts, from the earliest event; without `until`, until it has caught up
+    read              until -> texts and "gap", from the earliest event; without `until`, until it has caught up
     state             -> texts, of a table where the client has tables
     subscribe         from
     next              -> bytes and trace, or gap (its detail), or resumed
@@ -142,6 +142,8 @@ class Commands:
         while notice := await following(notices):
             if isinstance(notice, weir.Event):
                 texts.append(notice.data)
+            elif isinstance(notice, weir.Gap):
+                texts.append("gap")
             elif isinstance(notice, weir.CaughtUp) and "until" not in command:
                 subscription.close()
         return {"texts": texts}

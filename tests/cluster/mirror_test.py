@@ -300,6 +300,25 @@ class Stopping(TwoClusters):
         self.once("shop/**")
         self.check_copy()
 
+    def test_they_are_none_either_if_its_first_copy_is_interrupted(self):
+        self.restart(self.target, "--limit-event-bytes", "1KiB")
+        self.publish("shop/long", [{"data": 1}, {"data": "x" * 2000}, {"data": 3}])
+        self.lose_events()
+        self.fails(1, "offset 1 of shop/long", "shop/**", self.source, self.target)
+        self.restart(self.target)
+        self.once("shop/**")
+        self.check_copy()
+
+    def test_it_reports_what_was_removed_while_its_first_copy_was_interrupted(self):
+        self.restart(self.target, "--limit-event-bytes", "1KiB")
+        self.publish("shop/long", [{"data": 1}, {"data": "x" * 2000}])
+        self.publish("shop/doomed", numbered(0, 1))
+        self.lose_events()
+        self.fails(1, "offset 1 of shop/long", "shop/**", self.source, self.target)
+        self.restart(self.target)
+        self.assertEqual(client(self.source).request("DELETE", "/v1/topics/shop/doomed").status, 200)
+        self.assertIn("shop/doomed", self.fails(1, "--skip-gaps", "shop/**", self.source, self.target))
+
     def test_it_stops_exactly_before_an_event_that_the_target_refuses(self):
         self.set_topic(self.source, "jobs", {"dedup": "off"})
         self.publish("jobs", [{"id": str(number % 70), "data": number} for number in range(100)])

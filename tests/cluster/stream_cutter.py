@@ -72,7 +72,7 @@ class Relay(socketserver.BaseRequestHandler):
     def pass_requests(self, far):
         with contextlib.suppress(OSError):
             while data := self.request.recv(65536):
-                far.sendall(re.sub(rb"(?i)\r\nprefer: finished", b"", data) if self.server.is_older else data)
+                far.sendall(re.sub(rb"(?i)\r\nprefer: [^\r]*", b"", data) if self.server.is_older else data)
         with contextlib.suppress(OSError):
             far.shutdown(socket.SHUT_RDWR)
 
@@ -123,7 +123,7 @@ class Relay(socketserver.BaseRequestHandler):
 
 class Cutter(socketserver.ThreadingTCPServer):
     """`plan(cut)` cuts the next stream, and `done` has the cuts that took place. With `is_older`, the broker looks like
-    one that ignores `Prefer: finished` and sends its chunks with `Connection: close`. The server-sent events by which a
+    one that ignores `Prefer` and sends its chunks with `Connection: close`. The server-sent events by which a
     client then asks whether it has all are cut too, once."""
 
     def __init__(self, broker_port, is_older):

@@ -162,7 +162,8 @@ class Reader:
             await self._session.pause(self._tries.next() + random.uniform(0, SPREAD_S))
             self._tries.server = self._preferred or self._tries.server
             self._preferred = None
-        headers = {**READ.headers, "Prefer": "finished"} if self._until else READ.headers
+        # A full cursor resumes without a gap for what was gone before the subscription began.
+        headers = {**READ.headers, "Prefer": "full-cursors, finished" if self._until else "full-cursors"}
         stream = await self._session.open(self._request(headers), self._tries)
         self._stream, self._server = stream, self._tries.server
         self._received = self._received or stream.headers.get("weir-cursor", "")
