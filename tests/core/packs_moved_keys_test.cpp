@@ -238,6 +238,26 @@ TEST_F(CompactedPartitions, AnEventWithinTheMinimumLagNeitherGoesNorReplacesAnot
   EXPECT_EQ(left(), Lines{"0 k=4"});
 }
 
+TEST_F(CompactedPartitions, ABaselineEndsBeforeATombstoneWhoseValueStaysInAnotherPartition) {
+  create(3);
+  produce(2, "k", "older");
+  produce(1, "k", "");
+  for (const char* value : {"1", ""}) { produce(0, "cleaned", value); }
+  let_all_expire();
+  ASSERT_EQ(left(), (Lines{"2 k=older", "1 k="}));
+  EXPECT_EQ(one.state().packs().cleaned_to(), Position{1}) << "a reader gets the value, so it needs the tombstone";
+}
+
+TEST_F(CompactedPartitions, ABaselineEndsBeforeATombstoneWithinTheMinimumLag) {
+  create(1, {{"min.compaction.lag.ms", "30000"}});
+  for (const char* value : {"1", ""}) { produce(0, "cleaned", value); }
+  one.pass_ms(25'000);
+  for (const char* value : {"1", ""}) { produce(0, "k", value); }
+  one.pass_ms(20'000);
+  ASSERT_EQ(left(), (Lines{"0 cleaned=", "0 k=1", "0 k="}));
+  EXPECT_EQ(one.state().packs().cleaned_to(), Position{3});
+}
+
 TEST_F(CompactedPartitions, TheMaximumLagPacksAndRewritesWhatIsNotDueOtherwise) {
   pack_after_ms = 3'600'000;
   one.restart();

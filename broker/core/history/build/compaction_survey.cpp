@@ -108,6 +108,9 @@ PackResult<std::vector<KeyScan::Event>> CompactionSurvey::events_of(const BuiltP
 bool CompactionSurvey::is_young(const OpenPack::Event& event, const KafkaConfigs& configs) {
   const std::uint64_t lag_ms = configs.min_lag_ms;
   if (event.time_ms + lag_ms <= now_ms_) { return false; }
+  if (wire::is_tombstone(event.content_type, event.body)) {
+    cleanable_to_ = std::min(cleanable_to_, event.position.prev());
+  }
   const std::uint64_t latest_ms = std::max(lag_ms, configs.max_lag_ms);
   lower_to(result_.due_ms, event.time_ms + std::min(lag_ms + (lag_ms / kOverdueShare), latest_ms));
   return true;
@@ -140,6 +143,7 @@ void CompactionSurvey::take(const std::vector<KeyScan::Event>& events, std::size
 void CompactionSurvey::end_pass() {
   std::map<std::size_t, std::vector<Position>> expired;  // by pack
   keys_.visit_tombstones([&](const KeyScan::Tombstone& tombstone) {
+    if (tombstone.leaves_value) { cleanable_to_ = std::min(cleanable_to_, tombstone.event.position.prev()); }
     if (tombstone.deletes_value) { wait_for_readers(tombstone.event); }
     if (!tombstone.hides_value && expires(tombstone)) { expired[tombstone.pack].push_back(tombstone.event.position); }
   });
@@ -224,7 +228,7 @@ void CompactionSurvey::decide() {
     if (cleans) {
       compaction.events.add(finding.cleaned);
       for (const auto& [topic, position] : finding.last_expired) { compaction.tombstones.push_back({topic, position}); }
-      compaction.cleaned_to = pack.row.last_position;
+      compaction.cleaned_to = std::min(cleanable_to_, pack.row.last_position);
     }
     changes.push_back({.action = wire::PackAction::merge,
                        .first = pack.row.first_index,
@@ -232,7 +236,8 @@ void CompactionSurvey::decide() {
                        .compaction = std::move(compaction)});
   }
   if (cleans && !changes.empty()) {
-    changes.back().compaction.cleaned_to = shelf_->packs[findings_.size() - 1].row.last_position;
+    changes.back().compaction.cleaned_to =
+        std::min(cleanable_to_, shelf_->packs[findings_.size() - 1].row.last_position);
   }
   result_.is_complete = findings_.size() == shelf_->packs.size() || changes.empty();
   if (!result_.has_left_out) { lower_to(result_.due_ms, cleans ? next_round_ms_ : cleaning_ms_); }

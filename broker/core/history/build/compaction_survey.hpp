@@ -98,6 +98,8 @@ class CompactionSurvey {
   std::vector<Finding> findings_;             ///< of the oldest packs
   std::uint64_t cleaning_ms_ = UINT64_MAX;    ///< when a cleaning round is due
   std::uint64_t next_round_ms_ = UINT64_MAX;  ///< the same, once there has been one now
+  /// A tombstone behind this position may have an older value left after a cleaning round, so readers need it.
+  Position cleanable_to_{kNumberLimit};
   CompactionResult result_;
 };
 

@@ -97,6 +97,7 @@ void KeyScan::take_older(const Event& event, Deletion& deletion, Fate& fate) {
   for (Tombstone& tombstone : deletion.last) {
     tombstone.hides_value = true;
     tombstone.deletes_value = tombstone.deletes_value || goes;
+    tombstone.leaves_value = tombstone.leaves_value || !goes;
   }
 }
 

@@ -52,6 +52,7 @@ class KeyScan {
     std::size_t pack = 0;
     bool hides_value = false;    ///< an older value of its key is there, in any series
     bool deletes_value = false;  ///< one of those is to go
+    bool leaves_value = false;   ///< one of those stays
   };
 
   /// It takes only the keys whose hash leaves `share` when it is divided by `shares`.
