@@ -45,7 +45,7 @@ class LostPackFile(unittest.TestCase):
 
     def test_a_start_names_the_way_on_and_a_dry_run_changes_nothing(self):
         self.after.publish(self.node, 2)
-        cursor = self.node.client.events("after")[-1]["cursor"]
+        cursor = self.node.client.pull("after").headers["weir-cursor"]
         self.node.kill()
         self.assertIn("is not lost", self.give_up(code=2))
         content = self.lost.read_bytes()
@@ -66,7 +66,7 @@ class LostPackFile(unittest.TestCase):
         for _ in ("as it was left", "after a restart"):
             self.start()
             self.check_only_that_is_lost()
-            self.assertEqual(self.node.client.get(f"/v1/events/after?from={cursor}&limit=1").status, 200)
+            self.assertEqual(self.node.client.pull("after", f"after:{cursor}").status, 200)
             self.across.publish(self.node, 1)
             weir("purge", "--server", self.node.http_address)
             self.node.kill()
