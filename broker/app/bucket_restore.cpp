@@ -233,7 +233,10 @@ std::expected<NewCluster, storage::Error> restore_from_bucket(const BucketRestor
   const ObjectKeys keys(*cluster_id);
   auto states = list_states(*options.bucket, keys);
   if (!states) { return std::unexpected(states.error()); }
-  if (states->empty()) { return cannot_choose("the bucket has no state of cluster " + *cluster_id); }
+  if (states->empty()) {
+    return cannot_choose("the bucket has no state of cluster " + *cluster_id +
+                         "; if its manifest was deleted, put the object back, or restore a backup");
+  }
   const std::uint64_t until_ms = what.until_ms.value_or(UINT64_MAX);
   if (states->front().key.time_ms > until_ms) {
     return cannot_choose("the bucket goes back only to " + format_time(states->front().key.time_ms) +

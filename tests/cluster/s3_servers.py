@@ -94,7 +94,7 @@ class RealServer:
             self.process = None
 
     def request(self, method: str, target: str, body: bytes = b"") -> bytes | None:
-        """Returns the body of a response with the status 200, and otherwise None."""
+        """Returns the body of a response with the status 200 or 204, and otherwise None."""
         now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
         digest = hashlib.sha256(body).hexdigest()
         headers = {"host": f"{LOOPBACK}:{self.port}", "x-amz-content-sha256": digest, "x-amz-date": now}
@@ -107,11 +107,25 @@ class RealServer:
         try:
             connection.request(method, target, body, headers)
             response = connection.getresponse()
-            return response.read() if response.status == 200 else None
+            return response.read() if response.status in (200, 204) else None
         except (OSError, http.client.HTTPException):
             return None
         finally:
             connection.close()
+
+    def ask_for_object(self, method: str, key: str, body: bytes = b"") -> bytes:
+        response = self.request(method, f"/{BUCKET}/{PREFIX}/{quote(key)}", body)
+        assert response is not None, f"{method} {key} fails: {self.log.read_text()[-3000:]}"
+        return response
+
+    def read(self, key: str) -> bytes:
+        return self.ask_for_object("GET", key)
+
+    def write(self, key: str, data: bytes) -> None:
+        self.ask_for_object("PUT", key, data)
+
+    def delete(self, key: str) -> None:
+        self.ask_for_object("DELETE", key)
 
     def objects(self) -> dict[str, int]:
         """Returns the sizes by key, relative to the prefix. The server must be running."""

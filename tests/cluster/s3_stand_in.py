@@ -179,7 +179,7 @@ class StandIn:
 
 def open_bucket_server() -> StandIn | RealServer:
     """For a `with` block: the stand-in, or the real server in $WEIR_S3_SERVER (`garage` or `seaweedfs`). A real one has
-    only url, flags, credentials_file, objects(), stop() and start()."""
+    only url, flags, credentials_file, objects(), read(), write(), delete(), stop() and start()."""
     name = os.environ.get("WEIR_S3_SERVER", "")
     assert not name or name in SERVERS, f"WEIR_S3_SERVER must be one of {', '.join(SERVERS)}"
     return SERVERS[name]() if name else StandIn()
