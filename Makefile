@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help run test build install package machines check fmt bench sim mutants san soak upgrade s3 kafka fuzz tools tools-test tools-check
+.PHONY: help run test build install package machines check fmt bench sim mutants san soak disks upgrade s3 kafka fuzz tools tools-test tools-check
 
 # Processors for tests. `make test` runs three times as many tests at a time, because those that start brokers mostly wait.
 TEST_JOBS ?= 2
@@ -11,6 +11,7 @@ SEEDS ?= 1000
 SOAK_SECONDS ?= 900
 SOAK_KILLS ?= 100
 FUZZ_SECONDS ?= 60
+DISK_SEEDS ?= 50
 # make s3: the real servers to test against.
 S3_SERVERS ?= garage seaweedfs
 # make upgrade: the release to upgrade from. WEIR_RELEASED_BINARY names a binary in its place, also for `make test`.
@@ -100,9 +101,12 @@ san: tools-check ## build and test under asan+ubsan, then under tsan
 	setarch -R cmake --build --preset tsan
 	TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1 setarch -R ctest --preset tsan -j $(TEST_JOBS)
 
-soak: tools build ## hurt a real cluster for a while: make soak SOAK_SECONDS=900 SOAK_KILLS=100
+soak: tools-test build ## all features under faults, with Garage; needs micromamba: make soak SOAK_SECONDS=900 SOAK_KILLS=100
+	WEIR_BINARY=$(release)/weir .ci/s3 garage -- tests/cluster/soak.py --seconds $(SOAK_SECONDS) --kills $(SOAK_KILLS)
+
+disks: tools build ## fill and empty small file systems in seeded sequences: make disks DISK_SEEDS=50
 	WEIR_BINARY=$(release)/weir PYTHONDONTWRITEBYTECODE=1 \
-	  python3 tests/cluster/soak.py --seconds $(SOAK_SECONDS) --kills $(SOAK_KILLS)
+	  python3 tests/cluster/disk_sequences.py --seeds $(DISK_SEEDS) --jobs $$((2 * $(TEST_JOBS)))
 
 upgrade: tools-test build ## build the last release from git, and upgrade its clusters under load: make upgrade RELEASE=92a7117
 	@binary=$${WEIR_RELEASED_BINARY:-$$(.ci/released $(RELEASE))}; \
@@ -113,7 +117,7 @@ upgrade: tools-test build ## build the last release from git, and upgrade its cl
 s3: tools-test ## the bucket against real S3 servers; needs micromamba: make s3 S3_SERVERS=garage
 	$(configure) >/dev/null
 	cmake --build --preset release --target weir s3_driver
-	WEIR_BINARY=$(release)/weir .ci/s3 $(S3_SERVERS)
+	WEIR_BINARY=$(release)/weir WEIR_ALL_OBJECTS=1 .ci/s3 $(S3_SERVERS)
 
 kafka: tools-test build ## current Kafka clients, Java's, and tshark on the Kafka port; needs micromamba and 3 GiB
 	@.ci/install kafka

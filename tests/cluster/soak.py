@@ -6,9 +6,11 @@
 (FAULTS 1, 9, 16, 30, 31, 32, 33, 36, 58, 60, 76, 77)
 
 Three writers repeat each event until it is acknowledged, a linear reader reads the topic's length, and a subscriber
-follows it. The seed determines the faults: kill -9 of the leader, of any node, of a majority, of all; SIGSTOP and
-SIGCONT; leadership transfers; members 3 -> 5 -> 3. At the end, no acknowledged event is lost or stored twice, the
-history is linearizable, the subscriber missed nothing, and all nodes serve identical bytes.
+follows it. Beside them, a client for each feature checks its guarantee (soak_features.py), while the nodes pack, evict
+to a bucket and sweep it. The load is light. The seed determines the faults: kill -9 of the leader, of any node, of a
+majority, of all; SIGSTOP and SIGCONT; leadership transfers; members 3 -> 5 -> 3; outages of the bucket. At the end, no
+acknowledged event is lost or stored twice, the history is linearizable, the subscriber missed nothing, all nodes serve
+identical bytes and have the same digest, and a restore from the bucket is complete.
 """
 
 import argparse
@@ -21,18 +23,26 @@ import threading
 import time
 
 from broker_client import Unreachable
-from cluster import TIME_FACTOR, Cluster, wait_until
+from cluster import LOOPBACK, TIME_FACTOR, Cluster, free_ports, wait_until
+from evicting import bucket_of, wait_until_safe
 from history import History, Reader, Writer
+from s3_stand_in import open_bucket_server
+from soak_features import FEATURES, check_restore
 from workload import Subscriber
 
 TOPIC = "soak/log"
 BACK_S = 60  # until the cluster has a leader again and its clients continue
-# So that the faults also hit cuts, merges and snapshots with packs.
-PACKING = {"WEIR_PACK_AFTER": "2s"}
+PACE_S = 0.15  # of each writer, and of the reader
+# So that the faults also hit cuts, merges, compaction, evictions, sweeps and snapshots with packs.
+FLAGS = """--segment-bytes 1MiB --pack-after 4s --compact-tombstones 4s --bucket-keep-local 2s --bucket-tail-every 1s
+--bucket-delete-after 20s""".split()
 
 
 class Soak:
     def __init__(self, seed):
+        self.seed = seed
+        self.features = []
+        self.kafka = {}  # addresses, by the name of the member
         self.dice = random.Random(seed)
         self.counts = collections.Counter()
         self.without_leader_ms = []
@@ -40,17 +50,19 @@ class Soak:
         self.names = 3
 
     def run(self, seconds, kills):
-        with Cluster(3, start=False) as self.cluster:
+        with open_bucket_server() as self.bucket, Cluster(3, start=False) as self.cluster:
             for broker in self.cluster:
-                broker.env.update(PACKING)
+                self.configure(broker)
             self.cluster.start_all()
             self.cluster.wait_for_leader()
             self.cluster.wait_for_level()
             self.ports = [broker.http_port for broker in self.cluster]  # shared with the clients: members come and go
-            self.writers = [Writer(self.ports, self.history, TOPIC, prefix) for prefix in "abc"]
-            self.reader = Reader(self.ports, self.history, TOPIC)
+            self.writers = [Writer(self.ports, self.history, TOPIC, prefix, PACE_S) for prefix in "abc"]
+            self.reader = Reader(self.ports, self.history, TOPIC, PACE_S)
+            for feature in FEATURES:
+                self.features.append(feature(self))
             subscriber = Subscriber(self.ports, TOPIC)
-            for thread in (*self.writers, self.reader):
+            for thread in (*self.writers, self.reader, *self.features):
                 thread.start()
             self.wait_for_progress()
             subscriber.start()
@@ -65,6 +77,13 @@ class Soak:
             self.calm()
             return self.check(subscriber)
 
+    def configure(self, broker):
+        self.kafka[broker.name] = f"{LOOPBACK}:{free_ports(1)[0]}"
+        broker.extra = [*FLAGS, *self.bucket.flags, "--kafka", self.kafka[broker.name]]
+
+    def kafka_addresses(self):
+        return ",".join(self.kafka[broker.name] for broker in self.cluster)
+
     # --- faults
 
     def hurt(self):
@@ -77,10 +96,12 @@ class Soak:
             self.freeze_any: 1,
             self.transfer: 2,
             self.grow_and_shrink: 1,
+            self.stop_bucket: 1,
         }
         fault = self.dice.choices(list(faults), faults.values())[0]
         fault()
         self.wait_for_progress()
+        self.pause(3.0)  # slow work, such as a purge, ends only between faults
 
     def kill_leader(self):
         leader = self.cluster.wait_for_leader()
@@ -88,7 +109,7 @@ class Soak:
         struck = time.monotonic()
         leader.kill()
         self.counts["kills"] += 1
-        wait_until(lambda: self.leads_later(leader, term), BACK_S, "a new leader")
+        wait_until(lambda: self.leads_later(leader, term), BACK_S, "a new leader", every_s=0.02)
         self.without_leader_ms.append((time.monotonic() - struck) * 1000)
         self.wait_for_progress()
         leader.start()
@@ -136,6 +157,12 @@ class Soak:
         if self.admin(leader, "POST", "/v1/cluster/transfer"):
             self.counts["transfers"] += 1
 
+    def stop_bucket(self):
+        self.bucket.stop()
+        self.counts["outages"] += 1
+        self.pause(5.0)
+        self.bucket.start()
+
     def grow_and_shrink(self):
         """Adds two members, then removes two of the five. Learners catch up under load, and leaders may be removed."""
         for _ in range(2):
@@ -150,7 +177,7 @@ class Soak:
     def grow(self):
         self.names += 1
         broker = self.cluster.new_broker(f"n{self.names}")
-        broker.env.update(PACKING)
+        self.configure(broker)
         broker.start()
         wait_until(broker.status, BACK_S, f"{broker.name} serves")
         body = json.dumps({"node": broker.name})
@@ -213,7 +240,7 @@ class Soak:
         counts = [len(writer.ack_times) for writer in self.writers]
 
         def all_went_on():
-            for client in (*self.writers, self.reader):
+            for client in (*self.writers, self.reader, *self.features):
                 assert not client.surprises, client.surprises
             return all(len(writer.ack_times) >= count + 3 for writer, count in zip(self.writers, counts))
 
@@ -226,6 +253,10 @@ class Soak:
         self.cluster.wait_for_leader(bound_s=BACK_S)
         for client in (*self.writers, self.reader):
             client.stop()
+        for feature in self.features:
+            feature.finishing.set()
+        for feature in self.features:
+            feature.finish()
 
     # --- verdict
 
@@ -242,11 +273,35 @@ class Soak:
             found.append("the subscriber missed events or saw some twice")
         if len({broker.client.read_all(TOPIC) for broker in cluster}) != 1:
             found.append("the nodes do not serve identical bytes")
+        for check in (*(feature.check for feature in self.features), self.check_digests, self.check_bucket):
+            try:
+                check()
+            except AssertionError as error:
+                found.append(f"{check.__qualname__}: {error}")
         return found, len(events)
+
+    def check_digests(self):
+        def agree():
+            verified = self.leader().client.request("POST", "/v1/cluster/verify?timeout=5s")
+            assert not verified.json().get("differ"), repr(verified)
+            return len(verified.json().get("agree", ())) == len(self.cluster.brokers)
+
+        wait_until(agree, BACK_S, "all members have the same digest", 0.2)
+
+    def check_bucket(self):
+        began = time.monotonic()
+        wait_until(lambda: bucket_of(self.leader())["evicted_packs"] > 0, BACK_S, "packs are evicted", 0.2)
+        wait_until_safe(self.cluster.brokers, BACK_S)
+        for broker in self.cluster:
+            assert not bucket_of(broker)["bad_packs"], bucket_of(broker)
+            broker.kill()
+        source = ["--from-bucket", *self.bucket.flags[1:], "--verify", "--refer"]
+        check_restore(self, began, *source, flags=[*self.bucket.flags, "--bucket-read-only=true"])
 
     def summary(self):
         acked = sum(len(writer.ack_times) for writer in self.writers)
-        counts = ", ".join(f"{what} {count}" for what, count in sorted(self.counts.items()))
+        everything = sum((feature.counts.copy() for feature in self.features), self.counts)
+        counts = ", ".join(f"{what} {count}" for what, count in sorted(everything.items()))
         return f"{acked} events acknowledged, linear reads {len(self.history.reads)}; {counts}"
 
     def report(self, found, stored, seconds):
@@ -264,7 +319,10 @@ class Soak:
             median = statistics.median(times)
             print(f"time without leader over {len(times)} kills: median {median:.0f} ms, max {times[-1]:.0f} ms")
         print(
-            "\n".join(found[:20]) if found else "0 lost, 0 doubled, linearizable, the subscriber missed 0", flush=True
+            "\n".join(found[:20])
+            if found
+            else "0 lost, 0 doubled, linearizable, the subscriber missed 0, all features hold",
+            flush=True,
         )
 
 

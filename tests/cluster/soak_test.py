@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A short run of `make soak` with a new seed each time; set WEIR_SEED to repeat a failure."""
+"""A short run of `make soak`, with the stand-in for S3 and a new seed each time; set WEIR_SEED to repeat a failure."""
 
 import os
 import random
@@ -8,7 +8,7 @@ import unittest
 from soak import Soak
 
 SECONDS = 10
-KILLS = 4
+KILLS = 3
 
 
 class ShortSoak(unittest.TestCase):

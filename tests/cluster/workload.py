@@ -83,6 +83,7 @@ class Subscriber(threading.Thread):
                         cursor = self.stream.last_id
             except Unreachable:
                 node += 1
+                self.stopping.wait(0.01)
             for name, data in self.stream.controls if self.stream else []:
                 if name == "gap":
                     self.surprises.append(f"gap: {data}")
