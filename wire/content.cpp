@@ -1,5 +1,8 @@
 // Decides which spellings of an event are the same content.
 #include <algorithm>
+#include <array>
+#include <cstddef>
+#include <memory_resource>
 #include <string>
 
 #include "wire/event.hpp"
@@ -7,33 +10,39 @@
 namespace weir::wire {
 namespace {
 
-constexpr std::string_view kBlanks = " \t\r\n";
+/// A normal form up to this size takes no allocation. The packer makes one for each event that has an id.
+constexpr std::size_t kNormalFormStackBytes = 4096;
 
-[[nodiscard]] std::string_view trimmed(std::string_view text) {
-  const auto first = text.find_first_not_of(kBlanks);
-  return first == std::string_view::npos ? std::string_view{}
-                                         : text.substr(first, text.find_last_not_of(kBlanks) + 1 - first);
+[[nodiscard]] bool is_line_break(char c) {
+  return c == '\r' || c == '\n';
 }
 
-[[nodiscard]] std::string lower(std::string_view text) {
-  std::string out(text);
-  std::ranges::transform(out, out.begin(), [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
-  return out;
+[[nodiscard]] std::string_view trimmed(std::string_view text) {
+  const auto is_blank = [](char c) { return c == ' ' || c == '\t' || is_line_break(c); };
+  while (!text.empty() && is_blank(text.front())) { text.remove_prefix(1); }
+  while (!text.empty() && is_blank(text.back())) { text.remove_suffix(1); }
+  return text;
+}
+
+[[nodiscard]] char lower(char c) {
+  return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
 }
 
 /// UTF-8 is what every JSON or text has anyway.
 [[nodiscard]] bool says_utf8(std::string_view parameter) {
-  const auto said = lower(parameter);
-  return said == "charset=utf-8" || said == "charset=\"utf-8\"";
+  const auto says = [parameter](std::string_view text) { return std::ranges::equal(parameter, text, {}, lower); };
+  return says("charset=utf-8") || says("charset=\"utf-8\"");
 }
 
 /// The type in lower case and its parameters unchanged, without blanks around them.
-[[nodiscard]] std::string normal_type(std::string_view content_type) {
-  const auto end = content_type.find(';');
-  std::string normal = lower(trimmed(content_type.substr(0, end)));
-  while (content_type.find(';') != std::string_view::npos) {
-    content_type.remove_prefix(content_type.find(';') + 1);
-    const auto parameter = trimmed(content_type.substr(0, content_type.find(';')));
+[[nodiscard]] std::pmr::string normal_type(std::string_view content_type, std::pmr::memory_resource& memory) {
+  std::size_t end = content_type.find(';');
+  std::pmr::string normal(trimmed(content_type.substr(0, end)), &memory);
+  for (char& c : normal) { c = lower(c); }
+  while (end != std::string_view::npos) {
+    content_type.remove_prefix(end + 1);
+    end = content_type.find(';');
+    const auto parameter = trimmed(content_type.substr(0, end));
     if (!parameter.empty() && !says_utf8(parameter)) {
       normal += ';';
       normal += parameter;
@@ -50,15 +59,17 @@ constexpr std::string_view kBlanks = " \t\r\n";
 }  // namespace
 
 Hash128 normal_content_digest(const EventView& event) {
-  EventView normal = event;
-  const std::string type = normal_type(event.content_type);
-  normal.content_type = type;
-  std::string one_line;
+  std::array<std::byte, kNormalFormStackBytes> stack;
+  std::pmr::monotonic_buffer_resource memory(stack.data(), stack.size());
+  const std::pmr::string type = normal_type(event.content_type, memory);
+  EventView normal{.key = event.key, .content_type = type, .body = event.body};
+  std::pmr::string one_line(&memory);
   if (is_json(type)) {
-    // Valid JSON has no line breaks inside its strings.
+    // Valid JSON has no line breaks inside its strings. Two searches for one byte are far faster than one for either.
     normal.body = trimmed(event.body);
-    if (normal.body.find_first_of("\r\n") != std::string_view::npos) {
-      std::ranges::copy_if(normal.body, std::back_inserter(one_line), [](char c) { return c != '\r' && c != '\n'; });
+    if (normal.body.contains('\n') || normal.body.contains('\r')) {
+      one_line = normal.body;
+      std::erase_if(one_line, is_line_break);
       normal.body = one_line;
     }
   }

@@ -117,6 +117,8 @@ class PublishView {
   [[nodiscard]] std::uint32_t event_count() const;
   /// The event with this ordinal. Headers are decoded; everything else is a view.
   [[nodiscard]] EventView event(std::uint32_t ordinal) const;
+  /// The same over an earlier event, whose memory for headers is used again.
+  void read_event(std::uint32_t ordinal, EventView& event) const;
   /// The topic's number within this entry, 0 <= n < topics().size(), without decoding the event.
   [[nodiscard]] std::uint32_t topic_number(std::uint32_t ordinal) const;
   /// Distinct names, in order of first appearance.

@@ -171,21 +171,26 @@ bool PublishView::has_empty_key(std::uint32_t ordinal) const {
 }
 
 EventView PublishView::event(std::uint32_t ordinal) const {
+  EventView event;
+  read_event(ordinal, event);
+  return event;
+}
+
+void PublishView::read_event(std::uint32_t ordinal, EventView& event) const {
   const auto& columns = state_->columns;
   const auto rows = rows_with(columns.header_event, ordinal);
-  std::vector<Header> headers;
-  headers.reserve(rows.to - rows.from);
+  event.headers.clear();
+  event.headers.reserve(rows.to - rows.from);
   for (auto row = rows.from; row < rows.to; ++row) {
-    headers.push_back({columns.header_name.at(row), columns.header_value.at(row)});
+    event.headers.push_back({columns.header_name.at(row), columns.header_value.at(row)});
   }
-  return {.topic = columns.topic.at(ordinal),
-          .id = columns.id.at(ordinal),
-          .source = columns.source.at(ordinal),
-          .key = columns.key.at(ordinal),
-          .content_type = columns.content_type.at(ordinal),
-          .headers = std::move(headers),
-          .body = columns.body.at(ordinal),
-          .may_differ = std::ranges::binary_search(columns.differing_event, ordinal)};
+  event.topic = columns.topic.at(ordinal);
+  event.id = columns.id.at(ordinal);
+  event.source = columns.source.at(ordinal);
+  event.key = columns.key.at(ordinal);
+  event.content_type = columns.content_type.at(ordinal);
+  event.body = columns.body.at(ordinal);
+  event.may_differ = std::ranges::binary_search(columns.differing_event, ordinal);
 }
 
 bool PublishView::is_batch() const {

@@ -108,6 +108,9 @@ TEST(NormalContentDigest, IsTheSameForSpellingsThatMeanTheSame) {
   EXPECT_NE(digest("application/json; charset=latin1", "{\"a\": 1}"), plain);
   EXPECT_NE(digest("application/json; profile=\"A\"", "1"), digest("application/json; profile=\"a\"", "1"));
   EXPECT_EQ(digest("image/svg+JSON", "[\n]"), digest("image/svg+json", "[]"));
+  EXPECT_EQ(digest("application/json", "[\r]"), digest("application/json", "[]"));
+  const std::string long_text = '"' + std::string(10'000, 'x') + '"';
+  EXPECT_EQ(digest("application/json", "[\n" + long_text + "]"), digest("application/json", "[" + long_text + "]"));
   EXPECT_NE(digest("text/plain", "a\n"), digest("text/plain", "a"));
   EXPECT_EQ(digest("text/plain; charset=utf-8", "a"), content_digest({.content_type = "text/plain", .body = "a"}));
   EXPECT_EQ(digest("Application/Octet-Stream", "a"), content_digest({.body = "a"}));
