@@ -61,9 +61,9 @@ storage::PackFilePtr StandInPacks::find(std::uint64_t number) const {
   return stand_in == nullptr ? store_->find(number) : *stand_in;
 }
 
-std::expected<storage::PackFilePtr, storage::Error> StandInPacks::put(std::uint64_t number, std::string_view bytes) {
-  WEIR_CHECK(stand_ins_.find(number) == nullptr, number);
-  return store_->put(number, bytes);
+std::expected<storage::PackFilePtr, storage::Error> StandInPacks::put_checked(const storage::packs::CheckedPack& pack) {
+  WEIR_CHECK(stand_ins_.find(pack.number()) == nullptr, pack.number());
+  return store_->put_checked(pack);
 }
 
 void StandInPacks::remove(std::span<const std::uint64_t> numbers) {

@@ -29,8 +29,8 @@ class StandInPacks final : public storage::PackStore {
   [[nodiscard]] storage::PackFileMap files() const override;
   [[nodiscard]] std::uint64_t bytes() const override { return store_->bytes(); }
   [[nodiscard]] storage::PackFilePtr find(std::uint64_t number) const override;
-  [[nodiscard]] std::expected<storage::PackFilePtr, storage::Error> put(std::uint64_t number,
-                                                                        std::string_view bytes) override;
+  [[nodiscard]] std::expected<storage::PackFilePtr, storage::Error> put_checked(
+      const storage::packs::CheckedPack& pack) override;
   void remove(std::span<const std::uint64_t> numbers) override;
   [[nodiscard]] std::expected<storage::IdRuns, storage::Error> index(std::span<const storage::IndexedPack> packs,
                                                                      const storage::KeysOf& keys_of,

@@ -12,20 +12,11 @@ namespace {
 constexpr std::size_t kBlockHeaderBytesMax = 256;
 constexpr std::size_t kRowNumbersBytesMax = kRequiredColumns * kVarintBytesMax;
 
-/// Maps 0, -1, 1, -2, ... to 0, 1, 2, 3, ..., so that a small step back is a small number too.
-std::uint64_t zigzag(std::uint64_t difference) {
-  return (difference << 1U) ^ (0 - (difference >> 63U));
-}
-
-std::uint64_t unzigzag(std::uint64_t number) {
-  return (number >> 1U) ^ (0 - (number & 1U));
-}
-
 }  // namespace
 
 void append_varint(std::string& out, std::uint64_t value) {
-  for (; value >= 0x80; value >>= 7U) { out += static_cast<char>(value | 0x80U); }
-  out += static_cast<char>(value);
+  std::array<char, kVarintBytesMax> bytes{};
+  out.append(bytes.data(), write_varint(bytes.data(), value));
 }
 
 std::optional<std::uint64_t> take_varint(std::string_view& in) {
@@ -44,31 +35,6 @@ std::optional<std::uint64_t> take_varint(std::string_view& in) {
 
 // --- writing
 
-void ColumnWriter::number(Column column, std::uint64_t value) {
-  Values& values = columns_[std::to_underlying(column)];
-  const std::size_t size_before = values.bytes.size();
-  append_varint(values.bytes, value);
-  values.is_used = values.is_used || value != 0;
-  size_ += values.bytes.size() - size_before;
-}
-
-void ColumnWriter::delta(Column column, std::uint64_t value) {
-  number(column, zigzag(value - std::exchange(columns_[std::to_underlying(column)].previous, value)));
-}
-
-void ColumnWriter::text(Column column, std::string_view value) {
-  Values& texts = columns_[std::to_underlying(column) + 1U];
-  if (value.size() == texts.previous && texts.bytes.ends_with(value)) {
-    number(column, 0);
-    return;
-  }
-  number(column, value.size() + 1);
-  texts.bytes += value;
-  texts.previous = value.size();
-  texts.is_used = !texts.bytes.empty();
-  size_ += value.size();
-}
-
 std::size_t ColumnWriter::size_with(std::size_t text_bytes) const {
   return kBlockHeaderBytesMax + size_ + kRowNumbersBytesMax + text_bytes;
 }
@@ -78,14 +44,17 @@ RawBlock ColumnWriter::finish() {
   block.bytes.reserve(kBlockHeaderBytesMax + size_);
   append_varint(block.bytes, row_count_);
   for (std::size_t number = 0; number < columns_.size(); ++number) {
-    const Values& values = columns_[number];
-    if (!values.is_used) { continue; }
-    append_varint(block.bytes, number);
-    append_varint(block.bytes, values.bytes.size());
-    block.bytes += values.bytes;
-    block.column_ends.push_back(block.bytes.size());
+    Values& values = columns_[number];
+    if (values.is_used) {
+      append_varint(block.bytes, number);
+      append_varint(block.bytes, values.size);
+      block.bytes += values.written();
+      block.column_ends.push_back(block.bytes.size());
+    }
+    values = {.buffer = std::move(values.buffer)};
   }
-  *this = {};
+  row_count_ = 0;
+  size_ = 0;
   return block;
 }
 
@@ -115,32 +84,10 @@ std::expected<ColumnReader, Error> ColumnReader::open(std::string_view block, Co
   return reader;
 }
 
-std::uint64_t ColumnReader::number(Column column) {
-  Values& values = columns_[std::to_underlying(column)];
-  if (!values.is_present) { return 0; }
-  if (!values.rest.empty() && static_cast<std::uint8_t>(values.rest.front()) < 0x80) {  // nearly all are
-    const auto small = static_cast<std::uint8_t>(values.rest.front());
-    values.rest.remove_prefix(1);
-    return small;
-  }
+[[gnu::flatten]] std::uint64_t ColumnReader::long_number(Values& values) {
   const auto value = take_varint(values.rest);
   has_overrun_ = has_overrun_ || !value;
   return value.value_or(0);
-}
-
-std::uint64_t ColumnReader::delta(Column column) {
-  const std::uint64_t difference = unzigzag(number(column));
-  return columns_[std::to_underlying(column)].previous += difference;
-}
-
-std::string_view ColumnReader::text(Column column) {
-  Values& texts = columns_[std::to_underlying(column) + 1U];
-  if (const std::uint64_t code = number(column); code != 0) {
-    texts.previous_text = texts.rest.substr(0, code - 1);
-    texts.rest.remove_prefix(texts.previous_text.size());
-    has_overrun_ = has_overrun_ || texts.previous_text.size() != code - 1;
-  }
-  return texts.previous_text;
 }
 
 bool ColumnReader::is_exhausted() const {

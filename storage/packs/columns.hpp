@@ -7,10 +7,12 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "storage/error.hpp"
@@ -23,23 +25,54 @@ enum class Column : std::uint8_t {};
 inline constexpr std::size_t kRequiredColumns = 32;
 
 inline constexpr std::size_t kVarintBytesMax = 10;
+/// Requires room for kVarintBytesMax. Returns the end of what it has written.
+[[nodiscard]] inline char* write_varint(char* out, std::uint64_t value) {
+  for (; value >= 0x80; value >>= 7U) { *out++ = static_cast<char>(value | 0x80U); }
+  *out++ = static_cast<char>(value);
+  return out;
+}
 void append_varint(std::string& out, std::uint64_t value);
 /// Takes a number off the front of `in`; nullopt if none stands there.
 [[nodiscard]] std::optional<std::uint64_t> take_varint(std::string_view& in);
+
+/// Maps 0, -1, 1, -2, ... to 0, 1, 2, 3, ..., so that a small step back is a small number too.
+[[nodiscard]] constexpr std::uint64_t zigzag(std::uint64_t difference) {
+  return (difference << 1U) ^ (0 - (difference >> 63U));
+}
+[[nodiscard]] constexpr std::uint64_t unzigzag(std::uint64_t number) {
+  return (number >> 1U) ^ (0 - (number & 1U));
+}
 
 struct RawBlock {
   std::string bytes;
   std::vector<std::size_t> column_ends;  ///< where in `bytes` one kind of data ends; a hint for compression
 };
 
-/// Each row must set the same columns, each of them once.
+/// Each row must set the same columns, each of them once. It keeps its buffers from block to block. What runs for each
+/// value is inline: an event and its id have 33 of them.
 class ColumnWriter {
  public:
-  void number(Column column, std::uint64_t value);
+  [[gnu::always_inline]] void number(Column column, std::uint64_t value) {
+    Values& values = columns_[std::to_underlying(column)];
+    values.is_used |= value != 0;
+    char* const begin = values.room_for(kVarintBytesMax);
+    grown(values, static_cast<std::size_t>(write_varint(begin, value) - begin));
+  }
   /// For a number that is close to that of the row before.
-  void delta(Column column, std::uint64_t value);
+  [[gnu::always_inline]] void delta(Column column, std::uint64_t value) {
+    number(column, zigzag(value - std::exchange(columns_[std::to_underlying(column)].previous, value)));
+  }
   /// A text that equals that of the row before takes one byte.
-  void text(Column column, std::string_view value);
+  [[gnu::always_inline]] void text(Column column, std::string_view value) {
+    Values& texts = columns_[std::to_underlying(column) + 1U];
+    const bool is_repeated = texts.repeats(value);
+    number(column, is_repeated ? 0 : value.size() + 1);
+    texts.previous = value.size();
+    if (is_repeated || value.empty()) { return; }
+    std::memcpy(texts.room_for(value.size()), value.data(), value.size());
+    texts.is_used = true;
+    grown(texts, value.size());
+  }
   void end_row() { ++row_count_; }
 
   [[nodiscard]] std::size_t row_count() const { return row_count_; }
@@ -50,10 +83,27 @@ class ColumnWriter {
 
  private:
   struct Values {
-    std::string bytes;
+    std::string buffer;
+    std::size_t size = 0;        ///< of the part of the buffer that is written
     std::uint64_t previous = 0;  ///< the last number, or the size of the last text
     bool is_used = false;        ///< a column of nothing but zeros or empty texts is left out
+
+    [[nodiscard]] std::string_view written() const { return {buffer.data(), size}; }
+    /// Texts that differ mostly do so in their last byte.
+    [[nodiscard, gnu::always_inline]] bool repeats(std::string_view text) const {
+      return text.size() == previous &&
+             (text.empty() || (buffer[size - 1] == text.back() && written().substr(size - text.size()) == text));
+    }
+    [[nodiscard, gnu::always_inline]] char* room_for(std::size_t bytes) {
+      if (buffer.size() - size < bytes) [[unlikely]] { buffer.resize((2 * size) + bytes); }
+      return buffer.data() + size;
+    }
   };
+  void grown(Values& values, std::size_t bytes) {
+    values.size += bytes;
+    size_ += bytes;
+  }
+
   std::array<Values, kRequiredColumns> columns_;
   std::size_t row_count_ = 0;
   std::size_t size_ = 0;  ///< of all columns
@@ -67,9 +117,28 @@ class ColumnReader {
   [[nodiscard]] static std::expected<ColumnReader, Error> open(std::string_view block, Column known_end);
 
   [[nodiscard]] std::uint64_t row_count() const { return row_count_; }
-  [[nodiscard]] std::uint64_t number(Column column);
-  [[nodiscard]] std::uint64_t delta(Column column);
-  [[nodiscard]] std::string_view text(Column column);
+  [[nodiscard, gnu::always_inline]] std::uint64_t number(Column column) {
+    Values& values = columns_[std::to_underlying(column)];
+    if (!values.is_present) { return 0; }
+    if (values.rest.empty() || static_cast<std::uint8_t>(values.rest.front()) >= 0x80) { return long_number(values); }
+    const auto small = static_cast<std::uint8_t>(values.rest.front());
+    values.rest.remove_prefix(1);
+    return small;
+  }
+  [[nodiscard, gnu::always_inline]] std::uint64_t delta(Column column) {
+    const std::uint64_t difference = unzigzag(number(column));
+    return columns_[std::to_underlying(column)].previous += difference;
+  }
+  [[nodiscard, gnu::always_inline]] std::string_view text(Column column) {
+    Values& texts = columns_[std::to_underlying(column) + 1U];
+    const std::uint64_t code = number(column);
+    if (code == 0) { return texts.previous_text; }
+    const std::string_view next = texts.rest.substr(0, code - 1);
+    texts.rest.remove_prefix(next.size());
+    texts.previous_text = next;
+    has_overrun_ |= next.size() != code - 1;
+    return next;
+  }
   /// Whether every value that was read was there, and none is left.
   [[nodiscard]] bool is_exhausted() const;
 
@@ -81,6 +150,8 @@ class ColumnReader {
     std::string_view previous_text;
   };
   ColumnReader() = default;
+  /// One of several bytes, or one that is missing.
+  [[nodiscard]] std::uint64_t long_number(Values& values);
 
   std::array<Values, kRequiredColumns> columns_;
   std::uint64_t row_count_ = 0;

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "storage/file.hpp"
 #include "storage/row_format.hpp"
 
 namespace weir::storage::packs {
@@ -45,7 +46,7 @@ class EventWalk {
       return damaged("the blocks of a topic are out of order");
     }
     for (const Event& event : *events) {
-      if (const auto headers = decode_headers(event.headers); !headers) { return std::unexpected(headers.error()); }
+      if (auto checked = check_headers(event.headers); !checked) { return checked; }
     }
     next_row_ += events->size();
     topic_ = slice.topic;
@@ -176,6 +177,13 @@ std::expected<void, Error> check_pack(ReadAt read_at, std::uint64_t file_size, s
   auto check = PackCheck::begin(std::move(read_at), file_size, number);
   if (!check) { return std::unexpected(std::move(check.error())); }
   return check->finish();
+}
+
+std::expected<CheckedPack, Error> CheckedPack::of(std::uint64_t number, raft::Bytes bytes) {
+  if (auto checked = check_pack(reading(bytes.view()), bytes.size(), number); !checked) {
+    return in_file("pack " + std::to_string(number), std::move(checked.error()));
+  }
+  return CheckedPack(number, std::move(bytes));
 }
 
 }  // namespace weir::storage::packs

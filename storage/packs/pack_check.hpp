@@ -5,7 +5,10 @@
 #include <cstdint>
 #include <expected>
 #include <memory>
+#include <string_view>
+#include <utility>
 
+#include "raft/types.hpp"
 #include "storage/error.hpp"
 #include "storage/packs/pack_reader.hpp"
 
@@ -41,5 +44,20 @@ class PackCheck {
 
 /// check_pack for a file that should be the pack `number`.
 [[nodiscard]] std::expected<void, Error> check_pack(ReadAt read_at, std::uint64_t file_size, std::uint64_t number);
+
+/// The bytes of a pack, which have passed check_pack. So the check need not run on the thread that writes them.
+class CheckedPack {
+ public:
+  [[nodiscard]] static std::expected<CheckedPack, Error> of(std::uint64_t number, raft::Bytes bytes);
+
+  [[nodiscard]] std::uint64_t number() const { return number_; }
+  [[nodiscard]] std::string_view bytes() const { return bytes_.view(); }
+
+ private:
+  CheckedPack(std::uint64_t number, raft::Bytes bytes) : number_(number), bytes_(std::move(bytes)) {}
+
+  std::uint64_t number_;
+  raft::Bytes bytes_;
+};
 
 }  // namespace weir::storage::packs

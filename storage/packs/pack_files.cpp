@@ -40,15 +40,17 @@ std::optional<PackRecord> record_of_name(std::string_view name) {
 }
 
 /// Writes and flushes the file, and verifies what the disk has.
-std::expected<void, Error> write_pack(const std::string& path, std::uint64_t number, std::string_view bytes) {
+std::expected<void, Error> write_pack(const std::string& path, std::string_view bytes) {
   auto file = File::open(path, O_RDWR | O_CREAT | O_TRUNC, "create the file");
   if (!file) { return std::unexpected(std::move(file.error())); }
   if (auto written = file->write_in_pieces(0, bytes); !written) { return written; }
   if (auto synced = file->sync(); !synced) { return synced; }
   file->forget_cached();
-  const auto read_at = [&file](std::uint64_t offset, std::span<char> out) { return file->read_at(offset, out); };
-  if (auto checked = packs::check_pack(read_at, bytes.size(), number); !checked) {
-    return in_file(path, std::move(checked.error()));
+  std::string piece;
+  for (std::size_t at = 0; at < bytes.size(); at += piece.size()) {
+    piece.resize(std::min(File::kPieceBytes, bytes.size() - at));
+    if (auto read = file->read_at(at, piece); !read) { return read; }
+    if (piece != bytes.substr(at, piece.size())) { return in_file(path, {Errc::damaged, "is not what was written"}); }
   }
   return {};
 }
@@ -57,7 +59,7 @@ std::expected<void, Error> write_pack(const std::string& path, std::uint64_t num
 std::expected<void, Error> store_pack(const std::string& generation, const DiskPack& pack, std::string_view bytes) {
   const std::string begun = generation + kBegunPackName;
   const std::string& path = pack.file().path();
-  auto stored = write_pack(begun, pack.number(), bytes);
+  auto stored = write_pack(begun, bytes);
   if (stored && std::rename(begun.c_str(), path.c_str()) != 0) { stored = failure_errno(path, "put in place"); }
   if (stored) { stored = sync_folder(generation); }
   if (!stored) {
@@ -222,7 +224,9 @@ DiskPackPtr PackFiles::replace(std::uint64_t number, const DiskPackPtr& pack) {
   return older;
 }
 
-std::expected<PackFilePtr, Error> PackFiles::put(std::uint64_t number, std::string_view bytes) {
+std::expected<PackFilePtr, Error> PackFiles::put_checked(const packs::CheckedPack& checked) {
+  const std::uint64_t number = checked.number();
+  const std::string_view bytes = checked.bytes();
   const auto folder = generation();
   if (!folder) { return replaced_by_snapshot(); }
   const PackRecord record{.number = number, .copy = ++last_copy_, .bytes = bytes.size(), .checksum = xxh3(bytes)};

@@ -72,7 +72,7 @@ class PackFiles final : public PackStore {
   [[nodiscard]] PackFileMap files() const override;
   [[nodiscard]] std::uint64_t bytes() const override;
   [[nodiscard]] PackFilePtr find(std::uint64_t number) const override;
-  [[nodiscard]] std::expected<PackFilePtr, Error> put(std::uint64_t number, std::string_view bytes) override;
+  [[nodiscard]] std::expected<PackFilePtr, Error> put_checked(const packs::CheckedPack& checked) override;
   void remove(std::span<const std::uint64_t> numbers) override;
   [[nodiscard]] std::expected<IdRuns, Error> index(std::span<const IndexedPack> packs, const KeysOf& keys_of,
                                                    OldKeys old_keys) override;
@@ -100,7 +100,7 @@ class PackFiles final : public PackStore {
 
   const std::weak_ptr<SegmentFiles> segment_files_;
   const std::unique_ptr<PackRuns> runs_;
-  std::uint64_t last_copy_ = 0;  ///< used by put() only
+  std::uint64_t last_copy_ = 0;  ///< used by put_checked() only
 
   mutable std::mutex mutex_;  // protects everything below
   std::shared_ptr<SharedFile> generation_;

@@ -82,10 +82,11 @@ std::expected<Rows<Row>, Error> SortedReader<Row>::block(std::size_t number) con
   auto read = read_block<Row>(read_at_, section_, index_.rows[number].block);
   if (!read) { return read; }
   std::string previous(number == 0 ? std::string_view() : index_.rows[number - 1].last_key);
+  std::string key;
   for (const Row& row : read->rows) {
-    std::string key = sort_key(row);
+    write_sort_key(key, row);
     if (key < previous) { return damaged("the rows of a block are out of order"); }
-    previous = std::move(key);
+    previous.swap(key);
   }
   if (read->rows.empty() || previous != index_.rows[number].last_key) {
     return damaged("a block does not end as its index says");

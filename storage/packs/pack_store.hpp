@@ -1,7 +1,7 @@
 // Where a node keeps its packs, and the runs that say which pack holds an id or a topic. The store does not know which
 // packs count: the saved state lists them, and the core removes the others (docs/design/packs.md).
 //
-// Thread rule: any thread, but only one call of put(), index() or forget_runs_behind() at a time.
+// Thread rule: any thread, but only one call of put(), put_checked(), index() or forget_runs_behind() at a time.
 #pragma once
 
 #include <cstdint>
@@ -10,12 +10,14 @@
 #include <memory>
 #include <span>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "raft/entry.hpp"
 #include "storage/error.hpp"
 #include "storage/ids/id_run.hpp"
 #include "storage/packs/fetched_blocks.hpp"
+#include "storage/packs/pack_check.hpp"
 #include "storage/packs/pack_reader.hpp"
 #include "values/shared_map.hpp"
 
@@ -82,9 +84,15 @@ class PackStore {
   [[nodiscard]] virtual std::uint64_t bytes() const = 0;
   /// Null if there is no such pack.
   [[nodiscard]] virtual PackFilePtr find(std::uint64_t number) const = 0;
-  /// Writes a pack, reads it back and verifies it. On return it is durable, and has replaced any other copy with that
+  /// Writes a pack, reads it back and compares it. On return it is durable, and has replaced any other copy with that
   /// number. An error changes nothing. It is `gone` if a snapshot has replaced this store.
-  [[nodiscard]] virtual std::expected<PackFilePtr, Error> put(std::uint64_t number, std::string_view bytes) = 0;
+  [[nodiscard]] virtual std::expected<PackFilePtr, Error> put_checked(const packs::CheckedPack& pack) = 0;
+  /// Checks the bytes first.
+  [[nodiscard]] std::expected<PackFilePtr, Error> put(std::uint64_t number, std::string_view bytes) {
+    auto pack = packs::CheckedPack::of(number, raft::Bytes(nullptr, bytes));
+    if (!pack) { return std::unexpected(std::move(pack.error())); }
+    return put_checked(*pack);
+  }
   /// Takes these packs out of files() and of later snapshots at once, and never waits for the disk. Their files go
   /// once nobody holds them. After a crash they may be back.
   virtual void remove(std::span<const std::uint64_t> numbers) = 0;

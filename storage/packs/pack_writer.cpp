@@ -108,13 +108,13 @@ PackWriter::Done PackWriter::end_events() {
 
 template <class Row>
 PackWriter::Done PackWriter::add_sorted(SortedSection& sorted, const Row& row) {
-  std::string key = sort_key(row);
-  WEIR_CHECK(sorted.last_key <= key, sorted.last_key, key);
+  write_sort_key(key_, row);
+  WEIR_CHECK(sorted.last_key <= key_, sorted.last_key, key_);
   if (is_full_for(sorted.block, text_bytes(row), kSortedBlockBytes)) {
     if (auto ended = end_block(sorted); !ended) { return ended; }
   }
   write_row(sorted.block, row);
-  sorted.last_key = std::move(key);
+  sorted.last_key.swap(key_);
   return {};
 }
 

@@ -29,6 +29,8 @@ inline constexpr std::size_t kEventBlockBytes = std::size_t{256} << 10U;
 inline constexpr std::size_t kSortedBlockBytes = std::size_t{32} << 10U;
 /// zstd's default, which compresses hundreds of MB a second.
 inline constexpr int kZstdLevel = 3;
+/// For a node that is behind. Lower levels save little more time, and leave random ids twice as large.
+inline constexpr int kLightZstdLevel = 1;
 
 /// After an error, the object must not be used again, and what was appended is no pack.
 class PackWriter {
@@ -87,6 +89,7 @@ class PackWriter {
 
   SortedSection directory_{.section = {.kind = SectionKind::directory}};
   SortedSection ids_{.section = {.kind = SectionKind::ids}};
+  std::string key_;  ///< of the row that is being added
 };
 
 }  // namespace weir::storage::packs

@@ -1,7 +1,6 @@
 #include "storage/packs/rows.hpp"
 
 #include <algorithm>
-#include <initializer_list>
 #include <optional>
 
 #include "raft/check.hpp"
@@ -11,12 +10,12 @@
 namespace weir::storage::packs {
 namespace {
 
-bool are_names(std::initializer_list<std::string_view> names) {
-  return std::ranges::all_of(names, [](std::string_view name) { return name.size() <= kNameBytesMax; });
+bool are_names(auto... names) {
+  return ((names.size() <= kNameBytesMax) && ...);
 }
 
-bool are_numbers(std::initializer_list<std::uint64_t> numbers) {
-  return std::ranges::max(numbers) < kNumberLimit;
+bool are_numbers(auto... numbers) {
+  return ((numbers < kNumberLimit) && ...);
 }
 
 /// The columns of a kind of row. Writing and reading both go through visit(), so they cannot disagree. The numbers are
@@ -41,7 +40,7 @@ struct Layout<Event> {
     columns.delta(Column{17}, event.entry_offset.value);
   }
   static bool is_valid(const Event& event) {
-    return are_names({event.topic, event.source, event.id}) && are_numbers({event.offset.value, event.position.value});
+    return are_names(event.topic, event.source, event.id) && are_numbers(event.offset.value, event.position.value);
   }
 };
 
@@ -62,8 +61,8 @@ struct Layout<Id> {
     columns.text(Column{14}, id.detail);
   }
   static bool is_valid(const Id& id) {
-    return are_names({id.topic, id.source, id.id}) && id.kind <= IdKind::batch_key &&
-           are_numbers({id.log_index.value, id.offset.value, id.position.value});
+    return are_names(id.topic, id.source, id.id) && id.kind <= IdKind::batch_key &&
+           are_numbers(id.log_index.value, id.offset.value, id.position.value);
   }
 };
 
@@ -87,9 +86,9 @@ struct Layout<Slice> {
     columns.delta(Column{14}, slice.block.checksum);
   }
   static bool is_valid(const Slice& slice) {
-    return are_names({slice.topic}) && slice.count > 0 &&
-           are_numbers({slice.first_offset.value, slice.last_offset.value, slice.first_position.value,
-                        slice.last_position.value, slice.count, slice.first_row});
+    return are_names(slice.topic) && slice.count > 0 &&
+           are_numbers(slice.first_offset.value, slice.last_offset.value, slice.first_position.value,
+                       slice.last_position.value, slice.count, slice.first_row);
   }
 };
 
@@ -108,18 +107,20 @@ struct Layout<IndexRow> {
 
 struct FieldWriter {
   ColumnWriter& block;
-  void number(Column column, std::uint64_t value) const { block.number(column, value); }
-  void delta(Column column, std::uint64_t value) const { block.delta(column, value); }
-  void text(Column column, std::string_view value) const { block.text(column, value); }
-  void kind(Column column, IdKind value) const { block.number(column, std::to_underlying(value)); }
+  [[gnu::always_inline]] void number(Column column, std::uint64_t value) const { block.number(column, value); }
+  [[gnu::always_inline]] void delta(Column column, std::uint64_t value) const { block.delta(column, value); }
+  [[gnu::always_inline]] void text(Column column, std::string_view value) const { block.text(column, value); }
+  [[gnu::always_inline]] void kind(Column column, IdKind value) const {
+    block.number(column, std::to_underlying(value));
+  }
 };
 
 struct FieldReader {
   ColumnReader& block;
-  void number(Column column, std::uint64_t& value) const { value = block.number(column); }
-  void delta(Column column, std::uint64_t& value) const { value = block.delta(column); }
-  void text(Column column, std::string_view& value) const { value = block.text(column); }
-  void kind(Column column, IdKind& value) const {
+  [[gnu::always_inline]] void number(Column column, std::uint64_t& value) const { value = block.number(column); }
+  [[gnu::always_inline]] void delta(Column column, std::uint64_t& value) const { value = block.delta(column); }
+  [[gnu::always_inline]] void text(Column column, std::string_view& value) const { value = block.text(column); }
+  [[gnu::always_inline]] void kind(Column column, IdKind& value) const {
     value = static_cast<IdKind>(std::min<std::uint64_t>(block.number(column), UINT8_MAX));
   }
 };
@@ -140,28 +141,40 @@ std::optional<std::string_view> take_text(std::string_view& in) {
   return text;
 }
 
+std::expected<void, Error> each_header(std::string_view encoded, auto take) {
+  while (!encoded.empty()) {
+    const auto name = take_text(encoded);
+    const auto value = take_text(encoded);
+    if (!name || !value) { return damaged("the headers of an event are cut off"); }
+    take(Header(*name, *value));
+  }
+  return {};
+}
+
 }  // namespace
+
+void append_header(std::string& encoded, const Header& header) {
+  for (const std::string_view text : {header.first, header.second}) {
+    append_varint(encoded, text.size());
+    encoded += text;
+  }
+}
 
 std::string encode_headers(std::span<const Header> headers) {
   std::string encoded;
-  for (const auto& [name, value] : headers) {
-    for (const std::string_view text : {name, value}) {
-      append_varint(encoded, text.size());
-      encoded += text;
-    }
-  }
+  for (const Header& header : headers) { append_header(encoded, header); }
   return encoded;
 }
 
 std::expected<std::vector<Header>, Error> decode_headers(std::string_view encoded) {
   std::vector<Header> headers;
-  while (!encoded.empty()) {
-    const auto name = take_text(encoded);
-    const auto value = take_text(encoded);
-    if (!name || !value) { return damaged("the headers of an event are cut off"); }
-    headers.emplace_back(*name, *value);
-  }
+  auto decoded = each_header(encoded, [&headers](const Header& header) { headers.push_back(header); });
+  if (!decoded) { return std::unexpected(std::move(decoded.error())); }
   return headers;
+}
+
+std::expected<void, Error> check_headers(std::string_view encoded) {
+  return each_header(encoded, [](const Header& /*header*/) {});
 }
 
 void Slice::add(const Event& event) {
@@ -180,12 +193,19 @@ bool Slice::precedes(const Event& event) const {
   return last_offset < event.offset && last_position < event.position && last_time_ms <= event.time_ms;
 }
 
-std::string sort_key(const Id& id) {
-  return std::string(values::whole_topic(id.topic)).append(1, '\0').append(id.source).append(1, '\0').append(id.id);
+void write_sort_key(std::string& key, const Id& id) {
+  const std::string_view topic = values::whole_topic(id.topic);
+  key.resize(topic.size() + id.source.size() + id.id.size() + 2);
+  char* out = key.data();
+  for (const std::string_view scope : {topic, id.source}) {
+    out += scope.copy(out, scope.size());
+    *out++ = '\0';
+  }
+  id.id.copy(out, id.id.size());
 }
 
-std::string sort_key(const Slice& slice) {
-  return std::string(slice.topic);
+void write_sort_key(std::string& key, const Slice& slice) {
+  key = slice.topic;
 }
 
 std::size_t text_bytes(const Event& event) {

@@ -38,8 +38,11 @@ struct Event {
 };
 
 using Header = std::pair<std::string_view, std::string_view>;  ///< name and value
+void append_header(std::string& encoded, const Header& header);
 [[nodiscard]] std::string encode_headers(std::span<const Header> headers);
 [[nodiscard]] std::expected<std::vector<Header>, Error> decode_headers(std::string_view encoded);
+/// Fails as decode_headers() would.
+[[nodiscard]] std::expected<void, Error> check_headers(std::string_view encoded);
 
 enum class IdKind : std::uint8_t { event = 0, claim = 1, release = 2, batch_key = 3 };
 
@@ -89,8 +92,15 @@ struct IndexRow {
 
 /// Sorted sections are in the bytewise order of these keys. Rows may share a key. The partitions of a
 /// topic share their ids, so the key of an id has the whole topic.
-[[nodiscard]] std::string sort_key(const Id& id);
-[[nodiscard]] std::string sort_key(const Slice& slice);
+void write_sort_key(std::string& key, const Id& id);
+void write_sort_key(std::string& key, const Slice& slice);
+/// Allocates. For many rows, write their keys over one another.
+template <class Row>
+[[nodiscard]] std::string sort_key(const Row& row) {
+  std::string key;
+  write_sort_key(key, row);
+  return key;
+}
 
 /// The most rows in a block. Only an index gets near its limit, as other blocks are full much earlier.
 template <class Row>

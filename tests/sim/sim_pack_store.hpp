@@ -123,13 +123,12 @@ class SimPackStore final : public storage::PackStore {
     const auto found = disk_->files.find(number);
     return found == disk_->files.end() ? nullptr : found->second;
   }
-  [[nodiscard]] std::expected<storage::PackFilePtr, storage::Error> put(std::uint64_t number,
-                                                                        std::string_view bytes) override {
+  [[nodiscard]] std::expected<storage::PackFilePtr, storage::Error> put_checked(
+      const storage::packs::CheckedPack& pack) override {
     if (is_retired_) { return replaced(); }
     if (const auto code = std::exchange(disk_->fail_next_put, std::nullopt)) { return as_asked(*code); }
-    const auto file =
-        std::make_shared<MemoryPackFile>(number, disk_->repack ? disk_->repack(bytes) : std::string(bytes));
-    if (auto checked = file->check(); !checked) { return std::unexpected(std::move(checked.error())); }
+    const auto file = std::make_shared<MemoryPackFile>(
+        pack.number(), disk_->repack ? disk_->repack(pack.bytes()) : std::string(pack.bytes()));
     disk_->add(file);
     return storage::PackFilePtr(file);
   }

@@ -84,6 +84,7 @@ void expect_small(std::string (Bodies::*make)(std::uint64_t)) {
   const std::size_t plain = size_with_zstd(lines);
   const std::size_t packed = pack_of(events, {}).size();
   EXPECT_LE(packed, plain * 12 / 10);
+  EXPECT_LE(pack_of(events, {}, kLightZstdLevel).size(), packed * 5 / 4);
 
   std::vector<Id> ids;
   for (Event& each : events) {

@@ -1,0 +1,117 @@
+// Keys are long, begin alike, and lie scattered in memory. So each is represented by two numbers, made of the first
+// bytes in which the keys differ. Those that these do not tell apart are sorted in another round, by later bytes.
+#include "storage/packs/id_order.hpp"
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+
+#include "values/little_endian.hpp"
+
+namespace weir::storage::packs {
+namespace {
+
+/// Up to kBytes of a key, padded with zeros, and then their number. Excerpts are in the order of their keys.
+struct KeyExcerpt {
+  static constexpr std::size_t kBytes = 15;
+  /// In place of the number, if the key is longer.
+  static constexpr std::size_t kGoesOn = kBytes + 1;
+
+  std::uint64_t high = 0;
+  std::uint64_t low = 0;
+  friend bool operator==(const KeyExcerpt&, const KeyExcerpt&) = default;
+
+  [[nodiscard]] static KeyExcerpt of(std::string_view rest) {
+    std::array<char, kBytes + 1> bytes{};
+    rest.copy(bytes.data(), kBytes);
+    const auto big_endian = [&bytes](std::size_t at) {
+      return std::byteswap(little_endian::load<std::uint64_t>(&bytes[at]));
+    };
+    return {.high = big_endian(0), .low = big_endian(sizeof high) | std::min(rest.size(), kGoesOn)};
+  }
+  [[nodiscard]] bool goes_on() const { return (low & UINT8_MAX) == kGoesOn; }
+};
+
+struct RankedId {
+  KeyExcerpt excerpt;
+  std::size_t number = 0;  ///< in the order given
+
+  friend bool operator<(const RankedId& one, const RankedId& other) {
+    return std::tie(one.excerpt.high, one.excerpt.low, one.number) <
+           std::tie(other.excerpt.high, other.excerpt.low, other.number);
+  }
+};
+
+class IdRanking {
+ public:
+  explicit IdRanking(std::span<const Id* const> ids) : ids_(ids) {}
+
+  void sort(std::span<RankedId> all) {
+    leave_unsorted(all);
+    while (!unsorted_.empty()) {
+      const std::span<RankedId> part = unsorted_.back();
+      unsorted_.pop_back();
+      const std::size_t shared = shared_bytes(part);
+      for (RankedId& each : part) { each.excerpt = KeyExcerpt::of(key_of(each).substr(shared)); }
+      std::ranges::sort(part, std::less<>());
+      find_ties(part);
+    }
+  }
+
+ private:
+  /// Valid until the next call.
+  [[nodiscard]] std::string_view key_of(const RankedId& ranked) {
+    write_sort_key(key_, *ids_[ranked.number]);
+    return key_;
+  }
+
+  /// The size of the prefix that all these keys have.
+  [[nodiscard]] std::size_t shared_bytes(std::span<const RankedId> part) {
+    prefix_ = key_of(part.front());
+    for (const RankedId& each : part) {
+      const std::string_view key = key_of(each);
+      if (!key.starts_with(prefix_)) { prefix_.erase(std::ranges::mismatch(prefix_, key).in1, prefix_.end()); }
+    }
+    return prefix_.size();
+  }
+
+  void find_ties(std::span<RankedId> sorted) {
+    for (auto begin = sorted.begin(); begin != sorted.end();) {
+      const KeyExcerpt excerpt = begin->excerpt;
+      const auto end = std::find_if(begin, sorted.end(), [&](const RankedId& each) { return each.excerpt != excerpt; });
+      if (excerpt.goes_on()) { leave_unsorted({begin, end}); }
+      begin = end;
+    }
+  }
+
+  void leave_unsorted(std::span<RankedId> part) {
+    if (part.size() > 1) { unsorted_.push_back(part); }
+  }
+
+  std::span<const Id* const> ids_;
+  std::vector<std::span<RankedId>> unsorted_;
+  std::string key_;
+  std::string prefix_;
+};
+
+}  // namespace
+
+void sort_ids(std::vector<const Id*>& ids) {
+  std::vector<RankedId> ranked(ids.size());
+  for (std::size_t number = 0; number < ids.size(); ++number) { ranked[number].number = number; }
+  IdRanking(ids).sort(ranked);
+  std::vector<const Id*> sorted;
+  sorted.reserve(ids.size());
+  for (const RankedId& each : ranked) { sorted.push_back(ids[each.number]); }
+  ids = std::move(sorted);
+}
+
+}  // namespace weir::storage::packs
