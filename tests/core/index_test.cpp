@@ -226,6 +226,27 @@ TEST(DedupIndex, ForgetsIdsOfEntriesThatAreGoneRoundByRound) {
   }
 }
 
+TEST(DedupIndex, SweepsATableOfWhichMostStaysAtAPace) {
+  constexpr std::uint64_t kIdsOfShard = 10'000;
+  DedupIndex index;
+  const auto insert = [&index](std::uint64_t shard, std::uint64_t number) {
+    index.insert({shard << 54U, number * 0xBF58476D1CE4E5B9ULL}, {Index{number}, 0});
+  };
+  const auto calls_until_swept = [&index] {
+    int calls = 0;
+    for (const std::size_t before = index.size(); index.size() == before && calls < 2'000; ++calls) { index.sweep(); }
+    return calls;
+  };
+  for (std::uint64_t number = 1; number <= kIdsOfShard; ++number) {
+    for (std::uint64_t shard = 0; shard < 3; ++shard) { insert(shard, number); }
+  }
+  index.forget_before(Index{2});
+  EXPECT_EQ(calls_until_swept(), 1);
+  EXPECT_EQ(calls_until_swept(), 20) << "9,999 ids were copied";
+  for (std::uint64_t number = 1; number <= kIdsOfShard / 2; ++number) { insert(3, kIdsOfShard + number); }
+  EXPECT_EQ(calls_until_swept(), 1) << "new ids hasten it, or forgotten ones would pile up";
+}
+
 // Random rows against plain search.
 TEST(EventIndex, AgreesWithAModel) {
   std::mt19937_64 random(test_seed());

@@ -22,6 +22,10 @@ constexpr unsigned kOrdinalBits = 17;
 constexpr std::uint64_t kOrdinalLimit = std::uint64_t{1} << kOrdinalBits;
 constexpr std::uint64_t kIndexLimit = std::uint64_t{1} << 46U;
 constexpr std::uint64_t kElsewhere = std::uint64_t{1} << 63U;
+/// Sweeping a shard copies the ids that stay. Each pack forgets a small part of all ids, so without a pace the whole
+/// table would be copied for each. So many ids may be copied for each call of sweep(), and for each new id.
+constexpr std::size_t kCopiesPerSweep = 512;
+constexpr std::size_t kCopiesPerInsert = 2;
 /// A free slot. An id whose fingerprint would be this has the next one.
 constexpr std::uint32_t kEmpty = 0;
 
@@ -235,7 +239,17 @@ struct DedupIndex::Table {
   raft::Index forgotten_before;
   std::size_t to_sweep = 0;     ///< how many shards may still hold something to remove,
   std::size_t next_shard = 0;   ///< beginning with this one, in a circle
+  std::size_t sweep_debt = 0;   ///< ids that the last sweep has copied, and that the pace has not allowed yet
   std::uint64_t additions = 0;  ///< of ids and of runs
+
+  void allow_copies(std::size_t count) { sweep_debt -= std::min(sweep_debt, count); }
+  void sweep_next_shard() {
+    Shard& shard = shards[next_shard];
+    size -= shard.remove([this](std::uint64_t packed) { return is_unwanted(unpack(packed).log_index); });
+    sweep_debt = shard.size();
+    next_shard = (next_shard + 1) % kShards;
+    --to_sweep;
+  }
 
   [[nodiscard]] static std::size_t shard_of(storage::IdKey key) { return key.value >> 32U; }
   [[nodiscard]] static std::uint32_t fingerprint_of(storage::IdKey key) {
@@ -305,6 +319,7 @@ void DedupIndex::insert(storage::IdHash hash, storage::IdPlace place) {
   table_->shards[Table::shard_of(key)].insert(Table::fingerprint_of(key), table_->pack(place));
   ++table_->size;
   ++table_->additions;
+  table_->allow_copies(kCopiesPerInsert);
 }
 
 void DedupIndex::insert(std::span<const Id> ids) {
@@ -312,6 +327,7 @@ void DedupIndex::insert(std::span<const Id> ids) {
   Batch batch;
   table_->size += ids.size();
   table_->additions += ids.size();
+  table_->allow_copies(kCopiesPerInsert * ids.size());
   for (; !ids.empty(); ids = ids.subspan(batch.keys.size())) {
     const std::size_t count = std::min(ids.size(), keys.size());
     for (std::size_t i = 0; i < count; ++i) { keys[i] = key_of(ids[i].hash); }
@@ -360,16 +376,13 @@ void DedupIndex::forget_before(raft::Index index) {
 }
 
 void DedupIndex::sweep() {
-  if (table_->to_sweep == 0) { return; }
-  table_->size -= table_->shards[table_->next_shard].remove(
-      [this](std::uint64_t packed) { return table_->is_unwanted(table_->unpack(packed).log_index); });
-  table_->next_shard = (table_->next_shard + 1) % kShards;
-  --table_->to_sweep;
+  table_->allow_copies(kCopiesPerSweep);
+  if (table_->to_sweep != 0 && table_->sweep_debt == 0) { table_->sweep_next_shard(); }
 }
 
 bool DedupIndex::sweep_all(std::size_t ids_max) {
   if (!finish_loading(ids_max)) { return false; }
-  for (std::size_t touched = 0; table_->to_sweep != 0 && touched < ids_max; sweep()) {
+  for (std::size_t touched = 0; table_->to_sweep != 0 && touched < ids_max; table_->sweep_next_shard()) {
     touched += table_->shards[table_->next_shard].size();
   }
   return table_->to_sweep == 0;

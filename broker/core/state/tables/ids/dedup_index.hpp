@@ -49,7 +49,7 @@ class DedupIndex {
   /// Runs that have no others are let go.
   void forget_before(raft::Index index);
   /// Removes forgotten ids from one of the table's 1,024 parts. This takes about a millisecond at 100 million ids, and
-  /// hardly any time if there is nothing to remove.
+  /// hardly any time if there is nothing to remove. After a part in which many ids have stayed, it skips some calls.
   void sweep();
   /// Does all of sweep()'s work, after that of finish_loading(). `ids_max` and the result are as there.
   bool sweep_all(std::size_t ids_max = SIZE_MAX);
