@@ -223,7 +223,8 @@ void App::open_store(std::shared_ptr<storage::ObjectStore> bucket) {
     if (!fetched) { throw TransientFailure("the file of a pack is missing: " + fetched.error().text); }
     for (const auto pack : *fetched) { log_.warn("a missing pack was fetched from the bucket", {{"pack", pack}}); }
   }
-  disk_ = std::make_unique<DiskThread>(*store_, core_.context.get_executor(), std::move(bucket));
+  disk_ = std::make_unique<DiskThread>(*store_, core_.context.get_executor(), std::move(bucket),
+                                       config_.node.packs.threads);
 }
 
 void App::build_node() {

@@ -36,11 +36,14 @@ constexpr std::size_t kTransferThreads = 14;
 }  // namespace
 
 DiskThread::DiskThread(storage::LogStore& store, boost::asio::any_io_executor core,
-                       std::shared_ptr<storage::ObjectStore> bucket)
-    : store_(store), core_(std::move(core)), bucket_(std::move(bucket)) {
+                       std::shared_ptr<storage::ObjectStore> bucket, std::size_t drafting_threads)
+    : store_(store),
+      core_(std::move(core)),
+      bucket_(std::move(bucket)),
+      drafts_("weir-pack", drafting_threads, LanePool::Priority::low, store_, core_) {
   if (bucket_ != nullptr) {
-    fetches_.emplace("weir-fetch", kFetchThreads, store_, core_);
-    transfers_.emplace("weir-bucket", kTransferThreads, store_, core_);
+    fetches_.emplace("weir-fetch", kFetchThreads, LanePool::Priority::normal, store_, core_);
+    transfers_.emplace("weir-bucket", kTransferThreads, LanePool::Priority::normal, store_, core_);
   }
   writer_ = std::jthread([this] { run_writer(); });
   reader_ = std::jthread([this] { run_reader(); });
@@ -50,13 +53,13 @@ DiskThread::DiskThread(storage::LogStore& store, boost::asio::any_io_executor co
     run_lane(pack_read_jobs_);
   });
   builder_ = std::jthread([this] {
-    storage::begin_background_thread("weir-pack");
+    storage::begin_background_thread("weir-shelve");
     run_lane(building_jobs_);
   });
 }
 
 DiskThread::~DiskThread() {
-  close_bucket();
+  close_pools();
   writer_jobs_.close();
   reader_jobs_.close();
   background_jobs_.close();
@@ -64,7 +67,8 @@ DiskThread::~DiskThread() {
   building_jobs_.close();
 }
 
-void DiskThread::close_bucket() {
+void DiskThread::close_pools() {
+  drafts_.close();
   if (bucket_ == nullptr) { return; }
   fetches_->close();
   transfers_->close();
@@ -105,6 +109,8 @@ void DiskThread::work(Lane lane, Step step, std::move_only_function<void()> done
     boost::asio::post(core_, std::move(job.done));
   } else if (lane == Lane::fetches || lane == Lane::transfers) {
     (lane == Lane::fetches ? fetches_ : transfers_)->work(std::move(job.step), std::move(job.done));
+  } else if (lane == Lane::drafting) {
+    drafts_.work(std::move(job.step), std::move(job.done));
   } else if (lane == Lane::lookups) {
     reader_jobs_.push(std::move(job));
   } else {
@@ -156,7 +162,7 @@ void DiskThread::end_snapshot() {
 }
 
 void DiskThread::stop(std::move_only_function<void()> stopped) {
-  close_bucket();
+  close_pools();
   // The last job in each queue reports that the queue is done. The last thread to finish calls `stopped`.
   struct All {
     std::move_only_function<void()> stopped;

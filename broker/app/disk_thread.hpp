@@ -1,7 +1,7 @@
 // The storage threads behind the core's Disk (core/ports.hpp). One writes, and one reads in parallel. The third
 // has the work that may take long, so that the others need not wait for it: checkpoints, and the snapshots that are
-// sent. Two more read packs and build them; ids in packs are looked up by the one that reads the log. With a bucket,
-// two pools of threads wait for it.
+// sent. Two more read packs and write them, and a pool drafts them; ids in packs are looked up by the one that reads
+// the log. With a bucket, two pools of threads wait for it.
 // Everything is called on the core strand. The store outlives this object, which outlives the core's last use of it.
 #pragma once
 
@@ -86,7 +86,7 @@ class DiskThread final : public Disk {
  public:
   /// Every `done` runs on `core`. `bucket` may be null.
   DiskThread(storage::LogStore& store, boost::asio::any_io_executor core,
-             std::shared_ptr<storage::ObjectStore> bucket = nullptr);
+             std::shared_ptr<storage::ObjectStore> bucket = nullptr, std::size_t drafting_threads = 1);
   /// Does what stop() does, and waits for the threads.
   ~DiskThread() override;
   DiskThread(const DiskThread&) = delete;
@@ -183,7 +183,7 @@ class DiskThread final : public Disk {
   /// A job for the third thread. What it returns is posted to the core.
   using BackgroundJob = std::move_only_function<Answer()>;
 
-  void close_bucket();
+  void close_pools();
   void run_writer();
   void run_reader();
   void run_background();
@@ -218,6 +218,7 @@ class DiskThread final : public Disk {
   FineHistogram flush_times_;
   std::function<Scrubbed()> scrubbed_;
   std::shared_ptr<storage::ObjectStore> bucket_;
+  LanePool drafts_;
   std::optional<LanePool> fetches_;
   std::optional<LanePool> transfers_;
   std::jthread writer_;

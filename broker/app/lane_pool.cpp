@@ -7,12 +7,12 @@
 
 namespace weir::broker {
 
-LanePool::LanePool(const char* name, std::size_t threads, const storage::LogStore& store,
+LanePool::LanePool(const char* name, std::size_t threads, Priority priority, const storage::LogStore& store,
                    boost::asio::any_io_executor core)
     : store_(store), core_(std::move(core)) {
   while (threads_.size() < threads) {
-    threads_.emplace_back([this, name] {
-      storage::begin_thread(name);
+    threads_.emplace_back([this, name, priority] {
+      priority == Priority::low ? storage::begin_background_thread(name) : storage::begin_thread(name);
       context_.run();
     });
   }

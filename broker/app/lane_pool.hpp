@@ -1,4 +1,4 @@
-// The threads of a lane whose jobs wait for the bucket, and so run side by side (core/ports.hpp).
+// The threads of a lane whose jobs run side by side (core/ports.hpp).
 // Called on the core strand. The store outlives this object.
 #pragma once
 
@@ -7,6 +7,7 @@
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <thread>
 #include <vector>
@@ -17,8 +18,10 @@ namespace weir::broker {
 
 class LanePool {
  public:
+  enum class Priority : std::uint8_t { normal = 1, low = 2 };
   /// `name` is a literal, for the threads. Every `done` runs on `core`.
-  LanePool(const char* name, std::size_t threads, const storage::LogStore& store, boost::asio::any_io_executor core);
+  LanePool(const char* name, std::size_t threads, Priority priority, const storage::LogStore& store,
+           boost::asio::any_io_executor core);
   /// Does what close() does, and waits for the steps that are running.
   ~LanePool();
   LanePool(const LanePool&) = delete;

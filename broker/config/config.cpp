@@ -104,6 +104,9 @@ constexpr std::uint64_t kConnectionBytes = std::uint64_t{32} << 10U;
 /// The memory for a request that waits for the log, besides its bytes.
 constexpr std::uint64_t kPendingBytes = 1024;
 
+/// More packs at a time would wait for the one thread that writes them.
+constexpr std::uint64_t kPackBuildsMax = 4;
+
 /// How many log files stay unpacked on a small disk. That is an eighth of it, and the backlog may take about half.
 constexpr std::uint64_t kUnpackedSegments = 4;
 
@@ -191,10 +194,15 @@ class Completion {
     follow("pack.cache_bytes", node.packs.cache_bytes, part_of(memory, 8, 0, node.packs.cache_bytes));
     follow("bucket.cache_bytes", node.packs.bucket.cache_bytes, part_of(memory, 8, 0, node.packs.bucket.cache_bytes));
     follow("compact.key_bytes", node.packs.key_bytes, part_of(memory, 8, 0, node.packs.key_bytes));
+    node.packs.builds = std::clamp<std::uint64_t>(memory / 8 / PackLimits{}.pack_bytes, 1, kPackBuildsMax);
     node.packs.pack_bytes = part_of(memory, 16, 0, node.packs.pack_bytes);
   }
 
   void share_processors() {
+    // One pack is being written, while a draft is made on each processor.
+    PackLimits& packs = config_.node.packs;
+    packs.threads = std::min<std::size_t>(packs.builds, processors_allowed());
+    packs.builds = std::min(packs.builds, packs.threads + 1);
     if (!is_default("limits.old_reads_bytes_per_s")) { return; }
     config_.node.old_reads_bytes_per_s = old_reads_bytes_per_s_for(std::thread::hardware_concurrency());
   }

@@ -393,6 +393,15 @@ TEST(Config, PacksFitTheDiskAndTheMemory) {
   EXPECT_THAT(fitted({{"limit-memory", "128MiB"}}, 256 * kMiB), ElementsAre(256, 1024, 8, 16));
 }
 
+TEST(Config, PacksThatAreBuiltSideBySideTakeAnEighthOfTheMemory) {
+  const auto builds = [](const std::string& memory) {
+    return load({{"limit-memory", memory}}).value().config.node.packs.builds;
+  };
+  EXPECT_EQ(builds("128MiB"), 1U);
+  EXPECT_EQ(builds("1GiB"), 2U);
+  EXPECT_EQ(builds("64GiB"), std::min(processors_allowed() + 1, 4U));
+}
+
 TEST(Config, DurabilityAndSegmentsHaveTheirValues) {
   EXPECT_THAT(error_of({{"durability", "none"}}), HasSubstr("two-flushes, one-flush or os"));
   EXPECT_THAT(error_of({{"segment-bytes", "255KiB"}}), HasSubstr("at least 256KiB"));

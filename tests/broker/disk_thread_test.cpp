@@ -194,7 +194,7 @@ class DiskThreadTest : public ::testing::Test {
   asio::io_context core_;
   asio::executor_work_guard<asio::io_context::executor_type> work_ = asio::make_work_guard(core_);
   FakeStore store_;
-  DiskThread disk_{store_, core_.get_executor()};
+  DiskThread disk_{store_, core_.get_executor(), nullptr, 2};
   std::vector<std::string> done_;
 };
 
@@ -458,6 +458,19 @@ TEST_F(DiskThreadTest, NoLaneWaitsBehindALessUrgentOne) {
   run_until([this] { return done_.size() == 5; });
   EXPECT_EQ(steps, "rrll");
   EXPECT_THAT(done_, testing::ElementsAre("r", "l", "1", "held", "held"));
+}
+
+TEST_F(DiskThreadTest, DraftsRunSideBySideAndKeepNoPackFromBeingWritten) {
+  std::string steps;
+  hold(Lane::drafting);
+  work(Lane::drafting, 'd', 2, steps);
+  run_until([this] { return done_.size() == 1; });
+  hold(Lane::drafting);
+  work(Lane::building, 'w', 1, steps);
+  run_until([this] { return done_.size() == 2; });
+  lane_gate_.release(2);
+  run_until([this] { return done_.size() == 4; });
+  EXPECT_EQ(steps, "ddw");
 }
 
 TEST_F(DiskThreadTest, StopWaitsForTheStepInProgressAndEndsAllOtherWorkOnPacks) {

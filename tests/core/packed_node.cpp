@@ -71,12 +71,14 @@ class PackedNode::QueuedDisk final : public Disk {
     if (rolled_to_ > first) { files.push_back({.first = first, .end = rolled_to_, .bytes = 0}); }
     return files;
   }
+  [[nodiscard]] std::uint64_t log_bytes() const override { return owner_.log_bytes; }
   [[nodiscard]] storage::DiskSpace space(std::uint64_t bytes) const override { return store_.space(bytes); }
 
  private:
   [[nodiscard]] std::deque<std::move_only_function<void()>>& queue_of(Lane lane) {
     if (lane == Lane::fetches) { return owner_.fetching_; }
-    return lane == Lane::building ? owner_.building_ : owner_.tasks_;
+    if (lane == Lane::drafting && owner_.holds_drafts) { return owner_.held_drafts; }
+    return lane == Lane::building || lane == Lane::drafting ? owner_.building_ : owner_.tasks_;
   }
   template <class Answer, class Work>
   void later(Answer done, Work work) {
@@ -108,6 +110,7 @@ void PackedNode::restart() {
   node.reset();
   tasks_.clear();
   building_.clear();
+  held_drafts.clear();
   fetching_.clear();
   store_.reset();
   store_ = sim::SimLogStore::open(image, "n1").value();

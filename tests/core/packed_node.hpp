@@ -54,8 +54,11 @@ class PackedNode {
   FakeClock clock;
   const std::shared_ptr<sim::MemoryBucket> bucket;  ///< null = it has none
   bool fetches = true;                              ///< false: the lane of fetches stands still
-  bool builds = true;                               ///< false: the lane of building stands still
-  std::size_t pack_reads = 0;                       ///< steps in the lane of reads
+  bool builds = true;                               ///< false: the lanes of drafting and building stand still
+  bool holds_drafts = false;  ///< true: steps of drafting wait in held_drafts for the test to run them
+  std::deque<std::move_only_function<void()>> held_drafts;
+  std::size_t pack_reads = 0;   ///< steps in the lane of reads
+  std::uint64_t log_bytes = 0;  ///< the size that the disk reports
   std::vector<std::string> notices;
   std::unique_ptr<Node> node;
 

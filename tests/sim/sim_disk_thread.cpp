@@ -295,6 +295,7 @@ void SimDiskThread::work(broker::Lane lane, Step step, std::move_only_function<v
   if (lane == broker::Lane::fetches || lane == broker::Lane::transfers) {
     return order_transfer(lane, std::move(step), std::move(done));
   }
+  if (lane == broker::Lane::drafting) { return go_on_drafting({.step = std::move(step), .done = std::move(done)}); }
   queue_of(lane).push_back({.step = std::move(step), .done = std::move(done), .cause = answering_});
   if (queue_of(lane).size() == 1) { begin_step(lane); }
 }
@@ -344,6 +345,23 @@ void SimDiskThread::end_step(broker::Lane lane) {
     queue.push_back(std::move(work));
   }
   if (!queue.empty()) { begin_step(lane); }
+}
+
+/// Drafts end in any order. They change nothing, so a crash simply forgets them.
+void SimDiskThread::go_on_drafting(LaneWork work) {
+  const auto draft = drafts_.insert(drafts_.end(), std::move(work));
+  timeline_.after(step_us(broker::Lane::building) / 2, [self = std::weak_ptr(self_), draft] {
+    if (const auto alive = self.lock()) { (*alive)->end_draft_step(draft); }
+  });
+}
+
+void SimDiskThread::end_draft_step(std::list<LaneWork>::iterator draft) {
+  LaneWork work = std::move(*draft);
+  drafts_.erase(draft);
+  const bool is_finished = work.step(store_);
+  hooks_.worked(broker::Lane::drafting, true);
+  if (!is_finished) { return go_on_drafting(std::move(work)); }
+  post_after(dice_.chance(1, 4) ? step_us(broker::Lane::building) / 4 : 0, std::move(work.done));
 }
 
 void SimDiskThread::post_after(std::uint64_t us, std::move_only_function<void()> done) {

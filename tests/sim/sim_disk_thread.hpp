@@ -172,6 +172,8 @@ class SimDiskThread final : public broker::Disk {
   void begin_step(broker::Lane lane);
   void end_step(broker::Lane lane);
   [[nodiscard]] bool take_step(broker::Lane lane);
+  void go_on_drafting(LaneWork work);
+  void end_draft_step(std::list<LaneWork>::iterator draft);
   using Transfer = std::list<LaneWork>::iterator;
   [[nodiscard]] std::uint64_t transfer_us(broker::Lane lane);
   void begin_transfer(broker::Lane lane, Transfer transfer);
@@ -200,6 +202,7 @@ class SimDiskThread final : public broker::Disk {
   std::uint32_t usual_build_us_;
   std::array<std::deque<LaneWork>, 3> lanes_;  ///< the first of each is taking a step
   std::list<LaneWork> transfers_;              ///< of the lanes that may wait for the bucket; each is taking a step
+  std::list<LaneWork> drafts_;                 ///< each is taking a step
   std::shared_ptr<MemoryBucket> bucket_;
   std::uint64_t last_transfer_ = 0;
   std::set<std::uint64_t> unanswered_;  ///< transfers whose result the core has yet to get

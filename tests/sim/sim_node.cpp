@@ -37,6 +37,7 @@ broker::NodeConfig SimNode::config() {
   if (has_small_limits && dice_.chance(1, 3)) { config.packs.cache_bytes = dice_.between(1, 50'000); }
   config.random.boot_nonce = dice_.number() >> 2U;
   config.random.seed = dice_.number();
+  config.packs.builds = 1 + (config.random.seed % 4);
   if (has_small_limits) { draw_small_limits(config); }
   // With few looks, a read takes a turn for nearly every event, and a group reads thousands ahead.
   tasks_in_second_max_ = std::clamp<std::uint64_t>(300'000 / config.looks_per_turn, 20'000, 100'000);

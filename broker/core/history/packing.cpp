@@ -7,7 +7,8 @@ namespace weir::broker {
 Packing::Packing(const Uses& uses)
     : node_(uses),
       bucket_(uses.self, uses.state, uses.disk, uses.clock, uses.life),
-      packer_(uses.state, uses.checkpoints, uses.disk, bucket_, uses.turns, uses.clock, uses.life, packer_hooks()),
+      packer_(uses.self.config().packs, uses.state, uses.checkpoints, uses.disk, bucket_, uses.turns, uses.clock,
+              uses.life, packer_hooks()),
       proposals_(uses.self.config().packs, uses.state, uses.replica, uses.log_time, uses.disk, bucket_, packer_,
                  uses.turns, uses.clock, uses.life, trouble()),
       backlog_(uses.self.config().packs),
@@ -24,6 +25,7 @@ Packing::Packing(const Uses& uses)
 Packer::Hooks Packing::packer_hooks() {
   return {.waits_for_room =
               [this] { return node_.trimming.has_packed_to_free() && node_.room() != storage::DiskSpace::enough; },
+          .is_behind = [this] { return backlog_.is_behind(); },
           .built = [this](const BuiltPack& pack) { comparison_.built(pack); },
           .trouble = trouble(Blocks::node)};
 }

@@ -68,6 +68,9 @@ struct PackLimits {
   /// The weight of a full pack (PackFacts::weight). To build one, or to read all its topics, takes about that much
   /// memory.
   std::uint64_t pack_bytes = std::uint64_t{64} << 20U;
+  /// How many packs this member builds at the same time, and how many threads Lane::drafting has for that.
+  std::size_t builds = 1;
+  std::size_t threads = 1;
   /// Whether small packs are joined.
   bool merges = true;
   /// For packed events that were read recently.

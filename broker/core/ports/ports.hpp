@@ -44,6 +44,8 @@ enum class Lane : std::uint8_t {
   // Only these two may wait for the bucket. Their jobs run side by side, in no order.
   fetches = 4,    ///< blocks of evicted packs
   transfers = 5,  ///< everything else
+  /// Makes packs in memory, at low priority. Its jobs run side by side too, on as many processors as there are.
+  drafting = 6,
 };
 
 /// The storage threads. Writes are carried out in the order given and may share one commit. The queue needs no bound of

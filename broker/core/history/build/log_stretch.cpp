@@ -99,6 +99,17 @@ class EntryEvents {
   }
 
  private:
+  /// Valid until the next call.
+  [[nodiscard]] const wire::EventView& event_at(std::uint32_t ordinal) {
+    events_.read_event(ordinal, event_);
+    return event_;
+  }
+
+  [[nodiscard]] std::string_view held(wire::Hash128 digest) {
+    const auto bytes = digest_bytes(digest);
+    return content_.hold(std::string_view(bytes.data(), bytes.size()));
+  }
+
   /// A row knows topics by number and an entry by name. Both know where each topic's last event is.
   [[nodiscard]] bool add_events(const EntryRow& row) {
     std::vector<std::uint32_t> lasts(events_.topics().size());
@@ -127,10 +138,11 @@ class EntryEvents {
   }
 
   void add_event(std::uint32_t ordinal, Offset entry_offset) {
-    const wire::EventView event = events_.event(ordinal);
-    std::vector<storage::packs::Header> headers;
-    headers.reserve(event.headers.size());
-    for (const wire::Header& header : event.headers) { headers.emplace_back(header.name, header.value); }
+    const wire::EventView& event = event_at(ordinal);
+    headers_.clear();
+    for (const wire::Header& header : event.headers) {
+      storage::packs::append_header(headers_, {header.name, header.value});
+    }
     content_.add(storage::packs::Event{.topic = event.topic,
                                        .offset = places_[ordinal].offset,
                                        .position = places_[ordinal].position,
@@ -140,7 +152,7 @@ class EntryEvents {
                                        .id = event.id,
                                        .key = event.key,
                                        .content_type = event.content_type,
-                                       .headers = content_.hold(storage::packs::encode_headers(headers)),
+                                       .headers = content_.hold(headers_),
                                        .body = event.body});
   }
 
@@ -151,7 +163,7 @@ class EntryEvents {
   }
 
   void add_id(std::uint32_t ordinal) {
-    const wire::EventView event = events_.event(ordinal);
+    const wire::EventView& event = event_at(ordinal);
     storage::packs::Id id{.topic = event.topic,
                           .source = event.source,
                           .id = event.id,
@@ -162,7 +174,7 @@ class EntryEvents {
                           .time_ms = effect_.row->time_ms,
                           .request_number = events_.number_of(events_.request_of(ordinal))};
     if (!content_.rules().keeps(id)) { return; }
-    id.content_digest = content_.hold(digest_bytes(wire::normal_content_digest(event)));
+    id.content_digest = held(wire::normal_content_digest(event));
     content_.add(id);
   }
 
@@ -171,7 +183,7 @@ class EntryEvents {
     BatchDigest digest(request.commits);
     BatchResults results;
     for (std::uint32_t i = request.first_event; i < request.first_event + request.event_count; ++i) {
-      const wire::EventView event = events_.event(i);
+      const wire::EventView& event = event_at(i);
       digest.add(event);
       results.events.push_back(places_[i]);
       results.events.back().partition = values::split_partition(event.topic).number;
@@ -184,7 +196,7 @@ class EntryEvents {
                                     .log_index = entry_.index,
                                     .time_ms = effect_.row ? effect_.row->time_ms : entry_.time_ms(),
                                     .request_number = events_.number_of(number),
-                                    .content_digest = content_.hold(digest_bytes(digest.value())),
+                                    .content_digest = held(digest.value()),
                                     .detail = content_.hold(encode(results))});
   }
 
@@ -193,6 +205,8 @@ class EntryEvents {
   const EntryEffect& effect_;
   PackContent& content_;
   std::vector<BatchResults::Stored> places_;  ///< by ordinal
+  wire::EventView event_;
+  std::string headers_;  ///< of that event, encoded
 };
 
 /// False: the entry does not fit what apply made of it.

@@ -28,6 +28,8 @@ class PackBacklog {
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
   /// 0 while packing is unavailable.
   [[nodiscard]] std::uint64_t bytes_max() const;
+  /// More is unpacked than a node that keeps up ever has.
+  [[nodiscard]] bool is_behind() const { return bytes_ > log_bytes_ + segment_bytes_; }
   [[nodiscard]] bool is_full() const { return is_full_; }
   /// Rises from 0 to wire::kPressureMax over the last part of the way to bytes_max(). 0 if waiting would not help.
   [[nodiscard]] std::uint32_t pressure() const { return pressure_; }

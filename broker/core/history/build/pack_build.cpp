@@ -1,81 +1,123 @@
 #include "broker/core/history/build/pack_build.hpp"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 #include <vector>
 
 #include "broker/core/history/build/log_stretch.hpp"
+#include "broker/core/history/build/pack_room.hpp"
+#include "broker/core/history/objects/pack_objects.hpp"
 #include "broker/core/history/shelf/pack_keys.hpp"
 
 namespace weir::broker {
 namespace {
 
-[[nodiscard]] PackResult<FinishedJob> with_runs(const PackRow& row, std::optional<BuiltPack> pack, const Shelf& shelf,
-                                                storage::PackStore& store) {
-  FinishedJob finished{.number = row.number, .pack = std::move(pack), .runs = shelf.runs};
+[[nodiscard]] bool may_be_written(const PackDraft& draft, std::uint64_t bytes, const Shelf& shelf,
+                                  const storage::LogStore& log) {
+  const PackInputs inputs{.pack_bytes = draft.input_pack_bytes,
+                          .logged_bytes = draft.logged_bytes,
+                          .packed_to = shelf.last_index,
+                          .last_index = draft.row.last_index};
+  return draft.relief != Relief::none || has_room_for_pack(log, inputs, bytes);
+}
+
+/// A new file that is wrong is no damage of anything that this node has.
+[[nodiscard]] std::unexpected<PackError> new_file_failed(storage::Error error) {
+  if (error.code == storage::Errc::damaged) { error.code = storage::Errc::io; }
+  return failed_in(nullptr, std::move(error));
+}
+
+[[nodiscard]] PackResult<PackDraft> with_checked_file(PackDraft draft, raft::Bytes bytes) {
+  auto file = storage::packs::CheckedPack::of(draft.row.number, std::move(bytes));
+  if (!file) { return new_file_failed(std::move(file.error())); }
+  draft.file = *std::move(file);
+  return draft;
+}
+
+[[nodiscard]] PackResult<storage::IdRuns> runs_with(const BuiltPack& pack, std::span<const storage::IdKey> keys,
+                                                    const Shelf& shelf, storage::PackStore& store) {
   // The keys of what was on the shelf are in the runs already.
-  if (finished.pack && row.last_index > shelf.last_index) {
-    std::vector<BuiltPack> packs(shelf.packs.begin(), shelf.packs.end());
-    std::erase_if(packs, [&row](const BuiltPack& each) { return each.row.first_index >= row.first_index; });
-    packs.push_back(*finished.pack);
-    auto runs = index_packs(store, packs, shelf.last_index, storage::OldKeys::keep);
-    if (!runs) {
-      // Runs are derived, so their damage is not that of the node.
-      if (runs.error().file == nullptr) { runs.error().error.code = storage::Errc::io; }
-      return std::unexpected(std::move(runs.error()));
-    }
-    finished.runs = *std::move(runs);
-  }
-  return finished;
+  if (pack.row.last_index <= shelf.last_index) { return shelf.runs; }
+  std::vector<BuiltPack> packs(shelf.packs.begin(), shelf.packs.end());
+  std::erase_if(packs, [&pack](const BuiltPack& each) { return each.row.first_index >= pack.row.first_index; });
+  packs.push_back(pack);
+  const KnownKeys known{.pack = keys.empty() ? nullptr : &pack, .keys = keys};
+  auto runs = index_packs(store, packs, shelf.last_index, storage::OldKeys::keep, known);
+  // Runs are derived, so their damage is not that of the node.
+  if (!runs && runs.error().file == nullptr) { runs.error().error.code = storage::Errc::io; }
+  return runs;
 }
 
 }  // namespace
 
-std::optional<PackResult<FinishedJob>> PackBuild::operator()(const storage::LogStore& log) {
+PackDrafting::PackDrafting(const PackRow& row, const Shelf& shelf, RuleCopy rules, Relief relief, int zstd_level)
+    : draft_{.row = row, .relief = relief}, copy_(std::move(rules)), zstd_level_(zstd_level) {
+  for (std::size_t place = shelf.packs.first_with(&PackRow::first_index, row.first_index);
+       place < shelf.packs.size() && shelf.packs[place].row.last_index <= row.last_index; ++place) {
+    inputs_.push_back(shelf.packs[place]);
+  }
+  if (row.last_index <= shelf.last_index) { return; }
+  in_log_ = row;
+  if (row.first_index <= shelf.last_index) {
+    in_log_->first_index = shelf.last_index.next();
+    in_log_->after = shelf.last_position;
+  }
+}
+
+std::optional<PackResult<PackDraft>> PackDrafting::operator()(const storage::LogStore& log) {
   if (copy_) {
-    if (relief_ == Relief::copy && log.is_filling_up()) {
+    if (draft_.relief == Relief::copy && log.is_filling_up()) {
       return failed_in(nullptr, {storage::Errc::evicted, "the pack would be evicted at once"});
     }
     rules_ = std::make_unique<const PackRules>(*std::exchange(copy_, std::nullopt));
     content_ = std::make_unique<PackContent>(*rules_);
-    inputs_ = {.packed_to = shelf_->last_index, .last_index = row_.last_index};
-    next_input_ = shelf_->packs.first_with(&PackRow::first_index, row_.first_index);
   }
-  if (next_input_ == shelf_->packs.size() || shelf_->packs[next_input_].row.last_index > row_.last_index) {
-    auto finished = finish(log);
-    // So that the core strand need not free them.
-    content_.reset();
-    rules_.reset();
-    return finished;
-  }
-  const BuiltPack& input = shelf_->packs[next_input_];
+  if (next_input_ == inputs_.size()) { return finish(log); }
+  const BuiltPack& input = inputs_[next_input_];
   if (auto added = content_->add_pack(input); !added) { return std::unexpected(std::move(added.error())); }
-  inputs_.pack_bytes += input.file->size();
+  draft_.input_pack_bytes += input.file->size();
   ++next_input_;
   return std::nullopt;
 }
 
-PackResult<FinishedJob> PackBuild::finish(const storage::LogStore& log) {
-  if (row_.last_index > shelf_->last_index) {
-    PackRow rest = row_;
-    rest.first_index = shelf_->last_index.next();
-    rest.after = shelf_->last_position;
-    const auto added = add_stretch(log, rest, *content_);
+PackResult<PackDraft> PackDrafting::finish(const storage::LogStore& log) {
+  // They are large, so they are freed here and not on the core strand.
+  const auto rules = std::move(rules_);
+  auto content = std::move(content_);
+  if (in_log_) {
+    const auto added = add_stretch(log, *in_log_, *content);
     if (!added) { return failed_in(nullptr, added.error()); }
-    inputs_.logged_bytes = *added;
+    draft_.logged_bytes = *added;
+    draft_.keys = content->keys();
   }
-  auto written = content_->write(row_, *store_, [this, &log](std::uint64_t bytes) {
-    return relief_ != Relief::none || has_room_for_pack(log, inputs_, bytes);
-  });
-  if (!written) { return std::unexpected(std::move(written.error())); }
-  return with_runs(row_, *std::move(written), *shelf_, *store_);
+  if (content->is_empty()) { return std::move(draft_); }
+  auto encoded = content->encode(draft_.row, zstd_level_);
+  if (!encoded) { return failed_in(nullptr, std::move(encoded.error())); }
+  content.reset();
+  draft_.facts = encoded->facts;
+  return with_checked_file(std::move(draft_), std::move(encoded->bytes));
 }
 
-PackResult<FinishedJob> adopt_pack(const PackRow& row, const PackFacts& facts, std::string_view file,
-                                   const Shelf& shelf, storage::PackStore& store) {
-  auto put = store.put(row.number, file);
-  if (!put) { return failed_in(nullptr, std::move(put.error())); }
-  return with_runs(row, BuiltPack{.row = row, .facts = facts, .file = *std::move(put)}, shelf, store);
+PackResult<PackDraft> draft_from_copy(storage::ObjectStore& bucket, const PackRow& row, const wire::PackCopy& copy) {
+  auto file = fetch_evicted_file(bucket, copy);
+  if (!file) { return failed_in(nullptr, std::move(file.error())); }
+  return with_checked_file({.row = row, .relief = Relief::copy, .facts = PackFacts::of(copy)},
+                           raft::Bytes::own(*std::move(file)));
+}
+
+PackResult<FinishedJob> write_draft(const PackDraft& draft, const Shelf& shelf, const storage::LogStore& log,
+                                    storage::PackStore& store) {
+  if (!draft.file) { return FinishedJob{.pack = std::nullopt, .runs = shelf.runs}; }
+  if (!may_be_written(draft, draft.file->bytes().size(), shelf, log)) {
+    return failed_in(nullptr, {storage::Errc::disk_full, "the disk has no room for it"});
+  }
+  auto file = store.put_checked(*draft.file);
+  if (!file) { return new_file_failed(std::move(file.error())); }
+  BuiltPack pack{.row = draft.row, .facts = draft.facts, .file = *std::move(file)};
+  auto runs = runs_with(pack, draft.keys, shelf, store);
+  if (!runs) { return std::unexpected(std::move(runs.error())); }
+  return FinishedJob{.pack = std::move(pack), .runs = *std::move(runs)};
 }
 
 }  // namespace weir::broker

@@ -1,56 +1,72 @@
-// Builds one pack, in steps: the part of its stretch that is on the shelf comes from those packs, and the rest from the
-// log. One thread at a time: the lane of building.
+// The two stages of building a pack. A draft is made in memory and changes nothing, so several can be made side by
+// side. Writing it makes it durable and adds its keys to the runs, for one pack at a time.
+// Each object is used by one thread at a time, and only constructed on the core strand.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <string_view>
+#include <vector>
 
 #include "broker/core/history/build/pack_content.hpp"
-#include "broker/core/history/build/pack_room.hpp"
+#include "storage/packs/pack_check.hpp"
 
 namespace weir::broker {
 
-/// What a job has left for the shelf.
-struct FinishedJob {
-  std::uint64_t number = 0;
-  std::optional<BuiltPack> pack;  ///< empty if nothing was retained
-  storage::IdRuns runs;
+/// What the bucket can do for a disk that fills up.
+enum class Relief : std::uint8_t {
+  none = 1,
+  eviction = 2,  ///< it will take the pack's events, so the pack may use the room that is kept for freeing space
+  copy = 3,      ///< it has the pack already, so the first step of drafting fails with `evicted`
 };
 
-class PackBuild {
+struct PackDraft {
+  PackRow row;
+  Relief relief = Relief::none;
+  PackFacts facts{};
+  std::optional<storage::packs::CheckedPack> file{};  ///< empty if nothing was retained
+  std::vector<storage::IdKey> keys{};                 ///< if there are none, the runs take them from the file
+  // As in PackInputs:
+  std::uint64_t input_pack_bytes = 0;
+  std::uint64_t logged_bytes = 0;
+};
+
+/// Makes a draft, in steps: the part of its stretch that is on the shelf comes from those packs, and the rest from the
+/// log.
+class PackDrafting {
  public:
-  /// What the bucket can do for a disk that fills up.
-  enum class Relief : std::uint8_t {
-    none = 1,
-    eviction = 2,  ///< it will take the pack's events, so the pack may use the room that is kept for freeing space
-    copy = 3,      ///< it has the pack already, so the first step fails with `evicted`
-  };
-  PackBuild(PackRow row, ShelfPtr shelf, RuleCopy rules, std::shared_ptr<storage::PackStore> store, Relief relief)
-      : row_(row), shelf_(std::move(shelf)), copy_(std::move(rules)), store_(std::move(store)), relief_(relief) {}
+  PackDrafting(const PackRow& row, const Shelf& shelf, RuleCopy rules, Relief relief, int zstd_level);
 
   /// Adds one pack, or all that is left. Empty: there is more. It can be called again after `evicted`.
-  [[nodiscard]] std::optional<PackResult<FinishedJob>> operator()(const storage::LogStore& log);
+  [[nodiscard]] std::optional<PackResult<PackDraft>> operator()(const storage::LogStore& log);
 
  private:
-  [[nodiscard]] PackResult<FinishedJob> finish(const storage::LogStore& log);
+  [[nodiscard]] PackResult<PackDraft> finish(const storage::LogStore& log);
 
-  PackRow row_;
-  ShelfPtr shelf_;
+  PackDraft draft_;
+  std::vector<BuiltPack> inputs_;
+  std::optional<PackRow> in_log_;  ///< the part of the stretch behind the shelf
   std::optional<RuleCopy> copy_;
-  std::shared_ptr<storage::PackStore> store_;
-  Relief relief_;
+  int zstd_level_;
   // Made by the first step:
   std::unique_ptr<const PackRules> rules_;
   std::unique_ptr<PackContent> content_;
   std::size_t next_input_ = 0;
-  PackInputs inputs_;
 };
 
-/// Finishes a job with a file that was made from the copy of its pack in the bucket.
-[[nodiscard]] PackResult<FinishedJob> adopt_pack(const PackRow& row, const PackFacts& facts, std::string_view file,
-                                                 const Shelf& shelf, storage::PackStore& store);
+/// A draft of the directory and the ids of the pack's copy in the bucket. Waits for the bucket.
+[[nodiscard]] PackResult<PackDraft> draft_from_copy(storage::ObjectStore& bucket, const PackRow& row,
+                                                    const wire::PackCopy& copy);
+
+/// What a job has left for the shelf.
+struct FinishedJob {
+  std::optional<BuiltPack> pack;  ///< empty if nothing was retained
+  storage::IdRuns runs;
+};
+
+/// Requires a shelf that reaches the draft's stretch (LocalPacks::can_build).
+[[nodiscard]] PackResult<FinishedJob> write_draft(const PackDraft& draft, const Shelf& shelf,
+                                                  const storage::LogStore& log, storage::PackStore& store);
 
 }  // namespace weir::broker

@@ -1,50 +1,86 @@
 #include "broker/core/history/build/pack_content.hpp"
 
 #include <algorithm>
-#include <array>
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string>
 #include <utility>
 
 #include "broker/core/history/shelf/open_pack.hpp"
-#include "storage/packs/pack_writer.hpp"
-#include "values/partition_name.hpp"
+#include "broker/core/history/shelf/pack_keys.hpp"
+#include "storage/huge_pages.hpp"
+#include "storage/packs/id_order.hpp"
+#include "storage/prefetch.hpp"
 
 namespace weir::broker {
 namespace {
 
-/// The order of storage::packs::sort_key, which is only made where a text has a zero byte.
-[[nodiscard]] bool sorts_before(const storage::packs::Id* one, const storage::packs::Id* other) {
-  const std::pair topics(values::whole_topic(one->topic), values::whole_topic(other->topic));
-  for (const auto& [left, right] : {topics, std::pair(one->source, other->source)}) {
-    if (left == right) { continue; }
-    const bool has_zero = left.contains('\0') || right.contains('\0');
-    return has_zero ? sort_key(*one) < sort_key(*other) : left < right;
+constexpr std::size_t kCacheLineBytes = 64;
+/// The texts of a row are prefetched this many rows ahead, and the row itself twice as far.
+constexpr std::size_t kRowsAhead = 8;
+/// A file takes about this part of its pack's weight.
+constexpr std::uint64_t kWeightPerFileByte = 4;
+
+/// The processor finds the rest of a long range by itself.
+void prefetch_start(const void* begin, std::size_t size) {
+  for (std::size_t at = 0; at < std::min(size, 4 * kCacheLineBytes); at += kCacheLineBytes) {
+    storage::prefetch_line(static_cast<const char*>(begin) + at);
   }
-  return one->id < other->id;
+}
+
+void prefetch_texts(const storage::packs::Event& event) {
+  storage::prefetch_line(event.id.data());
+  prefetch_start(event.body.data(), event.body.size());
+}
+
+void prefetch_texts(const storage::packs::Id& id) {
+  storage::prefetch_line(id.id.data());
+  storage::prefetch_line(id.content_digest.data());
+}
+
+/// Sorted rows lie scattered over far more memory than the processor's cache holds.
+template <class Row>
+[[nodiscard]] storage::packs::PackWriter::Done write_scattered(storage::packs::PackWriter& writer,
+                                                               const std::vector<const Row*>& rows) {
+  for (std::size_t i = 0; i < rows.size(); ++i) {
+    if (i + (2 * kRowsAhead) < rows.size()) {
+      prefetch_start(rows[i + (2 * kRowsAhead)], sizeof(Row) + kCacheLineBytes - 1);
+      prefetch_texts(*rows[i + kRowsAhead]);
+    }
+    if (auto added = writer.add(*rows[i]); !added) { return added; }
+  }
+  return {};
 }
 
 }  // namespace
 
-void PackContent::add(const storage::packs::Event& event) {
-  if (last_topic_ == nullptr || last_topic_->first != event.topic) {
-    auto topic = topics_.find(event.topic);
-    if (topic == topics_.end()) {
-      topic =
-          topics_.emplace(event.topic, OfTopic{.first_offset = rules_.first_offset(event.topic), .events = {}}).first;
-    }
-    last_topic_ = &*topic;
+// --- collecting
+
+PackContent::OfTopic& PackContent::topic_named(std::string_view name) {
+  if (last_topic_ != nullptr && last_topic_->name == name) { return *last_topic_; }
+  auto found = topics_.find(name);
+  if (found == topics_.end()) {
+    const std::string_view own = hold(name);
+    found = topics_.emplace(own, OfTopic{.name = own, .first_retained = rules_.first_offset(name), .events = {}}).first;
   }
-  OfTopic& topic = last_topic_->second;
-  if (event.offset < topic.first_offset || rules_.compacted().contains(event.position)) { return; }
+  last_topic_ = &found->second;
+  return *last_topic_;
+}
+
+void PackContent::add(const storage::packs::Event& event) {
+  OfTopic& topic = topic_named(event.topic);
+  if (event.offset < topic.first_retained || rules_.compacted().contains(event.position)) { return; }
   facts_.topics += topic.events.empty() ? 1 : 0;
   ++facts_.events;
   facts_.weight += weight_of(event);
-  topic.events.push_back(event);
+  topic.events.push_back(arena_.copy_value(event));
 }
 
 void PackContent::add(const storage::packs::Id& id) {
   using storage::packs::IdKind;
   if (!rules_.keeps(id)) { return; }
-  ids_.push_back(id);
+  ids_.push_back(arena_.copy_value(id));
   ++facts_.ids;
   if (id.kind == IdKind::event) { return; }
   ++facts_.other_ids;
@@ -55,20 +91,11 @@ void PackContent::add(const storage::packs::Id& id) {
   }
 }
 
-std::string_view PackContent::hold(std::string text) {
-  return text.empty() ? std::string_view() : texts_.emplace_back(std::move(text));
-}
-
 storage::packs::Event PackContent::held_copy(storage::packs::Event event) {
-  const std::array texts{&event.topic,        &event.source,  &event.id,  &event.key,
-                         &event.content_type, &event.headers, &event.body};
-  std::string all;
-  all.reserve(text_bytes(event));
-  for (const std::string_view* text : texts) { all += *text; }
-  std::string_view rest = hold(std::move(all));
-  for (std::string_view* text : texts) {
-    *text = rest.substr(0, text->size());
-    rest.remove_prefix(text->size());
+  event.topic = topic_named(event.topic).name;
+  for (std::string_view* const text :
+       {&event.source, &event.id, &event.key, &event.content_type, &event.headers, &event.body}) {
+    *text = hold(*text);
   }
   return event;
 }
@@ -104,58 +131,66 @@ PackResult<void> PackContent::add_pack(const BuiltPack& pack) {
   return {};
 }
 
+// --- what becomes of it
+
+std::vector<storage::IdKey> PackContent::keys() const {
+  std::vector<storage::IdKey> all;
+  all.reserve(facts_.topics + facts_.ids);
+  for (const auto& [name, topic] : topics_) {
+    if (!topic.events.empty()) { all.push_back(key_of_topic(name)); }
+  }
+  for (const storage::packs::Id* const id : ids_) { all.push_back(key_of_id(*id)); }
+  return all;
+}
+
+bool PackContent::OfTopic::has(Offset offset) const {
+  if (events.empty() || offset < events.front()->offset || offset > events.back()->offset) { return false; }
+  const bool has_holes = events.back()->offset - events.front()->offset >= events.size();
+  return !has_holes || std::ranges::binary_search(events, offset, {}, &storage::packs::Event::offset);
+}
+
 void PackContent::count_loose_ids() {
-  for (const storage::packs::Id& id : ids_) {
-    if (id.kind != storage::packs::IdKind::event) { continue; }
-    const auto topic = topics_.find(id.topic);
-    if (topic == topics_.end() ||
-        !std::ranges::binary_search(topic->second.events, id.offset, {}, &storage::packs::Event::offset)) {
-      ++facts_.loose_ids;
-      facts_.weight += kRowWeight + text_bytes(id);
-    }
+  for (const storage::packs::Id* const id : ids_) {
+    if (id->kind != storage::packs::IdKind::event || topic_named(id->topic).has(id->offset)) { continue; }
+    ++facts_.loose_ids;
+    facts_.weight += kRowWeight + text_bytes(*id);
   }
 }
 
-std::expected<std::string, storage::Error> PackContent::encode(const PackRow& row) {
-  std::string bytes;
+PackContent::Written PackContent::write_events(storage::packs::PackWriter& writer) const {
+  std::vector<const OfTopic*> sorted;
+  sorted.reserve(topics_.size());
+  for (const auto& [name, topic] : topics_) { sorted.push_back(&topic); }
+  std::ranges::sort(sorted, {}, &OfTopic::name);
+  for (const OfTopic* const topic : sorted) {
+    if (auto written = write_scattered(writer, topic->events); !written) { return written; }
+  }
+  return {};
+}
+
+PackContent::Written PackContent::write_ids(storage::packs::PackWriter& writer) {
+  storage::packs::sort_ids(ids_);
+  return write_scattered(writer, ids_);
+}
+
+std::expected<PackContent::Encoded, storage::Error> PackContent::encode(const PackRow& row, int zstd_level) {
+  count_loose_ids();
+  // Memory of this size comes fresh from the kernel, with a fault for each page.
+  const auto bytes =
+      std::make_shared<std::basic_string<char, std::char_traits<char>, storage::HugePageAllocator<char>>>();
+  bytes->reserve(facts_.weight / kWeightPerFileByte);
+  const auto append = [&bytes](std::string_view more) {
+    bytes->append(more);
+    return Written();
+  };
   storage::packs::PackWriter writer(
-      {.number = row.number, .first_index = row.first_index, .last_index = row.last_index},
-      [&bytes](std::string_view more) {
-        bytes += more;
-        return storage::packs::PackWriter::Done{};
-      });
-  for (auto& [name, topic] : topics_) {
-    for (const storage::packs::Event& event : std::exchange(topic.events, {})) {
-      if (auto added = writer.add(event); !added) { return std::unexpected(std::move(added.error())); }
-    }
-  }
-  std::vector<const storage::packs::Id*> sorted;
-  sorted.reserve(ids_.size());
-  for (const storage::packs::Id& id : ids_) { sorted.push_back(&id); }
-  std::ranges::stable_sort(sorted, sorts_before);
-  for (const storage::packs::Id* id : sorted) {
-    if (auto added = writer.add(*id); !added) { return std::unexpected(std::move(added.error())); }
-  }
+      {.number = row.number, .first_index = row.first_index, .last_index = row.last_index}, append, zstd_level);
+  if (auto written = write_events(writer); !written) { return std::unexpected(std::move(written.error())); }
+  if (auto written = write_ids(writer); !written) { return std::unexpected(std::move(written.error())); }
   const auto trailer = writer.finish();
   if (!trailer) { return std::unexpected(trailer.error()); }
   facts_.content_digest = trailer->content_digest();
-  return bytes;
-}
-
-PackResult<std::optional<BuiltPack>> PackContent::write(const PackRow& row, storage::PackStore& store,
-                                                        const std::function<bool(std::uint64_t)>& fits) {
-  if (facts_.events == 0 && facts_.ids == 0) { return std::nullopt; }
-  count_loose_ids();
-  const auto bytes = encode(row);
-  if (!bytes) { return failed_in(nullptr, bytes.error()); }
-  if (!fits(bytes->size())) { return failed_in(nullptr, {storage::Errc::disk_full, "the disk has no room for it"}); }
-  auto file = store.put(row.number, *bytes);
-  if (!file) {
-    // A new file that does not read back is no damage of anything that this node has.
-    if (file.error().code == storage::Errc::damaged) { file.error().code = storage::Errc::io; }
-    return failed_in(nullptr, std::move(file.error()));
-  }
-  return BuiltPack{.row = row, .facts = facts_, .file = *std::move(file)};
+  return Encoded{.facts = facts_, .bytes = raft::Bytes(bytes, *bytes)};
 }
 
 }  // namespace weir::broker

@@ -1,18 +1,18 @@
-// Collects what a pack retains, sorts it and writes it. All of it is in memory: PackLimits::pack_bytes bounds that.
-// One thread, never the core strand.
+// Collects what a pack retains, sorts it and encodes it. All of it is in memory: PackLimits::pack_bytes bounds that.
+// Nothing is allocated for a single row. One thread, never the core strand.
 #pragma once
 
 #include <cstdint>
-#include <deque>
-#include <functional>
-#include <map>
-#include <optional>
-#include <string>
+#include <expected>
 #include <string_view>
+#include <unordered_map>
+#include <utility>
 #include <vector>
 
+#include "broker/core/history/build/arena.hpp"
 #include "broker/core/history/shelf/pack_rules.hpp"
 #include "broker/core/history/shelf/pack_work.hpp"
+#include "storage/packs/pack_writer.hpp"
 
 namespace weir::broker {
 
@@ -27,34 +27,47 @@ class PackContent {
   void add(const storage::packs::Event& event);
   void add(const storage::packs::Id& id);
   void hold(raft::Bytes bytes) { held_.push_back(std::move(bytes)); }
-  [[nodiscard]] std::string_view hold(std::string text);
+  /// Returns a copy that is held here.
+  [[nodiscard]] std::string_view hold(std::string_view text) { return arena_.copy_text(text); }
 
   /// Adds all rows of a pack. After `evicted` it has added none.
   [[nodiscard]] PackResult<void> add_pack(const BuiltPack& pack);
 
-  /// Puts the pack into the store. Empty if nothing is retained. The error is disk_full unless `fits` accepts the size
-  /// of the file. Call once.
-  [[nodiscard]] PackResult<std::optional<BuiltPack>> write(const PackRow& row, storage::PackStore& store,
-                                                           const std::function<bool(std::uint64_t)>& fits);
+  [[nodiscard]] bool is_empty() const { return facts_.events == 0 && facts_.ids == 0; }
+  /// Of its topics and ids, for the runs.
+  [[nodiscard]] std::vector<storage::IdKey> keys() const;
+
+  struct Encoded {
+    PackFacts facts;
+    raft::Bytes bytes;
+  };
+  /// Call once, and last.
+  [[nodiscard]] std::expected<Encoded, storage::Error> encode(const PackRow& row, int zstd_level);
 
  private:
   struct OfTopic {
-    Offset first_offset;
-    std::vector<storage::packs::Event> events;
-  };
+    std::string_view name;
+    Offset first_retained;
+    std::vector<const storage::packs::Event*> events;
 
+    [[nodiscard]] bool has(Offset offset) const;
+  };
+  using Written = storage::packs::PackWriter::Done;
+
+  [[nodiscard]] OfTopic& topic_named(std::string_view name);
   /// The event with copies of its texts, which are held here.
   [[nodiscard]] storage::packs::Event held_copy(storage::packs::Event event);
   /// An id weighs nothing while its event is there.
   void count_loose_ids();
-  [[nodiscard]] std::expected<std::string, storage::Error> encode(const PackRow& row);
+  [[nodiscard]] Written write_events(storage::packs::PackWriter& writer) const;
+  [[nodiscard]] Written write_ids(storage::packs::PackWriter& writer);
 
   const PackRules& rules_;
-  std::map<std::string, OfTopic, std::less<>> topics_;
-  std::pair<const std::string, OfTopic>* last_topic_ = nullptr;
-  std::deque<storage::packs::Id> ids_;
+  Arena arena_;  ///< has the rows
   std::vector<raft::Bytes> held_;
-  std::deque<std::string> texts_;
+  std::unordered_map<std::string_view, OfTopic> topics_;
+  OfTopic* last_topic_ = nullptr;
+  std::vector<const storage::packs::Id*> ids_;
   PackFacts facts_;
 };
 

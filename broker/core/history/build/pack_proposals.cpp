@@ -140,7 +140,9 @@ Rewrite PackProposals::usual_rewrite() const {
 
 std::optional<CutLimits> PackProposals::cut_due() const {
   const raft::Index first = state_.first_uncut();
-  if (first > state_.applied_index() || jobs_from(state_, PackSource::log) >= kJobsAhead) { return std::nullopt; }
+  // The packer should find the next cuts ordered when it ends those that it builds side by side.
+  const std::ptrdiff_t cuts_max = std::max(kJobsAhead, 2 * static_cast<std::ptrdiff_t>(limits_.builds));
+  if (first > state_.applied_index() || jobs_from(state_, PackSource::log) >= cuts_max) { return std::nullopt; }
   CutLimits cut{.first = first, .last = state_.applied_index(), .weight = limits_.pack_bytes};
   if (const raft::Index wanted = std::max(wanted_.cut_to, wanted_.erase_to); wanted >= first) {
     cut.last = std::min(cut.last, wanted);

@@ -1,9 +1,10 @@
 #include "broker/core/history/build/packer.hpp"
 
+#include <algorithm>
 #include <string>
 #include <utility>
+#include <vector>
 
-#include "broker/core/history/objects/pack_objects.hpp"
 #include "broker/core/history/shelf/pack_keys.hpp"
 #include "raft/check.hpp"
 
@@ -21,9 +22,10 @@ namespace {
 
 }  // namespace
 
-Packer::Packer(LocalState& state, Checkpoints& checkpoints, Disk& disk, BucketLink& bucket, Turns& turns,
-               const Clock& clock, Life& life, Hooks hooks)
-    : state_(state),
+Packer::Packer(const PackLimits& limits, LocalState& state, Checkpoints& checkpoints, Disk& disk, BucketLink& bucket,
+               Turns& turns, const Clock& clock, Life& life, Hooks hooks)
+    : builds_max_(limits.builds),
+      state_(state),
       checkpoints_(checkpoints),
       disk_(disk),
       bucket_(bucket),
@@ -34,32 +36,54 @@ Packer::Packer(LocalState& state, Checkpoints& checkpoints, Disk& disk, BucketLi
 
 void Packer::tick() {
   if (state_.is_applying()) { return; }
-  const auto shelved = built_ ? take_into_use(*std::exchange(built_, std::nullopt)) : std::nullopt;
+  const auto shelved = written_ ? shelve(*std::exchange(written_, std::nullopt)) : std::nullopt;
   state_.free_packed();
-  begin_next();
+  forget_needless_drafts();
+  if (retry_.is_over(clock_.steady_us())) {
+    renew_runs();
+    write_next();
+    begin_builds();
+  }
   if (shelved) { hooks_.built(*shelved); }
 }
 
-void Packer::begin_next() {
-  if (is_busy_ || !retry_.is_over(clock_.steady_us()) || renew_runs() || hooks_.waits_for_room()) { return; }
-  if (const PackJob* const job = next_job()) { copy_rules(*job); }
+void Packer::reset() {
+  builds_.clear();
+  is_writing_ = false;
+  written_.reset();
+  without_input_.clear();
 }
 
-void Packer::reset() {
-  is_busy_ = false;
-  built_.reset();
-  without_input_.clear();
+bool Packer::is_wanted(std::uint64_t number) const {
+  return state_.local_packs().job(number) != nullptr;
+}
+
+bool Packer::is_in_turn(std::uint64_t number) const {
+  const PackJob* const job = state_.local_packs().job(number);
+  return job != nullptr && state_.local_packs().can_build(*job);
+}
+
+// --- choosing
+
+/// After a failure, drafts are likely to be in vain until a pack has been written.
+void Packer::begin_builds() {
+  std::erase_if(without_input_, [this](const auto& each) { return !is_wanted(each.first); });
+  const std::size_t most = retry_.failures() == 0 ? builds_max_ : 1;
+  while (builds_.size() < most && !hooks_.waits_for_room()) {
+    const PackJob* const job = next_job();
+    if (job == nullptr) { return; }
+    builds_.emplace(job->row.number, Build{.row = job->row});
+    copy_rules(*job);
+  }
 }
 
 /// After a failure the others have a turn: a merge may make the room that a cut lacks.
 const PackJob* Packer::next_job() {
   const LocalPacks& local = state_.local_packs();
+  const PackJob* const ahead = cut_ahead();
   const PackJob* next = nullptr;
-  std::erase_if(without_input_, [&local](const auto& each) { return local.job(each.first) == nullptr; });
   for (const PackJob& job : local.jobs()) {
-    const auto waiting = without_input_.find(job.row.number);
-    const bool waits = waiting != without_input_.end() && !waiting->second.is_over(clock_.steady_us());
-    if (waits || !local.can_build(job)) { continue; }
+    if ((!local.can_build(job) && &job != ahead) || has_to_wait(job)) { continue; }
     // A cut needs the deltas. A merge in its place puts fewer keys into the runs, so no start may replay what is before
     // it.
     const raft::Index needed = job.source == PackSource::log ? job.row.last_index : raft::Index{job.row.number};
@@ -74,99 +98,136 @@ const PackJob* Packer::next_job() {
   return next;
 }
 
+const PackJob* Packer::cut_ahead() const {
+  for (const PackJob& job : state_.local_packs().jobs()) {
+    if (job.source != PackSource::log) { continue; }
+    const auto build = std::ranges::find_if(builds_, [&job](const auto& each) {
+      return job.row.lies_in(each.second.row.first_index, each.second.row.last_index);
+    });
+    if (build == builds_.end()) { return &job; }
+    if (lacks_input(build->first)) { break; }
+  }
+  return nullptr;
+}
+
+/// Of two builds that overlap, the first to reach the shelf would let the log go that the other one reads.
+bool Packer::has_to_wait(const PackJob& job) const {
+  const auto overlaps = [&job](const auto& each) {
+    return each.second.row.first_index <= job.row.last_index && job.row.first_index <= each.second.row.last_index;
+  };
+  const auto pause = without_input_.find(job.row.number);
+  return std::ranges::any_of(builds_, overlaps) ||
+         (pause != without_input_.end() && !pause->second.is_over(clock_.steady_us()));
+}
+
+// --- drafting
+
 void Packer::copy_rules(const PackJob& job) {
-  is_busy_ = true;
-  turns_.begin(scope().guard_step([this, job, rules = RuleCopy(job)](std::size_t looks) mutable {
-    if (state_.local_packs().job(job.row.number) == nullptr) {
-      is_busy_ = false;
+  turns_.begin(scope().guard_step([this, row = job.row, rules = RuleCopy(job)](std::size_t looks) mutable {
+    if (!is_wanted(row.number)) {
+      builds_.erase(row.number);
       return true;
     }
     if (!rules.go_on(state_, looks)) { return false; }
-    build(job, std::move(rules));
+    draft(row, std::move(rules));
     return true;
   }));
 }
 
 /// A pack that has a copy is not built if its inputs are evicted, or if the disk fills up. The objects of those inputs
 /// may even be gone. Either way can fail, so after a failure the other one is taken.
-void Packer::build(const PackJob& job, RuleCopy rules) {
-  using Relief = PackBuild::Relief;
+void Packer::draft(const PackRow& row, RuleCopy rules) {
   const bool has_bucket = disk_.bucket() != nullptr && !bucket_.health().is_down();
-  const StoredPack* const stored = has_bucket ? state_.packs().stored().find(job.row.number) : nullptr;
-  const auto waiting = without_input_.find(job.row.number);
+  const StoredPack* const stored = has_bucket ? state_.packs().stored().find(row.number) : nullptr;
+  const auto waiting = without_input_.find(row.number);
   const bool takes_other_way = waiting != without_input_.end() && waiting->second.failures() % 2 == 1;
-  const bool adopts = stored != nullptr && bucket_.keys().is_own(stored->copy.key) != takes_other_way;
-  const auto without_copy = has_bucket && !bucket_.is_read_only() ? Relief::eviction : Relief::none;
-  PackBuild steps(job.row, state_.shelf(), std::move(rules), disk_.packs(), adopts ? Relief::copy : without_copy);
-  auto done = scope().guard([this, row = job.row, copy = adopts ? std::optional(stored->copy) : std::nullopt](
-                                PackResult<FinishedJob> finished) {
-    const bool has_missed = copy && !finished && finished.error().error.code == storage::Errc::evicted;
-    has_missed ? adopt(row, *copy) : ended(row.number, std::move(finished));
-  });
-  if (adopts) {
-    in_lane(disk_, Lane::building, std::move(steps), std::move(done));
-  } else {
-    bucket_.fetches().run<FinishedJob>(Lane::building, std::move(steps), std::move(done));
+  const bool may_adopt = stored != nullptr && bucket_.keys().is_own(stored->copy.key) != takes_other_way;
+  const Relief without_copy = has_bucket && !bucket_.is_read_only() ? Relief::eviction : Relief::none;
+  const int level = hooks_.is_behind() && !lacks_room_ ? storage::packs::kLightZstdLevel : storage::packs::kZstdLevel;
+  PackDrafting steps(row, *state_.shelf(), std::move(rules), may_adopt ? Relief::copy : without_copy, level);
+  if (!may_adopt) {
+    bucket_.fetches().run<PackDraft>(
+        Lane::drafting, std::move(steps),
+        scope().guard([this, row](PackResult<PackDraft> made) { drafted(row.number, std::move(made)); }));
+    return;
   }
+  in_lane(disk_, Lane::drafting, std::move(steps),
+          scope().guard([this, row, copy = stored->copy](PackResult<PackDraft> made) {
+            const bool has_missed = !made && made.error().error.code == storage::Errc::evicted;
+            has_missed ? adopt(row, copy) : drafted(row.number, std::move(made));
+          }));
 }
 
 void Packer::adopt(const PackRow& row, const wire::PackCopy& copy) {
-  const auto fetched = [this, row, key = copy.key, facts = PackFacts::of(copy)](BucketResult<std::string> file) {
-    if (!file) {
-      bucket_.health().failed(BucketUse::reading, file.error());
-      if (file.error().code == storage::Errc::bad_object) {
-        bucket_.bad_objects().suspect(row.number, key, file.error().text);
-      }
-      return ended(row.number, failed_in(nullptr, std::move(file.error())));
-    }
-    // It may have been erased meanwhile, and must not come back.
-    if (state_.local_packs().job(row.number) == nullptr) { return ended(row.number, FinishedJob{}); }
-    in_lane(
-        disk_, Lane::building,
-        [row, facts, file = *std::move(file), shelf = state_.shelf(), store = disk_.packs()] {
-          return adopt_pack(row, facts, file, *shelf, *store);
-        },
-        scope().guard(
-            [this, number = row.number](PackResult<FinishedJob> finished) { ended(number, std::move(finished)); }));
-  };
   in_lane(
-      disk_, Lane::transfers, [copy](storage::ObjectStore& bucket) { return fetch_evicted_file(bucket, copy); },
-      scope().guard(fetched));
+      disk_, Lane::transfers, [row, copy](storage::ObjectStore& bucket) { return draft_from_copy(bucket, row, copy); },
+      scope().guard([this, number = row.number, key = copy.key](PackResult<PackDraft> made) {
+        if (!made) {
+          const storage::Error& error = made.error().error;
+          bucket_.health().failed(BucketUse::reading, error);
+          if (error.code == storage::Errc::bad_object) { bucket_.bad_objects().suspect(number, key, error.text); }
+        }
+        drafted(number, std::move(made));
+      }));
 }
 
-void Packer::ended(std::uint64_t number, PackResult<FinishedJob> finished) {
-  // If the pack was dropped meanwhile, its entries may have gone too.
-  const bool is_wanted = state_.local_packs().job(number) != nullptr;
-  const std::string what = "pack " + std::to_string(number) + " was not built";
-  is_busy_ = finished && is_wanted;
-  if (is_busy_) {
-    built_ = *std::move(finished);
-  } else if (!is_wanted) {
-    discard(number);
-  } else if (finished.error().is_of_bucket()) {
-    if (!lacks_input(number)) { life_.notice(what + ", it waits for the bucket: " + finished.error().error.text); }
-    without_input_[number].fail(clock_.steady_us());
-  } else {
-    failed_job_ = number;
-    failed(what, finished.error());
+void Packer::drafted(std::uint64_t number, PackResult<PackDraft> made) {
+  if (!made) { return build_failed(number, made.error()); }
+  builds_.at(number).draft = *std::move(made);
+  write_next();
+}
+
+/// Drafts that are ahead of their turn go when the build before them has failed. What follows may be a merge of them.
+void Packer::forget_needless_drafts() {
+  const bool is_stuck = std::ranges::none_of(builds_, [this](const auto& each) { return is_in_turn(each.first); });
+  std::erase_if(builds_, [&](const auto& each) { return each.second.draft && (is_stuck || !is_wanted(each.first)); });
+}
+
+// --- writing
+
+bool Packer::may_write() const {
+  return !is_writing_ && retry_.is_over(clock_.steady_us()) && !hooks_.waits_for_room();
+}
+
+/// A pack that is no longer wanted may have been erased, and must not come back.
+void Packer::write_next() {
+  const auto next =
+      std::ranges::find_if(builds_, [this](const auto& each) { return each.second.draft && is_in_turn(each.first); });
+  if (next == builds_.end() || !may_write()) { return; }
+  is_writing_ = true;
+  in_lane(
+      disk_, Lane::building,
+      [draft = std::exchange(next->second.draft, std::nullopt).value(), shelf = state_.shelf(),
+       store = disk_.packs()](const storage::LogStore& log) { return write_draft(draft, *shelf, log, *store); },
+      scope().guard(
+          [this, number = next->first](PackResult<FinishedJob> finished) { written(number, std::move(finished)); }));
+}
+
+void Packer::written(std::uint64_t number, PackResult<FinishedJob> finished) {
+  if (finished) {
+    written_ = Written{.number = number, .job = *std::move(finished)};
+    return;
   }
+  is_writing_ = false;
+  build_failed(number, finished.error());
 }
 
-std::optional<BuiltPack> Packer::take_into_use(FinishedJob built) {
-  is_busy_ = false;
-  if (state_.local_packs().job(built.number) == nullptr) {
-    discard(built.number);
+std::optional<BuiltPack> Packer::shelve(Written done) {
+  is_writing_ = false;
+  builds_.erase(done.number);
+  if (!is_wanted(done.number)) {
+    discard(done.number);
     return std::nullopt;
   }
   failed_job_ = 0;
   lacks_room_ = false;
   retry_.reset();
-  if (built.pack) {
+  if (done.job.pack) {
     ++packs_built_;
-    bytes_written_ += built.pack->file->size();
+    bytes_written_ += done.job.pack->file->size();
   }
-  state_.finish_pack(built.number, built.pack, std::move(built.runs));
-  return std::move(built.pack);
+  state_.finish_pack(done.number, done.job.pack, std::move(done.job.runs));
+  return std::move(done.job.pack);
 }
 
 /// No shelf has had it. The checkpoint that made its job needless may have been the last for a long time.
@@ -177,32 +238,47 @@ void Packer::discard(std::uint64_t number) {
 
 /// Keys may only go once no start can begin with an older shelf. Damaged runs stop apply, so they cannot wait for
 /// that: they are made from the packs of both shelves.
-bool Packer::renew_runs() {
+void Packer::renew_runs() {
   const ShelfPtr shelf = state_.shelf();
   const bool is_damaged = storage::has_damaged(shelf->runs);
-  if (!is_damaged && (shelf->runs.empty() || renewed_.lock() == shelf)) { return false; }
+  if (is_writing_ || (!is_damaged && (shelf->runs.empty() || renewed_.lock() == shelf))) { return; }
   const StateNeeds* const saved = checkpoints_.needs(checkpoints_.newest());
-  if (saved == nullptr || checkpoints_.is_saving() || (!is_damaged && !saved->shelf->has_packs_of(*shelf))) {
-    return false;
-  }
-  is_busy_ = true;
+  if (saved == nullptr || checkpoints_.is_saving() || (!is_damaged && !saved->shelf->has_packs_of(*shelf))) { return; }
+  is_writing_ = true;
   in_lane(
       disk_, Lane::building,
       [earlier = saved->shelf, shelf, store = disk_.packs()] {
         return index_packs(*store, packs_of_both(*earlier, *shelf), shelf->last_index, storage::OldKeys::renew);
       },
-      scope().guard([this](PackResult<storage::IdRuns> runs) {
-        is_busy_ = false;
-        if (!runs) {
-          if (runs.error().file == nullptr) { runs.error().error.code = storage::Errc::io; }
-          renewed_ = state_.shelf();
-          failed("the index of the packs was not renewed", runs.error());
-          return;
-        }
-        if (*runs != state_.shelf()->runs) { state_.take_pack_runs(*std::move(runs)); }
-        renewed_ = state_.shelf();
-      }));
-  return true;
+      scope().guard([this](PackResult<storage::IdRuns> runs) { renewed(std::move(runs)); }));
+}
+
+void Packer::renewed(PackResult<storage::IdRuns> runs) {
+  is_writing_ = false;
+  if (!runs) {
+    if (runs.error().file == nullptr) { runs.error().error.code = storage::Errc::io; }
+    failed("the index of the packs was not renewed", runs.error());
+  } else if (*runs != state_.shelf()->runs) {
+    state_.take_pack_runs(*std::move(runs));
+  }
+  renewed_ = state_.shelf();
+}
+
+// --- failures
+
+void Packer::build_failed(std::uint64_t number, const PackError& failure) {
+  builds_.erase(number);
+  const std::string what = "pack " + std::to_string(number) + " was not built";
+  if (!is_wanted(number)) {
+    // That may be why it has failed: the entries of a pack that was dropped go too.
+    discard(number);
+  } else if (failure.is_of_bucket()) {
+    if (!lacks_input(number)) { life_.notice(what + ", it waits for the bucket: " + failure.error.text); }
+    without_input_[number].fail(clock_.steady_us());
+  } else {
+    failed_job_ = number;
+    failed(what, failure);
+  }
 }
 
 void Packer::failed(const std::string& what, const PackError& failure) {

@@ -1,12 +1,19 @@
-// Builds the packs that the log has ordered, one at a time, and takes them into use. Also keeps the shelf's runs free
-// of damage and of keys that are gone. Runs on the core strand. Everything that it is given outlives it.
+// Builds the packs that the log has ordered, and takes them into use. Also keeps the shelf's runs free of damage and of
+// keys that are gone. Runs on the core strand. Everything that it is given outlives it.
+//
+//   job --> drafting --> drafted --> writing --> written --> on the shelf
+//           side by side             one at a time, once the shelf reaches it
+//
+// A build that fails, or whose job has gone, is forgotten. A job that is still there then begins again.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "broker/core/consensus/life.hpp"
 #include "broker/core/history/build/pack_build.hpp"
@@ -23,12 +30,14 @@ class Packer : public Task {
   struct Hooks {
     /// The disk is nearly full, and what earlier packs have replaced must go before the next is written.
     std::function<bool()> waits_for_room;
+    /// Packing does not keep up with the publishers, so speed counts for more than size.
+    std::function<bool()> is_behind;
     /// This pack was put on the shelf.
     std::function<void(const BuiltPack&)> built;
     PackTrouble trouble;
   };
-  Packer(LocalState& state, Checkpoints& checkpoints, Disk& disk, BucketLink& bucket, Turns& turns, const Clock& clock,
-         Life& life, Hooks hooks);
+  Packer(const PackLimits& limits, LocalState& state, Checkpoints& checkpoints, Disk& disk, BucketLink& bucket,
+         Turns& turns, const Clock& clock, Life& life, Hooks hooks);
 
   void tick() override;
   void reset() override;
@@ -43,21 +52,51 @@ class Packer : public Task {
   [[nodiscard]] std::uint64_t bytes_written() const { return bytes_written_; }
 
  private:
-  void begin_next();
+  struct Build {
+    PackRow row;
+    std::optional<PackDraft> draft{};  ///< set while it waits to be written
+  };
+  struct Written {
+    std::uint64_t number = 0;
+    FinishedJob job;
+  };
+
+  // --- choosing
+  void begin_builds();
   /// Null if none can be begun now.
   [[nodiscard]] const PackJob* next_job();
+  /// The cut that follows those that are being built; null if none should be drafted ahead of its turn.
+  [[nodiscard]] const PackJob* cut_ahead() const;
+  [[nodiscard]] bool has_to_wait(const PackJob& job) const;
+
+  // --- drafting
   void copy_rules(const PackJob& job);
-  void build(const PackJob& job, RuleCopy rules);
+  void draft(const PackRow& row, RuleCopy rules);
   /// Takes the directory and the ids of the pack's copy in the bucket, in place of building it.
   void adopt(const PackRow& row, const wire::PackCopy& copy);
-  void ended(std::uint64_t number, PackResult<FinishedJob> finished);
-  [[nodiscard]] std::optional<BuiltPack> take_into_use(FinishedJob built);
-  /// Removes the file of a pack that was merged or dropped while it was being built.
+  void drafted(std::uint64_t number, PackResult<PackDraft> made);
+  void forget_needless_drafts();
+
+  // --- writing
+  [[nodiscard]] bool may_write() const;
+  void write_next();
+  void written(std::uint64_t number, PackResult<FinishedJob> finished);
+  [[nodiscard]] std::optional<BuiltPack> shelve(Written done);
+  /// Removes the file of a pack that was merged or dropped while it was being written.
   void discard(std::uint64_t number);
-  /// True: it has begun to.
-  bool renew_runs();
+  void renew_runs();
+  void renewed(PackResult<storage::IdRuns> runs);
+
+  // --- failures
+  void build_failed(std::uint64_t number, const PackError& failure);
   void failed(const std::string& what, const PackError& failure);
 
+  /// False once the pack was merged or dropped.
+  [[nodiscard]] bool is_wanted(std::uint64_t number) const;
+  /// Whether it is wanted, and the shelf reaches it.
+  [[nodiscard]] bool is_in_turn(std::uint64_t number) const;
+
+  std::size_t builds_max_;
   LocalState& state_;
   Checkpoints& checkpoints_;
   Disk& disk_;
@@ -66,9 +105,10 @@ class Packer : public Task {
   const Clock& clock_;
   Life& life_;
   Hooks hooks_;
-  bool is_busy_ = false;
+  std::map<std::uint64_t, Build> builds_;  ///< by number; their stretches never overlap
+  bool is_writing_ = false;                ///< a pack or the runs, until the shelf has the result
+  std::optional<Written> written_;         ///< waits for a moment at which no entry is being applied
   bool lacks_room_ = false;
-  std::optional<FinishedJob> built_;                ///< waits for a moment at which no entry is being applied
   std::map<std::uint64_t, Backoff> without_input_;  ///< these jobs wait, and the others go on
   std::uint64_t failed_job_ = 0;
   Backoff retry_{Backoff::Limits{.first_us = 250'000, .longest_us = 4'000'000}};

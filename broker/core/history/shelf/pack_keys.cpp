@@ -13,11 +13,6 @@
 namespace weir::broker {
 namespace {
 
-/// No event has an empty id, so this is the key of no event. The partitions of a topic share it.
-[[nodiscard]] storage::IdKey key_of_topic(std::string_view topic) {
-  return key_of(hash_of(topic, {}));
-}
-
 /// Calls `take` with each row of the directory or the ids.
 template <class Row, class Take>
 [[nodiscard]] std::expected<void, storage::Error> each_sorted_row(
@@ -43,9 +38,8 @@ template <class Row, class Take>
     keys.push_back({.key = key_of_topic(topic), .place = place});
   });
   if (!added) { return added; }
-  return each_sorted_row(reader->ids(), [&](const storage::packs::Id& id) {
-    keys.push_back({.key = key_of(hash_of(id.topic, {.source = id.source, .id = id.id})), .place = place});
-  });
+  return each_sorted_row(reader->ids(),
+                         [&](const storage::packs::Id& id) { keys.push_back({.key = key_of_id(id), .place = place}); });
 }
 
 [[nodiscard]] PackResult<std::vector<std::size_t>> packs_with_key(const Shelf& shelf, storage::IdKey key) {
@@ -108,8 +102,17 @@ using SortedNames = std::multimap<std::string, const PackedName*>;
 
 }  // namespace
 
+storage::IdKey key_of_id(const storage::packs::Id& id) {
+  return key_of(hash_of(id.topic, {.source = id.source, .id = id.id}));
+}
+
+/// No event has an empty id, so this is the key of no event.
+storage::IdKey key_of_topic(std::string_view topic) {
+  return key_of(hash_of(topic, {}));
+}
+
 PackResult<storage::IdRuns> index_packs(storage::PackStore& store, std::span<const BuiltPack> packs,
-                                        raft::Index shelf_end, storage::OldKeys old_keys) {
+                                        raft::Index shelf_end, storage::OldKeys old_keys, KnownKeys known) {
   store.forget_runs_behind(shelf_end);
   std::vector<storage::IndexedPack> indexed;
   indexed.reserve(packs.size());
@@ -120,7 +123,13 @@ PackResult<storage::IdRuns> index_packs(storage::PackStore& store, std::span<con
                        .key_count = pack.facts.ids + pack.facts.topics});
   }
   storage::PackFilePtr unreadable;
-  const auto keys_of = [&unreadable](const storage::PackFilePtr& file, std::vector<storage::KeyedPlace>& keys) {
+  const auto keys_of = [&unreadable, known](const storage::PackFilePtr& file, std::vector<storage::KeyedPlace>& keys) {
+    if (known.pack != nullptr && known.pack->file == file) {
+      const storage::IdPlace place{.log_index = known.pack->row.last_index, .ordinal = 0};
+      keys.reserve(keys.size() + known.keys.size());
+      for (const storage::IdKey key : known.keys) { keys.push_back({.key = key, .place = place}); }
+      return std::expected<void, storage::Error>();
+    }
     auto added = add_keys_of(file, keys);
     if (!added) { unreadable = file; }
     return added;
@@ -160,10 +169,10 @@ void look_up_packed_ids(Disk& disk, ShelfPtr shelf, std::vector<PackedName> name
       [shelf = std::move(shelf), names = std::move(names)] { return find_packed_ids(*shelf, names); }, std::move(done));
 }
 
-std::string digest_bytes(wire::Hash128 digest) {
-  std::string bytes;
-  little_endian::append(bytes, digest.high);
-  little_endian::append(bytes, digest.low);
+std::array<char, sizeof(wire::Hash128)> digest_bytes(wire::Hash128 digest) {
+  std::array<char, sizeof(wire::Hash128)> bytes{};
+  little_endian::store(bytes.data(), digest.high);
+  little_endian::store(&bytes[sizeof digest.high], digest.low);
   return bytes;
 }
 

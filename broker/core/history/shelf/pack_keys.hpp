@@ -3,6 +3,7 @@
 // Any thread but the core strand.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <span>
 #include <string_view>
@@ -13,10 +14,21 @@
 
 namespace weir::broker {
 
+[[nodiscard]] storage::IdKey key_of_id(const storage::packs::Id& id);
+/// The partitions of a topic share it.
+[[nodiscard]] storage::IdKey key_of_topic(std::string_view topic);
+
+/// The keys of a pack that was just built, which need not be read from its file.
+struct KnownKeys {
+  const BuiltPack* pack = nullptr;
+  std::span<const storage::IdKey> keys{};
+};
+
 /// Brings the runs up to date with these packs (storage::PackStore::index). A run that ends behind `shelf_end` is made
 /// anew: it may be that of a merged pack, whose keys lead to none of the cuts that are built in its place.
 [[nodiscard]] PackResult<storage::IdRuns> index_packs(storage::PackStore& store, std::span<const BuiltPack> packs,
-                                                      raft::Index shelf_end, storage::OldKeys old_keys);
+                                                      raft::Index shelf_end, storage::OldKeys old_keys,
+                                                      KnownKeys known = {});
 
 /// The numbers in Shelf::packs of the packs that may hold events of this topic, ascending.
 [[nodiscard]] PackResult<std::vector<std::size_t>> packs_with_topic(const Shelf& shelf, std::string_view topic);
@@ -29,6 +41,6 @@ void look_up_packed_ids(Disk& disk, ShelfPtr shelf, std::vector<PackedName> name
                         std::move_only_function<void(PackResult<PackedIds>)> done);
 
 /// As storage::packs::Id::content_digest holds it.
-[[nodiscard]] std::string digest_bytes(wire::Hash128 digest);
+[[nodiscard]] std::array<char, sizeof(wire::Hash128)> digest_bytes(wire::Hash128 digest);
 
 }  // namespace weir::broker
