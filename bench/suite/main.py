@@ -17,7 +17,7 @@ from pathlib import Path
 from broker_client import Unreachable
 
 from . import chart, clients, compare, console, curves, delays, groups, history, memory, neighbours, overload, programs
-from . import bucket, kafka, keys, rates, scale, speed, start, sustained, tables, users
+from . import backlog, bucket, kafka, keys, rates, scale, speed, start, sustained, tables, users
 from .packages import ROOT
 from .plan import Benchmark, Failed, Run, Step, Table, Trial, in_turn
 
@@ -42,6 +42,7 @@ BENCHMARKS = (
     console.CONSOLE,
     start.START,
     history.HISTORY,
+    backlog.BACKLOG,
     bucket.BUCKET,
     keys.KEYS,
     scale.SCALE,
