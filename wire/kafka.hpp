@@ -64,9 +64,13 @@ struct KafkaGeneration {
 
 struct KafkaOffset {
   std::string partition;  ///< values::partition_name
-  Offset offset = {};
+  Offset offset = {};     ///< from Level::kafka_commits on, a commit may have any number, also a negative one
   std::string metadata = {};
+  std::int32_t leader_epoch = -1;  ///< from Level::kafka_commits on; weir only keeps it
   friend bool operator==(const KafkaOffset&, const KafkaOffset&) = default;
+
+  /// False for numbers such as -2, which KafkaJS commits to mean "the earliest".
+  [[nodiscard]] bool is_in_range() const { return offset.value < kNumberLimit; }
 };
 
 /// Numbers are in the log: never re-used.

@@ -32,8 +32,7 @@ bool is_valid(const KafkaMember& member) {
 }
 
 bool is_valid(const KafkaOffset& offset) {
-  return !offset.partition.empty() && is_kafka_name(offset.partition) && offset.offset.value < kNumberLimit &&
-         offset.metadata.size() <= kKafkaNoteBytesMax;
+  return !offset.partition.empty() && is_kafka_name(offset.partition) && offset.metadata.size() <= kKafkaNoteBytesMax;
 }
 
 bool is_valid(const NamedBytes& config) {
@@ -54,7 +53,7 @@ class KafkaEncoder {
   }
   flatbuffers::Offset<fbs::KafkaOffset> table(const KafkaOffset& offset) {
     const auto partition = builder_.CreateString(offset.partition);
-    return fbs::CreateKafkaOffset(builder_, partition, offset.offset.value, text(offset.metadata));
+    return fbs::CreateKafkaOffset(builder_, partition, offset.offset.value, text(offset.metadata), offset.leader_epoch);
   }
   flatbuffers::Offset<fbs::KafkaMember> table(const KafkaMember& member);
   flatbuffers::Offset<fbs::KafkaChange> table(const KafkaChange& change);
@@ -135,7 +134,7 @@ class KafkaDecoder {
   }
   NamedBytes row(const fbs::NamedBytes& table) { return {text(table.name()), text(table.bytes())}; }
   KafkaOffset row(const fbs::KafkaOffset& table) {
-    return {text(table.partition()), Offset{table.offset()}, text(table.metadata())};
+    return {text(table.partition()), Offset{table.offset()}, text(table.metadata()), table.leader_epoch()};
   }
   KafkaMember row(const fbs::KafkaMember& table) {
     return {.id = text(table.id()),
@@ -192,7 +191,10 @@ const char* KafkaChange::broken_rule() const {
   if (generation.members.size() > kKafkaMembersMax || !all_valid(generation.members)) {
     return "a group has at most 1,000 members, with names of at most 255 bytes";
   }
-  if (!all_valid(offsets)) { return "an offset has a partition, is below 2^62, and has at most 4,096 bytes with it"; }
+  if (!all_valid(offsets)) { return "an offset has a partition, and at most 4,096 bytes with it"; }
+  if (action != KafkaAction::commit && !std::ranges::all_of(offsets, &KafkaOffset::is_in_range)) {
+    return "an offset is below 2^62";
+  }
   if (action == KafkaAction::truncate && offsets.size() != 1) { return "one partition is truncated at a time"; }
   if (!all_valid(configs)) { return "a config has a name of 1 to 255 bytes, and a value of at most 4,096"; }
   if (partitions > values::kPartitionsMax) { return "a topic has at most 1,000 partitions"; }

@@ -165,6 +165,42 @@ TEST_F(KafkaStateTest, OnlyAMemberOfTheLastGenerationCommits) {
   EXPECT_EQ(kafka().groups.offsets("g"), (std::vector<wire::KafkaOffset>{{"t$1", Offset{2}}}));
 }
 
+TEST_F(KafkaStateTest, OffsetsGoWithTheirTopicOnceAllMembersAgreeOnThat) {
+  const auto commit_all = [this] {
+    change({.action = KafkaAction::commit,
+            .name = "g",
+            .offsets = {{"t", Offset{1}}, {"t$2", Offset{2}}, {"t-b", Offset{3}}, {"t/c", Offset{4}}}});
+  };
+  const wire::TopicChange removal{.topic = "t", .action = wire::TopicAction::remove, .settings = {}};
+  for (const char* topic : {"t-b", "t/c"}) { log.change(with_partitions(topic, 1)); }
+  commit_all();
+  log.change(removal);
+  EXPECT_EQ(kafka().groups.offsets("g").size(), 4);
+  log.apply(level_entry(wire::Level::kafka_commits));
+  log.change(with_partitions("t", 3));
+  log.change(removal);
+  const std::vector<wire::KafkaOffset> others{{"t-b", Offset{3}}, {"t/c", Offset{4}}};
+  EXPECT_EQ(kafka().groups.offsets("g"), others);
+  commit_all();
+  EXPECT_EQ(kafka().groups.offsets("g"), others) << "the removal has overtaken that commit";
+}
+
+TEST_F(KafkaStateTest, OldAndNewCommitsAreSavedSideBySide) {
+  commit({}, 1, "old");
+  log.apply(level_entry(wire::Level::kafka_commits));
+  const std::vector<wire::KafkaOffset> offsets{{"t$1", Offset{~std::uint64_t{1}}, "note", 7}};
+  const std::uint64_t moved_ms = now_ms += 5;
+  change({.action = KafkaAction::commit, .name = "g", .offsets = offsets});
+  now_ms += 5;
+  change({.action = KafkaAction::commit, .name = "g", .offsets = offsets});
+  LocalState restored;
+  ASSERT_TRUE(restored.restore(log.state.save()).has_value());
+  EXPECT_EQ(restored.kafka().digest(), kafka().digest());
+  EXPECT_EQ(restored.kafka().groups.offsets("g"), offsets);
+  EXPECT_EQ(restored.kafka().groups.moved_ms("g", "t$1"), moved_ms) << "the second commit moved nothing";
+  EXPECT_EQ(restored.kafka().groups.moved_ms("old", "t$1"), 0);
+}
+
 TEST_F(KafkaStateTest, ANameIsOfOneKindOfGroup) {
   const auto own = [this](const std::string& name) {
     return outcome(log.change(wire::GroupChange{.group = name, .action = wire::GroupAction::put, .patterns = {"t"}}));

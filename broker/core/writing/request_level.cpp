@@ -27,6 +27,7 @@ struct LevelOfRequest {
                                           (change.dead_letters && is_wide(change.dead_letters->topic)));
   }
   Level operator()(const wire::KafkaChange& change) const {
+    if (!std::ranges::all_of(change.offsets, &wire::KafkaOffset::is_in_range)) { return Level::kafka_commits; }
     return change.partitions == 0 ? Level::kafka : Level::topic_configs;
   }
   Level operator()(const wire::PublishView& events) const {

@@ -79,6 +79,13 @@ wire::KafkaResult ConsumerModel::commit(const wire::KafkaChange& change, std::ui
   return result;
 }
 
+void ConsumerModel::forget_topic(const std::string& topic) {
+  for (auto& [name, group] : groups_) {
+    std::erase_if(group.offsets,
+                  [&topic](const auto& each) { return each.first.substr(0, each.first.find('$')) == topic; });
+  }
+}
+
 void ConsumerModel::end_entry(std::uint64_t time_ms) {
   const auto oldest = std::ranges::min_element(groups_, {}, [](const auto& named) {
     return std::pair(!named.second.generation.members.empty(), named.second.used_ms);

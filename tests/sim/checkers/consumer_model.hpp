@@ -23,6 +23,7 @@ class ConsumerModel {
   [[nodiscard]] wire::Outcome apply(const wire::KafkaChange& change, raft::Term term, std::uint64_t time_ms);
   /// Removes the group that has been empty for longest, if its time is over.
   void end_entry(std::uint64_t time_ms);
+  void forget_topic(const std::string& topic);
 
   /// The latest one. It has no members if there is no such group.
   [[nodiscard]] wire::KafkaGeneration generation(const std::string& group) const;

@@ -79,7 +79,12 @@ void Model::apply(const wire::KafkaEntry& entry, raft::Term term) {
     } else if (change.action == wire::KafkaAction::truncate) {
       outcome = truncate(change.offsets.front());
     } else {
-      outcome = consumers_.apply(change, term, time_ms_);
+      wire::KafkaChange in_force = change;
+      std::erase_if(in_force.offsets, [this](const wire::KafkaOffset& each) {
+        return level_ >= wire::Level::kafka_commits &&
+               partition_in(each.partition) >= partition_count(topic_in(each.partition));
+      });
+      outcome = consumers_.apply(in_force, term, time_ms_);
     }
     predictions_.add(applied_index_, text_of_request(change), outcome);
   }

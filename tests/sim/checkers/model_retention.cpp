@@ -118,6 +118,7 @@ void Model::apply(const wire::TopicEntry& entry) {
       topic.settings.emplace_back();
       ids_.remove_topic(change.topic);
       producers_.remove_topic(change.topic);
+      if (level_ >= wire::Level::kafka_commits) { consumers_.forget_topic(change.topic); }
       schedule_.cancel_topic(change.topic, applied_index_);
       follow_floors();
     }

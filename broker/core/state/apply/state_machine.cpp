@@ -151,6 +151,7 @@ wire::Outcome StateMachine::change(const wire::TopicChange& asked) {
     if (changed->what == wire::TopicWhat::removed) {
       tables_.leased_ids.forget(asked.topic);
       tables_.kafka.notes.forget(asked.topic);
+      if (level() >= wire::Level::kafka_commits) { tables_.kafka.groups.forget_topic(asked.topic); }
       tables_.schedule.cancel(topic, last_position());
       for (const auto& [name, group] : tables_.groups.all()) {
         if (group.dead_letters.topic == asked.topic) { remove_replays(name); }
@@ -255,7 +256,15 @@ wire::Outcome StateMachine::change(const wire::KafkaChange& asked, raft::Term te
   if (asked.action == wire::KafkaAction::open_topic) { return open_topic(asked); }
   if (!asked.is_of_group()) { return tables_.kafka.notes.change(asked, tables_.topics); }
   if (tables_.groups.find(asked.name) != nullptr) { return name_is_taken(asked.name, "one of weir's own groups"); }
-  return tables_.kafka.groups.change(asked, term, time_ms_);
+  const KafkaGroups::When when{.term = term, .time_ms = time_ms_, .level = level()};
+  const auto is_gone = [this](const wire::KafkaOffset& each) { return !tables_.topics.has_partition(each.partition); };
+  if (level() < wire::Level::kafka_commits || std::ranges::none_of(asked.offsets, is_gone)) {
+    return tables_.kafka.groups.change(asked, when);
+  }
+  // A commit that the removal of its topic has overtaken counts as one from before it.
+  wire::KafkaChange rest = asked;
+  std::erase_if(rest.offsets, is_gone);
+  return tables_.kafka.groups.change(rest, when);
 }
 
 wire::Outcome StateMachine::open_topic(const wire::KafkaChange& asked) {

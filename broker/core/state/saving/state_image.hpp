@@ -73,6 +73,7 @@
 //        value u64}; compact u8: 0 not set 1 off 2 on; senders}
 //
 // Version 10 has all that 9 has, and:
+//     in a Kafka offset whose size of the metadata has + 32768, behind it: leader epoch u32, moved u64 (log time, ms)
 //     the term u64 and the last index u64 of the UploadBound
 //     in a topic, a dedup of 2^64 - 1 for `retained`
 //     in each topic, behind what version 9 ends with: unless `removed to` is 0, the log index of that removal u64; if a

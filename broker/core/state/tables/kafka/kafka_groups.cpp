@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "values/partition_name.hpp"
+
 namespace weir::broker {
 namespace {
 
@@ -11,6 +13,10 @@ using wire::KafkaResult;
 constexpr std::size_t kSavedMemberBytesMin = (4 * 2) + (4 * 4);
 constexpr std::size_t kSavedProtocolBytesMin = 2 + 4;
 constexpr std::size_t kSavedCommitBytesMin = 2 + 8 + 2;
+/// What a commit has in addition from Level::kafka_commits on, and the bit in the size of its metadata that says so.
+constexpr std::size_t kSavedCommitDetailBytes = 4 + 8;
+constexpr std::uint16_t kCommitHasDetails = 1U << 15U;
+static_assert(wire::kKafkaNoteBytesMax < kCommitHasDetails);
 
 [[nodiscard]] std::string commit_key(std::string_view group, std::string_view partition) {
   return std::string(group).append(1, '\0').append(partition);
@@ -49,16 +55,23 @@ std::vector<wire::KafkaOffset> KafkaGroups::offsets(std::string_view group) cons
   const std::string prefix = commit_key(group, {});
   const auto& rows = commits_.rows();
   for (auto row = rows.lower_bound(prefix); row != rows.end() && row->first.starts_with(prefix); ++row) {
-    found.push_back({row->first.substr(prefix.size()), row->second.offset, row->second.metadata});
+    const Commit& commit = row->second;
+    found.push_back({row->first.substr(prefix.size()), commit.offset, commit.metadata, commit.leader_epoch});
   }
   return found;
 }
 
-wire::Outcome KafkaGroups::change(const wire::KafkaChange& asked, raft::Term term, std::uint64_t time_ms) {
+std::uint64_t KafkaGroups::moved_ms(std::string_view group, std::string_view partition) const {
+  const Commit* const commit = commits_.find(commit_key(group, partition));
+  return commit == nullptr ? 0 : commit->moved_ms;
+}
+
+wire::Outcome KafkaGroups::change(const wire::KafkaChange& asked, When when) {
   if (asked.action == wire::KafkaAction::rebalance) {
-    return asked.term == term ? rebalance(asked, time_ms) : wire::KafkaChanged{.result = KafkaResult::deposed};
+    return asked.term == when.term ? rebalance(asked, when.time_ms)
+                                   : wire::KafkaChanged{.result = KafkaResult::deposed};
   }
-  if (asked.action == wire::KafkaAction::commit) { return commit(asked, time_ms); }
+  if (asked.action == wire::KafkaAction::commit) { return commit(asked, when); }
   const Group* const group = find(asked.name);
   if (group == nullptr) { return wire::refusal(wire::RefusalKind::no_group, "group '" + asked.name + "' not found"); }
   if (!group->generation.members.empty()) { return wire::KafkaChanged{.result = KafkaResult::has_members}; }
@@ -79,7 +92,8 @@ wire::Outcome KafkaGroups::rebalance(const wire::KafkaChange& asked, std::uint64
   return wire::KafkaChanged{};
 }
 
-wire::Outcome KafkaGroups::commit(const wire::KafkaChange& asked, std::uint64_t time_ms) {
+wire::Outcome KafkaGroups::commit(const wire::KafkaChange& asked, When when) {
+  const bool has_details = when.level >= wire::Level::kafka_commits;
   const Group none;
   const Group& group = find(asked.name) == nullptr ? none : *find(asked.name);
   if (const KafkaResult result = fence(group.generation, asked.committer); result != KafkaResult::done) {
@@ -94,17 +108,26 @@ wire::Outcome KafkaGroups::commit(const wire::KafkaChange& asked, std::uint64_t 
     count += known == nullptr ? 1 : 0;
     more_bytes += known == nullptr ? kSavedCommitBytesMin + key.size() + each.metadata.size()
                                    : each.metadata.size() - std::min(each.metadata.size(), known->metadata.size());
+    more_bytes += known == nullptr && has_details ? kSavedCommitDetailBytes : 0;
   }
   if (auto refused = check_room(asked.name, more_bytes)) { return *std::move(refused); }
   if (count > kGroupOffsetsMax) {
     return wire::refusal(wire::RefusalKind::quota,
                          "a group has offsets in at most " + std::to_string(kGroupOffsetsMax) + " partitions");
   }
-  if (group.generation.members.empty()) { put(asked.name, {.generation = group.generation, .idle_since_ms = time_ms}); }
+  if (group.generation.members.empty()) {
+    put(asked.name, {.generation = group.generation, .idle_since_ms = when.time_ms});
+  }
   for (const wire::KafkaOffset& each : asked.offsets) {
     const std::string key = commit_key(asked.name, each.partition);
-    if (commits_.find(key) == nullptr) { ++offset_counts_[asked.name]; }
-    commits_.put(key, {.offset = each.offset, .metadata = each.metadata});
+    const Commit* const known = commits_.find(key);
+    if (known == nullptr) { count_offset(asked.name, each.partition); }
+    Commit row{.offset = each.offset, .metadata = each.metadata};
+    if (has_details) {
+      row.leader_epoch = each.leader_epoch;
+      row.moved_ms = known != nullptr && known->offset == each.offset ? known->moved_ms : when.time_ms;
+    }
+    commits_.put(key, std::move(row));
   }
   return wire::KafkaChanged{};
 }
@@ -123,10 +146,31 @@ void KafkaGroups::put(const std::string& name, Group group) {
   groups_.put(name, std::move(group));
 }
 
+void KafkaGroups::count_offset(std::string_view group, std::string_view partition) {
+  ++offset_counts_[std::string(group)];
+  ++topic_counts_[std::string(values::whole_topic(partition))];
+}
+
 void KafkaGroups::forget_offset(const std::string& group, const std::string& partition) {
   const std::string key = commit_key(group, partition);
-  if (commits_.find(key) != nullptr) { --offset_counts_[group]; }
+  if (commits_.find(key) == nullptr) { return; }
+  --offset_counts_[group];
+  const auto counted = topic_counts_.find(values::whole_topic(partition));
+  if (--counted->second == 0) { topic_counts_.erase(counted); }
   commits_.erase(key);
+}
+
+/// The partitions of a topic stand together in a sorted table.
+void KafkaGroups::forget_topic(std::string_view topic) {
+  const auto& rows = commits_.rows();
+  for (auto group = all().begin(); group != all().end() && topic_counts_.contains(topic); ++group) {
+    const std::string first = commit_key(group->first, topic);
+    for (auto row = rows.lower_bound(first); row != rows.end() && row->first.starts_with(first);) {
+      const std::string partition = (row++)->first.substr(group->first.size() + 1);
+      if (values::whole_topic(partition) != topic) { break; }
+      forget_offset(group->first, partition);
+    }
+  }
 }
 
 void KafkaGroups::remove(const std::string& name) {
@@ -194,13 +238,23 @@ std::string KafkaGroups::Group::restore(ImageReader& image) {
 void KafkaGroups::Commit::save(ImageWriter& image, const std::string& key) const {
   image.sized_text(key);
   image.number(offset.value);
-  image.sized_text(metadata);
+  const bool has_details = leader_epoch != -1 || moved_ms != 0;
+  image.number(static_cast<std::uint16_t>(metadata.size() | (has_details ? kCommitHasDetails : 0U)));
+  image.text(metadata);
+  if (!has_details) { return; }
+  image.number(static_cast<std::uint32_t>(leader_epoch));
+  image.number(moved_ms);
 }
 
 std::string KafkaGroups::Commit::restore(ImageReader& image) {
   std::string key(image.text(image.u16()));
   offset = Offset{image.u64()};
-  metadata = image.text(image.u16());
+  const std::uint16_t size = image.u16();
+  metadata = image.text(size % kCommitHasDetails);
+  if (size >= kCommitHasDetails) {
+    leader_epoch = static_cast<std::int32_t>(image.u32());
+    moved_ms = image.u64();
+  }
   return key;
 }
 
@@ -223,7 +277,11 @@ bool KafkaGroups::restore(ImageReader& image) {
   for (const auto& [name, group] : all()) {
     if (group.generation.members.empty()) { idle_.emplace(group.idle_since_ms, name); }
   }
-  for (const auto& [key, commit] : commits_.rows()) { ++offset_counts_[key.substr(0, key.find('\0'))]; }
+  for (const auto& [key, commit] : commits_.rows()) {
+    const std::size_t zero = key.find('\0');
+    if (zero == std::string::npos) { return false; }
+    count_offset(std::string_view(key).substr(0, zero), std::string_view(key).substr(zero + 1));
+  }
   return std::ranges::all_of(offset_counts_, [this](const auto& counted) { return find(counted.first) != nullptr; });
 }
 

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "broker/core/state/saving/saved_table.hpp"
+#include "wire/level.hpp"
 #include "wire/outcome.hpp"
 
 namespace weir::broker {
@@ -39,6 +40,9 @@ class KafkaGroups {
   struct Commit {
     Offset offset;
     std::string metadata;
+    // From Level::kafka_commits on.
+    std::int32_t leader_epoch = -1;
+    std::uint64_t moved_ms = 0;  ///< log time of the last commit that changed the offset; 0 = not known
 
     void save(ImageWriter& image, const std::string& key) const;
     std::string restore(ImageReader& image);
@@ -49,12 +53,22 @@ class KafkaGroups {
   [[nodiscard]] const Group* find(std::string_view name) const { return groups_.find(name); }
   /// In order of their partitions' names.
   [[nodiscard]] std::vector<wire::KafkaOffset> offsets(std::string_view group) const;
+  /// Commit::moved_ms; 0 without a commit.
+  [[nodiscard]] std::uint64_t moved_ms(std::string_view group, std::string_view partition) const;
   [[nodiscard]] bool has_room_for(std::string_view name) const {
     return all().size() < kKafkaGroupsMax || all().contains(name);
   }
 
-  /// Requires a change that is of a group. `term` is that of its entry.
-  wire::Outcome change(const wire::KafkaChange& asked, raft::Term term, std::uint64_t time_ms);
+  /// The entry that has a change.
+  struct When {
+    raft::Term term;
+    std::uint64_t time_ms = 0;
+    wire::Level level = wire::Level::kafka;
+  };
+  /// Requires a change that is of a group.
+  wire::Outcome change(const wire::KafkaChange& asked, When when);
+  /// Forgets what all groups have committed in the partitions of a topic.
+  void forget_topic(std::string_view topic);
   /// Removes one group whose time is over.
   void expire(std::uint64_t time_ms);
 
@@ -70,16 +84,18 @@ class KafkaGroups {
 
  private:
   wire::Outcome rebalance(const wire::KafkaChange& asked, std::uint64_t time_ms);
-  wire::Outcome commit(const wire::KafkaChange& asked, std::uint64_t time_ms);
+  wire::Outcome commit(const wire::KafkaChange& asked, When when);
   /// The refusal if the group cannot be created, or cannot grow by that much.
   [[nodiscard]] std::optional<wire::Refused> check_room(const std::string& name, std::size_t more_bytes) const;
   void put(const std::string& name, Group group);
+  void count_offset(std::string_view group, std::string_view partition);
   void forget_offset(const std::string& group, const std::string& partition);
   void remove(const std::string& name);
 
   SavedTable<std::string, Group> groups_;
   SavedTable<std::string, Commit> commits_;
   std::map<std::string, std::size_t, std::less<>> offset_counts_;  ///< of the groups that have committed
+  std::map<std::string, std::size_t, std::less<>> topic_counts_;   ///< the same by whole topic; none is 0
   std::set<std::pair<std::uint64_t, std::string>> idle_;  ///< the groups without members, by Group::idle_since_ms
 };
 

@@ -58,6 +58,18 @@ std::size_t Topics::live_count() const {
   return topics_.size() - removed_count_ - later_partition_count_ - static_cast<std::size_t>(internal);
 }
 
+/// The first bits are 01, so it is not 0, and its base64 does not begin with `-`, which Kafka's tools take for a flag.
+TopicUuid Topics::uuid(TopicId topic) const {
+  const Topic& known = topics_[topic.value];
+  return {.high = (xxh3(known.name, known.claims_before.value) >> 2U) | (std::uint64_t{1} << 62U), .low = topic.value};
+}
+
+std::optional<TopicId> Topics::find_live(TopicUuid id) const {
+  if (id.low >= topics_.size()) { return std::nullopt; }
+  const TopicId topic{static_cast<std::uint32_t>(id.low)};
+  return !topics_[topic.value].removed && uuid(topic) == id ? std::optional(topic) : std::nullopt;
+}
+
 TopicInfo Topics::info(TopicId topic) const {
   const Topic& known = topics_[topic.value];
   TopicInfo info{.name = known.name,
@@ -65,7 +77,8 @@ TopicInfo Topics::info(TopicId topic) const {
                  .next_offset = events_.next_offset(topic),
                  .last_time_ms = known.last_time_ms,
                  .settings = known.own_settings(),
-                 .bytes = known.bytes};
+                 .bytes = known.bytes,
+                 .uuid = uuid(topic)};
   if (known.partitions == 1) { return info; }
   info.partitions.resize(known.partitions);
   info.partitions.front() = {known.first_offset, info.next_offset, known.bytes};

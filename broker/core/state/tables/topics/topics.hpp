@@ -73,6 +73,9 @@ class Topics {
   [[nodiscard]] std::optional<TopicId> find_live(std::string_view name) const;
   [[nodiscard]] const Topic& operator[](TopicId topic) const { return topics_[topic.value]; }
   [[nodiscard]] TopicInfo info(TopicId topic) const;
+  /// The same on all members. A topic that is removed and comes back has another.
+  [[nodiscard]] TopicUuid uuid(TopicId topic) const;
+  [[nodiscard]] std::optional<TopicId> find_live(TopicUuid id) const;
 
   // --- its partitions, by values::partition_name
   /// 0 if there is no such topic.
