@@ -172,6 +172,9 @@ void Node::coordinate(ConsumerCall call, ConsumerDone done) {
 FoundPartitions Node::partitions(std::span<const std::string> names) const {
   return find_partitions(parts_->state, names);
 }
+std::vector<std::string> Node::topic_names(std::span<const TopicUuid> ids) const {
+  return find_topic_names(parts_->state, ids);
+}
 std::optional<KafkaGroupInfo> Node::kafka_group(std::string_view name) const {
   return describe_kafka_group(parts_->state, parts_->chores.coordinator, name);
 }

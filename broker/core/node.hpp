@@ -126,6 +126,8 @@ class Node {
   void coordinate(ConsumerCall call, ConsumerDone done);
   /// `names`: values::partition_name. Takes one turn, so ask for a few thousand at most.
   [[nodiscard]] FoundPartitions partitions(std::span<const std::string> names) const;
+  /// Likewise. The name is empty if no topic has that id.
+  [[nodiscard]] std::vector<std::string> topic_names(std::span<const TopicUuid> ids) const;
   [[nodiscard]] std::optional<KafkaGroupInfo> kafka_group(std::string_view name) const;
   /// In order of name, from `from` on, and as many as one turn allows.
   [[nodiscard]] KafkaGroupPage kafka_groups(std::string_view from) const;

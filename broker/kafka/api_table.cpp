@@ -40,6 +40,7 @@ constexpr std::array kApis{
     row_of<SyncGroupRequest>(),
     row_of<HeartbeatRequest>(),
     row_of<LeaveGroupRequest>(),
+    row_of<ConsumerGroupHeartbeatRequest>(),
     row_of<OffsetCommitRequest>(),
     row_of<OffsetFetchRequest>(),
     row_of<OffsetDeleteRequest>(),

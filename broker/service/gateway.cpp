@@ -185,8 +185,9 @@ asio::awaitable<std::optional<TopicInfo>> Gateway::topic(std::string name) {
   return hop<std::optional<TopicInfo>>(core_, [&node = node_, name = std::move(name)] { return node.topic(name); });
 }
 
+static constexpr std::size_t kNamesPerTurn = 1024;
+
 asio::awaitable<FoundPartitions> Gateway::partitions(std::vector<std::string> names) {
-  static constexpr std::size_t kNamesPerTurn = 1024;
   FoundPartitions all;
   const auto shared = std::make_shared<const std::vector<std::string>>(std::move(names));
   do {
@@ -197,6 +198,19 @@ asio::awaitable<FoundPartitions> Gateway::partitions(std::vector<std::string> na
     if (all.partitions.empty()) { all.applied = some.applied; }
     all.partitions.insert(all.partitions.end(), some.partitions.begin(), some.partitions.end());
   } while (all.partitions.size() < shared->size());
+  co_return all;
+}
+
+asio::awaitable<std::vector<std::string>> Gateway::topic_names(std::vector<TopicUuid> ids) {
+  std::vector<std::string> all;
+  const auto shared = std::make_shared<const std::vector<TopicUuid>>(std::move(ids));
+  while (all.size() < shared->size()) {
+    auto look = [&node = node_, shared, from = all.size()] {
+      return node.topic_names(std::span(*shared).subspan(from, std::min(kNamesPerTurn, shared->size() - from)));
+    };
+    const std::vector<std::string> some = co_await hop<std::vector<std::string>>(core_, std::move(look));
+    all.insert(all.end(), some.begin(), some.end());
+  }
   co_return all;
 }
 

@@ -93,6 +93,8 @@ class Gateway {
                                                         std::size_t looks_max = SIZE_MAX);
   /// Any number of them: the core is asked for some at a time. `applied` is the position at the first.
   boost::asio::awaitable<FoundPartitions> partitions(std::vector<std::string> names);
+  /// Like Node::topic_names, for any number of them.
+  boost::asio::awaitable<std::vector<std::string>> topic_names(std::vector<TopicUuid> ids);
   boost::asio::awaitable<std::optional<KafkaGroupInfo>> kafka_group(std::string name);
   /// All of them, in order of name.
   boost::asio::awaitable<std::vector<KafkaGroupInfo>> kafka_groups();

@@ -57,6 +57,7 @@ class Versions(OneNode):
 
     OF_MEMBERS = ("JoinGroup", "SyncGroup", "Heartbeat", "LeaveGroup", "DescribeGroups")
     OF_SASL = ("SaslHandshake", "SaslAuthenticate")
+    REFUSED = {"DescribeAcls": {wire.SECURITY_DISABLED}, "ConsumerGroupHeartbeat": {wire.UNSUPPORTED_VERSION}}
 
     def config(self, topic, name):
         described = self.client.ask("DescribeConfigs", resources=[{"name": topic, "keys": [name]}])
@@ -90,6 +91,7 @@ class Versions(OneNode):
             "DeleteTopics": (lambda r: (all_of("name", r), self.partitions(topic)), ([topic], [])),
             "DeleteRecords": (lambda r: all_of("start", r), [1]),
             "InitProducerId": (lambda r: (r["producer"] > 0, r["epoch"]), (True, 0)),
+            "ConsumerGroupHeartbeat": (lambda r: "group.protocol=classic" in r["text"], True),
             "DescribeAcls": (lambda r: r["resources"], []),
             "DescribeConfigs": (lambda r: {topic, "cleanup.policy"} <= set(all_of("name", r)), True),
             "AlterConfigs": retention,
@@ -120,7 +122,7 @@ class Versions(OneNode):
                     self.rename()
                     self.client.prepare(self.topic, self.group)
                     result = client.ask(name, version, tags=tags, **example(name, self.topic, self.group))
-                    self.assertEqual(errors(result), {wire.SECURITY_DISABLED} if name == "DescribeAcls" else set())
+                    self.assertEqual(errors(result), self.REFUSED.get(name, set()))
                     outcome, expected = self.outcomes()[name]
                     self.assertEqual(outcome(result), expected, result)
 

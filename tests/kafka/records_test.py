@@ -2,6 +2,7 @@
 """Records of Kafka's clients are the events of all others, and the other way round, byte for byte."""
 
 import base64
+import struct
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -11,6 +12,7 @@ import kafka_cluster  # noqa: F401  (it makes the other modules importable)
 
 import confluent_kafka
 import kafka
+import wire
 from broker_client import payload
 from cluster import wait_until
 from kafka_clients import KafkaJs, KafkaPython, Librdkafka
@@ -245,6 +247,14 @@ class OldRecords(RecordCase):
         for start, expected in (0, offsets), (1, offsets[1:]), (len(written) - 1, []):
             self.assertEqual([message.offset() for message in self.librdkafka.fetch("table", start=start)], expected)
 
+        with wire.Client(self.cluster.kafka_port(self.node)) as raw:
+            for start in offsets[-1], offsets[-1] + 1, len(written) - 1:
+                # kafka-go reads everything again after a batch without records.
+                batch = raw.partition("Fetch", "table", offset=start)["records"]
+                first, size, last, count = struct.unpack_from(">qi11xi30xi", batch)
+                self.assertEqual((12 + size, first + last, count), (len(batch), len(written) - 1, 1))
+                self.assertEqual(first, start if start in offsets else start - 1)
+
         partition, messages = kafka.TopicPartition("table", 0), []
         with self.python.consumer() as consumer:
             consumer.assign([partition])
@@ -260,7 +270,7 @@ class OldRecords(RecordCase):
         self.assertEqual(report.error().code(), confluent_kafka.KafkaError.INVALID_RECORD)
 
     def test_kafkajs_waits_at_a_hole_at_the_end(self):
-        """It ignores a batch without records, and asks for the same offset again."""
+        """It gets no record there, and would ask again at once."""
         client = KafkaJs(self.cluster)
         self.librdkafka.create("holed", 1, cleanup_policy="compact")
         self.send("holed", [{"key": "a", "value": "1"}, {"key": "b", "value": "1"}, {"key": "b", "value": None}])

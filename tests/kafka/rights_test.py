@@ -56,13 +56,16 @@ MATRIX = {
     **dict.fromkeys(["DescribeGroups", "DeleteGroups"], by_group()),
     **dict.fromkeys(["OffsetCommit", "OffsetFetch", "OffsetDelete"], by_group({"consumer"})),
     "DescribeLogDirs": by_cluster({"monitor", "sizer"}),
-    **dict.fromkeys(["ListGroups", "DescribeCluster", "DescribeAcls", *OPEN], by_cluster(EVERYBODY)),
+    **dict.fromkeys(
+        ["ListGroups", "DescribeCluster", "DescribeAcls", "ConsumerGroupHeartbeat", *OPEN], by_cluster(EVERYBODY)
+    ),
 }
 # What the examples get although they are allowed.
 OTHER_ERRORS = {
     "JoinGroup": {wire.MEMBER_ID_REQUIRED},
     **dict.fromkeys(["SyncGroup", "Heartbeat", "LeaveGroup"], {wire.UNKNOWN_MEMBER}),
     "DescribeAcls": {wire.SECURITY_DISABLED},
+    "ConsumerGroupHeartbeat": {wire.UNSUPPORTED_VERSION},
     "SaslAuthenticate": {wire.ILLEGAL_SASL_STATE},
 }
 
@@ -113,6 +116,7 @@ class Rights(unittest.TestCase):
         there, missing = self.prepared(), self.names()
         before = self.state(*there), self.state(*missing)
         offered = self.admin.offered()
+        offered["Fetch"] = range(offered["Fetch"][0], wire.FETCH_BY_IDS)
         for name, refusals in MATRIX.items():
             for principal, error in refusals.items():
                 with self.subTest(name, principal=principal), Client(self.port, self.tokens[principal]) as client:
@@ -126,6 +130,22 @@ class Rights(unittest.TestCase):
                         other = client.ask(name, version, **example(name, *unseen))
                         self.assertEqual(repr(result), repr(other).replace(missing[1][-4:], there[1][-4:]), version)
         self.assertEqual((self.state(*there), self.state(*missing)), before)
+
+    def test_the_id_of_a_topic_gives_no_right_to_it_and_does_not_show_its_name(self):
+        topic, _ = self.prepared()
+        by_id = {"name": None, "id": self.admin.id_of(topic)}
+        requests = {
+            "Fetch": (wire.FETCH_BY_IDS, [{**by_id, "partitions": [{"offset": 0}]}]),
+            "Metadata": (None, [by_id]),
+            "DeleteTopics": (None, [by_id]),
+        }
+        for name, (version, topics) in requests.items():
+            for principal in (principal for principal, error in MATRIX[name].items() if error):
+                with self.subTest(name, principal=principal), Client(self.port, self.tokens[principal]) as client:
+                    result = client.ask(name, version, topics=topics)
+                    self.assertEqual(errors(result), {TOPIC_DENIED})
+                    self.assertNotIn(topic[-5:], repr(result))
+        self.assertEqual(self.admin.values(topic), [b"first", b"second"])
 
     def test_lists_have_only_what_the_principal_may_see(self):
         topic, group = self.prepared()

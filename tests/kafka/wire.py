@@ -17,9 +17,11 @@ INVALID_REQUIRED_ACKS, ILLEGAL_GENERATION, UNKNOWN_MEMBER, REBALANCE_IN_PROGRESS
 TOPIC_DENIED, GROUP_DENIED, CLUSTER_DENIED, UNSUPPORTED_MECHANISM, ILLEGAL_SASL_STATE = 29, 30, 31, 33, 34
 UNSUPPORTED_VERSION, NOT_CONTROLLER, UNSUPPORTED_FORMAT, OUT_OF_ORDER, OLD_EPOCH = 35, 41, 43, 45, 47
 NO_TRANSACTIONS, SECURITY_DISABLED, SASL_FAILED, UNKNOWN_PRODUCER, UNSUPPORTED_CODEC = 53, 54, 58, 59, 76
-MEMBER_ID_REQUIRED, FENCED_INSTANCE, INVALID_RECORD = 79, 82, 87
+MEMBER_ID_REQUIRED, FENCED_INSTANCE, INVALID_RECORD, UNKNOWN_TOPIC_ID = 79, 82, 87, 100
 GZIP, SNAPPY, LZ4, ZSTD = 1, 2, 3, 4
 NEVER = 99
+# From this version on, a fetch names topics by their ids.
+FETCH_BY_IDS = 13
 
 # name: (key, first flexible version, newest version described, request, response)
 # A field is NAME:TYPE, then `?` if it may be null, `=DEFAULT`, and `@FIRST-LAST` for its versions. `[…]` is an array.
@@ -31,12 +33,12 @@ GUIDE = {
            faults:[index:i32 text:str?]@8- text:str?@8-]] throttle:i32@1-""",
     ),
     "Fetch": (
-        (1, 12, 12),
-        """replica:i32=-1 wait:i32 least:i32=1 most:i32=1048576 isolation:i8 session:i32@7- epoch:i32=-1@7-
-           topics:[name:str partitions:[index:i32 epoch:i32=-1@9- offset:i64 last_epoch:i32=-1@12- start:i64=-1@5-
-           most:i32=1048576]] forgotten:[name:str partitions:[i32]]@7- rack:str@11-""",
-        """throttle:i32 error:i16@7- session:i32@7- topics:[name:str partitions:[index:i32 error:i16 end:i64 stable:i64
-           start:i64@5- aborted:[producer:i64 offset:i64]? replica:i32@11- records:bytes?]]""",
+        (1, 12, 17),
+        """replica:i32=-1@0-14 wait:i32 least:i32=1 most:i32=1048576 isolation:i8 session:i32@7- epoch:i32=-1@7-
+           topics:[name:str@0-12 id:uuid@13- partitions:[index:i32 epoch:i32=-1@9- offset:i64 last_epoch:i32=-1@12-
+           start:i64=-1@5- most:i32=1048576]] forgotten:[name:str@0-12 id:uuid@13- partitions:[i32]]@7- rack:str@11-""",
+        """throttle:i32 error:i16@7- session:i32@7- topics:[name:str@0-12 id:uuid@13- partitions:[index:i32 error:i16
+           end:i64 stable:i64 start:i64@5- aborted:[producer:i64 offset:i64]? replica:i32@11- records:bytes?]]""",
     ),
     "ListOffsets": (
         (2, 6, 6),
@@ -45,7 +47,7 @@ GUIDE = {
     ),
     "Metadata": (
         (3, 9, 12),
-        "topics:[id:uuid@10- name:str]? create:bool@4- cluster_operations:bool@8-10 topic_operations:bool@8-",
+        "topics:[id:uuid@10- name:str?]? create:bool@4- cluster_operations:bool@8-10 topic_operations:bool@8-",
         """throttle:i32@3- brokers:[id:i32 host:str port:i32 rack:str?@1-] cluster:str?@2- controller:i32@1-
            topics:[error:i16 name:str@0-11 name:str?@12- id:uuid@10- internal:bool@1- partitions:[error:i16 index:i32
            leader:i32 epoch:i32@7- replicas:[i32] in_sync:[i32] offline:[i32]@5-] operations:i32@8-]
@@ -53,8 +55,8 @@ GUIDE = {
     ),
     "OffsetCommit": (
         (8, 8, 8),
-        """group:str generation:i32=-1 member:str instance:str?@7- retention:i64=-1@2-4
-           topics:[name:str partitions:[index:i32 offset:i64 epoch:i32=-1@6- metadata:str?]]""",
+        """group:str generation:i32=-1@1- member:str@1- instance:str?@7- retention:i64=-1@2-4
+           topics:[name:str partitions:[index:i32 offset:i64 epoch:i32=-1@6- time:i64=-1@1-1 metadata:str?]]""",
         "throttle:i32@3- topics:[name:str partitions:[index:i32 error:i16]]",
     ),
     "OffsetFetch": (
@@ -175,6 +177,12 @@ GUIDE = {
         "operations:bool",
         """throttle:i32 error:i16 text:str? cluster:str controller:i32 brokers:[id:i32 host:str port:i32 rack:str?]
            operations:i32""",
+    ),
+    "ConsumerGroupHeartbeat": (
+        (68, 0, 1),
+        """group:str member:str epoch:i32 instance:str? rack:str? rebalance:i32=-1 topics:[str]? regex:str?@1-
+           assignor:str? owned:[id:uuid partitions:[i32]]?""",
+        "throttle:i32 error:i16 text:str? member:str? epoch:i32 interval:i32 assignment:i8",
     ),
 }
 
@@ -299,6 +307,11 @@ class Reader:
         return self.take(count).decode() if kind == "str" else self.take(count)
 
 
+def usual_version(name):
+    """The newest in which topics have names."""
+    return FETCH_BY_IDS - 1 if name == "Fetch" else APIS[name].newest
+
+
 def framed(data):
     return struct.pack(">i", len(data)) + data
 
@@ -306,7 +319,7 @@ def framed(data):
 def request(name, version=None, /, correlation=1, tags=b"\0", **fields):
     """Returns a frame. Fields that the version lacks are left out. `tags` ends each flexible structure."""
     api = APIS[name]
-    version = api.newest if version is None else version
+    version = usual_version(name) if version is None else version
     writer = Writer(version, version >= api.flexible, tags)
     head = struct.pack(">hhih", api.key, version, correlation, 3) + b"raw" + writer.tags
     return framed(head + writer.structure(api.request, fields))
@@ -314,7 +327,7 @@ def request(name, version=None, /, correlation=1, tags=b"\0", **fields):
 
 def response(frame, name, version=None, correlation=1):
     api = APIS[name]
-    version = api.newest if version is None else version
+    version = usual_version(name) if version is None else version
     reader = Reader(frame, version, version >= api.flexible)
     assert reader.value("i32") == correlation, "the response to another request"
     if name != "ApiVersions":
@@ -423,6 +436,7 @@ def example(name, topic, group):
         "IncrementalAlterConfigs": configured,
         "OffsetDelete": {"group": group, "topics": one_partition(topic)},
         "DescribeCluster": {},
+        "ConsumerGroupHeartbeat": {"group": group},
     }[name]
 
 
@@ -483,8 +497,16 @@ class Client:
             return True
 
     def ask(self, name, version=None, **fields):
+        if name == "Fetch" and (version or 0) >= FETCH_BY_IDS:
+            fields["topics"] = [
+                each if "id" in each else {"id": self.id_of(each["name"]), **each} for each in fields["topics"]
+            ]
         self.send(request(name, version, **fields))
         return response(self.frame(), name, version)
+
+    def id_of(self, topic):
+        """Zeros for a topic that this client cannot see."""
+        return self.ask("Metadata", topics=[{"name": topic}])["topics"][0]["id"]
 
     def offered(self):
         """Returns {name: versions} of what the broker serves; a key that is not described here is an error."""

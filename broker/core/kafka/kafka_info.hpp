@@ -66,14 +66,23 @@ struct CommittedOffset {
   std::uint64_t lag = 0;  ///< offsets from there to the partition's end, without those that retention has removed
 };
 
+/// A partition that is assigned to a member, and in which the group has no offset, or one such as -2.
+struct UncommittedPartition {
+  std::string partition;  ///< values::partition_name
+  std::uint64_t lag = 0;  ///< all its offsets
+};
+
 struct KafkaGroupInfo {
   std::string name;
   KafkaPhase phase = KafkaPhase::empty;  ///< only the leader knows of a rebalance in progress
   /// The last finished rebalance. In a list of groups, it has no members.
   wire::KafkaGeneration generation = {};
   std::size_t member_count = 0;
-  std::vector<CommittedOffset> offsets = {};  ///< in partitions that exist; none in a list of groups
-  std::uint64_t lag = 0;                      ///< of all of them
+  std::vector<CommittedOffset> offsets = {};           ///< in partitions that exist; none in a list of groups
+  std::uint64_t lag = 0;                               ///< of all of them, and of `uncommitted`
+  std::vector<UncommittedPartition> uncommitted = {};  ///< none in a list of groups
+  /// Since this log time, some partition has had a lag and no commit that moved; 0 = none has, or that is not known.
+  std::uint64_t waiting_since_ms = 0;
 };
 
 /// One page. Ask again from `next` unless that is empty.
@@ -87,6 +96,7 @@ struct FoundPartition {
   std::uint32_t count = 0;  ///< the partitions of its topic; 0 = there is no such topic
   bool exists = false;
   PartitionInfo info = {};
+  TopicUuid topic = {};  ///< only if it exists
 };
 struct FoundPartitions {
   std::vector<FoundPartition> partitions;  ///< in the order of the names

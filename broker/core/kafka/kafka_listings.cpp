@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/core/kafka/assignment.hpp"
 #include "values/partition_name.hpp"
 
 namespace weir::broker {
@@ -14,7 +15,30 @@ namespace {
   if (number >= count) { return {.count = count}; }
   PartitionInfo info = state.topics().partition(name);
   info.first_offset = std::max(info.first_offset, state.kafka().notes.deleted_before(name));
-  return {.count = count, .exists = true, .info = info};
+  return {.count = count, .exists = true, .info = info, .topic = state.topics().uuid(*state.topics().find(topic))};
+}
+
+/// The log time of a retained event. If it is packed, a later time stands for it.
+[[nodiscard]] std::uint64_t stored_by_ms(const StateView& state, std::string_view partition, Offset offset) {
+  const TopicId topic = *state.topics().find(partition);
+  if (const auto part = state.topics().events().part_at(topic, offset)) { return part->time_ms; }
+  const PackRows& packs = state.packs().rows();
+  const std::uint64_t last_ms = state.topics()[topic].last_time_ms;
+  return packs.size() == 0 ? last_ms : std::min(last_ms, packs[packs.size() - 1].last_time_ms);
+}
+
+/// Adds to the group what it has left to read of a partition from `next` on, and returns that lag.
+std::uint64_t add_lag(const StateView& state, KafkaGroupInfo& group, std::string_view partition,
+                      const PartitionInfo& info, Offset next) {
+  next = std::clamp(next, info.first_offset, info.next_offset);
+  const std::uint64_t lag = info.next_offset - next;
+  group.lag += lag;
+  if (lag > 0 && state.level() >= wire::Level::kafka_commits) {
+    const std::uint64_t since_ms =
+        std::max(state.kafka().groups.moved_ms(group.name, partition), stored_by_ms(state, partition, next));
+    group.waiting_since_ms = group.waiting_since_ms == 0 ? since_ms : std::min(group.waiting_since_ms, since_ms);
+  }
+  return lag;
 }
 
 /// Without its members.
@@ -30,9 +54,17 @@ namespace {
     const FoundPartition found = find_partition(state, commit.partition);
     if (!found.exists) { continue; }
     const std::uint64_t lag =
-        found.info.next_offset - std::clamp(commit.offset, found.info.first_offset, found.info.next_offset);
-    group.lag += lag;
+        commit.is_in_range() ? add_lag(state, group, commit.partition, found.info, commit.offset) : 0;
     group.offsets.push_back({.commit = std::move(commit), .lag = lag});
+  }
+  const auto name_of = [](const CommittedOffset& each) -> const std::string& { return each.commit.partition; };
+  for (std::string& partition : assigned_partitions(generation)) {
+    const auto committed = std::ranges::equal_range(group.offsets, partition, {}, name_of);
+    if (!committed.empty() && committed.front().commit.is_in_range()) { continue; }
+    if (const FoundPartition found = find_partition(state, partition); found.exists) {
+      const std::uint64_t lag = add_lag(state, group, partition, found.info, Offset{});
+      group.uncommitted.push_back({.partition = std::move(partition), .lag = lag});
+    }
   }
   return group;
 }
@@ -44,6 +76,16 @@ FoundPartitions find_partitions(const StateView& state, std::span<const std::str
   found.partitions.reserve(names.size());
   for (const std::string& name : names) { found.partitions.push_back(find_partition(state, name)); }
   return found;
+}
+
+std::vector<std::string> find_topic_names(const StateView& state, std::span<const TopicUuid> ids) {
+  std::vector<std::string> names;
+  names.reserve(ids.size());
+  for (const TopicUuid id : ids) {
+    const auto topic = state.topics().find_live(id);
+    names.push_back(topic ? state.topics()[*topic].name : std::string());
+  }
+  return names;
 }
 
 std::optional<KafkaGroupInfo> describe_kafka_group(const StateView& state, const Coordinator& coordinator,
@@ -68,7 +110,9 @@ KafkaGroupPage list_kafka_groups(const StateView& state, const Coordinator& coor
       break;
     }
     page.groups.push_back(outline_group(state, coordinator, group->first, group->second.generation));
-    looks -= std::min(looks, 1 + std::exchange(page.groups.back().offsets, {}).size());
+    KafkaGroupInfo& listed = page.groups.back();
+    looks -=
+        std::min(looks, 1 + std::exchange(listed.offsets, {}).size() + std::exchange(listed.uncommitted, {}).size());
   }
   return page;
 }

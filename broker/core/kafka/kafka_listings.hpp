@@ -14,6 +14,8 @@
 namespace weir::broker {
 
 [[nodiscard]] FoundPartitions find_partitions(const StateView& state, std::span<const std::string> names);
+/// The name is empty if no topic has that id.
+[[nodiscard]] std::vector<std::string> find_topic_names(const StateView& state, std::span<const TopicUuid> ids);
 
 /// A group in its first rebalance is only known to the leader.
 [[nodiscard]] std::optional<KafkaGroupInfo> describe_kafka_group(const StateView& state, const Coordinator& coordinator,

@@ -194,6 +194,13 @@ struct PartitionInfo {
   std::uint64_t bytes = 0;  ///< of the bodies that are retained
 };
 
+/// What Kafka's clients know a topic by (docs/design/kafka.md#topic-ids). Both are 0 for no topic.
+struct TopicUuid {
+  std::uint64_t high = 0;
+  std::uint64_t low = 0;
+  friend bool operator==(const TopicUuid&, const TopicUuid&) = default;
+};
+
 struct TopicInfo {
   std::string name;
   Offset first_offset;  ///< both are those of its first partition
@@ -202,6 +209,7 @@ struct TopicInfo {
   wire::TopicSettings settings;                ///< as they were set
   std::uint64_t bytes = 0;                     ///< of the bodies that are retained, in all partitions
   std::vector<PartitionInfo> partitions = {};  ///< empty if it has only one
+  TopicUuid uuid = {};
   // --- not in a list of topics
   wire::TopicSettings in_force = {};                 ///< with the defaults of patterns
   std::vector<wire::NamedBytes> kafka_configs = {};  ///< as they were given

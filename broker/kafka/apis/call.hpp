@@ -116,10 +116,10 @@ template <class Result, class Partition>
 }
 
 /// All partitions in a row, like their places.
-template <class Partition>
-[[nodiscard]] std::vector<Partition*> in_a_row(Topics<Partition>& topics) {
+template <template <class> class Topic, class Partition>
+[[nodiscard]] std::vector<Partition*> in_a_row(std::vector<Topic<Partition>>& topics) {
   std::vector<Partition*> row;
-  for (TopicOf<Partition>& topic : topics) {
+  for (Topic<Partition>& topic : topics) {
     for (Partition& partition : topic.partitions) { row.push_back(&partition); }
   }
   return row;

@@ -7,6 +7,7 @@
 
 #include "broker/kafka/apis/handlers.hpp"
 #include "broker/kafka/apis/partition_read.hpp"
+#include "broker/kafka/apis/topic_ids.hpp"
 #include "broker/runtime/hop.hpp"
 
 namespace weir::broker::kafka {
@@ -31,13 +32,19 @@ constexpr std::chrono::milliseconds kFetchPause{50};
 /// One fetch. It lives in the frame of its handler, and stays where it is.
 class Fetching {
  public:
-  Fetching(Call call, FetchRequest request)
-      : call_(std::move(call)),
-        request_(std::move(request)),
-        asked_(in_a_row(request_.topics)),
-        places_{.all = places_of(call_, request_.topics, wire::Verb::subscribe)},
-        response_{.topics = results_for<FetchResponse::Partition>(request_.topics, places_.all)},
-        results_(in_a_row(response_.topics)) {
+  /// `topics` has one for each topic of the request.
+  Fetching(Call call, FetchRequest request, const std::vector<NamedTopic>& topics)
+      : call_(std::move(call)), request_(std::move(request)), asked_(in_a_row(request_.topics)) {
+    auto topic = topics.begin();
+    for (const auto& asked : request_.topics) {
+      auto& results = response_.topics.emplace_back(asked.name, asked.id).partitions;
+      for (const FetchRequest::Partition& partition : asked.partitions) {
+        places_.all.push_back(place_of(*topic, partition.index));
+        results.push_back({.index = partition.index, .error = places_.all.back().error});
+      }
+      ++topic;
+    }
+    results_ = in_a_row(response_.topics);
     for (std::size_t i = 0; i < asked_.size(); ++i) {
       reads_.emplace_back(call_, places_.all[i].name, offset_of(i), results_[i]->records.bytes);
     }
@@ -140,6 +147,20 @@ class Fetching {
   bool is_held_back_ = false;  ///< there are more records than room
 };
 
+asio::awaitable<std::vector<NamedTopic>> fetched_topics(Call call, const FetchRequest& request) {
+  std::vector<NamedTopic> topics;
+  std::vector<Uuid> ids;
+  for (const auto& topic : request.topics) {
+    if (call.version() >= kFetchByIds) {
+      ids.push_back(topic.id);
+    } else {
+      topics.push_back(topic_for(call, topic.name, wire::Verb::subscribe));
+    }
+  }
+  if (!ids.empty()) { topics = co_await topics_by_id(call, std::move(ids), wire::Verb::subscribe); }
+  co_return topics;
+}
+
 /// The first event at or after a log time; none if there is no such event.
 using FirstEvent = std::expected<std::optional<ReadEvent>, Error>;
 asio::awaitable<FirstEvent> first_event_at(Call call, Place place, std::uint64_t time_ms) {
@@ -164,7 +185,8 @@ asio::awaitable<FirstEvent> first_event_at(Call call, Place place, std::uint64_t
 }  // namespace
 
 Served serve(Call call, FetchRequest request) {
-  if (request.session != 0) {
+  // KIP-227: with an epoch of -1 or 0 a fetch names all its partitions, whatever its session is.
+  if (request.session != 0 && request.session_epoch > 0) {
     FetchResponse response;
     response.error = Error::fetch_session_id_not_found;
     co_return call.respond(response);
@@ -172,7 +194,8 @@ Served serve(Call call, FetchRequest request) {
   std::size_t partitions = 0;
   for (const auto& topic : request.topics) { partitions += topic.partitions.size(); }
   if (!call.reserve(partitions * sizeof(PartitionRead))) { co_return; }
-  Fetching fetching(std::move(call), std::move(request));
+  const std::vector<NamedTopic> topics = co_await fetched_topics(call, request);
+  Fetching fetching(std::move(call), std::move(request), topics);
   co_await fetching.run();
 }
 

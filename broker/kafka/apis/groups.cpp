@@ -78,6 +78,7 @@ asio::awaitable<FoundGroup> find_group(Call call, std::string name, bool is_curr
 
 void fill_in(OffsetFetchResponse::Partition& result, const wire::KafkaOffset& commit) {
   result.offset = static_cast<std::int64_t>(commit.offset.value);
+  result.leader_epoch = commit.leader_epoch;
   result.metadata = commit.metadata;
 }
 
@@ -109,7 +110,7 @@ void fill_in(OffsetFetchResponse::Partition& result, const wire::KafkaOffset& co
   auto place = places.begin();
   for (OffsetFetchResponse::Partition* partition : in_a_row(result.topics)) {
     const auto found = std::ranges::equal_range(offsets, (place++)->name, {}, name_of);
-    // Version 1 has no error for the whole group.
+    // Versions 0 and 1 have no error for the whole group.
     if (!group) { partition->error = group.error(); }
     if (!found.empty() && call.reserve(2 * found.front().commit.metadata.size())) {
       fill_in(*partition, found.front().commit);
@@ -145,15 +146,18 @@ Served serve(Call call, OffsetCommitRequest request) {
       co_await look_up_for_group(call, request.group, places_of(call, request.topics, wire::Verb::subscribe));
   wire::KafkaChange commit{.action = wire::KafkaAction::commit, .name = request.group};
   commit.committer = {request.generation, request.member_id, request.instance_id.value_or("")};
+  const auto status = co_await call.thread().status();
+  const bool keeps_epochs = status->level.in_force >= wire::Level::kafka_commits;
   auto place = places.begin();
   for (OffsetCommitRequest::Partition* partition : in_a_row(request.topics)) {
-    const Offset offset{static_cast<std::uint64_t>(partition->offset)};
-    if (place->error == Error::none && offset.value >= kNumberLimit) { place->error = Error::offset_out_of_range; }
     if (place->error == Error::none && partition->metadata.size() > wire::kKafkaNoteBytesMax) {
       place->error = Error::offset_metadata_too_large;
     }
     if (place->error == Error::none) {
-      commit.offsets.push_back({place->name, offset, std::move(partition->metadata)});
+      commit.offsets.push_back({.partition = place->name,
+                                .offset = Offset{static_cast<std::uint64_t>(partition->offset)},
+                                .metadata = std::move(partition->metadata),
+                                .leader_epoch = keeps_epochs ? partition->leader_epoch : -1});
     }
     ++place;
   }

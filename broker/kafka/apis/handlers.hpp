@@ -39,6 +39,7 @@ Served serve(Call call, JoinGroupRequest request);
 Served serve(Call call, SyncGroupRequest request);
 Served serve(Call call, HeartbeatRequest request);
 Served serve(Call call, LeaveGroupRequest request);
+Served serve(Call call, ConsumerGroupHeartbeatRequest request);
 
 // --- groups.cpp
 Served serve(Call call, OffsetCommitRequest request);

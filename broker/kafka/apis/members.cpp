@@ -163,4 +163,12 @@ Served serve(Call call, LeaveGroupRequest request) {
   call.respond(response);
 }
 
+/// With the code of a Kafka that has this protocol turned off.
+Served serve(Call call, ConsumerGroupHeartbeatRequest /*request*/) {
+  ConsumerGroupHeartbeatResponse response;
+  response.error = Error::unsupported_version;
+  response.text = "weir has only the classic protocol of consumer groups; set group.protocol=classic";
+  co_return call.respond(response);
+}
+
 }  // namespace weir::broker::kafka

@@ -4,7 +4,9 @@
 
 #include "broker/kafka/apis/handlers.hpp"
 #include "broker/kafka/apis/operations.hpp"
+#include "broker/kafka/apis/topic_ids.hpp"
 #include "broker/runtime/endpoint.hpp"
+#include "broker/service/read/kafka_name.hpp"
 #include "broker/service/session/offload.hpp"
 
 namespace weir::broker::kafka {
@@ -21,6 +23,8 @@ constexpr std::size_t kListedTopicBytes = 128;
 constexpr std::size_t kListedPartitionBytes = 32;
 /// Each is a write of its own. A client that names more new topics asks again.
 constexpr std::size_t kCreatedPerRequest = 64;
+/// From this version on, a request may name a topic by its id alone.
+constexpr int kMetadataByIds = 12;
 
 struct Cluster {
   std::string id;
@@ -28,8 +32,36 @@ struct Cluster {
   Broker coordinator;           ///< the leader, if it is among them
   /// The same. If the leader has no Kafka port, it is this node: any node serves writes and reads.
   Broker leader;
+  Replicas replicas;
   std::int32_t operations = kOperationsOmitted;
 };
+
+[[nodiscard]] std::int32_t broker_id(const MemberStatus& member) {
+  return static_cast<std::int32_t>(member.node.value % kBrokerIds);
+}
+
+/// The leader knows who responds, and who needs a snapshot. Other nodes know only whom they are connected to.
+[[nodiscard]] bool is_in_sync(const MemberStatus& member, const NodeStatus& status) {
+  return member.connected.value_or(true) && member.healthy.value_or(true) &&
+         (!member.match_index || member.match_index->next() >= status.first_index);
+}
+
+/// The voters, so that a partition is below min.insync.replicas exactly when there is no majority. The leader of the
+/// partitions comes first, whatever it is.
+[[nodiscard]] Replicas replicas_of(const NodeStatus& status, std::int32_t leader) {
+  Replicas replicas;
+  for (const MemberStatus& member : status.members) {
+    const std::int32_t id = broker_id(member);
+    if (id != leader && member.kind != wire::MemberKind::voter) { continue; }
+    const auto add = [id, leader](std::vector<std::int32_t>& to) {
+      to.insert(id == leader ? to.begin() : to.end(), id);
+    };
+    add(replicas.all);
+    if (id == leader || is_in_sync(member, status)) { add(replicas.in_sync); }
+    if (!member.connected.value_or(true)) { add(replicas.offline); }
+  }
+  return replicas;
+}
 
 [[nodiscard]] Cluster cluster_of(const NodeStatus& status) {
   Cluster cluster;
@@ -41,17 +73,18 @@ struct Cluster {
     has_leader = has_leader || (leads && member.connected.value_or(true));
     const auto address = parse_endpoint(member.kafka_address);
     if (!address) { continue; }
-    cluster.brokers.push_back(
-        {static_cast<std::int32_t>(member.node.value % kBrokerIds), address->host, address->port});
+    cluster.brokers.push_back({broker_id(member), address->host, address->port});
     if (leads) { cluster.coordinator = cluster.brokers.back(); }
     if (member.node == status.node) { self = cluster.brokers.back(); }
   }
   if (has_leader) { cluster.leader = cluster.coordinator.id < 0 ? self : cluster.coordinator; }
+  cluster.replicas = replicas_of(status, cluster.leader.id);
   return cluster;
 }
 
 struct ListedTopic {
-  std::string name;
+  NullableText name;
+  Uuid id = {};
   Error error = Error::none;
   std::uint32_t partitions = 0;
   std::int32_t operations = kOperationsOmitted;
@@ -71,27 +104,47 @@ asio::awaitable<OpenedTopic> open_topic(Call call, std::string topic) {
   co_return std::unexpected(error == Error::unknown_topic_or_partition ? error : Error::leader_not_available);
 }
 
+/// Has one for each topic of the request, whether that has a name or only an id.
+asio::awaitable<std::vector<NamedTopic>> asked_topics(Call call, const MetadataRequest& request) {
+  std::vector<Uuid> ids;
+  for (const MetadataRequest::Topic& asked : *request.topics) {
+    if (!asked.name) { ids.push_back(asked.id); }
+  }
+  std::vector<NamedTopic> by_id = co_await topics_by_id(call, std::move(ids), std::nullopt);
+  auto next = by_id.begin();
+  std::vector<NamedTopic> topics;
+  for (const MetadataRequest::Topic& asked : *request.topics) {
+    topics.push_back(asked.name ? topic_for(call, *asked.name, std::nullopt) : std::move(*next++));
+  }
+  co_return topics;
+}
+
 asio::awaitable<Listed> list_named(Call call, const MetadataRequest& request) {
+  const std::vector<NamedTopic> topics = co_await asked_topics(call, request);
   Listed listed;
   std::vector<std::string> names;
   for (const MetadataRequest::Topic& asked : *request.topics) {
-    auto topic = topic_for(call, asked.name.value_or(""), std::nullopt);
-    const Error error = topic ? Error::none : topic.error().error;
-    listed.push_back({.name = asked.name.value_or(""), .error = asked.name ? error : Error::unknown_topic_id});
-    names.push_back(std::move(topic).value_or(""));
+    const NamedTopic& topic = topics[listed.size()];
+    listed.push_back({.name = topic ? kafka_name(*topic) : asked.name,
+                      .id = asked.name ? Uuid{} : asked.id,
+                      .error = topic ? Error::none : topic.error().error});
+    if (!listed.back().name && call.version() < kMetadataByIds) { listed.back().name = ""; }
+    names.push_back(topic.value_or(""));
   }
   const FoundPartitions found = co_await call.gateway().partitions(names);
   std::size_t creations_left = kCreatedPerRequest;
   for (std::size_t i = 0; i < listed.size(); ++i) {
     ListedTopic& topic = listed[i];
     topic.partitions = found.partitions[i].count;
+    if (topic.partitions > 0) { topic.id = uuid_of(found.partitions[i].topic); }
     if (topic.error != Error::none || topic.partitions > 0) { continue; }
-    const bool creates = request.may_create && call.allows(wire::Verb::publish, names[i]);
+    const bool creates = request.may_create && (*request.topics)[i].name && call.allows(wire::Verb::publish, names[i]);
     topic.error = creates ? Error::leader_not_available : Error::unknown_topic_or_partition;
     if (!creates || creations_left == 0) { continue; }
     const OpenedTopic opened = co_await open_topic(call, names[i]);
     topic.error = opened ? Error::none : opened.error();
     topic.partitions = opened.value_or(0);
+    if (opened) { topic.id = co_await id_of_topic(call, names[i]); }
     creations_left = topic.error == Error::leader_not_available ? 0 : creations_left - 1;
   }
   co_return listed;
@@ -101,8 +154,8 @@ asio::awaitable<Listed> list_all(Call call) {
   Listed listed;
   TopicVisit add = [&](std::string name, const TopicInfo& topic) {
     const auto partitions = static_cast<std::uint32_t>(std::max<std::size_t>(1, topic.partitions.size()));
-    listed.push_back({.name = std::move(name), .partitions = partitions});
-    return call.reserve(kListedTopicBytes + listed.back().name.size());
+    listed.push_back({.name = std::move(name), .id = uuid_of(topic.uuid), .partitions = partitions});
+    return call.reserve(kListedTopicBytes + topic.name.size());
   };
   co_await visit_topics(call, std::move(add));
   co_return listed;
@@ -110,11 +163,8 @@ asio::awaitable<Listed> list_all(Call call) {
 
 [[nodiscard]] std::string encode_metadata(const RequestHeader& header, const Cluster& cluster, const Listed& listed) {
   MetadataResponse response;
-  std::vector<std::int32_t> replicas;
-  for (const Broker& broker : cluster.brokers) {
-    response.nodes.push_back({.broker = broker});
-    replicas.insert(broker.id == cluster.leader.id ? replicas.begin() : replicas.end(), broker.id);
-  }
+  Replicas replicas = cluster.replicas;
+  for (const Broker& broker : cluster.brokers) { response.nodes.push_back({.broker = broker}); }
   response.cluster_id = cluster.id;
   response.controller = cluster.leader.id;
   response.operations = cluster.operations;
@@ -128,6 +178,7 @@ asio::awaitable<Listed> list_all(Call call) {
                        return MetadataResponse::Topic{.error = listed[i].error,
                                                       .name = listed[i].name,
                                                       .partitions = {listed[i].partitions, partition},
+                                                      .id = listed[i].id,
                                                       .operations = listed[i].operations};
                      }};
   return encode_response(header, response);
@@ -161,7 +212,7 @@ Served serve(Call call, MetadataRequest request) {
     listed = co_await list_named(call, request);
   }
   if (request.wants_topic_operations) {
-    for (ListedTopic& topic : listed) { topic.operations = topic_operations(call, topic.name); }
+    for (ListedTopic& topic : listed) { topic.operations = topic_operations(call, topic.name.value_or("")); }
   }
   const auto status = co_await call.thread().status();
   Cluster cluster = cluster_of(*status);
@@ -169,7 +220,8 @@ Served serve(Call call, MetadataRequest request) {
   if (cluster.brokers.empty()) { co_return call.connection->leave(); }
   std::size_t partitions = 0;
   for (const ListedTopic& topic : listed) { partitions += topic.partitions; }
-  const std::size_t bytes = partitions * (kListedPartitionBytes + (2 * sizeof(std::int32_t) * cluster.brokers.size()));
+  const std::size_t bytes =
+      partitions * (kListedPartitionBytes + (2 * sizeof(std::int32_t) * cluster.replicas.all.size()));
   if (call.connection->is_leaving() || !call.reserve(bytes)) { co_return; }
   if (bytes < kLongTextBytes) { co_return call.respond_with(encode_metadata(call.header, cluster, listed)); }
   auto encode = [&] { return encode_metadata(call.header, cluster, std::exchange(listed, {})); };

@@ -4,6 +4,8 @@
 
 #include "broker/kafka/apis/handlers.hpp"
 #include "broker/kafka/apis/topic_configs.hpp"
+#include "broker/kafka/apis/topic_ids.hpp"
+#include "broker/service/read/kafka_name.hpp"
 #include "values/partition_name.hpp"
 
 namespace weir::broker::kafka {
@@ -165,6 +167,9 @@ Served serve(Call call, CreateTopicsRequest request) {
     result.error = refusal.error;
     result.text = std::move(refusal.text);
     if (refusal.error != Error::none) { continue; }
+    if (!request.only_validates) {
+      result.id = co_await id_of_topic(call, topic_of_kafka_name(asked.name).value_or(""));
+    }
     result.partitions = partitions_of(asked, call.thread().limits());
     result.replication_factor = static_cast<std::int16_t>(status->members.size());
     for (const ConfigValue& config : asked.configs) {
@@ -179,15 +184,20 @@ Served serve(Call call, DeleteTopicsRequest request) {
   DeleteTopicsResponse response;
   for (const DeleteTopicsRequest::Topic& asked : request.topics) {
     if (call.connection->is_leaving()) { co_return; }
-    const auto topic = topic_for(call, asked.name.value_or(""), wire::Verb::topic);
+    NamedTopic topic = topic_for(call, asked.name.value_or(""), wire::Verb::topic);
+    if (!asked.name) {
+      std::vector<Uuid> id(1, asked.id);
+      std::vector<NamedTopic> found = co_await topics_by_id(call, std::move(id), wire::Verb::topic);
+      topic = std::move(found.front());
+    }
     Refusal refusal = topic ? Refusal() : topic.error();
-    if (!asked.name) { refusal = {.error = Error::unknown_topic_id, .text = "weir's topics have no ids"}; }
     if (refusal.error == Error::none) {
       WriteRequest removal(wire::TopicChange{.topic = *topic, .action = wire::TopicAction::remove, .settings = {}});
       refusal = co_await make_change(call, std::move(removal));
     }
     if (refusal.error == Error::none) { log_change(call, DeleteTopicsRequest::kApi.name, *topic); }
-    response.topics.push_back({asked.name, refusal.error, std::move(refusal.text)});
+    response.topics.push_back(
+        {topic ? kafka_name(*topic) : asked.name, refusal.error, std::move(refusal.text), asked.id});
   }
   call.respond(response);
 }

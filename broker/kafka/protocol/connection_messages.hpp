@@ -86,6 +86,13 @@ struct Broker {
   std::int32_t port = -1;
 };
 
+/// Ids of brokers. All partitions have the same.
+struct Replicas {
+  std::vector<std::int32_t> all;
+  std::vector<std::int32_t> in_sync;
+  std::vector<std::int32_t> offline;
+};
+
 struct MetadataResponse {
   struct Node {
     Broker broker;
@@ -99,19 +106,18 @@ struct MetadataResponse {
     Error error = Error::none;
     std::int32_t index = 0;
     std::int32_t leader = -1;
-    std::vector<std::int32_t>* replicas = nullptr;  ///< all are in sync
+    Replicas* replicas = nullptr;
     std::int32_t leader_epoch = -1;
-    EmptyArray offline = {};
     void fields(Fields& f) {
       f(error, index, leader);
       f.since(7, leader_epoch);
-      f(*replicas, *replicas);
-      f.since(5, offline);
+      f(replicas->all, replicas->in_sync);
+      f.since(5, replicas->offline);
     }
   };
   struct Topic {
     Error error = Error::none;
-    std::string name = {};
+    NullableText name = {};  ///< null only from version 12 on, for an id that was not found
     Generated<Partition> partitions = {};
     Uuid id = {};
     bool is_internal = false;

@@ -44,10 +44,8 @@ void Fields::field(BlobView& value) {
   value.bytes = sized(value.bytes, Width::wide).value_or("");
 }
 
-void Fields::field(Uuid& /*value*/) {
-  std::int64_t high = 0;
-  std::int64_t low = 0;
-  (*this)(high, low);
+void Fields::field(Uuid& value) {
+  (*this)(value.high, value.low);
 }
 
 std::int64_t Fields::length(std::int64_t value, Width width) {

@@ -44,8 +44,10 @@ struct Blob {
 struct BlobView {
   std::string_view bytes;
 };
-/// weir's topics have no ids: it sends zeros.
-struct Uuid {};
+struct Uuid {
+  std::int64_t high = 0;
+  std::int64_t low = 0;
+};
 /// An array that weir sends empty, or a number of elements that it makes one by one.
 template <class Element>
 struct Generated {

@@ -155,6 +155,42 @@ struct LeaveGroupResponse {
   }
 };
 
+/// The protocol of KIP-848. It is offered only to be refused: librdkafka would otherwise wait for it in silence.
+struct ConsumerGroupHeartbeatRequest {
+  static constexpr Api kApi{.key = 68, .name = "ConsumerGroupHeartbeat", .oldest = 0, .newest = 1, .flexible = 0};
+  struct Owned {
+    Uuid topic;
+    std::vector<std::int32_t> partitions;
+    void fields(Fields& f) { f(topic, partitions); }
+  };
+  std::string group;
+  std::string member_id;
+  std::int32_t member_epoch = 0;
+  NullableText instance_id;
+  NullableText rack;
+  std::int32_t rebalance_ms = -1;
+  std::optional<std::vector<std::string>> topics;
+  NullableText regex;
+  NullableText assignor;
+  std::optional<std::vector<Owned>> owned;
+  void fields(Fields& f) {
+    f(group, member_id, member_epoch, instance_id, rack, rebalance_ms, topics);
+    f.since(1, regex);
+    f(assignor, owned);
+  }
+};
+
+struct ConsumerGroupHeartbeatResponse {
+  std::int32_t throttle_ms = 0;
+  Error error = Error::none;
+  NullableText text;
+  NullableText member_id;
+  std::int32_t member_epoch = 0;
+  std::int32_t interval_ms = 0;
+  std::int8_t has_assignment = -1;  ///< none
+  void fields(Fields& f) { f(throttle_ms, error, text, member_id, member_epoch, interval_ms, has_assignment); }
+};
+
 // --- offsets
 
 struct PartitionError {
@@ -164,15 +200,17 @@ struct PartitionError {
 };
 
 struct OffsetCommitRequest {
-  static constexpr Api kApi{.key = 8, .name = "OffsetCommit", .oldest = 2, .newest = 8, .flexible = 8};
+  static constexpr Api kApi{.key = 8, .name = "OffsetCommit", .oldest = 0, .newest = 8, .flexible = 8};
   struct Partition {
     std::int32_t index = 0;
     std::int64_t offset = 0;
     std::int32_t leader_epoch = -1;
+    std::int64_t time_ms = -1;
     std::string metadata;
     void fields(Fields& f) {
       f(index, offset);
       f.since(6, leader_epoch);
+      f.within(1, 1, time_ms);
       f(metadata);
     }
   };
@@ -183,9 +221,10 @@ struct OffsetCommitRequest {
   std::int64_t retention_ms = -1;
   Topics<Partition> topics;
   void fields(Fields& f) {
-    f(group, generation, member_id);
+    f(group);
+    f.since(1, generation, member_id);
     f.since(7, instance_id);
-    f.until(4, retention_ms);
+    f.within(2, 4, retention_ms);
     f(topics);
   }
 };
@@ -200,7 +239,7 @@ struct OffsetCommitResponse {
 };
 
 struct OffsetFetchRequest {
-  static constexpr Api kApi{.key = 9, .name = "OffsetFetch", .oldest = 1, .newest = 8, .flexible = 6};
+  static constexpr Api kApi{.key = 9, .name = "OffsetFetch", .oldest = 0, .newest = 8, .flexible = 6};
   struct Group {
     std::string name;
     std::optional<Topics<std::int32_t>> topics;  ///< null = all

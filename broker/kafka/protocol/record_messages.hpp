@@ -67,8 +67,22 @@ struct ProduceResponse {
   }
 };
 
+/// From this version on, a fetch names its topics by their ids.
+inline constexpr int kFetchByIds = 13;
+template <class Partition>
+struct FetchedTopic {
+  std::string name = {};
+  Uuid id = {};
+  std::vector<Partition> partitions = {};
+  void fields(Fields& f) {
+    f.until(kFetchByIds - 1, name);
+    f.since(kFetchByIds, id);
+    f(partitions);
+  }
+};
+
 struct FetchRequest {
-  static constexpr Api kApi{.key = 1, .name = "Fetch", .oldest = 4, .newest = 12, .flexible = 12};
+  static constexpr Api kApi{.key = 1, .name = "Fetch", .oldest = 4, .newest = 17, .flexible = 12};
   struct Partition {
     std::int32_t index = 0;
     std::int32_t leader_epoch = -1;
@@ -92,11 +106,12 @@ struct FetchRequest {
   std::int8_t isolation = 0;
   std::int32_t session = 0;
   std::int32_t session_epoch = -1;
-  Topics<Partition> topics;
-  Topics<std::int32_t> forgotten;
+  std::vector<FetchedTopic<Partition>> topics;
+  std::vector<FetchedTopic<std::int32_t>> forgotten;
   std::string rack;
   void fields(Fields& f) {
-    f(replica, wait_ms, bytes_min, bytes_max, isolation);
+    f.until(14, replica);
+    f(wait_ms, bytes_min, bytes_max, isolation);
     f.since(7, session, session_epoch);
     f(topics);
     f.since(7, forgotten);
@@ -124,7 +139,7 @@ struct FetchResponse {
   std::int32_t throttle_ms = 0;
   Error error = Error::none;
   std::int32_t session = 0;  ///< none: each request names all its partitions
-  Topics<Partition> topics;
+  std::vector<FetchedTopic<Partition>> topics;
   void fields(Fields& f) {
     f(throttle_ms);
     f.since(7, error, session);

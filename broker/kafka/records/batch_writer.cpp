@@ -74,10 +74,16 @@ bool BatchWriter::add(Offset offset, const Record& record, std::size_t bytes_max
   return true;
 }
 
+/// A batch without records makes kafka-go start again from the beginning. So the hole ends the last batch, or one with
+/// an empty record from before the offset that was asked for, which every client skips.
 void BatchWriter::add_hole(Offset first, Offset last) {
-  finish();
-  begin(Offset{std::max(first.value, last.value - std::min<std::uint64_t>(last.value, INT32_MAX))}, -1);
-  open_->last = last;
+  if (out_.empty() && first == Offset{}) {
+    begin(first, -1);
+  } else if (out_.empty()) {
+    static_cast<void>(add(first.prev(), {}, SIZE_MAX));
+  }
+  if (!open_) { return; }
+  open_->last = std::min(last, Offset{open_->first.value + INT32_MAX});
   finish();
 }
 

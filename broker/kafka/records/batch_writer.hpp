@@ -18,7 +18,8 @@ class BatchWriter {
 
   /// Offsets must rise. False, and nothing is added, if `out` would grow beyond `bytes_max`.
   [[nodiscard]] bool add(Offset offset, const Record& record, std::size_t bytes_max);
-  /// Adds a batch without records, by which a client gets past the compacted offsets from `first` to `last`.
+  /// Lets a client pass the compacted offsets from `first` to `last`. If `out` is empty, it must have asked for
+  /// `first`. Behind a finished batch nothing is added, and the client's next fetch meets the hole again.
   void add_hole(Offset first, Offset last);
   /// Call this before `out` is used.
   void finish();
