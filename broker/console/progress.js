@@ -44,6 +44,21 @@ export function progressOf(group, now) {
 }
 
 /**
+ * Kafka's own word for the state, unless records wait in vain.
+ * @param {import("./cards/kafka.js").KafkaGroup} group
+ * @param {number} now  milliseconds since 1970
+ * @returns {Progress}
+ */
+export function kafkaProgressOf({state, member_count, lag, waiting_since}, now) {
+  const who = `Kafka group with ${things(member_count, "member")}`;
+  const waited = waiting_since ? now - Date.parse(waiting_since) : 0;
+  if (waited >= kPatienceMs) {
+    return {state: "stuck", tone: "bad", why: `${who}, ${state}; a partition has had no commit for ${age(waited)}`};
+  }
+  return {state, tone: state === "Stable" ? "good" : state === "Empty" && lag === 0 ? "soft" : "warn", why: who};
+}
+
+/**
  * Empty if no event has failed.
  * @param {Group} group
  */

@@ -78,7 +78,9 @@ GroupView group_from(const boost::json::object& object) {
   if (json_text(object, "kind") == "kafka") {
     group.kafka = KafkaGroupView{.state = text_or(object, "state"),
                                  .member_count = json_u64(object, "member_count").value_or(0),
-                                 .offsets = views_in(object, "offsets", kafka_offset_from)};
+                                 .offsets = views_in(object, "offsets", kafka_offset_from),
+                                 .uncommitted = views_in(object, "uncommitted", kafka_offset_from),
+                                 .waiting_since = text_or(object, "waiting_since")};
   }
   return group;
 }

@@ -64,7 +64,9 @@ struct KafkaOffsetView {
 struct KafkaGroupView {
   std::string state;  ///< in Kafka's words, such as "Stable"
   std::uint64_t member_count = 0;
-  std::vector<KafkaOffsetView> offsets;  ///< none in a list of groups
+  std::vector<KafkaOffsetView> offsets;           ///< none in a list of groups
+  std::vector<KafkaOffsetView> uncommitted = {};  ///< assigned partitions without a commit, so without `offset`
+  std::string waiting_since = {};  ///< when a partition with a lag last made progress; empty = none has a lag
 };
 
 struct GroupView {

@@ -73,6 +73,14 @@ class Groups(unittest.TestCase):
         found = self.browser.evaluate(f"import('./progress.js').then(({{progressOf}}) => {groups}.map({state}))")
         self.assertEqual(found, [state for _, state in STATES])
 
+    def test_a_kafka_group_whose_records_wait_is_not_shown_as_healthy(self) -> None:
+        self.enter(self.admin, "groups")
+        stable = {"state": "Stable", "member_count": 1, "lag": 5}
+        groups = json.dumps([stable | {"waiting_since": since} for since in (None, NOW, "2020-01-01T00:00:00.000Z")])
+        tone = f"(group) => kafkaProgressOf(group, Date.parse('{NOW}')).tone"
+        found = self.browser.evaluate(f"import('./progress.js').then(({{kafkaProgressOf}}) => {groups}.map({tone}))")
+        self.assertEqual(found, ["good", "good", "bad"])
+
     def test_a_failing_event_is_shown_as_text_and_skipped_by_a_seek(self) -> None:
         events = [{"topic": "orders", "key": MARKUP, "id": f"{MARKUP}{number}", "data": 1} for number in range(3)]
         self.send("POST", "/v1/batch", {"publish": [*events, {"topic": "later", "delay": "1h", "data": 1}]})

@@ -5,7 +5,7 @@ import {linkTo} from "../cards/level.js";
 import {replayCard, seekCard} from "../cards/redeliver.js";
 import {waitingCard} from "../cards/waiting.js";
 import {card, html, put, say, svg} from "../draw.js";
-import {progressOf} from "../progress.js";
+import {kafkaProgressOf, progressOf} from "../progress.js";
 import {age, clock, count, things} from "../text.js";
 
 export const title = "Groups";
@@ -191,10 +191,11 @@ const cell = (/** @type {string} */ name, /** @type {any[]} */ ...parts) =>
   html("td", {"data-name": name, class: parts[0] === "–" ? "empty" : null}, ...parts);
 
 /** @param {KafkaGroup} group @param {number[]} points */
-function kafkaCells({state, member_count, lag}, points) {
-  const tone = state === "Stable" ? "good" : state === "Empty" && lag === 0 ? "soft" : "warn";
+function kafkaCells(group, points) {
+  const {lag} = group;
+  const {state, tone, why} = kafkaProgressOf(group, Date.now());
   return [
-    cell("State", html("b", {class: tone}, state), soft(`Kafka group with ${things(member_count, "member")}`)),
+    cell("State", html("b", {class: tone}, state), soft(why)),
     cell("Reads", "–"),
     cell("Unfinished", html("b", {}, count(lag)), lag === 1 ? " event" : " events"),
     cell("Last two minutes", chart(points)),

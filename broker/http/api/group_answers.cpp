@@ -106,6 +106,7 @@ std::string kafka_members_json(const std::vector<wire::KafkaMember>& members) {
 }
 
 std::string kafka_offsets_json(std::vector<CommittedOffset> offsets) {
+  std::erase_if(offsets, [](const CommittedOffset& each) { return !each.commit.is_in_range(); });
   std::ranges::sort(offsets, {}, [](const CommittedOffset& each) {
     const auto [topic, partition] = values::split_partition(each.commit.partition);
     return std::pair(topic, partition);
@@ -117,6 +118,21 @@ std::string kafka_offsets_json(std::vector<CommittedOffset> offsets) {
     JsonObject object(json);
     object.text("topic", topic).number("partition", partition).number("offset", commit.offset.value);
     object.number("lag", lag).end();
+  }
+  return json + ']';
+}
+
+std::string kafka_uncommitted_json(std::vector<UncommittedPartition> partitions) {
+  std::ranges::sort(partitions, {}, [](const UncommittedPartition& each) {
+    const auto [topic, partition] = values::split_partition(each.partition);
+    return std::pair(topic, partition);
+  });
+  std::string json = "[";
+  for (const auto& [name, lag] : partitions) {
+    const auto [topic, partition] = values::split_partition(name);
+    if (json.size() > 1) { json += ','; }
+    JsonObject object(json);
+    object.text("topic", topic).number("partition", partition).number("lag", lag).end();
   }
   return json + ']';
 }
@@ -152,17 +168,21 @@ std::string group_json(const GroupInfo& group, std::string_view epoch,
 
 std::string kafka_group_json(const KafkaGroupInfo& group) {
   std::vector<std::string> topics;
-  for (const CommittedOffset& each : group.offsets) {
-    const std::string_view topic = values::whole_topic(each.commit.partition);
-    if (topics.empty() || topics.back() != topic) { topics.emplace_back(topic); }
+  for (const CommittedOffset& each : group.offsets) { topics.emplace_back(values::whole_topic(each.commit.partition)); }
+  for (const UncommittedPartition& each : group.uncommitted) {
+    topics.emplace_back(values::whole_topic(each.partition));
   }
+  std::ranges::sort(topics);
+  topics.erase(std::ranges::unique(topics).begin(), topics.end());
   std::string json;
   JsonObject object(json);
   append_kafka_name(object, group);
   object.raw("patterns", patterns_json(topics)).number("lag", group.lag).raw("leases", "[]");
   object.text("state", to_string(group.phase)).text_or_null("protocol", group.generation.protocol);
   object.number("member_count", group.member_count).raw("members", kafka_members_json(group.generation.members));
-  object.raw("offsets", kafka_offsets_json(group.offsets)).end();
+  object.raw("offsets", kafka_offsets_json(group.offsets))
+      .raw("uncommitted", kafka_uncommitted_json(group.uncommitted));
+  object.text_or_null("waiting_since", group.waiting_since_ms == 0 ? "" : format_time(group.waiting_since_ms)).end();
   return json;
 }
 

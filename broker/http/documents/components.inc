@@ -276,12 +276,14 @@ R"json({
   "Group": {"type": "object", "required": ["group", "patterns", "cursor", "generation", "lag", "leases"], "properties": {
     "group": {"type": "string"}, "patterns": {"type": "array", "items": {"type": "string"}}, "cursor": {"type": "string"},
     "generation": {"type": "integer"}, "lag": {"type": "integer", "description": "The events after `cursor`, finished or not."},
-    "kind": {"const": "kafka", "description": "A group of Kafka's clients. It has an empty `cursor`, no leases, and the next six members."},
+    "kind": {"const": "kafka", "description": "A group of Kafka's clients. It has an empty `cursor`, no leases, and the next eight members."},
     "group_base64": {"type": "string", "description": "The name, if it is not UTF-8."}, "state": {"type": "string"}, "protocol": {"type": ["string", "null"]}, "member_count": {"type": "integer"},
-    "members": {"type": "array", "description": "Empty in a list of groups, like `offsets` and `patterns`.", "items": {"type": "object", "properties": {
+    "members": {"type": "array", "description": "Empty in a list of groups, like `offsets`, `uncommitted` and `patterns`.", "items": {"type": "object", "properties": {
       "id": {"type": "string"}, "instance_id": {"type": ["string", "null"]}, "client_id": {"type": "string"}, "client_host": {"type": "string"}
     }}},
     "offsets": {"type": "array", "items": {"type": "object", "properties": {"topic": {"type": "string"}, "partition": {"type": "integer"}, "offset": {"type": "integer"}, "lag": {"type": "integer"}}}},
+    "uncommitted": {"type": "array", "description": "Assigned partitions without a committed offset.", "items": {"type": "object", "properties": {"topic": {"type": "string"}, "partition": {"type": "integer"}, "lag": {"type": "integer"}}}},
+    "waiting_since": {"type": ["string", "null"], "description": "Since then, some partition has had a lag and no commit that moved its offset."},
     "order": {"enum": ["key", "topic", null]}, "lanes": {"type": ["integer", "null"]},
     "unfinished": {"type": "integer", "description": "The events that are left to do."},
     "waiting": {"type": "integer", "description": "Events that were given back or whose lease expired, without `dead`."},

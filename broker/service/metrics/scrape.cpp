@@ -45,7 +45,7 @@ std::string kafka_group_label(std::string_view name) {
   return label("group", text);
 }
 
-std::string kafka_group_metrics(std::span<const KafkaGroupInfo> groups) {
+std::string kafka_group_metrics(std::span<const KafkaGroupInfo> groups, std::uint64_t now_ms) {
   MetricsText out;
   out.gauge("weir_kafka_groups", "Groups of Kafka's clients. The first 100 by name have lines of their own.",
             groups.size());
@@ -53,6 +53,12 @@ std::string kafka_group_metrics(std::span<const KafkaGroupInfo> groups) {
   out.begin("weir_kafka_group_lag", "gauge",
             "Offsets behind those that the group has committed. The same on every node.");
   for (const KafkaGroupInfo& group : groups) { out.sample(kafka_group_label(group.name), group.lag); }
+  out.begin("weir_kafka_group_waiting_seconds", "gauge",
+            "How long some partition of the group has had a lag and no commit that moved its offset.");
+  for (const KafkaGroupInfo& group : groups) {
+    const std::uint64_t since_ms = group.waiting_since_ms == 0 ? now_ms : std::min(now_ms, group.waiting_since_ms);
+    out.sample(kafka_group_label(group.name), (now_ms - since_ms) / 1000);
+  }
   out.begin("weir_kafka_group_members", "gauge", "Members of the group at its last rebalance.");
   for (const KafkaGroupInfo& group : groups) { out.sample(kafka_group_label(group.name), group.member_count); }
   return out.take();
@@ -68,7 +74,8 @@ boost::asio::awaitable<std::string> scrape_metrics(Gateway* gateway, ServiceMetr
   TopicShares topics;
   if (status.caught_up) { topics = co_await topic_shares(gateway, metrics, status.position); }
   const Scrape scrape{.status = status, .counters = counters, .shell = shell, .topics = std::move(topics)};
-  co_return metrics->text(scrape) + group_metrics(groups, wall_clock_ms()) + kafka_group_metrics(kafka_groups);
+  co_return metrics->text(scrape) + group_metrics(groups, wall_clock_ms()) +
+      kafka_group_metrics(kafka_groups, wall_clock_ms());
 }
 
 }  // namespace weir::broker

@@ -87,8 +87,12 @@ std::string kafka_details(const client::KafkaGroupView& group) {
   for (const auto& [topic, partition, offset, lag] : group.offsets) {
     table.add({escape(topic), std::to_string(partition), std::to_string(offset), std::to_string(lag)});
   }
+  for (const client::KafkaOffsetView& each : group.uncommitted) {
+    table.add({escape(each.topic), std::to_string(each.partition), "-", std::to_string(each.lag)});
+  }
+  const std::string waiting = group.waiting_since.empty() ? "" : ", records wait since " + escape(group.waiting_since);
   return "a group of Kafka's clients: " + escape(group.state) + ", members: " + std::to_string(group.member_count) +
-         "\n" + (group.offsets.empty() ? "" : table.text());
+         waiting + "\n" + (group.offsets.empty() && group.uncommitted.empty() ? "" : table.text());
 }
 
 }  // namespace
