@@ -12,6 +12,7 @@
 #include "broker/service/access/openid_configuration.hpp"
 #include "broker/service/access/openssl_values.hpp"
 #include "values/base64.hpp"
+#include "values/text_file.hpp"
 
 namespace weir::broker {
 namespace {
@@ -201,8 +202,7 @@ std::expected<JwtKeys, std::string> JwtKey::public_keys(std::string_view text) {
 }
 
 std::expected<JwtKeys, std::string> JwtKey::published_keys(std::string_view text) {
-  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
-  if (text.starts_with(kByteOrderMark)) { text.remove_prefix(kByteOrderMark.size()); }
+  text.remove_prefix(values::mark_size(text));
   boost::json::error_code error;
   const boost::json::value parsed = boost::json::parse(text, error);
   if (const auto* const document = parsed.if_object()) {

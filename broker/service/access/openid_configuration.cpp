@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <boost/json/parse.hpp>
 
+#include "values/text_file.hpp"
+
 namespace weir::broker {
 namespace {
 
@@ -21,8 +23,7 @@ std::string url_member(const boost::json::object& document, std::string_view nam
 }  // namespace
 
 std::optional<OpenIdConfiguration> OpenIdConfiguration::parse(std::string_view document) {
-  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
-  if (document.starts_with(kByteOrderMark)) { document.remove_prefix(kByteOrderMark.size()); }
+  document.remove_prefix(values::mark_size(document));
   boost::json::error_code error;
   const boost::json::value parsed = boost::json::parse(document, error);
   if (!parsed.is_object()) { return std::nullopt; }
