@@ -223,7 +223,7 @@ void Node::skipped(raft::Index reached, raft::Entry config) {
   parts_->writes.skipped(reached);
   parts_->reads.forget_topics();
   parts_->changes.skipped(reached);
-  parts_->chores.retention.reset();  // a node that was elected meanwhile has counted the old topics
+  parts_->tasks.installed();
   parts_->applier.resume(std::move(config));
   parts_->reads.wake_all();
   run_applied();

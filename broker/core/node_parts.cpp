@@ -44,7 +44,7 @@ Node::Parts::Parts(Node& node, NodeConfig config, storage::Identity identity, ra
       tiering(for_packs(disk, network, clock), packing, backup),
       tasks([this] { return stage(); }) {
   log_time.watch(clock);  // it is believed as it is now
-  list_tasks(node, disk);
+  list_tasks(node, disk, clock);
 }
 
 TaskList::Stage Node::Parts::stage() const {
@@ -89,13 +89,6 @@ Node::Parts::Fetching::Fetching(Parts& parts, Disk& disk, const Clock& clock)
 Node::Parts::Chores::Chores(Parts& parts, const Clock& clock, const OwnWrite& write)
     : retention(parts.self, parts.state, parts.replica, parts.fetching.packs, parts.packing.sweep(), parts.log_time,
                 clock),
-      dead_letters(parts.state, parts.replica, parts.fetching.log, parts.log_time, clock, parts.life, write),
-      schedule({.state = parts.state,
-                .log = parts.fetching.log,
-                .packs = parts.fetching.packs,
-                .pace = parts.fetching.pace,
-                .turns = parts.turns},
-               parts.replica, parts.packing.sweep(), parts.log_time, clock, parts.life, write),
       coordinator(parts.state, parts.replica, clock, parts.self.config().random.boot_nonce, write) {}
 
 OwnWrite Node::Parts::own_write(Node& node) {

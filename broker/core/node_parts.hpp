@@ -11,9 +11,7 @@
 #include "broker/core/consensus/members.hpp"
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/consensus/self.hpp"
-#include "broker/core/delays/schedule_writer.hpp"
 #include "broker/core/delays/standby_feed.hpp"
-#include "broker/core/groups/dead_letter_writer.hpp"
 #include "broker/core/groups/dispatcher.hpp"
 #include "broker/core/history/checkpoints/backup_source.hpp"
 #include "broker/core/history/checkpoints/checkpoints.hpp"
@@ -57,12 +55,10 @@ struct Node::Parts {
     StandbyFeed standby;
   };
 
-  /// What a leader writes without being asked.
+  /// The tasks of a leader that others call. The list of tasks owns those that only have their row.
   struct Chores {
     Chores(Parts& parts, const Clock& clock, const OwnWrite& write);
     RetentionProposals retention;
-    DeadLetterWriter dead_letters;
-    ScheduleWriter schedule;
     Coordinator coordinator;
   };
 
@@ -106,7 +102,7 @@ struct Node::Parts {
 
  private:
   // The rows of `tasks` (node_tasks.cpp).
-  void list_tasks(Node& node, const Disk& disk);
+  void list_tasks(Node& node, Disk& disk, const Clock& clock);
   void list_bucket_tasks();
 
   [[nodiscard]] TaskList::Stage stage() const;

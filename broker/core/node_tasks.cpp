@@ -1,5 +1,9 @@
 // The background work of a node: a row for each task, in the order of a tick (docs/design/tasks.md).
+#include <memory>
+
 #include "broker/core/consensus/clock_watch.hpp"
+#include "broker/core/delays/schedule_writer.hpp"
+#include "broker/core/groups/dead_letter_writer.hpp"
 #include "broker/core/node_parts.hpp"
 
 namespace weir::broker {
@@ -14,7 +18,7 @@ constexpr Period kEverySecond{100};
 
 }  // namespace
 
-void Node::Parts::list_tasks(Node& node, const Disk& disk) {
+void Node::Parts::list_tasks(Node& node, Disk& disk, const Clock& clock) {
   const auto take_checkpoint = [this] {
     if (!state.is_applying()) {
       checkpoints.poll(state, agreement.digest(), applier.config(), members.founding_data());
@@ -31,7 +35,7 @@ void Node::Parts::list_tasks(Node& node, const Disk& disk) {
   };
 
   // --- the log, and what is made from it
-  tasks.add([this, &node] { watch_clock(log_time, node.clock_, life); }, kEveryTick, DependsOn::nothing);
+  tasks.add([this, &clock] { watch_clock(log_time, clock, life); }, kEveryTick, DependsOn::nothing);
   tasks.add(formation, kEveryTick, DependsOn::nothing);
   tasks.add([this] { recovery.retry_loading(); }, kEverySecond, DependsOn::nothing);
   tasks.add(applier, kEveryTick, DependsOn::state);
@@ -67,9 +71,14 @@ void Node::Parts::list_tasks(Node& node, const Disk& disk) {
 
   // --- what a leader writes by itself
   tasks.add(chores.retention, kEverySecond, DependsOn::role);
-  tasks.add(chores.dead_letters, kEveryTick, DependsOn::state);
+  tasks.add(std::make_unique<DeadLetterWriter>(state, replica, fetching.log, log_time, clock, life, own_write(node)),
+            kEveryTick, DependsOn::state);
   tasks.add([this] { dispatcher.wake_due(); }, kEveryTick, DependsOn::nothing);
-  tasks.add(chores.schedule, kEveryTick, DependsOn::state);
+  const EnvelopeCache::Uses envelopes{
+      .state = state, .log = fetching.log, .packs = fetching.packs, .pace = fetching.pace, .turns = turns};
+  tasks.add(
+      std::make_unique<ScheduleWriter>(envelopes, replica, packing.sweep(), log_time, clock, life, own_write(node)),
+      kEveryTick, DependsOn::state);
 
   // --- callers who wait
   tasks.add(writes, kEvery50Ms, DependsOn::nothing);

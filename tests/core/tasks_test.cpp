@@ -110,6 +110,12 @@ TEST_F(Tasks, InstallCancelsWorkForTheOldStateAndNoOther) {
   EXPECT_EQ(calls_of(callbacks()).size(), 4U);
 }
 
+TEST_F(Tasks, EndOfAnInstallResetsWhatANewLeaderHasLearntFromTheOldState) {
+  add_one_of_each();
+  list_.installed();
+  EXPECT_EQ(take(), Calls{"role resets"});
+}
+
 TEST_F(Tasks, ChangeOfRoleIsToldToAllAndCancelsOnlyWorkForTheRole) {
   add_one_of_each();
   const auto earlier = callbacks();

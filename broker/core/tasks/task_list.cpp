@@ -11,6 +11,10 @@ void TaskList::add(Task& task, Period period, DependsOn depends_on) {
   rows_.push_back({.task = &task, .tick = [&task] { task.tick(); }, .period = period, .depends_on = depends_on});
 }
 
+void TaskList::add(std::unique_ptr<Task> task, Period period, DependsOn depends_on) {
+  add(*owned_.emplace_back(std::move(task)), period, depends_on);
+}
+
 void TaskList::add(std::function<void()> tick, Period period, DependsOn depends_on) {
   rows_.push_back({.task = nullptr, .tick = std::move(tick), .period = period, .depends_on = depends_on});
 }
@@ -45,6 +49,10 @@ void TaskList::role_changed() {
 
 void TaskList::install() {
   reset(DependsOn::state);
+}
+
+void TaskList::installed() {
+  reset(DependsOn::role);
 }
 
 void TaskList::reset(DependsOn ended) {

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -34,6 +35,8 @@ class TaskList {
 
   /// A task has one row. Add all rows before the first call below.
   void add(Task& task, Period period, DependsOn depends_on);
+  /// The same for a task that nothing else refers to: the list owns it.
+  void add(std::unique_ptr<Task> task, Period period, DependsOn depends_on);
   /// A row that is only ticked: for a part's second duty, or for one that has nothing to reset and nobody waiting.
   void add(std::function<void()> tick, Period period, DependsOn depends_on);
 
@@ -43,6 +46,8 @@ class TaskList {
   void role_changed();
   /// A snapshot is about to replace the state and all files. Resets the tasks that depend on the state.
   void install();
+  /// The new state is in place. Resets the tasks that depend on the role, which may have changed meanwhile.
+  void installed();
   void stop(const std::string& why);
 
  private:
@@ -58,6 +63,7 @@ class TaskList {
   void reset(DependsOn ended);
 
   std::function<Stage()> stage_;
+  std::vector<std::unique_ptr<Task>> owned_;
   std::vector<Row> rows_;
 };
 
