@@ -48,6 +48,8 @@ struct EventResult {
 /// One result per event of the request, in its order.
 struct Published {
   std::vector<EventResult> results;
+  /// Of a record batch's partition. The node that the client asked fills it in, so it is never sent to a peer.
+  Offset first_offset = {};
   friend bool operator==(const Published&, const Published&) = default;
 };
 

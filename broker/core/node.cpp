@@ -131,6 +131,14 @@ void Node::write(WriteRequest request, std::uint32_t timeout_ms, OutcomeDone don
   if (parts_->writes.write(std::move(request), timeout_ms, std::move(done), trace)) { settle_soon(); }
 }
 
+void Node::produce(SharedPipeline pipeline, wire::PublishView batch, std::uint32_t timeout_ms, OutcomeDone done) {
+  auto answer = [this, batch, done = std::move(done)](wire::Outcome outcome) mutable {
+    add_first_offset(parts_->state, batch.topics().front(), outcome);
+    done(std::move(outcome));
+  };
+  if (parts_->writes.write(std::move(pipeline), std::move(batch), timeout_ms, std::move(answer))) { settle_soon(); }
+}
+
 Backpressure Node::backpressure() const {
   return parts_->writes.cluster_backlog().backpressure();
 }

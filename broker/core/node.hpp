@@ -91,6 +91,9 @@ class Node {
   /// (docs/design/state.md#topics), a consumer group or a token. Also hands out events of a group for a want,
   /// or commits them. Answered within timeout_ms. `trace`: if the observer follows this write.
   void write(WriteRequest request, std::uint32_t timeout_ms, OutcomeDone done, TraceId trace = 0);
+  /// The same for a record batch, which never overtakes an earlier one of its pipeline. A Published, and the refusal
+  /// of an unknown producer, get the first offset of the partition.
+  void produce(SharedPipeline pipeline, wire::PublishView batch, std::uint32_t timeout_ms, OutcomeDone done);
   /// How fast the shell should hand over its clients' events. write() itself refuses them only at the bound.
   [[nodiscard]] Backpressure backpressure() const;
 

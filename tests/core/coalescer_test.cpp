@@ -255,6 +255,18 @@ TEST_F(Coalescing, GivesBackWhatAnotherLeadersEntryReplaced) {
   EXPECT_THAT(outcomes, ElementsAre(""));
 }
 
+TEST_F(Coalescing, GivesBackWhatItHasProposedBehindAnEntryOfALaterTerm) {
+  for (int i = 0; i < 3; ++i) {
+    submit({.events = {{}}});
+    flush();
+    settle();
+  }
+  disk.log.resize(1);
+  applied({stored(1)}, 99);
+  EXPECT_THAT(given_back, SizeIs(3));
+  EXPECT_EQ(coalescer.pending(), 0U);
+}
+
 TEST_F(Coalescing, GivesBackWhatWaitsWhenLeadershipIsLostAndKeepsWhatWasProposed) {
   submit({.events = {{}}});
   flush();

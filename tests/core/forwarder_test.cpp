@@ -78,6 +78,24 @@ TEST_F(Forwarding, LeadsItselfWhenItIsTheLeader) {
   EXPECT_EQ(forwarder.pending(), 0U);
 }
 
+TEST_F(Forwarding, NeverKeepsAWriteOfAPipelineForAnotherTry) {
+  const auto attempt = [this] {
+    WriteJob job = job_of(kWithoutId, clock.deadline_us(1'000),
+                          [this](const wire::Outcome& outcome) { outcomes.push_back(text_of(outcome)); });
+    job.origin = Origin::pipeline;
+    forwarder.submit(std::move(job));
+  };
+  attempt();
+  forwarder.leader_is(kSecondNode);
+  attempt();
+  EXPECT_THAT(receivers(), ElementsAre(kSecondNode));
+  reply(kSecondNode, last_number, refusal(wire::RefusalKind::not_leader));
+  network.unreachable.insert(kSecondNode);
+  attempt();
+  EXPECT_THAT(outcomes, ElementsAre("not_leader(0)", "not_leader(0)", "not_leader(0)"));
+  EXPECT_EQ(forwarder.pending(), 0U);
+}
+
 TEST_F(Forwarding, TriesElsewhereAfterNotLeader) {
   forwarder.leader_is(kSecondNode);
   submit(kWithoutId);

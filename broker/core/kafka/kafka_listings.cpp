@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "broker/core/kafka/assignment.hpp"
 #include "values/partition_name.hpp"
@@ -76,6 +77,15 @@ FoundPartitions find_partitions(const StateView& state, std::span<const std::str
   found.partitions.reserve(names.size());
   for (const std::string& name : names) { found.partitions.push_back(find_partition(state, name)); }
   return found;
+}
+
+void add_first_offset(const StateView& state, std::string_view partition, wire::Outcome& outcome) {
+  auto* const refused = std::get_if<wire::Refused>(&outcome);
+  if (auto* const published = std::get_if<wire::Published>(&outcome)) {
+    published->first_offset = find_partition(state, partition).info.first_offset;
+  } else if (refused != nullptr && refused->kind == wire::RefusalKind::unknown_producer) {
+    refused->offset = find_partition(state, partition).info.first_offset;
+  }
 }
 
 std::vector<std::string> find_topic_names(const StateView& state, std::span<const TopicUuid> ids) {

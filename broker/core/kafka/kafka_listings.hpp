@@ -10,10 +10,13 @@
 #include "broker/core/kafka/coordinator.hpp"
 #include "broker/core/kafka/kafka_info.hpp"
 #include "broker/core/state/query/state_view.hpp"
+#include "wire/outcome.hpp"
 
 namespace weir::broker {
 
 [[nodiscard]] FoundPartitions find_partitions(const StateView& state, std::span<const std::string> names);
+/// Completes the outcome of a record batch for its producer (Node::produce).
+void add_first_offset(const StateView& state, std::string_view partition, wire::Outcome& outcome);
 /// The name is empty if no topic has that id.
 [[nodiscard]] std::vector<std::string> find_topic_names(const StateView& state, std::span<const TopicUuid> ids);
 

@@ -19,8 +19,17 @@ namespace weir::broker {
 /// the second try changes nothing.
 enum class Repeatable : std::uint8_t { yes = 1, no = 2 };
 
-/// Where the client sent its request: here, or to another node that forwarded it.
-enum class Origin : std::uint8_t { local = 1, forwarded = 2 };
+/// Where the client sent its request: here, or to another node that forwarded it. `pipeline`: here, and this job is a
+/// single attempt, after which Pipelines decides what follows.
+enum class Origin : std::uint8_t { local = 1, forwarded = 2, pipeline = 3 };
+
+/// Stands for a connection whose writes must keep their order. Any thread may create one and pass it on; only Pipelines
+/// uses its members.
+struct Pipeline {
+  std::uint64_t key = 0;  ///< 0 before its first write
+  bool is_cut = false;    ///< all further writes are refused, so the connection must end
+};
+using SharedPipeline = std::shared_ptr<Pipeline>;
 
 /// Names a write that an Observer follows on its way through this node; 0 = none does.
 using TraceId = std::uint32_t;
@@ -34,6 +43,7 @@ struct HandOver {
   bool again = false;            ///< WriteJob::again
   TraceId trace = 0;
   raft::NodeId peer = raft::kNobody;  ///< that forwarded it
+  SharedPipeline pipeline = nullptr;  ///< if it must keep its place among the writes of its connection
 };
 
 /// The size of a claim in a DEDUP entry besides its text: its table and its offsets.

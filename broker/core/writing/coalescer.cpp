@@ -160,6 +160,19 @@ void Coalescer::applied(const DecodedEntry& entry, std::vector<wire::Outcome>& o
     proposed_.erase(place);
     end(std::move(jobs), ours ? &outcomes : nullptr);
   }
+  if (std::exchange(applied_term_, entry.term) != entry.term) { end_terms_before(entry.term); }
+}
+
+/// Terms never fall along a log. So an entry of an earlier term cannot be committed behind one of this term, and its
+/// writes need not wait until an idle log has reached its index.
+void Coalescer::end_terms_before(raft::Term term) {
+  const auto is_lost = [term](const auto& proposed) { return proposed.first.second < term; };
+  for (auto place = std::ranges::find_if(proposed_, is_lost); place != proposed_.end();
+       place = std::ranges::find_if(proposed_, is_lost)) {
+    auto jobs = std::move(place->second);
+    proposed_.erase(place);
+    end(std::move(jobs), nullptr);
+  }
 }
 
 /// The fate of a proposed entry is known. `outcomes` is null if another entry was committed in its place.

@@ -64,6 +64,8 @@ class Coalescer {
   /// The numbers of the requests, for the entry; empty if none has one.
   [[nodiscard]] std::vector<std::uint64_t> numbers_of(const std::vector<WriteJob>& jobs) const;
   void end(std::vector<WriteJob> jobs, std::vector<wire::Outcome>* outcomes);
+  /// Gives back the writes that were proposed in earlier terms. Requires that an entry of this one was just applied.
+  void end_terms_before(raft::Term term);
   /// Takes out proposed writes past their deadline, and forgets entries that nobody waits for any more.
   std::vector<WriteJob> take_late(std::uint64_t now_us);
 
@@ -79,6 +81,7 @@ class Coalescer {
   /// answered.
   std::map<Place, std::vector<WriteJob>> proposed_;
   std::size_t proposed_count_ = 0;  ///< without those that are answered
+  raft::Term applied_term_;         ///< of the last entry that was applied
 };
 
 }  // namespace weir::broker

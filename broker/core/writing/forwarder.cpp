@@ -5,18 +5,9 @@
 namespace weir::broker {
 namespace {
 
-/// How long to wait before asking a node again that said "not leader": one heartbeat interval.
-constexpr std::uint64_t kRetryAfterUs = 50'000;
-
 /// A live leader hears of its successor within a heartbeat, and then answers the writes that it had taken. If it has
 /// not answered after this time it has vanished, although its connection may seem to be up for seconds.
 constexpr std::uint64_t kLastWordsUs = 500'000;
-
-/// A node that gives this answer has not appended the write, and will not.
-[[nodiscard]] bool is_not_taken(const wire::Refused& refused) {
-  return refused.kind == wire::RefusalKind::not_leader || refused.kind == wire::RefusalKind::no_leader ||
-         refused.kind == wire::RefusalKind::draining;
-}
 
 [[nodiscard]] raft::Bytes encode_request(const WriteJob& job) {
   if (const auto* events = std::get_if<wire::PublishView>(&job.request)) { return events->bytes(); }
@@ -37,6 +28,11 @@ constexpr std::uint64_t kLastWordsUs = 500'000;
 
 }  // namespace
 
+bool is_not_taken(const wire::Refused& refused) {
+  return refused.kind == wire::RefusalKind::not_leader || refused.kind == wire::RefusalKind::no_leader ||
+         refused.kind == wire::RefusalKind::draining;
+}
+
 Forwarder::Forwarder(PeerNetwork& network, Clock& clock, raft::NodeId self, std::uint64_t boot_nonce,
                      std::function<void(WriteJob)> lead)
     : network_(network), clock_(clock), self_(self), boot_nonce_(boot_nonce), lead_(std::move(lead)) {}
@@ -49,6 +45,11 @@ void Forwarder::submit(WriteJob job) {
   const std::uint64_t number = job.number;
   const auto place = jobs_.emplace(number, Job{.write = std::move(job)}).first;
   if (leader_ != raft::kNobody && leader_ != self_) { hand_over(place->first, place->second); }
+  if (place->second.write.origin == Origin::pipeline && place->second.handed_to == raft::kNobody) {
+    WriteJob unsent = std::move(place->second.write);
+    jobs_.erase(place);
+    unsent.refuse(wire::RefusalKind::not_leader, "the leader cannot be reached");
+  }
 }
 
 void Forwarder::leader_is(raft::NodeId leader) {
@@ -99,7 +100,7 @@ void Forwarder::hand_over(std::uint64_t number, Job& job) {
     ++job.write.open_hand_overs;
     ++forwarded_;
   } else {
-    job.not_before_us = now_us + kRetryAfterUs;
+    job.not_before_us = now_us + kLeaderRetryUs;
   }
 }
 
@@ -140,9 +141,9 @@ void Forwarder::replied(raft::NodeId from, wire::ForwardReply reply) {
   }
   const bool again =
       refused != nullptr && (is_not_taken(*refused) || (unknown && job.write.repeatable == Repeatable::yes));
-  if (again) {
+  if (again && job.write.origin != Origin::pipeline) {
     job.handed_to = raft::kNobody;
-    job.not_before_us = clock_.steady_us() + kRetryAfterUs;
+    job.not_before_us = clock_.steady_us() + kLeaderRetryUs;
     return;
   }
   WriteJob write = std::move(job.write);

@@ -14,13 +14,19 @@
 
 namespace weir::broker {
 
+/// How long to wait before asking a node again that said "not leader": one heartbeat interval.
+inline constexpr std::uint64_t kLeaderRetryUs = 50'000;
+
+/// A node that gives this answer has not appended the write, and will not.
+[[nodiscard]] bool is_not_taken(const wire::Refused& refused);
+
 class Forwarder {
  public:
   /// `lead` takes a write when this node itself is the leader.
   Forwarder(PeerNetwork& network, Clock& clock, raft::NodeId self, std::uint64_t boot_nonce,
             std::function<void(WriteJob)> lead);
 
-  /// Takes a write. The caller has checked the limits.
+  /// Takes a write. The caller has checked the limits. One of Origin::pipeline is handed over at once or refused.
   void submit(WriteJob job);
   /// Says who leads now: kNobody if no leader is known, this node itself if it leads.
   void leader_is(raft::NodeId leader);

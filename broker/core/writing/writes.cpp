@@ -111,10 +111,15 @@ Writes::Writes(const Self& self, const LocalState& state, Replica& replica, cons
            .answer = [this](WriteJob& job, wire::Outcome& outcome) { own_repeats_.answer(job, outcome); },
            .level = [this] { return levels_.next(); },
            .knows_log_time = [this] { return replica_.is_in_own_term(state_.applied_index()); },
-           .appended = [this](const std::vector<WriteJob>& jobs, raft::Index index) { show_appended(jobs, index); }}) {}
+           .appended = [this](const std::vector<WriteJob>& jobs, raft::Index index) { show_appended(jobs, index); }}),
+      pipelines_(clock, [this](WriteJob job) { attempt(std::move(job)); }) {}
 
 bool Writes::write(WriteRequest request, std::uint32_t timeout_ms, Done done, TraceId trace) {
   return accept(std::move(request), timeout_ms, std::move(done), {.trace = trace});
+}
+
+bool Writes::write(SharedPipeline pipeline, WriteRequest request, std::uint32_t timeout_ms, Done done) {
+  return accept(std::move(request), timeout_ms, std::move(done), {.pipeline = std::move(pipeline)});
 }
 
 Writes::Done Writes::shown(TraceId trace, Done done) const {
@@ -162,7 +167,11 @@ bool Writes::accept(WriteRequest request, std::uint32_t timeout_ms, Done done, c
     }
     done(std::move(outcome));
   };
-  submit(std::move(job));
+  if (from.pipeline != nullptr) {
+    pipelines_.submit(from.pipeline, std::move(job));
+  } else {
+    submit(std::move(job));
+  }
   return true;
 }
 
@@ -314,6 +323,16 @@ void Writes::submit(WriteJob job) {
   }
 }
 
+void Writes::attempt(WriteJob job) {
+  if (auto too_low = levels_.refuse_below(level_of(job.request))) {
+    job.answer(*std::move(too_low));  // as in give_back()
+  } else if (replica_.leads()) {
+    submit(std::move(job));
+  } else {
+    forwarder_.submit(std::move(job));
+  }
+}
+
 std::optional<wire::Refused> Writes::place_events(WriteJob& job) {
   auto* const events = std::get_if<wire::PublishView>(&job.request);
   if (events == nullptr || events->has_producers() || !may_be_partitioned(*events, state_.topics())) {
@@ -342,7 +361,7 @@ void Writes::submit_with_position(WriteJob job) {
 
 /// This node has certainly not appended the write. In the meantime it may have become leader again.
 void Writes::give_back(WriteJob job) {
-  if (job.origin == Origin::forwarded) {
+  if (job.origin != Origin::local) {
     job.refuse(wire::RefusalKind::not_leader, "not the leader");
   } else if (auto too_low = levels_.refuse_below(level_of(job.request))) {
     // It was taken behind a LEVEL entry that this node had proposed, and that may be lost as well.
@@ -376,14 +395,22 @@ bool Writes::receive(raft::NodeId peer, const wire::Forward& forward) {
   return accept(*std::move(request), forward.timeout_ms, std::move(answer), from);
 }
 
+void Writes::leader_is(raft::NodeId leader) {
+  pipelines_.leader_is(leader);
+  forwarder_.leader_is(leader);
+}
+
 void Writes::tick() {
-  forwarder_.tick([this] { return roster_.unreached_text(); });
+  const Forwarder::Why why_no_leader = [this] { return roster_.unreached_text(); };
+  forwarder_.tick(why_no_leader);
   coalescer_.expire(clock_.steady_us());
+  pipelines_.tick(why_no_leader);
 }
 
 void Writes::stop(const std::string& why) {
   coalescer_.abandon(why);
   forwarder_.abandon(why);
+  pipelines_.abandon(why);  // last, as the others give writes back to it
 }
 
 bool Writes::saw_room(storage::DiskSpace space) {

@@ -31,6 +31,7 @@
 #include "broker/core/writing/forwarder.hpp"
 #include "broker/core/writing/full_disk_growth.hpp"
 #include "broker/core/writing/own_repeats.hpp"
+#include "broker/core/writing/pipelines.hpp"
 
 namespace weir::broker {
 
@@ -46,6 +47,8 @@ class Writes : public Task {
 
   /// Answers within timeout_ms. True: the write was taken and waits; on the leader, until the next flush().
   bool write(WriteRequest request, std::uint32_t timeout_ms, Done done, TraceId trace = 0);
+  /// The same for a write that must not overtake the earlier ones of its pipeline.
+  bool write(SharedPipeline pipeline, WriteRequest request, std::uint32_t timeout_ms, Done done);
   /// The same for a write that another node hands over. The answer goes to that node.
   bool receive(raft::NodeId from, const wire::Forward& forward);
   void receive(raft::NodeId from, wire::ForwardReply reply) { forwarder_.replied(from, std::move(reply)); }
@@ -55,7 +58,7 @@ class Writes : public Task {
 
   // --- the leader
   /// kNobody while no leader is known.
-  void leader_is(raft::NodeId leader) { forwarder_.leader_is(leader); }
+  void leader_is(raft::NodeId leader);
   void leadership_lost() { coalescer_.leadership_lost(); }
   void peer_down(raft::NodeId peer) { forwarder_.peer_lost(peer); }
   /// Leader: proposes the waiting writes if it is time (Coalescer::flush). True: something was proposed.
@@ -73,7 +76,9 @@ class Writes : public Task {
   void stop(const std::string& why) override;
 
   // --- resources
-  [[nodiscard]] std::size_t pending() const { return forwarder_.pending() + coalescer_.pending(); }
+  [[nodiscard]] std::size_t pending() const {
+    return pipelines_.pending() + forwarder_.pending() + coalescer_.pending();
+  }
   [[nodiscard]] std::size_t pending_bytes() const { return pending_bytes_; }
   /// Whether the disk has room. If writes were refused for want of it, there must be room for the smallest of them.
   [[nodiscard]] storage::DiskSpace room() const { return space_for(refused_bytes_); }
@@ -100,6 +105,8 @@ class Writes : public Task {
   [[nodiscard]] Done shown(TraceId trace, Done done) const;
   void show_appended(const std::vector<WriteJob>& jobs, raft::Index index) const;
   void submit(WriteJob job);
+  /// For Pipelines: gives the write to the leader, which may be this node.
+  void attempt(WriteJob job);
   /// Leader: gives each event its partition, unless its client has. Returns the refusal if that is not possible.
   [[nodiscard]] std::optional<wire::Refused> place_events(WriteJob& job);
   /// Leader: finds where a group begins whose time lies in a pack, and then submits the change.
@@ -124,6 +131,7 @@ class Writes : public Task {
   OwnRepeats own_repeats_;
   Forwarder forwarder_;
   Coalescer coalescer_;
+  Pipelines pipelines_;
   std::size_t pending_bytes_ = 0;  ///< of writes that were taken and are not answered
   MemoryLeft memory_ = MemoryLeft::enough;
   std::uint64_t refused_bytes_ = 0;  ///< the smallest write that the disk had no room for; 0 once it has room

@@ -147,7 +147,11 @@ void ClientSession::submit(WriteRequest request, WriteOptions options, Done done
     return;
   }
   auto counted = holding_quota(reserved_bytes_ == 0 ? quota_bytes(request) : 0, std::move(done));
-  if (merger_) {
+  const auto* const events = std::get_if<wire::PublishView>(&request);
+  if (events != nullptr && events->has_producers()) {
+    if (!pipeline_) { pipeline_ = std::make_shared<Pipeline>(); }
+    thread_->lane().write(std::move(request), options, std::move(counted), pipeline_);
+  } else if (merger_) {
     merger_->write(std::move(request), options, std::move(counted));
   } else {
     thread_->lane().write(std::move(request), options, std::move(counted));

@@ -38,7 +38,8 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   [[nodiscard]] FairClient& fair() { return fair_; }
 
   /// Authenticates the principal, authorizes the write, takes its quota, and hands it to the lane. Writes reach the log
-  /// in the order of the calls. `done` runs later, and need not keep this object alive.
+  /// in the order of the calls; record batches do so even while the leader changes. `done` runs later, and need not
+  /// keep this object alive.
   void write(WriteContent content, WriteOptions options, Done done);
   /// The same for one valid event, which is copied. If the client pipelines many, they share requests. `expected`: the
   /// topic's next offset, if that matters.
@@ -109,6 +110,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   std::size_t in_flight_bytes_ = 0;  ///< of those that took quota of their own
   std::vector<Deferred> deferred_;
   std::shared_ptr<EventMerger> merger_;  ///< null until the client pipelines many events; then all writes pass it
+  SharedPipeline pipeline_;              ///< of Kafka's record batches; null until there is one
 };
 
 }  // namespace weir::broker

@@ -20,14 +20,14 @@ constexpr std::size_t kGatheredBytesMax = std::size_t{8} << 10U;
 
 }  // namespace
 
-void PublishLane::write(WriteRequest request, WriteOptions options, Done done) {
+void PublishLane::write(WriteRequest request, WriteOptions options, Done done, SharedPipeline pipeline) {
   auto requests = requests_.lock();
   if (!requests) {
     requests = std::make_shared<Requests>();
     requests_ = requests;
     gather(requests, 0);
   }
-  requests->push_back({std::move(request), options, std::move(done)});
+  requests->push_back({std::move(request), options, std::move(done), std::move(pipeline)});
 }
 
 // A connection that pipelines brings one request per turn, so the first turn alone would hand them over one by one.
@@ -52,12 +52,17 @@ bool PublishLane::has_room(const Requests& requests) {
 }
 
 void PublishLane::take(Requests requests) {
-  for (auto& [request, options, done] : requests) {
+  for (auto& [request, options, done, pipeline] : requests) {
     const TraceId trace = options.traced_since_us ? consensus_.begin_trace(request, *options.traced_since_us) : 0;
     auto reply = [self = shared_from_this(), done = std::move(done)](wire::Outcome outcome) mutable {
       self->answer(std::move(done), std::move(outcome));
     };
-    node_.write(std::move(request), options.timeout_ms, std::move(reply), trace);
+    if (pipeline != nullptr) {
+      node_.produce(std::move(pipeline), std::get<wire::PublishView>(std::move(request)), options.timeout_ms,
+                    std::move(reply));
+    } else {
+      node_.write(std::move(request), options.timeout_ms, std::move(reply), trace);
+    }
   }
 }
 

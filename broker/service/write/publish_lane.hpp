@@ -39,8 +39,8 @@ class PublishLane : public std::enable_shared_from_this<PublishLane> {
         after_turn_(std::move(after_turn)) {}
 
   /// Called on the net thread, where `done` runs later, in the order in which the answers arrive. Protocols do not call
-  /// this, but ClientSession::write().
-  void write(WriteRequest request, WriteOptions options, Done done);
+  /// this, but ClientSession::write(). `pipeline` is for Kafka's record batches, and only for them (Node::produce).
+  void write(WriteRequest request, WriteOptions options, Done done, SharedPipeline pipeline = nullptr);
 
   /// Net thread. True while a `done` runs: others may follow. `task` runs after all that have arrived by then.
   [[nodiscard]] bool hands_out() const { return hands_out_; }
@@ -51,6 +51,7 @@ class PublishLane : public std::enable_shared_from_this<PublishLane> {
     WriteRequest request;
     WriteOptions options;
     Done done;
+    SharedPipeline pipeline;
   };
   struct Answer {
     Done done;
