@@ -2,7 +2,6 @@
 // every event can be copied. Values only: no thread rule.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <string_view>
 
@@ -13,7 +12,6 @@ inline constexpr std::string_view kMirrorCreatedHeader = "created";
 /// The epochs of the clusters that the event has passed, oldest first, separated by commas.
 inline constexpr std::string_view kMirrorRouteHeader = "weir-mirrored-from";
 
-inline constexpr std::array<std::string_view, 2> kMirrorHeaders = {kMirrorCreatedHeader, kMirrorRouteHeader};
 /// A route through a hundred clusters. A longer value counts like that of any other header.
 inline constexpr std::size_t kMirrorHeaderBytesMax = 1024;
 

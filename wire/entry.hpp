@@ -32,6 +32,9 @@ namespace weir::wire {
 /// docs/design/publishing.md#sizes
 inline constexpr std::size_t kEntryBytesMax = std::size_t{12} << 20U;
 inline constexpr std::size_t kBatchEventsMax = 65'536;
+/// For a record batch, from Level::large_batches on. Kafka's largest has 1 MiB, and a record takes 7 bytes or
+/// more. Merged entries have always had so many events.
+inline constexpr std::size_t kRecordBatchEventsMax = 4 * kBatchEventsMax;
 inline constexpr std::size_t kBatchBytesMax = std::size_t{8} << 20U;
 inline constexpr std::size_t kEventBytesMax = std::size_t{1} << 20U;
 /// The most that PublishView::verify accepts: as much as a frame can carry. A merged entry may be larger than the sum
@@ -74,6 +77,7 @@ class PublishBuilder {
   void commit(const GroupPosition& commit);
   /// The client's Idempotency-Key of the batch, at most 256 bytes.
   void set_request_id(std::string_view request_id);
+  /// Before any event is added, if there may be more than kBatchEventsMax.
   void set_producer(const ProducerBatch& batch);
   [[nodiscard]] std::size_t event_count() const;
   /// False once finish() can only return too_large. From then on, nothing more is stored.

@@ -28,6 +28,9 @@ struct ProducerBatch {
   std::uint64_t id = 0;  ///< 0 = the producer is not idempotent
   std::uint16_t epoch = 0;
   std::uint32_t sequence = 0;  ///< of the first record
+  /// An earlier batch of this producer and partition came over the same connection, and was not known to be stored. So
+  /// the sequence cannot be resumed with this one. It has an effect from Level::producer_resume on.
+  bool follows = false;
   friend bool operator==(const ProducerBatch&, const ProducerBatch&) = default;
 };
 

@@ -42,6 +42,9 @@ enum class Level : std::uint16_t {
   kafka_commits = 6,    ///< commits of any number, with leader epoch and time; they go with their topic
   standby = 6,          ///< events whose client has chosen their partition (PublishEntry::placed_event)
   upload_bound = 6,     ///< PackAction::archive
+  producer_resume = 6,  ///< a Kafka producer that may have been forgotten continues with any sequence number
+  large_batches = 6,    ///< a record batch has up to kRecordBatchEventsMax events
+  copied_ids = 6,       ///< fetches mark ids with `weir-copy`; the setting `copied_ids`
 };
 
 /// The highest level that this build knows.

@@ -65,7 +65,7 @@ struct OutcomeEncoder {
             fbs::CreateTopicChanged(builder, static_cast<fbs::TopicWhat>(changed.what), vector,
                                     changed.first_offset.value, changed.next_offset.value, changed.bytes,
                                     changed.last_time_ms, senders.lines == LineForm::data, id_from, keep, senders.flags,
-                                    changed.settings.compact, changed.partitions)
+                                    changed.settings.compact, changed.partitions, changed.settings.keeps_copied_ids)
                 .Union()};
   }
   Encoded operator()(const GroupChanged& changed) const {
@@ -104,7 +104,7 @@ EventResult decode_result(const fbs::EventResult& table, Rules& rules) {
 Published decode_outcome(const fbs::Published& table, Rules& rules) {
   Published published;
   const auto* results = table.results();
-  rules.that(results->size() <= kBatchEventsMax, "results: at most 65,536");
+  rules.that(results->size() <= kRecordBatchEventsMax, "results: at most 262,144");
   rules.that(well_placed(results->Data(), kAlignment), "results: aligned");
   if (!rules.hold()) { return published; }
   published.results.reserve(results->size());
@@ -162,6 +162,7 @@ TopicChanged decode_outcome(const fbs::TopicChanged& table, Rules& rules) {
   rules.that(table.flags() <= kSenderFlags, "flags: known ones");
   TopicSettings all = TopicSettings::from(settings);
   all.compact = table.compact();
+  all.keeps_copied_ids = table.keeps_copied_ids();
   return {.what = static_cast<TopicWhat>(table.what()),
           .settings = all,
           .first_offset = Offset{table.first_offset()},

@@ -84,6 +84,7 @@ struct PublishBuilder::Columns {
     std::array<std::uint32_t, 1> request{};
     std::array<std::uint64_t, 1> id{};
     std::array<std::uint64_t, 1> sequence{};
+    bool follows = false;
   };
   std::optional<Producer> producer;
   std::string request_id;
@@ -92,8 +93,9 @@ struct PublishBuilder::Columns {
   std::size_t event_count = 0;  ///< all events that were added, even beyond the limit
   std::size_t bytes = 0;        ///< size of values and header rows; names are counted separately
 
+  [[nodiscard]] std::size_t events_max() const { return producer ? kRecordBatchEventsMax : kBatchEventsMax; }
   [[nodiscard]] bool too_many() const {
-    return event_count > kBatchEventsMax || expectation_next.size() > kBatchEventsMax ||
+    return event_count > events_max() || expectation_next.size() > kBatchEventsMax ||
            commit_lease.size() > kBatchEventsMax;
   }
   [[nodiscard]] bool too_large() const {
@@ -132,6 +134,7 @@ PublishColumns PublishBuilder::Columns::view() {
     columns.producer_request = producer->request;
     columns.producer_id = producer->id;
     columns.producer_sequence = producer->sequence;
+    if (producer->follows) { columns.following_request = producer->request; }
   }
   return columns;
 }
@@ -196,8 +199,8 @@ void PublishBuilder::set_request_id(std::string_view request_id) {
 }
 
 void PublishBuilder::set_producer(const ProducerBatch& batch) {
-  columns_->producer =
-      Columns::Producer{.id = {batch.id}, .sequence = {(batch.epoch * kSequenceLimit) + batch.sequence}};
+  columns_->producer = Columns::Producer{
+      .id = {batch.id}, .sequence = {(batch.epoch * kSequenceLimit) + batch.sequence}, .follows = batch.follows};
 }
 
 std::size_t PublishBuilder::event_count() const {
@@ -213,7 +216,7 @@ std::expected<raft::Bytes, Error> PublishBuilder::finish() {
     return std::unexpected(
         Error{Errc::too_large, "a request has at most " + std::to_string(max) + " " + std::string(of_what)});
   };
-  if (columns_->too_many()) { return too_large(kBatchEventsMax, "events, expectations and commits"); }
+  if (columns_->too_many()) { return too_large(columns_->events_max(), "events, expectations and commits"); }
   if (columns_->too_large()) { return too_large(kEntryBytesMax, "bytes, encoded"); }
   const PublishColumns columns = columns_->view();
   if (const char* rule = broken_rule(columns)) { return malformed(std::string("request: ") + rule); }

@@ -73,6 +73,7 @@ struct PublishColumns {
   std::span<const std::uint32_t> producer_request;
   std::span<const std::uint64_t> producer_id;
   std::span<const std::uint64_t> producer_sequence;  ///< epoch * kSequenceLimit + sequence
+  std::span<const std::uint32_t> following_request;
 
   [[nodiscard]] std::uint32_t event_count() const { return static_cast<std::uint32_t>(body.ends.size()); }
   [[nodiscard]] std::uint32_t request_count() const { return static_cast<std::uint32_t>(request_end.size()); }

@@ -110,9 +110,12 @@ bool takes_hold(const PublishColumns& columns) {
 bool producers_hold(const PublishColumns& columns) {
   constexpr std::uint64_t kEpochLimit = std::uint64_t{1} << 15U;
   const Numbers requests = columns.producer_request;
+  const Numbers following = columns.following_request;
   return columns.producer_id.size() == requests.size() && columns.producer_sequence.size() == requests.size() &&
          std::ranges::adjacent_find(requests, std::greater_equal{}) == requests.end() &&
          (requests.empty() || requests.back() < columns.request_count()) &&
+         std::ranges::adjacent_find(following, std::greater_equal{}) == following.end() &&
+         std::ranges::includes(requests, following) &&
          std::ranges::all_of(columns.producer_id, [](auto id) { return id < kNumberLimit; }) &&
          std::ranges::all_of(columns.producer_sequence, [](auto both) { return both < kEpochLimit * kSequenceLimit; });
 }

@@ -37,6 +37,7 @@ PublishColumns columns_of(const fbs::PublishEntry& entry) {
   columns.producer_request = elements(entry.producer_request());
   columns.producer_id = elements(entry.producer_id());
   columns.producer_sequence = elements(entry.producer_sequence());
+  columns.following_request = elements(entry.following_request());
   return columns;
 }
 
@@ -145,7 +146,8 @@ RequestView PublishView::request(std::uint32_t number) const {
   if (const auto [row, past] = rows_with(columns.producer_request, number); row < past) {
     request.producer = {.id = columns.producer_id[row],
                         .epoch = static_cast<std::uint16_t>(columns.producer_sequence[row] / kSequenceLimit),
-                        .sequence = static_cast<std::uint32_t>(columns.producer_sequence[row] % kSequenceLimit)};
+                        .sequence = static_cast<std::uint32_t>(columns.producer_sequence[row] % kSequenceLimit),
+                        .follows = std::ranges::binary_search(columns.following_request, number)};
   }
   return request;
 }

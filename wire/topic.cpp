@@ -33,12 +33,15 @@ TopicSettings TopicChange::applied_to(const TopicSettings& before) const {
   if (action == TopicAction::create && after.dedup_ms == Setting{} && before.dedup_ms.kind == Setting::Kind::retained) {
     after.dedup_ms = before.dedup_ms;
   }
+  const bool names_copied_ids = settings.keeps_copied_ids || unsets_copied_ids || action == TopicAction::remove;
+  after.keeps_copied_ids = names_copied_ids ? settings.keeps_copied_ids : before.keeps_copied_ids;
   return after;
 }
 
 Level TopicChange::level() const {
   if (kafka_configs) { return Level::topic_configs; }
   if (settings.dedup_ms.kind == Setting::Kind::retained) { return Level::retained_ids; }
+  if (settings.keeps_copied_ids || unsets_copied_ids) { return Level::copied_ids; }
   if (is_of_pattern()) { return Level::topic_defaults; }
   if (partitions != 0) { return Level::kafka; }
   if (settings.compact || unsets_compact) { return Level::compaction; }

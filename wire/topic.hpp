@@ -36,10 +36,13 @@ struct TopicSettings {
   Setting dedup_ms;  ///< how long an id is remembered; unset = as long as its event, unless that is compacted
   /// Whether events go once a later one has their key; empty = not set.
   std::optional<bool> compact = {};
+  /// Whether an id counts that a Kafka client has copied from a fetched record; empty = not set. From
+  /// Level::copied_ids on.
+  std::optional<bool> keeps_copied_ids = {};
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;
   /// Whether they are the same, if a `dedup_ms` that is unset counts as `retained`. Earlier levels have stored it so.
   [[nodiscard]] bool are_like(TopicSettings other) const;
-  /// All settings but `compact`, in the order that every format uses.
+  /// The settings that have values, in the order that every format uses.
   [[nodiscard]] std::array<Setting, 4> in_order() const { return {age_ms, bytes, count, dedup_ms}; }
   [[nodiscard]] static TopicSettings from(const std::array<Setting, 4>& settings) {
     return {.age_ms = settings[0], .bytes = settings[1], .count = settings[2], .dedup_ms = settings[3]};
@@ -109,6 +112,9 @@ struct TopicChange {
   std::uint16_t partitions = 0;  ///< 0 = as many as it has, with any action
   /// From Level::topic_configs on. They replace those of the topic; empty = those stay, with any action.
   std::optional<std::vector<NamedBytes>> kafka_configs = {};
+  /// With any action, an empty `keeps_copied_ids` otherwise leaves it as it is: programs that do not know the setting
+  /// must not reset it.
+  bool unsets_copied_ids = false;
   friend bool operator==(const TopicChange&, const TopicChange&) = default;
 
   [[nodiscard]] bool is_of_pattern() const { return topic.contains('*'); }

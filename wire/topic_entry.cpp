@@ -66,9 +66,11 @@ TopicChange decode_change(const fbs::TopicChange& table, std::string_view topic,
                                   .dedup_ms = decode_setting(table.dedup(), retained, rules)},
                      .senders = decode_senders(table, rules),
                      .unsets_compact = table.unsets_compact(),
-                     .partitions = table.partitions()};
+                     .partitions = table.partitions(),
+                     .unsets_copied_ids = table.unsets_copied_ids()};
   rules.that(change.partitions <= values::kPartitionsMax, "partitions: at most 1,000");
   change.settings.compact = table.compact();
+  change.settings.keeps_copied_ids = table.keeps_copied_ids();
   if (table.kafka_configs() != nullptr) { change.kafka_configs = decode_kafka_configs(table.kafka_configs(), rules); }
   const auto settings = change.settings.in_order();
   rules.that(table.action() >= fbs::TopicAction::put && table.action() <= fbs::TopicAction::remove,
@@ -97,10 +99,10 @@ raft::Bytes encode(const TopicEntry& entry) {
     const auto id_from = change.senders.id_from ? builder.CreateVectorOfStrings(*change.senders.id_from) : 0;
     const auto keep = change.senders.keep ? builder.CreateVectorOfStrings(*change.senders.keep) : 0;
     const auto configs = change.kafka_configs ? builder.CreateVectorOfStrings(config_texts(*change.kafka_configs)) : 0;
-    changes.push_back(fbs::CreateTopicChange(builder, topic, static_cast<fbs::TopicAction>(change.action), &age, &bytes,
-                                             &count, &dedup, lines, id_from, keep, change.senders.flags_on,
-                                             change.senders.flags_off, change.settings.compact, change.unsets_compact,
-                                             change.partitions, configs));
+    changes.push_back(fbs::CreateTopicChange(
+        builder, topic, static_cast<fbs::TopicAction>(change.action), &age, &bytes, &count, &dedup, lines, id_from,
+        keep, change.senders.flags_on, change.senders.flags_off, change.settings.compact, change.unsets_compact,
+        change.partitions, configs, change.settings.keeps_copied_ids, change.unsets_copied_ids));
   }
   builder.Finish(fbs::CreateTopicEntry(builder, entry.time_ms, builder.CreateVector(changes)));
   return release(builder);

@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 
+#include "broker/core/writing/unconfirmed_batches.hpp"
 #include "broker/runtime/signal.hpp"
 #include "broker/service/session/client_session.hpp"
 #include "tls/stream.hpp"
@@ -32,6 +33,8 @@ struct ClientState {
   std::string mechanism;            ///< of the SASL exchange in progress; empty = none is
   bool expects_bare_token = false;  ///< after SaslHandshake 0, the next frame is no request
   std::map<std::string, FetchCursor, std::less<>> cursors;
+  UnconfirmedBatches unconfirmed;
+  bool has_logged_refusal = false;  ///< of invalid records: one line for a connection is enough
 };
 
 class Connection : public Client, public std::enable_shared_from_this<Connection> {

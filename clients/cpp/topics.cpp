@@ -44,6 +44,7 @@ std::string body_of(const TopicSettings& settings) {
   add(body, "query", settings.query);
   add(body, "compact", settings.compact);
   add(body, "partitions", settings.partitions);
+  add(body, "copied_ids", settings.copied_ids);
   // These are no strings in JSON. Any other text is sent as it is, and the broker names the valid values.
   if (const auto status = values::parse_count(settings.status, kStatusMin, kStatusMax)) { body["status"] = *status; }
   if (settings.compact == "true" || settings.compact == "on") { body["compact"] = true; }

@@ -32,6 +32,7 @@ struct TopicSettings {
   std::string query = {};       ///< "ignore": a publish ignores URL parameters, also the id and key of Client::publish
   std::string compact = {};     ///< "true": keep only the latest event of each key; or "false"
   std::string partitions = {};  ///< "12": it never falls, and stays if it is not given
+  std::string copied_ids = {};  ///< "keep" or "ignore" the ids that Kafka clients copy; stays if it is not given
   // NOLINTEND(readability-redundant-member-init)
 
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;

@@ -86,8 +86,8 @@ std::vector<TopicSettingView> settings_from(const object& in) {
   for (const std::string_view name : {"age", "bytes", "count"}) {
     add("retention.", name, object_from(own, "retention"), object_from(in_force, "retention"));
   }
-  for (const std::string_view name :
-       {"dedup", "compact", "partitions", "lines", "id_from", "keep", "id_reuse", "status", "body", "query"}) {
+  for (const std::string_view name : {"dedup", "compact", "partitions", "copied_ids", "lines", "id_from", "keep",
+                                      "id_reuse", "status", "body", "query"}) {
     add("", name, own, in_force);
   }
   return settings;

@@ -1,8 +1,12 @@
 // Records as events and back. tests/kafka has the real clients.
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <iterator>
+
 #include "broker/kafka/records/batch_reader.hpp"
 #include "broker/kafka/records/batch_writer.hpp"
+#include "broker/kafka/records/copied_id.hpp"
 #include "broker/service/read/kafka_name.hpp"
 
 namespace weir::broker::kafka {
@@ -52,6 +56,113 @@ TEST(KafkaRecords, WhatNoEventCanHaveIsRefused) {
   EXPECT_EQ(stored({.key = long_key}).error().error, Error::invalid_record);
   EXPECT_EQ(stored({.headers = std::vector<RecordHeader>(1000, {"a", "b"})}).error().error, Error::invalid_record);
   EXPECT_EQ(stored({.headers = {{"weir-id", "\xff"}}}).error().error, Error::invalid_record);
+}
+
+std::string batch_of_records(const std::vector<Record>& records) {
+  std::string batch;
+  BatchWriter writer(batch);
+  for (std::size_t i = 0; i < records.size(); ++i) { EXPECT_TRUE(writer.add(Offset{i}, records[i], SIZE_MAX)); }
+  writer.finish();
+  return batch;
+}
+
+std::vector<std::int32_t> indexes_of(const std::vector<RecordError>& errors) {
+  std::vector<std::int32_t> indexes;
+  std::ranges::transform(errors, std::back_inserter(indexes), &RecordError::index);
+  return indexes;
+}
+
+TEST(KafkaRecords, EachInvalidRecordOfABatchIsNamed) {
+  const std::string long_key(kKeyBytesMax + 1, 'k');
+  const Record crowded{.headers = std::vector<RecordHeader>(1000, {"a", "b"})};
+  const Refusal refusal = read_batch(batch_of_records({{}, {.key = long_key}, {}, crowded}), "t", {}, {}).error();
+  EXPECT_EQ(refusal.text, "record 1: a key has at most 1024 bytes, not 1025");
+  ASSERT_EQ(indexes_of(refusal.records), (std::vector{1, 3}));
+  EXPECT_EQ(refusal.records[1].text, "a record has at most 64 headers, together 16384 bytes");
+  const std::vector<Record> many(2 * kRecordErrorsMax, {.key = long_key});
+  EXPECT_EQ(read_batch(batch_of_records(many), "t", {}, {}).error().records.size(), kRecordErrorsMax);
+}
+
+TEST(KafkaRecords, OnlyANullKeyIsMissing) {
+  const auto batch = read_batch(batch_of_records({{.key = "k"}, {}, {.key = ""}, {}}), "t", {}, {});
+  EXPECT_EQ(indexes_of(records_without_key(batch.value())), (std::vector{1, 3}));
+}
+
+TEST(KafkaRecords, AMebibyteOfTheSmallestRecordsIsOneRequest) {
+  const std::string batch = batch_of_records(std::vector<Record>((std::size_t{1} << 20U) / 7, {.time_ms = 1}));
+  EXPECT_EQ(read_batch(batch, "t", {}, {}).value().event_count(), (1U << 20U) / 7);
+  HttpLimits lowered;
+  lowered.batch_events_max = 1000;
+  EXPECT_EQ(read_batch(batch, "t", lowered, {}).error().error, Error::message_too_large);
+}
+
+/// A record as a fetch gives it, of an event with an id and a source.
+class CopiedRecord : public testing::Test {
+ protected:
+  CopiedRecord() { fetch({.id = "e-1", .source = "shop", .headers = {{"trace", "t"}}, .body = "b"}); }
+
+  void fetch(const wire::EventView& event) {
+    to_record(event, 1, record);
+    mark.add_to(record);
+  }
+  /// "source/id", and the names of the stored headers.
+  [[nodiscard]] std::string produced(CopiedIds copied_ids = CopiedIds::ignore) const {
+    const auto batch = read_batch(batch_of_records({record}), "t", {}, {}, {.copied_ids = copied_ids});
+    if (!batch) { return batch.error().needs_topic ? "needs its topic" : "refused"; }
+    const wire::EventView event = batch->event(0);
+    std::string text = std::string(event.source).append("/").append(event.id);
+    for (const wire::Header& header : event.headers) { text.append(" ").append(header.name); }
+    return text;
+  }
+
+  CopyMark mark;
+  Record record;
+};
+
+TEST_F(CopiedRecord, HasAnIdOnlyInATopicThatKeepsThose) {
+  EXPECT_EQ(produced(), "/ trace $created");
+  EXPECT_EQ(produced(CopiedIds::keep), "shop/e-1 trace $created");
+  EXPECT_EQ(produced(CopiedIds::unknown), "needs its topic");
+}
+
+TEST_F(CopiedRecord, HasAMarkThatNeverChanges) {
+  EXPECT_EQ(record.headers.back(), (RecordHeader{"weir-copy", "880d32f9a50f1d1f"}));
+}
+
+TEST_F(CopiedRecord, KeepsAnIdOrSourceThatItsProgramHasSet) {
+  record.headers.push_back({"weir-id", "own"});
+  EXPECT_EQ(produced(CopiedIds::unknown), "shop/own trace weir-id $created");
+  record.headers.back() = {"weir-source", "own"};
+  EXPECT_EQ(produced(CopiedIds::unknown), "own/e-1 trace weir-source $created");
+  record.headers.resize(record.headers.size() - 2);
+  EXPECT_EQ(produced(CopiedIds::unknown), "shop/e-1 trace $created") << "without the mark";
+}
+
+TEST_F(CopiedRecord, WithTheHeadersOfTwoInputsKeepsNoIdOfEither) {
+  record.headers.insert(record.headers.begin(), {{"weir-id", "other"}, {"weir-copy", "0123456789abcdef"}});
+  EXPECT_EQ(produced(), "/ trace $created");
+}
+
+TEST_F(CopiedRecord, HasNoMarkWithoutAnId) {
+  fetch({.source = "shop", .body = "b"});
+  EXPECT_EQ(record.headers, (std::vector<RecordHeader>{{"weir-source", "shop"}}));
+}
+
+TEST_F(CopiedRecord, LosesTheRouteOfAMirror) {
+  fetch({.headers = {{"weir-mirrored-from", "e22qpnbaw"}, {"created", "c"}}, .body = "b"});
+  EXPECT_EQ(produced(), "/ created $created");
+}
+
+TEST_F(CopiedRecord, IsTakenEvenIfItsEventHasAllTheHeadersThatItCan) {
+  const std::string value((kKeptHeaderBytesMax / kKeptHeadersMax) - 1, 'v');
+  wire::EventView event{.id = "i", .source = "s", .content_type = "text/plain", .body = "b"};
+  event.headers.assign(kKeptHeadersMax, {"h", value});
+  event.headers.insert(event.headers.end(),
+                       {{"weir-ce-types", "n=integer"}, {"created", "c"}, {"weir-mirrored-from", "e"}});
+  fetch(event);
+  EXPECT_TRUE(produced(CopiedIds::keep).starts_with("s/i h h"));
+  record.headers.push_back({"one", "more"});
+  EXPECT_EQ(produced(), "refused");
 }
 
 TEST(KafkaNames, DotsAreSlashes) {

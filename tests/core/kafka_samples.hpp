@@ -17,8 +17,8 @@ inline wire::TopicChange with_partitions(const std::string& topic, std::uint16_t
 inline wire::PublishView record_batch(const std::string& partition, wire::ProducerBatch producer,
                                       const std::vector<std::string>& ids = {""}, const std::string& key = "") {
   wire::PublishBuilder builder;
-  for (const std::string& id : ids) { builder.add({.topic = partition, .id = id, .key = key, .body = "body"}); }
   builder.set_producer(producer);
+  for (const std::string& id : ids) { builder.add({.topic = partition, .id = id, .key = key, .body = "body"}); }
   return wire::PublishView::verify(builder.finish().value()).value();
 }
 

@@ -1,6 +1,7 @@
 // What apply makes of Kafka's producers and groups (docs/design/kafka.md).
 #include <gtest/gtest.h>
 
+#include "broker/core/kafka/kafka_listings.hpp"
 #include "tests/core/kafka_samples.hpp"
 
 namespace weir::broker::test {
@@ -86,7 +87,7 @@ TEST(Producers, SequenceNumbersWrap) {
   Producers producers;
   const wire::ProducerBatch last{.id = 7, .sequence = INT32_MAX - 1};
   producers.stored(last, kOnePartition, {.sequence = last.sequence, .count = 3, .offset = {}}, 1);
-  EXPECT_EQ(producers.check({.id = 7, .sequence = 1}, 1, kOnePartition).value(), nullptr);
+  EXPECT_EQ(producers.check({.id = 7, .sequence = 1}, 1, kOnePartition, wire::Level::kafka).value(), nullptr);
 }
 
 TEST(Producers, TheRowThatWasUnusedForLongestGoes) {
@@ -97,8 +98,8 @@ TEST(Producers, TheRowThatWasUnusedForLongestGoes) {
                    kProducerRowsMax);
   producers.stored({.id = kProducerRowsMax + 1}, kOnePartition, first, kProducerRowsMax);
   EXPECT_EQ(producers.rows().size(), kProducerRowsMax);
-  EXPECT_TRUE(producers.check({.id = 1, .sequence = 2}, 1, kOnePartition).has_value());
-  EXPECT_EQ(producers.check({.id = 2, .sequence = 1}, 1, kOnePartition).error().kind,
+  EXPECT_TRUE(producers.check({.id = 1, .sequence = 2}, 1, kOnePartition, wire::Level::kafka).has_value());
+  EXPECT_EQ(producers.check({.id = 2, .sequence = 1}, 1, kOnePartition, wire::Level::kafka).error().kind,
             wire::RefusalKind::unknown_producer);
 }
 
@@ -109,6 +110,32 @@ TEST_F(KafkaStateTest, AnIdleProducerIsForgottenAfterADay) {
   const std::uint64_t later = new_producer();
   EXPECT_EQ(produce({.id = id, .sequence = 1}), "unknown_producer(0)");
   EXPECT_EQ(produce({.id = later, .sequence = 1}), "out_of_sequence(0)");
+}
+
+TEST_F(KafkaStateTest, FromItsLevelOnAForgottenProducerResumesButNotBehindAMissingBatch) {
+  const std::uint64_t id = new_producer();
+  produce({.id = id});
+  log.apply(level_entry(wire::Level::producer_resume));
+  now_ms += kProducerKeptMs + 1;
+  const std::uint64_t later = new_producer();
+  const auto batch = [id](std::uint32_t sequence, bool follows) {
+    return record_batch("t$1", {.id = id, .sequence = sequence, .follows = follows});
+  };
+  EXPECT_EQ(produce_all({batch(2, true), batch(1, false), batch(2, true), batch(1, false), batch(4, false)}),
+            "unknown_producer(0), 1:1, 1:2, 1:1d, out_of_sequence(0)");
+  EXPECT_EQ(produce({.id = id, .epoch = 1, .sequence = 1}), "out_of_sequence(0)") << "a new epoch begins at 0";
+  EXPECT_EQ(produce({.id = later, .sequence = 1}), "out_of_sequence(0)") << "this one has lost nothing";
+}
+
+TEST_F(KafkaStateTest, AProducerLearnsWhereItsPartitionBegins) {
+  produce({.id = 7}, {"", "", ""});
+  change({.action = KafkaAction::truncate, .name = "t", .offsets = {{"t$1", Offset{2}}}});
+  wire::Outcome stored = wire::Published{};
+  wire::Outcome unknown = wire::refusal(wire::RefusalKind::unknown_producer, {});
+  add_first_offset(log.state, "t$1", stored);
+  add_first_offset(log.state, "t$1", unknown);
+  EXPECT_EQ(std::get<wire::Published>(stored).first_offset, Offset{2});
+  EXPECT_EQ(std::get<wire::Refused>(unknown).offset, Offset{2});
 }
 
 TEST_F(KafkaStateTest, AStateThatLacksTheLastProducersGivesOutLaterIds) {

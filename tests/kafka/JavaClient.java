@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.Set;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
@@ -37,6 +38,7 @@ public class JavaClient {
     switch (args[1]) {
       case "create" -> create(args[2], Integer.parseInt(args[3]));
       case "write" -> write(args[2]);
+      case "rounds" -> rounds(args[2], Integer.parseInt(args[3]), Integer.parseInt(args[4]));
       case "read" -> read(args[2], args[3], Integer.parseInt(args[4]));
       case "transact" -> transact();
       case "manage" -> manage(args[2], args[3]);
@@ -61,8 +63,33 @@ public class JavaClient {
         var pair = line.split(":", 2);
         sent.add(producer.send(new ProducerRecord<>(topic, pair[0], pair[1])));
       }
-      for (var each : sent) each.get();
+      var failures = new ArrayList<String>();
+      for (var each : sent) {
+        try {
+          each.get();
+        } catch (ExecutionException e) {
+          failures.add("record " + sent.indexOf(each) + " failed: " + e.getCause());
+        }
+      }
+      if (!failures.isEmpty()) throw new IllegalStateException(String.join("\n", failures));
     }
+  }
+
+  // For each line, each producer sends its number and the line to each partition. Prints the partition, offset and
+  // value of each record that is acknowledged, and the error of any other.
+  private static void rounds(String topic, int producerCount, int partitions) throws Exception {
+    var producers = new ArrayList<KafkaProducer<String, String>>();
+    while (producers.size() < producerCount) producers.add(producer());
+    var in = new BufferedReader(new InputStreamReader(System.in, UTF_8));
+    for (var line = in.readLine(); line != null; line = in.readLine()) {
+      for (int i = 0; i < producerCount * partitions; i++) {
+        var value = i / partitions + " " + line;
+        var record = new ProducerRecord<String, String>(topic, i % partitions, null, value);
+        producers.get(i / partitions).send(record, (stored, error) ->
+            out.println(error == null ? stored.partition() + " " + stored.offset() + " " + value : "failed: " + error));
+      }
+    }
+    producers.forEach(KafkaProducer::close);
   }
 
   private static void read(String topic, String group, int count) {

@@ -50,7 +50,7 @@ class Defaults(clients_test.WithDefaults):
         self.check_no_transactions(Java(self.cluster), clients_test.WHY_NO_TRANSACTIONS)
 
     def test_a_long_key_fails_at_once(self):
-        with self.assertRaisesRegex(ClientFailed, "a key has at most 1024 bytes"):
+        with self.assertRaisesRegex(ClientFailed, "record 1 failed: .*a key has at most 1024 bytes, not 2000"):
             Java(self.cluster).write("long", [("a", "1"), ("k" * 2000, "2"), ("b", "3")], "linger.ms=200\n")
 
     def test_the_admin_client(self):

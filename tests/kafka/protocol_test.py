@@ -225,6 +225,29 @@ class Batches(WithTopic):
         self.assertEqual(self.client.values(self.topic), [])
         self.assertEqual(self.client.values(self.topic, 1), [b"good"] * len(bad))
 
+    def test_each_invalid_record_is_named(self):
+        def faults(topic, keys):
+            data = wire.sealed(wire.records([b"x"] * len(keys), keys), len(keys))
+            result = self.client.partition("Produce", topic, records=data)
+            self.assertEqual(result["error"], wire.INVALID_RECORD)
+            return [(each["index"], each["text"]) for each in result["faults"]]
+
+        too_long = "a key has at most 1024 bytes, not 1025"
+        self.assertEqual(faults(self.topic, [b"a", bytes(1025), None, bytes(1025)]), [(1, too_long), (3, too_long)])
+        self.cluster.put_topic("compacted", compact=True)
+        self.assertEqual(faults("compacted", [b"a", None]), [(1, "a record of a compacted topic needs a key")])
+        self.assertEqual(self.client.values(self.topic), [])
+
+    def test_the_log_says_why_if_the_response_cannot(self):
+        data = wire.sealed(wire.records([b"x"], [bytes(1234)]), 1)
+        self.assertEqual(self.client.partition("Produce", self.topic, 7, records=data)["error"], wire.INVALID_RECORD)
+        wait_until(lambda: "at most 1024 bytes, not 1234" in self.cluster["n1"].log_text(), 10, "a line in the log")
+
+    def test_a_response_says_where_the_partition_begins(self):
+        self.assertEqual(self.client.partition("Produce", self.topic, records=batch(b"a", b"b", b"c"))["start"], 0)
+        self.client.partition("DeleteRecords", self.topic, offset=2)
+        self.assertEqual(self.client.partition("Produce", self.topic, records=batch(b"d"))["start"], 2)
+
     def test_acks_0_gets_no_response_and_keeps_its_place(self):
         values = [b"%d" % number for number in range(200)]
         for value in values:
@@ -304,7 +327,7 @@ class Sequences(WithTopic):
         sent = [first, first, second[:-1] + b"\1", third, second, third, third]
         self.client.send(b"".join(request("Produce", topics=one_partition(self.topic, records=each)) for each in sent))
         results = [response(self.client.frame(), "Produce") for _ in sent]
-        self.assertEqual(all_of("error", results), [0, 0, wire.CORRUPT_MESSAGE, wire.OUT_OF_ORDER, 0, 0, 0])
+        self.assertEqual(all_of("error", results), [0, 0, wire.CORRUPT_MESSAGE, wire.NOT_ENOUGH_REPLICAS, 0, 0, 0])
         self.assertEqual(all_of("offset", results), [0, 0, -1, -1, 1, 2, 2])
 
     def test_the_row_that_was_unused_for_longest_goes_beyond_100_000(self):
@@ -318,9 +341,15 @@ class Sequences(WithTopic):
                 result = client.ask("Produce", 3, topics=[{"name": "wide", "partitions": partitions}])
                 self.assertEqual({each["error"] for each in result["topics"][0]["partitions"]}, {0})
                 self.assertEqual(busy.send(2 + 2 * number), (0, 2 + 2 * number))
-            self.assertEqual(idle.send(2), (wire.UNKNOWN_PRODUCER, -1))
+            first, second = (batch(b"%d" % n, producer=idle.id, epoch=0, sequence=n) for n in (2, 3))
+            sent = [first[:-1] + b"\1", second, first, second]
+            client.send(b"".join(request("Produce", topics=one_partition("idle", records=each)) for each in sent))
+            results = [response(client.frame(), "Produce") for _ in sent]
+            retried = [wire.CORRUPT_MESSAGE, wire.NOT_ENOUGH_REPLICAS, 0, 0]
+            self.assertEqual(all_of("error", results), retried, "it resumes, but not behind a refused batch")
+            self.assertEqual(client.values("idle")[2:], [b"2", b"3"])
             self.assertEqual(Producer(client, "idle").send(2), (wire.OUT_OF_ORDER, -1), "a newer one has lost nothing")
-            self.assertEqual(idle.send(0, epoch=1), (0, 2), "as clients recover")
+            self.assertEqual(busy.send(1000), (wire.OUT_OF_ORDER, -1), "nor has one that was in use")
 
 
 class Commits(OneNode):
@@ -396,6 +425,13 @@ class ThreeNodes(unittest.TestCase):
             with Client(restored.kafka_port(restored.wait_for_leader())) as producer.client:
                 self.assertGreater(Producer(producer.client, "restored").id, max(lost))
                 producer.check_after_six(self)
+
+    def test_a_follower_takes_a_batch_of_very_many_records_and_its_retry(self):
+        count = 70_000
+        producer = Producer(self.connect(self.cluster.follower()), "tiny")
+        data = batch(*[b""] * count, producer=producer.id, epoch=0, sequence=0)
+        self.assertEqual([producer.client.produce("tiny", data) for _ in range(2)], [(0, 0), (0, 0)])
+        self.assertEqual(producer.send(count), (0, count))
 
     def questions(self, topic):
         """What a node that has missed fall_behind() would get wrong: the field, and its right value."""

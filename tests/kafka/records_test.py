@@ -136,6 +136,7 @@ class Records(RecordCase):
         spelt = b'{ "n" : 1.50 }'
         self.node.client.publish("typed", spelt, "e-1", "application/json", source="shop")
         headers = [("content-type", b"application/json"), ("weir-source", b"shop"), ("weir-id", b"e-1")]
+        headers.append(("weir-copy", b"880d32f9a50f1d1f"))
         self.assertEqual(list(map(of_message, self.librdkafka.fetch("typed"))), [(None, spelt, headers)])
         self.send("typed", [{"value": spelt}, {"value": b"{text"}, {"value": b"\xff"}])
         shown = [(event.get("data"), event.get("data_base64")) for event in self.node.client.events("typed")]

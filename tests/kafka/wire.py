@@ -3,6 +3,7 @@ share nothing with the broker's. A response must end with its last field, and be
 
 import contextlib
 import functools
+import itertools
 import re
 import socket
 import struct
@@ -364,9 +365,13 @@ def crc32c(data):
     return crc ^ 0xFFFFFFFF
 
 
-def records(values):
-    bodies = (b"\0\0" + varint(n) + varint(-1) + varint(len(value)) + value + b"\0" for n, value in enumerate(values))
-    return b"".join(varint(len(body)) + body for body in bodies)
+def sized(data):
+    return varint(-1) if data is None else varint(len(data)) + data
+
+
+def records(values, keys=None):
+    pairs = zip(keys or itertools.repeat(None), values)
+    return b"".join(sized(b"\0\0" + varint(n) + sized(k) + sized(v) + b"\0") for n, (k, v) in enumerate(pairs))
 
 
 def sealed(body, count, attributes=0, producer=-1, epoch=-1, sequence=-1):

@@ -32,6 +32,7 @@ enum class Feature : std::uint8_t {
   delays,
   tokens,
   chosen_partitions,
+  quiet_days,  ///< Kafka's producers are forgotten
 };
 
 class Features {

@@ -139,6 +139,7 @@ struct Coverage {
   std::uint64_t batches_out_of_order = 0;
   std::uint64_t old_epochs = 0;
   std::uint64_t forgotten_producers = 0;
+  std::uint64_t resumed_producers = 0;
   std::uint64_t rebalances = 0;
   std::uint64_t static_returns = 0;
   std::uint64_t offset_commits = 0;

@@ -1,6 +1,7 @@
-// Kafka groups in a simulated cluster whose leader changes, in situations that a test leads it into.
+// Kafka groups and producers in a simulated cluster whose leader changes, in situations that a test leads it into.
 #include <gmock/gmock.h>
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -8,6 +9,7 @@
 #include <vector>
 
 #include "tests/sim/script.hpp"
+#include "tests/sim/workload/kafka_write.hpp"
 
 namespace weir::sim {
 namespace {
@@ -126,6 +128,72 @@ TEST_F(KafkaGroup, ASessionEndsUnderANewLeaderAlthoughNobodyCalls) {
 
   EXPECT_TRUE(script.run_until([this] { return stored().members.empty(); }, 2 * kSecond));
   EXPECT_EQ(script.converge(), "even");
+}
+
+/// The topic "t" has one event. Each batch has one record.
+class KafkaPipeline : public testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_TRUE(script.run_until([this] { return script.world.checkers->model.level() >= wire::Level::kafka; }));
+    ASSERT_EQ(script.ask(script.leader(), "", "first"), "stored 0");
+    ASSERT_EQ(script.converge(), "even");
+  }
+
+  void send(const KafkaConnection& connection, std::uint64_t producer) {
+    const auto number = static_cast<std::uint32_t>(results.size());
+    results.emplace_back();
+    const RequestEvent record{.topic = "t", .id = {}, .body = "batch " + std::to_string(number)};
+    produce_checked(script.world, connection, {.id = producer, .sequence = number}, "t", {&record, 1}, 30'000,
+                    [this, number](const wire::Outcome& outcome) {
+                      const auto* const published = std::get_if<wire::Published>(&outcome);
+                      results[number] = published != nullptr  ? std::to_string(published->results.front().offset.value)
+                                        : is_unknown(outcome) ? "unknown"
+                                                              : "refused";
+                    });
+    script.run_for(20 * kMillisecond);
+  }
+  [[nodiscard]] bool all_are_answered() {
+    const auto is_open = [](const std::string& result) { return result.empty(); };
+    return script.run_until([&] { return std::ranges::none_of(results, is_open); });
+  }
+  /// The leader appends three batches that nobody gets, and two more come while it knows no leader.
+  void send_through_an_election(std::uint64_t producer) {
+    SimNode& deposed = script.leader();
+    const KafkaConnection connection(deposed);
+    script.isolate(deposed);
+    for (int i = 0; i < 3; ++i) { send(connection, producer); }
+    ASSERT_TRUE(script.run_until([&] { return deposed.raft_status().role != raft::Role::leader; }));
+    static_cast<void>(script.leader());
+    for (int i = 0; i < 2; ++i) { send(connection, producer); }
+    script.world.network->heal_all();
+    ASSERT_TRUE(all_are_answered());
+  }
+
+  Script script{3, [](broker::NodeConfig& config) { config.pending.requests_max = 100; }};
+  std::vector<std::string> results;  ///< offsets
+};
+
+TEST_F(KafkaPipeline, TheBatchesOfADeposedLeaderReachItsSuccessorInOrder) {
+  send_through_an_election(7);
+  EXPECT_THAT(results, testing::ElementsAre("1", "2", "3", "4", "5"));
+  EXPECT_EQ(script.converge(), "even");
+}
+
+TEST_F(KafkaPipeline, SoDoThoseOfAProducerWithoutIdempotence) {
+  send_through_an_election(0);
+  EXPECT_THAT(results, testing::ElementsAre("1", "2", "3", "4", "5"));
+  EXPECT_EQ(script.converge(), "even");
+}
+
+TEST_F(KafkaPipeline, NoBatchPassesOneThatASilentLeaderMayHave) {
+  SimNode& silent = script.leader();
+  const KafkaConnection connection(script.follower());
+  script.isolate(silent);
+  send(connection, 0);
+  ASSERT_TRUE(all_are_answered());
+  send(connection, 0);
+  ASSERT_TRUE(all_are_answered());
+  EXPECT_THAT(results, testing::ElementsAre("unknown", "refused"));
 }
 
 }  // namespace

@@ -115,6 +115,7 @@ void Simulation::draw_key_clients() {
 
 void Simulation::draw_kafka_clients() {
   kafka_.emplace(world_, dice_.split());
+  if (has(Feature::quiet_days)) { kafka_->add_quiet_days(dice_.split()); }
   const broker::Selector partitions{
       .patterns = {broker::Pattern::partition("b", 1), broker::Pattern::partition("a/2", 0)}};
   subscribers_.push_back(std::make_unique<Subscriber>(world_, "of partitions", partitions, dice_.split()));

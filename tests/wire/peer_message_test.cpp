@@ -35,7 +35,7 @@ TEST(PeerMessage, EveryOutcomeComesBack) {
     }
   }
   Published most;
-  most.results.resize(kBatchEventsMax);
+  most.results.resize(kRecordBatchEventsMax);
   EXPECT_TRUE(round_trip(ForwardReply{1, 2, most}));
   most.results.emplace_back();
   EXPECT_FALSE(round_trip(ForwardReply{1, 2, most}));

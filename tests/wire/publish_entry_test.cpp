@@ -217,6 +217,19 @@ TEST(Merge, LeaveToDifferStaysWithItsEvent) {
   EXPECT_FALSE(viewed(excerpt(all, 0, 2, 1)).has_differing());
 }
 
+TEST(Merge, ABatchStillFollowsAnother) {
+  std::vector<PublishView> batches;
+  for (const bool follows : {false, true, false, true}) {
+    PublishBuilder builder;
+    builder.set_producer({.id = 7, .follows = follows});
+    builder.add({.topic = "t"});
+    builder.add({.topic = "t"});
+    batches.push_back(viewed(builder.finish().value()));
+  }
+  const PublishView all = viewed(merge(batches, 1));
+  for (std::uint32_t n = 0; n < 4; ++n) { EXPECT_EQ(all.request(n).producer->follows, n % 2 == 1) << n; }
+}
+
 TEST(Merge, AChosenPartitionStaysWithItsEvent) {
   PublishBuilder builder;
   builder.add({.topic = "t"});

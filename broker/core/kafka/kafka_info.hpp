@@ -10,6 +10,7 @@
 
 #include "broker/core/ports/reading.hpp"
 #include "wire/kafka.hpp"
+#include "wire/level.hpp"
 
 namespace weir::broker {
 
@@ -96,11 +97,13 @@ struct FoundPartition {
   std::uint32_t count = 0;  ///< the partitions of its topic; 0 = there is no such topic
   bool exists = false;
   PartitionInfo info = {};
-  TopicUuid topic = {};  ///< only if it exists
+  TopicUuid topic = {};           ///< only if it exists
+  bool keeps_copied_ids = false;  ///< as all do below Level::copied_ids
 };
 struct FoundPartitions {
   std::vector<FoundPartition> partitions;  ///< in the order of the names
   Position applied;
+  wire::Level level = wire::Level::first;
 };
 
 }  // namespace weir::broker

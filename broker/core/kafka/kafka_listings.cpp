@@ -12,11 +12,18 @@ namespace {
 
 [[nodiscard]] FoundPartition find_partition(const StateView& state, std::string_view name) {
   const auto [topic, number] = values::split_partition(name);
-  const std::uint32_t count = state.topics().partition_count(topic);
+  const auto id = state.topics().find_live(topic);
+  const std::uint32_t count = id ? state.topics()[*id].partitions : 0U;
   if (number >= count) { return {.count = count}; }
   PartitionInfo info = state.topics().partition(name);
   info.first_offset = std::max(info.first_offset, state.kafka().notes.deleted_before(name));
-  return {.count = count, .exists = true, .info = info, .topic = state.topics().uuid(*state.topics().find(topic))};
+  const bool keeps_copied_ids =
+      state.level() < wire::Level::copied_ids || state.topics()[*id].settings.keeps_copied_ids == true;
+  return {.count = count,
+          .exists = true,
+          .info = info,
+          .topic = state.topics().uuid(*id),
+          .keeps_copied_ids = keeps_copied_ids};
 }
 
 /// The log time of a retained event. If it is packed, a later time stands for it.
@@ -73,7 +80,7 @@ std::uint64_t add_lag(const StateView& state, KafkaGroupInfo& group, std::string
 }  // namespace
 
 FoundPartitions find_partitions(const StateView& state, std::span<const std::string> names) {
-  FoundPartitions found{.partitions = {}, .applied = state.last_position()};
+  FoundPartitions found{.partitions = {}, .applied = state.last_position(), .level = state.level()};
   found.partitions.reserve(names.size());
   for (const std::string& name : names) { found.partitions.push_back(find_partition(state, name)); }
   return found;

@@ -32,6 +32,7 @@ struct LevelOfRequest {
   }
   Level operator()(const wire::PublishView& events) const {
     if (events.has_placed()) { return Level::standby; }
+    if (events.has_producers() && events.event_count() > wire::kBatchEventsMax) { return Level::large_batches; }
     if (events.has_producers() || std::ranges::any_of(events.topics(), values::is_later_partition)) {
       return Level::kafka;
     }

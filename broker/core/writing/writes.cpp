@@ -152,7 +152,7 @@ bool Writes::accept(WriteRequest request, std::uint32_t timeout_ms, Done done, c
   const std::size_t bytes = job.bytes();
   if (auto refused = refuse(job)) {
     if (refused->kind == wire::RefusalKind::disk_full && brings_events(job.request)) {
-      refused_bytes_ = refused_bytes_ == 0 ? bytes : std::min<std::uint64_t>(refused_bytes_, bytes);
+      seen_.refused_bytes = seen_.refused_bytes == 0 ? bytes : std::min<std::uint64_t>(seen_.refused_bytes, bytes);
     }
     ++refused_;
     done(*std::move(refused));
@@ -414,9 +414,9 @@ void Writes::stop(const std::string& why) {
 }
 
 bool Writes::saw_room(storage::DiskSpace space) {
-  if (space == storage::DiskSpace::enough) { refused_bytes_ = 0; }
+  if (space == storage::DiskSpace::enough) { seen_.refused_bytes = 0; }
   growth_.observe(follower_room_.is_lacking() ? storage::DiskSpace::nearly_full : space_for(1));
-  return std::exchange(seen_space_, space) != space;
+  return std::exchange(seen_.space, space) != space;
 }
 
 }  // namespace weir::broker

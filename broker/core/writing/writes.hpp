@@ -81,7 +81,7 @@ class Writes : public Task {
   }
   [[nodiscard]] std::size_t pending_bytes() const { return pending_bytes_; }
   /// Whether the disk has room. If writes were refused for want of it, there must be room for the smallest of them.
-  [[nodiscard]] storage::DiskSpace room() const { return space_for(refused_bytes_); }
+  [[nodiscard]] storage::DiskSpace room() const { return space_for(seen_.refused_bytes); }
   /// Whether this node's disk is full, or those of so many followers that it refuses events.
   [[nodiscard]] bool lacks_room() const { return room() != storage::DiskSpace::enough || growth_.is_disk_full(); }
   /// Reports what room() returned. True: that has changed.
@@ -92,6 +92,11 @@ class Writes : public Task {
   [[nodiscard]] std::uint64_t forwarded() const { return forwarder_.forwarded(); }
 
  private:
+  struct SeenRoom {
+    storage::DiskSpace space = storage::DiskSpace::enough;
+    std::uint64_t refused_bytes = 0;  ///< the smallest write that the disk had no room for; 0 once it has room
+  };
+
   bool accept(WriteRequest request, std::uint32_t timeout_ms, Done done, const HandOver& from);
   /// Why the write is not accepted; nullopt if it is.
   [[nodiscard]] std::optional<wire::Refused> refuse(const WriteJob& job) const;
@@ -134,8 +139,7 @@ class Writes : public Task {
   Pipelines pipelines_;
   std::size_t pending_bytes_ = 0;  ///< of writes that were taken and are not answered
   MemoryLeft memory_ = MemoryLeft::enough;
-  std::uint64_t refused_bytes_ = 0;  ///< the smallest write that the disk had no room for; 0 once it has room
-  storage::DiskSpace seen_space_ = storage::DiskSpace::enough;
+  SeenRoom seen_;
   std::uint64_t refused_ = 0;
   std::uint32_t partition_turn_ = 0;  ///< for requests whose events have neither keys nor ids
 };

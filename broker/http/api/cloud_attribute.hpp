@@ -5,17 +5,14 @@
 #include <string>
 #include <string_view>
 
+#include "broker/service/write/header_limits.hpp"
+
 namespace weir::broker::http {
 
 /// An attribute is stored as a header, and sent in binary mode, under its name with this prefix.
 inline constexpr std::string_view kAttributePrefix = "ce-";
 
-/// Holds `datacontenttype` where the stored content type does not show it, as for an event without data.
-inline constexpr std::string_view kDataContentTypeHeader = "ce-datacontenttype";
-
-/// Stored headers are strings, so this one lists what had another form: `count=integer,urgent=boolean,data=binary`.
-/// It is a header because deduplication ignores those: an event is the same with it and without.
-inline constexpr std::string_view kCloudTypesHeader = "weir-ce-types";
+/// The words in kCloudTypesHeader.
 namespace cloud_type {
 inline constexpr std::string_view kInteger = "integer";
 inline constexpr std::string_view kBoolean = "boolean";

@@ -148,6 +148,18 @@ std::expected<void, Failure> parse_compact(std::string_view value, ParsedSetting
   return {};
 }
 
+std::expected<void, Failure> parse_copied_ids(std::string_view value, ParsedSettings& parsed) {
+  const std::string text = text_of_setting(value);
+  const std::string word = values::word(text);
+  parsed.unsets_copied_ids = json_kind(value) == JsonKind::null || word == "default";
+  if (parsed.unsets_copied_ids) { return {}; }
+  if (word != "keep" && word != "ignore") {
+    return refuse("copied_ids must be keep, ignore or null, not " + values::quoted(text));
+  }
+  parsed.settings.keeps_copied_ids = word == "keep";
+  return {};
+}
+
 std::expected<void, Failure> parse_partitions(std::string_view value, ParsedSettings& parsed) {
   if (json_kind(value) == JsonKind::null) { return {}; }
   const auto count = values::parse_count(text_of_setting(value), 1, values::kPartitionsMax);
@@ -204,6 +216,7 @@ std::string json_of(const wire::TopicSettings& settings, std::string_view dedup,
   object.raw("retention", retention);
   object.raw("dedup", setting_json(settings.dedup_ms, json_quoted(values::show_age(settings.dedup_ms.value)), dedup));
   if (settings.compact) { object.raw("compact", *settings.compact ? "true" : "false"); }
+  if (settings.keeps_copied_ids) { object.text("copied_ids", *settings.keeps_copied_ids ? "keep" : "ignore"); }
   if (senders.lines == wire::LineForm::data) { object.text("lines", "data"); }
   if (!senders.id_from.empty()) { object.raw("id_from", texts_json(senders.id_from)); }
   if (!senders.keep.empty()) { object.raw("keep", texts_json(senders.keep)); }
@@ -230,6 +243,7 @@ std::expected<void, Failure> parse_member(const JsonMember& member, ParsedSettin
     return {};
   }
   if (member.name == "compact") { return parse_compact(member.value, parsed); }
+  if (member.name == "copied_ids") { return parse_copied_ids(member.value, parsed); }
   if (member.name == "partitions") { return parse_partitions(member.value, parsed); }
   if (member.name == "lines" || member.name == "id_from" || member.name == "keep") {
     return parse_senders(member, parsed.senders);
@@ -238,7 +252,7 @@ std::expected<void, Failure> parse_member(const JsonMember& member, ParsedSettin
   if (flag != kFlagSpellings.end()) { return parse_flag_setting(*flag, member.value, parsed.senders); }
   return std::unexpected(bad_request("the body has an unknown member '" + member.name +
                                      "'; the known members are retention, dedup, compact, partitions, lines, id_from, "
-                                     "keep, id_reuse, status, body and query"));
+                                     "keep, id_reuse, status, body, query and copied_ids"));
 }
 
 }  // namespace
@@ -254,6 +268,17 @@ std::expected<ParsedSettings, Failure> parse_settings(std::string_view body, wir
   return parsed;
 }
 
+/// Other actions reset `compact` anyway, and so need no feature level for it.
+wire::TopicChange change_of(const ParsedSettings& parsed, std::string topic, wire::TopicAction action) {
+  return {.topic = std::move(topic),
+          .action = action,
+          .settings = parsed.settings,
+          .senders = parsed.senders,
+          .unsets_compact = parsed.unsets_compact && action == wire::TopicAction::change,
+          .partitions = parsed.partitions,
+          .unsets_copied_ids = parsed.unsets_copied_ids};
+}
+
 std::string settings_json(const wire::TopicSettings& settings, const wire::SenderSettings& senders) {
   return json_of(settings, "null", senders);
 }
@@ -265,7 +290,8 @@ std::string in_force_json(const wire::TopicSettings& settings, const RetentionLi
                   .bytes = as_setting(own.bytes),
                   .count = as_setting(own.count),
                   .dedup_ms = settings.dedup_ms,
-                  .compact = settings.compact == true ? settings.compact : std::nullopt},
+                  .compact = settings.compact == true ? settings.compact : std::nullopt,
+                  .keeps_copied_ids = settings.keeps_copied_ids == true ? settings.keeps_copied_ids : std::nullopt},
                  R"("retained")", senders);
 }
 

@@ -19,6 +19,7 @@ struct ParsedSettings {
   wire::SenderChange senders;  ///< what the body names
   bool unsets_compact = false;
   std::uint16_t partitions = 0;  ///< 0 = as many as it has
+  bool unsets_copied_ids = false;
   friend bool operator==(const ParsedSettings&, const ParsedSettings&) = default;
 };
 
@@ -27,6 +28,7 @@ struct ParsedSettings {
 /// omits, or all if it is empty, become `unnamed`. The others are lists of texts, or null for none. Empty and
 /// impossible values are errors.
 [[nodiscard]] std::expected<ParsedSettings, Failure> parse_settings(std::string_view body, wire::Setting unnamed);
+[[nodiscard]] wire::TopicChange change_of(const ParsedSettings& parsed, std::string topic, wire::TopicAction action);
 
 /// The settings as they were set, null for the others; those for senders only if there are any. parse_settings() can
 /// read the result.

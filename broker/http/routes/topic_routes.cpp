@@ -403,23 +403,14 @@ Answer topic_put_route(std::shared_ptr<Connection> connection, SharedRequest req
   const bool is_blank = request->body.find_first_not_of(" \t\r\n") == std::string::npos;
   if (!none_match && is_blank) { co_return co_await make_sure_of(connection, std::move(request), std::move(topic)); }
   const auto action = none_match ? wire::TopicAction::create : wire::TopicAction::put;
-  wire::TopicChange asked{.topic = std::move(topic),
-                          .action = action,
-                          .settings = settings->settings,
-                          .senders = settings->senders,
-                          .partitions = settings->partitions};
+  wire::TopicChange asked = change_of(*settings, std::move(topic), action);
   co_return co_await change(connection, std::move(request), std::move(asked));
 }
 
 Answer topic_change_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {
   const auto settings = parse_settings(request->body, kKeep);
   if (!settings) { co_return to_response(settings.error()); }
-  wire::TopicChange asked{.topic = std::move(topic),
-                          .action = wire::TopicAction::change,
-                          .settings = settings->settings,
-                          .senders = settings->senders,
-                          .unsets_compact = settings->unsets_compact,
-                          .partitions = settings->partitions};
+  wire::TopicChange asked = change_of(*settings, std::move(topic), wire::TopicAction::change);
   co_return co_await change(connection, std::move(request), std::move(asked));
 }
 

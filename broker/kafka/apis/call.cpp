@@ -182,9 +182,10 @@ asio::awaitable<Places> look_up(Call call, std::vector<Place> places) {
   for (Place& place : places) {
     if (place.error != Error::none) { continue; }
     if (!next->exists) { place.error = is_current ? Error::unknown_topic_or_partition : Error::not_leader_or_follower; }
+    place.keeps_copied_ids = next->keeps_copied_ids;
     place.info = (next++)->info;
   }
-  Places all{.all = std::move(places), .applied = found.applied};
+  Places all{.all = std::move(places), .applied = found.applied, .level = found.level};
   co_return all;
 }
 

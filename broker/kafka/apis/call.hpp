@@ -71,14 +71,16 @@ struct Place {
   std::string name = {};  ///< values::partition_name
   Error error = Error::none;
   PartitionInfo info = {};
+  bool keeps_copied_ids = false;
 };
 [[nodiscard]] Place place_of(const std::expected<std::string, Refusal>& topic, std::int32_t index);
 
 struct Places {
   std::vector<Place> all;
   Position applied = {};
+  wire::Level level = wire::Level::first;
 };
-/// Fills in `info`, or the error. A node may be behind, so it catches up before it says that there is no such
+/// Fills in the places, or their errors. A node may be behind, so it catches up before it says that there is no such
 /// partition. If it cannot, the error is NOT_LEADER_OR_FOLLOWER.
 boost::asio::awaitable<Places> look_up(Call call, std::vector<Place> places);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/kafka/records/copied_id.hpp"
 #include "broker/runtime/hop.hpp"
 #include "values/partition_name.hpp"
 
@@ -51,7 +52,8 @@ PartitionRead::PartitionRead(Call call, std::string partition, Offset from, std:
   cursor_.next = from;
 }
 
-asio::awaitable<Error> PartitionRead::read(Offset end, Limits limits) {
+asio::awaitable<Error> PartitionRead::read(Offset end, Limits limits, wire::Level level) {
+  marks_ids_ = level >= wire::Level::copied_ids;
   Error error = Error::none;
   is_full_ = false;
   if (cursor_.next < end && !cursor_.selector) { error = co_await start(); }
@@ -105,11 +107,13 @@ Error PartitionRead::take(const ReadBatch& batch, Offset end, Limits limits) {
   cursor_.is_on_disk = batch.fetched;
   records_.reserve(std::min(limits.bytes, records_.size() + likely_bytes(batch)));
   Record record;
+  CopyMark mark;
   std::size_t taken = 0;
   for (const ReadEvent& event : batch.events) {
     // Retention has overtaken the read. The next fetch says so.
     if (event.offset != cursor_.next && !batch.has_holes) { return Error::not_leader_or_follower; }
     to_record(event.view(), event.time_ms, record);
+    if (marks_ids_) { mark.add_to(record); }
     is_full_ =
         !writer_.add(event.offset, record, records_.empty() ? std::max(limits.bytes, limits.first) : limits.bytes);
     if (is_full_) { break; }

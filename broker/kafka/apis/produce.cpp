@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/core/state/tables/kafka/producers.hpp"
 #include "broker/kafka/apis/handlers.hpp"
+#include "broker/kafka/apis/producing.hpp"
 #include "broker/kafka/records/batch_reader.hpp"
 #include "broker/service/session/offload.hpp"
 
@@ -15,6 +15,8 @@ namespace {
 
 /// What the batches of one request may come to, decompressed. Later ones are refused with a code that clients retry.
 constexpr std::size_t kUnpackedBytesMax = 4 * wire::kBatchBytesMax;
+/// What an event takes in a request besides its bytes: its timestamp, and its rows in the columns.
+constexpr std::size_t kColumnBytesPerRecord = 40;
 /// Some clients ask for no time at all.
 constexpr std::uint32_t kProduceTimeoutMsMin = 1000;
 
@@ -26,88 +28,62 @@ using ReadBatches = std::vector<std::expected<wire::PublishView, Refusal>>;
   return {.error = place.error};
 }
 
+/// Also of batches that will turn out to be invalid: later ones must not pass those either.
+[[nodiscard]] Tickets note_arrival(ProduceRequest& request, const std::vector<Place>& places,
+                                   UnconfirmedBatches& unconfirmed) {
+  Tickets tickets;
+  tickets.reserve(places.size());
+  for (const ProduceRequest::Partition* partition : in_a_row(request.topics)) {
+    const Place& place = places[tickets.size()];
+    const wire::ProducerBatch producer = claims_of(partition->records.bytes).producer;
+    tickets.emplace_back();
+    if (place.error == Error::none && producer.id != 0) { tickets.back() = unconfirmed.arrived(producer, place.name); }
+  }
+  return tickets;
+}
+
+/// A request while its batches are read. Its vectors have an element for each of them.
+struct Incoming {
+  ProduceRequest request;
+  std::vector<Place> places = {};
+  Tickets tickets = {};
+  bool is_looked_up = false;  ///< the places have the settings of their topics
+
+  [[nodiscard]] BatchContext context(std::size_t number) const {
+    const CopiedIds of_topic = places[number].keeps_copied_ids ? CopiedIds::keep : CopiedIds::ignore;
+    return {.follows = tickets[number] && tickets[number]->follows,
+            .copied_ids = is_looked_up ? of_topic : CopiedIds::unknown};
+  }
+};
+
 /// May run on any thread while the connection's coroutine waits for it.
-[[nodiscard]] ReadBatches read_batches(ProduceRequest& request, const std::vector<Place>& places,
-                                       const HttpLimits& limits, Connection& connection) {
+[[nodiscard]] ReadBatches read_batches(Incoming& incoming, const HttpLimits& limits, Connection& connection) {
   ReadBatches batches;
   std::size_t unpacked = 0;  // by all batches, including those that were refused after all
-  for (const ProduceRequest::Partition* partition : in_a_row(request.topics)) {
-    const Place& place = places[batches.size()];
+  std::size_t record_errors_left = kRecordErrorsMax;
+  for (const ProduceRequest::Partition* partition : in_a_row(incoming.request.topics)) {
+    const Place& place = incoming.places[batches.size()];
+    const std::string_view batch = partition->records.bytes;
     const values::ReserveOutput reserve = [&, before = unpacked](std::size_t bytes) {
       if (before + bytes <= unpacked) { return true; }
       const std::size_t more = before + bytes - std::exchange(unpacked, before + bytes);
       return unpacked <= kUnpackedBytesMax && connection.reserve(2 * more);
     };
-    if (Refusal refusal = check_produce(request, place); refusal.error != Error::none) {
+    if (Refusal refusal = check_produce(incoming.request, place); refusal.error != Error::none) {
       batches.emplace_back(std::unexpected(std::move(refusal)));
-    } else if (!connection.reserve(partition->records.bytes.size())) {
+    } else if (!connection.reserve(batch.size() + (claims_of(batch).count * kColumnBytesPerRecord))) {
       batches.emplace_back(refused(Error::not_enough_replicas, "this node has no memory for the batch now"));
     } else {
-      batches.push_back(read_batch(partition->records.bytes, place.name, limits, reserve));
+      batches.push_back(read_batch(batch, place.name, limits, reserve, incoming.context(batches.size())));
+      if (!batches.back()) { keep_record_errors(batches.back().error(), record_errors_left); }
     }
   }
   return batches;
 }
 
-/// About what the response takes until it is complete, with a text for each partition.
-[[nodiscard]] std::size_t response_bytes(const ProduceRequest& request) {
-  constexpr std::size_t kBytesPerResult = 256;
-  std::size_t bytes = 0;
-  for (const auto& topic : request.topics) {
-    bytes += topic.name.size() + ((1 + topic.partitions.size()) * kBytesPerResult);
-  }
-  return bytes;
+[[nodiscard]] bool needs_topics(const ReadBatches& batches) {
+  return std::ranges::any_of(batches, [](const auto& batch) { return !batch && batch.error().needs_topic; });
 }
-
-/// The response to one request, while its batches are being stored.
-class Producing {
- public:
-  Producing(Call call, const ProduceRequest& request, const std::vector<Place>& places)
-      : call_(std::move(call)),
-        slot_(call_.connection->expect_response(response_bytes(request))),
-        is_answered_(request.acks != 0),
-        response_{.topics = results_for<ProduceResponse::Partition>(request.topics, places)},
-        results_(in_a_row(response_.topics)),
-        open_(results_.size()) {
-    if (open_ == 0) { respond(); }
-  }
-
-  void refuse(std::size_t number, Refusal refusal) {
-    results_[number]->error = refusal.error;
-    results_[number]->text = std::move(refusal.text);
-    // Closing is the only way to tell a client that waits for no response. If this node is cut off, it also spares the
-    // client's further requests the same wait.
-    const bool is_cut_off = refusal.error == Error::not_leader_or_follower || refusal.error == Error::request_timed_out;
-    if (!is_answered_ || is_cut_off) { call_.connection->leave(); }
-    one_is_done();
-  }
-
-  void written(std::size_t number, const Written& written) {
-    const auto* const published = written ? std::get_if<wire::Published>(&*written) : nullptr;
-    if (published == nullptr) { return refuse(number, refusal_of(written, Asked::produce)); }
-    const auto base = base_offset(published->results, static_cast<std::uint16_t>(results_[number]->index));
-    if (base) { results_[number]->base_offset = static_cast<std::int64_t>(base->value); }
-    one_is_done();
-  }
-
- private:
-  void one_is_done() {
-    call_.connection->wake();
-    if (--open_ == 0) { respond(); }
-  }
-  void respond() {
-    call_.thread().metrics().publish_took(SteadyClock::now() - began_);
-    call_.connection->respond(slot_, is_answered_ ? encode_response(call_.header, response_) : std::string());
-  }
-
-  Call call_;
-  Connection::Slot slot_;
-  bool is_answered_;
-  ProduceResponse response_;
-  std::vector<ProduceResponse::Partition*> results_;
-  std::size_t open_;
-  SteadyClock::time_point began_ = SteadyClock::now();
-};
 
 [[nodiscard]] bool takes_long(ProduceRequest& request) {
   std::size_t bytes = 0;
@@ -115,6 +91,26 @@ class Producing {
     bytes += is_compressed(partition->records.bytes) ? kLongTextBytes : partition->records.bytes.size();
   }
   return bytes >= kLongTextBytes;
+}
+
+/// Only a request with a copied id waits for the core, and is then read again. The caller awaits this, and keeps
+/// `incoming`.
+asio::awaitable<ReadBatches> read_request(Call call, Incoming& incoming) {
+  const HttpLimits limits = call.thread().limits();
+  auto read = [&] { return read_batches(incoming, limits, *call.connection); };
+  while (true) {
+    ReadBatches batches;
+    if (takes_long(incoming.request)) {
+      batches = co_await offload<ReadBatches>(call.thread(), read);
+    } else {
+      batches = read();
+    }
+    if (!needs_topics(batches)) { co_return batches; }
+    batches.clear();
+    Places found = co_await look_up(call, std::move(incoming.places));
+    incoming.places = std::move(found.all);
+    incoming.is_looked_up = true;
+  }
 }
 
 /// Asks the throttle before any batch is read.
@@ -130,33 +126,32 @@ class Producing {
 
 Served serve(Call call, ProduceRequest request) {
   Connection& connection = *call.connection;
-  const std::vector<Place> places = places_of(call, request.topics, wire::Verb::publish);
-  const HttpLimits limits = call.thread().limits();
-  auto read = [&] { return read_batches(request, places, limits, connection); };
+  Incoming incoming{.request = std::move(request)};
+  incoming.places = places_of(call, incoming.request.topics, wire::Verb::publish);
+  incoming.tickets = note_arrival(incoming.request, incoming.places, connection.state().unconfirmed);
   ReadBatches batches;
-  if (const Decision admitted = announce_batches(request, connection.session()); !admitted) {
+  if (const Decision admitted = announce_batches(incoming.request, connection.session()); !admitted) {
     const Refusal throttled = refusal_of(std::unexpected(admitted.error()), Asked::produce);
-    for (const Place& place : places) {
-      const Refusal own = check_produce(request, place);
+    for (const Place& place : incoming.places) {
+      const Refusal own = check_produce(incoming.request, place);
       batches.emplace_back(std::unexpected(own.error == Error::none ? throttled : own));
     }
-  } else if (takes_long(request)) {
-    batches = co_await offload<ReadBatches>(call.thread(), read);
   } else {
-    batches = read();
+    batches = co_await read_request(call, incoming);
   }
-  const auto asked_ms = static_cast<std::uint32_t>(std::max(request.timeout_ms, 0));
-  const WriteOptions options{.timeout_ms =
-                                 std::min(std::max(asked_ms, kProduceTimeoutMsMin), limits.publish_timeout_ms)};
-  const auto producing = std::make_shared<Producing>(call, request, places);
+  const auto asked_ms = static_cast<std::uint32_t>(std::max(incoming.request.timeout_ms, 0));
+  const WriteOptions options{
+      .timeout_ms = std::min(std::max(asked_ms, kProduceTimeoutMsMin), call.thread().limits().publish_timeout_ms)};
+  const auto producing =
+      std::make_shared<Producing>(call, incoming.request, incoming.places, std::move(incoming.tickets));
   for (std::size_t i = 0; i < batches.size(); ++i) {
     if (!batches[i]) {
       producing->refuse(i, std::move(batches[i].error()));
       continue;
     }
     while (connection.session().is_saturated()) { co_await connection.wait(); }
-    connection.session().write(WriteRequest(*std::move(batches[i])), options,
-                               [producing, i](const Written& written) { producing->written(i, written); });
+    auto done = [producing, i, batch = *batches[i]](const Written& written) { producing->written(i, batch, written); };
+    connection.session().write(WriteRequest(*std::move(batches[i])), options, std::move(done));
   }
 }
 

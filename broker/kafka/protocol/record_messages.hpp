@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/kafka/protocol/fields.hpp"
+#include "broker/kafka/protocol/refusal.hpp"
 
 namespace weir::broker::kafka {
 
@@ -50,7 +51,7 @@ struct ProduceResponse {
     std::int64_t base_offset = -1;
     std::int64_t log_append_ms = -1;
     std::int64_t log_start_offset = -1;
-    EmptyArray record_errors = {};
+    std::vector<RecordError> record_errors = {};
     NullableText text = {};
     void fields(Fields& f) {
       f(index, error, base_offset);

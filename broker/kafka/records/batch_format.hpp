@@ -23,6 +23,7 @@ inline constexpr std::size_t kBatchCheckedAt = 21;
 inline constexpr std::size_t kBatchAttributesAt = 21;
 inline constexpr std::size_t kBatchLastDeltaAt = 23;
 inline constexpr std::size_t kBatchLatestTimeAt = 35;
+inline constexpr std::size_t kBatchProducerAt = 43;
 inline constexpr std::size_t kBatchCountAt = 57;
 inline constexpr std::size_t kBatchHeadBytes = 61;
 /// Among the attributes: all records have the batch's latest time, at which the broker appended them.
@@ -32,5 +33,7 @@ inline constexpr std::int16_t kAppendTimeBit = 0x08;
 inline constexpr std::string_view kIdHeader = "weir-id";
 inline constexpr std::string_view kSourceHeader = "weir-source";
 inline constexpr std::string_view kContentTypeHeader = "content-type";
+/// A fetch adds it to each record with an id (CopyMark). It is never stored.
+inline constexpr std::string_view kCopyHeader = "weir-copy";
 
 }  // namespace weir::broker::kafka

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "broker/kafka/records/batch_format.hpp"
-#include "broker/kafka/records/record_event.hpp"
 #include "values/compression/crc32c.hpp"
 
 namespace weir::broker::kafka {
@@ -25,6 +24,24 @@ struct BatchHead {
   wire::ProducerBatch producer;
   std::int32_t count = 0;
 };
+
+/// Requires a whole head, like the next.
+[[nodiscard]] std::int32_t count_in(std::string_view batch) {
+  return ByteReader(batch.substr(kBatchCountAt)).number<std::int32_t>();
+}
+
+/// Empty if it is out of range.
+[[nodiscard]] std::optional<wire::ProducerBatch> producer_in(std::string_view batch) {
+  ByteReader in(batch.substr(kBatchProducerAt));
+  const auto id = in.number<std::int64_t>();
+  const auto epoch = in.number<std::int16_t>();
+  const auto sequence = in.number<std::int32_t>();
+  if (id < 0) { return wire::ProducerBatch{}; }
+  if (id == 0 || std::cmp_greater_equal(id, kNumberLimit) || epoch < 0 || sequence < 0) { return std::nullopt; }
+  return wire::ProducerBatch{.id = static_cast<std::uint64_t>(id),
+                             .epoch = static_cast<std::uint16_t>(epoch),
+                             .sequence = static_cast<std::uint32_t>(sequence)};
+}
 
 [[nodiscard]] std::expected<BatchHead, Refusal> read_head(std::string_view batch) {
   if (batch.size() > kBatchVersionAt && batch[kBatchVersionAt] != kBatchVersion) {
@@ -45,20 +62,15 @@ struct BatchHead {
   if (head.codec > kCodecs.size()) { return refused(Error::unsupported_compression_type, "the codec is not known"); }
   const auto last_delta = in.number<std::int32_t>();
   head.base_time_ms = in.number<std::int64_t>();
-  static_cast<void>(in.number<std::int64_t>());
-  const auto id = in.number<std::int64_t>();
-  const auto epoch = in.number<std::int16_t>();
-  const auto sequence = in.number<std::int32_t>();
-  head.count = in.number<std::int32_t>();
+  head.count = count_in(batch);
   if (head.count <= 0 || last_delta != head.count - 1) {
     return refused(Error::invalid_record, "a record batch has at least one record, and no holes");
   }
-  if (id < 0) { return head; }
-  if (id == 0 || std::cmp_greater_equal(id, kNumberLimit) || epoch < 0 || sequence < 0) {
+  const auto producer = producer_in(batch);
+  if (!producer) {
     return refused(Error::invalid_record, "the producer's id, epoch or sequence number is out of range");
   }
-  head.producer = {static_cast<std::uint64_t>(id), static_cast<std::uint16_t>(epoch),
-                   static_cast<std::uint32_t>(sequence)};
+  head.producer = *producer;
   return head;
 }
 
@@ -87,28 +99,47 @@ struct BatchHead {
   return left == 0 && in.intact() && in.rest().empty();
 }
 
+/// A limit that an operator has lowered holds for record batches too.
+[[nodiscard]] std::size_t records_max(const HttpLimits& limits) {
+  return limits.batch_events_max < wire::kBatchEventsMax ? limits.batch_events_max : wire::kRecordBatchEventsMax;
+}
+
 [[nodiscard]] std::unexpected<Refusal> batch_too_large(const HttpLimits& limits) {
-  return refused(Error::message_too_large, "a record batch has at most " + std::to_string(limits.batch_events_max) +
+  return refused(Error::message_too_large, "a record batch has at most " + std::to_string(records_max(limits)) +
                                                " records and " + std::to_string(limits.batch_bytes_max) +
                                                " bytes, decompressed");
 }
 
+[[nodiscard]] std::string record_text(std::int32_t index, const NullableText& why) {
+  return "record " + std::to_string(index) + ": " + why.value_or("");
+}
+
+/// Goes on behind an invalid record, to name the others as well.
 [[nodiscard]] std::expected<wire::PublishView, Refusal> read_records(std::string_view records, const BatchHead& head,
-                                                                     std::string_view partition,
-                                                                     const HttpLimits& limits) {
+                                                                     RecordEvent& event, const HttpLimits& limits) {
   wire::PublishBuilder builder;
   builder.set_producer(head.producer);
   ByteReader in(records);
   Record record;
-  RecordEvent event(partition, limits);
-  for (std::int32_t i = 0; i < head.count; ++i) {
+  std::vector<RecordError> invalid;
+  for (std::int32_t i = 0; i < head.count && invalid.size() < kRecordErrorsMax; ++i) {
     if (!take_record(in, head.base_time_ms, record)) {
       return refused(Error::invalid_record, "record " + std::to_string(i) + " is malformed");
     }
-    if (const auto taken = event.take(record); !taken) {
-      return refused(taken.error().error, "record " + std::to_string(i) + ": " + taken.error().text.value_or(""));
+    auto taken = event.take(record);
+    if (taken) {
+      builder.add(event.view());
+    } else if (taken.error().error == Error::invalid_record) {
+      invalid.push_back({.index = i, .text = std::move(taken.error().text)});
+    } else {
+      taken.error().text = record_text(i, taken.error().text);
+      return std::unexpected(std::move(taken.error()));
     }
-    builder.add(event.view());
+  }
+  if (!invalid.empty()) {
+    std::string text = record_text(invalid.front().index, invalid.front().text);
+    return std::unexpected(
+        Refusal{.error = Error::invalid_record, .text = std::move(text), .records = std::move(invalid)});
   }
   if (!in.rest().empty()) { return refused(Error::invalid_record, "the batch has more records than it says"); }
   auto request = builder.finish();
@@ -123,22 +154,41 @@ bool is_compressed(std::string_view batch) {
          (ByteReader(batch.substr(kBatchCheckedAt)).number<std::uint16_t>() & kCodecBits) != 0;
 }
 
+BatchClaims claims_of(std::string_view batch) {
+  if (batch.size() < kBatchHeadBytes || batch[kBatchVersionAt] != kBatchVersion) { return {}; }
+  const auto count = static_cast<std::uint32_t>(count_in(batch));
+  return {.producer = producer_in(batch).value_or(wire::ProducerBatch{}),
+          .count = count <= wire::kRecordBatchEventsMax ? count : 0};
+}
+
 std::expected<wire::PublishView, Refusal> read_batch(std::string_view batch, std::string_view partition,
-                                                     const HttpLimits& limits, const values::ReserveOutput& reserve) {
-  const auto head = read_head(batch);
+                                                     const HttpLimits& limits, const values::ReserveOutput& reserve,
+                                                     BatchContext context) {
+  auto head = read_head(batch);
   if (!head) { return std::unexpected(head.error()); }
+  head->producer.follows = context.follows;
   const std::string_view records = batch.substr(kBatchHeadBytes);
-  if (std::cmp_greater(head->count, limits.batch_events_max) || records.size() > limits.batch_bytes_max) {
+  if (std::cmp_greater(head->count, records_max(limits)) || records.size() > limits.batch_bytes_max) {
     return batch_too_large(limits);
   }
-  if (head->codec == 0) { return read_records(records, *head, partition, limits); }
+  RecordEvent event(partition, limits, context.copied_ids);
+  if (head->codec == 0) { return read_records(records, *head, event, limits); }
   const values::Compression codec = kCodecs.at(head->codec - 1);
   const auto plain = values::decompress(codec, records, limits.batch_bytes_max, reserve);
-  if (plain) { return read_records(*plain, *head, partition, limits); }
+  if (plain) { return read_records(*plain, *head, event, limits); }
   if (plain.error() == values::DecompressError::too_long) { return batch_too_large(limits); }
   return refused(
       plain.error() == values::DecompressError::no_memory ? Error::not_enough_replicas : Error::invalid_record,
       "the " + std::string(values::name_of(codec)) + " data " + std::string(values::describe(plain.error())));
+}
+
+std::vector<RecordError> records_without_key(const wire::PublishView& batch) {
+  std::vector<RecordError> errors;
+  for (std::uint32_t i = 0; i < batch.event_count() && errors.size() < kRecordErrorsMax; ++i) {
+    if (!batch.key(i).empty() || batch.has_empty_key(i)) { continue; }
+    errors.push_back({.index = static_cast<std::int32_t>(i), .text = "a record of a compacted topic needs a key"});
+  }
+  return errors;
 }
 
 }  // namespace weir::broker::kafka

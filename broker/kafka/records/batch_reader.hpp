@@ -4,8 +4,10 @@
 #include <cstddef>
 #include <expected>
 #include <string_view>
+#include <vector>
 
 #include "broker/kafka/protocol/refusal.hpp"
+#include "broker/kafka/records/record_event.hpp"
 #include "broker/service/limits.hpp"
 #include "values/compression/decompressor.hpp"
 #include "wire/entry.hpp"
@@ -15,9 +17,26 @@ namespace weir::broker::kafka {
 /// Whether reading it means decompressing it.
 [[nodiscard]] bool is_compressed(std::string_view batch);
 
+/// What the head of a batch says, before anything is checked.
+struct BatchClaims {
+  wire::ProducerBatch producer = {};  ///< its id is 0 if the head has none that is valid
+  std::size_t count = 0;              ///< of records; 0 if there are too many
+};
+[[nodiscard]] BatchClaims claims_of(std::string_view batch);
+
+/// What the batch itself does not say.
+struct BatchContext {
+  bool follows = false;  ///< wire::ProducerBatch::follows
+  CopiedIds copied_ids = CopiedIds::unknown;
+};
+
 /// `partition`: values::partition_name. `reserve` is told the total size as decompressed records grow.
 [[nodiscard]] std::expected<wire::PublishView, Refusal> read_batch(std::string_view batch, std::string_view partition,
                                                                    const HttpLimits& limits,
-                                                                   const values::ReserveOutput& reserve);
+                                                                   const values::ReserveOutput& reserve,
+                                                                   BatchContext context = {});
+
+/// The errors for a compacted topic: the records whose key is null.
+[[nodiscard]] std::vector<RecordError> records_without_key(const wire::PublishView& batch);
 
 }  // namespace weir::broker::kafka

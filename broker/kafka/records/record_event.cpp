@@ -6,7 +6,10 @@
 #include <utility>
 
 #include "broker/kafka/records/batch_format.hpp"
+#include "broker/kafka/records/copied_id.hpp"
+#include "broker/service/write/header_limits.hpp"
 #include "broker/service/write/json_check.hpp"
+#include "values/mirror_headers.hpp"
 #include "values/stored_header.hpp"
 #include "values/utf8.hpp"
 
@@ -16,14 +19,6 @@ namespace {
 /// As over HTTP.
 constexpr std::size_t kDeclaredTypeBytesMax = 256;
 constexpr std::string_view kBytesType = "application/octet-stream";
-
-/// Null unless the last header of this name has a value.
-[[nodiscard]] const RecordHeader* last_header(const std::vector<RecordHeader>& headers, std::string_view name) {
-  for (const RecordHeader& header : headers | std::views::reverse) {
-    if (header.name == name) { return header.value.value_or("").empty() ? nullptr : &header; }
-  }
-  return nullptr;
-}
 
 /// `type/subtype`, perhaps with parameters, and nothing that an HTTP header could not have.
 [[nodiscard]] bool is_media_type(std::string_view text) {
@@ -49,47 +44,78 @@ constexpr std::string_view kBytesType = "application/octet-stream";
 
 /// MESSAGE_TOO_LARGE is for values only. Java's producer answers it by splitting the batch by size, so it would send a
 /// small one again and again.
-[[nodiscard]] std::unexpected<Refusal> record_too_large(Error error, const char* what, std::size_t bytes_max) {
-  return refused(error, std::string(what) + " has at most " + std::to_string(bytes_max) + " bytes");
+[[nodiscard]] std::unexpected<Refusal> record_too_large(Error error, const char* what, std::size_t bytes,
+                                                        std::size_t bytes_max) {
+  return refused(
+      error, std::string(what) + " has at most " + std::to_string(bytes_max) + " bytes, not " + std::to_string(bytes));
+}
+
+[[nodiscard]] std::unexpected<Refusal> too_many_headers() {
+  return refused(Error::invalid_record, "a record has at most " + std::to_string(kKeptHeadersMax) +
+                                            " headers, together " + std::to_string(kKeptHeaderBytesMax) + " bytes");
+}
+
+/// Programs copy all headers of an input to what they derive from it. With its input's route, a derived event would
+/// never be mirrored to the clusters that the input has passed.
+[[nodiscard]] bool is_never_stored(std::string_view name) {
+  return name == kCopyHeader || name == values::kMirrorRouteHeader;
 }
 
 }  // namespace
 
+const RecordHeader* last_header(const std::vector<RecordHeader>& headers, std::string_view name) {
+  for (const RecordHeader& header : headers | std::views::reverse) {
+    if (header.name == name) { return header.value.value_or("").empty() ? nullptr : &header; }
+  }
+  return nullptr;
+}
+
 std::expected<void, Refusal> RecordEvent::take(const Record& record) {
   event_.key = record.key.value_or("");
   event_.body = record.value.value_or("");
-  if (event_.key.size() > kKeyBytesMax) { return record_too_large(Error::invalid_record, "a key", kKeyBytesMax); }
+  if (event_.key.size() > kKeyBytesMax) {
+    return record_too_large(Error::invalid_record, "a key", event_.key.size(), kKeyBytesMax);
+  }
   if (event_.body.size() > limits_.event_bytes_max) {
-    return record_too_large(Error::message_too_large, "a value", limits_.event_bytes_max);
+    return record_too_large(Error::message_too_large, "a value", event_.body.size(), limits_.event_bytes_max);
   }
-  if (auto taken = take_headers(record.headers); !taken) { return taken; }
-  if (std::exchange(created_ms_, record.time_ms) != record.time_ms) {
-    created_ = record.time_ms < 0 ? std::string() : std::to_string(record.time_ms);
-  }
-  event_.headers.push_back({.name = values::kCreatedHeader, .value = created_});
-  if (record.key && record.key->empty()) { event_.headers.push_back({.name = values::kEmptyKeyHeader, .value = {}}); }
+  if (record.headers.size() > kRecordHeadersMax) { return too_many_headers(); }
+  if (auto taken = take_id(record); !taken) { return taken; }
+  if (auto taken = take_headers(record); !taken) { return taken; }
   const RecordHeader* const declared = last_header(record.headers, kContentTypeHeader);
   event_.content_type = record.value ? content_type(declared == nullptr ? "" : *declared->value) : wire::kTombstoneType;
   return {};
 }
 
-std::expected<void, Refusal> RecordEvent::take_headers(const std::vector<RecordHeader>& headers) {
-  const RecordHeader* const id = last_header(headers, kIdHeader);
-  const RecordHeader* const source = last_header(headers, kSourceHeader);
+std::expected<void, Refusal> RecordEvent::take_id(const Record& record) {
+  ignores_id_ = copied_ids_ != CopiedIds::keep && CopyMark::is_on(record);
+  if (ignores_id_ && copied_ids_ == CopiedIds::unknown) {
+    return std::unexpected(Refusal{.error = Error::leader_not_available, .needs_topic = true});
+  }
+  const RecordHeader* const id = ignores_id_ ? nullptr : last_header(record.headers, kIdHeader);
+  const RecordHeader* const source = ignores_id_ ? nullptr : last_header(record.headers, kSourceHeader);
   event_.id = id == nullptr ? std::string_view() : *id->value;
   event_.source = source == nullptr ? std::string_view() : *source->value;
-  if (event_.id.size() > limits_.id_bytes_max || event_.source.size() > kSourceBytesMax ||
-      !values::is_utf8(event_.id) || !values::is_utf8(event_.source)) {
-    return refused(Error::invalid_record, "weir-id and weir-source are UTF-8, of at most " +
-                                              std::to_string(limits_.id_bytes_max) + " and " +
-                                              std::to_string(kSourceBytesMax) + " bytes");
+  if (event_.id.size() <= limits_.id_bytes_max && event_.source.size() <= kSourceBytesMax &&
+      values::is_utf8(event_.id) && values::is_utf8(event_.source)) {
+    return {};
   }
+  return refused(Error::invalid_record, "weir-id and weir-source are UTF-8, of at most " +
+                                            std::to_string(limits_.id_bytes_max) + " and " +
+                                            std::to_string(kSourceBytesMax) + " bytes");
+}
+
+/// Of a record whose id is ignored, no `weir-id` is stored: the next fetch would make it an id again.
+std::expected<void, Refusal> RecordEvent::take_headers(const Record& record) {
+  const RecordHeader* const id = last_header(record.headers, kIdHeader);
+  const RecordHeader* const source = last_header(record.headers, kSourceHeader);
   event_.headers.clear();
   names_.clear();
   std::size_t bytes = 0;
-  for (const RecordHeader& header : headers) {
-    if (&header == id || &header == source) { continue; }
+  for (const RecordHeader& header : record.headers) {
     std::string_view name = header.name;
+    const bool is_of_id = ignores_id_ ? name == kIdHeader || name == kSourceHeader : &header == id || &header == source;
+    if (is_of_id || is_never_stored(name)) { continue; }
     bytes += name.size() + header.value.value_or("").size();
     if (!header.value || name.starts_with('$')) {
       const auto kind = header.value ? values::HeaderKind::with_value : values::HeaderKind::null;
@@ -97,9 +123,14 @@ std::expected<void, Refusal> RecordEvent::take_headers(const std::vector<RecordH
     }
     event_.headers.push_back({.name = name, .value = header.value.value_or("")});
   }
-  if (event_.headers.size() <= kKeptHeadersMax && bytes <= kKeptHeaderBytesMax) { return {}; }
-  return refused(Error::invalid_record, "a record has at most " + std::to_string(kKeptHeadersMax) +
-                                            " headers, together " + std::to_string(kKeptHeaderBytesMax) + " bytes");
+  const bool surely_fits = event_.headers.size() <= kKeptHeadersMax && bytes <= kKeptHeaderBytesMax;
+  if (std::exchange(created_ms_, record.time_ms) != record.time_ms) {
+    created_ = record.time_ms < 0 ? std::string() : std::to_string(record.time_ms);
+  }
+  event_.headers.push_back({.name = values::kCreatedHeader, .value = created_});
+  if (record.key && record.key->empty()) { event_.headers.push_back({.name = values::kEmptyKeyHeader, .value = {}}); }
+  if (surely_fits || check_header_room(event_.headers)) { return {}; }
+  return too_many_headers();
 }
 
 /// Readers put a payload of a JSON type into their own JSON unchecked, so a declared type must not lie about that.

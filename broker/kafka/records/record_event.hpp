@@ -1,4 +1,5 @@
-// How a record becomes an event, and an event a record (docs/design/kafka.md#records). No byte changes either way.
+// How a record becomes an event, and an event a record (docs/design/kafka.md#records). Only weir's own headers may
+// change on the way.
 // An object belongs to one thread at a time.
 #pragma once
 
@@ -33,25 +34,41 @@ struct Record {
   friend bool operator==(const Record&, const Record&) = default;
 };
 
-/// Those that are stored, and the id and the source.
-inline constexpr std::size_t kRecordHeadersMax = kKeptHeadersMax + 2;
+/// Leaves room for all that do not count towards kKeptHeadersMax, such as the id and the source.
+inline constexpr std::size_t kRecordHeadersMax = 2 * kKeptHeadersMax;
+
+/// Null unless the last header of this name has a value.
+[[nodiscard]] const RecordHeader* last_header(const std::vector<RecordHeader>& headers, std::string_view name);
+
+/// What a topic does with an id that a program has copied from a fetched record.
+enum class CopiedIds : std::uint8_t {
+  unknown = 0,  ///< the topic was not looked up: Refusal::needs_topic
+  ignore = 1,
+  keep = 2,
+};
 
 /// Turns the records of one batch into events, one at a time.
 class RecordEvent {
  public:
-  /// Both outlive this object.
-  RecordEvent(std::string_view partition, const HttpLimits& limits) : limits_(limits) { event_.topic = partition; }
+  /// The first two outlive this object.
+  RecordEvent(std::string_view partition, const HttpLimits& limits, CopiedIds copied_ids)
+      : limits_(limits), copied_ids_(copied_ids) {
+    event_.topic = partition;
+  }
 
   [[nodiscard]] std::expected<void, Refusal> take(const Record& record);
   /// Valid until the next take(), and as long as the record is.
   [[nodiscard]] const wire::EventView& view() const { return event_; }
 
  private:
-  [[nodiscard]] std::expected<void, Refusal> take_headers(const std::vector<RecordHeader>& headers);
+  [[nodiscard]] std::expected<void, Refusal> take_id(const Record& record);
+  [[nodiscard]] std::expected<void, Refusal> take_headers(const Record& record);
   [[nodiscard]] std::string_view content_type(std::string_view declared) const;
 
   const HttpLimits& limits_;
+  CopiedIds copied_ids_;
   wire::EventView event_;
+  bool ignores_id_ = false;  ///< of this record
   std::int64_t created_ms_ = -1;
   std::string created_;            ///< that as text
   std::deque<std::string> names_;  ///< of headers that are stored under another name

@@ -89,6 +89,9 @@ void add_settings(CLI::App& verb, TopicOptions& options) {
       "forever, even when its event is gone");
   add("--partitions", options.settings.partitions,
       "How many partitions Kafka's clients see, each with offsets of its own: 1 to 1000; it never falls");
+  add("--copied-ids", options.settings.copied_ids,
+      "keep: an id that a Kafka client has copied with a record's headers counts, as one-to-one copies need; or "
+      "ignore");
   add("--lines", options.settings.lines,
       "How to read lines and JSON arrays that other programs send: data if each is a payload of its own");
   verb.add_option(

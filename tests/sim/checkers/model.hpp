@@ -49,7 +49,7 @@ class Model {
         groups_(groups),
         coverage_(coverage),
         schedule_(verdict, coverage),
-        producers_(coverage),
+        producers_(verdict, coverage),
         consumers_(verdict, coverage),
         predictions_(verdict) {}
 

@@ -50,7 +50,7 @@ wire::Outcome Model::apply_record_batch(const wire::PublishView& entry, const wi
   }
   const bool is_idempotent = request.producer->id != 0;
   if (auto outcome =
-          is_idempotent ? producers_.decide(*request.producer, partition, request.event_count) : std::nullopt) {
+          is_idempotent ? producers_.decide(*request.producer, partition, request.event_count, level_) : std::nullopt) {
     return *outcome;
   }
   for (std::uint32_t i = 0; i < request.event_count && settings_of(partition).back().compact == true; ++i) {

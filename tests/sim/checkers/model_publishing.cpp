@@ -56,7 +56,7 @@ std::vector<std::uint64_t> Model::apply(const wire::PublishView& entry, const wi
     return {};
   }
   if (!accepts(entry, request)) { return {}; }
-  const bool may_repeat = !key.empty() || (request.producer && producers_.has_lost_row(request.producer->id));
+  const bool may_repeat = !key.empty() || (request.producer && producers_.has_lost_track(request.producer->id));
   BatchAnswer answer{.index = applied_index_, .positions = {}};
   for (std::uint32_t i = 0; i < request.event_count; ++i) {
     const wire::EventView event = entry.event(request.first_event + i);

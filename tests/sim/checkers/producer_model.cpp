@@ -5,6 +5,7 @@
 #include <span>
 
 #include "tests/sim/checkers/model_event.hpp"
+#include "tests/sim/checkers/predictions.hpp"
 
 namespace weir::sim {
 namespace {
@@ -21,17 +22,17 @@ std::uint64_t ProducerModel::new_id(std::uint64_t time_ms) {
 }
 
 std::optional<wire::Outcome> ProducerModel::decide(const wire::ProducerBatch& batch, const std::string& partition,
-                                                   std::uint32_t count) {
-  const auto known = rows_.find({batch.id, partition});
-  std::uint32_t next = 0;
-  if (known == rows_.end()) {
-    if (batch.sequence != 0 && batch.id <= expired_to_) {
-      return wire::refusal(wire::RefusalKind::unknown_producer, {});
-    }
-  } else if (batch.epoch < known->second.epoch) {
+                                                   std::uint32_t count, wire::Level level) {
+  const Key key{batch.id, partition};
+  if (is_forgotten(batch, partition)) { lost_track_.insert(batch.id); }
+  const auto known = rows_.find(key);
+  if (known == rows_.end()) { return decide_without_row(batch, key, level); }
+  if (batch.epoch < known->second.epoch) {
     ++coverage_.old_epochs;
     return wire::refusal(wire::RefusalKind::old_epoch, {});
-  } else if (batch.epoch == known->second.epoch && !(known->second.is_of_removed_topic && batch.sequence == 0)) {
+  }
+  std::uint32_t next = 0;
+  if (batch.epoch == known->second.epoch && !(known->second.is_of_removed_topic && batch.sequence == 0)) {
     const std::vector<Batch>& batches = known->second.batches;
     for (const Batch& earlier : batches | std::views::reverse | std::views::take(kBatchesRecognised)) {
       if (earlier.sequence != batch.sequence || earlier.count != count) { continue; }
@@ -41,13 +42,36 @@ std::optional<wire::Outcome> ProducerModel::decide(const wire::ProducerBatch& ba
     next = batches.back().sequence + batches.back().count;
   }
   if (batch.sequence == next) {
-    if (known != rows_.end() && known->second.is_of_removed_topic && batch.epoch == known->second.epoch) {
-      with_lost_rows_.insert(batch.id);
-    }
+    if (known->second.is_of_removed_topic && batch.epoch == known->second.epoch) { lost_track_.insert(batch.id); }
     return std::nullopt;
   }
   ++coverage_.batches_out_of_order;
   return wire::refusal(wire::RefusalKind::out_of_sequence, {});
+}
+
+/// Members cannot tell whether a forgotten producer has left a batch out. The model can.
+std::optional<wire::Outcome> ProducerModel::decide_without_row(const wire::ProducerBatch& batch, const Key& key,
+                                                               wire::Level level) {
+  if (batch.sequence == 0) { return std::nullopt; }
+  if (batch.id > expired_to_) {
+    ++coverage_.batches_out_of_order;
+    return wire::refusal(wire::RefusalKind::out_of_sequence, {});
+  }
+  if (level < wire::Level::producer_resume || batch.follows) {
+    return wire::refusal(wire::RefusalKind::unknown_producer, {});
+  }
+  ++coverage_.resumed_producers;
+  const auto forgotten = forgotten_at_.find(key);
+  const bool is_next = forgotten != forgotten_at_.end() && forgotten->second == Progress(batch.epoch, batch.sequence);
+  if (!is_next && !has_lost_track(batch.id)) {
+    verdict_.fail(text_of_request(batch, key.second) + " is stored, although an earlier one is missing");
+  }
+  return std::nullopt;
+}
+
+bool ProducerModel::is_forgotten(const wire::ProducerBatch& batch, const std::string& partition) const {
+  const auto forgotten = forgotten_at_.find({batch.id, partition});
+  return forgotten != forgotten_at_.end() && Progress(batch.epoch, batch.sequence) < forgotten->second;
 }
 
 void ProducerModel::stored(const wire::ProducerBatch& batch, const std::string& partition,
@@ -75,7 +99,8 @@ void ProducerModel::remove_topic(const std::string& topic) {
 void ProducerModel::end_entry(std::uint64_t time_ms) {
   coverage_.forgotten_producers += std::erase_if(rows_, [this, time_ms](const auto& row) {
     if (row.second.used_ms + kDayMs >= time_ms) { return false; }
-    with_lost_rows_.insert(row.first.first);
+    const Batch& last = row.second.batches.back();
+    forgotten_at_[row.first] = {row.second.epoch, last.sequence + last.count};
     expired_to_ = std::max(expired_to_, row.first.first);
     return true;
   });

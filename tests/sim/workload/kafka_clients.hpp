@@ -1,11 +1,12 @@
-// The Kafka clients of a run: two producers, and a group of dynamic and static consumers. After the healing, the group
-// must settle. Then its members fall silent, and their sessions must end. One thread.
+// The Kafka clients of a run: three producers, and a group of dynamic and static consumers. After the healing, the
+// group must settle. Then its members fall silent, and their sessions must end. One thread.
 #pragma once
 
 #include <deque>
 #include <string>
 
 #include "tests/sim/workload/consumer.hpp"
+#include "tests/sim/workload/plain_producer.hpp"
 #include "tests/sim/workload/producer.hpp"
 
 namespace weir::sim {
@@ -15,6 +16,8 @@ class KafkaClients {
   KafkaClients(World& world, Dice dice);
 
   void start();
+  /// A few times during the faults, a day passes at once. So the producers are forgotten, some with batches in flight.
+  void add_quiet_days(Dice dice);
   void heal();
   /// The producers finish their batches.
   void retire();
@@ -28,6 +31,7 @@ class KafkaClients {
 
   World& world_;
   std::deque<Producer> producers_;
+  PlainProducer plain_producer_;
   std::deque<Consumer> consumers_;
   bool has_settled_ = false;
 };

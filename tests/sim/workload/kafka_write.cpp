@@ -8,7 +8,18 @@
 namespace weir::sim {
 namespace {
 
-constexpr std::uint32_t kKafkaWriteTimeoutMs = 1'500;
+/// What the node calls. `text` is that of the request in Predictions.
+[[nodiscard]] OutcomeHandler with_prediction(World& world, std::string text, OutcomeHandler done) {
+  auto check = [&world, begun_at = world.checkers->model.applied_index(), text = std::move(text),
+                done = std::move(done)](const wire::Outcome& outcome) {
+    world.history.note(text, outcome.index());
+    world.checkers->model.predictions().check(begun_at, text, outcome);
+    if (done) { done(outcome); }
+  };
+  return [&world, check = std::move(check)](const wire::Outcome& outcome) {
+    world.timeline.after(0, [check, outcome] { check(outcome); });
+  };
+}
 
 }  // namespace
 
@@ -17,23 +28,49 @@ SimNode* draw_ready_node(World& world, Dice& dice) {
   return node.ready() ? &node : nullptr;
 }
 
-void write_checked(World& world, SimNode& node, broker::WriteRequest request, std::string text, OutcomeHandler done) {
-  auto check = [&world, begun_at = world.checkers->model.applied_index(), text = std::move(text),
-                done = std::move(done)](const wire::Outcome& outcome) {
-    world.history.note(text, outcome.index());
-    world.checkers->model.predictions().check(begun_at, text, outcome);
-    if (done) { done(outcome); }
-  };
-  node.later(0, [&world, &node, request = std::move(request), check = std::move(check)]() mutable {
-    node.node().write(std::move(request), kKafkaWriteTimeoutMs,
-                      [&world, check = std::move(check)](const wire::Outcome& outcome) {
-                        world.timeline.after(0, [check, outcome] { check(outcome); });
-                      });
+void write_checked(World& world, SimNode& node, const wire::KafkaChange& change, OutcomeHandler done) {
+  node.later(0, [&node, change, check = with_prediction(world, text_of_request(change), std::move(done))] {
+    node.node().write(change, kKafkaWriteTimeoutMs, check);
   });
 }
 
-void write_checked(World& world, SimNode& node, const wire::KafkaChange& change, OutcomeHandler done) {
-  write_checked(world, node, change, text_of_request(change), std::move(done));
+KafkaConnection::KafkaConnection(SimNode& to) : node(&to), boot(to.boot()) {}
+
+bool KafkaConnection::is_up() const {
+  return node->running() && node->boot() == boot;
+}
+
+void KafkaConnection::note(const wire::Outcome& outcome) {
+  using enum wire::RefusalKind;
+  const auto* const refused = std::get_if<wire::Refused>(&outcome);
+  if (refused == nullptr) { return; }
+  is_closing =
+      is_closing || refused->kind == no_leader || refused->kind == outcome_unknown || refused->kind == draining;
+}
+
+std::optional<KafkaConnection> draw_connection(World& world, Dice& dice) {
+  SimNode* node = draw_ready_node(world, dice);
+  for (const auto& each : world.nodes) {
+    const bool leads = each->running() && each->raft_status().role == raft::Role::leader;
+    if (leads && dice.chance(1, 2) && each->ready()) { node = each.get(); }
+  }
+  return node == nullptr ? std::nullopt : std::optional(KafkaConnection(*node));
+}
+
+void produce_checked(World& world, const KafkaConnection& connection, const wire::ProducerBatch& producer,
+                     const std::string& partition, std::span<const RequestEvent> records, std::uint32_t timeout_ms,
+                     OutcomeHandler done) {
+  wire::PublishBuilder builder;
+  builder.set_producer(producer);
+  for (const RequestEvent& record : records) {
+    builder.add({.topic = partition, .id = record.id, .key = key_for(record.body), .body = record.body});
+  }
+  SimNode& node = *connection.node;
+  node.later(0, [&node, pipeline = connection.pipeline, timeout_ms,
+                 batch = wire::PublishView::verify(builder.finish().value()).value(),
+                 check = with_prediction(world, text_of_request(producer, partition), std::move(done))] {
+    node.node().produce(pipeline, batch, timeout_ms, check);
+  });
 }
 
 }  // namespace weir::sim

@@ -6,7 +6,6 @@
 
 #include "tests/sim/checkers/checkers.hpp"
 #include "tests/sim/sim_node.hpp"
-#include "tests/sim/workload/kafka_write.hpp"
 
 namespace weir::sim {
 namespace {
@@ -38,15 +37,21 @@ void Producer::step() {
     for (std::size_t left = dice_.between(1, kBatchesInFlightMax); left > 0; --left) { add_batch(partition); }
   }
   if (!is_retired_ && dice_.chance(1, 100)) { truncate(partition); }
-  SimNode* node = draw_ready_node(world_, dice_);
-  if (node != nullptr && !batches_.empty() && dice_.chance(1, 8)) {
-    send(batches_[batches_.size() - 1 - dice_.below(std::min<std::size_t>(batches_.size(), 12))], *node);
+  if (!batches_.empty() && dice_.chance(1, 8)) {
+    send_again(batches_[batches_.size() - 1 - dice_.below(std::min<std::size_t>(batches_.size(), 12))]);
   }
+  const bool is_open = link_ && link_->connection.is_up() && !link_->connection.is_closing;
+  if (!is_open || dice_.chance(1, 16)) { connect(); }
+  if (!link_) { return; }
+  for (Partition& each : partitions_ | std::views::values) { send_window(each); }
+}
+
+/// The batches that are in flight on the old connection may still be stored, but their responses are lost.
+void Producer::connect() {
+  auto connection = draw_connection(world_, dice_);
+  link_ = connection ? std::make_shared<Link>(Link{.connection = *std::move(connection)}) : nullptr;
   for (const Partition& each : partitions_ | std::views::values) {
-    for (Batch* const batch : each.window) {
-      if (dice_.chance(1, 8)) { node = draw_ready_node(world_, dice_); }
-      if (node != nullptr && !batch->is_acked) { send(*batch, *node); }
-    }
+    for (Batch* const batch : each.window) { batch->is_in_flight = false; }
   }
 }
 
@@ -90,45 +95,64 @@ void Producer::add_record(Batch& batch) {
   batch.records.push_back({.topic = topic_, .id = dice_.chance(1, 4) ? body : std::string(), .body = body});
 }
 
-void Producer::send(Batch& batch, SimNode& node) {
-  if (batch.sent_to != nullptr && batch.sent_to->running() && batch.sent_to->boot() == batch.boot) { return; }
-  batch.sent_to = &node;
-  batch.boot = node.boot();
-  wire::PublishBuilder builder;
-  for (const RequestEvent& record : batch.records) {
-    builder.add({.topic = batch.partition, .id = record.id, .key = key_for(record.body), .body = record.body});
+/// The client learns of a refusal only after it has sent the batches behind it.
+void Producer::send_window(Partition& partition) {
+  if (partition.is_draining && std::ranges::any_of(partition.window, &Batch::is_in_flight)) { return; }
+  partition.is_draining = false;
+  for (Batch* const batch : partition.window) {
+    if (!batch->is_acked && !batch->is_in_flight && !send(*batch)) { partition.is_draining = true; }
   }
-  builder.set_producer(batch.producer);
-  write_checked(world_, node, broker::to_write_request(builder.finish().value()).value(),
-                text_of_request(batch.producer, batch.partition),
-                [this, &batch, was_first = is_first(batch)](const wire::Outcome& outcome) {
-                  answered(batch, was_first, outcome);
-                });
 }
 
-bool Producer::is_first(const Batch& batch) const {
-  const auto known = partitions_.find(batch.partition);
-  return known != partitions_.end() && !known->second.window.empty() && known->second.window.front() == &batch;
+bool Producer::send(Batch& batch) {
+  const broker::UnconfirmedBatches::Ticket ticket = link_->unconfirmed.arrived(batch.producer, batch.partition);
+  if (!is_retired_ && dice_.chance(1, 12)) {
+    link_->unconfirmed.refused(ticket);  // as for want of memory
+    return false;
+  }
+  batch.is_in_flight = true;
+  wire::ProducerBatch producer = batch.producer;
+  producer.follows = ticket.follows;
+  produce_checked(world_, link_->connection, producer, batch.partition, batch.records, kKafkaWriteTimeoutMs,
+                  [this, &batch, link = link_, ticket](const wire::Outcome& outcome) {
+                    link->connection.note(outcome);
+                    const bool is_early = link->unconfirmed.answered(ticket, outcome);
+                    if (link == link_) { answered(batch, outcome, is_early); }
+                  });
+  return true;
 }
 
-void Producer::answered(Batch& batch, bool was_first, const wire::Outcome& outcome) {
-  batch.sent_to = nullptr;
-  if (const auto* const published = std::get_if<wire::Published>(&outcome)) {
-    if (batch.is_acked || (!is_retired_ && dice_.chance(1, 10))) { return; }  // the response is lost
+void Producer::send_again(const Batch& batch) {
+  if (!batch.is_acked || world_.checkers->model.producers().is_forgotten(batch.producer, batch.partition)) { return; }
+  const auto connection = draw_connection(world_, dice_);
+  if (!connection) { return; }
+  produce_checked(world_, *connection, batch.producer, batch.partition, batch.records, kKafkaWriteTimeoutMs, nullptr);
+}
+
+void Producer::answered(Batch& batch, const wire::Outcome& outcome, bool is_early) {
+  const auto* const published = std::get_if<wire::Published>(&outcome);
+  if (published != nullptr && !is_retired_ && dice_.chance(1, 16)) { return connect(); }
+  batch.is_in_flight = false;
+  if (published != nullptr) {
     batch.is_acked = true;
     if (!published->results.empty()) { batch.offset = published->results.front().offset; }
-    std::deque<Batch*>& window = partitions_[batch.partition].window;
-    while (!window.empty() && window.front()->is_acked) { window.pop_front(); }
-    return;
   }
-  if (!was_first || !is_first(batch)) { return; }
-  const wire::RefusalKind kind = std::get<wire::Refused>(outcome).kind;
-  const bool is_stuck = kind == wire::RefusalKind::out_of_sequence || kind == wire::RefusalKind::unknown_producer ||
-                        kind == wire::RefusalKind::old_epoch;
-  if (is_stuck && !world_.checkers->model.producers().has_lost_row(self_.id)) {
-    world_.checkers->verdict.fail(text_of_request(batch.producer, batch.partition) + " is next, and is refused");
+  if (batch.producer.id != self_.id || batch.producer.epoch != self_.epoch) { return; }
+  Partition& partition = partitions_[batch.partition];
+  while (!partition.window.empty() && partition.window.front()->is_acked) { partition.window.pop_front(); }
+  if (published != nullptr) { return; }
+  partition.is_draining = true;
+  if (!is_early) { refused(batch, std::get<wire::Refused>(outcome).kind); }
+}
+
+/// Only below its feature level does the model let a forgotten producer be called unknown.
+void Producer::refused(const Batch& batch, wire::RefusalKind kind) {
+  const bool is_fatal = kind == wire::RefusalKind::out_of_sequence || kind == wire::RefusalKind::old_epoch;
+  if (is_fatal && !world_.checkers->model.producers().has_lost_track(self_.id)) {
+    world_.checkers->verdict.fail(text_of_request(batch.producer, batch.partition) + " gets a fatal error");
   }
-  if (is_stuck || (kind == wire::RefusalKind::no_topic && dice_.chance(1, 4))) {
+  if (is_fatal || kind == wire::RefusalKind::unknown_producer ||
+      (kind == wire::RefusalKind::no_topic && dice_.chance(1, 8))) {
     begin_epoch(self_.id, static_cast<std::uint16_t>(self_.epoch + 1));
   }
 }
@@ -146,7 +170,7 @@ void Producer::finish() const {
   const Model& model = world_.checkers->model;
   std::map<std::tuple<std::uint64_t, std::uint16_t, std::string>, Offset> ends;
   for (const Batch& batch : batches_) {
-    if (!batch.is_acked || batch.has_duplicate || model.producers().has_lost_row(batch.producer.id)) { continue; }
+    if (!batch.is_acked || batch.has_duplicate || model.producers().has_lost_track(batch.producer.id)) { continue; }
     Offset& end = ends[{batch.producer.id, batch.producer.epoch, batch.partition}];
     bool is_right = batch.offset && *batch.offset >= end;
     for (std::size_t i = 0; is_right && i < batch.records.size(); ++i) {

@@ -1,18 +1,22 @@
-// An idempotent Kafka producer. It has up to five batches in flight for each partition of one topic, through any node,
-// and retries each until it is acknowledged. Now and then it gives them all up for a new epoch or a new id, sends an
-// old batch again, or truncates a partition. One thread.
+// An idempotent Kafka producer, and the port's side of its connection. It has up to five batches in flight for each
+// partition of one topic. After an error it waits for all responses, and retries in order. Like librdkafka, it takes
+// OUT_OF_ORDER_SEQUENCE_NUMBER for a fatal error. Now and then it abandons a connection with batches in flight, gives
+// all batches up for a new epoch or a new id, sends an old batch again, or truncates a partition. One thread.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "broker/core/writing/unconfirmed_batches.hpp"
 #include "tests/sim/dice.hpp"
+#include "tests/sim/workload/kafka_write.hpp"
 #include "tests/sim/workload/request.hpp"
 #include "tests/sim/world.hpp"
 
@@ -37,15 +41,19 @@ class Producer {
     wire::ProducerBatch producer;
     std::string partition;
     std::vector<RequestEvent> records = {};
-    bool has_duplicate = false;        ///< a record of an earlier batch
-    const SimNode* sent_to = nullptr;  ///< while it is in flight
-    std::uint64_t boot = 0;            ///< of that node
+    bool has_duplicate = false;  ///< a record of an earlier batch
+    bool is_in_flight = false;   ///< on the present connection
     bool is_acked = false;
     std::optional<Offset> offset = {};  ///< of its first record
   };
   struct Partition {
     std::uint32_t next_sequence = 0;
     std::deque<Batch*> window;  ///< from the oldest batch that is not acknowledged
+    bool is_draining = false;   ///< one of them has failed, and others are still in flight
+  };
+  struct Link {
+    KafkaConnection connection;
+    broker::UnconfirmedBatches unconfirmed = {};
   };
 
   void step();
@@ -53,10 +61,15 @@ class Producer {
   void begin_epoch(std::uint64_t id, std::uint16_t epoch);
   void add_batch(const std::string& partition);
   void add_record(Batch& batch);
-  void send(Batch& batch, SimNode& node);
-  /// `was_first`: all earlier batches of its partition were acknowledged when it was sent.
-  void answered(Batch& batch, bool was_first, const wire::Outcome& outcome);
-  [[nodiscard]] bool is_first(const Batch& batch) const;
+  void connect();
+  void send_window(Partition& partition);
+  /// False: the port has refused it.
+  [[nodiscard]] bool send(Batch& batch);
+  /// As if it had been on its way for long.
+  void send_again(const Batch& batch);
+  /// `is_early`: the port says that it follows a missing batch.
+  void answered(Batch& batch, const wire::Outcome& outcome, bool is_early);
+  void refused(const Batch& batch, wire::RefusalKind kind);
   void truncate(const std::string& partition);
 
   World& world_;
@@ -67,6 +80,7 @@ class Producer {
   std::vector<std::uint64_t> ids_;
   std::deque<Batch> batches_;  ///< all, oldest first
   std::map<std::string, Partition> partitions_;
+  std::shared_ptr<Link> link_;  ///< null while it has no connection
   bool is_retired_ = false;
 };
 

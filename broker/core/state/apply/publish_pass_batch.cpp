@@ -135,7 +135,8 @@ std::optional<wire::Outcome> PublishPass::check_batch() {
   if (request.producer->id != 0) {
     const auto id = topics_.find(name);
     const auto partition = id ? std::optional(producers_partition(topics_, *id)) : std::nullopt;
-    const auto earlier = tables_.kafka.producers.check(*request.producer, request.event_count, partition);
+    const auto earlier =
+        tables_.kafka.producers.check(*request.producer, request.event_count, partition, state_.level());
     if (!earlier) { return refuse(earlier.error()); }
     if (*earlier != nullptr) { return repeat_batch(**earlier, values::split_partition(name).number); }
   }

@@ -290,6 +290,11 @@ void StateMachine::remove_replays(std::string_view group) {
 }
 
 void StateMachine::raise_level(wire::Level level) {
+  // Below Level::kafka there was no Kafka port, and so no program that relies on its copies being deduplicated.
+  if (this->level() >= wire::Level::kafka && this->level() < wire::Level::copied_ids &&
+      level >= wire::Level::copied_ids) {
+    tables_.topics.keep_copied_ids();
+  }
   tables_.levels.raise(level, applied_index_);
   tables_.groups.raise(level);
   if (level_since(wire::Level::dated_losses) == applied_index_) {

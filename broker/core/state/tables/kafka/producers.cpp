@@ -36,7 +36,8 @@ std::uint64_t Producers::new_id(std::uint64_t time_ms) {
 
 std::expected<const Producers::Batch*, wire::Refused> Producers::check(const wire::ProducerBatch& batch,
                                                                        std::uint32_t count,
-                                                                       std::optional<Partition> partition) const {
+                                                                       std::optional<Partition> partition,
+                                                                       wire::Level level) const {
   const Row* const row = partition ? table_.find(Key{batch.id, partition->id}) : nullptr;
   if (row != nullptr && batch.epoch < row->epoch) {
     return std::unexpected(wire::refusal(wire::RefusalKind::old_epoch, "the producer has a later epoch"));
@@ -44,6 +45,7 @@ std::expected<const Producers::Batch*, wire::Refused> Producers::check(const wir
   if (row == nullptr || batch.epoch > row->epoch) {
     if (batch.sequence == 0) { return nullptr; }
     if (row != nullptr || batch.id > forgotten_to_) { return out_of_sequence(batch, 0); }
+    if (level >= wire::Level::producer_resume && !batch.follows) { return nullptr; }
     return std::unexpected(
         wire::refusal(wire::RefusalKind::unknown_producer, "the producer was idle for long, and is forgotten"));
   }

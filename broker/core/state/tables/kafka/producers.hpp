@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/core/state/saving/saved_table.hpp"
+#include "wire/level.hpp"
 #include "wire/outcome.hpp"
 
 namespace weir::broker {
@@ -56,7 +57,8 @@ class Producers {
   /// The refusal, or the batch if it was stored before, or null if it is to be stored. `partition` is empty while it
   /// has never had an event.
   [[nodiscard]] std::expected<const Batch*, wire::Refused> check(const wire::ProducerBatch& batch, std::uint32_t count,
-                                                                 std::optional<Partition> partition) const;
+                                                                 std::optional<Partition> partition,
+                                                                 wire::Level level) const;
   /// Requires that check() returned null.
   void stored(const wire::ProducerBatch& producer, Partition partition, const Batch& batch, std::uint64_t time_ms);
   /// Forgets a few of the rows whose time is over.

@@ -28,6 +28,7 @@ namespace {
   }
   wire::TopicSettings settings = wire::TopicSettings::from(all);
   settings.compact = own.compact ? own.compact : defaults.compact;
+  settings.keeps_copied_ids = own.keeps_copied_ids ? own.keeps_copied_ids : defaults.keeps_copied_ids;
   return settings;
 }
 

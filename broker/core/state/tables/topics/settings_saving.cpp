@@ -9,6 +9,8 @@ namespace {
 
 /// The flags of senders share a byte with the form of their lines.
 constexpr unsigned kSenderFlagsShift = 4;
+/// `keeps_copied_ids` shares one with `compact`. It is never set below its level, so older versions are unchanged.
+constexpr unsigned kCopiedIdsShift = 2;
 
 }  // namespace
 
@@ -25,7 +27,8 @@ void save_settings(ImageWriter& image, const wire::TopicSettings& settings) {
     image.number(std::to_underlying(setting.kind));
     image.number(setting.value);
   }
-  image.number(compact_number(settings.compact));
+  image.number(static_cast<std::uint8_t>(compact_number(settings.compact) |
+                                         (unsigned{compact_number(settings.keeps_copied_ids)} << kCopiedIdsShift)));
 }
 
 void save_settings(ImageWriter& image, const wire::SenderSettings& settings) {
@@ -46,7 +49,9 @@ std::optional<wire::TopicSettings> restore_topic_settings(ImageReader& image) {
     }
   }
   wire::TopicSettings settings = wire::TopicSettings::from(all);
-  settings.compact = compact_of(image.u8());
+  const unsigned switches = image.u8();
+  settings.compact = compact_of(switches % (1U << kCopiedIdsShift));
+  settings.keeps_copied_ids = compact_of(switches >> kCopiedIdsShift);
   return settings;
 }
 

@@ -9,7 +9,7 @@
 
 namespace weir::broker {
 
-/// 0 not set, 1 off, 2 on.
+/// For `compact`, and settings like it: 0 not set, 1 off, 2 on.
 [[nodiscard]] std::uint8_t compact_number(std::optional<bool> compact);
 [[nodiscard]] std::optional<bool> compact_of(unsigned number);
 

@@ -20,6 +20,7 @@ constexpr unsigned kCompactIsInherited = 16;
 /// For Topic::inherited.
 [[nodiscard]] std::uint8_t inherited_of(const wire::TopicSettings& own, const wire::TopicSettings& in_force) {
   unsigned bits = own.compact == in_force.compact ? 0 : kCompactIsInherited;
+  bits |= own.keeps_copied_ids == in_force.keeps_copied_ids ? 0 : kCopiedIdsAreInherited;
   for (std::size_t i = 0; i < own.in_order().size(); ++i) {
     bits |= own.in_order()[i] == in_force.in_order()[i] ? 0 : 1U << i;
   }
@@ -39,6 +40,7 @@ wire::TopicSettings Topic::own_settings() const {
   }
   wire::TopicSettings own = wire::TopicSettings::from(all);
   if ((inherited & kCompactIsInherited) == 0) { own.compact = settings.compact; }
+  if ((inherited & kCopiedIdsAreInherited) == 0) { own.keeps_copied_ids = settings.keeps_copied_ids; }
   return own;
 }
 
@@ -244,7 +246,20 @@ void Topics::set_partitions(TopicId topic, std::uint16_t partitions) {
   count_settings(topics_[topic.value], 1);
 }
 
+/// No rule changes, and a state that is being saved meanwhile has a version without this setting.
+bool Topics::go_on_keeping_copied_ids(std::size_t& looks) {
+  for (; without_copied_ids_ > 0 && looks > 0; --looks) {
+    Topic& topic = topics_[--without_copied_ids_];
+    if (topic.removed || is_internal(topic.name)) { continue; }
+    count_settings(topic, ~std::uint64_t{0});
+    topic.settings.keeps_copied_ids = true;
+    count_settings(topic, 1);
+  }
+  return without_copied_ids_ == 0;
+}
+
 bool Topics::follow_defaults(When when, std::size_t looks, const std::function<void(TopicId)>& forever_ended) {
+  if (!go_on_keeping_copied_ids(looks)) { return false; }
   for (; !unfollowed_.empty(); unfollowed_.pop_back()) {
     auto& [prefix, next] = unfollowed_.back();
     for (auto each = by_name_.lower_bound(next); each != by_name_.end() && each->first.starts_with(prefix); ++each) {
@@ -335,6 +350,7 @@ void Topics::count_settings(const Topic& topic, std::uint64_t more) {
   has_holes_ = has_holes_ || topic.has_holes;
   std::array<std::uint64_t, 9> numbers{(topic.removed ? 1U : 0U) | (unsigned{topic.inherited} << 1U) |
                                        (unsigned{compact_number(topic.settings.compact)} << 8U) |
+                                       (unsigned{compact_number(topic.settings.keeps_copied_ids)} << 10U) |
                                        ((topic.partitions - 1U) << 16U)};
   std::size_t next = 1;
   for (const auto& setting : topic.settings.in_order()) {

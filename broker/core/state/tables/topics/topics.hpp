@@ -27,6 +27,8 @@
 
 namespace weir::broker {
 
+inline constexpr unsigned kCopiedIdsAreInherited = 32;
+
 struct Topic {
   std::string name;
   std::uint64_t last_time_ms = 0;  ///< of the last event; 0 = none since the topic was created
@@ -37,7 +39,8 @@ struct Topic {
   Position removed_to;
   wire::TopicSettings settings;  ///< in force: its own, and those from defaults
   bool removed = false;
-  /// Which of the settings are not its own: a bit for each of in_order(), then one for `compact`.
+  /// Which of the settings are not its own: a bit for each of in_order(), then one for `compact`, and
+  /// kCopiedIdsAreInherited.
   std::uint8_t inherited = 0;
   bool has_holes = false;        ///< it is or was compacted, so offsets may be missing
   std::uint16_t partitions = 1;  ///< a later partition is a Topic of its own from its first event on, and says 1
@@ -166,6 +169,8 @@ class Topics {
   TopicId find_or_create(std::string_view name, raft::Index index);
   /// Does what a TOPIC entry asks.
   wire::Outcome change(const wire::TopicChange& asked, When when);
+  /// All topics that exist now are to keep copied ids. follow_defaults() carries that out.
+  void keep_copied_ids() { without_copied_ids_ = topics_.size(); }
   /// Gives topics the defaults that change() has set for their patterns. Calls `forever_ended` for each that no longer
   /// remembers ids forever. False: `looks` did not suffice.
   [[nodiscard]] bool follow_defaults(When when, std::size_t looks, const std::function<void(TopicId)>& forever_ended);
@@ -225,7 +230,9 @@ class Topics {
                          wire::TopicWhat what, When when);
   void set_partitions(TopicId topic, std::uint16_t partitions);
   wire::TopicChanged remove(TopicId topic, When when);
-  /// The only function that changes settings or presence, and with them what is counted over all topics.
+  /// False: `looks` did not suffice.
+  [[nodiscard]] bool go_on_keeping_copied_ids(std::size_t& looks);
+  /// Besides that, the only function that changes settings or presence, and with them what is counted over all topics.
   void amend(TopicId topic, const wire::TopicSettings& own, Presence presence, When when);
   void count_settings(const Topic& topic, std::uint64_t more);
   /// Call these before and after a change of what a topic has lost.
@@ -260,7 +267,8 @@ class Topics {
     std::string next;
   };
   std::vector<Unfollowed> unfollowed_;
-  std::size_t name_bytes_ = 0;  ///< of all topics
+  std::size_t without_copied_ids_ = 0;  ///< likewise: the topics before this one have yet to get that setting
+  std::size_t name_bytes_ = 0;          ///< of all topics
   RuleHistory history_;
   bool has_totals_ = true;  ///< false while a state is restored that has no Topic::bytes and last_position
   std::optional<Saving> saving_;

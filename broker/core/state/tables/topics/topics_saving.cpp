@@ -45,7 +45,7 @@ constexpr unsigned kCompactShift = 5;
 constexpr unsigned kHasHoles = 128;
 
 void save_compaction(const Topic& topic, ImageWriter& image) {
-  image.number(static_cast<std::uint8_t>(topic.inherited |
+  image.number(static_cast<std::uint8_t>((topic.inherited % (1U << kCompactShift)) |
                                          (unsigned{compact_number(topic.settings.compact)} << kCompactShift) |
                                          (topic.has_holes ? kHasHoles : 0)));
   if (topic.has_holes) { image.number(topic.tombstones_to.value); }
@@ -70,6 +70,18 @@ void restore_loss_dates(Topic& topic, ImageReader& image) {
   if (topic.removed_to != Position{}) { topic.removed_at = raft::Index{image.u64()}; }
   if (topic.tombstones_to != Position{}) { topic.tombstones_at = raft::Index{image.u64()}; }
   if (topic.has_holes) { topic.compacted_after = Position{image.u64()}; }
+}
+
+/// A byte of version 10: two bits for the setting, and whether it is inherited.
+void save_copied_ids(const Topic& topic, ImageWriter& image) {
+  image.number(static_cast<std::uint8_t>(compact_number(topic.settings.keeps_copied_ids) |
+                                         (topic.inherited & kCopiedIdsAreInherited)));
+}
+
+void restore_copied_ids(Topic& topic, ImageReader& image) {
+  const unsigned bits = image.u8();
+  topic.settings.keeps_copied_ids = compact_of(bits & ~kCopiedIdsAreInherited);
+  topic.inherited = static_cast<std::uint8_t>(topic.inherited | (bits & kCopiedIdsAreInherited));
 }
 
 }  // namespace
@@ -155,6 +167,7 @@ void Topics::save(TopicId id, ImageWriter& image, std::uint16_t version) const {
     save_compaction(topic, image);
   }
   if (version >= kVersionOfLevel6) { save_loss_dates(*this, id, image); }
+  if (version >= kVersionOfLevel6) { save_copied_ids(topic, image); }
 }
 
 std::size_t Topics::saved_bytes_max() const {
@@ -180,6 +193,7 @@ bool Topics::restore(ImageReader& image, Position last_position) {
       restore_compaction(topic, image);
     }
     if (image.version() >= kVersionOfLevel6) { restore_loss_dates(topic, image); }
+    if (image.version() >= kVersionOfLevel6) { restore_copied_ids(topic, image); }
     count_settings(topic, 1);
     by_name_.emplace(topic.name, TopicId{topics_.size()});
     name_bytes_ += topic.name.size();

@@ -9,28 +9,37 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/http/api/cloud_attribute.hpp"
 #include "broker/service/limits.hpp"
 #include "values/mirror_headers.hpp"
 #include "values/stored_header.hpp"
 
-namespace weir::broker::http {
+namespace weir::broker {
+
+/// Holds a CloudEvent's `datacontenttype` where the stored content type does not show it, as for an event without data.
+inline constexpr std::string_view kDataContentTypeHeader = "ce-datacontenttype";
+
+/// Stored headers are strings, so this one lists what had another form: `count=integer,urgent=boolean,data=binary`.
+/// It is a header because deduplication ignores those: an event is the same with it and without.
+inline constexpr std::string_view kCloudTypesHeader = "weir-ce-types";
+
+/// A mirror adds the first two to an event, and a Kafka fetch the third. One of each takes no room, so that every event
+/// can be copied.
+inline constexpr std::array<std::string_view, 3> kAddedHeaders = {values::kMirrorCreatedHeader,
+                                                                  values::kMirrorRouteHeader, "content-type"};
 
 /// Checks the number of headers and their total size. `headers`: pairs, or wire::Header. What the broker notes of a
-/// CloudEvent or a Kafka record takes no room from the event's attributes, and has a limit of its own. Nor does
-/// what a mirror adds.
+/// CloudEvent or a Kafka record takes no room from the event's attributes, and has a limit of its own.
 std::expected<void, std::string> check_header_room(const auto& headers) {
   constexpr std::size_t kNotesMax = 4;
   std::size_t count = 0;
   std::size_t bytes = 0;
   std::size_t note_bytes = 0;
   std::size_t notes = 0;
-  std::array<bool, values::kMirrorHeaders.size()> is_free = {true, true};
+  std::array<bool, kAddedHeaders.size()> is_free = {true, true, true};
   for (const auto& [name, value] : headers) {
-    const auto mirrored =
-        static_cast<std::size_t>(std::ranges::find(values::kMirrorHeaders, name) - values::kMirrorHeaders.begin());
-    if (mirrored < is_free.size() && value.size() <= values::kMirrorHeaderBytesMax &&
-        std::exchange(is_free.at(mirrored), false)) {
+    const auto added = static_cast<std::size_t>(std::ranges::find(kAddedHeaders, name) - kAddedHeaders.begin());
+    if (added < is_free.size() && value.size() <= values::kMirrorHeaderBytesMax &&
+        std::exchange(is_free.at(added), false)) {
       continue;
     }
     const bool is_note = name == kCloudTypesHeader || name == kDataContentTypeHeader ||
@@ -46,4 +55,4 @@ std::expected<void, std::string> check_header_room(const auto& headers) {
                          std::to_string(kKeptHeaderBytesMax) + " bytes");
 }
 
-}  // namespace weir::broker::http
+}  // namespace weir::broker
