@@ -121,7 +121,7 @@ s3: tools-test ## the bucket against real S3 servers; needs micromamba: make s3 
 
 kafka: tools-test build ## current Kafka clients, Java's, and tshark on the Kafka port; needs micromamba and 3 GiB
 	@.ci/install kafka
-	WEIR_BINARY=$(release)/weir .ci/kafka
+	WEIR_BINARY=$(release)/weir .ci/kafka $(FAULTS)
 
 fuzz: tools tools-check ## libFuzzer on everything that reads strangers' bytes: make fuzz FUZZ_SECONDS=60
 	cmake --preset fuzz
