@@ -119,6 +119,19 @@ TEST(TopicEntry, ComesBackAsItWasMade) {
   }
 }
 
+TEST(TopicEntry, CarriesTheSettingForCopiedIdsAndSoDoesItsOutcome) {
+  for (const std::optional<bool> keeps : {std::optional<bool>(), std::optional(false), std::optional(true)}) {
+    const TopicSettings settings{.age_ms = {}, .bytes = {}, .count = {}, .dedup_ms = {}, .keeps_copied_ids = keeps};
+    const TopicEntry entry{7, {{.topic = "t", .settings = settings, .unsets_copied_ids = !keeps.has_value()}}};
+    EXPECT_EQ(decode_topic(encode(entry)).value(), entry);
+    EXPECT_EQ(entry.changes.front().level(), Level::copied_ids);
+    TopicChanged changed;
+    changed.settings = settings;
+    const ForwardReply reply{1, 2, changed};
+    EXPECT_EQ(round_trip(reply).value(), PeerMessage(reply));
+  }
+}
+
 TEST(TopicEntry, Fault088LiesAreRefused) {
   const auto refused = [](auto tell) {
     TopicEntry told = topic();
