@@ -2,6 +2,7 @@
 // format carries it (docs/design/kafka.md#records). Pure: no thread rule.
 #pragma once
 
+#include <charconv>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -28,6 +29,13 @@ struct StoredHeader {
   if (stored == kEmptyKeyHeader) { return {HeaderKind::empty_key, {}}; }
   if (stored.starts_with(kNullHeaderPrefix)) { return {HeaderKind::null, stored.substr(kNullHeaderPrefix.size())}; }
   return {HeaderKind::with_value, stored.starts_with("$:") ? stored.substr(2) : stored};
+}
+
+/// The timestamp in the value of a kCreatedHeader, or `otherwise` if that has none. An event's timestamp is its log
+/// time, replaced in this way for each such header.
+[[nodiscard]] inline std::int64_t created_or(std::string_view value, std::int64_t otherwise) {
+  std::from_chars(value.data(), value.data() + value.size(), otherwise);
+  return otherwise;
 }
 
 /// The name to store for a producer's header, of kind `with_value` or `null`. One that would be read as something else

@@ -132,6 +132,10 @@ class PublishView {
   [[nodiscard]] std::string_view key(std::uint32_t ordinal) const;
   /// Whether its key is empty and not null, as that of a Kafka record can be.
   [[nodiscard]] bool has_empty_key(std::uint32_t ordinal) const;
+  /// The timestamp that Kafka's consumers get for it, if it was stored at this log time.
+  [[nodiscard]] std::int64_t timestamp(std::uint32_t ordinal, std::uint64_t log_time_ms) const;
+  /// False: the timestamp of each event is its log time.
+  [[nodiscard]] bool has_timestamps() const;
   [[nodiscard]] std::size_t body_size(std::uint32_t ordinal) const;
   [[nodiscard]] bool every_event_has_id() const;
   [[nodiscard]] bool has_takes() const;

@@ -172,6 +172,23 @@ bool PublishView::has_empty_key(std::uint32_t ordinal) const {
   return false;
 }
 
+std::int64_t PublishView::timestamp(std::uint32_t ordinal, std::uint64_t log_time_ms) const {
+  const auto& columns = state_->columns;
+  auto created_ms = static_cast<std::int64_t>(log_time_ms);
+  const auto rows = rows_with(columns.header_event, ordinal);
+  for (auto row = rows.from; row < rows.to; ++row) {
+    if (columns.header_name.at(row) == values::kCreatedHeader) {
+      created_ms = values::created_or(columns.header_value.at(row), created_ms);
+    }
+  }
+  return created_ms;
+}
+
+bool PublishView::has_timestamps() const {
+  const auto& names = state_->columns.header_name.names;
+  return std::ranges::find(names, values::kCreatedHeader) != names.end();
+}
+
 EventView PublishView::event(std::uint32_t ordinal) const {
   EventView event;
   read_event(ordinal, event);

@@ -60,7 +60,7 @@ RawBlock ColumnWriter::finish() {
 
 // --- reading
 
-std::expected<ColumnReader, Error> ColumnReader::open(std::string_view block, Column known_end) {
+std::expected<ColumnReader, Error> ColumnReader::open(std::string_view block, Column known_end, Column optional_end) {
   ColumnReader reader;
   const auto row_count = take_varint(block);
   if (!row_count) { return damaged("a block has no count of rows"); }
@@ -71,10 +71,11 @@ std::expected<ColumnReader, Error> ColumnReader::open(std::string_view block, Co
     if (!number || !size || *size > block.size() || *number < lowest) {
       return damaged("the columns of a block do not add up");
     }
-    if (*number < std::to_underlying(known_end)) {
+    const bool is_required = *number < kRequiredColumns;
+    if (*number < std::to_underlying(is_required ? known_end : optional_end)) {
       reader.columns_[*number].rest = block.substr(0, *size);
       reader.columns_[*number].is_present = true;
-    } else if (*number < kRequiredColumns) {
+    } else if (is_required) {
       return std::unexpected(Error{Errc::version, "a block has column " + std::to_string(*number) +
                                                       ", which this build does not know; run a newer weir"});
     }

@@ -23,6 +23,8 @@ namespace weir::storage::packs {
 enum class Column : std::uint8_t {};
 /// A reader refuses a block with an unknown column below this number, and skips one from here on.
 inline constexpr std::size_t kRequiredColumns = 32;
+/// With the optional ones that this build knows.
+inline constexpr std::size_t kColumns = kRequiredColumns + 1;
 
 inline constexpr std::size_t kVarintBytesMax = 10;
 /// Requires room for kVarintBytesMax. Returns the end of what it has written.
@@ -104,7 +106,7 @@ class ColumnWriter {
     size_ += bytes;
   }
 
-  std::array<Values, kRequiredColumns> columns_;
+  std::array<Values, kColumns> columns_;
   std::size_t row_count_ = 0;
   std::size_t size_ = 0;  ///< of all columns
 };
@@ -113,8 +115,10 @@ class ColumnWriter {
 /// or an empty text, and is_exhausted() is false in the end. Texts point into the block.
 class ColumnReader {
  public:
-  /// The caller knows the columns before `known_end`. Errors: damaged; version for an unknown column that is required.
-  [[nodiscard]] static std::expected<ColumnReader, Error> open(std::string_view block, Column known_end);
+  /// The caller knows the required columns before `known_end`, and the optional ones before `optional_end`, which is at
+  /// most kColumns. Errors: damaged; version for an unknown column that is required.
+  [[nodiscard]] static std::expected<ColumnReader, Error> open(std::string_view block, Column known_end,
+                                                               Column optional_end);
 
   [[nodiscard]] std::uint64_t row_count() const { return row_count_; }
   [[nodiscard, gnu::always_inline]] std::uint64_t number(Column column) {
@@ -153,7 +157,7 @@ class ColumnReader {
   /// One of several bytes, or one that is missing.
   [[nodiscard]] std::uint64_t long_number(Values& values);
 
-  std::array<Values, kRequiredColumns> columns_;
+  std::array<Values, kColumns> columns_;
   std::uint64_t row_count_ = 0;
   bool has_overrun_ = false;
 };

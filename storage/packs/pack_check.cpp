@@ -46,7 +46,11 @@ class EventWalk {
       return damaged("the blocks of a topic are out of order");
     }
     for (const Event& event : *events) {
-      if (auto checked = check_headers(event.headers); !checked) { return checked; }
+      const auto bound = timestamp_bound(event);
+      if (!bound) { return std::unexpected(bound.error()); }
+      if (slice.timestamps_below != 0 && slice.timestamps_below < *bound) {
+        return damaged("an event has a larger timestamp than the directory says");
+      }
     }
     next_row_ += events->size();
     topic_ = slice.topic;

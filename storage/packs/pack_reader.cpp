@@ -181,7 +181,10 @@ std::expected<std::span<const Event>, Error> events_in(std::span<const Event> bl
     return damaged("a block has fewer events than the directory says");
   }
   const auto events = block.subspan(slice.first_row, slice.count);
-  Slice found{.topic = slice.topic, .first_row = slice.first_row, .block = slice.block};
+  Slice found{.topic = slice.topic,
+              .first_row = slice.first_row,
+              .block = slice.block,
+              .timestamps_below = slice.timestamps_below};
   for (const Event& event : events) {
     if (event.topic != slice.topic || (found.count > 0 && !found.precedes(event))) {
       return damaged("the events of a block are out of order");

@@ -1,5 +1,6 @@
 #include "storage/packs/pack_writer.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "raft/check.hpp"
@@ -42,7 +43,11 @@ PackWriter::Done PackWriter::add(const Event& event) {
   if (slices_.empty() || slices_.back().first != event.topic) {
     slices_.emplace_back(event.topic, Slice{.first_row = event_block_.row_count()});
   }
-  slices_.back().second.add(event);
+  const auto bound = timestamp_bound(event);
+  if (!bound) { return std::unexpected(bound.error()); }
+  Slice& last = slices_.back().second;
+  last.add(event);
+  last.timestamps_below = std::max(last.timestamps_below, *bound);
   write_row(event_block_, event);
   return {};
 }

@@ -1,11 +1,14 @@
 #include "storage/packs/rows.hpp"
 
 #include <algorithm>
+#include <limits>
 #include <optional>
+#include <type_traits>
 
 #include "raft/check.hpp"
 #include "storage/row_format.hpp"
 #include "values/partition_name.hpp"
+#include "values/stored_header.hpp"
 
 namespace weir::storage::packs {
 namespace {
@@ -84,6 +87,7 @@ struct Layout<Slice> {
     columns.delta(Column{12}, slice.block.stored_size);
     columns.delta(Column{13}, slice.block.raw_size);
     columns.delta(Column{14}, slice.block.checksum);
+    columns.delta(Column{32}, slice.timestamps_below);
   }
   static bool is_valid(const Slice& slice) {
     return are_names(slice.topic) && slice.count > 0 &&
@@ -104,6 +108,10 @@ struct Layout<IndexRow> {
   }
   static bool is_valid(const IndexRow& row) { return row.last_key.size() <= 3 * kNameBytesMax + 2; }
 };
+
+/// Only slices have an optional column.
+template <class Row>
+constexpr auto kOptionalEnd = static_cast<Column>(std::is_same_v<Row, Slice> ? kColumns : kRequiredColumns);
 
 struct FieldWriter {
   ColumnWriter& block;
@@ -173,8 +181,18 @@ std::expected<std::vector<Header>, Error> decode_headers(std::string_view encode
   return headers;
 }
 
-std::expected<void, Error> check_headers(std::string_view encoded) {
-  return each_header(encoded, [](const Header& /*header*/) {});
+std::expected<std::uint64_t, Error> timestamp_bound(const Event& event) {
+  auto created_ms = static_cast<std::int64_t>(event.time_ms);
+  auto decoded = each_header(event.headers, [&created_ms](const Header& header) {
+    if (header.first == values::kCreatedHeader) { created_ms = values::created_or(header.second, created_ms); }
+  });
+  if (!decoded) { return std::unexpected(std::move(decoded.error())); }
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(created_ms, 0)) + 1;
+}
+
+std::int64_t Slice::largest_timestamp() const {
+  constexpr std::uint64_t kAny = std::numeric_limits<std::int64_t>::max();
+  return static_cast<std::int64_t>(timestamps_below == 0 ? kAny : std::min(timestamps_below - 1, kAny));
 }
 
 void Slice::add(const Event& event) {
@@ -239,7 +257,7 @@ void write_row(ColumnWriter& block, const IndexRow& row) {
 
 template <class Row>
 std::expected<std::vector<Row>, Error> read_rows(std::string_view block) {
-  auto columns = ColumnReader::open(block, Layout<Row>::kEnd);
+  auto columns = ColumnReader::open(block, Layout<Row>::kEnd, kOptionalEnd<Row>);
   if (!columns) { return std::unexpected(std::move(columns.error())); }
   if (columns->row_count() > kRowsMax<Row>) { return damaged("a block has too many rows"); }
   const FieldReader fields{*columns};

@@ -41,8 +41,8 @@ using Header = std::pair<std::string_view, std::string_view>;  ///< name and val
 void append_header(std::string& encoded, const Header& header);
 [[nodiscard]] std::string encode_headers(std::span<const Header> headers);
 [[nodiscard]] std::expected<std::vector<Header>, Error> decode_headers(std::string_view encoded);
-/// Fails as decode_headers() would.
-[[nodiscard]] std::expected<void, Error> check_headers(std::string_view encoded);
+/// The least value that Slice::timestamps_below may have with this event; never 0. Fails as decode_headers() does.
+[[nodiscard]] std::expected<std::uint64_t, Error> timestamp_bound(const Event& event);
 
 enum class IdKind : std::uint8_t { event = 0, claim = 1, release = 2, batch_key = 3 };
 
@@ -75,8 +75,12 @@ struct Slice {
   std::uint64_t body_bytes = 0;
   std::uint64_t first_row = 0;  ///< in the block
   BlockHandle block{};
+  /// Above the timestamps that Kafka's consumers get for its events; 0 = not known, as in packs of earlier releases.
+  std::uint64_t timestamps_below = 0;
 
-  /// Extends the slice by the topic's next event.
+  /// None of its events has a larger timestamp.
+  [[nodiscard]] std::int64_t largest_timestamp() const;
+  /// Extends the slice by the topic's next event. It leaves the timestamps alone, which only the headers tell.
   void add(const Event& event);
   /// Whether a topic's event may follow the slice: offsets and positions rise, and time does not fall.
   [[nodiscard]] bool precedes(const Event& event) const;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <expected>
+#include <functional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -11,6 +12,7 @@
 #include "storage/packs/pack_check.hpp"
 #include "storage/packs/pack_reader.hpp"
 #include "storage/packs/pack_writer.hpp"
+#include "values/checksum.hpp"
 #include "values/little_endian.hpp"
 
 namespace weir::storage::packs {
@@ -54,6 +56,41 @@ inline std::string with_trailer(std::string_view sections, const std::string& tr
   std::string file = std::string(sections) + trailer;
   little_endian::append(file, static_cast<std::uint32_t>(trailer.size()));
   return file;
+}
+
+/// The pack with each slice changed, and all checksums right. An evicted one stays as it is. Requires one without ids.
+inline std::string with_changed_slices(std::string_view file, const std::function<void(Slice&)>& change) {
+  const PackReader pack = open_pack(file).value();
+  const SortedReader<Slice> directory = pack.directory().value();
+  if (pack.eviction() || directory.block_count() == 0) { return std::string(file); }
+  Trailer trailer = pack.trailer();
+  Section& slices = trailer.sections[1];
+  Section& ids = trailer.sections[2];
+  WEIR_CHECK(ids.row_count == 0);
+  std::string changed(file.substr(0, slices.begin));
+  const auto append = [&changed](const RawBlock& raw) {
+    const std::string stored = BlockCompressor(1).compress(raw).value();
+    changed += stored;
+    return BlockHandle{changed.size() - stored.size(), stored.size(), raw.bytes.size(), xxh3(stored)};
+  };
+  ColumnWriter index;
+  slices.digest = 0;
+  for (std::size_t number = 0; number < directory.block_count(); ++number) {
+    Rows<Slice> block = directory.block(number).value();
+    ColumnWriter columns;
+    for (Slice& slice : block.rows) {
+      change(slice);
+      write_row(columns, slice);
+    }
+    const RawBlock raw = columns.finish();
+    slices.digest = xxh3(raw.bytes, slices.digest);
+    write_row(index, IndexRow{.last_key = block.rows.back().topic, .block = append(raw)});
+  }
+  slices.index = append(index.finish());
+  slices.end = ids.begin = changed.size();
+  ids.index = append(ColumnWriter().finish());
+  ids.end = changed.size();
+  return with_trailer(changed, encode_trailer(trailer));
 }
 
 /// The example of storage/README.md.

@@ -254,6 +254,25 @@ TEST(Pack, LaterColumnsAreSkippedOnlyIfOptional) {
   EXPECT_TRUE(read_rows<Event>(optional).value() == sample_events());
 }
 
+TEST(Pack, ASliceBoundsItsTimestampsInAColumnThatOlderReadersSkip) {
+  const std::string early = encode_headers(std::vector<Header>{{"$created", "7"}});
+  const std::string late = encode_headers(std::vector<Header>{{"name", "99"}, {"$created", "80"}});
+  std::vector<Event> events = sample_events();
+  events[0].headers = late;
+  events[1].headers = early;
+  const std::string file = pack_of(events, {});
+  const auto slices = open_pack(file)->directory()->block(0).value();
+  EXPECT_EQ(slices.rows.at(0).largest_timestamp(), 80);
+  EXPECT_EQ(slices.rows.at(1).largest_timestamp(), 50) << "its log time";
+  EXPECT_TRUE(ColumnReader::open(slices.blocks.front().view(), Column{15}, Column{32}).has_value());
+
+  const std::string older = with_changed_slices(file, [](Slice& slice) { slice.timestamps_below = 0; });
+  EXPECT_EQ(error_of(older), Errc{});
+  EXPECT_EQ(open_pack(older)->trailer().content_digest(), open_pack(file)->trailer().content_digest());
+  EXPECT_EQ(open_pack(older)->directory()->block(0)->rows.at(0).largest_timestamp(), INT64_MAX);
+  EXPECT_EQ(error_of(with_changed_slices(file, [](Slice& slice) { --slice.timestamps_below; })), Errc::damaged);
+}
+
 TEST(Pack, TheReadmesBlockIsWhatIsWritten) {
   const std::string readme = read_file("../../storage/README.md");
   const std::size_t begin = readme.find("<!-- example pack block -->\n```\n");

@@ -1,7 +1,6 @@
 #include "broker/kafka/records/record_event.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <ranges>
 #include <utility>
 
@@ -154,7 +153,7 @@ void to_record(const wire::EventView& event, std::uint64_t time_ms, Record& reco
     if (kind == values::HeaderKind::created) {
       was_record = true;
       record.has_append_time = stored.value.empty();
-      std::from_chars(stored.value.begin(), stored.value.end(), record.time_ms);
+      record.time_ms = values::created_or(stored.value, record.time_ms);
     } else if (kind == values::HeaderKind::empty_key) {
       record.key = event.key;
     } else {
