@@ -174,6 +174,10 @@ void Node::barrier(std::uint32_t timeout_ms, std::move_only_function<void(bool)>
 
 // --- Kafka's clients
 
+void Node::seek_step(const TimeSeek& seek, SeekDone done) {
+  if (parts_->life.has_failed()) { return done(std::unexpected(ReadError::damaged)); }
+  parts_->fetching.seeks.step(seek, std::move(done));
+}
 void Node::coordinate(ConsumerCall call, ConsumerDone done) {
   parts_->chores.coordinator.take(std::move(call), std::move(done));
 }

@@ -21,6 +21,7 @@
 #include "broker/core/ports/reading.hpp"
 #include "broker/core/ports/standby_page.hpp"
 #include "broker/core/ports/status.hpp"
+#include "broker/core/ports/time_seek.hpp"
 #include "broker/core/ports/write_job.hpp"
 #include "broker/core/state/query/group_info.hpp"
 #include "raft/raft.hpp"
@@ -127,6 +128,8 @@ class Node {
   // --- Kafka's clients
   /// Only the leader serves the members of groups. A join or a sync waits for the rebalance.
   void coordinate(ConsumerCall call, ConsumerDone done);
+  /// One step of a seek by timestamp. Repeat the call until the last one.
+  void seek_step(const TimeSeek& seek, SeekDone done);
   /// `names`: values::partition_name. Takes one turn, so ask for a few thousand at most.
   [[nodiscard]] FoundPartitions partitions(std::span<const std::string> names) const;
   /// Likewise. The name is empty if no topic has that id.

@@ -167,6 +167,7 @@ void Node::applied(const DecodedEntry& entry, Applied& applied) {
   }
   parts_->chores.retention.applied(entry, applied);
   parts_->fetching.standby.applied(entry, applied);
+  parts_->fetching.timestamps.applied(entry);
   if (entry.token() != nullptr && std::ranges::any_of(applied.outcomes, changes_tokens)) {
     parts_->life.tokens_are(parts_->state.tokens());
   }

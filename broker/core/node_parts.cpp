@@ -82,6 +82,8 @@ Node::Parts::Fetching::Fetching(Parts& parts, Disk& disk, const Clock& clock)
             if (!parts.life.is_installing()) { parts.life.fail(error); }
           }),
       keys(parts.state, log, disk, parts.turns, parts.self.config().packs.key_bytes),
+      timestamps(parts.state),
+      seeks(parts.state, timestamps, packs, log, parts.turns),
       outlines(parts.state, parts.replica, disk),
       listings(parts.state, parts.log_time, clock, parts.turns, packs),
       standby(parts.state, log, parts.turns) {}

@@ -29,8 +29,10 @@
 #include "broker/core/reading/listings.hpp"
 #include "broker/core/reading/log_outlines.hpp"
 #include "broker/core/reading/log_reader.hpp"
+#include "broker/core/reading/log_timestamps.hpp"
 #include "broker/core/reading/read_pace.hpp"
 #include "broker/core/reading/reads.hpp"
+#include "broker/core/reading/time_seeks.hpp"
 #include "broker/core/state/entries/log_time.hpp"
 #include "broker/core/tasks/task_list.hpp"
 #include "broker/core/tasks/turns.hpp"
@@ -50,6 +52,8 @@ struct Node::Parts {
     PackReads packs;
     LogReader log;
     KeyReads keys;
+    LogTimestamps timestamps;
+    TimeSeeks seeks;
     LogOutlines outlines;
     Listings listings;
     StandbyFeed standby;
@@ -103,6 +107,7 @@ struct Node::Parts {
  private:
   // The rows of `tasks` (node_tasks.cpp).
   void list_tasks(Node& node, Disk& disk, const Clock& clock);
+  void list_deadline_tasks();
   void list_bucket_tasks();
 
   [[nodiscard]] TaskList::Stage stage() const;

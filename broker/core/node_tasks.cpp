@@ -68,6 +68,7 @@ void Node::Parts::list_tasks(Node& node, Disk& disk, const Clock& clock) {
   tasks.add(packing.reports(), kEvery200Ms, DependsOn::state);
   tasks.add(packing.proposals(), kEvery200Ms, DependsOn::role);
   tasks.add(packing.sweep(), kNever, DependsOn::role);
+  tasks.add(fetching.timestamps, kEvery200Ms, DependsOn::state);
 
   // --- what a leader writes by itself
   tasks.add(chores.retention, kEverySecond, DependsOn::role);
@@ -80,7 +81,11 @@ void Node::Parts::list_tasks(Node& node, Disk& disk, const Clock& clock) {
       std::make_unique<ScheduleWriter>(envelopes, replica, packing.sweep(), log_time, clock, life, own_write(node)),
       kEveryTick, DependsOn::state);
 
-  // --- callers who wait
+  list_deadline_tasks();
+}
+
+/// For callers who wait.
+void Node::Parts::list_deadline_tasks() {
   tasks.add(writes, kEvery50Ms, DependsOn::nothing);
   tasks.add(dispatcher, kEvery50Ms, DependsOn::nothing);
   tasks.add(chores.coordinator, kEvery50Ms, DependsOn::role);

@@ -231,6 +231,11 @@ asio::awaitable<std::vector<KafkaGroupInfo>> Gateway::kafka_groups() {
   co_return all;
 }
 
+asio::awaitable<std::expected<SeekStep, ReadError>> Gateway::seek_step(TimeSeek seek) {
+  return hop_and_wait<std::expected<SeekStep, ReadError>>(
+      core_, [&node = node_, seek = std::move(seek)](auto done) { node.seek_step(seek, std::move(done)); });
+}
+
 void Gateway::coordinate(ConsumerCall call, asio::any_io_executor reply_on, ConsumerDone done) {
   auto reply = [reply_on = std::move(reply_on), done = std::move(done)](ConsumerReply result) mutable {
     asio::post(reply_on, [done = std::move(done), result = std::move(result)]() mutable { done(std::move(result)); });

@@ -98,6 +98,7 @@ class Gateway {
   boost::asio::awaitable<std::optional<KafkaGroupInfo>> kafka_group(std::string name);
   /// All of them, in order of name.
   boost::asio::awaitable<std::vector<KafkaGroupInfo>> kafka_groups();
+  boost::asio::awaitable<std::expected<SeekStep, ReadError>> seek_step(TimeSeek seek);
   /// Like Node::coordinate. `done` runs on `reply_on`.
   void coordinate(ConsumerCall call, boost::asio::any_io_executor reply_on, ConsumerDone done);
   boost::asio::awaitable<std::expected<LogOutline, ReadError>> log_outline(raft::Index from, std::uint32_t limit);

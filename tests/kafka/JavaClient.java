@@ -130,6 +130,9 @@ public class JavaClient {
       admin.deleteRecords(Map.of(first, RecordsToDelete.beforeOffset(4))).all().get();
       var earliest = admin.listOffsets(Map.of(first, OffsetSpec.earliest())).all().get();
       out.println("earliest:" + earliest.get(first).offset());
+      var newest = admin.listOffsets(Map.of(first, OffsetSpec.maxTimestamp())).all().get().get(first);
+      var sought = admin.listOffsets(Map.of(first, OffsetSpec.forTimestamp(newest.timestamp()))).all().get();
+      out.println("finds the newest:" + (newest.offset() >= 4 && sought.get(first).offset() == newest.offset()));
       out.println("state:" + admin.describeConsumerGroups(List.of(group)).all().get().get(group).state());
       var committed = admin.listConsumerGroupOffsets(group).partitionsToOffsetAndMetadata().get();
       out.println("committed:" + committed.get(first).offset());

@@ -59,6 +59,7 @@ class Defaults(clients_test.WithDefaults):
             "retention.ms": "3600000",
             "partitions": "4",
             "earliest": "4",
+            "finds the newest": "true",
             "state": "Empty",
             "committed": str(len(PAIRS)),
             "offsets left": "0",

@@ -142,27 +142,22 @@ class Records(RecordCase):
         shown = [(event.get("data"), event.get("data_base64")) for event in self.node.client.events("typed")]
         self.assertEqual(shown[1:], [({"n": 1.5}, None), ("{text", None), (None, "/w==")])
 
-    def test_seeking_goes_by_log_time_and_records_keep_their_timestamps(self):
-        self.send("times", [{"value": b"early", "timestamp": CREATED_MS + 1}])
-        between_ms = log_time_ms(self.streamed("times")[0]) + 1
-
-        def log_time_has_moved() -> bool:
-            self.publish("clock", [{"data": 0}])
-            return log_time_ms(self.streamed("clock")[-1]) >= between_ms
-
-        wait_until(log_time_has_moved, 10, "the log time moves")
-        self.send("times", [{"value": b"late", "timestamp": CREATED_MS}])
+    def test_seeking_goes_by_the_timestamps_that_consumers_get(self):
+        self.send("times", [{"value": b"x", "timestamp": CREATED_MS + later} for later in (1, 0, 9)])
+        self.publish("times", [{"data": "without a timestamp"}])
+        stored_ms = log_time_ms(self.streamed("times")[3])
         timestamps = [message.timestamp()[1] for message in self.librdkafka.fetch("times")]
-        self.assertEqual(timestamps, [CREATED_MS + 1, CREATED_MS])
+        self.assertEqual(timestamps, [CREATED_MS + 1, CREATED_MS, CREATED_MS + 9, stored_ms])
         self.assertEqual(self.streamed("times")[1]["created"], "2001-09-09T01:46:40.123Z")
-        partition = kafka.TopicPartition("times", 0)
+        partition, times = kafka.TopicPartition("times", 0), (CREATED_MS, CREATED_MS + 2, stored_ms, stored_ms + 1)
         with self.python.consumer() as consumer:
-            found = [consumer.offsets_for_times({partition: ms})[partition] for ms in (0, between_ms, 2 * between_ms)]
-        self.assertEqual([each and each.offset for each in found], [0, 1, None])
+            found = [consumer.offsets_for_times({partition: ms})[partition] for ms in times]
+        expected = [(0, CREATED_MS + 1), (2, CREATED_MS + 9), (3, stored_ms), None]
+        self.assertEqual([each and (each.offset, each.timestamp) for each in found], expected)
         consumer = self.librdkafka.consumer("unused")
         self.addCleanup(consumer.close)
-        (found,) = consumer.offsets_for_times([confluent_kafka.TopicPartition("times", 0, between_ms)])
-        self.assertEqual(found.offset, 1)
+        (found,) = consumer.offsets_for_times([confluent_kafka.TopicPartition("times", 0, CREATED_MS + 2)])
+        self.assertEqual(found.offset, 2)
 
     def test_a_key_has_the_same_partition_for_all_clients(self):
         keys = [f"{'é' * (n % 5)}{n}" for n in range(60)]

@@ -42,7 +42,7 @@ GUIDE = {
            end:i64 stable:i64 start:i64@5- aborted:[producer:i64 offset:i64]? replica:i32@11- records:bytes?]]""",
     ),
     "ListOffsets": (
-        (2, 6, 6),
+        (2, 6, 7),
         "replica:i32=-1 isolation:i8@2- topics:[name:str partitions:[index:i32 epoch:i32=-1@4- time:i64=-1]]",
         "throttle:i32@2- topics:[name:str partitions:[index:i32 error:i16 time:i64 offset:i64 epoch:i32@4-]]",
     ),

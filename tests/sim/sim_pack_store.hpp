@@ -37,6 +37,7 @@ class MemoryPackFile final : public storage::PackFile {
     if (offset > size() || out.size() > size() - offset) {
       return std::unexpected(storage::Error{storage::Errc::damaged, "the pack is cut off"});
     }
+    if (on_read) { on_read(offset); }
     bytes_.copy(out.data(), out.size(), offset);
     return {};
   }
@@ -56,6 +57,8 @@ class MemoryPackFile final : public storage::PackFile {
     flip_bit(place);
     is_rotten_ = false;
   }
+
+  std::function<void(std::uint64_t offset)> on_read;
 
  private:
   const std::uint64_t number_;

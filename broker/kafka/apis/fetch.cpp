@@ -8,7 +8,6 @@
 #include "broker/kafka/apis/handlers.hpp"
 #include "broker/kafka/apis/partition_read.hpp"
 #include "broker/kafka/apis/topic_ids.hpp"
-#include "broker/runtime/hop.hpp"
 
 namespace weir::broker::kafka {
 
@@ -161,27 +160,6 @@ asio::awaitable<std::vector<NamedTopic>> fetched_topics(Call call, const FetchRe
   co_return topics;
 }
 
-/// The first event at or after a log time; none if there is no such event.
-using FirstEvent = std::expected<std::optional<ReadEvent>, Error>;
-asio::awaitable<FirstEvent> first_event_at(Call call, Place place, std::uint64_t time_ms) {
-  const auto selector = std::make_shared<const Selector>(Selector{{pattern_of(place.name)}});
-  const From from(FromTime{time_ms});
-  const auto start = co_await call.gateway().start_read(selector, from);
-  if (!start) { co_return std::unexpected(Error::not_leader_or_follower); }
-  ReadState state = start->state;
-  state.offset_floor = place.info.first_offset;
-  const ReadLimits one{.events_max = 1};
-  while (!call.connection->is_leaving()) {
-    const auto batch =
-        co_await result_of(call.gateway(), &Gateway::read, selector, state, one, call.thread().executor());
-    if (!batch) { break; }
-    if (!batch->events.empty()) { co_return batch->events.front(); }
-    if (batch->up_to_date) { co_return std::nullopt; }
-    state = batch->next;
-  }
-  co_return std::unexpected(Error::not_leader_or_follower);
-}
-
 }  // namespace
 
 Served serve(Call call, FetchRequest request) {
@@ -197,39 +175,6 @@ Served serve(Call call, FetchRequest request) {
   const std::vector<NamedTopic> topics = co_await fetched_topics(call, request);
   Fetching fetching(std::move(call), std::move(request), topics);
   co_await fetching.run();
-}
-
-Served serve(Call call, ListOffsetsRequest request) {
-  std::vector<Place> places = places_of(call, request.topics, std::nullopt);
-  const bool is_current = co_await catch_up(call);
-  if (is_current) {
-    Places found = co_await look_up(call, std::move(places));
-    places = std::move(found.all);
-  }
-  ListOffsetsResponse response;
-  response.topics = results_for<ListOffsetsResponse::Partition>(request.topics, places);
-  const auto asked = in_a_row(request.topics);
-  const auto results = in_a_row(response.topics);
-  for (std::size_t i = 0; i < places.size(); ++i) {
-    ListOffsetsResponse::Partition& result = *results[i];
-    const std::int64_t time_ms = asked[i]->time_ms;
-    if (result.error == Error::none && !is_current) { result.error = Error::not_leader_or_follower; }
-    if (result.error != Error::none) { continue; }
-    if (time_ms == ListOffsetsRequest::kLatest || time_ms == ListOffsetsRequest::kEarliest) {
-      const PartitionInfo& info = places[i].info;
-      result.offset = static_cast<std::int64_t>(
-          (time_ms == ListOffsetsRequest::kLatest ? info.next_offset : info.first_offset).value);
-    } else if (time_ms < 0) {
-      result.error = Error::unsupported_version;
-    } else {
-      const FirstEvent first = co_await first_event_at(call, places[i], static_cast<std::uint64_t>(time_ms));
-      result.error = first ? Error::none : first.error();
-      if (!first || !*first) { continue; }
-      result.offset = static_cast<std::int64_t>((*first)->offset.value);
-      result.time_ms = static_cast<std::int64_t>((*first)->time_ms);
-    }
-  }
-  call.respond(response);
 }
 
 }  // namespace weir::broker::kafka

@@ -32,6 +32,8 @@ Served serve(Call call, ProduceRequest request);
 
 // --- fetch.cpp
 Served serve(Call call, FetchRequest request);
+
+// --- list_offsets.cpp
 Served serve(Call call, ListOffsetsRequest request);
 
 // --- members.cpp

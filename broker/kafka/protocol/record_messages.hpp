@@ -149,9 +149,10 @@ struct FetchResponse {
 };
 
 struct ListOffsetsRequest {
-  static constexpr Api kApi{.key = 2, .name = "ListOffsets", .oldest = 1, .newest = 6, .flexible = 6};
+  static constexpr Api kApi{.key = 2, .name = "ListOffsets", .oldest = 1, .newest = 7, .flexible = 6};
   static constexpr std::int64_t kLatest = -1;
   static constexpr std::int64_t kEarliest = -2;
+  static constexpr std::int64_t kLargestTimestamp = -3;
   struct Partition {
     std::int32_t index = 0;
     std::int32_t leader_epoch = -1;

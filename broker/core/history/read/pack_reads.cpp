@@ -90,6 +90,12 @@ void PackReads::position_at(std::uint64_t time_ms, Done<Position> done) {
   ask<Position>([shelf = state_.shelf(), time_ms] { return find_time(*shelf, time_ms); }, std::move(done));
 }
 
+void PackReads::skim(std::string topic, Offset from, std::int64_t time_ms, Done<Skim> done) {
+  ask<Skim>([shelf = state_.shelf(), topic = std::move(topic), from,
+             time_ms] { return skim_packs(*shelf, topic, from, time_ms); },
+            std::move(done));
+}
+
 void PackReads::with_floors(ShelfPtr shelf, Selector selector, Position after,
                             std::move_only_function<void(PackCounts::Question)> next) {
   PackCounts::Question question{.shelf = std::move(shelf), .selector = std::move(selector), .floors = {}};

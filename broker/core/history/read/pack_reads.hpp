@@ -16,6 +16,7 @@
 #include "broker/core/history/read/pack_picks.hpp"
 #include "broker/core/history/read/pack_windows.hpp"
 #include "broker/core/history/read/read_ahead.hpp"
+#include "broker/core/history/read/skim.hpp"
 #include "broker/core/history/shelf/local_state.hpp"
 #include "broker/core/state/query/retention.hpp"
 #include "broker/core/tasks/scope.hpp"
@@ -41,6 +42,8 @@ class PackReads {
   void position_of(std::string topic, Offset offset, Done<Position> done);
   /// find_time.
   void position_at(std::uint64_t time_ms, Done<Position> done);
+  /// skim_packs.
+  void skim(std::string topic, Offset from, std::int64_t time_ms, Done<Skim> done);
   /// The retained events on this shelf that match after a position.
   void count(ShelfPtr shelf, Selector selector, Position after, Done<PackedCount> done);
   /// The position before the last `count` of them.

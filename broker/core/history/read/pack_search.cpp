@@ -12,6 +12,8 @@ namespace {
 
 /// How many packs one search for a floor goes through. The next one continues where this one's floor is.
 constexpr std::size_t kPacksPerFloor = 32;
+/// The same for a skim, which reads only directories.
+constexpr std::size_t kPacksPerSkim = 64;
 
 /// Walks along a topic's events from its floor, until one may stay.
 class FloorWalk {
@@ -82,35 +84,89 @@ class FloorWalk {
   PackedFloor found_;
 };
 
+/// A pack, and the slices that one topic has in it.
+struct TopicInPack {
+  std::size_t place = 0;  ///< on the shelf
+  OpenPack pack;
+  OpenPack::Slices slices;
+};
+
+[[nodiscard]] PackResult<TopicInPack> open_topic_in(const Shelf& shelf, std::size_t place, std::string_view topic) {
+  auto open = OpenPack::open(shelf.packs[place]);
+  if (!open) { return std::unexpected(std::move(open.error())); }
+  auto slices = open->slices_of(topic);
+  if (!slices) { return std::unexpected(std::move(slices.error())); }
+  return TopicInPack{.place = place, .pack = *std::move(open), .slices = *std::move(slices)};
+}
+
+/// A bisection for the first of `packs` that reaches the offset. Those that do not have the topic after all are taken
+/// out.
+[[nodiscard]] PackResult<std::optional<TopicInPack>> first_pack_reaching(const Shelf& shelf,
+                                                                         std::vector<std::size_t>& packs,
+                                                                         std::string_view topic, Offset offset) {
+  std::optional<TopicInPack> nearest;
+  for (std::size_t low = 0, high = packs.size(); low < high;) {
+    const std::size_t middle = low + ((high - low) / 2);
+    auto opened = open_topic_in(shelf, packs[middle], topic);
+    if (!opened) { return std::unexpected(std::move(opened.error())); }
+    const std::vector<OpenPack::Slice>& slices = opened->slices.rows;
+    if (slices.empty()) {
+      packs.erase(packs.begin() + static_cast<std::ptrdiff_t>(middle));
+      --high;
+    } else if (slices.back().last_offset < offset) {
+      low = middle + 1;
+    } else {
+      high = slices.front().first_offset <= offset ? low : middle;
+      nearest.emplace(*std::move(opened));
+    }
+  }
+  return nearest;
+}
+
+/// False: it has reached a slice that may have a timestamp of at least `time_ms`.
+[[nodiscard]] bool skim_slices(const OpenPack::Slices& slices, std::int64_t time_ms, Skim& skim) {
+  for (const OpenPack::Slice& slice : slices.rows) {
+    if (slice.last_offset < skim.passed) { continue; }
+    if (slice.largest_timestamp() >= time_ms) {
+      skim.read_after = slice.first_position.prev();
+      return false;
+    }
+    skim.pass(slice.last_offset.next(), slice.largest_timestamp());
+  }
+  return true;
+}
+
 }  // namespace
 
 PackResult<std::optional<PackedPlace>> find_offset(const Shelf& shelf, std::string_view topic, Offset offset) {
   auto packs = packs_with_topic(shelf, topic);
   if (!packs) { return std::unexpected(std::move(packs.error())); }
-  // A bisection for the first pack that reaches the offset. Those that do not have the topic after all are taken out.
-  std::optional<std::pair<OpenPack, OpenPack::Slices>> nearest;
-  for (std::size_t low = 0, high = packs->size(); low < high;) {
-    const std::size_t middle = low + ((high - low) / 2);
-    auto open = OpenPack::open(shelf.packs[(*packs)[middle]]);
-    if (!open) { return std::unexpected(std::move(open.error())); }
-    auto slices = open->slices_of(topic);
-    if (!slices) { return std::unexpected(std::move(slices.error())); }
-    if (slices->rows.empty()) {
-      packs->erase(packs->begin() + static_cast<std::ptrdiff_t>(middle));
-      --high;
-    } else if (slices->rows.back().last_offset < offset) {
-      low = middle + 1;
-    } else {
-      high = slices->rows.front().first_offset <= offset ? low : middle;
-      nearest.emplace(*std::move(open), *std::move(slices));
-    }
-  }
+  auto first = first_pack_reaching(shelf, *packs, topic, offset);
+  if (!first) { return std::unexpected(std::move(first.error())); }
+  std::optional<TopicInPack>& nearest = *first;
   if (!nearest) { return std::nullopt; }
-  auto& [pack, slices] = *nearest;
-  const auto events = pack.events(*std::ranges::lower_bound(slices.rows, offset, {}, &OpenPack::Slice::last_offset));
+  const auto slice = std::ranges::lower_bound(nearest->slices.rows, offset, {}, &OpenPack::Slice::last_offset);
+  const auto events = nearest->pack.events(*slice);
   if (!events) { return std::unexpected(events.error()); }
   const OpenPack::Event& event = *std::ranges::lower_bound(*events, offset, {}, &OpenPack::Event::offset);
   return PackedPlace{.position = event.position, .entry_offset = event.entry_offset};
+}
+
+PackResult<Skim> skim_packs(const Shelf& shelf, std::string_view topic, Offset from, std::int64_t time_ms) {
+  auto packs = packs_with_topic(shelf, topic);
+  if (!packs) { return std::unexpected(std::move(packs.error())); }
+  const auto first = first_pack_reaching(shelf, *packs, topic, from);
+  if (!first) { return std::unexpected(first.error()); }
+  const std::optional<TopicInPack>& nearest = *first;
+  Skim skim{.passed = from, .read_after = shelf.last_position};
+  if (!nearest || !skim_slices(nearest->slices, time_ms, skim)) { return skim; }
+  auto place = std::ranges::upper_bound(*packs, nearest->place);
+  for (std::size_t passed = 1; place != packs->end() && passed < kPacksPerSkim; ++place, ++passed) {
+    const auto opened = open_topic_in(shelf, *place, topic);
+    if (!opened) { return std::unexpected(opened.error()); }
+    if (!skim_slices(opened->slices, time_ms, skim)) { break; }
+  }
+  return skim;
 }
 
 PackResult<Position> find_time(const Shelf& shelf, std::uint64_t time_ms) {

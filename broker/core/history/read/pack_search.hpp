@@ -6,6 +6,7 @@
 #include <optional>
 #include <string_view>
 
+#include "broker/core/history/read/skim.hpp"
 #include "broker/core/history/shelf/pack_work.hpp"
 #include "broker/core/state/query/retention.hpp"
 
@@ -22,6 +23,11 @@ struct PackedPlace {
 
 /// The position of the first packed event at or after this log time, or the one behind the shelf.
 [[nodiscard]] PackResult<Position> find_time(const Shelf& shelf, std::uint64_t time_ms);
+
+/// Passes the topic's slices from an offset on while all their timestamps are below `time_ms`, for a fair amount of
+/// work. It needs nothing from the bucket.
+[[nodiscard]] PackResult<Skim> skim_packs(const Shelf& shelf, std::string_view topic, Offset from,
+                                          std::int64_t time_ms);
 
 /// Goes as far as the shelf, or a fair amount of work, reaches.
 [[nodiscard]] PackResult<PackedFloor> find_floor(const Shelf& shelf, const PackedLimits& limits);
