@@ -119,7 +119,7 @@ s3: tools-test ## the bucket against real S3 servers; needs micromamba: make s3 
 	cmake --build --preset release --target weir s3_driver
 	WEIR_BINARY=$(release)/weir WEIR_ALL_OBJECTS=1 .ci/s3 $(S3_SERVERS)
 
-kafka: tools-test build ## current Kafka clients, Java's, and tshark on the Kafka port; needs micromamba and 3 GiB
+kafka: tools-test build ## current Kafka clients, Java's, Trino and tshark on the Kafka port; needs micromamba and 4 GiB
 	@.ci/install kafka
 	WEIR_BINARY=$(release)/weir .ci/kafka $(FAULTS)
 
