@@ -1,5 +1,5 @@
-// The time of day. Only for `from=1h`, bounded replays, and what is said of claims whose lease has ended: what is
-// stored depends on log time (docs/design/state.md).
+// The time of day. Only for `from=1h`, bounded replays, the limits of Kafka's timestamps, and what is said of claims
+// whose lease has ended: what is stored depends on log time (docs/design/state.md).
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,12 @@
-// Kafka's configs of a topic, as admin clients change and read them. tests/kafka has the real clients.
+// Kafka's configs of a topic, as admin clients change and read them, and as they bind producers. tests/kafka has the
+// real clients.
 #include <gtest/gtest.h>
 
 #include "broker/kafka/apis/topic_configs.hpp"
+#include "broker/kafka/protocol/bytes.hpp"
+#include "broker/kafka/records/batch_format.hpp"
+#include "broker/kafka/records/batch_reader.hpp"
+#include "broker/kafka/records/batch_writer.hpp"
 
 namespace weir::broker::kafka {
 namespace {
@@ -146,6 +151,49 @@ TEST_F(KafkaConfigsTest, ListsAreEditedWordByWordAndAPolicyRemains) {
   EXPECT_EQ(reported(throttled), "1:1");
   set("cleanup.policy", "compact");
   EXPECT_EQ(alter({{{"cleanup.policy", "compact"}, ConfigEdit::kSubtract}}), Error::invalid_config);
+}
+
+// --- records
+
+std::string batch_with_times(const std::vector<Record>& records) {
+  std::string batch;
+  BatchWriter writer(batch);
+  for (std::size_t i = 0; i < records.size(); ++i) { EXPECT_TRUE(writer.add(Offset{i}, records[i], SIZE_MAX)); }
+  writer.finish();
+  return batch;
+}
+
+std::expected<wire::PublishView, Refusal> produced_at_100(const KafkaConfigs& topic, std::int64_t time_ms) {
+  return read_batch(batch_with_times({{.time_ms = time_ms}}), "t", {}, {},
+                    {.configs = {.topic = topic, .now_ms = 100}});
+}
+
+TEST(KafkaRecordConfigs, TheLimitsThemselvesAreAllowed) {
+  constexpr KafkaConfigs kTimely{.before_ms_max = 10, .after_ms_max = 20};
+  for (const std::int64_t time_ms : {90, 120}) { EXPECT_TRUE(produced_at_100(kTimely, time_ms).has_value()); }
+  for (const std::int64_t time_ms : {89, 121}) {
+    EXPECT_EQ(produced_at_100(kTimely, time_ms).error().error, Error::invalid_timestamp);
+  }
+  const std::size_t bytes = batch_with_times({{.time_ms = 1}}).size();
+  EXPECT_TRUE(produced_at_100({.batch_bytes_max = bytes}, 1).has_value());
+  EXPECT_EQ(produced_at_100({.batch_bytes_max = bytes - 1}, 1).error().error, Error::message_too_large);
+}
+
+TEST(KafkaRecordConfigs, RecordsWithAnAppendTimeShareABatchOnlyIfItIsTheSame) {
+  const wire::PublishView stored = produced_at_100({.before_ms_max = 0, .has_append_time = true}, 1).value();
+  std::vector<Record> records(4);
+  to_record(stored.event(0), 7, records[0]);
+  to_record(stored.event(0), 7, records[1]);
+  to_record(stored.event(0), 8, records[2]);
+  records[3].time_ms = 8;
+  const std::string fetched = batch_with_times(records);
+  std::vector<std::pair<int, std::int64_t>> heads;  // attributes and latest time
+  for (std::string_view rest = fetched; !rest.empty();) {
+    heads.emplace_back(ByteReader(rest.substr(kBatchAttributesAt)).number<std::int16_t>(),
+                       ByteReader(rest.substr(kBatchLatestTimeAt)).number<std::int64_t>());
+    rest.remove_prefix(kBatchRestAt + ByteReader(rest.substr(kBatchSizeAt)).number<std::uint32_t>());
+  }
+  EXPECT_EQ(heads, (decltype(heads){{8, 7}, {8, 8}, {0, 8}}));
 }
 
 }  // namespace

@@ -1,10 +1,12 @@
 // Each partition's batch becomes one publish request. They reach the log in the order in which they came.
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "broker/kafka/apis/handlers.hpp"
 #include "broker/kafka/apis/producing.hpp"
 #include "broker/kafka/records/batch_reader.hpp"
+#include "broker/runtime/wall_clock.hpp"
 #include "broker/service/session/offload.hpp"
 
 namespace weir::broker::kafka {
@@ -45,6 +47,8 @@ using ReadBatches = std::vector<std::expected<wire::PublishView, Refusal>>;
 /// A request while its batches are read. Its vectors have an element for each of them.
 struct Incoming {
   ProduceRequest request;
+  std::shared_ptr<const KafkaConfigTable> configs;
+  std::uint64_t now_ms = wall_clock_ms();
   std::vector<Place> places = {};
   Tickets tickets = {};
   bool is_looked_up = false;  ///< the places have the settings of their topics
@@ -52,7 +56,8 @@ struct Incoming {
   [[nodiscard]] BatchContext context(std::size_t number) const {
     const CopiedIds of_topic = places[number].keeps_copied_ids ? CopiedIds::keep : CopiedIds::ignore;
     return {.follows = tickets[number] && tickets[number]->follows,
-            .copied_ids = is_looked_up ? of_topic : CopiedIds::unknown};
+            .copied_ids = is_looked_up ? of_topic : CopiedIds::unknown,
+            .configs = {.topic = configs->of(places[number].name), .now_ms = now_ms}};
   }
 };
 
@@ -126,7 +131,7 @@ asio::awaitable<ReadBatches> read_request(Call call, Incoming& incoming) {
 
 Served serve(Call call, ProduceRequest request) {
   Connection& connection = *call.connection;
-  Incoming incoming{.request = std::move(request)};
+  Incoming incoming{.request = std::move(request), .configs = call.thread().kafka_configs()};
   incoming.places = places_of(call, incoming.request.topics, wire::Verb::publish);
   incoming.tickets = note_arrival(incoming.request, incoming.places, connection.state().unconfirmed);
   ReadBatches batches;

@@ -78,6 +78,7 @@ void Producing::written(std::size_t number, const wire::PublishView& batch, cons
   const auto base = base_offset(published.results, static_cast<std::uint16_t>(result.index));
   if (base) { result.base_offset = static_cast<std::int64_t>(base->value); }
   result.log_start_offset = static_cast<std::int64_t>(published.first_offset.value);
+  result.log_append_ms = append_time(call_.thread().kafka_configs()->of(batch.topics().front()), published.results);
   one_is_done();
 }
 

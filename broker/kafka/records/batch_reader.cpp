@@ -116,7 +116,8 @@ struct BatchHead {
 
 /// Goes on behind an invalid record, to name the others as well.
 [[nodiscard]] std::expected<wire::PublishView, Refusal> read_records(std::string_view records, const BatchHead& head,
-                                                                     RecordEvent& event, const HttpLimits& limits) {
+                                                                     RecordEvent& event, const HttpLimits& limits,
+                                                                     const RecordConfigs& configs) {
   wire::PublishBuilder builder;
   builder.set_producer(head.producer);
   ByteReader in(records);
@@ -126,7 +127,8 @@ struct BatchHead {
     if (!take_record(in, head.base_time_ms, record)) {
       return refused(Error::invalid_record, "record " + std::to_string(i) + " is malformed");
     }
-    auto taken = event.take(record);
+    auto taken = configs.settle_time(record.time_ms);
+    if (taken) { taken = event.take(record); }
     if (taken) {
       builder.add(event.view());
     } else if (taken.error().error == Error::invalid_record) {
@@ -163,19 +165,20 @@ BatchClaims claims_of(std::string_view batch) {
 
 std::expected<wire::PublishView, Refusal> read_batch(std::string_view batch, std::string_view partition,
                                                      const HttpLimits& limits, const values::ReserveOutput& reserve,
-                                                     BatchContext context) {
+                                                     const BatchContext& context) {
   auto head = read_head(batch);
   if (!head) { return std::unexpected(head.error()); }
+  if (auto fits = context.configs.check_batch(batch.size()); !fits) { return std::unexpected(std::move(fits.error())); }
   head->producer.follows = context.follows;
   const std::string_view records = batch.substr(kBatchHeadBytes);
   if (std::cmp_greater(head->count, records_max(limits)) || records.size() > limits.batch_bytes_max) {
     return batch_too_large(limits);
   }
   RecordEvent event(partition, limits, context.copied_ids);
-  if (head->codec == 0) { return read_records(records, *head, event, limits); }
+  if (head->codec == 0) { return read_records(records, *head, event, limits, context.configs); }
   const values::Compression codec = kCodecs.at(head->codec - 1);
   const auto plain = values::decompress(codec, records, limits.batch_bytes_max, reserve);
-  if (plain) { return read_records(*plain, *head, event, limits); }
+  if (plain) { return read_records(*plain, *head, event, limits, context.configs); }
   if (plain.error() == values::DecompressError::too_long) { return batch_too_large(limits); }
   return refused(
       plain.error() == values::DecompressError::no_memory ? Error::not_enough_replicas : Error::invalid_record,

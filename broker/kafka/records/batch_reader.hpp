@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "broker/kafka/protocol/refusal.hpp"
+#include "broker/kafka/records/record_configs.hpp"
 #include "broker/kafka/records/record_event.hpp"
 #include "broker/service/limits.hpp"
 #include "values/compression/decompressor.hpp"
@@ -28,13 +29,14 @@ struct BatchClaims {
 struct BatchContext {
   bool follows = false;  ///< wire::ProducerBatch::follows
   CopiedIds copied_ids = CopiedIds::unknown;
+  RecordConfigs configs = {};
 };
 
 /// `partition`: values::partition_name. `reserve` is told the total size as decompressed records grow.
 [[nodiscard]] std::expected<wire::PublishView, Refusal> read_batch(std::string_view batch, std::string_view partition,
                                                                    const HttpLimits& limits,
                                                                    const values::ReserveOutput& reserve,
-                                                                   BatchContext context = {});
+                                                                   const BatchContext& context = {});
 
 /// The errors for a compacted topic: the records whose key is null.
 [[nodiscard]] std::vector<RecordError> records_without_key(const wire::PublishView& batch);
