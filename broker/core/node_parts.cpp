@@ -86,7 +86,7 @@ Node::Parts::Fetching::Fetching(Parts& parts, Disk& disk, const Clock& clock)
       seeks(parts.state, timestamps, packs, log, parts.turns),
       outlines(parts.state, parts.replica, disk),
       listings(parts.state, parts.log_time, clock, parts.turns, packs),
-      standby(parts.state, log, parts.turns) {}
+      standby({.state = parts.state, .log = log, .packs = packs, .pace = pace, .turns = parts.turns}) {}
 
 Node::Parts::Chores::Chores(Parts& parts, const Clock& clock, const OwnWrite& write)
     : retention(parts.self, parts.state, parts.replica, parts.fetching.packs, parts.packing.sweep(), parts.log_time,

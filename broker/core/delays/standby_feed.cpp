@@ -29,8 +29,8 @@ constexpr std::size_t kFeedFetchesMax = 16;
 
 struct StandbyFeed::Reading {
   StandbyPage page;
-  std::vector<EnvelopeCache::Place> places;
-  std::vector<DelayKey> keys;  ///< one for each place
+  EnvelopeCache::Places places;
+  std::vector<DelayKey> keys;  ///< one for each place, in their order
   StandbyDone done;
 };
 
@@ -81,8 +81,8 @@ void StandbyFeed::read(const Pattern& pattern, std::optional<StandbyCursor> afte
   page.next = page.is_reset ? StandbyCursor{.index = known_to_, .scanned = {}} : *after;
   // An event that has ended comes before the one that has taken over its id.
   page.up_to_date = add_changes(pattern, page) && scan(pattern, *reading);
-  const auto fetch = fetches_.emplace(fetches_.end(), reader_, turns_, scope_);
-  fetch->fetch(reading->places, [this, reading, fetch] {
+  const auto fetch = fetches_.emplace(fetches_.end(), reading_, scope_);
+  fetch->fetch(reading->places, SIZE_MAX, [this, reading, fetch](std::size_t /*bytes*/) {
     finish(*reading, *fetch);
     fetches_.erase(fetch);
   });
@@ -115,7 +115,7 @@ bool StandbyFeed::scan(const Pattern& pattern, Reading& reading) const {
   const Schedule& schedule = state_.schedule();
   StandbyPage& page = reading.page;
   std::size_t bytes = 0;
-  std::size_t looks = turns_.looks();
+  std::size_t looks = reading_.turns.looks();
   const auto end = schedule.rows().upper_bound(page.position);
   for (auto row = schedule.rows().upper_bound(page.next.scanned); row != end; ++row, --looks) {
     if (looks == 0 || bytes >= kFeedPageBytes) { return false; }
@@ -123,7 +123,7 @@ bool StandbyFeed::scan(const Pattern& pattern, Reading& reading) const {
     page.next.scanned = position;
     if (schedule.is_cancelled(*row) || !pattern.matches(state_.topics()[TopicId{event.topic}].name)) { continue; }
     bytes += EnvelopeCache::bytes_of(event);
-    reading.places.push_back({.position = position, .offset = event.offset});
+    reading.places.emplace(position, event.offset);
     reading.keys.push_back({.due_ms = event.due_ms, .number = event.number});
   }
   page.next.scanned = page.position;
@@ -131,13 +131,17 @@ bool StandbyFeed::scan(const Pattern& pattern, Reading& reading) const {
 }
 
 void StandbyFeed::finish(Reading& reading, const EnvelopeCache& envelopes) {
-  for (std::size_t i = 0; i < reading.places.size(); ++i) {
-    const wire::PublishView* const envelope = envelopes.find(reading.places[i].position);
+  auto key = reading.keys.begin();
+  for (const auto& [position, offset] : reading.places) {
+    const EventCopy* const envelope = envelopes.find(position);
     if (envelope == nullptr) {
       return reading.done(std::unexpected(wire::refusal(
           wire::RefusalKind::overloaded, "a delayed event has just been erased, or cannot be read here now; retry")));
     }
-    reading.page.waiting.push_back({.key = reading.keys[i], .envelope = *envelope});
+    wire::PublishBuilder builder;
+    builder.add(envelope->view());
+    reading.page.waiting.push_back(
+        {.key = *key++, .envelope = wire::PublishView::verify(builder.finish().value()).value()});
   }
   reading.done(std::move(reading.page));
 }

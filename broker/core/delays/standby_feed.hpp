@@ -23,8 +23,7 @@ namespace weir::broker {
 
 class StandbyFeed {
  public:
-  StandbyFeed(const StateView& state, LogReader& reader, Turns& turns)
-      : state_(state), reader_(reader), turns_(turns) {}
+  explicit StandbyFeed(const EnvelopeCache::Uses& reading) : state_(reading.state), reading_(reading) {}
 
   /// Call this after each entry.
   void applied(const DecodedEntry& entry, const Applied& applied);
@@ -49,8 +48,7 @@ class StandbyFeed {
   static void finish(Reading& reading, const EnvelopeCache& envelopes);
 
   const StateView& state_;
-  LogReader& reader_;
-  Turns& turns_;
+  EnvelopeCache::Uses reading_;
   std::deque<Change> changes_;  ///< all of the entries after `known_after_` and up to `known_to_`, in their order
   raft::Index known_after_;
   raft::Index known_to_;
