@@ -91,6 +91,45 @@ std::expected<ColumnReader, Error> ColumnReader::open(std::string_view block, Co
   return value.value_or(0);
 }
 
+void ColumnReader::each_run(Column column, std::uint64_t rows, auto take) {
+  constexpr std::uint64_t kEachByte = 0x0101'0101'0101'0101;
+  Values& values = columns_[std::to_underlying(column)];
+  while (values.is_present && rows > 0) {
+    const std::uint64_t value = number(column);
+    std::size_t repeats = 0;
+    if (value < 0x80) {
+      const std::size_t most = std::min<std::uint64_t>(rows - 1, values.rest.size());
+      while (repeats + sizeof value <= most && load<std::uint64_t>(&values.rest[repeats]) == value * kEachByte) {
+        repeats += sizeof value;
+      }
+    }
+    values.rest.remove_prefix(repeats);
+    rows -= 1 + repeats;
+    take(value, 1 + repeats);
+  }
+}
+
+void ColumnReader::skip_deltas(Column column, std::uint64_t rows) {
+  std::uint64_t& previous = columns_[std::to_underlying(column)].previous;
+  each_run(column, rows, [&previous](std::uint64_t code, std::uint64_t times) { previous += unzigzag(code) * times; });
+}
+
+void ColumnReader::skip_texts(Column column, std::uint64_t rows) {
+  Values& texts = columns_[std::to_underlying(column) + 1U];
+  each_run(column, rows, [this, &texts](std::uint64_t code, std::uint64_t times) {
+    if (code == 0) { return; }
+    const std::uint64_t size = code - 1;
+    // Only small numbers come several times, so this does not overflow.
+    const std::uint64_t bytes = size * times;
+    if (bytes > texts.rest.size()) {
+      has_overrun_ = true;
+      return;
+    }
+    texts.previous_text = texts.rest.substr(bytes - size, size);
+    texts.rest.remove_prefix(bytes);
+  });
+}
+
 bool ColumnReader::is_exhausted() const {
   return !has_overrun_ && std::ranges::all_of(columns_, [](const Values& values) { return values.rest.empty(); });
 }

@@ -143,7 +143,13 @@ class ColumnReader {
     has_overrun_ |= next.size() != code - 1;
     return next;
   }
-  /// Whether every value that was read was there, and none is left.
+  // --- each passes the values of so many rows; equal ones in a row, eight at a time
+  void skip_deltas(Column column, std::uint64_t rows);
+  void skip_texts(Column column, std::uint64_t rows);
+
+  /// Whether every value that was read was there.
+  [[nodiscard]] bool is_intact() const { return !has_overrun_; }
+  /// The same, and none is left.
   [[nodiscard]] bool is_exhausted() const;
 
  private:
@@ -156,6 +162,8 @@ class ColumnReader {
   ColumnReader() = default;
   /// One of several bytes, or one that is missing.
   [[nodiscard]] std::uint64_t long_number(Values& values);
+  /// Reads the numbers of so many rows, and calls `take(number, times)` for each run of equal ones.
+  void each_run(Column column, std::uint64_t rows, auto take);
 
   std::array<Values, kColumns> columns_;
   std::uint64_t row_count_ = 0;

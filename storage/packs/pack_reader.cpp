@@ -9,23 +9,28 @@
 namespace weir::storage::packs {
 namespace {
 
-template <class Row>
-std::expected<Rows<Row>, Error> decode_block(const BlockHandle& handle, std::string_view stored) {
-  auto raw = decompress_block(handle, stored);
-  if (!raw) { return std::unexpected(std::move(raw.error())); }
-  auto rows = read_rows<Row>(raw->view());
-  if (!rows) { return std::unexpected(std::move(rows.error())); }
-  return Rows<Row>{.rows = *std::move(rows), .blocks = {*std::move(raw)}};
-}
-
-template <class Row>
-std::expected<Rows<Row>, Error> read_block(const ReadAt& read_at, const Section& section, const BlockHandle& handle) {
+std::expected<std::string, Error> read_stored(const ReadAt& read_at, const Section& section,
+                                              const BlockHandle& handle) {
   const bool is_inside = handle.place >= section.begin && handle.place <= section.end &&
                          handle.stored_size <= std::min(section.end - handle.place, kBlockBytesMax);
   if (!is_inside) { return damaged("a block lies outside of its section"); }
   std::string stored(handle.stored_size, '\0');
   if (auto read = read_at(handle.place, stored); !read) { return std::unexpected(std::move(read.error())); }
-  return decode_block<Row>(handle, stored);
+  return stored;
+}
+
+std::expected<raft::Bytes, Error> read_raw(const ReadAt& read_at, const Section& section, const BlockHandle& handle) {
+  auto stored = read_stored(read_at, section, handle);
+  if (!stored) { return std::unexpected(std::move(stored.error())); }
+  return decompress_block(handle, *stored);
+}
+
+template <class Row>
+std::expected<Rows<Row>, Error> rows_of(std::expected<raft::Bytes, Error> raw) {
+  if (!raw) { return std::unexpected(std::move(raw.error())); }
+  auto rows = read_rows<Row>(raw->view());
+  if (!rows) { return std::unexpected(std::move(rows.error())); }
+  return Rows<Row>{.rows = *std::move(rows), .blocks = {*std::move(raw)}};
 }
 
 /// Whether the keys rise, and the blocks and the index itself fill the section.
@@ -71,7 +76,7 @@ ReadAt reading(std::string_view bytes) {
 
 template <class Row>
 std::expected<SortedReader<Row>, Error> SortedReader<Row>::open(ReadAt read_at, const Section& section) {
-  auto index = read_block<IndexRow>(read_at, section, section.index);
+  auto index = rows_of<IndexRow>(read_raw(read_at, section, section.index));
   if (!index) { return std::unexpected(std::move(index.error())); }
   if (!is_index_of(index->rows, section)) { return damaged("an index does not fit its section"); }
   return SortedReader(std::move(read_at), section, *std::move(index));
@@ -79,7 +84,7 @@ std::expected<SortedReader<Row>, Error> SortedReader<Row>::open(ReadAt read_at, 
 
 template <class Row>
 std::expected<Rows<Row>, Error> SortedReader<Row>::block(std::size_t number) const {
-  auto read = read_block<Row>(read_at_, section_, index_.rows[number].block);
+  auto read = rows_of<Row>(read_raw(read_at_, section_, handle(number)));
   if (!read) { return read; }
   std::string previous(number == 0 ? std::string_view() : index_.rows[number - 1].last_key);
   std::string key;
@@ -159,13 +164,13 @@ std::expected<SortedReader<Id>, Error> PackReader::ids() const {
   return SortedReader<Id>::open(read_at_, trailer_.section(SectionKind::ids));
 }
 
-std::expected<Rows<Event>, Error> PackReader::event_block(const BlockHandle& handle) const {
+std::expected<raft::Bytes, Error> PackReader::raw_event_block(const BlockHandle& handle) const {
   if (eviction_) { return std::unexpected(Error{Errc::evicted, "the events are in the object " + eviction_->key}); }
-  return read_block<Event>(read_at_, trailer_.section(SectionKind::events), handle);
+  return read_raw(read_at_, trailer_.section(SectionKind::events), handle);
 }
 
-std::expected<Rows<Event>, Error> decode_event_block(const BlockHandle& handle, std::string_view stored) {
-  return decode_block<Event>(handle, stored);
+std::expected<Rows<Event>, Error> PackReader::event_block(const BlockHandle& handle) const {
+  return rows_of<Event>(raw_event_block(handle));
 }
 
 std::expected<Rows<Event>, Error> PackReader::events(const Slice& slice) const {
@@ -174,6 +179,11 @@ std::expected<Rows<Event>, Error> PackReader::events(const Slice& slice) const {
   const auto own = events_in(block->rows, slice);
   if (!own) { return std::unexpected(own.error()); }
   return Rows<Event>{.rows = {own->begin(), own->end()}, .blocks = std::move(block->blocks)};
+}
+
+std::expected<std::span<const Event>, Error> events_in(EventRows& block, Slice slice) {
+  const auto events = block.read(std::exchange(slice.first_row, 0), slice.count);
+  return events ? events_in(*events, slice) : events;
 }
 
 std::expected<std::span<const Event>, Error> events_in(std::span<const Event> block, const Slice& slice) {

@@ -45,6 +45,8 @@ class SortedReader {
   [[nodiscard]] static std::expected<SortedReader, Error> open(ReadAt read_at, const Section& section);
 
   [[nodiscard]] std::size_t block_count() const { return index_.rows.size(); }
+  /// Requires number < block_count().
+  [[nodiscard]] const BlockHandle& handle(std::size_t number) const { return index_.rows[number].block; }
   /// The rows of one block, in order. Requires number < block_count().
   [[nodiscard]] std::expected<Rows<Row>, Error> block(std::size_t number) const;
   /// The first block that may hold a row with this sort_key() or a later one; block_count() if none does.
@@ -76,6 +78,8 @@ class PackReader {
   [[nodiscard]] std::expected<Rows<Event>, Error> events(const Slice& slice) const;
   /// A whole block, for a reader that wants several of its slices (events_in).
   [[nodiscard]] std::expected<Rows<Event>, Error> event_block(const BlockHandle& handle) const;
+  /// The same, decompressed but not decoded: for EventRows.
+  [[nodiscard]] std::expected<raft::Bytes, Error> raw_event_block(const BlockHandle& handle) const;
 
  private:
   PackReader(ReadAt read_at, Trailer trailer) : read_at_(std::move(read_at)), trailer_(std::move(trailer)) {}
@@ -87,10 +91,9 @@ class PackReader {
   std::optional<EvictionNote> eviction_;
 };
 
-/// The events of a block whose stored bytes are at hand.
-[[nodiscard]] std::expected<Rows<Event>, Error> decode_event_block(const BlockHandle& handle, std::string_view stored);
-
 /// The slice's events among those of its block. damaged if they are not what the slice says.
 [[nodiscard]] std::expected<std::span<const Event>, Error> events_in(std::span<const Event> block, const Slice& slice);
+/// The same, without decoding the others. Valid as EventRows::read.
+[[nodiscard]] std::expected<std::span<const Event>, Error> events_in(EventRows& block, Slice slice);
 
 }  // namespace weir::storage::packs

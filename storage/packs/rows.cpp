@@ -133,6 +133,34 @@ struct FieldReader {
   }
 };
 
+struct FieldSkipper {
+  ColumnReader& block;
+  std::uint64_t rows;
+  void delta(Column column, std::uint64_t /*value*/) const { block.skip_deltas(column, rows); }
+  void text(Column column, std::string_view /*value*/) const { block.skip_texts(column, rows); }
+};
+
+template <class Row>
+std::expected<ColumnReader, Error> open_columns(std::string_view block) {
+  auto columns = ColumnReader::open(block, Layout<Row>::kEnd, kOptionalEnd<Row>);
+  if (columns && columns->row_count() > kRowsMax<Row>) { return damaged("a block has too many rows"); }
+  return columns;
+}
+
+template <class Row>
+std::expected<void, Error> read_fields(ColumnReader& columns, std::vector<Row>& rows) {
+  const FieldReader fields{columns};
+  for (Row& row : rows) {
+    Layout<Row>::visit(fields, row);
+    if (!Layout<Row>::is_valid(row)) { return damaged("a block has a row that is out of range"); }
+  }
+  return {};
+}
+
+std::unexpected<Error> uneven_columns() {
+  return damaged("the columns of a block do not have its count of rows");
+}
+
 template <class Row>
 void write_fields(ColumnWriter& block, const Row& row) {
   WEIR_CHECK(Layout<Row>::is_valid(row));
@@ -151,10 +179,9 @@ std::optional<std::string_view> take_text(std::string_view& in) {
 
 std::expected<void, Error> each_header(std::string_view encoded, auto take) {
   while (!encoded.empty()) {
-    const auto name = take_text(encoded);
-    const auto value = take_text(encoded);
-    if (!name || !value) { return damaged("the headers of an event are cut off"); }
-    take(Header(*name, *value));
+    const auto header = take_header(encoded);
+    if (!header) { return damaged("the headers of an event are cut off"); }
+    take(*header);
   }
   return {};
 }
@@ -172,6 +199,13 @@ std::string encode_headers(std::span<const Header> headers) {
   std::string encoded;
   for (const Header& header : headers) { append_header(encoded, header); }
   return encoded;
+}
+
+[[gnu::flatten]] std::optional<Header> take_header(std::string_view& encoded) {
+  const auto name = take_text(encoded);
+  const auto value = take_text(encoded);
+  if (!name || !value) { return std::nullopt; }
+  return Header(*name, *value);
 }
 
 std::expected<std::vector<Header>, Error> decode_headers(std::string_view encoded) {
@@ -257,17 +291,39 @@ void write_row(ColumnWriter& block, const IndexRow& row) {
 
 template <class Row>
 std::expected<std::vector<Row>, Error> read_rows(std::string_view block) {
-  auto columns = ColumnReader::open(block, Layout<Row>::kEnd, kOptionalEnd<Row>);
+  auto columns = open_columns<Row>(block);
   if (!columns) { return std::unexpected(std::move(columns.error())); }
-  if (columns->row_count() > kRowsMax<Row>) { return damaged("a block has too many rows"); }
-  const FieldReader fields{*columns};
   std::vector<Row> rows(columns->row_count());
-  for (Row& row : rows) {
-    Layout<Row>::visit(fields, row);
-    if (!Layout<Row>::is_valid(row)) { return damaged("a block has a row that is out of range"); }
-  }
-  if (!columns->is_exhausted()) { return damaged("the columns of a block do not have its count of rows"); }
+  if (auto read = read_fields(*columns, rows); !read) { return std::unexpected(std::move(read.error())); }
+  if (!columns->is_exhausted()) { return uneven_columns(); }
   return rows;
+}
+
+std::expected<std::span<const Event>, Error> EventRows::read(std::uint64_t first_row, std::uint64_t count) {
+  if (!columns_ || first_row < next_row_) {
+    auto opened = open_columns<Event>(block_.view());
+    if (!opened) { return std::unexpected(std::move(opened.error())); }
+    columns_ = *opened;
+    next_row_ = 0;
+  }
+  ColumnReader& columns = *columns_;
+  if (first_row > columns.row_count() || count > columns.row_count() - first_row) {
+    return damaged("a block has fewer events than the directory says");
+  }
+  if (first_row > next_row_) {
+    const FieldSkipper fields{.block = columns, .rows = first_row - next_row_};
+    const Event any;
+    Layout<Event>::visit(fields, any);
+  }
+  next_row_ = first_row + count;
+  events_.resize(count);
+  auto decoded = read_fields(columns, events_);
+  if (decoded && !(next_row_ == columns.row_count() ? columns.is_exhausted() : columns.is_intact())) {
+    decoded = uneven_columns();
+  }
+  if (decoded) { return events_; }
+  columns_.reset();
+  return std::unexpected(std::move(decoded.error()));
 }
 
 template std::expected<std::vector<Event>, Error> read_rows(std::string_view);

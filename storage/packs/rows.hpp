@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -41,6 +42,8 @@ using Header = std::pair<std::string_view, std::string_view>;  ///< name and val
 void append_header(std::string& encoded, const Header& header);
 [[nodiscard]] std::string encode_headers(std::span<const Header> headers);
 [[nodiscard]] std::expected<std::vector<Header>, Error> decode_headers(std::string_view encoded);
+/// Takes the first header off the front; nullopt if it is cut off.
+[[nodiscard]] std::optional<Header> take_header(std::string_view& encoded);
 /// The least value that Slice::timestamps_below may have with this event; never 0. Fails as decode_headers() does.
 [[nodiscard]] std::expected<std::uint64_t, Error> timestamp_bound(const Event& event);
 
@@ -125,5 +128,22 @@ void write_row(ColumnWriter& block, const IndexRow& row);
 /// The rows point into `block`. Any bytes are safe. Errors: damaged, version.
 template <class Row>
 [[nodiscard]] std::expected<std::vector<Row>, Error> read_rows(std::string_view block);
+
+/// Decodes only those events of a block that are asked for. It is fastest if they are asked for in their order.
+/// One thread at a time.
+class EventRows {
+ public:
+  explicit EventRows(raft::Bytes block) : block_(std::move(block)) {}
+
+  /// Valid until the next call; their texts point into block(). Any bytes are safe. Errors as read_rows.
+  [[nodiscard]] std::expected<std::span<const Event>, Error> read(std::uint64_t first_row, std::uint64_t count);
+  [[nodiscard]] const raft::Bytes& block() const { return block_; }
+
+ private:
+  raft::Bytes block_;
+  std::optional<ColumnReader> columns_;
+  std::uint64_t next_row_ = 0;  ///< of columns_
+  std::vector<Event> events_;
+};
 
 }  // namespace weir::storage::packs

@@ -29,8 +29,8 @@ TEST(EvictedPack, HasTheDirectoryAndTheDigestButNoEvents) {
   const auto slices = reader.directory()->block(0).value();
   const packs::BlockHandle last = slices.rows.back().block;
   EXPECT_EQ(reader.event_block(last).error().code, Errc::evicted);
-  const auto fetched = packs::decode_event_block(last, std::string_view(whole).substr(last.place, last.stored_size));
-  EXPECT_EQ(fetched->rows.back().offset, Offset{500'000});
+  const auto fetched = packs::decompress_block(last, std::string_view(whole).substr(last.place, last.stored_size));
+  EXPECT_EQ(packs::read_rows<packs::Event>(fetched->view())->back().offset, Offset{500'000});
 }
 
 TEST(EvictedPack, AnyFlippedBitOrLostEndIsNoticed) {

@@ -119,6 +119,43 @@ TEST(Pack, RandomRowsAreReadBackInOrder) {
   EXPECT_TRUE(expected_id == rows.ids.end());
 }
 
+TEST(Pack, AnyEventsOfABlockAreDecodedWithoutTheOthers) {
+  const std::uint64_t seed = test_seed();
+  std::mt19937_64 random(seed);
+  const RandomRows rows(seed);
+  // Runs of equal rows, which are skipped together, between others.
+  std::vector<Event> events;
+  ColumnWriter writer;
+  while (events.size() < 3'000) {
+    Event event = rows.events[random() % rows.events.size()];
+    event.body = event.body.substr(0, 200);
+    const std::uint64_t step = random() % 3;
+    for (std::uint64_t left = random() % 3 == 0 ? random() % 60 : 1; left > 0; --left) {
+      event.offset = event.offset + step;
+      event.id = std::string_view("0123456789").substr(step * left % 8, 2);
+      write_row(writer, event);
+      events.push_back(event);
+    }
+  }
+  EventRows block(raft::Bytes::copy_of(writer.finish().bytes));
+  for (int read = 0; read < 300; ++read) {
+    const std::size_t first = random() % events.size();
+    const std::size_t count = std::min<std::size_t>(events.size() - first, 1 + (random() % 40));
+    ASSERT_TRUE(std::ranges::equal(block.read(first, count).value(), std::span(events).subspan(first, count))) << first;
+  }
+  EXPECT_EQ(block.read(events.size() - 1, 1).value().front(), events.back());
+  EXPECT_EQ(block.read(events.size() - 1, 2).error().code, Errc::damaged);
+}
+
+TEST(Pack, SkippingTextsThatABlockLacksIsDamage) {
+  // Twenty rows, each with a body of three bytes, of which there are five.
+  const std::string block = "\x14\x0f\x14" + std::string(20, '\x04') + "\x10\x05short";
+  EXPECT_EQ(EventRows(raft::Bytes::copy_of(block)).read(0, 1).value().front().body, "sho");
+  for (std::uint64_t row = 1; row < 20; ++row) {
+    EXPECT_EQ(EventRows(raft::Bytes::copy_of(block)).read(row, 1).error().code, Errc::damaged) << row;
+  }
+}
+
 TEST(Pack, ATopicOrAnIdIsFoundWithFewReads) {
   const RandomRows rows(test_seed());
   const std::string file = pack_of(rows.events, rows.ids);

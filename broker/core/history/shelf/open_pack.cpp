@@ -113,13 +113,13 @@ PackResult<void> OpenPack::need(std::span<const Slice> slices) {
 PackResult<std::span<const OpenPack::Event>> OpenPack::events(const Slice& slice) {
   if (handle_ != slice.block) {
     if (auto needed = need({&slice, 1}); !needed) { return std::unexpected(std::move(needed.error())); }
-    auto block = eviction() ? storage::packs::decode_event_block(slice.block, *needed_.at(slice.block.place))
-                            : reader_.event_block(slice.block);
+    auto block = eviction() ? storage::packs::decompress_block(slice.block, *needed_.at(slice.block.place))
+                            : reader_.raw_event_block(slice.block);
     if (!block) { return failed_in(file_, std::move(block.error())); }
-    block_ = *std::move(block);
+    block_ = storage::packs::EventRows(*std::move(block));
     handle_ = slice.block;
   }
-  auto events = storage::packs::events_in(block_.rows, slice);
+  auto events = storage::packs::events_in(block_, slice);
   if (!events) { return failed_in(file_, std::move(events.error())); }
   return *events;
 }

@@ -28,7 +28,6 @@ class OpenPack {
   using Slice = storage::packs::Slice;
   using Event = storage::packs::Event;
   using Slices = storage::packs::Rows<Slice>;
-  using Block = storage::packs::Rows<Event>;
 
   /// Checks that the file is the pack that was built.
   [[nodiscard]] static PackResult<OpenPack> open(const BuiltPack& pack);
@@ -44,9 +43,10 @@ class OpenPack {
   /// Fails with `evicted` unless the events of all these slices are at hand, so that they are fetched together.
   /// They then stay at hand for as long as this object lives.
   [[nodiscard]] PackResult<void> need(std::span<const Slice> slices);
-  /// Valid until the next call. Their texts point into block(). Fails like need().
+  /// Valid until the next call. Their texts point into block(). Fails like need(). The slices of a block are read
+  /// fastest in their order.
   [[nodiscard]] PackResult<std::span<const Event>> events(const Slice& slice);
-  [[nodiscard]] const raft::Bytes& block() const { return block_.blocks.front(); }
+  [[nodiscard]] const raft::Bytes& block() const { return block_.block(); }
 
  private:
   OpenPack(storage::PackFilePtr file, storage::packs::PackReader reader, storage::packs::SortedReader<Slice> directory)
@@ -61,7 +61,7 @@ class OpenPack {
   storage::packs::PackReader reader_;
   storage::packs::SortedReader<Slice> directory_;
   std::optional<storage::packs::BlockHandle> handle_;  ///< of block_
-  Block block_;
+  storage::packs::EventRows block_{raft::Bytes()};
   std::map<std::uint64_t, storage::FetchedBlocks::Block> needed_;  ///< by their places
 };
 
