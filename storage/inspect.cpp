@@ -187,7 +187,8 @@ void dump_slice(const packs::Slice& slice, const LinePrinter& print) {
 }
 
 Done look_at_pack(const DiskPackPtr& pack, Slices slices, const LinePrinter& print) {
-  if (auto verified = pack->verify([](std::size_t /*bytes*/) { return Done(); }); !verified) { return verified; }
+  const auto unpaced = [](std::size_t /*bytes*/) { return Done(); };
+  if (auto verified = pack->verify(DiskPack::Depth::content, unpaced); !verified) { return verified; }
   const auto reader = open_pack(pack);
   if (!reader) { return std::unexpected(reader.error()); }
   const packs::Trailer& trailer = reader->trailer();

@@ -170,8 +170,9 @@ void Scrub::look_at_pack(std::uint64_t number, const std::stop_token& stop, Pace
   const DiskPackPtr pack = store_.pack_files()->disk_pack(number);
   if (!pack) { return; }
   const auto is_in_use = [&] { return store_.pack_files()->disk_pack(number) == pack; };
-  const Done looked = pack->verify(
-      [&](std::size_t bytes) { return is_in_use() ? pace.read(bytes) : Done(std::unexpect, Error{Errc::gone, ""}); });
+  const Done looked = pack->verify(DiskPack::Depth::checksums, [&](std::size_t bytes) {
+    return is_in_use() ? pace.read(bytes) : Done(std::unexpect, Error{Errc::gone, ""});
+  });
   if (looked || stop.stop_requested() || !is_in_use()) { return; }
   if (looked.error().code == Errc::damaged) {
     hooks_.pack_damaged(number, looked.error());

@@ -3,6 +3,7 @@
 #include <zstd.h>
 
 #include <memory>
+#include <utility>
 
 #include "storage/row_format.hpp"
 
@@ -15,6 +16,10 @@ constexpr std::size_t kOwnTablesBytesMin = 512;
 
 std::unexpected<Error> compression_failed(const char* why) {
   return std::unexpected(Error{Errc::io, std::string("cannot compress a block: ") + why});
+}
+
+std::unexpected<Error> wrong_block(const BlockHandle& handle, const char* what) {
+  return damaged("the block at byte " + std::to_string(handle.place) + what);
 }
 
 /// Compresses all of `bytes` onto the end of `out`.
@@ -71,16 +76,18 @@ std::expected<std::string, Error> BlockCompressor::compress(const RawBlock& bloc
   return stored;
 }
 
+std::expected<void, Error> verify_block(const BlockHandle& handle, std::string_view stored) {
+  if (xxh3(stored) != handle.checksum) { return wrong_block(handle, " does not match its checksum"); }
+  if (handle.raw_size > kBlockBytesMax) { return wrong_block(handle, " is too large"); }
+  return {};
+}
+
 std::expected<raft::Bytes, Error> decompress_block(const BlockHandle& handle, std::string_view stored) {
-  const auto wrong = [&handle](const char* what) {
-    return damaged("the block at byte " + std::to_string(handle.place) + what);
-  };
-  if (xxh3(stored) != handle.checksum) { return wrong(" does not match its checksum"); }
-  if (handle.raw_size > kBlockBytesMax) { return wrong(" is too large"); }
+  if (auto verified = verify_block(handle, stored); !verified) { return std::unexpected(std::move(verified.error())); }
   const std::shared_ptr<char[]> raw = std::make_shared_for_overwrite<char[]>(handle.raw_size);
   // An error code is no valid size.
   if (decompress_into(raw.get(), handle.raw_size, stored) != handle.raw_size) {
-    return wrong(" cannot be decompressed");
+    return wrong_block(handle, " cannot be decompressed");
   }
   return raft::Bytes(raw, {raw.get(), handle.raw_size});
 }

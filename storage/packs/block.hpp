@@ -45,6 +45,8 @@ class BlockCompressor {
   int level_;
 };
 
+/// Error: damaged.
+[[nodiscard]] std::expected<void, Error> verify_block(const BlockHandle& handle, std::string_view stored);
 /// Verifies `stored` before zstd sees it. Error: damaged.
 [[nodiscard]] std::expected<raft::Bytes, Error> decompress_block(const BlockHandle& handle, std::string_view stored);
 

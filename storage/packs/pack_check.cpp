@@ -88,6 +88,14 @@ class EventWalk {
   Totals totals_;
 };
 
+std::expected<PackReader, Error> open_numbered(ReadAt read_at, std::uint64_t file_size, std::uint64_t number) {
+  auto pack = PackReader::open(std::move(read_at), file_size);
+  if (pack && pack->trailer().name.number != number) {
+    return damaged("is pack " + std::to_string(pack->trailer().name.number) + ", not " + std::to_string(number));
+  }
+  return pack;
+}
+
 }  // namespace checking
 
 /// Goes through the directory slice by slice, and then through the ids block by block.
@@ -140,11 +148,8 @@ PackCheck& PackCheck::operator=(PackCheck&&) noexcept = default;
 PackCheck::~PackCheck() = default;
 
 std::expected<PackCheck, Error> PackCheck::begin(ReadAt read_at, std::uint64_t file_size, std::uint64_t number) {
-  const auto pack = PackReader::open(std::move(read_at), file_size);
+  const auto pack = checking::open_numbered(std::move(read_at), file_size, number);
   if (!pack) { return std::unexpected(pack.error()); }
-  if (const std::uint64_t found = pack->trailer().name.number; found != number) {
-    return damaged("is pack " + std::to_string(found) + ", not " + std::to_string(number));
-  }
   return begin(*pack);
 }
 
@@ -181,6 +186,28 @@ std::expected<void, Error> check_pack(ReadAt read_at, std::uint64_t file_size, s
   auto check = PackCheck::begin(std::move(read_at), file_size, number);
   if (!check) { return std::unexpected(std::move(check.error())); }
   return check->finish();
+}
+
+std::expected<void, Error> check_checksums(ReadAt read_at, std::uint64_t file_size, std::uint64_t number) {
+  const auto pack = checking::open_numbered(std::move(read_at), file_size, number);
+  if (!pack) { return std::unexpected(pack.error()); }
+  const auto directory = pack->directory();
+  if (!directory) { return std::unexpected(directory.error()); }
+  BlockHandle last;
+  for (std::size_t block = 0; block < directory->block_count(); ++block) {
+    const auto slices = directory->block(block);
+    if (!slices) { return std::unexpected(slices.error()); }
+    for (const Slice& slice : slices->rows) {
+      if (pack->eviction() || std::exchange(last, slice.block) == slice.block) { continue; }
+      if (auto verified = pack->verify(SectionKind::events, slice.block); !verified) { return verified; }
+    }
+  }
+  const auto ids = pack->ids();
+  if (!ids) { return std::unexpected(ids.error()); }
+  for (std::size_t block = 0; block < ids->block_count(); ++block) {
+    if (auto verified = pack->verify(SectionKind::ids, ids->handle(block)); !verified) { return verified; }
+  }
+  return {};
 }
 
 std::expected<CheckedPack, Error> CheckedPack::of(std::uint64_t number, raft::Bytes bytes) {

@@ -1,4 +1,4 @@
-// Verifies a whole pack, one block at a time: after it was written or received, and for a scrub.
+// Verifies a whole pack, one block at a time: its content after it was written or received, its checksums for a scrub.
 // Thread rule: as PackReader; a PackCheck is used by one thread at a time.
 #pragma once
 
@@ -44,6 +44,11 @@ class PackCheck {
 
 /// check_pack for a file that should be the pack `number`.
 [[nodiscard]] std::expected<void, Error> check_pack(ReadAt read_at, std::uint64_t file_size, std::uint64_t number);
+
+/// Follows the checksums from the trailer to every block, and decompresses only the directory and the indexes. That
+/// finds any byte that has changed since the pack was built, at a cost that depends on the file's size and not on its
+/// content.
+[[nodiscard]] std::expected<void, Error> check_checksums(ReadAt read_at, std::uint64_t file_size, std::uint64_t number);
 
 /// The bytes of a pack, which have passed check_pack. So the check need not run on the thread that writes them.
 class CheckedPack {

@@ -128,7 +128,7 @@ std::expected<void, Error> DiskPack::read_at(std::uint64_t offset, std::span<cha
 }
 
 std::expected<void, Error> DiskPack::verify(
-    const std::function<std::expected<void, Error>(std::size_t)>& looked_at) const {
+    Depth depth, const std::function<std::expected<void, Error>(std::size_t)>& looked_at) const {
   const auto file = open();
   if (!file) { return std::unexpected(file.error()); }
   file->forget_cached();
@@ -136,9 +136,9 @@ std::expected<void, Error> DiskPack::verify(
     auto read = file->read_at(offset, out);
     return read ? looked_at(out.size()) : read;
   };
-  if (auto checked = packs::check_pack(read_paced, size(), number()); !checked) {
-    return in_file(file_.path(), std::move(checked.error()));
-  }
+  auto checked = depth == Depth::content ? packs::check_pack(read_paced, size(), number())
+                                         : packs::check_checksums(read_paced, size(), number());
+  if (!checked) { return in_file(file_.path(), std::move(checked.error())); }
   // These reads find the pages that the check has left in the cache.
   Xxh3 hash;
   std::string piece;

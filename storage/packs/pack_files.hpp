@@ -46,10 +46,11 @@ class DiskPack final : public PackFile {
 
   [[nodiscard]] const PackRecord& record() const { return record_; }
   [[nodiscard]] const SharedFile& file() const { return file_; }
-  /// Runs check_pack on what the disk has, and compares the checksum in the name. Calls `looked_at` with the size of
-  /// each piece; an error from it ends the work.
+  enum class Depth : std::uint8_t { checksums = 1, content = 2 };
+  /// Runs check_checksums or check_pack on what the disk has, and compares the checksum in the name. Calls `looked_at`
+  /// with the size of each piece; an error from it ends the work.
   [[nodiscard]] std::expected<void, Error> verify(
-      const std::function<std::expected<void, Error>(std::size_t)>& looked_at) const;
+      Depth depth, const std::function<std::expected<void, Error>(std::size_t)>& looked_at) const;
 
  private:
   friend class PackFiles;

@@ -173,6 +173,12 @@ std::expected<Rows<Event>, Error> PackReader::event_block(const BlockHandle& han
   return rows_of<Event>(raw_event_block(handle));
 }
 
+std::expected<void, Error> PackReader::verify(SectionKind section, const BlockHandle& handle) const {
+  auto stored = read_stored(read_at_, trailer_.section(section), handle);
+  if (!stored) { return std::unexpected(std::move(stored.error())); }
+  return verify_block(handle, *stored);
+}
+
 std::expected<Rows<Event>, Error> PackReader::events(const Slice& slice) const {
   auto block = event_block(slice.block);
   if (!block) { return block; }

@@ -80,6 +80,8 @@ class PackReader {
   [[nodiscard]] std::expected<Rows<Event>, Error> event_block(const BlockHandle& handle) const;
   /// The same, decompressed but not decoded: for EventRows.
   [[nodiscard]] std::expected<raft::Bytes, Error> raw_event_block(const BlockHandle& handle) const;
+  /// Reads a block and compares its checksum, without decompressing it.
+  [[nodiscard]] std::expected<void, Error> verify(SectionKind section, const BlockHandle& handle) const;
 
  private:
   PackReader(ReadAt read_at, Trailer trailer) : read_at_(std::move(read_at)), trailer_(std::move(trailer)) {}

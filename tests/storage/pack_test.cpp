@@ -219,8 +219,22 @@ TEST(Pack, FAULTS44_FAULTS45_EveryFlippedBitAndEveryCutIsDamage) {
       std::string flipped = file;
       flipped[at] = static_cast<char>(flipped[at] ^ (1 << bit));
       ASSERT_EQ(error_of(flipped), Errc::damaged) << at << " " << bit;
+      ASSERT_FALSE(check_checksums(reading(flipped), flipped.size(), sample_pack_name().number)) << at << " " << bit;
     }
   }
+}
+
+TEST(Pack, FAULTS44_CheckingItsChecksumsReadsEachByteOnce) {
+  const RandomRows rows(test_seed());
+  const std::string file = pack_of(rows.events, rows.ids);
+  std::size_t bytes = 0;
+  const auto counting = [&](std::uint64_t offset, std::span<char> out) {
+    bytes += out.size();
+    return reading(file)(offset, out);
+  };
+  EXPECT_TRUE(check_checksums(counting, file.size(), sample_pack_name().number));
+  EXPECT_EQ(bytes, file.size());
+  EXPECT_EQ(check_checksums(counting, file.size(), 1).error().code, Errc::damaged);
 }
 
 TEST(Pack, FAULTS44_ADamagedBlockLeavesTheOthersReadable) {
