@@ -302,7 +302,7 @@ TEST_F(Reading, SaysDamagedWhenTheDiskGivesNothingOrWrongBytes) {
   reader.read(a, {}, {}, failed);
   disk.fail_read();
   EXPECT_EQ(error, ReadError::damaged);
-  disk.log[0].checksum ^= 1U;
+  disk.log[0].data = raft::Bytes::copy_of("no entry");
   error.reset();
   reader.read(a, {}, {}, failed);
   disk.finish_read();

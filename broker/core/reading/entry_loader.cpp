@@ -53,7 +53,7 @@ std::expected<DecodedEntryPtr, storage::Error> EntryLoader::cache_range(const Ra
   std::size_t bytes = 0;
   for (const auto& entry : *entries | std::views::reverse) {
     bytes += entry.data.size();
-    auto decoded = decode(entry);
+    auto decoded = decode_verified(entry);
     if (!decoded) { return std::unexpected(not_understood(decoded.error())); }
     first = *std::move(decoded);
     // There may be many hollow entries, and nobody looks for more than the one that was asked for.

@@ -57,6 +57,10 @@ template <class Decoded>
   }
 }
 
+[[nodiscard]] std::unexpected<std::string> not_decoded(const raft::Entry& entry, const std::string& why) {
+  return std::unexpected("log entry " + std::to_string(entry.index.value) + ": " + why);
+}
+
 }  // namespace
 
 std::uint64_t DecodedEntry::time_ms() const {
@@ -81,10 +85,13 @@ std::size_t cost_of(const DecodedEntry& entry) {
 }
 
 std::expected<DecodedEntryPtr, std::string> decode(const raft::Entry& entry) {
-  const auto where = [&entry] { return "log entry " + std::to_string(entry.index.value) + ": "; };
-  if (!wire::checksum_holds(entry)) { return std::unexpected(where() + "its checksum does not hold"); }
+  if (!wire::checksum_holds(entry)) { return not_decoded(entry, "its checksum does not hold"); }
+  return decode_verified(entry);
+}
+
+std::expected<DecodedEntryPtr, std::string> decode_verified(const raft::Entry& entry) {
   auto content = decode_content(entry);
-  if (!content) { return std::unexpected(where() + content.error()); }
+  if (!content) { return not_decoded(entry, content.error()); }
   return std::make_shared<const DecodedEntry>(DecodedEntry{.index = entry.index,
                                                            .term = entry.term,
                                                            .command = entry.command,

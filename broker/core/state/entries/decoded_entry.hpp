@@ -54,6 +54,8 @@ inline constexpr std::size_t kTopicCostBytes = 2048;
 /// Checks the entry's checksum and its format. The error says what is wrong. A command of a later version is an error
 /// too.
 [[nodiscard]] std::expected<DecodedEntryPtr, std::string> decode(const raft::Entry& entry);
+/// Checks only the format. For an entry that was applied before, and that the store has just read and verified.
+[[nodiscard]] std::expected<DecodedEntryPtr, std::string> decode_verified(const raft::Entry& entry);
 
 /// True if any of the entries was rewritten. Such entries must not be sent to anybody.
 [[nodiscard]] bool any_hollow(const std::vector<raft::Entry>& entries);
