@@ -1,4 +1,4 @@
-// Numbers for distinct strings, in order of first appearance. Private to wire/*.cpp.
+// Numbers for distinct strings, in order of first appearance. One thread at a time.
 #pragma once
 
 #include <cstddef>

@@ -101,6 +101,8 @@ struct RequestView {
   std::optional<ProducerBatch> producer = {};  ///< from Level::kafka on; only the Kafka port writes it
 };
 
+struct PublishColumns;
+
 /// A verified PUBLISH entry or request, read in place. Keeps its bytes alive; copies share them. Ordinals and request
 /// numbers must be in range.
 class PublishView {
@@ -148,6 +150,8 @@ class PublishView {
   /// Requests with an Idempotency-Key or with commits of groups form BATCH entries; all others form PUBLISH entries.
   [[nodiscard]] bool is_batch() const;
   [[nodiscard]] const raft::Bytes& bytes() const;
+  /// See wire/publish_columns.hpp. They break no rule.
+  [[nodiscard]] const PublishColumns& columns() const;
   /// The most bytes that this request adds to a merged entry. Columns are all or nothing: one event with a key gives
   /// every event in the entry a slot for one, so an entry can be larger than its requests together.
   [[nodiscard]] std::size_t merged_bytes_max() const;

@@ -1,5 +1,6 @@
 // A PUBLISH entry's columns (wire/entry.fbs) as plain spans. The builder fills them, the view reads them, and the
-// writer writes them. Private to wire/*.cpp. Values only: no thread rule.
+// writer writes them. Outside wire/, they are for loops over thousands of events, which a call for each field would
+// slow down. Values only: no thread rule.
 #pragma once
 
 #include <cstddef>

@@ -117,6 +117,9 @@ std::size_t PublishView::body_size(std::uint32_t ordinal) const {
 const raft::Bytes& PublishView::bytes() const {
   return state_->data;
 }
+const PublishColumns& PublishView::columns() const {
+  return state_->columns;
+}
 
 std::size_t PublishView::merged_bytes_max() const {
   const PublishColumns* part = &state_->columns;

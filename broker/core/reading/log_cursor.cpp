@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "raft/check.hpp"
+#include "wire/publish_columns.hpp"
 
 namespace weir::broker {
 namespace {
@@ -89,6 +90,7 @@ void LogCursor::take_events(const EntryRow& stored, const std::shared_ptr<const 
   std::vector<std::uint32_t> passed(events->topics().size());  ///< stored events, by topic
   std::vector<std::uint32_t> places(events->topics().size());  ///< in `parts`, counted from 1; 0 = not looked up yet
   std::vector<Part> parts;
+  const wire::PublishColumns& columns = events->columns();
   auto skipped = in_order<kDirection>(std::span(stored.skipped));
   auto skip = skipped.begin();
   Position position = stored.first_position + (kDirection == Direction::forward ? 0 : stored.stored_count - 1);
@@ -97,21 +99,25 @@ void LogCursor::take_events(const EntryRow& stored, const std::shared_ptr<const 
       ++skip;
       continue;
     }
-    const std::uint32_t number = events->topic_number(ordinal);
+    const std::uint32_t number = columns.topic.number(ordinal);
     if (is_ahead(kDirection, page_.place(), position)) {
       if (places[number] == 0) {
         if (looks == 0) { return; }
         --looks;
         parts.push_back(look_up(events->topics()[number]));
         places[number] = static_cast<std::uint32_t>(parts.size());
+        page_.expect(parts.back().count - std::min<std::size_t>(parts.back().count, passed[number]));
       }
       page_.move_to(place_past(kDirection, position));
       const Part& part = parts[places[number] - 1];
       const Offset offset = stepped<kDirection>(part.nearest, passed[number]);
       if (part.is_wanted && offset >= part.floor) {
-        page_.add(
-            events,
-            {.entry = nullptr, .ordinal = ordinal, .offset = offset, .position = position, .time_ms = stored.time_ms});
+        page_.add({.entry = events,
+                   .ordinal = ordinal,
+                   .body_bytes = static_cast<std::uint32_t>(columns.body.at(ordinal).size()),
+                   .offset = offset,
+                   .position = position,
+                   .time_ms = stored.time_ms});
         if (page_.is_full()) { return; }
       }
     }
@@ -125,6 +131,7 @@ LogCursor::Part LogCursor::look_up(std::string_view topic) const {
   const auto stored = id ? state_.events().part_in(row().log_index, *id) : std::nullopt;
   if (!stored) { return {}; }
   return {.is_wanted = true,
+          .count = stored->part.count,
           .nearest = stored->part.first_offset + (page_.is_forward() ? 0 : stored->part.count - 1),
           .floor = state_.topics()[*id].first_offset};
 }

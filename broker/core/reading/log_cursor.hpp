@@ -29,8 +29,9 @@ class LogCursor final : public EventCursor {
   /// One topic of the entry that is being taken.
   struct Part {
     bool is_wanted = false;
-    Offset nearest;  ///< of its first event in the page's direction
-    Offset floor;    ///< the events below it are gone
+    std::size_t count = 0;  ///< of its events, if it is wanted
+    Offset nearest;         ///< of its first event in the page's direction
+    Offset floor;           ///< the events below it are gone
   };
 
   [[nodiscard]] RowSearch::Found find_row(std::size_t& looks);

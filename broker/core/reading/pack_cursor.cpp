@@ -1,16 +1,20 @@
 #include "broker/core/reading/pack_cursor.hpp"
 
 #include <algorithm>
+#include <string>
 #include <string_view>
 #include <utility>
 
 #include "broker/core/state/query/topic_search.hpp"
+#include "wire/publish_columns.hpp"
 
 namespace weir::broker {
 namespace {
 
 /// A reader that takes this many packed events at once is likely to want the next ones.
 constexpr std::size_t kEventsToGoOn = 64;
+/// So many reads are prepared for it. With one, it would wait for each that is a little larger than the last.
+constexpr std::size_t kReadsAhead = 2;
 /// The packs of so many topics are looked up in about the time that it takes to open a few packs.
 constexpr std::size_t kListedTopicsMax = 256;
 
@@ -76,15 +80,16 @@ bool PackCursor::take(Held& held, std::size_t& looks) {
   const Topics& topics = state_.topics();
   // Compaction may have removed some of them, and no job says so any more. They are fetched again.
   if (topics.has_holes() && !held.shelf->has_packs_of(*state_.shelf())) { return true; }
-  const std::vector<ReadEvent>& events = held.packed.events;
-  std::string_view topic;
+  std::vector<ReadEvent>& events = held.packed.events;
+  page_.expect(events.size() - held.taken);
+  std::string topic;  // a copy, as its entry goes with an event that the page drops
   Offset floor;
   for (; held.taken < events.size() && !page_.is_full(); ++held.taken) {
-    const ReadEvent& event = events[held.taken];
+    ReadEvent& event = events[held.taken];
     if (!is_ahead(page_.direction(), page_.place(), event.position)) { continue; }
     // No event after the last removed one is below a floor.
     const bool may_be_gone = event.position <= topics.some_removed_to();
-    const std::string_view name = event.entry->topics()[event.entry->topic_number(event.ordinal)];
+    const std::string_view name = may_be_gone ? event.entry->columns().topic.at(event.ordinal) : std::string_view();
     if (may_be_gone && name != topic) {
       if (looks == 0) { return false; }
       --looks;
@@ -95,7 +100,7 @@ bool PackCursor::take(Held& held, std::size_t& looks) {
       if (topics_ && event.offset < floor) { std::erase(*topics_, *known); }
     }
     page_.move_to(place_past(page_.direction(), event.position));
-    if (!may_be_gone || event.offset >= floor) { page_.add(event.entry, event); }
+    if (!may_be_gone || event.offset >= floor) { page_.add(std::move(event)); }
   }
   if (held.taken == events.size()) { page_.skip_to(held.packed.passed); }
   return true;
@@ -116,7 +121,7 @@ void PackCursor::hold(PackedEvents packed, ShelfPtr shelf) {
   pace_.unpacked(packed.fetched_bytes);
   // A reader that catches up sends these while the next are decompressed.
   if (page_.is_forward() && packed.events.size() >= kEventsToGoOn && !pace_.is_busy()) {
-    packs_.prepare(query_from(packed.passed));
+    packs_.prepare({.selector = page_.selector(), .from = packed.passed, .events = kReadsAhead * packed.events.size()});
   }
   held_ = Held{.packed = std::move(packed), .shelf = std::move(shelf)};
 }

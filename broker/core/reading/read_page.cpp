@@ -28,17 +28,19 @@ bool ReadPage::ends_before(std::size_t count, std::size_t bytes) const {
   return is_half_full && !fits;
 }
 
-void ReadPage::add(const std::shared_ptr<const wire::PublishView>& entry, ReadEvent event) {
+void ReadPage::expect(std::size_t count) {
+  std::vector<ReadEvent>& events = batch_.events;
+  const std::size_t needed = std::min(events.size() + count, limits_.events_max);
+  if (needed > events.capacity()) { events.reserve(std::min(std::max(needed, 4 * events.size()), limits_.events_max)); }
+}
+
+bool ReadPage::is_unwanted(const ReadEvent& event) const {
   // The offset is one of the first partition, if the topic got more while it was being read.
   const auto is_of_floor = [&] {
-    return selector_.single_topic() == entry->topics()[entry->topic_number(event.ordinal)];
+    return selector_.single_topic() == event.entry->topics()[event.entry->topic_number(event.ordinal)];
   };
-  if ((event.offset < next().offset_floor && is_of_floor()) || event.time_ms < next().time_floor_ms) { return; }
-  if (state_.local_packs().is_compacted(event.position)) { return; }
-  event.body_bytes = static_cast<std::uint32_t>(entry->body_size(event.ordinal));
-  bytes_ += event.body_bytes;
-  event.entry = entry;
-  batch_.events.push_back(std::move(event));
+  return (event.offset < next().offset_floor && is_of_floor()) || event.time_ms < next().time_floor_ms ||
+         state_.local_packs().is_compacted(event.position);
 }
 
 void ReadPage::note_gap(RemovedRange gap) {

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <memory>
+#include <utility>
 
 #include "broker/core/history/read/direction.hpp"
 #include "broker/core/history/shelf/local_state.hpp"
@@ -37,8 +37,16 @@ class ReadPage {
   }
   /// Whether it should end before an entry with so many events and bytes, see BatchEnd.
   [[nodiscard]] bool ends_before(std::size_t count, std::size_t bytes) const;
-  /// Adds a matching event of this entry, unless it is compacted or below the reader's floors.
-  void add(const std::shared_ptr<const wire::PublishView>& entry, ReadEvent event);
+  /// About so many events will be added.
+  void expect(std::size_t count);
+  /// Adds a matching event, unless it is compacted or below the reader's floors.
+  void add(ReadEvent&& event) {
+    const bool may_be_unwanted = event.offset < next().offset_floor || event.time_ms < next().time_floor_ms ||
+                                 state_.local_packs().has_compacted();
+    if (may_be_unwanted && is_unwanted(event)) { return; }
+    bytes_ += event.body_bytes;
+    batch_.events.push_back(std::move(event));
+  }
 
   // --- what else the reader learns
   /// Events from before the gap go out first. The next read then reports it.
@@ -52,6 +60,7 @@ class ReadPage {
   [[nodiscard]] ReadBatch finish();
 
  private:
+  [[nodiscard]] bool is_unwanted(const ReadEvent& event) const;
   void know_losses_so_far();
 
   const LocalState& state_;

@@ -56,18 +56,21 @@ void PackReads::events(PackQuery query, Done<PackedEvents> done) {
       });
 }
 
-void PackReads::prepare(PackQuery query) {
-  if (query.from >= state_.shelf()->last_position || std::exchange(is_preparing_, true)) { return; }
+void PackReads::prepare(LookAhead look) {
+  if (look.from >= state_.shelf()->last_position) { return; }
+  if (std::exchange(is_preparing_, true)) {
+    next_look_ = std::move(look);
+    return;
+  }
   in_lane(
       disk_, Lane::reads,
-      [caches = caches_, shelf = state_.shelf(), query = std::move(query), has_read = false]() mutable {
-        // The read itself reports what goes wrong.
-        if (!std::exchange(has_read, true) && caches->windows.read(*shelf, query)) {
-          caches->windows.look_ahead(*shelf, query.selector);
-        }
-        return caches->windows.build_ahead() ? std::optional(PackResult<void>()) : std::nullopt;
+      [caches = caches_, shelf = state_.shelf(), look = std::move(look)]() mutable {
+        return caches->windows.build_ahead(*shelf, look) ? std::optional(PackResult<void>()) : std::nullopt;
       },
-      scope_.guard([this](const PackResult<void>& /*result*/) { is_preparing_ = false; }));
+      scope_.guard([this](const PackResult<void>& /*result*/) {
+        is_preparing_ = false;
+        if (auto next = std::exchange(next_look_, std::nullopt)) { prepare(*std::move(next)); }
+      }));
 }
 
 void PackReads::pick(std::string topic, std::vector<Position> positions, Done<PickedEvents> done) {

@@ -8,6 +8,7 @@
 #include <expected>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -34,8 +35,9 @@ class PackReads {
 
   /// PackWindows::read. Evicted blocks are fetched ahead of forward readers only.
   void events(PackQuery query, Done<PackedEvents> done);
-  /// Puts what a forward reader will ask for next into the cache. Does nothing while another call is in flight.
-  void prepare(PackQuery query);
+  /// Puts what a forward reader will ask for next into the cache. One call is worked on at a time; of the others, only
+  /// the latest waits.
+  void prepare(LookAhead look);
   /// pick_events.
   void pick(std::string topic, std::vector<Position> positions, Done<PickedEvents> done);
   /// The position of the topic's first event at or above the offset, or the one behind the shelf.
@@ -77,6 +79,7 @@ class PackReads {
   Turns& turns_;
   PackTrouble trouble_;
   bool is_preparing_ = false;
+  std::optional<LookAhead> next_look_;
   std::shared_ptr<Caches> caches_;
   Scope scope_;
 };

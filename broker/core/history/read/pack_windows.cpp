@@ -14,6 +14,10 @@ namespace {
 /// One read ends after this much work, so that other readers have their turn.
 constexpr std::size_t kPacksPerRead = 64;
 constexpr std::size_t kFetchedPerRead = std::size_t{4} << 20U;
+/// Room for so many events is taken at once; readers rarely ask for more.
+constexpr std::size_t kEventsReservedMax = 4096;
+/// Ends a look-ahead among packs that have little or nothing for the reader.
+constexpr std::size_t kWindowsAheadMax = 32;
 
 /// Places in Shelf::packs; empty = any pack may have matching events.
 using Candidates = std::optional<std::set<std::size_t>>;
@@ -51,20 +55,28 @@ using Candidates = std::optional<std::set<std::size_t>>;
 /// Adds the events of the window that are ahead to `found`, and their sizes to `bytes`. True: a limit is reached.
 [[nodiscard]] bool take_window(const PackWindow& window, const PackQuery& query, PackedEvents& found,
                                std::size_t& bytes) {
-  const auto take = [&](const ReadEvent& event) {
-    found.events.push_back(event);
+  if (found.events.empty()) {
+    found.events.reserve(std::min({query.limits.events_max, 2 * window.events.size(), kEventsReservedMax}));
+  }
+  const auto take = [&](const PackWindow::Event& event) {
+    found.events.push_back({.entry = window.entries[event.entry],
+                            .ordinal = event.ordinal,
+                            .body_bytes = event.body_bytes,
+                            .offset = event.offset,
+                            .position = event.position,
+                            .time_ms = event.time_ms});
     found.passed = place_past(query.direction, event.position);
     bytes += event.body_bytes;
     return found.events.size() >= query.limits.events_max || bytes >= query.limits.bytes_max;
   };
-  const auto later = std::ranges::upper_bound(window.events, found.passed, {}, &ReadEvent::position);
+  const auto later = std::ranges::upper_bound(window.events, found.passed, {}, &PackWindow::Event::position);
   if (query.direction == Direction::forward) {
-    for (const ReadEvent& event : std::span(later, window.events.end())) {
+    for (const PackWindow::Event& event : std::span(later, window.events.end())) {
       if (take(event)) { return true; }
     }
     found.passed = window.last;
   } else {
-    for (const ReadEvent& event : std::span(window.events.begin(), later) | std::views::reverse) {
+    for (const PackWindow::Event& event : std::span(window.events.begin(), later) | std::views::reverse) {
       if (take(event)) { return true; }
     }
     found.passed = window.after;
@@ -99,25 +111,38 @@ PackResult<PackedEvents> PackWindows::read(const Shelf& shelf, const PackQuery& 
   return found;
 }
 
-void PackWindows::look_ahead(const Shelf& shelf, const Selector& selector) {
+bool PackWindows::build_ahead(const Shelf& shelf, LookAhead& look) {
+  // A read that needs the window takes its build over.
+  if (!ahead_) { return !begin_ahead(shelf, look); }
+  const PackResult<bool> is_complete = ahead_->step();
+  if (is_complete && !*is_complete) { return false; }
+  if (is_complete) { keep(std::move(*ahead_).take()); }
   ahead_.reset();
-  if (windows_.empty() || windows_.front().selector != selector.text()) { return; }
-  // A small one is made as quickly by the read itself. One that is too large would push out the one in use.
-  if (windows_.front().fetched_bytes < kFetchedPerRead || 2 * windows_.front().bytes > bytes_max_) { return; }
-  const std::size_t place = shelf.first_after(windows_.front().last);
-  if (place == shelf.packs.size()) { return; }
-  const BuiltPack& pack = shelf.packs[place];
-  const Position after = std::max(windows_.front().last, pack.row.after);
-  if (find(pack.row.number, selector.text(), after.next()) != windows_.end()) { return; }
-  if (auto begun = WindowBuild::begin(pack, selector, after, Direction::forward)) { ahead_.emplace(*std::move(begun)); }
+  return !is_complete;
 }
 
-bool PackWindows::build_ahead() {
-  const PackResult<bool> is_complete = ahead_ ? ahead_->step() : PackResult<bool>(true);
-  if (is_complete && !*is_complete) { return false; }
-  if (ahead_ && is_complete) { keep(std::move(*ahead_).take()); }
-  ahead_.reset();
-  return true;
+bool PackWindows::begin_ahead(const Shelf& shelf, LookAhead& look) {
+  const std::string text = look.selector.text();
+  // Beyond half of the cache, a window would push out the one in use.
+  while (look.events > 0 && 2 * look.bytes <= bytes_max_ && ++look.windows <= kWindowsAheadMax) {
+    const BuiltPack* const pack = next_pack(shelf, {}, look.from, Direction::forward);
+    if (pack == nullptr) { return false; }
+    look.from = std::max(look.from, pack->row.after);
+    const auto known = find(pack->row.number, text, look.from.next());
+    if (known == windows_.end()) {
+      auto begun = WindowBuild::begin(*pack, look.selector, look.from, Direction::forward, look.events);
+      if (begun) { ahead_.emplace(*std::move(begun)); }
+      return ahead_.has_value();
+    }
+    // A large window takes long, so the next one is begun as soon as the reader is in it.
+    if (look.windows > 1 || known->fetched_bytes < kFetchedPerRead) {
+      const auto later = std::ranges::upper_bound(known->events, look.from, {}, &PackWindow::Event::position);
+      look.events -= std::min(look.events, static_cast<std::size_t>(known->events.end() - later));
+    }
+    look.from = known->last;
+    look.bytes += known->bytes;
+  }
+  return false;
 }
 
 PackWindows::Place PackWindows::find(std::uint64_t pack, const std::string& selector, Position position) {

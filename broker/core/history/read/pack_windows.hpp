@@ -32,6 +32,15 @@ struct PackedEvents {
   bool are_evicted = false;       ///< some of the packs that it has passed
 };
 
+/// How far windows are to be built for a forward reader, and how far that has come.
+struct LookAhead {
+  Selector selector;
+  Position from;
+  std::size_t events = 0;   ///< that are still wanted behind `from`
+  std::size_t windows = 0;  ///< that were passed or begun
+  std::size_t bytes = 0;    ///< of those that were passed
+};
+
 class PackWindows {
  public:
   /// The newest window stays, even if it is larger than `bytes_max`.
@@ -39,10 +48,9 @@ class PackWindows {
 
   /// Returns the next matching events, until the limits are reached or it has done a fair amount of work.
   [[nodiscard]] PackResult<PackedEvents> read(const Shelf& shelf, const PackQuery& query);
-  /// If a forward read has just ended in a large window, begins the next one, so that the reader need not wait there.
-  void look_ahead(const Shelf& shelf, const Selector& selector);
-  /// One step of that work. True: nothing is left of it. An error ends it; the read itself will report that.
-  [[nodiscard]] bool build_ahead();
+  /// One short step toward what a reader will ask for next. True: nothing is left to do. An error ends the work; the
+  /// read itself will report that. Requires that the look-ahead before has ended.
+  [[nodiscard]] bool build_ahead(const Shelf& shelf, LookAhead& look);
 
  private:
   /// The pack, the selector and the last position of a window. No window lies within another.
@@ -52,6 +60,8 @@ class PackWindows {
   /// The window with which the query continues from this place. Valid until the next call.
   [[nodiscard]] PackResult<const PackWindow*> window(const BuiltPack& pack, const PackQuery& query, Position from,
                                                      std::size_t& fetched_bytes);
+  /// Passes the windows that are kept, and begins the first that is not. False: none is wanted.
+  [[nodiscard]] bool begin_ahead(const Shelf& shelf, LookAhead& look);
   /// The kept window that has this position; the end if there is none.
   [[nodiscard]] Place find(std::uint64_t pack, const std::string& selector, Position position);
   void keep(PackWindow window);

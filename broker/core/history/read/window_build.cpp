@@ -16,6 +16,8 @@ using PackedEvent = OpenPack::Event;
 /// The events of a window are in entries of about this size. A response holds those that it has events of.
 constexpr std::size_t kWindowEntryBytes = std::size_t{128} << 10U;
 constexpr std::size_t kWindowOverheadBytes = 512;
+/// Beside this much work, opening the pack for each window no longer counts.
+constexpr std::uint64_t kWantedWindowBytesMax = std::uint64_t{1} << 20U;
 
 /// Where a reader enters a slice, and where it leaves it. Both ascend in its direction.
 struct SliceEnds {
@@ -31,67 +33,37 @@ struct SliceEnds {
 /// Cuts `slices` down to those of the next window, and returns the place where it ends; empty if the pack ends first.
 /// A window ends as soon as half of what it has to decompress lies within it. That is one block of a single topic, but
 /// the whole pack if each block has events from all over it.
-[[nodiscard]] std::optional<Position> end_window(std::vector<PackedSlice>& slices, Direction direction) {
+[[nodiscard]] std::optional<Position> end_window(std::vector<PackedSlice>& slices, Direction direction,
+                                                 std::size_t events_wanted) {
   std::ranges::sort(slices, {}, [direction](const PackedSlice& slice) { return ends_of(slice, direction).entry; });
   std::map<std::uint64_t, std::uint64_t> in_block;  // by its place: the events of all slices
   for (const PackedSlice& slice : slices) { in_block[slice.block.place] += slice.count; }
   using Open = std::pair<std::uint64_t, std::uint64_t>;  // the exit of a slice, and its events
   std::priority_queue<Open, std::vector<Open>, std::greater<>> open;
   std::uint64_t decompressed = 0;
+  std::uint64_t decompressed_bytes = 0;
   std::uint64_t within = 0;
   for (auto slice = slices.begin(); slice != slices.end(); ++slice) {
     const SliceEnds ends = ends_of(*slice, direction);
     for (; !open.empty() && open.top().first < ends.entry; open.pop()) { within += open.top().second; }
-    if (within > 0 && 2 * within >= decompressed) {
+    const bool is_enough = within >= events_wanted || decompressed_bytes >= kWantedWindowBytesMax;
+    if (within > 0 && 2 * within >= decompressed && is_enough) {
       const Position end = direction == Direction::forward ? slice->first_position.prev() : slice->last_position;
       slices.erase(slice, slices.end());
       return end;
     }
-    decompressed += std::exchange(in_block[slice->block.place], 0);
+    const std::uint64_t events = std::exchange(in_block[slice->block.place], 0);
+    decompressed += events;
+    decompressed_bytes += events == 0 ? 0 : slice->block.raw_size;
     open.emplace(ends.exit, slice->count);
   }
   return std::nullopt;
 }
 
-/// Adds the events to `out`, as views of one entry. Returns the size of that entry.
-[[nodiscard]] std::expected<std::size_t, storage::Error> add_as_entry(std::span<const PackedEvent* const> events,
-                                                                      std::vector<ReadEvent>& out) {
-  wire::PublishBuilder builder;
-  for (const PackedEvent* event : events) {
-    wire::EventView view{.topic = event->topic,
-                         .id = event->id,
-                         .source = event->source,
-                         .key = event->key,
-                         .content_type = event->content_type,
-                         .body = event->body};
-    if (!event->headers.empty()) {
-      const auto headers = storage::packs::decode_headers(event->headers);
-      if (!headers) { return std::unexpected(headers.error()); }
-      for (const auto& [name, value] : *headers) { view.headers.push_back({.name = name, .value = value}); }
-    }
-    builder.add(view);
-  }
-  auto bytes = builder.finish();
-  auto verified = bytes ? wire::PublishView::verify(*std::move(bytes)) : std::unexpected(bytes.error());
-  if (!verified) {
-    return std::unexpected(storage::Error{storage::Errc::damaged, "a packed event: " + verified.error().text});
-  }
-  const auto entry = std::make_shared<const wire::PublishView>(*std::move(verified));
-  for (std::uint32_t ordinal = 0; const PackedEvent* event : events) {
-    out.push_back({.entry = entry,
-                   .ordinal = ordinal++,
-                   .body_bytes = static_cast<std::uint32_t>(event->body.size()),
-                   .offset = event->offset,
-                   .position = event->position,
-                   .time_ms = event->time_ms});
-  }
-  return entry->bytes().size();
-}
-
 }  // namespace
 
 PackResult<WindowBuild> WindowBuild::begin(const BuiltPack& pack, const Selector& selector, Position from,
-                                           Direction direction) {
+                                           Direction direction, std::size_t events_wanted) {
   auto open = OpenPack::open(pack);
   if (!open) { return std::unexpected(std::move(open.error())); }
   auto slices = open->slices(selector);
@@ -101,7 +73,7 @@ PackResult<WindowBuild> WindowBuild::begin(const BuiltPack& pack, const Selector
     return !is_ahead(direction, from, is_forward ? slice.last_position : slice.first_position);
   });
   const Position to =
-      end_window(slices->rows, direction).value_or(is_forward ? pack.row.last_position : pack.row.after);
+      end_window(slices->rows, direction, events_wanted).value_or(is_forward ? pack.row.last_position : pack.row.after);
   std::ranges::sort(slices->rows, {},
                     [](const PackedSlice& slice) { return std::pair(slice.block.place, slice.first_row); });
   if (auto needed = open->need(slices->rows); !needed) { return std::unexpected(std::move(needed.error())); }
@@ -147,25 +119,31 @@ PackResult<void> WindowBuild::read_block() {
 }
 
 void WindowBuild::sort() {
-  std::vector<std::pair<Position, const PackedEvent*>> sorted;
-  sorted.reserve(rows_.size());
-  for (const PackedEvent& event : rows_) { sorted.emplace_back(event.position, &event); }
-  if (!std::ranges::is_sorted(sorted)) { std::ranges::sort(sorted); }
-  in_order_.reserve(sorted.size());
-  for (const auto& each : sorted) { in_order_.push_back(each.second); }
-  window_.events.reserve(sorted.size());
+  in_order_.reserve(rows_.size());
+  for (const PackedEvent& event : rows_) { in_order_.emplace_back(event.position, &event); }
+  if (!std::ranges::is_sorted(in_order_)) { std::ranges::sort(in_order_); }
+  window_.events.reserve(rows_.size());
 }
 
 PackResult<void> WindowBuild::add_entry() {
-  const auto rest = std::span(in_order_).subspan(window_.events.size());
-  std::size_t count = 1;
-  for (std::size_t size = text_bytes(*rest.front()); count < rest.size(); ++count) {
-    size += sizeof(ReadEvent) + text_bytes(*rest[count]);
-    if (size > kWindowEntryBytes) { break; }
+  const auto number = static_cast<std::uint32_t>(window_.entries.size());
+  std::uint32_t count = 0;
+  std::size_t size = 0;
+  for (const auto& [position, event] : std::span(in_order_).subspan(window_.events.size())) {
+    size += sizeof(ReadEvent) + text_bytes(*event);
+    if (count > 0 && size > kWindowEntryBytes) { break; }
+    entry_.add(*event);
+    window_.events.push_back({.entry = number,
+                              .ordinal = count++,
+                              .body_bytes = static_cast<std::uint32_t>(event->body.size()),
+                              .offset = event->offset,
+                              .position = position,
+                              .time_ms = event->time_ms});
   }
-  const auto size = add_as_entry(rest.first(count), window_.events);
-  if (!size) { return failed_in(file_, size.error()); }
-  window_.bytes += *size + (count * sizeof(ReadEvent));
+  auto entry = entry_.finish();
+  if (!entry) { return failed_in(file_, std::move(entry.error())); }
+  window_.bytes += entry->bytes().size() + (count * sizeof(PackWindow::Event));
+  window_.entries.push_back(std::make_shared<const wire::PublishView>(*std::move(entry)));
   return {};
 }
 

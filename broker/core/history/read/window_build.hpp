@@ -4,22 +4,35 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "broker/core/history/read/direction.hpp"
+#include "broker/core/history/read/window_entry.hpp"
 #include "broker/core/history/shelf/open_pack.hpp"
 
 namespace weir::broker {
 
 /// All matching events of one pack in (after, last].
 struct PackWindow {
+  /// A ReadEvent that does not own its entry, which would cost two atomic operations.
+  struct Event {
+    std::uint32_t entry = 0;  ///< in `entries`
+    std::uint32_t ordinal = 0;
+    std::uint32_t body_bytes = 0;
+    Offset offset;
+    Position position;
+    std::uint64_t time_ms = 0;
+  };
+
   std::uint64_t pack = 0;  ///< its number
   std::string selector;    ///< Selector::text()
   Position after;
   Position last;
-  std::vector<ReadEvent> events = {};
+  std::vector<std::shared_ptr<const wire::PublishView>> entries = {};
+  std::vector<Event> events = {};
   std::size_t bytes = 0;          ///< of memory
   std::size_t fetched_bytes = 0;  ///< that were decompressed for it
   bool is_evicted = false;
@@ -32,8 +45,9 @@ struct PackWindow {
 class WindowBuild {
  public:
   /// Reads the directory, and decides how far the window reaches from a place. Requires a place in the pack's stretch.
+  /// It takes further blocks, up to a MiB of them, to have `events_wanted`.
   [[nodiscard]] static PackResult<WindowBuild> begin(const BuiltPack& pack, const Selector& selector, Position from,
-                                                     Direction direction);
+                                                     Direction direction, std::size_t events_wanted = 1);
 
   /// Reads one block, or sorts, or makes one entry. True: the window is complete.
   [[nodiscard]] PackResult<bool> step();
@@ -54,7 +68,8 @@ class WindowBuild {
   std::size_t slices_read_ = 0;
   std::vector<raft::Bytes> blocks_;
   std::vector<OpenPack::Event> rows_;  ///< their texts point into blocks_
-  std::vector<const OpenPack::Event*> in_order_;
+  std::vector<std::pair<Position, const OpenPack::Event*>> in_order_;
+  WindowEntry entry_;
   PackWindow window_;
 };
 

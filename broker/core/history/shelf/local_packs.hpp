@@ -28,6 +28,7 @@ class LocalPacks final : public BuiltHistory {
   [[nodiscard]] bool can_build(const PackJob& job) const;
   /// Whether compaction has removed this event, but this node still has it.
   [[nodiscard]] bool is_compacted(Position position) const;
+  [[nodiscard]] bool has_compacted() const { return !compacted_.empty(); }
 
   // --- for the replicated state
   [[nodiscard]] raft::Index last_index() const override { return shelf_->last_index; }
