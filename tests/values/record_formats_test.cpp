@@ -3,6 +3,9 @@
 #include <lz4frame.h>
 #include <snappy.h>
 
+#include <boost/crc.hpp>
+#include <random>
+
 #include "values/compression/crc32c.hpp"
 #include "values/compression/decompressor.hpp"
 #include "values/partition_name.hpp"
@@ -49,6 +52,19 @@ TEST(Crc32c, HasTheValuesOfItsSpecification) {
   EXPECT_EQ(crc32c(""), 0U);
   EXPECT_EQ(crc32c("123456789"), 0xe3069283U);
   EXPECT_EQ(crc32c(std::string(32, '\xff')), 0x62a8ab43U);
+}
+
+TEST(Crc32c, OfLongTextsIsThatOfATable) {
+  std::mt19937 random(1);
+  std::string bytes(100'000, '\0');
+  for (char& byte : bytes) { byte = static_cast<char>(random()); }
+  // Around multiples of 24 KiB, which are taken in three stripes.
+  for (const std::size_t size : {24'575U, 24'576U, 24'577U, 49'152U, 73'735U, 99'999U}) {
+    const std::string_view part = std::string_view(bytes).substr(1, size);
+    boost::crc_optimal<32, 0x1edc6f41, 0xffffffff, 0xffffffff, true, true> table;
+    table.process_bytes(part.data(), part.size());
+    EXPECT_EQ(crc32c(part), table.checksum()) << size;
+  }
 }
 
 TEST(PartitionName, OnlyADollarWithANumberNamesAPartition) {

@@ -1,6 +1,8 @@
 #include "values/compression/crc32c.hpp"
 
 #include <boost/crc.hpp>
+#include <cstddef>
+#include <initializer_list>
 
 #include "values/little_endian.hpp"
 
@@ -8,9 +10,41 @@ namespace weir::values {
 namespace {
 
 #ifdef __x86_64__
-/// Some twenty times as fast as a table.
+/// The product of two polynomials modulo that of the checksum. As in a checksum, the highest bit is x^0.
+constexpr std::uint32_t crc_product(std::uint32_t left, std::uint32_t right) {
+  constexpr std::uint32_t kPolynomial = 0x82f63b78;
+  std::uint32_t product = 0;
+  for (; left != 0; left <<= 1U) {
+    product ^= right & (0 - (left >> 31U));
+    right = (right >> 1U) ^ (kPolynomial & (0 - (right & 1U)));
+  }
+  return product;
+}
+
+/// Long enough for the two products that join three stripes not to count.
+constexpr std::size_t kStripeBytes = 8192;
+/// x^(8 * kStripeBytes). To multiply by it is to append a stripe of zeros.
+constexpr std::uint32_t kPastStripe = [] {
+  std::uint32_t power = 1U << 30U;
+  for (std::size_t bits = 1; bits < 8 * kStripeBytes; bits *= 2) { power = crc_product(power, power); }
+  return power;
+}();
+
+/// The instruction takes three cycles, and another can begin in each. So it works on three stripes at a time.
 [[gnu::target("sse4.2")]] std::uint32_t crc32c_by_instruction(std::string_view bytes) {
   std::uint64_t wide = UINT32_MAX;
+  for (; bytes.size() >= 3 * kStripeBytes; bytes.remove_prefix(3 * kStripeBytes)) {
+    std::uint64_t second = 0;
+    std::uint64_t third = 0;
+    for (const char* at = bytes.data(); at != bytes.data() + kStripeBytes; at += sizeof wide) {
+      wide = __builtin_ia32_crc32di(wide, little_endian::load<std::uint64_t>(at));
+      second = __builtin_ia32_crc32di(second, little_endian::load<std::uint64_t>(at + kStripeBytes));
+      third = __builtin_ia32_crc32di(third, little_endian::load<std::uint64_t>(at + (2 * kStripeBytes)));
+    }
+    for (const std::uint64_t next : {second, third}) {
+      wide = crc_product(static_cast<std::uint32_t>(wide), kPastStripe) ^ next;
+    }
+  }
   while (bytes.size() >= sizeof wide) {
     wide = __builtin_ia32_crc32di(wide, little_endian::take<std::uint64_t>(bytes));
   }
