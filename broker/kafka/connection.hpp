@@ -25,6 +25,7 @@ struct FetchCursor {
   std::shared_ptr<const Selector> selector;
   ReadState state;
   Offset next;
+  std::size_t record_bytes = 0;  ///< the mean size of the last records; 0 = not known
   bool is_on_disk = false;
 };
 

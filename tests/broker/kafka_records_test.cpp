@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "broker/kafka/protocol/frame.hpp"
+#include "broker/kafka/protocol/record_messages.hpp"
 #include "broker/kafka/records/batch_reader.hpp"
 #include "broker/kafka/records/batch_writer.hpp"
 #include "broker/kafka/records/copied_id.hpp"
@@ -33,10 +35,64 @@ TEST(KafkaRecords, ARecordComesBackAsItWas) {
   for (const Record& sent : {Record{.time_ms = 0}, Record{.time_ms = INT64_MAX, .key = "", .value = ""},
                              Record{.time_ms = 5, .key = "\0\xff"sv, .value = "{} \n", .headers = headers}}) {
     const wire::PublishView request = stored(sent).value();
-    Record fetched;
-    to_record(request.event(0), 99, fetched);
-    EXPECT_EQ(fetched, sent);
+    EXPECT_EQ(EventRecord().of(request, 0, 99), sent);
     EXPECT_EQ(request.id(0), sent.headers.empty() ? "" : "2");
+  }
+}
+
+wire::PublishView entry_of_events(std::vector<wire::EventView> events) {
+  wire::PublishBuilder builder;
+  for (wire::EventView& event : events) {
+    event.topic = "t";
+    builder.add(event);
+  }
+  return wire::PublishView::verify(builder.finish().value()).value();
+}
+
+TEST(KafkaRecords, ARecordHasNothingOfThoseThatWereMadeBeforeIt) {
+  const wire::PublishView entry = entry_of_events({
+      {.key = "k",
+       .content_type = "text/plain",
+       .headers = {{"a", "1"}, {"$created", "7"}, {"$null:n", ""}},
+       .body = "x"},
+      {.id = "i", .content_type = "text/plain", .body = "y"},
+      {.headers = {{"$created", ""}, {"$empty-key", ""}}},
+      {.content_type = wire::kTombstoneType, .headers = {{"$created", "7"}}},
+      {.headers = {{"$created", "soon"}}},
+  });
+  const wire::PublishView other = entry_of_events({{.headers = {{"b", "2"}}}});
+  const std::vector<Record> expected{
+      {.time_ms = 7, .key = "k", .value = "x", .headers = {{"a", "1"}, {"n", {}}}},
+      {.time_ms = 99, .value = "y", .headers = {{"content-type", "text/plain"}, {"weir-id", "i"}}},
+      {.time_ms = 99, .key = "", .value = "", .has_append_time = true},
+      {.time_ms = 7},
+      {.time_ms = 99, .value = ""},
+  };
+  EventRecord records;
+  for (std::uint32_t first = 0; first < expected.size(); ++first) {
+    for (std::uint32_t second = 0; second < expected.size(); ++second) {
+      EXPECT_EQ(records.of(entry, first, 99), expected[first]) << first;
+      EXPECT_EQ(records.of(entry, second, 99), expected[second]) << first << ' ' << second;
+      EXPECT_EQ(records.of(other, 0, 5), (Record{.time_ms = 5, .value = "", .headers = {{"b", "2"}}}));
+    }
+  }
+}
+
+TEST(KafkaFetch, LargeRecordsAreMovedIntoTheResponseAndItsBytesStayTheSame) {
+  const std::string large(Blob::kLargeBytesMin, 'L');
+  for (const Version version : {Version{.number = 11}, Version{.number = 12, .is_flexible = true}}) {
+    const RequestHeader header{.key = FetchRequest::kApi.key, .version = version, .correlation = 3, .client_id = {}};
+    FetchResponse response;
+    auto& partitions = response.topics.emplace_back().partitions;
+    partitions = {{.records = {large}}, {.records = {"small"}}, {.records = {large}}};
+    const std::string whole = encode_response(header, response);
+    const void* const place = partitions.front().records.bytes.data();
+    const std::vector<std::string> pieces = encode_in_pieces(header, response, 100);
+    ASSERT_EQ(pieces.size(), version.is_flexible ? 5U : 4U);
+    EXPECT_EQ(static_cast<const void*>(pieces[1].data()), place);
+    std::string joined;
+    for (const std::string& piece : pieces) { joined += piece; }
+    EXPECT_TRUE(joined == whole);
   }
 }
 
@@ -102,7 +158,8 @@ class CopiedRecord : public testing::Test {
   CopiedRecord() { fetch({.id = "e-1", .source = "shop", .headers = {{"trace", "t"}}, .body = "b"}); }
 
   void fetch(const wire::EventView& event) {
-    to_record(event, 1, record);
+    entry = entry_of_events({event});
+    record = EventRecord().of(*entry, 0, 1);
     mark.add_to(record);
   }
   /// "source/id", and the names of the stored headers.
@@ -115,6 +172,7 @@ class CopiedRecord : public testing::Test {
     return text;
   }
 
+  std::optional<wire::PublishView> entry;
   CopyMark mark;
   Record record;
 };

@@ -90,8 +90,9 @@ std::string sealed_batch(std::string_view bytes) {
 /// They point into `events`.
 std::vector<kafka::Record> records_of(const wire::PublishView& events) {
   std::vector<kafka::Record> records(events.event_count());
+  kafka::EventRecord fetched;
   for (std::uint32_t i = 0; i < events.event_count(); ++i) {
-    kafka::to_record(events.event(i), kNowMs, records[i]);
+    records[i] = fetched.of(events, i, kNowMs);
     records[i].has_append_time = false;  // no producer can say that
   }
   return records;

@@ -49,6 +49,21 @@ class TopicIds(OneNode):
             self.assertEqual((result["error"], all_of("end", result)), (error, [] if error else [2]), (session, epoch))
 
 
+class LargeFetches(OneNode):
+    def test_they_have_every_record_whatever_its_size(self):
+        self.client.create(self.topic)
+        sizes = [10] * 300 + [3_000] * 150 + [10] * 2_000 + [300_000, 10]
+        values = [b"%d" % number + b"." * size for number, size in enumerate(sizes)]
+        self.assertEqual(self.client.produce(self.topic, batch(*values)), (0, 0))
+        found = []
+        for version in 11, 12, 11, 12:
+            topics = one_partition(self.topic, offset=len(found), most=350_000)
+            (records,) = all_of("records", self.client.ask("Fetch", version, topics=topics))
+            self.assertLessEqual(len(records), 350_000)
+            found += wire.values_in(records)
+        self.assertTrue(found == list(enumerate(values)))
+
+
 class Offsets(OneNode):
     def setUp(self):
         super().setUp()

@@ -109,8 +109,14 @@ bool Call::may_see(std::string_view topic) const {
 }
 
 void Call::respond_with(std::string frame) const {
-  if (connection->session().visitor().is_admitted() && connection->make_room_for(frame.size())) {
-    connection->respond(connection->expect_response(), std::move(frame));
+  std::vector<std::string> pieces;
+  pieces.push_back(std::move(frame));
+  respond_in_pieces(std::move(pieces));
+}
+
+void Call::respond_in_pieces(std::vector<std::string> pieces) const {
+  if (connection->session().visitor().is_admitted() && connection->make_room_for(size_of(pieces))) {
+    for (std::string& piece : pieces) { connection->respond(connection->expect_response(), std::move(piece)); }
   } else {
     connection->leave();
   }

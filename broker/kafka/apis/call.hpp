@@ -39,6 +39,8 @@ struct Call {
   }
   /// The connection ends instead if its token has ended meanwhile, or there is no memory to queue the response.
   void respond_with(std::string frame) const;
+  /// The same for a frame in pieces, which are written one after the other.
+  void respond_in_pieces(std::vector<std::string> pieces) const;
   template <class Response>
   void respond(Response& response) const {
     respond_with(encode_response(header, response));

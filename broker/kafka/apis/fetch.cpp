@@ -57,7 +57,11 @@ class Fetching {
       if (is_complete() || SteadyClock::now() >= deadline) { break; }
       co_await wait_for_events(deadline);
     }
-    call_.respond_with(encode_response(call_.header, response_, bytes_ + (asked_.size() * sizeof(*results_.front()))));
+    std::size_t copied_bytes = 0;
+    for (const auto* result : results_) {
+      copied_bytes += sizeof *result + (result->records.is_large() ? 0 : result->records.bytes.size());
+    }
+    call_.respond_in_pieces(encode_in_pieces(call_.header, response_, copied_bytes));
   }
 
  private:

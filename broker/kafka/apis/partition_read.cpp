@@ -23,11 +23,21 @@ constexpr std::uint64_t kCaughtUpEvents = 1024;
 /// The first version of Fetch whose clients know KAFKA_STORAGE_ERROR.
 constexpr int kFetchWithStorageError = 6;
 
-[[nodiscard]] std::size_t likely_bytes(const ReadBatch& batch) {
-  constexpr std::size_t kBytesBesideValue = 16;
+/// How many events are likely to fill `bytes`. Those beyond are read twice; but with one too few, another read follows.
+[[nodiscard]] std::size_t events_for(std::size_t bytes, std::size_t record_bytes) {
+  constexpr std::size_t kMarginPart = 16;
+  const std::size_t likely = record_bytes == 0 ? kEventsPerRead : bytes / record_bytes;
+  return std::min(likely + (likely / kMarginPart) + 2, kEventsPerRead);
+}
+
+/// About the size of so many records like those of the batch.
+[[nodiscard]] std::size_t likely_bytes(const ReadBatch& batch, std::uint64_t count) {
+  constexpr std::size_t kBytesBesideValue = 128;
+  constexpr std::uint64_t kCountMax = std::uint64_t{1} << 20U;
+  if (batch.events.empty()) { return 0; }
   std::size_t bytes = 0;
   for (const ReadEvent& event : batch.events) { bytes += event.body_bytes + kBytesBesideValue; }
-  return bytes;
+  return bytes * std::min(count, kCountMax) / batch.events.size();
 }
 
 }  // namespace
@@ -88,7 +98,7 @@ asio::awaitable<Error> PartitionRead::read_some(Offset end, Limits limits) {
   const ReadTurns::Place turn = co_await ReadTurns::take(call_.thread().turns(), kind);
   const std::size_t left = limits.bytes - std::min(limits.bytes, records_.size());
   const ReadTurns::Size size = call_.thread().turns()->size(
-      {.events = kEventsPerRead, .bytes = std::clamp<std::size_t>(left, 1, kBytesPerRead)});
+      {.events = events_for(left, cursor_.record_bytes), .bytes = std::clamp<std::size_t>(left, 1, kBytesPerRead)});
   const ReadLimits wanted{.events_max = size.events, .bytes_max = size.bytes};
   const auto batch = co_await result_of(call_.gateway(), &Gateway::read, cursor_.selector, cursor_.state, wanted,
                                         call_.thread().executor());
@@ -105,14 +115,18 @@ asio::awaitable<Error> PartitionRead::read_some(Offset end, Limits limits) {
 Error PartitionRead::take(const ReadBatch& batch, Offset end, Limits limits) {
   if (batch.removed && batch.removed->last.first_offset > cursor_.next) { return Error::offset_out_of_range; }
   cursor_.is_on_disk = batch.fetched;
-  records_.reserve(std::min(limits.bytes, records_.size() + likely_bytes(batch)));
-  Record record;
+  const std::size_t before = records_.size();
+  // With room for the reads that follow, the records are never moved.
+  const bool is_last = batch.up_to_date || batch.has_holes;
+  records_.reserve(
+      std::min(limits.bytes, before + likely_bytes(batch, is_last ? batch.events.size() : end - cursor_.next)));
+  EventRecord records;
   CopyMark mark;
   std::size_t taken = 0;
   for (const ReadEvent& event : batch.events) {
     // Retention has overtaken the read. The next fetch says so.
     if (event.offset != cursor_.next && !batch.has_holes) { return Error::not_leader_or_follower; }
-    to_record(event.view(), event.time_ms, record);
+    Record& record = records.of(*event.entry, event.ordinal, event.time_ms);
     if (marks_ids_) { mark.add_to(record); }
     is_full_ =
         !writer_.add(event.offset, record, records_.empty() ? std::max(limits.bytes, limits.first) : limits.bytes);
@@ -122,7 +136,10 @@ Error PartitionRead::take(const ReadBatch& batch, Offset end, Limits limits) {
     ++taken;
   }
   call_.thread().metrics().events_delivered.fetch_add(taken, std::memory_order_relaxed);
-  has_records_ = has_records_ || taken > 0;
+  if (taken > 0) {
+    has_records_ = true;
+    cursor_.record_bytes = (records_.size() - before) / taken;
+  }
   if (is_full_) { return Error::none; }
   cursor_.state = batch.next;
   if (!batch.up_to_date || cursor_.next >= end) { return Error::none; }

@@ -94,7 +94,8 @@ inline void append_unsigned_varint(std::string& out, std::uint64_t value) {
 }
 
 [[nodiscard]] constexpr std::size_t varint_size(std::int64_t value) {
-  return (static_cast<std::size_t>(std::bit_width(zigzag(value) | 1U)) + 6) / 7;
+  const std::uint64_t coded = zigzag(value);
+  return coded < 0x80 ? 1 : (static_cast<std::size_t>(std::bit_width(coded)) + 6) / 7;
 }
 
 }  // namespace weir::broker::kafka

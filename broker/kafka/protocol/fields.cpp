@@ -36,6 +36,13 @@ void Fields::field(NullableText& value) {
 }
 
 void Fields::field(Blob& value) {
+  if (pieces_ != nullptr && value.is_large()) {
+    length(static_cast<std::int64_t>(value.bytes.size()), Width::wide);
+    pieces_->push_back(*out_);
+    out_->clear();
+    pieces_->push_back(std::exchange(value.bytes, {}));
+    return;
+  }
   const auto bytes = sized(value.bytes, Width::wide);
   if (out_ == nullptr) { value.bytes = bytes.value_or(""); }
 }

@@ -38,7 +38,12 @@ using NullableText = std::optional<std::string>;
 }
 /// Unlike a text, its length has 32 bits.
 struct Blob {
+  /// Copying this much takes longer than two further writes to a socket.
+  static constexpr std::size_t kLargeBytesMin = std::size_t{256} << 10U;
+
   std::string bytes;
+  /// Whether it is better sent as it is. The memory budget counts it by its size, so it must not hold much more.
+  [[nodiscard]] bool is_large() const { return bytes.size() >= kLargeBytesMin && bytes.size() >= bytes.capacity() / 2; }
 };
 /// A Blob that stays in the frame of its request.
 struct BlobView {
@@ -69,6 +74,9 @@ class Fields {
       : version_(version), in_(in), reserve_(std::move(reserve)) {}
   /// For writing: appends to `out`.
   Fields(Version version, std::string& out) : version_(version), in_({}), out_(&out) {}
+  /// The same, but a large Blob is not copied: what `out` has so far, and then the Blob's bytes, move into `pieces`.
+  Fields(Version version, std::string& out, std::vector<std::string>& pieces)
+      : version_(version), in_({}), out_(&out), pieces_(&pieces) {}
 
   /// False if what was read is malformed. Bytes behind its end are ignored, as some versions of librdkafka send them.
   template <class Message>
@@ -148,6 +156,7 @@ class Fields {
   Reserve reserve_ = nullptr;
   std::size_t elements_left_ = kElementsMax;
   std::string* out_ = nullptr;
+  std::vector<std::string>* pieces_ = nullptr;
 };
 
 /// Most messages list topics, each with its partitions.

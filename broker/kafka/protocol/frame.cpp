@@ -26,4 +26,10 @@ std::string begin_response(const RequestHeader& request) {
   return frame;
 }
 
+std::size_t size_of(const std::vector<std::string>& pieces) {
+  std::size_t size = 0;
+  for (const std::string& piece : pieces) { size += piece.size(); }
+  return size;
+}
+
 }  // namespace weir::broker::kafka

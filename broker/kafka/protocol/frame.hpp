@@ -7,6 +7,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "broker/kafka/protocol/fields.hpp"
 
@@ -27,13 +29,29 @@ struct RequestHeader {
 /// Room for the size, and the header.
 [[nodiscard]] std::string begin_response(const RequestHeader& request);
 
+[[nodiscard]] std::size_t size_of(const std::vector<std::string>& pieces);
+
 template <class Response>
-[[nodiscard]] std::string encode_response(const RequestHeader& request, Response& response, std::size_t bytes = 0) {
+[[nodiscard]] std::string encode_response(const RequestHeader& request, Response& response) {
   std::string frame = begin_response(request);
-  frame.reserve(bytes);
   Fields(request.version, frame).message(response);
   store_number(frame, 0, static_cast<std::int32_t>(frame.size() - kSizeBytes));
   return frame;
+}
+
+/// The same bytes in pieces, none of them empty. Large Blobs are moved out of the response.
+/// `copied_bytes`: about the size of all but those.
+template <class Response>
+[[nodiscard]] std::vector<std::string> encode_in_pieces(const RequestHeader& request, Response& response,
+                                                        std::size_t copied_bytes) {
+  std::vector<std::string> pieces;
+  std::string rest = begin_response(request);
+  rest.reserve(copied_bytes);
+  Fields(request.version, rest, pieces).message(response);
+  if (!pieces.empty()) { rest.shrink_to_fit(); }
+  if (!rest.empty()) { pieces.push_back(std::move(rest)); }
+  store_number(pieces.front(), 0, static_cast<std::int32_t>(size_of(pieces) - kSizeBytes));
+  return pieces;
 }
 
 }  // namespace weir::broker::kafka

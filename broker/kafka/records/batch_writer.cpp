@@ -13,15 +13,15 @@ namespace {
 /// The most that a record's size, attributes and two deltas take.
 constexpr std::size_t kRecordHeadBytesMax = 5 + 1 + 10 + 5;
 
-[[nodiscard]] std::int64_t nullable_length(std::optional<std::string_view> bytes) {
+[[nodiscard]] std::int64_t nullable_length(const std::optional<std::string_view>& bytes) {
   return bytes ? static_cast<std::int64_t>(bytes->size()) : -1;
 }
 
-[[nodiscard]] std::size_t nullable_size(std::optional<std::string_view> bytes) {
-  return varint_size(nullable_length(bytes)) + bytes.value_or("").size();
+[[nodiscard]] std::size_t nullable_size(const std::optional<std::string_view>& bytes) {
+  return varint_size(nullable_length(bytes)) + (bytes ? bytes->size() : 0);
 }
 
-[[nodiscard]] char* put_nullable(char* at, std::optional<std::string_view> bytes) {
+[[nodiscard]] char* put_nullable(char* at, const std::optional<std::string_view>& bytes) {
   at = put_varint(at, nullable_length(bytes));
   return bytes ? at + bytes->copy(at, bytes->size()) : at;
 }
@@ -51,7 +51,7 @@ bool BatchWriter::Open::takes(Offset offset, const Record& record) const {
          (!has_append_time || record.time_ms == latest_time_ms);
 }
 
-bool BatchWriter::add(Offset offset, const Record& record, std::size_t bytes_max) {
+[[gnu::flatten]] bool BatchWriter::add(Offset offset, const Record& record, std::size_t bytes_max) {
   const std::size_t size = content_size(record);
   if (open_ && !open_->takes(offset, record)) { finish(); }
   if (out_.size() + (open_ ? 0 : kBatchHeadBytes) + kRecordHeadBytesMax + size > bytes_max) { return false; }
@@ -87,7 +87,7 @@ void BatchWriter::add_hole(Offset first, Offset last) {
   finish();
 }
 
-void BatchWriter::begin(Offset first, std::int64_t time_ms) {
+[[gnu::noinline]] void BatchWriter::begin(Offset first, std::int64_t time_ms) {
   open_ = Open{.at = out_.size(), .first = first, .last = first, .base_time_ms = time_ms, .latest_time_ms = time_ms};
   append_number(out_, first.value);
   append_number<std::int32_t>(out_, 0);
@@ -99,7 +99,7 @@ void BatchWriter::begin(Offset first, std::int64_t time_ms) {
   out_.append(kBatchHeadBytes - kBatchLatestTimeAt, '\xff');
 }
 
-void BatchWriter::finish() {
+[[gnu::noinline]] void BatchWriter::finish() {
   if (!open_) { return; }
   const Open batch = *std::exchange(open_, std::nullopt);
   store_number(out_, batch.at + kBatchSizeAt, static_cast<std::int32_t>(out_.size() - batch.at - kBatchRestAt));

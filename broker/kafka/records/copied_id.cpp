@@ -25,7 +25,7 @@ RecordHeader CopyMark::header() const {
   return {.name = kCopyHeader, .value = std::string_view(digits_.data(), digits_.size())};
 }
 
-void CopyMark::add_to(Record& record) {
+[[gnu::flatten]] void CopyMark::add_to(Record& record) {
   if (compute(record)) { record.headers.push_back(header()); }
 }
 

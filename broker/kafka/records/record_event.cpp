@@ -1,7 +1,9 @@
 #include "broker/kafka/records/record_event.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <ranges>
+#include <span>
 #include <utility>
 
 #include "broker/kafka/records/batch_format.hpp"
@@ -11,6 +13,7 @@
 #include "values/mirror_headers.hpp"
 #include "values/stored_header.hpp"
 #include "values/utf8.hpp"
+#include "wire/publish_columns.hpp"
 
 namespace weir::broker::kafka {
 namespace {
@@ -140,32 +143,70 @@ std::string_view RecordEvent::content_type(std::string_view declared) const {
   return values::is_utf8(event_.body) ? "text/plain" : kBytesType;
 }
 
-void to_record(const wire::EventView& event, std::uint64_t time_ms, Record& record) {
-  const bool is_tombstone = wire::is_tombstone(event.content_type, event.body);
-  record.time_ms = static_cast<std::int64_t>(time_ms);
-  record.key = event.key.empty() ? std::nullopt : std::optional(event.key);
-  record.value = is_tombstone ? std::nullopt : std::optional(event.body);
-  record.headers.clear();
-  record.has_append_time = false;
+[[gnu::flatten]] Record& EventRecord::of(const wire::PublishView& entry, std::uint32_t ordinal, std::uint64_t time_ms) {
+  const wire::PublishColumns& columns = entry.columns();
+  const std::string_view type = columns.content_type.at(ordinal);
+  const std::string_view body = columns.body.at(ordinal);
+  const bool is_tombstone = wire::is_tombstone(type, body);
+  record_.time_ms = static_cast<std::int64_t>(time_ms);
+  record_.key.reset();
+  record_.value.reset();
+  record_.headers.clear();
+  record_.has_append_time = false;
+  if (!is_tombstone) { record_.value = body; }
+  const bool was_record = take_headers(columns, ordinal);
+  if (const std::string_view key = columns.key.at(ordinal); !key.empty()) { record_.key = key; }
+  const bool has_type = !is_tombstone && !type.empty() && type != kBytesType;
+  if (has_type && !was_record && last_header(record_.headers, kContentTypeHeader) == nullptr) {
+    add_header(kContentTypeHeader, type);
+  }
+  if (const std::string_view source = columns.source.at(ordinal); !source.empty()) {
+    add_header(kSourceHeader, source);
+  }
+  if (const std::string_view id = columns.id.at(ordinal); !id.empty()) { add_header(kIdHeader, id); }
+  return record_;
+}
+
+bool EventRecord::take_headers(const wire::PublishColumns& columns, std::uint32_t ordinal) {
+  const std::span<const std::uint32_t> events = columns.header_event;
+  std::uint32_t row = header_row_;
+  if (row > events.size() || (row > 0 && events[row - 1] >= ordinal) ||
+      (row < events.size() && events[row] < ordinal)) {
+    row = static_cast<std::uint32_t>(std::ranges::lower_bound(events, ordinal) - events.begin());
+  }
   bool was_record = false;
-  for (const wire::Header& stored : event.headers) {
-    const auto [kind, name] = values::read_header_name(stored.name);
+  for (; row < events.size() && events[row] == ordinal; ++row) {
+    const auto [kind, name] = values::read_header_name(columns.header_name.at(row));
     if (kind == values::HeaderKind::created) {
       was_record = true;
-      record.has_append_time = stored.value.empty();
-      record.time_ms = values::created_or(stored.value, record.time_ms);
+      take_created(columns.header_value.at(row));
     } else if (kind == values::HeaderKind::empty_key) {
-      record.key = event.key;
+      record_.key.emplace();
+    } else if (kind == values::HeaderKind::null) {
+      record_.headers.emplace_back().name = name;
     } else {
-      record.headers.push_back({name, kind == values::HeaderKind::null ? std::nullopt : std::optional(stored.value)});
+      add_header(name, columns.header_value.at(row));
     }
   }
-  const bool has_type = !is_tombstone && !event.content_type.empty() && event.content_type != kBytesType;
-  if (has_type && !was_record && last_header(record.headers, kContentTypeHeader) == nullptr) {
-    record.headers.push_back({kContentTypeHeader, event.content_type});
+  header_row_ = row;
+  return was_record;
+}
+
+[[gnu::noinline]] void EventRecord::take_created(std::string_view text) {
+  if (text != created_) {
+    created_ = text;
+    std::int64_t number = 0;
+    const bool is_number = std::from_chars(text.data(), text.data() + text.size(), number).ec == std::errc();
+    created_ms_ = is_number ? std::optional(number) : std::nullopt;
   }
-  if (!event.source.empty()) { record.headers.push_back({kSourceHeader, event.source}); }
-  if (!event.id.empty()) { record.headers.push_back({kIdHeader, event.id}); }
+  record_.has_append_time = text.empty();
+  record_.time_ms = created_ms_.value_or(record_.time_ms);
+}
+
+void EventRecord::add_header(std::string_view name, std::string_view value) {
+  RecordHeader& header = record_.headers.emplace_back();
+  header.name = name;
+  header.value = value;
 }
 
 }  // namespace weir::broker::kafka

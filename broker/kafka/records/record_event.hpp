@@ -14,7 +14,7 @@
 
 #include "broker/kafka/protocol/refusal.hpp"
 #include "broker/service/limits.hpp"
-#include "wire/event.hpp"
+#include "wire/entry.hpp"
 
 namespace weir::broker::kafka {
 
@@ -74,7 +74,22 @@ class RecordEvent {
   std::deque<std::string> names_;  ///< of headers that are stored under another name
 };
 
-/// Fills in the record for an event that was stored at log time `time_ms`. It points into the event.
-void to_record(const wire::EventView& event, std::uint64_t time_ms, Record& record);
+/// Turns stored events into records, one at a time. It is fastest with the events of an entry in their order.
+class EventRecord {
+ public:
+  /// For an event that was stored at log time `time_ms`. Valid until the next call, and as long as the entry is.
+  [[nodiscard]] Record& of(const wire::PublishView& entry, std::uint32_t ordinal, std::uint64_t time_ms);
+
+ private:
+  /// Returns whether the event was produced as a record.
+  bool take_headers(const wire::PublishColumns& columns, std::uint32_t ordinal);
+  void take_created(std::string_view text);
+  void add_header(std::string_view name, std::string_view value);
+
+  Record record_;
+  std::uint32_t header_row_ = 0;  ///< behind those of the last event
+  std::string created_;           ///< the last timestamp as text: neighbours mostly share it
+  std::optional<std::int64_t> created_ms_;
+};
 
 }  // namespace weir::broker::kafka
