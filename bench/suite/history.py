@@ -29,7 +29,7 @@ def restart(bed: Testbed, env: dict[str, str], cold: bool = False) -> float:
     return timed_restart(bed, node, cold)
 
 
-def wait_until_packed(node: Broker, events: int) -> None:
+def wait_until_packed(node: Broker, events: int, quiet_s: float = QUIET_S) -> None:
     """Until packs have the events, and the log then keeps its size. An event a second keeps log time going."""
     first_seen: dict[int, float] = {}
 
@@ -39,7 +39,7 @@ def wait_until_packed(node: Broker, events: int) -> None:
         if metrics["weir_packed_events"] < events:
             return False
         since = first_seen.setdefault(int(metrics["weir_disk_log_bytes"]) // (4 * MIB), time.monotonic())
-        return time.monotonic() - since >= QUIET_S
+        return time.monotonic() - since >= quiet_s
 
     wait_until(is_quiet, BOUND_S, "all events are packed", every_s=1)
 

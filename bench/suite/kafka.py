@@ -1,5 +1,7 @@
 """librdkafka on the Kafka port beside weir.bin.v1, on the same brokers; and weir.bin.v1 beside another binary."""
 
+import json
+import random
 import resource
 import shutil
 import subprocess
@@ -8,6 +10,7 @@ import time
 from argparse import ArgumentParser, Namespace
 from collections.abc import Callable, Sequence
 from pathlib import Path
+from typing import Any
 
 from cluster import LOOPBACK, die_with_parent, free_ports
 
@@ -28,6 +31,7 @@ CONSUMER_SETTINGS = ["queued.min.messages=10000000", "queued.max.messages.kbytes
 # Without -F, kcat would read the user's own settings.
 KCAT = ["kcat", "-F", "/dev/null", "-q"]
 SAMPLE_EVERY_S = 0.02
+ORDER_LINES = 100_000
 NATIVE_LOADS = {
     "batches of 100, 64,000 in flight": BATCHES,
     "WebSocket, one outstanding": ONE,
@@ -89,6 +93,25 @@ def commands(bed: Testbed, row: str, topic: str, bootstrap: str) -> tuple[list[s
     write = [sys.executable, "-I", str(PRODUCER), name, str(events), payload(bed), f"bootstrap.servers={bootstrap}"]
     read = KCAT + f"-C -b {bootstrap} -t {name} -o beginning -c {events}".split()
     return write + PRODUCER_SETTINGS, read + [f"-X{setting}" for setting in CONSUMER_SETTINGS]
+
+
+def orders() -> str:
+    """Lines of JSON with 176 bytes on average."""
+    dice = random.Random(1)
+    words = "please leave at the door gift call before noon".split()
+
+    def order() -> dict[str, Any]:
+        return {
+            "order": f"{dice.getrandbits(64):016x}",
+            "customer": dice.randrange(1_000_000),
+            "state": dice.choice(["new", "paid", "packed", "shipped", "returned"]),
+            "total": dice.randrange(50_000) / 100,
+            "express": dice.random() < 0.25,
+            "items": [{"sku": f"{dice.getrandbits(20):05X}", "n": dice.randrange(1, 10)}],
+            "note": " ".join(dice.choices(words, k=8)),
+        }
+
+    return "".join(json.dumps(order(), separators=(",", ":")) + "\n" for _ in range(ORDER_LINES))
 
 
 def open_kafka_ports(bed: Testbed) -> str:

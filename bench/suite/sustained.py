@@ -1,7 +1,5 @@
 """Publishers that send as fast as they can, for so long that packing sets the pace."""
 
-import json
-import random
 import re
 import subprocess
 import time
@@ -16,7 +14,7 @@ from broker_client import BrokerClient
 from cluster import die_with_parent, wait_until
 
 from . import catch_up
-from .kafka import KCAT, open_kafka_ports
+from .kafka import KCAT, open_kafka_ports, orders
 from .plan import Benchmark, Failed, Figures, Table, Trial, single
 from .testbed import CPU, FILL_BOUND_S, MIB, RATE, Testbed, ask, client_environment, meanwhile, quantile
 from .timeline import MODEST_P99, Timeline, cpu_per_million, is_steady, rate, sample
@@ -33,27 +31,8 @@ FLOOD_LOADS = {
 BURST_S, START_BOUND_S = 10, 30
 MODEST_EVERY_S = 0.05
 # kcat reads the same lines again and again. They repeat too far apart for compression to notice.
-LINES, LINE_REPEATS = 100_000, 10_000
+LINE_REPEATS = 10_000
 CLIENT_ERROR = re.compile(r"error|fail|timed out", re.IGNORECASE)
-
-
-def orders() -> str:
-    """Lines of JSON with 176 bytes on average."""
-    dice = random.Random(1)
-    words = "please leave at the door gift call before noon".split()
-
-    def order() -> dict[str, Any]:
-        return {
-            "order": f"{dice.getrandbits(64):016x}",
-            "customer": dice.randrange(1_000_000),
-            "state": dice.choice(["new", "paid", "packed", "shipped", "returned"]),
-            "total": dice.randrange(50_000) / 100,
-            "express": dice.random() < 0.25,
-            "items": [{"sku": f"{dice.getrandbits(20):05X}", "n": dice.randrange(1, 10)}],
-            "note": " ".join(dice.choices(words, k=8)),
-        }
-
-    return "".join(json.dumps(order(), separators=(",", ":")) + "\n" for _ in range(LINES))
 
 
 @contextmanager
@@ -179,7 +158,8 @@ def sustained_options(parser: ArgumentParser) -> None:
     add_sampling(parser)
     parser.add_argument("--log-bytes", default="128MiB", help="pack.log_bytes; a short log is steady sooner")
     parser.add_argument("--longest", type=float, default=300, help="seconds after which a run that is not steady fails")
-    parser.add_argument("--events", type=int, default=2_000_000, help="what a catch-up read reads")
+    parser.add_argument("--events", type=int, default=1_000_000, help="what a catch-up read reads")
+    parser.add_argument("--rare-events", type=int, default=500, help="of the rare topic, each behind a MiB of others")
 
 
 def flood_options(parser: ArgumentParser) -> None:

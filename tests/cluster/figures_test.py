@@ -128,7 +128,11 @@ class Figures(unittest.TestCase):
 
     def test_catch_up_reads(self):
         rows = self.take("sustained", "--only", "from the log", "--events", "20000")[1]["catch-up"]
-        self.assertEqual(list(rows), ["from the log, native", "from the log, Kafka"])
+        self.assertEqual(list(rows), ["from the log, native", "from the log, Kafka, ids", "from the log, Kafka"])
+
+    def test_a_rare_topic_in_packs(self):
+        (rounds,) = self.take("sustained", "--only", "a rare topic", "--rare-events", "3")[1]["catch-up"].values()
+        self.assertGreater(min(rounds[0]["events/s"], rounds[0]["packs"]), 0)
 
     def test_librdkafka_beside_the_native_protocol(self):
         rows = self.take("kafka", "--only", "6 partitions", "--events", "50000")[1]["clients"]
