@@ -182,9 +182,9 @@ TEST(KafkaRecordConfigs, TheLimitsThemselvesAreAllowed) {
 TEST(KafkaRecordConfigs, RecordsWithAnAppendTimeShareABatchOnlyIfItIsTheSame) {
   const wire::PublishView stored = produced_at_100({.before_ms_max = 0, .has_append_time = true}, 1).value();
   std::vector<Record> records(4);
-  to_record(stored.event(0), 7, records[0]);
-  to_record(stored.event(0), 7, records[1]);
-  to_record(stored.event(0), 8, records[2]);
+  records[0] = EventRecord().of(stored, 0, 7);
+  records[1] = EventRecord().of(stored, 0, 7);
+  records[2] = EventRecord().of(stored, 0, 8);
   records[3].time_ms = 8;
   const std::string fetched = batch_with_times(records);
   std::vector<std::pair<int, std::int64_t>> heads;  // attributes and latest time
