@@ -196,6 +196,7 @@ asio::awaitable<FoundPartitions> Gateway::partitions(std::vector<std::string> na
     };
     const FoundPartitions some = co_await hop<FoundPartitions>(core_, std::move(look));
     if (all.partitions.empty()) { all.applied = some.applied; }
+    all.level = some.level;
     all.partitions.insert(all.partitions.end(), some.partitions.begin(), some.partitions.end());
   } while (all.partitions.size() < shared->size());
   co_return all;
