@@ -1,13 +1,15 @@
 #!/usr/bin/env python3
 """A topic's configs do what they do in Kafka, or are refused."""
 
+import json
+import subprocess
 import time
 import unittest
 
 from kafka_cluster import KafkaCluster
 
 import wire
-from cluster import wait_until
+from cluster import binary, wait_until
 from confluent_kafka import TIMESTAMP_CREATE_TIME, TIMESTAMP_LOG_APPEND_TIME, KafkaError, KafkaException
 from kafka_clients import Librdkafka
 from packing import PACK_SOON
@@ -57,7 +59,7 @@ class Configs(unittest.TestCase):
         producer = client.ask("InitProducerId")["producer"]
         batches = [wire.batch(b"v", producer=producer, epoch=0, sequence=sequence) for sequence in range(3)]
         first, again = ([client.partition("Produce", "retried", records=each) for each in batches] for _ in range(2))
-        self.assertGreater(first[0]["append_time"], 0)
+        self.assertGreater(first[0]["time"], 0)
         self.assertEqual(again, first)
 
     def test_a_timestamp_beyond_its_limit_is_refused(self):
@@ -92,6 +94,33 @@ class Configs(unittest.TestCase):
                 self.librdkafka.create("wrong", 1, **configs)
             self.assertEqual(caught.exception.args[0].code(), KafkaError.INVALID_CONFIG)
         self.assertEqual(self.cluster["n1"].client.get("/v1/topics/wrong").status, 404)
+
+    def test_http_shows_and_replaces_the_configs_that_have_an_effect(self):
+        def put(name, configs):
+            return self.cluster["n1"].client.request("PUT", f"/v1/topics/{name}", json.dumps(configs))
+
+        self.librdkafka.create("both", 1, max_message_bytes="500", segment_ms="1000")
+        self.assertEqual(put("both", {"dedup": "1h"}).json()["settings"]["kafka_configs"], {"max.message.bytes": "500"})
+        for wrong in {"segment.ms": "1"}, {"max.compaction.lag.ms": 0}, {"message.timestamp.type": "Now"}, "x":
+            self.assertEqual(put("both", {"kafka_configs": wrong}).status, 400, wrong)
+        lag = {"kafka_configs": {"min.compaction.lag.ms": 7}}
+        self.assertEqual((put("both/*", lag).status, put("both", lag).status), (400, 200))
+        keys = ["max.message.bytes", "min.compaction.lag.ms", "segment.ms"]
+        described = self.connect().ask("DescribeConfigs", 0, resources=[{"name": "both", "keys": keys}])
+        self.assertEqual(all_of("value", described), ["1048576", "7", "1000"])
+
+    def test_a_standby_gets_the_configs_and_loses_them(self):
+        standby = self.enterContext(KafkaCluster(1)).wait_for_leader()
+        sites = ["--from", self.cluster["n1"].http_address, "--to", standby.http_address]
+
+        def mirrored():
+            subprocess.run([binary(), "mirror", "kept", *sites, "--standby", "--once"], check=True, timeout=120)
+            return standby.client.get("/v1/topics/kept").json()["settings"].get("kafka_configs")
+
+        self.librdkafka.create("kept", 1, min_compaction_lag_ms="60000", delete_retention_ms="0")
+        self.assertEqual(mirrored(), {"min.compaction.lag.ms": "60000", "delete.retention.ms": "0"})
+        self.assertEqual(errors(self.connect().ask("AlterConfigs", resources=[{"name": "kept", "configs": []}])), set())
+        self.assertIsNone(mirrored())
 
     def test_the_first_version_of_describe_configs_says_which_are_defaults(self):
         self.librdkafka.create("described", 1, retention_ms="60000")

@@ -7,6 +7,7 @@
 
 #include "broker/http/api/json_body.hpp"
 #include "broker/http/api/sender_options.hpp"
+#include "broker/http/api/topic_kafka_configs.hpp"
 #include "broker/http/message/query.hpp"
 #include "broker/http/message/request.hpp"
 #include "broker/http/text/json_text.hpp"
@@ -244,6 +245,7 @@ std::expected<void, Failure> parse_member(const JsonMember& member, ParsedSettin
   }
   if (member.name == "compact") { return parse_compact(member.value, parsed); }
   if (member.name == "copied_ids") { return parse_copied_ids(member.value, parsed); }
+  if (member.name == kKafkaConfigsSetting) { return {}; }  // is merged with the stored ones: parse_kafka_configs()
   if (member.name == "partitions") { return parse_partitions(member.value, parsed); }
   if (member.name == "lines" || member.name == "id_from" || member.name == "keep") {
     return parse_senders(member, parsed.senders);
@@ -252,7 +254,7 @@ std::expected<void, Failure> parse_member(const JsonMember& member, ParsedSettin
   if (flag != kFlagSpellings.end()) { return parse_flag_setting(*flag, member.value, parsed.senders); }
   return std::unexpected(bad_request("the body has an unknown member '" + member.name +
                                      "'; the known members are retention, dedup, compact, partitions, lines, id_from, "
-                                     "keep, id_reuse, status, body, query and copied_ids"));
+                                     "keep, id_reuse, status, body, query, copied_ids and kafka_configs"));
 }
 
 }  // namespace

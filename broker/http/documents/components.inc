@@ -242,6 +242,7 @@ R"json({
     "compact": {"type": ["boolean", "null"], "description": "Remove events once a later one has their key."},
     "partitions": {"type": ["integer", "string", "null"], "description": "1 to 1,000. It never falls, and stays if a PUT omits it. Shown if it is not 1."},
     "copied_ids": {"enum": ["keep", "ignore", null], "description": "Whether an id counts that a Kafka client has copied from a fetched record. It stays if a PUT omits it."},
+    "kafka_configs": {"type": ["object", "null"], "additionalProperties": {"type": ["string", "integer"]}, "description": "Kafka's configs of compaction, timestamps and sizes. They stay if a PUT omits them."},
     "lines": {"enum": ["data", "events", null], "description": "How requests are read that do not say it themselves, like all that follow."},
     "id_reuse": {"enum": ["duplicate", "refuse", null]}, "status": {"enum": [200, "200", "exact", null]},
     "body": {"enum": ["verbatim", "guess", null]}, "query": {"enum": ["ignore", "check", null]},

@@ -8,6 +8,7 @@
 #include "broker/core/names/topic.hpp"
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/topic_defaults.hpp"
+#include "broker/http/api/topic_kafka_configs.hpp"
 #include "broker/http/api/topic_level.hpp"
 #include "broker/http/api/topic_settings.hpp"
 #include "broker/http/connection/body_writer.hpp"
@@ -52,7 +53,9 @@ std::string topic_json(const TopicInfo& topic, const wire::SenderSettings& sende
   object.text("topic", topic.name).number("first_offset", topic.first_offset.value);
   object.number("next_offset", topic.next_offset.value).number("events", retained_events(topic));
   object.text_or_null("last_time", topic.last_time_ms == 0 ? std::string{} : format_time(topic.last_time_ms));
-  object.number("bytes", topic.bytes).raw("settings", with_partitions(settings_json(topic.settings, senders), topic));
+  std::string own = with_partitions(settings_json(topic.settings, senders), topic);
+  own = with_kafka_configs(std::move(own), thread.kafka_configs()->of(topic.name));
+  object.number("bytes", topic.bytes).raw("settings", own);
   // Senders' settings are repeated only where a pattern adds to them.
   const wire::SenderSettings all = defaults.in_force(topic.name, senders);
   std::string in_force = in_force_json(defaults.in_force(topic.name, topic.settings), thread.limits().retention,
@@ -297,6 +300,8 @@ Answer change(std::shared_ptr<Connection> connection, SharedRequest request, wir
   asked.topic = *std::move(name);
   const auto timeout = timeout_of(*request, *thread);
   if (!timeout) { co_return to_response(timeout.error()); }
+  const auto added = co_await add_kafka_configs(thread, request->body, asked, *timeout);
+  if (!added) { co_return to_response(added.error()); }
   const Written written = co_await write_topic_change(connection, asked, *timeout);
   if (!written) { co_return to_response(written.error()); }
   const wire::Outcome& outcome = *written;

@@ -1,8 +1,33 @@
 #include "broker/http/routes/topic_write.hpp"
 
+#include <utility>
 #include <variant>
+#include <vector>
+
+#include "broker/http/api/topic_kafka_configs.hpp"
+#include "broker/service/session/barrier.hpp"
 
 namespace weir::broker::http {
+
+boost::asio::awaitable<std::expected<void, Failure>> add_kafka_configs(std::shared_ptr<NetThread> thread,
+                                                                       std::string_view body, wire::TopicChange& asked,
+                                                                       std::uint32_t timeout_ms) {
+  const auto named = parse_kafka_configs(body);
+  if (!named) { co_return std::unexpected(named.error()); }
+  if (!*named) { co_return std::expected<void, Failure>(); }
+  const KafkaConfigs configs = named->value();
+  std::vector<wire::NamedBytes> stored;
+  if (!asked.is_of_pattern()) {
+    const auto passed = co_await pass_barrier(thread, timeout_ms);
+    if (!passed) { co_return passed; }
+    auto topic = co_await thread->gateway().topic(asked.topic);
+    if (topic) { stored = std::move(topic->kafka_configs); }
+  }
+  if (configs == KafkaConfigs::of(stored)) { co_return std::expected<void, Failure>(); }
+  if (asked.is_of_pattern()) { co_return std::unexpected(bad_request("only a topic has kafka_configs, no pattern")); }
+  asked.kafka_configs = replace_kafka_configs(std::move(stored), configs);
+  co_return std::expected<void, Failure>();
+}
 
 boost::asio::awaitable<Written> write_topic_change(std::shared_ptr<Connection> connection, wire::TopicChange asked,
                                                    std::uint32_t timeout_ms) {

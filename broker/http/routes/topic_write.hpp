@@ -2,12 +2,20 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <memory>
+#include <string_view>
 
 #include "broker/http/routes/route_parts.hpp"
 #include "wire/topic.hpp"
 
 namespace weir::broker::http {
+
+/// Adds to the change what `body` says of Kafka's configs, unless the topic has those already: then it needs no feature
+/// level. The caller awaits this, and keeps `body` and `asked`.
+boost::asio::awaitable<std::expected<void, Failure>> add_kafka_configs(std::shared_ptr<NetThread> thread,
+                                                                       std::string_view body, wire::TopicChange& asked,
+                                                                       std::uint32_t timeout_ms);
 
 /// Below Level::retained_ids, `"dedup":"retained"` is stored as not set, unless compaction would make that an hour.
 boost::asio::awaitable<Written> write_topic_change(std::shared_ptr<Connection> connection, wire::TopicChange asked,

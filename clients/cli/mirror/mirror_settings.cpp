@@ -108,7 +108,9 @@ client::Result<std::optional<boost::json::object>> read_settings(client::Client&
 }
 
 client::Result<void> put_settings(client::Client& target, std::string_view name, boost::json::object settings) {
-  settings.emplace("copied_ids", nullptr);  // unless the source sets it: a PUT leaves it as it is if it is omitted
+  // Unless the source sets them: a PUT leaves them as they are if they are omitted.
+  settings.emplace("copied_ids", nullptr);
+  settings.emplace("kafka_configs", nullptr);
   const auto put = [&] {
     return target.ask_twice({.method = "PUT",
                              .target = settings_target(name),

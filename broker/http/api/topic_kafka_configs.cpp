@@ -1,0 +1,95 @@
+#include "broker/http/api/topic_kafka_configs.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "broker/http/api/json_body.hpp"
+#include "broker/http/text/json_text.hpp"
+#include "values/typed.hpp"
+
+namespace weir::broker::http {
+namespace {
+
+/// As deep as the other settings may be.
+constexpr std::size_t kConfigsDepthMax = 3;
+
+constexpr std::array<std::string_view, 8> kConfigsWithEffect{
+    kDeleteRetentionConfig, kMinLagConfig,          kMaxLagConfig,         kMessageBytesConfig,
+    kTimestampTypeConfig,   kTimestampBeforeConfig, kTimestampAfterConfig, kTimestampDifferenceConfig};
+
+[[nodiscard]] bool config_has_effect(std::string_view name) {
+  return std::ranges::find(kConfigsWithEffect, name) != kConfigsWithEffect.end();
+}
+
+[[nodiscard]] std::vector<wire::NamedBytes> texts_of_configs(const KafkaConfigs& configs) {
+  const KafkaConfigs defaults;
+  std::vector<wire::NamedBytes> texts;
+  const auto add = [&](const char* name, std::uint64_t KafkaConfigs::* number) {
+    if (configs.*number != defaults.*number) { texts.push_back({name, std::to_string(configs.*number)}); }
+  };
+  if (configs.tombstones_ms) { texts.push_back({kDeleteRetentionConfig, std::to_string(*configs.tombstones_ms)}); }
+  add(kMinLagConfig, &KafkaConfigs::min_lag_ms);
+  add(kMaxLagConfig, &KafkaConfigs::max_lag_ms);
+  add(kMessageBytesConfig, &KafkaConfigs::batch_bytes_max);
+  add(kTimestampBeforeConfig, &KafkaConfigs::before_ms_max);
+  add(kTimestampAfterConfig, &KafkaConfigs::after_ms_max);
+  if (configs.has_append_time) { texts.push_back({kTimestampTypeConfig, "LogAppendTime"}); }
+  return texts;
+}
+
+[[nodiscard]] std::expected<void, std::string> check_config_text(const wire::NamedBytes& config) {
+  if (!config_has_effect(config.name)) {
+    std::string known;
+    for (const std::string_view name : kConfigsWithEffect) { known.append(known.empty() ? "" : ", ").append(name); }
+    return std::unexpected("kafka_configs has no " + values::quoted(config.name) + "; it takes " + known);
+  }
+  if (config.name == kTimestampTypeConfig) {
+    if (config.bytes == "CreateTime" || config.bytes == "LogAppendTime") { return {}; }
+    return std::unexpected(config.name + " must be CreateTime or LogAppendTime, not " + values::quoted(config.bytes));
+  }
+  const std::int64_t least = config.name == kMaxLagConfig ? 1 : 0;
+  if (config_number(config.bytes).value_or(-1) >= least) { return {}; }
+  return std::unexpected(config.name + " must be a whole number from " + std::to_string(least) + " on, not " +
+                         values::quoted(config.bytes));
+}
+
+}  // namespace
+
+std::expected<std::optional<KafkaConfigs>, Failure> parse_kafka_configs(std::string_view body) {
+  auto members = members_of_body(body, kConfigsDepthMax);
+  if (!members) { return std::unexpected(bad_request(std::move(members.error()))); }
+  const auto setting = std::ranges::find(*members, kKafkaConfigsSetting, &JsonMember::name);
+  if (setting == members->end()) { return std::nullopt; }
+  if (json_kind(setting->value) == JsonKind::null) { return KafkaConfigs{}; }
+  if (json_kind(setting->value) != JsonKind::object) {
+    return std::unexpected(bad_request("kafka_configs must be an object or null"));
+  }
+  std::vector<wire::NamedBytes> texts;
+  for (const auto& [name, value] : json_members(setting->value)) {
+    texts.push_back({name, json_kind(value) == JsonKind::string ? json_unquoted(value) : std::string(value)});
+    if (auto checked = check_config_text(texts.back()); !checked) {
+      return std::unexpected(bad_request(std::move(checked.error())));
+    }
+  }
+  return KafkaConfigs::of(texts);
+}
+
+std::string with_kafka_configs(std::string settings, const KafkaConfigs& configs) {
+  if (configs == KafkaConfigs{}) { return settings; }
+  std::string json;
+  JsonObject object(json);
+  for (const auto& [name, text] : texts_of_configs(configs)) { object.text(name, text); }
+  object.end();
+  add_last_member(settings, kKafkaConfigsSetting, json);
+  return settings;
+}
+
+std::vector<wire::NamedBytes> replace_kafka_configs(std::vector<wire::NamedBytes> stored, const KafkaConfigs& configs) {
+  std::erase_if(stored, [](const wire::NamedBytes& config) { return config_has_effect(config.name); });
+  for (wire::NamedBytes& config : texts_of_configs(configs)) { stored.push_back(std::move(config)); }
+  std::ranges::sort(stored, {}, &wire::NamedBytes::name);
+  return stored;
+}
+
+}  // namespace weir::broker::http
