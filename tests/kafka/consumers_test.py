@@ -3,10 +3,11 @@
 replicas (docs/design/kafka.md)."""
 
 import struct
+import time
 import unittest
 
 import wire
-from cluster import LEADER_BOUND_S, wait_until
+from cluster import LEADER_BOUND_S, TIME_FACTOR, wait_until
 from kafka_cluster import KafkaCluster
 from protocol_test import STEADY, OneNode
 from wire import Client, all_of, batch, errors, one_partition
@@ -84,6 +85,19 @@ class Offsets(OneNode):
         self.assertEqual(errors(self.client.ask("DeleteTopics", 5, names=[self.topic])), set())
         self.client.create(self.topic)
         self.assertEqual(self.client.committed(self.group, self.topic), -1)
+
+    def test_a_commit_counts_as_a_heartbeat(self):
+        session_s = 3 * TIME_FACTOR
+        joined = self.join(self.client, session=int(session_s * 1000))
+        member = {"generation": joined["generation"], "member": joined["member"]}
+        self.assertEqual(errors(self.client.ask("SyncGroup", group=self.group, assignments=[], **member)), set())
+        end = time.monotonic() + 2 * session_s
+
+        def commits_to_the_end():
+            self.assertEqual(self.client.commit(self.group, self.topic, 1, **member), 0)
+            return time.monotonic() > end
+
+        wait_until(commits_to_the_end, LEADER_BOUND_S, "two sessions without a heartbeat", 0.1)
 
     def test_the_lag_has_assigned_partitions_without_a_commit(self):
         self.assertEqual(errors(self.client.ask("CreatePartitions", topics=[{"name": self.topic, "count": 3}])), set())

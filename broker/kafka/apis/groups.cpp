@@ -57,6 +57,15 @@ asio::awaitable<std::vector<Place>> look_up_for_group(Call call, std::string gro
   co_return std::move(found.all);
 }
 
+/// As in Kafka, a commit counts as a heartbeat: the member's own may wait behind many commits on the same connection.
+void extend_session(const Call& call, const OffsetCommitRequest& commit) {
+  ConsumerCall heartbeat{.action = ConsumerAction::heartbeat, .group = commit.group};
+  heartbeat.member.id = commit.member_id;
+  heartbeat.member.instance_id = commit.instance_id.value_or("");
+  heartbeat.generation = commit.generation;
+  call.gateway().coordinate(std::move(heartbeat), call.thread().executor(), [](const ConsumerReply& /*reply*/) {});
+}
+
 [[nodiscard]] std::size_t bytes_of(const KafkaGroupInfo& group) {
   std::size_t bytes = 0;
   for (const wire::KafkaMember& member : group.generation.members) { bytes += 2 * member.bytes(); }
@@ -162,7 +171,9 @@ Served serve(Call call, OffsetCommitRequest request) {
     ++place;
   }
   Error error = Error::none;
+  const bool is_of_member = !commit.offsets.empty() && !request.member_id.empty();
   if (!commit.offsets.empty()) { error = co_await change_group(call, std::move(commit)); }
+  if (is_of_member && error == Error::none) { extend_session(call, request); }
   for (Place& each : places) { each.error = each.error == Error::none ? error : each.error; }
   OffsetCommitResponse response;
   response.topics = results_for<PartitionError>(request.topics, places);
