@@ -6,10 +6,13 @@ import hmac
 import json
 import time
 import unittest
+from contextlib import closing
 
 from kafka_cluster import KafkaCluster
 
-from kafka_clients import Client, ClientFailed, KafkaJs, KafkaPython, Kcat, Librdkafka
+import confluent_kafka
+import skips
+from kafka_clients import Client, ClientFailed, KafkaJs, KafkaPython, Kcat, Librdkafka, take
 from secrets_in_output import new_secret, new_token
 
 WHY_NO_TRANSACTIONS = "weir has no transactions"
@@ -90,6 +93,13 @@ class Defaults(WithDefaults):
 
     def test_librdkafka_says_why_there_are_no_transactions(self):
         self.check_no_transactions(Librdkafka(self.cluster), WHY_NO_TRANSACTIONS)
+
+    @skips.unless(confluent_kafka.libversion()[1] >= 0x020C0000, "this librdkafka lacks KIP-848 (make kafka)")
+    def test_librdkafka_fails_at_once_with_the_new_group_protocol(self):
+        with closing(Librdkafka(self.cluster).consumer("modern", group_protocol="consumer")) as consumer:
+            consumer.subscribe(["modern"])
+            with self.assertRaisesRegex(ClientFailed, "ConsumerGroupHeartbeat fatal error"):
+                take(consumer, 1)
 
     def test_kafka_python_gives_up_on_transactions(self):
         self.check_no_transactions(KafkaPython(self.cluster), WITHOUT_THE_TEXT)
