@@ -129,15 +129,17 @@ class Groups(unittest.TestCase):
         self.send("POST", "/v1/batch", {"publish": [{"topic": "clicks", "key": key, "data": 1} for key in "aaab"]})
         name = f"spark/{MARKUP} 100%"
         login = {"sasl.mechanism": "PLAIN", "sasl.username": "root", "sasl.password": self.admin}
-        consumer = Consumer(
-            {"bootstrap.servers": self.kafka, "group.id": name, "security.protocol": "SASL_PLAINTEXT", **login}
-        )
+        group = {"group.id": name, "enable.auto.commit": False}
+        consumer = Consumer({"bootstrap.servers": self.kafka, "security.protocol": "SASL_PLAINTEXT", **group, **login})
         self.addCleanup(consumer.close)
         consumer.commit(offsets=[TopicPartition("clicks", 1, 1), TopicPartition("clicks", 2, 0)], asynchronous=False)
         self.enter(self.admin, "groups")
         self.browser.wait_for_text("table.groups", f"{name} Empty Kafka group with 0 members .*3 events")
         self.browser.press("table.groups a", name)
         self.browser.wait_for_text(".chosen-group", f"Offsets of {name} No member.* clicks 1 1 2 clicks 2 0 1$")
+        consumer.subscribe(["clicks"])
+        wait_until(lambda: (consumer.poll(0.1), consumer.assignment())[1], 30, "the consumer has joined")
+        self.browser.wait_for_text(".chosen-group", "1 member.* clicks 1 1 2 clicks 2 0 1 clicks 0 none 0$")
         self.browser.run("location.hash = 'topics/clicks'")
         self.browser.wait_for_text("[aria-label=Events]", "4 events in 3 partitions.* clicks 2:0 .* clicks 1:2 ")
 
