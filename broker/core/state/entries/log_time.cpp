@@ -34,6 +34,8 @@ void LogTime::observe(raft::NodeId peer, std::uint64_t wall_ms, std::uint64_t st
 }
 
 void LogTime::at_least(std::uint64_t time_ms, std::uint64_t steady_us) {
+  // Also if this node has stamped a later one: at a start, the LEVEL entry comes before the old ones are applied.
+  leaps_.add_entry(time_ms);
   if (time_ms <= latest_ms_) { return; }
   slow_from_ = Stamp{.wall_ms = time_ms, .steady_us = steady_us};
   reach(time_ms);
@@ -47,8 +49,7 @@ std::uint64_t LogTime::next(std::uint64_t own_wall_ms, std::uint64_t steady_us) 
 }
 
 void LogTime::reach(std::uint64_t time_ms) {
-  leaps_.add_entry(time_ms);
-  latest_ms_ = time_ms;
+  latest_ms_ = std::max(latest_ms_, time_ms);
 }
 
 std::uint64_t LogTime::now(std::uint64_t own_wall_ms, std::uint64_t steady_us) const {

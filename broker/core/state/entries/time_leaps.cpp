@@ -46,6 +46,7 @@ void TimeLeaps::remember(const Seen& leap) {
 }
 
 void TimeLeaps::add_entry(std::uint64_t time_ms) {
+  if (time_ms <= entry_ms_) { return; }
   if (const std::uint64_t ms = long_silence(std::exchange(entry_ms_, time_ms), time_ms); ms != 0) { silence_ms_ = ms; }
 }
 
