@@ -130,7 +130,8 @@ TEST(LostObjects, ACopyThatFailsToStandInForAPackIsSuspected) {
   one.image.set_used_percent(80);
   one.restart();
   one.pass_until([&one] { return !one.shelf().packs.empty(); });
-  EXPECT_THAT(one.status().bad_packs, ElementsAre(copy.pack));
+  const std::string suspicion = "pack " + std::to_string(copy.pack) + " could not be read from the bucket";
+  EXPECT_THAT(one.notices, testing::Contains(testing::HasSubstr(suspicion)));
 }
 
 // --- the audit

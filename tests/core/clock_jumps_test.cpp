@@ -68,8 +68,10 @@ TEST_F(ClockJumps, ThatLastAreFollowedAndRetentionStillKeepsEventsForTheirTime) 
   alone.pass_ms(kHoldMs + 100);
   EXPECT_EQ(publish("b"), alone.clock.wall);
   EXPECT_EQ(status().jump_ms, 0U);
-  alone.pass_ms(kKeptMs - 1'000);
+  alone.pass_ms(kKeptMs - kHoldMs - 1'000);
   EXPECT_EQ(bodies(), "ab");
+  alone.pass_ms(kHoldMs);
+  EXPECT_EQ(bodies(), "b");
   alone.pass_ms(10'000);
   EXPECT_EQ(bodies(), "");
 }
@@ -127,9 +129,9 @@ TEST_F(ClockJumps, ThatCorrectAClockWhichStartedAheadComeBeforeAnyDeletion) {
   EXPECT_EQ(bodies(), "") << "retention goes on, long before the clock has caught up";
 }
 
-TEST_F(ClockJumps, BeforeTheFirstEntryLeaveNoTrace) {
-  start_at(alone.clock.wall + kDayMs);
-  alone.pass_ms(3'000);
+TEST_F(ClockJumps, WithoutAnEntryMeanwhileLeaveNoTrace) {
+  alone.clock.wall += kDayMs;
+  alone.pass_ms(kHoldMs + 3'000);
   alone.clock.wall -= kDayMs;
   alone.pass_ms(10);
   EXPECT_EQ(publish("a"), alone.clock.wall);

@@ -245,7 +245,7 @@ TEST(NodeSnapshots, Fault042AnInstallWaitsForRoomToIndexItsPacks) {
   send_piece(three, other.snapshot(), raft::Term{3});
   three.disk.finish_piece(storage::PieceAnswer::whole);
   other.lend(three);
-  three.disk.finish_write();
+  while (!three.disk.writes.empty()) { three.disk.finish_write(); }
   ASSERT_THAT(three.disk.loads, SizeIs(1));
   auto fail_load = std::move(three.disk.loads.front().second);
   three.disk.loads.clear();
