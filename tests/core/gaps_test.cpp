@@ -193,6 +193,13 @@ class GapsOfState : public testing::Test {
     for (const std::string& topic : topics) { log.publish({{.events = {{.topic = topic}}}}); }
   }
   void raise(wire::Level level) { log.apply(level_entry(level)); }
+  void order(const wire::PackEntry& change) {
+    raft::Entry entry = noop_entry(0);
+    entry.command = raft::Command::pack;
+    entry.data = wire::encode(change);
+    entry.checksum = wire::entry_checksum(entry.command, entry.data.view());
+    log.apply(entry);
+  }
   static void create_group(Applying& on, const std::string& name = "g") {
     on.change({.group = name, .action = wire::GroupAction::put, .patterns = {"s/**"}});
   }
@@ -253,6 +260,24 @@ TEST_F(GapsOfState, AGroupThatIsMovedToACursorKnowsWhatTheCursorKnows) {
   EXPECT_EQ(due_to_group(log), 0U);
   seek.known_losses.as_of = seek.known_losses.as_of.next();
   EXPECT_EQ(outcome(log.change(seek)), "malformed(0)") << "it would hide the next loss";
+}
+
+TEST_F(GapsOfState, ATombstoneThatWentWithItsTopicIsNotLostAgainByAMergeThatWasPlannedBefore) {
+  raise(wire::Level::dated_losses);
+  log.change(compaction_of("s/keys"));
+  store({"s/keys"});
+  const raft::Index stored_at = log.state.applied_index();
+  order({.action = wire::PackAction::cut, .last = stored_at});
+  const raft::Index first = log.state.packs().rows().front().first_index;
+  log.change(deletion_of("s/keys"));
+  create_group(log);
+  order({.action = wire::PackAction::merge,
+         .first = first,
+         .last = stored_at,
+         .compaction = {.events = wire::PositionSet(std::vector{Position{1}}),
+                        .tombstones = {{.topic = "s/keys", .position = Position{1}}}}});
+  ASSERT_EQ(log.state.packs().rows().front().number, log.state.applied_index().value);
+  EXPECT_EQ(due_to_group(log), 0U);
 }
 
 TEST_F(GapsOfState, MembersAgreeOnTheDatesOfEarlierLossesThoughOneHasRestartedWithoutThem) {

@@ -411,7 +411,9 @@ void StateMachine::compact(const wire::Compaction& compaction) {
   if (!compaction.events.empty()) { tables_.packs.compact(compaction.cleaned_to); }
   for (const wire::LostTombstone& lost : compaction.tombstones) {
     const auto topic = tables_.topics.find(lost.topic);
-    if (topic && tables_.topics[*topic].has_holes && lost.position <= tables_.packs.last_position()) {
+    if (!topic || !tables_.topics[*topic].has_holes || lost.position > tables_.packs.last_position()) { continue; }
+    // A floor may have passed it since the survey. Readers were told of that.
+    if (level() < wire::Level::dated_losses || lost.position > tables_.topics[*topic].removed_to) {
       tables_.topics.lose_tombstone(*topic, lost.position, applied_index_);
     }
   }
