@@ -50,13 +50,15 @@ class Machine(Broker):
         assert self.holder.stdout.readline() == b"ready\n", "no network namespace within this one"
         pid = str(self.holder.pid)
         self.prefix = ["nsenter", "-t", pid, "--net", "--"]
-        plug = f"machine-{number}"
-        ip("link", "add", plug, "type", "veth", "peer", "name", "eth0", "netns", pid)
-        ip("link", "set", plug, "master", BRIDGE, "up")
+        self.plug = f"machine-{number}"
+        ip("link", "add", self.plug, "type", "veth", "peer", "name", "eth0", "netns", pid)
+        ip("link", "set", self.plug, "master", BRIDGE, "up")
         ip("addr", "add", f"{self.address}/24", "dev", "eth0", prefix=self.prefix)
         ip("link", "set", "eth0", "up", prefix=self.prefix)
 
     def disconnect(self):
+        # The kernel removes a namespace's links in the background, and the next test needs the name.
+        ip("link", "del", self.plug)
         self.holder.kill()
         self.holder.wait()
         self.holder.stdout.close()
