@@ -6,7 +6,8 @@ The disks are small tmpfs mounts in a mount namespace that belongs to the test.
 """
 
 import base64
-import os
+import itertools
+import random
 import unittest
 
 import skips
@@ -16,10 +17,15 @@ from small_disk import MIB, SmallDisk
 TOPIC = "readings/all"
 SEGMENT_BYTES = 4 * MIB
 DISK_BYTES = 56 * MIB
-BODY = "x" * 8000
+EVENT_BYTES = 8000
 BATCH = 25
 # Once the filler has this much space, the disk is full.
 FILLER_BYTES = 28 * MIB
+
+
+def noise(seed, size=EVENT_BYTES):
+    """Packing would free the disks of events that can be compressed."""
+    return {"data_base64": base64.b64encode(random.Random(seed).randbytes(size)).decode()}
 
 
 class FullDisk(unittest.TestCase):
@@ -45,7 +51,7 @@ class FullDisk(unittest.TestCase):
 
     def publish(self, broker):
         """Publishes and returns the status. After a refusal, the next call sends the same events with the same ids."""
-        events = [{"id": f"id-{self.stored + n}", "data": BODY} for n in range(BATCH)]
+        events = [{"id": f"id-{n}", **noise(n)} for n in range(self.stored, self.stored + BATCH)]
         answer = broker.client.publish_lines(TOPIC, events)
         if answer.status in (200, 201):
             self.assertEqual(
@@ -122,14 +128,15 @@ class FullDisk(unittest.TestCase):
         for disk in self.disks.values():
             disk.fill(disk.free_bytes() - 4 * SEGMENT_BYTES)
 
+        seeds = itertools.count()
+
         def is_refused():
-            # Packing would free the disks of events that can be compressed.
-            answer = leader.client.publish_lines(TOPIC, [{"data": base64.b64encode(os.urandom(150_000)).decode()}])
+            answer = leader.client.publish_lines(TOPIC, [noise(next(seeds), 200_000)])
             return answer.status == 507 and "too many members" in answer.json()["detail"]
 
         wait_until(is_refused, 60, "the leader refuses events", every_s=0)
         wait_until(lambda: leader.client.request("DELETE", f"/v1/topics/{TOPIC}").status < 300, 30, "it is removed")
-        wait_until(lambda: leader.client.publish_lines("other", [{"data": BODY}]).status == 201, 60, "there is room")
+        wait_until(lambda: leader.client.publish_lines("other", [noise(0)]).status == 201, 60, "there is room")
 
     def test_a_member_whose_disk_fills_holds_up_nobody_and_comes_back(self):
         self.start(3, ["n1", "n2", "n3"])
@@ -138,7 +145,7 @@ class FullDisk(unittest.TestCase):
         disk = self.disks[full.name]
         disk.fill(disk.free_bytes() - 3 * SEGMENT_BYTES)
         # More than it has room for, including the active and the next file, and less than the others have.
-        while self.stored * len(BODY) < 7 * SEGMENT_BYTES:
+        while self.stored * EVENT_BYTES < 7 * SEGMENT_BYTES:
             self.assertEqual(self.publish(self.cluster.wait_for_leader(others)), 201, self.refusal)
         for broker in others:
             wait_until(lambda: (broker.status() or {}).get("position") == self.stored, 30, f"{broker.name} has all")
