@@ -103,7 +103,8 @@ class Client(threading.Thread):
             self.surprises.append(repr(error))
 
     def ask(self, what):
-        """Returns the first answer that is neither 503 nor 504, or None when told to stop."""
+        """Returns the first answer that is none of 307, 503 and 504, or None when told to stop. A follower
+        responds with 307 if it cannot forward a request to the leader."""
         while not self.stopping.is_set():
             ports = list(self.ports)
             port = ports[self.at % len(ports)]
@@ -112,7 +113,7 @@ class Client(threading.Thread):
                 answer = what(client)
             except Unreachable:
                 answer = None
-            if answer is not None and answer.status not in (503, 504):
+            if answer is not None and answer.status not in (307, 503, 504):
                 return answer
             self.at += 1
             self.stopping.wait(0.01)
