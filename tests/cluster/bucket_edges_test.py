@@ -70,7 +70,7 @@ class EdgeCase(BucketCase):
 
 class Outage(EdgeCase):
     def test_requests_get_503_and_streams_wait(self) -> None:
-        cluster = self.started(1, **NO_CACHES, limit_heartbeat_ms="200")
+        cluster = self.started(1, **NO_CACHES, limit_heartbeat_ms="200", pack_after=None)
         (broker,) = cluster
         self.ask(cluster, "PUT", "/v1/groups/dying", {"pattern": "jobs", "max_deliveries": 1, "dead_letter": "dead"})
         broker.client.publish("jobs", "x" * 1000, key="k")
@@ -81,7 +81,10 @@ class Outage(EdgeCase):
         noise = Noise("noise")
         noise.publish(broker, 10)
         middle = self.publish(broker, "clock", "now")["time"]
-        self.evicted(cluster, noise, 10)
+        noise.publish(broker, 10)
+        # One pack has all, because a time between two packs is found without their events.
+        self.ask(cluster, "POST", "/v1/cluster/purge?timeout=9s")
+        wait_until_evicted(cluster, noise.total_bytes)
         self.ask(cluster, "PUT", "/v1/groups/workers", {"pattern": "noise", "max_deliveries": 1, "dead_letter": "dead"})
         end = broker.client.request("HEAD", "/v1/events/noise").headers["weir-cursor"]
         self.stop_bucket(broker, noise)
