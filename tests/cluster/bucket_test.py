@@ -122,7 +122,9 @@ class Bucket(BucketCase):
         load.start()
         self.addCleanup(load.stopping.set)
         self.store_state(old)
-        self.evicted(old, noise)
+        noise.publish(old["n1"], 20)
+        for broker in old:  # under load, some pack is always being built or uploaded
+            wait_until(lambda: bucket_of(broker)["evicted_bytes"] >= noise.total_bytes, 60, "an eviction", 0.05)
         wait_until(lambda: load.acked, 20, "load")
         safe = len(load.acked)
         old.wait_for_position(max(position for _, position in list(load.acked.values())))
