@@ -184,8 +184,10 @@ class Sequence:
         self.wait_for_retention()
 
     def purge(self):
+        index = self.any.ask("/v1/cluster/purge?timeout=5s").json()["index"]
+
         def is_erased():
-            purged = self.any.ask("/v1/cluster/purge?timeout=5s")
+            purged = self.any.ask(f"/v1/cluster/purge?timeout=5s&index={index}")
             return purged.status == 200 and len(purged.json()["erased"]) == self.members
 
         wait_until(is_erased, BOUND_S, "the purge finishes", 0.1)
