@@ -143,6 +143,8 @@ void TableReader::compare(Position end, raft::Index applied) {
     if (latest.is_gone(applied) && !latest.is_compacted) { continue; }
     const auto row = table_.find(key);
     const std::uint64_t has = row == table_.end() ? 0 : row->second;
+    // The table may have been loaded from a node that had applied the removal already.
+    if (has == 0 && latest.removed_by && !latest.is_compacted) { continue; }
     if (has != (latest.is_tombstone ? 0 : latest.position)) {
       return world_.checkers->verdict.fail("a table of " + selector_.text() + "has position " + std::to_string(has) +
                                            " for a key whose latest event is at " + std::to_string(latest.position));
