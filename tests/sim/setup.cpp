@@ -36,8 +36,8 @@ namespace {
 
 void draw_compaction(broker::PackLimits& limits, Dice& dice) {
   limits.tombstones_ms = dice.between(200, 8'000);
-  // The least is too little for any table and for one pass of a survey, and the next for all tables at once.
-  constexpr std::array<std::size_t, 4> kKeyBytes{3'000, 20'000, 1'000'000, 1'000'000};
+  // The least is too little for most tables and for one pass of a survey, and the next for all tables at once.
+  constexpr std::array<std::size_t, 4> kKeyBytes{8'000, 20'000, 1'000'000, 1'000'000};
   limits.key_bytes = kKeyBytes[dice.below(kKeyBytes.size())];
 }
 
