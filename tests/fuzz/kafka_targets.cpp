@@ -56,7 +56,8 @@ constexpr auto kRequestCodecs =
               kafka::ListGroupsRequest, kafka::DeleteGroupsRequest, kafka::CreateTopicsRequest,
               kafka::DeleteTopicsRequest, kafka::CreatePartitionsRequest, kafka::DeleteRecordsRequest,
               kafka::DescribeConfigsRequest, kafka::AlterConfigsRequest, kafka::IncrementalAlterConfigsRequest,
-              kafka::DescribeClusterRequest, kafka::DescribeLogDirsRequest, kafka::DescribeAclsRequest>;
+              kafka::DescribeClusterRequest, kafka::DescribeLogDirsRequest, kafka::DescribeAclsRequest,
+              kafka::ConsumerGroupHeartbeatRequest>;
 
 std::optional<std::string> rewritten_as(const kafka::Api& api, std::int16_t version, std::string_view body) {
   const auto* const codec = std::ranges::find(kRequestCodecs, api.key, &RequestCodec::key);
