@@ -113,7 +113,8 @@ class Storage(ApiCase):
             self.ask(202, "POST", "/v1/events/removed", body(999), delay="1h")
             words = {body(number) for number in (*range(EVENTS), 999)}
             self.assertEqual(found_on(self.broker, words), words)
-            self.ask(200, "DELETE", "/v1/topics/removed")
+            # 404: an election has hidden the outcome of the first attempt.
+            self.assertIn(self.request("DELETE", "/v1/topics/removed").status, (200, 404))
             self.purge()
             found = [found_on(self.broker, words), found_in(self.broker.client.get("/v1/backup").body, words)]
             if time.time() < self.due_s:

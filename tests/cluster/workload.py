@@ -4,7 +4,7 @@ import threading
 import time
 
 from broker_client import BrokerClient, Stream, Unreachable
-from cluster import TIME_FACTOR
+from cluster import TIME_FACTOR, wait_until
 
 
 class Publisher(threading.Thread):
@@ -112,12 +112,26 @@ def check_stored_once(case, cluster, topic, publisher):
     return events
 
 
+def publish_new(broker, topic, events):
+    """All must be stored as new. A busy machine may hold an election, after which the retry may be a duplicate."""
+    outcomes = [(201, len(events))]
+
+    def is_stored():
+        answer = broker.client.publish_lines(topic, events)
+        problem = answer.json().get("type", "").removeprefix("urn:weir:problem:")
+        if problem == "outcome-unknown":
+            outcomes.append((200, 0))
+        elif problem != "no-leader":
+            assert (answer.status, answer.json().get("stored")) in outcomes, repr(answer)
+        return not problem
+
+    wait_until(is_stored, 60, f"{broker.name} stores events", 0.05)
+
+
 def publish_numbered(broker, topic, body, first, batches, batch):
     """Publishes events from id-`first` on, in `batches` of `batch` events. All must be stored as new. Returns the next
     number."""
     for _ in range(batches):
-        events = [{"id": f"id-{first + n}", "data": body} for n in range(batch)]
-        answer = broker.client.publish_lines(topic, events)
-        assert (answer.status, answer.json()["stored"]) == (201, batch), repr(answer)
+        publish_new(broker, topic, [{"id": f"id-{first + n}", "data": body} for n in range(batch)])
         first += batch
     return first
