@@ -59,6 +59,14 @@ TEST_F(KafkaStateTest, OneOfTheLastFiveBatchesGetsItsOffsetAgain) {
   EXPECT_EQ(log.state.topics().partition("t$1").next_offset, Offset{12});
 }
 
+// Results are in the digest. Only members that have not packed the batch know its time, and older releases hash 0.
+TEST_F(KafkaStateTest, ARetriedBatchGetsNoTime) {
+  produce({.id = 7});
+  const std::vector<wire::PublishView> retried{record_batch("t$1", {.id = 7})};
+  const Applied applied = log.apply(sealed(raft::Command::publish, wire::merge(retried, now_ms)));
+  EXPECT_EQ(std::get<wire::Published>(applied.outcomes.at(0)).results.at(0).time_ms, 0U);
+}
+
 TEST_F(KafkaStateTest, ABatchBehindAHoleIsRefusedAlsoWithinOneEntry) {
   const auto batch = [](std::uint32_t sequence) { return record_batch("t$1", {.id = 7, .sequence = sequence}); };
   EXPECT_EQ(produce_all({batch(1), batch(0), batch(2), batch(0), batch(1)}),

@@ -52,16 +52,6 @@ class Configs(unittest.TestCase):
             self.assertEqual(kind, TIMESTAMP_LOG_APPEND_TIME)
             self.assertAlmostEqual(time_ms, began, delta=HOUR_MS)
 
-    def test_a_retried_batch_gets_the_log_append_time_of_the_first_attempt(self):
-        cluster = self.enterContext(KafkaCluster(1))  # packs nothing
-        Librdkafka(cluster).create("retried", 1, message_timestamp_type="LogAppendTime")
-        client = self.enterContext(Client(cluster.kafka_port(cluster["n1"])))
-        producer = client.ask("InitProducerId")["producer"]
-        batches = [wire.batch(b"v", producer=producer, epoch=0, sequence=sequence) for sequence in range(3)]
-        first, again = ([client.partition("Produce", "retried", records=each) for each in batches] for _ in range(2))
-        self.assertGreater(first[0]["time"], 0)
-        self.assertEqual(again, first)
-
     def test_a_timestamp_beyond_its_limit_is_refused(self):
         limits = {"message_timestamp_before_max_ms": str(HOUR_MS), "message_timestamp_after_max_ms": str(3 * HOUR_MS)}
         self.librdkafka.create("timely", 1, **limits)

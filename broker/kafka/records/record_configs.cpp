@@ -25,7 +25,7 @@ std::expected<void, Refusal> RecordConfigs::settle_time(std::int64_t& time_ms) c
                                                (is_before ? kTimestampBeforeConfig : kTimestampAfterConfig) + ")");
 }
 
-/// The results of a retried batch have no time if it is packed, and its producer has stored a later one.
+/// The row of a producer has no times, so a repeated batch has none either.
 std::int64_t append_time(const KafkaConfigs& topic, std::span<const wire::EventResult> results) {
   if (!topic.has_append_time || results.empty()) { return -1; }
   const std::uint64_t time_ms = std::ranges::max(results, {}, &wire::EventResult::time_ms).time_ms;

@@ -157,22 +157,14 @@ std::optional<wire::Outcome> PublishPass::check_batch() {
   return std::nullopt;
 }
 
-/// Only the offsets are remembered. Without them, there are no results. The time is that of the first event, if its
-/// entry is still indexed, or else the row's if this is its last batch.
+/// Only the offsets are remembered. Without them, there are no results.
+/// Results are part of the digest, so they must not get a time from the index, which differs between members.
 wire::Outcome PublishPass::repeat_batch(const Producers::Batch& batch, std::uint16_t partition) {
-  const std::uint32_t first_event = current_.request.first_event;
-  const std::uint64_t producer = current_.request.producer->id;
   skip_request();
   applied_.duplicates += batch.count;
   wire::Published repeated;
-  if (!batch.offset) { return repeated; }
-  const TopicId topic = topics_.find(topic_of(first_event)).value();
-  const Producers::Row& row = tables_.kafka.producers.rows().at({producer, topic});
-  const std::uint64_t row_ms = &batch == &row.batches.back() ? row.used_ms : 0;
-  const auto part = topics_.events().part_at(topic, *batch.offset);
-  const std::uint64_t time_ms = part ? part->time_ms : row_ms;
-  for (std::uint32_t i = 0; i < batch.count; ++i) {
-    repeated.results.push_back({*batch.offset + i, {}, time_ms, wire::Storing::duplicate, partition});
+  for (std::uint32_t i = 0; batch.offset && i < batch.count; ++i) {
+    repeated.results.push_back({*batch.offset + i, {}, 0, wire::Storing::duplicate, partition});
   }
   return repeated;
 }
