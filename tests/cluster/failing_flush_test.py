@@ -33,7 +33,8 @@ class FailingFlush(unittest.TestCase):
         asan = f"ASAN_OPTIONS={os.environ.get('ASAN_OPTIONS', '')}:detect_leaks=0"
         for name in names:
             log = str(cluster.folder / f"strace-{name}")
-            cluster[name].prefix = ["env", asan, "strace", "-D", "-f", "-o", log, "-e", "trace=fdatasync", "-e", inject]
+            strace = ["strace", "-D", "-f", "--seccomp-bpf", "-o", log, "-e", "trace=fdatasync", "-e", inject]
+            cluster[name].prefix = ["env", asan, *strace]
         return cluster
 
     def publish_through(self, cluster, lead_first, until):
@@ -65,14 +66,16 @@ class FailingFlush(unittest.TestCase):
     def test_a_leader_whose_flush_hangs_gives_way(self):  # FAULTS 120
         with self.cluster_with(f"delay_enter={HANGS_S:g}s") as cluster:
             n1 = cluster["n1"]
+            said = []  # the metric, from when /readyz named the disk
 
             def gave_way(_):
+                if b"the disk hangs" in n1.client.get("/readyz").body:
+                    said.append(n1.metric("weir_disk_failing"))
                 others = [broker.status() for broker in cluster.others(n1)]
-                return all(state and state["leader"] in ("n2", "n3") for state in others)
+                return said and all(state and state["leader"] in ("n2", "n3") for state in others)
 
             publisher = self.publish_through(cluster, True, gave_way)
-            wait_until(lambda: b"the disk hangs" in n1.client.get("/readyz").body, HANGS_S, "n1 says what is wrong")
-            self.assertEqual(n1.metric("weir_disk_failing"), 1)
+            self.assertIn(1, said)
             term = cluster["n2"].status()["term"]
             wait_until(lambda: n1.metric("weir_disk_failing") == 0, 2 * HANGS_S, "the disk of n1 answers")
             self.assertEqual(cluster["n2"].status()["term"], term, "n1 disturbed the others")
@@ -94,7 +97,11 @@ class FailingFlush(unittest.TestCase):
                 self.assertEqual(n1.client.publish(TOPIC, "x", timeout="30s").status, 201)
                 return time.monotonic() - began >= SLOW_S
 
-            wait_until(is_slow, 60, "both followers flush slowly", every_s=0)
+            def are_delayed():
+                is_slow()  # which a busy machine may be by itself
+                return all("DELAYED" in (cluster.folder / f"strace-{name}").read_text() for name in ("n2", "n3"))
+
+            wait_until(are_delayed, 120, "both followers flush slowly", every_s=0)
             self.assertTrue(is_slow())
             self.assertEqual((n1.status()["term"], n1.status()["leader"]), (term, "n1"))
 
