@@ -166,6 +166,24 @@ TEST(LostObjects, ASweepHasACopyUploadedAgainThatNobodyReads) {
   EXPECT_EQ(manifest.packs.at(0).stored.value().copy.key, one.key_of(0));
 }
 
+// In one of these ticks, the old object is found bad once more just as the new copy is recorded.
+TEST(LostObjects, NoStateThatNamesAReplacedCopyIsSafeWheneverItsObjectIsCheckedAgain) {
+  for (std::uint64_t ticks = 0; ticks < 12; ++ticks) {
+    BucketNode one(keep_packs_local);
+    store_two_packs(one);
+    const auto recorded = [&one] { return one.state().packs().stored()[0].copy.key; };
+    const std::string lost = recorded();
+    one.bucket->objects().erase(lost);
+    one.clock.pass_ms(3'600'000);
+    one.put("c");  // an audit and a state are due
+    one.pass_ms(10 * ticks);
+    one.clock.pass_ms(100);  // the pause between two checks
+    one.pass_until([&] { return recorded() != lost && one.status().safe_index != raft::Index{}; });
+    const auto manifest = read_manifest(*one.bucket, newest_state_in(one).manifest).value();
+    EXPECT_EQ(manifest.packs.at(0).stored.value().copy.key, recorded()) << ticks;
+  }
+}
+
 TEST(LostObjects, NothingIsSafeWhileTheOnlyCopyOfAPackIsMissing) {
   BucketNode one(keep_packs_apart);
   one.put("t");

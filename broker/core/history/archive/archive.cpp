@@ -140,9 +140,11 @@ void Archive::take_over(const Audit& found) {
 // --- states and tails
 
 void Archive::distrust(std::uint64_t pack) {
-  if (const StoredPack* const stored = node_.state.packs().stored().find(pack)) {
-    distrusted_[pack] = stored->copy.key;
-  }
+  const StoredPack* const stored = node_.state.packs().stored().find(pack);
+  if (stored == nullptr) { return; }
+  // The copy that was distrusted may have been replaced since follow_distrusted() last looked at it.
+  const std::string before = std::exchange(distrusted_[pack], stored->copy.key);
+  if (!before.empty() && before != stored->copy.key) { distrust_states_before(node_.state.applied_index()); }
 }
 
 /// Looks at one with each tick.
