@@ -258,7 +258,7 @@ void without_merges(NodeConfig& config) {
 
 /// WEIR_SEEK_RECORDS=20000000 makes it the long run of tests/README.md.
 TEST(SeekCost, InPacksItIsAFewBlocksEvenAfterARestart) {
-  const char* const given = std::getenv("WEIR_SEEK_RECORDS");
+  const char* const given = std::getenv("WEIR_SEEK_RECORDS");  // NOLINT(concurrency-mt-unsafe): nothing writes it
   const std::uint64_t count = given == nullptr ? 20'000 : std::strtoull(given, nullptr, 10);
   PackedNode one(without_merges);
   CopiedHistory history(one);

@@ -22,8 +22,8 @@ class JumpingClocks : public testing::Test {
   /// By how much the time of a new event is ahead of true time.
   [[nodiscard]] double lead_ms(const std::string& id) {
     EXPECT_THAT(script.ask(script.leader(), id, id), testing::StartsWith("stored"));
-    return static_cast<double>(script.world.checkers->model.events().back().time_ms) -
-           static_cast<double>(kWallStartMs + (script.world.timeline.now_us() / kMillisecond));
+    const std::uint64_t true_ms = kWallStartMs + (script.world.timeline.now_us() / kMillisecond);
+    return static_cast<double>(script.world.checkers->model.events().back().time_ms) - static_cast<double>(true_ms);
   }
 
   Script script{3, [](broker::NodeConfig& config) { config.retention.age_ms = kRetainedMs; }};

@@ -186,7 +186,7 @@ TEST_F(KafkaPipeline, SoDoThoseOfAProducerWithoutIdempotence) {
 }
 
 TEST_F(KafkaPipeline, NoBatchPassesOneThatASilentLeaderMayHave) {
-  SimNode& silent = script.leader();
+  const SimNode& silent = script.leader();
   const KafkaConnection connection(script.follower());
   script.isolate(silent);
   send(connection, 0);

@@ -105,8 +105,9 @@ void EnvelopeCache::keep_wanted(Fetch& fetch, const ReadBatch& batch) {
 }
 
 void EnvelopeCache::keep(Fetch& fetch, Position position, EventCopy copy) {
+  if (envelopes_.contains(position)) { return; }
   const std::size_t bytes = copy_bytes(copy);
-  if (!envelopes_.try_emplace(position, std::move(copy)).second) { return; }
+  envelopes_.emplace(position, std::move(copy));
   bytes_ += bytes;
   fetch.bytes += bytes;
 }

@@ -32,7 +32,7 @@ namespace {
   if (const auto part = state.topics().events().part_at(topic, offset)) { return part->time_ms; }
   const PackRows& packs = state.packs().rows();
   const std::uint64_t last_ms = state.topics()[topic].last_time_ms;
-  return packs.size() == 0 ? last_ms : std::min(last_ms, packs[packs.size() - 1].last_time_ms);
+  return packs.empty() ? last_ms : std::min(last_ms, packs[packs.size() - 1].last_time_ms);
 }
 
 /// Adds to the group what it has left to read of a partition from `next` on, and returns that lag.

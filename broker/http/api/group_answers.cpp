@@ -168,6 +168,7 @@ std::string group_json(const GroupInfo& group, std::string_view epoch,
 
 std::string kafka_group_json(const KafkaGroupInfo& group) {
   std::vector<std::string> topics;
+  topics.reserve(group.offsets.size() + group.uncommitted.size());
   for (const CommittedOffset& each : group.offsets) { topics.emplace_back(values::whole_topic(each.commit.partition)); }
   for (const UncommittedPartition& each : group.uncommitted) {
     topics.emplace_back(values::whole_topic(each.partition));

@@ -104,7 +104,8 @@ void PackChecker::check_topics(const std::string& who, const broker::Shelf& shel
     }
     for (std::size_t place = 0; place < rows.size(); ++place) {
       if (!is_found[place] && retains_any(positions, rows[place], as_of)) {
-        return verdict_.fail(who + " not find topic " + topic + " in pack " + std::to_string(rows[place].number));
+        std::string text = who + " not find topic ";
+        return verdict_.fail(text.append(topic).append(" in pack ").append(std::to_string(rows[place].number)));
       }
     }
   }
