@@ -25,7 +25,10 @@ class Call(http.server.BaseHTTPRequestHandler):
         self.server.owner.sockets.append(self.connection)
 
     def handle_request(self):
-        self.body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        length = int(self.headers.get("Content-Length", 0))
+        self.body = self.rfile.read(length)
+        if len(self.body) < length:
+            raise ConnectionAbortedError("the client has cancelled its request")
         server = self.server.owner
         server.calls.append(SimpleNamespace(path=self.path, headers=self.headers, body=self.body, at=time.monotonic()))
         if self.path == "/v1/cluster":
