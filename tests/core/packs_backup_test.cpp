@@ -85,9 +85,9 @@ TEST_F(BackupBesideErasure, GoesOnWhileItMakesProgressAndTheNodeWarnsPastTheDead
 TEST_F(BackupBesideErasure, IsCutOffOnceItHasStalled) {
   pass_ms(55'000);
   EXPECT_FALSE(is_erased());
-  pass_ms(25'000);
+  pass_ms(15'000);
   EXPECT_TRUE(is_erased());
-  EXPECT_FALSE(reads_on());
+  EXPECT_GT(alone.store().first_index(), *hold) << "the entries that the backup needs are gone";
 }
 
 }  // namespace
