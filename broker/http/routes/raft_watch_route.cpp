@@ -119,14 +119,15 @@ class RaftWatch {
     if (self->plan_.format == Format::sse) { head += self->writer_.piece("retry: 1000\n\n"); }
     bool goes_on = co_await self->writer_.write(std::move(head));
     while (goes_on && !self->connection_->gone()) {
-      const auto now = Clock::now();
-      if (now >= self->learned_at_ + kMembersEvery) {
-        const auto status = co_await thread.status();
-        self->learn(*status);
-        self->learned_at_ = now;
-      }
       const watch::Batch batch =
           co_await thread.gateway().consensus().read(self->place_, kEventsPerLook, self->plan_.detail);
+      if (const auto now = Clock::now(); now >= self->learned_at_ + kMembersEvery) {
+        // A node that is starting lists no members yet, and may have found its leader since the shared status.
+        NodeStatus status = *co_await thread.status();
+        if (status.members.empty()) { status = co_await thread.gateway().status(); }
+        self->learn(status);
+        if (!status.members.empty()) { self->learned_at_ = now; }
+      }
       const bool was_behind = !self->caught_up_ && batch.up_to_date;
       std::string lines = self->lines_of(batch);
       if (was_behind) {
