@@ -78,7 +78,7 @@
 //     in a topic, a dedup of 2^64 - 1 for `retained`
 //     in each topic, behind what version 9 ends with: unless `removed to` is 0, the log index of that removal u64; if a
 //        tombstone went, the log index of that u64; if it has holes, Topics::compacted_after u64 (a position)
-//     behind the UploadBound, count of groups whose `gap told` is dated u32, then so many {size u16, name; log index u64}
+//     behind the UploadBound, count of groups with a dated `gap told` u32, then so many {size u16, name; index u64}
 //     in each topic, behind those dates, u8: 1 copied ids are ignored, 2 they are kept, 32 that comes from defaults
 //     in the defaults of a pattern, four times that setting is added to `compact`
 //
