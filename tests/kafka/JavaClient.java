@@ -130,9 +130,14 @@ public class JavaClient {
       admin.deleteRecords(Map.of(first, RecordsToDelete.beforeOffset(4))).all().get();
       var earliest = admin.listOffsets(Map.of(first, OffsetSpec.earliest())).all().get();
       out.println("earliest:" + earliest.get(first).offset());
-      var newest = admin.listOffsets(Map.of(first, OffsetSpec.maxTimestamp())).all().get().get(first);
-      var sought = admin.listOffsets(Map.of(first, OffsetSpec.forTimestamp(newest.timestamp()))).all().get();
-      out.println("finds the newest:" + (newest.offset() >= 4 && sought.get(first).offset() == newest.offset()));
+      try {
+        var newest = admin.listOffsets(Map.of(first, OffsetSpec.maxTimestamp())).all().get().get(first);
+        var sought = admin.listOffsets(Map.of(first, OffsetSpec.forTimestamp(newest.timestamp()))).all().get();
+        out.println("finds the newest:" + (newest.offset() >= 4 && sought.get(first).offset() == newest.offset()));
+      } catch (java.util.concurrent.ExecutionException failure) {
+        // The test with tshark offers only older versions. The others compare this line.
+        out.println("finds the newest:" + failure.getCause().getClass().getSimpleName());
+      }
       out.println("state:" + admin.describeConsumerGroups(List.of(group)).all().get().get(group).state());
       var committed = admin.listConsumerGroupOffsets(group).partitionsToOffsetAndMetadata().get();
       out.println("committed:" + committed.get(first).offset());
