@@ -89,8 +89,8 @@ Node::Parts::Fetching::Fetching(Parts& parts, Disk& disk, const Clock& clock)
       standby({.state = parts.state, .log = log, .packs = packs, .pace = pace, .turns = parts.turns}) {}
 
 Node::Parts::Chores::Chores(Parts& parts, const Clock& clock, const OwnWrite& write)
-    : retention(parts.self, parts.state, parts.replica, parts.fetching.packs, parts.packing.sweep(), parts.log_time,
-                clock),
+    : retention(parts.self, parts.state, parts.replica, parts.fetching.packs, parts.packing.proposals(),
+                parts.packing.sweep(), parts.log_time, clock),
       coordinator(parts.state, parts.replica, clock, parts.self.config().random.boot_nonce, write) {}
 
 OwnWrite Node::Parts::own_write(Node& node) {

@@ -4,6 +4,7 @@
 
 #include <map>
 #include <random>
+#include <set>
 #include <sstream>
 
 #include "broker/core/state/query/partitioning.hpp"
@@ -23,6 +24,7 @@ class CompactedPartitions : public testing::Test {
 
   void create(std::uint16_t partitions, std::vector<wire::NamedBytes> configs = {}) {
     wire::TopicChange change = with_partitions("t", partitions);
+    change.settings = limits;
     change.settings.compact = true;
     if (!configs.empty()) { change.kafka_configs = std::move(configs); }
     ASSERT_TRUE(std::holds_alternative<wire::TopicChanged>(one.write(change)));
@@ -77,6 +79,7 @@ class CompactedPartitions : public testing::Test {
   /// Of three partitions, weir chooses the first for the key "k".
   const std::uint32_t own = partition_of_key("k", 3);
   const std::uint32_t other = (own + 1) % 3;
+  wire::TopicSettings limits;
   std::uint64_t pack_after_ms = 1'000;
   PackedNode one{[this](NodeConfig& config) {
     config.packs.tombstones_ms = kKeptMs;
@@ -170,6 +173,63 @@ TEST_F(CompactedPartitions, NoKeyComesBackWhereverItsEventsGo) {
       std::erase_if(table, [](const auto& row) { return row.second.empty(); });
       ASSERT_EQ(table, written) << "round " << round << ", from " << from.index();
     }
+  }
+}
+
+// --- retention
+
+TEST_F(CompactedPartitions, ALimitOfEventsRemovesATombstoneOnlyAfterTheValuesThatItDeletes) {
+  pack_after_ms = 3'600'000;
+  one.restart();
+  limits.count = {wire::Setting::Kind::value, 2};
+  create(3);
+  produce(other, "k", "old");
+  publish("k", "");
+  for (const char* key : {"x", "y", "z"}) { produce(own, key, "1"); }
+  for (int step = 0; step < 60; ++step) {
+    one.pass_ms(250);
+    ASSERT_THAT(left(FromState{}), testing::Each(testing::Not(testing::HasSubstr("k=")))) << "step " << step;
+  }
+  EXPECT_EQ(left(), (Lines{std::to_string(own) + " y=1", std::to_string(own) + " z=1"}));
+}
+
+TEST_F(CompactedPartitions, ALimitWaitsForATombstoneWithinTheMinimumLag) {
+  limits.count = {wire::Setting::Kind::value, 1};
+  create(3, {{"min.compaction.lag.ms", "30000"}});
+  produce(other, "k", "old");
+  publish("k", "");
+  produce(own, "x", "1");
+  one.pass_ms(20'000);
+  EXPECT_THAT(left(), testing::SizeIs(3));
+  one.pass_ms(20'000);
+  EXPECT_EQ(left(), Lines{std::to_string(own) + " x=1"});
+}
+
+TEST_F(CompactedPartitions, NoDeletedKeyComesBackUnderALimitOfBytes) {
+  std::mt19937_64 random(seed_or(2));
+  std::set<std::string> deleted;
+  limits.bytes = {wire::Setting::Kind::value, 30};
+  create(3);
+  for (int round = 0; round < 60; ++round) {
+    const std::string key = std::to_string(random() % 8);
+    if (random() % 2 == 0) {
+      publish(key, "");
+      deleted.insert(key);
+    } else {
+      produce(static_cast<std::uint32_t>(random() % 3), key, "v");
+      deleted.erase(key);
+    }
+    produce(partition_of_key(key, 3), "filler", std::string(20, 'f'));
+    one.pass_ms(random() % 2'000);
+    if (random() % 10 == 0) { one.restart(); }
+    for (const std::string& line : left(FromState{})) {
+      ASSERT_FALSE(deleted.contains(line.substr(2, 1))) << line << " in round " << round;
+    }
+  }
+  one.pass_ms(15'000);
+  for (std::uint32_t partition = 0; partition < 3; ++partition) {
+    const auto topic = one.state().topics().find(values::partition_name("t", partition));
+    EXPECT_GT(one.state().topics()[topic.value()].first_offset, Offset{}) << "retention goes on";
   }
 }
 

@@ -18,8 +18,7 @@ void RetentionProposals::applied(const DecodedEntry& entry, const Applied& appli
   if (const auto* changed = entry.topic()) {
     for (const auto& change : changed->changes) {
       if (change.is_of_pattern()) { watch_.begin_anew(); }
-      if (const auto topic = state_.topics().find(change.topic)) { watch_.changed(*topic); }
-      for (const TopicId each : state_.topics().later_partitions(change.topic)) { watch_.changed(each); }
+      watch_.changed_whole(change.topic);
     }
     // Replayed dead letters follow the settings of the dead-letter topic.
     const auto& names = state_.topics().by_name();
@@ -33,10 +32,12 @@ void RetentionProposals::tick() {
   if (!replica_.leads() || state_.applied_index() < proposed_ || is_asking_packs_) { return; }
   watch_.keep_envelopes_from(sweep_.keep_from());
   watch_.allow_for(log_time_.leaps());
+  for (const auto& [topic, position] : packing_.take_cleared()) { watch_.cleared(topic, position); }
   // Only an entry binds log time. A clock that is corrected before the first one leaves no trace.
   const std::uint64_t now_ms = log_time_.now(state_.time_ms(), clock_);
   if (auto due = watch_.due(now_ms, self_.config().looks_per_turn)) { propose(std::move(*due)); }
   if (auto packed = watch_.take_packed(); !packed.empty()) { ask_packs(std::move(packed), now_ms); }
+  packing_.clear_deletes(watch_.take_held());
 }
 
 /// Refused while leadership is being handed over or too much is uncommitted. The next tick() tries again.

@@ -4,6 +4,7 @@
 
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/consensus/self.hpp"
+#include "broker/core/history/build/pack_proposals.hpp"
 #include "broker/core/history/erase/schedule_sweep.hpp"
 #include "broker/core/history/read/pack_reads.hpp"
 #include "broker/core/history/shelf/local_state.hpp"
@@ -18,11 +19,12 @@ namespace weir::broker {
 class RetentionProposals : public Task {
  public:
   RetentionProposals(const Self& self, const LocalState& state, Replica& replica, PackReads& packs,
-                     ScheduleSweep& sweep, LogTime& log_time, const Clock& clock)
+                     PackProposals& packing, ScheduleSweep& sweep, LogTime& log_time, const Clock& clock)
       : self_(self),
         state_(state),
         replica_(replica),
         packs_(packs),
+        packing_(packing),
         sweep_(sweep),
         log_time_(log_time),
         clock_(clock),
@@ -48,6 +50,7 @@ class RetentionProposals : public Task {
   const LocalState& state_;
   Replica& replica_;
   PackReads& packs_;
+  PackProposals& packing_;
   ScheduleSweep& sweep_;
   LogTime& log_time_;
   const Clock& clock_;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "values/partition_name.hpp"
+
 namespace weir::broker {
 namespace {
 
@@ -66,6 +68,9 @@ void CompactionSurvey::begin() {
   rules_ = std::make_unique<const PackRules>(std::exchange(copy_, std::nullopt).value());
   result_.waits = *terms_.waits;
   std::erase_if(result_.waits, [this](const auto& wait) { return wait.first.second <= now_ms_; });
+  for (const std::string& topic : terms_.held) {
+    result_.cleared[topic] = rules_->is_compacted(topic) ? shelf_->last_position : Position{};
+  }
   begin_pass();
 }
 
@@ -86,6 +91,7 @@ PackResult<std::vector<KeyScan::Event>> CompactionSurvey::events_of(const BuiltP
   std::vector<KeyScan::Event> met;
   if (!slices->rows.empty() && left_out_.contains(pack.row.number)) {
     result_.has_left_out = true;
+    for (const OpenPack::Slice& slice : slices->rows) { keeps_held(values::whole_topic(slice.topic)); }
     return met;
   }
   if (auto needed = open->need(slices->rows); !needed) { return std::unexpected(std::move(needed.error())); }
@@ -110,6 +116,7 @@ bool CompactionSurvey::is_young(const OpenPack::Event& event, const KafkaConfigs
   if (event.time_ms + lag_ms <= now_ms_) { return false; }
   if (wire::is_tombstone(event.content_type, event.body)) {
     cleanable_to_ = std::min(cleanable_to_, event.position.prev());
+    keeps_held(values::whole_topic(event.topic));
   }
   const std::uint64_t latest_ms = std::max(lag_ms, configs.max_lag_ms);
   lower_to(result_.due_ms, event.time_ms + std::min(lag_ms + (lag_ms / kOverdueShare), latest_ms));
@@ -132,10 +139,19 @@ void CompactionSurvey::take(const std::vector<KeyScan::Event>& events, std::size
       lower_to(finding.overdue_ms, *fate.replaced_ms + event.configs->max_lag_ms);
     } else if (fate.is_deleted) {
       cleaned.push_back(event.position);
+      if (keeps_held(event.topic())) { cleaning_ms_ = 0; }
     }
   }
   finding.replaced.add(wire::PositionSet(std::move(replaced)));
   finding.cleaned.add(wire::PositionSet(std::move(cleaned)));
+}
+
+/// Retention removes whole entries, so the bound is the beginning of a pack and not an event.
+bool CompactionSurvey::keeps_held(std::string_view topic) {
+  const auto held = result_.cleared.find(topic);
+  if (held == result_.cleared.end()) { return false; }
+  held->second = std::min(held->second, shelf_->packs[packs_left_ - 1].row.after);
+  return true;
 }
 
 // --- tombstones

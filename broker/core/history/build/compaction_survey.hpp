@@ -17,6 +17,7 @@
 #include "broker/core/history/build/key_scan.hpp"
 #include "broker/core/history/build/pack_survey.hpp"
 #include "broker/core/history/shelf/open_pack.hpp"
+#include "broker/core/state/query/retention.hpp"
 
 namespace weir::broker {
 
@@ -24,10 +25,11 @@ namespace weir::broker {
 /// that one of them deletes.
 using TombstoneWaits = std::map<std::pair<std::string, std::uint64_t>, Position>;
 
-/// What a survey goes by, besides the settings. Neither is null.
+/// What a survey goes by, besides the settings. No pointer is null.
 struct CompactionTerms {
   std::shared_ptr<const KafkaConfigTable> configs;
   std::shared_ptr<const TombstoneWaits> waits;  ///< as the last survey has left them
+  std::vector<std::string> held = {};           ///< the topics whose retention waits (RetentionWatch::take_held)
 };
 
 struct CompactionResult {
@@ -37,6 +39,7 @@ struct CompactionResult {
   bool has_left_out = false;          ///< events of compacted topics; one of them may need any tombstone, so all stay
   std::uint64_t due_ms = UINT64_MAX;  ///< the log time at which the events that stay are worth another survey
   TombstoneWaits waits;
+  TopicPositions cleared;  ///< for each of CompactionTerms::held: see RetentionWatch::cleared
 };
 
 class CompactionSurvey {
@@ -68,6 +71,8 @@ class CompactionSurvey {
   /// Whether the event is younger than its topic's minimum lag. Then it neither goes nor replaces anything.
   [[nodiscard]] bool is_young(const OpenPack::Event& event, const KafkaConfigs& configs);
   void take(const std::vector<KeyScan::Event>& events, std::size_t pack, Finding& finding);
+  /// Whether retention waits for this topic. It may then not pass the pack that is being read.
+  bool keeps_held(std::string_view topic);
   void end_pass();
   /// The values that it deletes go now or soon, and its time counts from then.
   void wait_for_readers(const KeyScan::Event& tombstone);

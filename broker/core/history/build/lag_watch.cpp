@@ -6,15 +6,12 @@
 namespace weir::broker {
 namespace {
 
-/// A cut packs the events of all topics, so no config makes them more frequent than this.
-constexpr std::uint64_t kLagCutPauseMs = 5'000;
 /// Topics and partitions for each call.
 constexpr std::size_t kLagLooks = 64;
 
 }  // namespace
 
 bool LagWatch::needs_cut(const StateView& state, std::uint64_t unpacked_ms) {
-  if (unpacked_ms < kLagCutPauseMs) { return false; }
   const Topics& topics = state.topics();
   const auto& buckets = state.kafka().notes.in_effect()->buckets();
   const auto has_unpacked = [&](TopicId each) { return topics[each].last_position > state.packs().last_position(); };

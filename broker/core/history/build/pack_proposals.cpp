@@ -15,6 +15,8 @@ constexpr std::uint64_t kPauseUsPerRow = 20;
 constexpr std::uint64_t kSurveyPauseUs = 1'000'000;
 /// How often a full disk leads to a cut and a survey. Each adds to the log.
 constexpr std::uint64_t kRoomPauseUs = 2'000'000;
+/// A cut packs the events of all topics, so no setting of one makes them more frequent than this.
+constexpr std::uint64_t kCompactionCutPauseMs = 5'000;
 
 [[nodiscard]] std::ptrdiff_t jobs_from(const LocalState& state, PackSource source) {
   return std::ranges::count(state.local_packs().jobs(), source, &PackJob::source);
@@ -315,13 +317,27 @@ bool PackProposals::is_compaction_due() const {
   }
   return compacted_.packed_to != state_.shelf()->last_index ||
          compacted_.settings != state_.topics().settings_digest() ||
-         compacted_.configs != state_.kafka().notes.in_effect() || now_ms() >= compacted_.due_ms;
+         compacted_.configs != state_.kafka().notes.in_effect() || now_ms() >= compacted_.due_ms ||
+         !held_in_packs().empty();
+}
+
+std::vector<std::string> PackProposals::held_in_packs() const {
+  std::vector<std::string> topics;
+  for (const auto& [topic, position] : wanted_.held) {
+    if (position <= state_.shelf()->last_position) { topics.push_back(topic); }
+  }
+  return topics;
 }
 
 void PackProposals::cut_for_compaction() {
-  if (state_.kafka().notes.in_effect()->buckets().empty() || wanted_.cut_to >= state_.first_uncut()) { return; }
+  const bool has_configs = !state_.kafka().notes.in_effect()->buckets().empty();
+  if ((!has_configs && wanted_.held.empty()) || wanted_.cut_to >= state_.first_uncut()) { return; }
   const auto oldest_ms = oldest_unpacked_ms(state_.first_uncut());
-  if (oldest_ms && lags_.needs_cut(state_, now_ms() - *oldest_ms)) { cut_to(state_.applied_index()); }
+  if (!oldest_ms || now_ms() - *oldest_ms < kCompactionCutPauseMs) { return; }
+  const auto is_uncut = [this](const auto& held) { return held.second > state_.packs().last_position(); };
+  if (std::ranges::any_of(wanted_.held, is_uncut) || lags_.needs_cut(state_, now_ms() - *oldest_ms)) {
+    cut_to(state_.applied_index());
+  }
 }
 
 void PackProposals::compact(Rewrite rewrite) {
@@ -334,7 +350,8 @@ void PackProposals::compact(Rewrite rewrite) {
     looked_at.left_out = unreadable_packs();
     looked_at.configs = state_.kafka().notes.in_effect();
     CompactionSurvey survey(state_.shelf(), looked_at.left_out, std::move(rules),
-                            {.configs = looked_at.configs, .waits = tombstone_waits_}, limits_, rewrite, now_ms());
+                            {.configs = looked_at.configs, .waits = tombstone_waits_, .held = held_in_packs()}, limits_,
+                            rewrite, now_ms());
     bucket_.fetches().run<CompactionResult>(
         Lane::building, [survey = std::move(survey)](const storage::LogStore&) mutable { return survey.step(); },
         scope().guard(
@@ -353,6 +370,10 @@ void PackProposals::compacted(PackResult<CompactionResult> result, Compacted loo
   changes_.assign(std::move_iterator(result->survey.changes.begin()), std::move_iterator(result->survey.changes.end()));
   looked_at.due_ms = result->due_ms;
   tombstone_waits_ = std::make_shared<const TombstoneWaits>(std::move(result->waits));
+  for (const auto& [topic, position] : result->cleared) {
+    wanted_.held.erase(topic);
+    cleared_[topic] = position;
+  }
   if (!result->has_left_out) { looked_at.left_out.clear(); }
   if (result->is_complete) { compacted_ = std::move(looked_at); }
 }

@@ -8,6 +8,9 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "broker/core/consensus/life.hpp"
 #include "broker/core/consensus/replica.hpp"
@@ -45,12 +48,19 @@ class PackProposals : public Task {
   /// ERASE entry. It is done when PackTable::erase_to() has reached it.
   void erase_to(raft::Index index) { wanted_.erase_to = std::max(wanted_.erase_to, index); }
 
+  // --- for retention
+  /// Packs the log as far as each topic needs, and removes the values that its tombstones delete in other partitions.
+  void clear_deletes(TopicPositions held) { wanted_.held.merge(held); }
+  /// How far that has come for each (RetentionWatch::cleared). A topic that needs more must ask again.
+  [[nodiscard]] TopicPositions take_cleared() { return std::exchange(cleared_, {}); }
+
  private:
   struct Wanted {
     raft::Index cut_to;
     raft::Index beyond;
     raft::Index erase_to;
     bool room = false;
+    TopicPositions held = {};
   };
   /// All that the result of a survey depends on.
   struct Surveyed {
@@ -98,6 +108,8 @@ class PackProposals : public Task {
   [[nodiscard]] bool is_erasure_hindered() const;
   void begin_survey();
   [[nodiscard]] bool is_compaction_due() const;
+  /// The topics for which retention waits, and whose events in question are in packs.
+  [[nodiscard]] std::vector<std::string> held_in_packs() const;
   void cut_for_compaction();
   void compact(Rewrite rewrite);
   void compacted(PackResult<CompactionResult> result, Compacted looked_at);
@@ -125,6 +137,7 @@ class PackProposals : public Task {
   Compacted compacted_;
   std::shared_ptr<const TombstoneWaits> tombstone_waits_ = std::make_shared<const TombstoneWaits>();
   LagWatch lags_;
+  TopicPositions cleared_;
   std::uint64_t compact_at_us_ = 0;
   bool has_compaction_failed_ = false;
   std::uint64_t room_at_us_ = 0;

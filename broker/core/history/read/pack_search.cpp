@@ -34,18 +34,12 @@ class FloorWalk {
         remove(slice.last_offset, slice.last_position, hole_bytes(slice.last_offset, slice.count) + slice.body_bytes);
         continue;
       }
-      if (stays_whole(slice)) {
-        found_.oldest_ms = slice.first_time_ms;
-        return true;
-      }
+      if (stays_whole(slice)) { return stop_at(first_of(slice)); }
       const auto events = open->events(slice);
       if (!events) { return std::unexpected(events.error()); }
       for (const OpenPack::Event& event : *events) {
         if (event.offset < limits_.from) { continue; }
-        if (!goes(event)) {
-          found_.oldest_ms = event.time_ms;
-          return true;
-        }
+        if (!goes(event)) { return stop_at(event); }
         remove(event.offset, event.position, hole_bytes(event.offset, 1) + event.body.size());
       }
     }
@@ -54,20 +48,31 @@ class FloorWalk {
   [[nodiscard]] const PackedFloor& found() const { return found_; }
 
  private:
+  [[nodiscard]] static OpenPack::Event first_of(const OpenPack::Slice& slice) {
+    return {.offset = slice.first_offset, .position = slice.first_position, .time_ms = slice.first_time_ms};
+  }
   [[nodiscard]] bool goes_whole(const OpenPack::Slice& slice) const {
+    const std::uint64_t bytes = found_.floor.bytes + hole_bytes(slice.last_offset, slice.count) + slice.body_bytes;
+    const bool is_too_much = slice.last_offset < first_kept_ || bytes < limits_.excess_bytes;
     return slice.first_offset >= limits_.from &&
-           (slice.last_offset < first_kept_ || slice.last_time_ms < limits_.before_ms ||
-            found_.floor.bytes + hole_bytes(slice.last_offset, slice.count) + slice.body_bytes < limits_.excess_bytes);
+           (slice.last_time_ms < limits_.before_ms || (is_too_much && slice.last_position <= limits_.cleared_to));
   }
   /// Only while nothing goes, because the slice may begin with the rest of an entry.
   [[nodiscard]] bool stays_whole(const OpenPack::Slice& slice) const {
-    return found_.floor.first_offset == limits_.from && slice.first_offset >= limits_.from &&
-           !goes({.offset = slice.first_offset, .time_ms = slice.first_time_ms});
+    return found_.floor.first_offset == limits_.from && slice.first_offset >= limits_.from && !goes(first_of(slice));
   }
   [[nodiscard]] bool goes(const OpenPack::Event& event) const {
     const bool entry_goes = found_.floor.first_offset > limits_.from && event.entry_offset < found_.floor.first_offset;
-    return entry_goes || event.offset < first_kept_ || event.time_ms < limits_.before_ms ||
-           found_.floor.bytes < limits_.excess_bytes;
+    return entry_goes || event.time_ms < limits_.before_ms ||
+           (is_beyond_size(event) && event.position <= limits_.cleared_to);
+  }
+  [[nodiscard]] bool is_beyond_size(const OpenPack::Event& event) const {
+    return event.offset < first_kept_ || found_.floor.bytes < limits_.excess_bytes;
+  }
+  bool stop_at(const OpenPack::Event& event) {
+    found_.oldest_ms = event.time_ms;
+    found_.is_held = is_beyond_size(event);
+    return true;
   }
   /// What the holes count between the floor so far and `last`, if there are `count` events.
   [[nodiscard]] std::uint64_t hole_bytes(Offset last, std::uint64_t count) const {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/core/names/internal_topics.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
 namespace {
@@ -31,19 +32,6 @@ constexpr std::uint64_t kLeapLooksPerAge = 16;
   return stored ? stored->part.first_offset : offset;
 }
 
-[[nodiscard]] Offset floor_of(const RetentionLimits& limits, const StateView& state, TopicId topic, Position old) {
-  const Offset next = state.events().next_offset(topic);
-  Offset floor = state.topics()[topic].first_offset;
-  if (limits.count > 0 && next.value > limits.count) {
-    floor = std::max(floor, whole_entry(state, topic, Offset{next.value - limits.count}));
-  }
-  if (limits.bytes > 0 && state.events().kept_bytes(topic) > limits.bytes) {
-    floor = std::max(floor, state.events().first_offset_within(topic, limits.bytes));
-  }
-  if (old > state.removed_to()) { floor = std::max(floor, first_after(state, topic, old)); }
-  return floor;
-}
-
 }  // namespace
 
 void RetentionWatch::begin_anew() {
@@ -54,6 +42,32 @@ void RetentionWatch::begin_anew() {
 
 void RetentionWatch::changed(TopicId topic) {
   if (!std::exchange(known(topic).queued, true)) { queue_.push_back(topic); }
+}
+
+void RetentionWatch::changed_whole(std::string_view topic) {
+  if (const auto first = state_.topics().find(topic)) { changed(*first); }
+  for (const TopicId each : state_.topics().later_partitions(topic)) { changed(each); }
+}
+
+void RetentionWatch::cleared(const std::string& topic, Position position) {
+  Position& known = cleared_[topic];
+  known = std::max(known, position);
+  changed_whole(topic);
+}
+
+Position RetentionWatch::cleared_to(TopicId topic) const {
+  const Topic& partition = state_.topics()[topic];
+  const std::string_view whole = values::whole_topic(partition.name);
+  if (partition.settings.compact != true || state_.topics().partition_count(whole) < 2) {
+    return Position{kNumberLimit};
+  }
+  const auto known = cleared_.find(whole);
+  return known == cleared_.end() ? Position{} : known->second;
+}
+
+void RetentionWatch::hold(TopicId topic, Position packed_to) {
+  Position& needed = held_[std::string(values::whole_topic(state_.topics()[topic].name))];
+  needed = std::max(needed, packed_to);
 }
 
 void RetentionWatch::keep_envelopes_from(Offset offset) {
@@ -142,11 +156,31 @@ Offset RetentionWatch::look(TopicId topic, Position old) {
     look_at_packed(topic, own);
     return {};
   }
-  Offset floor = floor_of(own, state_, topic, own.age_ms == limits_.age_ms ? old : too_old(own.age_ms));
-  if (deleted_before > floor) { floor = std::max(floor, whole_entry(state_, topic, deleted_before)); }
+  const Position aged = own.age_ms == limits_.age_ms ? old : too_old(own.age_ms);
+  const Offset for_age = aged > state_.removed_to() ? std::max(first, first_after(state_, topic, aged)) : first;
+  Offset floor = std::max(for_age, floor_for_size(topic, own));
+  if (const Position cleared = cleared_to(topic); floor > for_age && cleared < state_.topics()[topic].last_position) {
+    const Offset allowed = std::max(for_age, first_after(state_, topic, cleared));
+    if (allowed < floor) { hold(topic, state_.topics().floor_at(topic, floor).removed_to); }
+    floor = std::min(floor, allowed);
+  }
   const auto oldest = own.age_ms > 0 && floor == first ? state_.events().part_at(topic, first) : std::nullopt;
   if (oldest) { watch_age(topic, oldest->time_ms, own.age_ms); }
   return floor;
+}
+
+/// Requires a topic that begins in the log. What Kafka's clients have deleted counts too.
+Offset RetentionWatch::floor_for_size(TopicId topic, const RetentionLimits& own) const {
+  const Offset next = state_.events().next_offset(topic);
+  const Offset deleted_before = state_.kafka().notes.deleted_before(state_.topics()[topic].name);
+  Offset floor = state_.topics()[topic].first_offset;
+  if (own.count > 0 && next.value > own.count) {
+    floor = std::max(floor, whole_entry(state_, topic, Offset{next.value - own.count}));
+  }
+  if (own.bytes > 0 && state_.events().kept_bytes(topic) > own.bytes) {
+    floor = std::max(floor, state_.events().first_offset_within(topic, own.bytes));
+  }
+  return deleted_before > floor ? std::max(floor, whole_entry(state_, topic, deleted_before)) : floor;
 }
 
 Offset RetentionWatch::look_at_envelopes(TopicId topic) {
@@ -179,7 +213,8 @@ void RetentionWatch::look_at_packed(TopicId topic, const RetentionLimits& own) {
                       .first_kept = Offset{own.count > 0 && next.value > own.count ? next.value - own.count : 0},
                       .before_ms = aged_before_ms(own.age_ms),
                       .excess_bytes = own.bytes > 0 && packed.bytes > own.bytes ? packed.bytes - own.bytes : 0,
-                      .hole_bytes = packed.bytes / (next - packed.first_offset)};
+                      .hole_bytes = packed.bytes / (next - packed.first_offset),
+                      .cleared_to = cleared_to(topic)};
   limits.first_kept = std::max(limits.first_kept, state_.kafka().notes.deleted_before(packed.name));
   const std::uint64_t oldest_ms = known(topic).oldest == packed.first_offset ? known(topic).oldest_ms : 0;
   const bool may_be_old = own.age_ms > 0 && (oldest_ms == 0 || oldest_ms < limits.before_ms);
@@ -195,6 +230,7 @@ bool RetentionWatch::found(const PackedFloor& packed) {
   known(topic).oldest = packed.floor.first_offset;
   known(topic).oldest_ms = packed.oldest_ms;
   const bool has_risen = packed.floor.first_offset > packed.floor.from;
+  if (packed.is_held) { hold(topic, {}); }
   if (!has_risen && packed.oldest_ms == 0 && state_.topics()[topic].has_holes) {
     watch_age(topic, now_ms_, kHolePauseMs);
   } else if (has_risen || packed.oldest_ms == 0) {

@@ -6,9 +6,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -22,18 +25,23 @@ namespace weir::broker {
 /// What a topic that begins in a pack has to lose. Only the pack knows which floor that makes.
 struct PackedLimits {
   std::string topic;
-  Offset from;                     ///< its floor
-  Position removed_to;             ///< Topic::removed_to
-  Offset first_kept;               ///< events below go, unless they are of the same entry as this one
-  std::uint64_t before_ms = 0;     ///< older events go
-  std::uint64_t excess_bytes = 0;  ///< bodies of at least this size go
-  std::uint64_t hole_bytes = 0;    ///< what each event that compaction has removed counts: the topic's average
+  Offset from;                        ///< its floor
+  Position removed_to;                ///< Topic::removed_to
+  Offset first_kept;                  ///< events below go, unless they are of the same entry as this one
+  std::uint64_t before_ms = 0;        ///< older events go
+  std::uint64_t excess_bytes = 0;     ///< bodies of at least this size go
+  std::uint64_t hole_bytes = 0;       ///< what each event that compaction has removed counts: the topic's average
+  Position cleared_to{kNumberLimit};  ///< later events go only for their age (RetentionWatch::cleared)
 };
 
 struct PackedFloor {
   wire::Floor floor;            ///< it is `from` if nothing goes
   std::uint64_t oldest_ms = 0;  ///< of the first event that stays; 0 = not known
+  bool is_held = false;         ///< that event stays only because of PackedLimits::cleared_to
 };
+
+/// By the name of a whole topic.
+using TopicPositions = std::map<std::string, Position, std::less<>>;
 
 /// Finds what can be removed without looking at every topic. It only needs those that got events or other settings
 /// since the last look, and those whose oldest event has reached its age.
@@ -58,6 +66,16 @@ class RetentionWatch {
   [[nodiscard]] std::vector<PackedLimits> take_packed() { return std::exchange(packed_, {}); }
   /// What the packs have said about such a topic. True: the floor should be proposed.
   [[nodiscard]] bool found(const PackedFloor& packed);
+
+  // --- A compacted topic with partitions keeps a tombstone beyond its limits of size until no other partition has a
+  // value that it deletes (docs/design/keys.md#retention).
+  /// The topics that wait for that since the last call, and how far the log must be packed to find out.
+  [[nodiscard]] TopicPositions take_held() { return std::exchange(held_, {}); }
+  /// No tombstone of the topic up to this position deletes a value of another partition any more.
+  void cleared(const std::string& topic, Position position);
+  /// Does changed() for each partition.
+  void changed_whole(std::string_view topic);
+
   /// The last call did not look at everything that it should.
   [[nodiscard]] bool is_behind() const { return is_behind_; }
   /// How many looks at topics there were so far.
@@ -84,6 +102,10 @@ class RetentionWatch {
   [[nodiscard]] std::optional<TopicId> next();
   /// The offset that the topic should begin with.
   [[nodiscard]] Offset look(TopicId topic, Position old);
+  [[nodiscard]] Offset floor_for_size(TopicId topic, const RetentionLimits& own) const;
+  /// Up to where the topic may lose events that are not too old.
+  [[nodiscard]] Position cleared_to(TopicId topic) const;
+  void hold(TopicId topic, Position packed_to);
   [[nodiscard]] Offset look_at_envelopes(TopicId topic);
   void look_at_packed(TopicId topic, const RetentionLimits& own);
   /// Looks at the topic again when an event of this log time has reached its age.
@@ -100,6 +122,8 @@ class RetentionWatch {
   std::size_t next_of_all_ = 0;  ///< after begin_anew(): topics from here up to all_ must be looked at too
   std::size_t all_ = 0;
   std::vector<PackedLimits> packed_;
+  TopicPositions held_;
+  TopicPositions cleared_;
   Offset envelopes_from_;
   std::vector<TimeLeap> leaps_;
   bool is_behind_ = false;
