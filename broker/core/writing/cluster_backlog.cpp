@@ -40,7 +40,7 @@ Backpressure ClusterBacklog::backpressure() const {
   const auto peer = roster_.connected().find(slowest);
   return {.bytes_per_s = publish_limit(pressure_of(slowest)),
           .member = peer == roster_.connected().end() ? self_.name() : peer->second.node,
-          .why_full = own_.is_full() ? own_.why_full() : std::string()};
+          .why_full = refuses_events() ? own_.why_full() : std::string()};
 }
 
 std::uint32_t ClusterBacklog::pressure_of(raft::NodeId member) const {

@@ -29,6 +29,8 @@ class ClusterBacklog : public Task {
   void hear(raft::NodeId member, const wire::BacklogReport& report);
 
   [[nodiscard]] const PackBacklog& own() const { return own_; }
+  /// Only a leader does at its bound. A follower's log would grow by what others take.
+  [[nodiscard]] bool refuses_events() const { return own_.is_full() && replica_.leads(); }
   /// By the highest pressure among this node, the leader, and the majority of voters that is least behind.
   [[nodiscard]] Backpressure backpressure() const;
 

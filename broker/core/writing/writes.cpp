@@ -212,9 +212,9 @@ std::optional<wire::Refused> Writes::refuse(const WriteJob& job) const {
                    "this node has reached its memory limit (limits.memory; /metrics says what takes it); nothing was "
                    "stored: ask another member, remove topics, or raise the limit");
   }
-  const PackBacklog& backlog = cluster_backlog_.own();
-  if (backlog.is_full() && std::holds_alternative<wire::PublishView>(job.request)) {
-    return refusal(wire::RefusalKind::overloaded, backlog.why_full() + "; nothing was stored, retry a little later");
+  if (cluster_backlog_.refuses_events() && std::holds_alternative<wire::PublishView>(job.request)) {
+    return refusal(wire::RefusalKind::overloaded,
+                   cluster_backlog_.own().why_full() + "; nothing was stored, retry a little later");
   }
   return std::nullopt;
 }
