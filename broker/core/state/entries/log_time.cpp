@@ -38,18 +38,14 @@ void LogTime::at_least(std::uint64_t time_ms, std::uint64_t steady_us) {
   leaps_.add_entry(time_ms);
   if (time_ms <= latest_ms_) { return; }
   slow_from_ = Stamp{.wall_ms = time_ms, .steady_us = steady_us};
-  reach(time_ms);
+  latest_ms_ = time_ms;
 }
 
 std::uint64_t LogTime::next(std::uint64_t own_wall_ms, std::uint64_t steady_us) {
   const std::uint64_t clocks_ms = median(own_wall_ms, steady_us);
   if (clocks_ms >= slowest(steady_us)) { slow_from_ = Stamp{.wall_ms = clocks_ms, .steady_us = steady_us}; }
-  reach(slowest(steady_us));
+  latest_ms_ = std::max(latest_ms_, slowest(steady_us));
   return latest_ms_;
-}
-
-void LogTime::reach(std::uint64_t time_ms) {
-  latest_ms_ = std::max(latest_ms_, time_ms);
 }
 
 std::uint64_t LogTime::now(std::uint64_t own_wall_ms, std::uint64_t steady_us) const {

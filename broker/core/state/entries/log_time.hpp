@@ -52,7 +52,6 @@ class LogTime {
   [[nodiscard]] std::uint64_t median(std::uint64_t own_wall_ms, std::uint64_t steady_us) const;
   /// The least that log time has come to, whatever the clocks say.
   [[nodiscard]] std::uint64_t slowest(std::uint64_t steady_us) const;
-  void reach(std::uint64_t time_ms);
 
   JumpFilter own_clock_;
   std::map<raft::NodeId, Stamp> peers_;
