@@ -186,8 +186,11 @@ void DiskThread::stop(std::move_only_function<void()> stopped) {
 
 void DiskThread::run_writer() {
   storage::begin_thread("weir-disk");
+  const auto next_pause = [this] {
+    return store_.space(0) == storage::DiskSpace::enough ? kTidyUpAgain : kPauseToTidyUp;
+  };
   for (;;) {
-    for (auto pause = kPauseToTidyUp; writer_jobs_.stays_empty_for(pause) && !failed_; pause = kTidyUpAgain) {
+    for (auto pause = kPauseToTidyUp; writer_jobs_.stays_empty_for(pause) && !failed_; pause = next_pause()) {
       // The next write reports an error.
       if (const auto tidied = store_.tidy_up(); !tidied) { failed_ = tidied.error(); }
     }

@@ -13,6 +13,8 @@ namespace {
 /// How many snapshots can be sent at the same time: one for each follower that needs one and for each backup, and a few
 /// more.
 constexpr std::size_t kSendingMax = 6;
+/// On a full disk, a snapshot whose reader has paused for so long gives up the files that were dropped.
+constexpr std::chrono::seconds kIdleOnFullDisk{1};
 
 }  // namespace
 
@@ -93,7 +95,11 @@ void Snapshots::forget_unused() {
   const std::unique_lock lock(sending_mutex_, std::try_to_lock);
   if (!lock) { return; }
   const auto now = std::chrono::steady_clock::now();
-  std::erase_if(sending_, [&](const Sending& each) { return now - each.last_used >= idle_; });
+  const bool is_full = files_.segment_files()->space(0) != DiskSpace::enough;
+  std::erase_if(sending_, [&](const Sending& each) {
+    const auto unused = now - each.last_used;
+    return unused >= idle_ || (is_full && unused >= kIdleOnFullDisk && each.source->has_dropped_file());
+  });
 }
 
 bool Snapshots::release_dropped() {

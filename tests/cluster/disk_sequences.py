@@ -33,6 +33,14 @@ FLAGS = ["--tick-ms", "4"]
 SMALL_WRITES = 400
 
 
+def describe(broker, disk):
+    """What takes the space of a node's disk."""
+    files = sorted((path.name[:28], path.stat().st_blocks // 2) for path in disk.view.rglob("*") if path.is_file())
+    status = {key: value for key, value in (broker.status() or {}).items() if key.endswith("_index") or key == "role"}
+    listed = ", ".join(f"{name.replace('0' * 12, '')} {kib}" for name, kib in files)
+    return f"{broker.name} {status}, KiB: free {disk.free_bytes() // 1024}, {listed}"
+
+
 class Sequence:
     def __init__(self, seed):
         self.dice = random.Random(seed)
@@ -59,6 +67,9 @@ class Sequence:
                 for steps in self.rounds:
                     self.fill_and_empty(*steps)
                 self.check_served()
+            except AssertionError as failure:
+                failure.add_note("\n".join(map(describe, self.cluster, disks)))
+                raise
             finally:
                 for disk in disks:
                     disk.close()

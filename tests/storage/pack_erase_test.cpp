@@ -3,7 +3,9 @@
 #include <gtest/gtest.h>
 #include <sys/stat.h>
 
+#include "tests/storage/file_size_limit.hpp"
 #include "tests/storage/flush_hook.hpp"
+#include "tests/storage/free_space.hpp"
 #include "tests/storage/sample_packs.hpp"
 
 namespace weir::storage {
@@ -167,6 +169,22 @@ TEST_F(LmdbErase, AnIdleSnapshotLetsGoOfItsFilesInAPause) {
   ASSERT_TRUE(store_->tidy_up().has_value());
   store_->wait_for_background();
   EXPECT_THAT(files_with(data_, entry_marker(2)), IsEmpty());
+}
+
+TEST_F(LmdbErase, FAULTS42_ASnapshotLetsGoOfItsFilesForAWriteThatHasNoRoom) {
+  ASSERT_TRUE(store_->read_snapshot(0, 0, 100).has_value());
+  ASSERT_TRUE(store_->drop_before(Index{6}).has_value());
+  store_->wait_for_background();
+  ASSERT_THAT(files_with(data_, entry_marker(2)), Not(IsEmpty()));
+  const FreeSpace none(0);
+  const FileSizeLimit full(std::uint64_t{1} << 20U);
+  ASSERT_EQ(store_->spare_bytes(), 0U);
+  const std::vector large{entry(last_ + 1, 1, 12 << 20)};
+  const std::size_t files = files_like(data_, "segment-", ".mdb").size();
+  EXPECT_TRUE(is_soon([&] {
+    EXPECT_EQ(append_entries(*store_, large).error().code, Errc::disk_full);
+    return files_like(data_, "segment-", ".mdb").size() < files;
+  }));
 }
 
 TEST_F(LmdbErase, AFileThatRollsEarlyKeepsOnlyWhatItUses) {
