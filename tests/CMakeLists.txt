@@ -33,6 +33,9 @@ function(weir_test name)
   if(NOT WEIR_SANITIZE)
     target_link_libraries(${name} PRIVATE weir_test_headers)
     target_precompile_headers(${name} REUSE_FROM weir_test_headers)
+  else()
+    # As in the top CMakeLists.txt: optimising it would take longer than running it.
+    target_compile_options(${name} PRIVATE -O0)
   endif()
   target_link_libraries(${name} PRIVATE weir_options ${ARG_LIBS} GTest::gmock_main)
   gtest_discover_tests(${name} DISCOVERY_TIMEOUT 60 NO_PRETTY_VALUES
