@@ -17,6 +17,7 @@
 
 #include "raft/check.hpp"
 #include "storage/file.hpp"
+#include "storage/log/segment_files.hpp"
 #include "storage/log/segment_seal.hpp"
 
 namespace weir::storage {
@@ -28,6 +29,8 @@ constexpr std::string_view kGenerationPrefix = "gen-";
 constexpr std::size_t kGenerationDigits = 6;
 /// No generation in use has this number.
 constexpr const char* kGivenUpName = "/gen-000000";
+/// Stands in DAMAGED if no generation is kept. Earlier releases require a name there.
+constexpr std::string_view kNoGeneration = "gen-999999";
 constexpr mode_t kFolderMode = 0700;
 constexpr const char* kDamagedName = "/DAMAGED";
 /// A reason has a line or two. A longer file is not a DAMAGED file.
@@ -81,14 +84,19 @@ bool is_named_by_current(const fs::path& generation) {
   return current && read_text(current->descriptor()).starts_with(generation.filename().string());
 }
 
-std::expected<void, Error> remove_generation(const std::string& generation) {
-  WEIR_CHECK(!is_named_by_current(generation), generation);
+std::expected<void, Error> remove_files_of(const std::string& generation) {
   std::error_code code;
   for (fs::directory_iterator it(generation, code), end; !code && it != end; it.increment(code)) {
     if (unlink(it->path().c_str()) != 0 && errno != ENOENT) {
       return failure_errno(it->path(), "remove what an earlier start left");
     }
   }
+  return {};
+}
+
+std::expected<void, Error> remove_generation(const std::string& generation) {
+  WEIR_CHECK(!is_named_by_current(generation), generation);
+  if (auto removed = remove_files_of(generation); !removed) { return removed; }
   if (rmdir(generation.c_str()) != 0 && errno != ENOENT) { return failure_errno(generation, "remove the folder"); }
   return {};
 }
@@ -312,25 +320,40 @@ std::expected<void, Error> DataFolder::find_damage() {
   return {};
 }
 
-std::expected<void, Error> condemn_folder(const std::string& path, const std::string& why) {
+std::expected<void, Error> condemn_folder(const std::string& path, const std::string& why, OldData old) {
   auto folder = DataFolder::open(path);
   if (!folder) { return std::unexpected(std::move(folder.error())); }
   if (!folder->generation()) { return in_file(path, {Errc::damaged, why}); }
-  return folder->condemn(why);
+  return folder->condemn(why, old);
+}
+
+bool Damage::keeps_data() const {
+  return kept != kNoGeneration;
 }
 
 bool DataFolder::is_condemned() const {
   return damage_ && generation_ && path_ + "/" + damage_->condemned == *generation_;
 }
 
-std::expected<void, Error> DataFolder::condemn(const std::string& why) {
+std::expected<void, Error> DataFolder::condemn(const std::string& why, OldData old) {
   const std::string name = generation_->substr(path_.size() + 1);
-  Damage damage{.condemned = name, .kept = damage_ ? damage_->kept : name, .why = why};
+  Damage damage{.condemned = name, .kept = old == OldData::kept ? name : std::string(kNoGeneration), .why = why};
+  if (damage_ && damage_->keeps_data()) { damage.kept = damage_->kept; }
+  // On a full disk, DAMAGED needs the space of what holds no data.
+  if (auto removed = remove_other_generations(); !removed) { return removed; }
+  for (const char* ballast : {SegmentFiles::kReserveName, SegmentFiles::kNextName}) {
+    static_cast<void>(unlink((*generation_ + "/" + ballast).c_str()));
+  }
   if (auto removed = remove_seals(*generation_); !removed) { return removed; }
   const std::string text = damage.condemned + "\n" + damage.kept + "\n" + damage.why + "\n";
   if (auto written = put_in_place(path_, path_ + kDamagedName, text); !written) { return written; }
   damage_ = std::move(damage);
   return {};
+}
+
+std::expected<void, Error> DataFolder::empty_condemned() {
+  if (!is_condemned() || damage_->kept == damage_->condemned) { return {}; }
+  return remove_files_of(*generation_);
 }
 
 std::expected<std::vector<std::string>, Error> DataFolder::forget_damage() {
@@ -340,7 +363,7 @@ std::expected<std::vector<std::string>, Error> DataFolder::forget_damage() {
   if (auto synced = sync_folder(path_); !synced) { return std::unexpected(std::move(synced.error())); }
   std::vector<std::string> left{path_ + "/" + damage_->kept};
   damage_.reset();
-  if (left.front() == generation_) { left.clear(); }
+  if (left.front() == generation_ || !exists(left.front())) { left.clear(); }
   return left;
 }
 

@@ -11,6 +11,7 @@
 // Thread rule: used by the thread that opens the store. Holds the lock until it is destroyed.
 #pragma once
 
+#include <cstdint>
 #include <expected>
 #include <optional>
 #include <string>
@@ -31,10 +32,20 @@ struct Damage {
   std::string condemned;  ///< name of the generation that must not be used again
   std::string kept;       ///< the first generation condemned since the node was last whole; it is not removed
   std::string why;
+
+  /// False: `kept` names a generation that cannot exist.
+  [[nodiscard]] bool keeps_data() const;
+};
+
+/// What becomes of a generation that is condemned.
+enum class OldData : std::uint8_t {
+  kept = 1,     ///< until the node is whole again
+  deleted = 2,  ///< when the store is next opened, to make room
 };
 
 /// Condemns the folder's current generation (DataFolder::condemn). For callers that have no store open.
-[[nodiscard]] std::expected<void, Error> condemn_folder(const std::string& path, const std::string& why);
+[[nodiscard]] std::expected<void, Error> condemn_folder(const std::string& path, const std::string& why,
+                                                        OldData old = OldData::kept);
 
 class DataFolder {
  public:
@@ -66,7 +77,9 @@ class DataFolder {
 
   /// Marks the current generation as unusable; durable on return. Also removes its seals, so that everything is
   /// verified if somebody deletes DAMAGED. Requires a current generation.
-  [[nodiscard]] std::expected<void, Error> condemn(const std::string& why);
+  [[nodiscard]] std::expected<void, Error> condemn(const std::string& why, OldData old);
+  /// Removes the files of the current generation if it is condemned and not kept.
+  [[nodiscard]] std::expected<void, Error> empty_condemned();
   [[nodiscard]] const std::optional<Damage>& damage() const { return damage_; }
   [[nodiscard]] bool is_condemned() const;
   /// The node is whole again: removes DAMAGED. Returns paths that were kept until now, for the caller to remove.

@@ -70,6 +70,7 @@ std::expected<std::unique_ptr<LmdbLogStore>, Error> LmdbLogStore::open_folder(co
                    {Errc::damaged, "was found damaged: " + folder->damage()->why +
                                        " (to have it verified again, remove " + options.folder + "/DAMAGED)"});
   }
+  if (auto emptied = folder->empty_condemned(); !emptied) { return std::unexpected(std::move(emptied.error())); }
   if (!folder->generation() || folder->is_condemned()) {
     if (auto created = create_generation(*folder, options.node_name, segment_options); !created) {
       return std::unexpected(std::move(created.error()));
@@ -91,7 +92,7 @@ LmdbLogStore::LmdbLogStore(DataFolder folder, SegmentOptions options, Generation
                            LogTail tail, std::chrono::milliseconds snapshot_idle)
     : folder_(std::move(folder)),
       options_(options),
-      lost_because_(folder_.damage() ? folder_.damage()->why : std::string()),
+      loss_(folder_.damage()),
       identity_(state.identity()),
       files_(std::move(files)),
       writer_(folder_, files_, options_, std::move(state), std::move(tail)),
@@ -143,7 +144,10 @@ std::expected<void, Error> LmdbLogStore::begin_life(std::string_view cluster_id,
 
 std::expected<void, Error> LmdbLogStore::append(std::span<const LogWrite> writes) {
   if (std::ranges::none_of(writes, [](const LogWrite& write) { return write.install.has_value(); })) {
-    return writer_.append(writes);
+    auto written = writer_.append(writes);
+    // The write is retried until it fits, and nothing else would let go of those files meanwhile.
+    if (!written && written.error().code == Errc::disk_full) { snapshots_.forget_unused(); }
+    return written;
   }
   auto piece = LogWriter::Piece::first;
   for (const WritesUpToInstall& part : split_at_installs(writes)) {

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <expected>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -101,8 +102,8 @@ class LmdbLogStore final : public LogStore {
   [[nodiscard]] raft::Index hollow_to() const override;
 
   // --- damage and repair
-  /// Why damaged data was set aside; empty = there is none. Never changes.
-  [[nodiscard]] const std::string& lost_because() const { return lost_because_; }
+  /// Why earlier data was set aside or deleted; empty = none was. Never changes.
+  [[nodiscard]] const std::optional<Damage>& loss() const { return loss_; }
   /// The node has caught up with its cluster, so the damaged data is removed in the background. Called by the writing
   /// thread.
   [[nodiscard]] std::expected<void, Error> forget_damage();
@@ -137,7 +138,7 @@ class LmdbLogStore final : public LogStore {
 
   DataFolder folder_;  // declared first, so that its lock is released last
   const SegmentOptions options_;
-  const std::string lost_because_;
+  const std::optional<Damage> loss_;
   Identity identity_;
   raft::Recovered recovered_;
 

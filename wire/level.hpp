@@ -39,6 +39,7 @@ enum class Level : std::uint16_t {
   retained_ids = 6,     ///< Setting::Kind::retained
   topic_configs = 6,    ///< TopicChange::kafka_configs, and KafkaChange::partitions
   backlog_reports = 6,  ///< members tell each other how far their packing is behind
+  resync = 6,           ///< a member without room to follow may give up its data (Resync)
   kafka_commits = 6,    ///< commits of any number, with leader epoch and time; they go with their topic
   standby = 6,          ///< events whose client has chosen their partition (PublishEntry::placed_event)
   upload_bound = 6,     ///< PackAction::archive

@@ -78,6 +78,13 @@ EncodedFrame encode_pack_message(const BacklogReport& report) {
   return seal(FrameType::backlog_report, finished(builder), {});
 }
 
+EncodedFrame encode_pack_message(const Resync& resync) {
+  flatbuffers::FlatBufferBuilder builder;
+  builder.FinishSizePrefixed(fbs::CreateResync(builder, resync.last_index.value, resync.room_bytes, resync.is_granted),
+                             kFrameIdentifier);
+  return seal(FrameType::resync, finished(builder), {});
+}
+
 std::expected<PackReport, Error> decode_pack_report(const Payload& payload) {
   const auto* table = verified_prefixed<fbs::PackReport>(payload.table(), kFrameIdentifier, kPackMessageLimits);
   if (table == nullptr) { return malformed("PackReport: not a FlatBuffer of this schema"); }
@@ -156,6 +163,14 @@ std::expected<BacklogReport, Error> decode_backlog_report(const Payload& payload
   rules.that(table->pressure() <= kPressureMax, "pressure: at most 1,000");
   if (!rules.hold()) { return rules.error(); }
   return BacklogReport{.pressure = table->pressure()};
+}
+
+std::expected<Resync, Error> decode_resync(const Payload& payload) {
+  const auto* table = verified_prefixed<fbs::Resync>(payload.table(), kFrameIdentifier, kPackMessageLimits);
+  if (table == nullptr) { return malformed("Resync: not a FlatBuffer of this schema"); }
+  return Resync{.last_index = raft::Index{table->last_index()},
+                .room_bytes = table->room_bytes(),
+                .is_granted = table->is_granted()};
 }
 
 }  // namespace weir::wire

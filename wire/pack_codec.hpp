@@ -14,6 +14,7 @@ namespace weir::wire {
 [[nodiscard]] EncodedFrame encode_pack_message(const PackDigest& digest);
 [[nodiscard]] EncodedFrame encode_pack_message(const CopyMessage& message);
 [[nodiscard]] EncodedFrame encode_pack_message(const BacklogReport& report);
+[[nodiscard]] EncodedFrame encode_pack_message(const Resync& resync);
 
 [[nodiscard]] std::expected<PackReport, Error> decode_pack_report(const Payload& payload);
 [[nodiscard]] std::expected<PackPoll, Error> decode_pack_poll(const Payload& payload);
@@ -22,5 +23,6 @@ namespace weir::wire {
 [[nodiscard]] std::expected<PackDigest, Error> decode_pack_digest(const Payload& payload);
 [[nodiscard]] std::expected<CopyMessage, Error> decode_copy_message(Payload& payload);
 [[nodiscard]] std::expected<BacklogReport, Error> decode_backlog_report(const Payload& payload);
+[[nodiscard]] std::expected<Resync, Error> decode_resync(const Payload& payload);
 
 }  // namespace weir::wire

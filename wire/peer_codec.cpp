@@ -67,6 +67,7 @@ struct Encoder {
   EncodedFrame operator()(const PackDigest& digest) const { return encode_pack_message(digest); }
   EncodedFrame operator()(const CopyMessage& message) const { return encode_pack_message(message); }
   EncodedFrame operator()(const BacklogReport& report) const { return encode_pack_message(report); }
+  EncodedFrame operator()(const Resync& resync) const { return encode_pack_message(resync); }
 
  private:
   template <class Table>
@@ -214,6 +215,8 @@ std::expected<PeerMessage, Error> decode(const FrameHeader& header, raft::Bytes 
       return whole(decode_copy_message(*opened), *opened);
     case FrameType::backlog_report:
       return whole(decode_backlog_report(*opened), *opened);
+    case FrameType::resync:
+      return whole(decode_resync(*opened), *opened);
   }
   return std::unexpected(Error{Errc::unknown_type, "frame type " + std::to_string(static_cast<unsigned>(header.type))});
 }

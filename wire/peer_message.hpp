@@ -162,8 +162,17 @@ struct BacklogReport {
   friend bool operator==(const BacklogReport&, const BacklogReport&) = default;
 };
 
+/// From Level::resync on (docs/design/limits.md#a-member-that-cannot-follow). A member asks the leader whether it may
+/// delete its data. The leader sends the same message back if it may.
+struct Resync {
+  raft::Index last_index = {};   ///< the member's disk has no later entry
+  std::uint64_t room_bytes = 0;  ///< how large a snapshot it could take without its data
+  bool is_granted = false;
+  friend bool operator==(const Resync&, const Resync&) = default;
+};
+
 using PeerMessage = std::variant<Hello, Welcome, FirstConfig, raft::Message, Forward, ForwardReply, PackReport,
-                                 PackPoll, PackRequest, PackPiece, PackDigest, CopyMessage, BacklogReport>;
+                                 PackPoll, PackRequest, PackPiece, PackDigest, CopyMessage, BacklogReport, Resync>;
 
 /// Numbers are on the wire: never re-used.
 enum class FrameType : std::uint8_t {
@@ -180,6 +189,7 @@ enum class FrameType : std::uint8_t {
   pack_digest = 11,
   copy = 12,
   backlog_report = 13,
+  resync = 14,
 };
 
 struct FrameHeader {

@@ -9,6 +9,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <memory>
+#include <optional>
 #include <stdexcept>
 #include <thread>
 #include <utility>
@@ -18,6 +19,7 @@
 #include "broker/app/disk_thread.hpp"
 #include "broker/app/node_log.hpp"
 #include "broker/app/node_peers.hpp"
+#include "broker/app/node_scrub.hpp"
 #include "broker/app/restored_packs.hpp"
 #include "broker/app/ticker.hpp"
 #include "broker/config/encryption_files.hpp"
@@ -45,9 +47,9 @@ namespace asio = boost::asio;
 constexpr std::chrono::milliseconds kStopTimeout{9'000};
 /// How long sessions have to say goodbye. Together with drain_timeout_ms, this stays below kStopTimeout.
 constexpr std::uint32_t kHttpStopTimeoutMs = 3'000;
-/// How many times one process may start its node. After it found its data damaged, the node starts again, empty. A disk
-/// that keeps damaging data must not be trusted for ever.
-constexpr int kLivesMax = 3;
+/// After it found its data damaged, the node starts again, empty. The process exits at this count: a disk that keeps
+/// damaging data must not be trusted for ever.
+constexpr int kDamagesMax = 3;
 /// How often memory use is checked. Much less can be allocated in between than is kept free.
 constexpr std::chrono::milliseconds kMemoryPause{100};
 
@@ -81,6 +83,11 @@ struct Core {
   return config.if_damaged == IfDamaged::rejoin && config.peers.size() > 1;
 }
 
+struct DataLoss {
+  std::string why;
+  storage::OldData old = storage::OldData::kept;
+};
+
 class App {
  public:
   App(RunningSettings& settings, TokenSettings& tokens, Hangup hangup);
@@ -89,8 +96,8 @@ class App {
   App& operator=(const App&) = delete;
 
   int run();
-  /// What is wrong with the node's data; empty if no damage is known.
-  [[nodiscard]] const std::string& damage() const { return damage_; }
+  /// Empty unless the node must not use its data again.
+  [[nodiscard]] const std::optional<DataLoss>& loss() const { return loss_; }
   [[nodiscard]] bool was_told_to_stop() const { return signals_.told_to_stop(); }
 
  private:
@@ -139,7 +146,7 @@ class App {
   ProcessSignals signals_;
   asio::steady_timer patience_;
 
-  std::string damage_;
+  std::optional<DataLoss> loss_;
   std::uint32_t ticks_to_weigh_ = 0;
   Stage stage_ = Stage::serving;
   int exit_code_ = 0;
@@ -247,7 +254,10 @@ void App::build_node() {
   NodeEvents events;
   events.raft = [this](const raft::Event& event) { node_log_.raft(event); };
   events.phase = [this](Phase phase, const std::string& why) { on_phase(phase, why); };
-  events.damaged = [this](const std::string& why) { damage_ = why; };
+  events.damaged = [this](const std::string& why) { loss_ = {.why = why}; };
+  if (may_rejoin(config_)) {
+    events.resync = [this](const std::string& why) { loss_ = {.why = why, .old = storage::OldData::deleted}; };
+  }
   events.notice = [this](const std::string& text) { node_log_.notice(text); };
   events.progress = [this](const std::string& text) { node_log_.progress(text); };
   events.tokens = [this](const std::shared_ptr<const TokenTable>& table) { ports_->service().set_tokens(table); };
@@ -265,28 +275,7 @@ void App::build_node() {
     ports_->service().knows_all_tokens();
     notify_.ready();
   });
-  scrub_ = std::make_unique<storage::Scrub>(
-      *store_,
-      storage::Scrub::Options{.bytes_per_s = config_.scrub.bytes_per_s,
-                              .pause = std::chrono::milliseconds(config_.scrub.pause_ms)},
-      storage::Scrub::Hooks{
-          .damaged =
-              [this](const storage::Error& error) {
-                asio::post(core_.context, [this, why = error.text] {
-                  log_.error("a stored file is damaged", {{"why", why}});
-                  node_->stop_damaged(why);
-                });
-              },
-          .skipped =
-              [this](const storage::Error& error) {
-                asio::post(core_.context, [this, why = error.text] {
-                  log_.warn("a stored file could not be checked; the next scrub tries again", {{"why", why}});
-                });
-              },
-          .pack_damaged =
-              [this](std::uint64_t number, const storage::Error& error) {
-                asio::post(core_.context, [this, number, error] { node_->pack_damaged(number, error); });
-              }});
+  scrub_ = start_scrub(*store_, config_, *node_, core_.context.get_executor(), log_);
   disk_->count_scrubbed([&scrub = *scrub_] { return Scrubbed{.bytes = scrub.bytes(), .passes = scrub.passes()}; });
 }
 
@@ -321,11 +310,14 @@ void App::start() {
                         {"last_index", store_->recovered().last_index.value},
                         {"segment_bytes", config_.segment_bytes},
                         {"net_threads", config_.net_threads}});
-  if (!store_->lost_because().empty()) {
+  if (const auto& loss = store_->loss(); loss && loss->keeps_data()) {
     log_.error(
         "DAMAGED: the data of this node was set aside in its folder; the node starts empty and gets all data from "
         "the other members",
-        {{"why", store_->lost_because()}});
+        {{"why", loss->why}});
+  } else if (loss) {
+    log_.warn("the data of this node was deleted to make room; it gets all data from the other members",
+              {{"why", loss->why}});
   }
   if (config_.durability == storage::Durability::os) {
     log_.warn("DURABILITY os: nothing is flushed; a power cut loses acknowledged events and may damage the log");
@@ -465,21 +457,22 @@ std::string App::goaway_address() const {
 int live(RunningSettings& settings) {
   const Config& config = settings.config();
   TokenSettings tokens = config.tokens;
-  for (int life = 1;; ++life) {
-    std::string damage;
+  for (int damages = 0;;) {
+    std::optional<DataLoss> loss;
     int exit_code = 0;
-    bool goes_on = life < kLivesMax && may_rejoin(config);
+    bool goes_on = may_rejoin(config);
     {
       App app(settings, tokens, take_signals());
       exit_code = app.run();
-      damage = app.damage();
+      loss = app.loss();
       goes_on = goes_on && !app.was_told_to_stop();
     }
-    if (damage.empty()) { return exit_code; }
+    if (!loss) { return exit_code; }
     const std::string advice = may_rejoin(config) ? "" : advice_on_missing_pack(config.data, config.node.name);
     if (!advice.empty()) { throw TransientFailure(advice); }
-    if (auto condemned = storage::condemn_folder(config.data, damage); !condemned) { fail_start(condemned.error()); }
-    if (!goes_on) { return exit_code; }
+    if (auto done = storage::condemn_folder(config.data, loss->why, loss->old); !done) { fail_start(done.error()); }
+    damages += loss->old == storage::OldData::kept ? 1 : 0;
+    if (!goes_on || damages == kDamagesMax) { return exit_code; }
   }
 }
 

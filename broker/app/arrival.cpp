@@ -28,7 +28,7 @@ Arrival::Arrival(const Node& node, storage::LmdbLogStore& store, DiskThread& dis
       log_(log),
       console_(std::move(console)),
       arrived_(std::move(arrived)),
-      is_damaged_(!store.lost_because().empty()) {}
+      is_damaged_(store.loss().has_value()) {}
 
 void Arrival::tick() {
   if ((is_announced_ && !is_damaged_) || --ticks_to_look_ > 0) { return; }
@@ -56,7 +56,8 @@ void Arrival::notice_recovery(const NodeStatus& status) {
                      self->incarnation == store_.identity().incarnation;
   if (!votes) { return; }
   is_damaged_ = false;
-  log_.info("has all data again; the damaged copy was removed");
+  const auto& loss = store_.loss();
+  log_.info(loss && loss->keeps_data() ? "has all data again; the damaged copy was removed" : "has all data again");
   disk_.between_writes([this] {
     if (auto forgotten = store_.forget_damage(); !forgotten) { log_.warn(forgotten.error().text); }
   });

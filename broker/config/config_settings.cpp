@@ -373,7 +373,7 @@ constexpr std::array kDisks = row::section(
                             "aside and re-syncs from the other members; with `stop` it stops",
                     .values = "`rejoin` or `stop`",
                     .advice = "Choose `stop` to look at the damage yourself. The cluster has one member less until you "
-                              "act."},
+                              "act. With `stop`, a member also keeps its data when its disk has no room to follow."},
                    set_if_damaged,
                    [](const Config& c) { return std::string(c.if_damaged == IfDamaged::rejoin ? "rejoin" : "stop"); }),
         row::ms<[](auto& c) -> auto& { return c.node.disk_stall_timeout_ms; }>(

@@ -65,6 +65,7 @@ void Node::Parts::list_tasks(Node& node, Disk& disk, const Clock& clock) {
   tasks.add(trimming, kEvery200Ms, DependsOn::state);
   tasks.add(packing.erasure(), kEvery200Ms, DependsOn::state);
   tasks.add(packing.healing(), kEvery200Ms, DependsOn::state);
+  tasks.add(packing.resync(), kEverySecond, DependsOn::state);
   tasks.add(packing.reports(), kEvery200Ms, DependsOn::state);
   tasks.add(packing.proposals(), kEvery200Ms, DependsOn::role);
   tasks.add(packing.sweep(), kNever, DependsOn::role);

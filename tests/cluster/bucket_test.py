@@ -79,6 +79,8 @@ class Bucket(BucketCase):
         self.server.start()
         while noise.total_bytes < 3 * DISK_BYTES:
             noise.publish(first, 4, also_after=("overloaded", "disk-full"))
+        # A member that has fallen behind on its full disk may first have to resync.
+        cluster.wait_for_position(noise.count, bound_s=120)
         for broker in cluster:
             noise.check_served(broker)
             self.assertGreater(bucket_of(broker)["fetched_bytes"], noise.total_bytes - DISK_BYTES)

@@ -30,9 +30,9 @@ constexpr std::uint32_t kSilenceMaxMs = 5'000;
     const std::size_t ids = text.find(' ');
     return text.erase(ids, text.find(' ', ids + 1) - ids);
   }
-  static constexpr const char* kNames[] = {"Hello",        "Welcome",     "Found",        "Raft",        "Forward",
-                                           "ForwardReply", "PackReport",  "PackPoll",     "PackRequest", "PackPiece",
-                                           "PackDigest",   "CopyMessage", "BacklogReport"};
+  static constexpr const char* kNames[] = {"Hello",        "Welcome",     "Found",         "Raft",        "Forward",
+                                           "ForwardReply", "PackReport",  "PackPoll",      "PackRequest", "PackPiece",
+                                           "PackDigest",   "CopyMessage", "BacklogReport", "Resync"};
   return kNames[message.index()];
 }
 

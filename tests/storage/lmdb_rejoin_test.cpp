@@ -42,7 +42,7 @@ TEST_F(LmdbRejoin, AFolderInOrderIsOpenedAsEver) {
   ASSERT_TRUE(store.has_value());
   EXPECT_EQ((*store)->identity().incarnation, incarnation_);
   EXPECT_FALSE((*store)->identity().lost_data);
-  EXPECT_THAT((*store)->lost_because(), IsEmpty());
+  EXPECT_FALSE((*store)->loss().has_value());
 }
 
 TEST_F(LmdbRejoin, FAULTS45_WithoutLeaveADamagedOneIsRefusedAndNothingChanges) {
@@ -61,7 +61,7 @@ TEST_F(LmdbRejoin, FAULTS44_ADamagedOneIsLeftAsideForAnEmptyOneThatSaysSo) {
   EXPECT_TRUE((*store)->identity().lost_data);
   EXPECT_THAT((*store)->identity().cluster_id, IsEmpty());
   EXPECT_EQ((*store)->recovered().last_index, Index{0});
-  EXPECT_THAT((*store)->lost_because(), HasSubstr("segment-"));
+  EXPECT_THAT((*store)->loss().value().why, HasSubstr("segment-"));
   bool is_kept = false;
   for (const auto& entry : std::filesystem::directory_iterator(data_ + "/gen-000001")) {
     is_kept = is_kept || read_file(entry.path()) == before;
@@ -112,7 +112,35 @@ TEST_F(LmdbRejoin, OneThatWasCondemnedWhileItRanIsNotOpenedAgain) {
   const auto store = open();
   ASSERT_TRUE(store.has_value());
   EXPECT_NE((*store)->identity().incarnation, incarnation_);
-  EXPECT_EQ((*store)->lost_because(), "a bit has rotted");
+  EXPECT_EQ((*store)->loss().value().why, "a bit has rotted");
+}
+
+TEST_F(LmdbRejoin, DataThatWasGivenUpForRoomGoesBeforeTheNextGenerationIsMade) {
+  ASSERT_TRUE(condemn_folder(data_, "no room", OldData::deleted).has_value());
+  ASSERT_FALSE(open(false).has_value());
+  EXPECT_THAT(files_like(data_, "segment-", ".mdb"), testing::Not(IsEmpty())) << "a node that cannot rejoin keeps it";
+  write_file(data_ + "/gen-000002", "in the way of the next generation");
+  ASSERT_FALSE(open().has_value());
+  EXPECT_TRUE(std::filesystem::is_empty(data_ + "/gen-000001"));
+  std::filesystem::remove(data_ + "/gen-000002");
+
+  const auto store = open();
+  ASSERT_TRUE(store.has_value()) << store.error().text;
+  EXPECT_NE((*store)->identity().incarnation, incarnation_);
+  EXPECT_TRUE((*store)->identity().lost_data);
+  EXPECT_FALSE((*store)->loss().value().keeps_data());
+  EXPECT_FALSE(has("gen-000001"));
+  ASSERT_TRUE((*store)->forget_damage().has_value());
+  EXPECT_FALSE(has("DAMAGED"));
+}
+
+TEST_F(LmdbRejoin, DamagedDataStaysEvenIfItsSuccessorIsGivenUpForRoom) {
+  damage();
+  open()->reset();
+  ASSERT_TRUE(condemn_folder(data_, "no room", OldData::deleted).has_value());
+  ASSERT_TRUE(open().has_value());
+  EXPECT_FALSE(std::filesystem::is_empty(data_ + "/gen-000001"));
+  EXPECT_FALSE(has("gen-000002"));
 }
 
 TEST_F(LmdbRejoin, OnceTheMarkIsRemovedItIsLookedAtAgain) {

@@ -213,6 +213,7 @@ std::map<std::string, PeerMessage> every_message() {
       {"pack-piece", PackPiece{{31, 7, 4096}, PackAnswer::piece, 9000, raft::Bytes::copy_of("twelve bytes")}},
       {"pack-digest", PackDigest{31, 0x5f3a'0000'0000'0002}},
       {"backlog-report", BacklogReport{625}},
+      {"resync", Resync{raft::Index{40}, 9000, true}},
       {"copy-bad", CopyMessage{CopyStep::bad, 7, sample_copy(), "it is missing"}},
       {"pack-replaced", PackPiece{{31, 7, 0}, PackAnswer::replaced}},
   };

@@ -20,6 +20,11 @@ void Life::fail(const std::string& why) {
   }
 }
 
+void Life::resync(const std::string& why) {
+  if (!has_failed()) { events_.resync(why); }
+  fail(why);
+}
+
 void Life::notice(const std::string& text) const {
   if (events_.notice) { events_.notice(text); }
 }

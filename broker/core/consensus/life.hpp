@@ -23,6 +23,9 @@ struct NodeEvents {
   std::function<void(const raft::Event&)> raft;
   /// This node's data, on disk or in memory, is wrong and can no longer be used. The node stops and reports that next.
   std::function<void(const std::string&)> damaged = {};
+  /// The leader has allowed this node to delete its data and to join again, empty. The node stops and reports that
+  /// next. Without this callback, it never asks.
+  std::function<void(const std::string&)> resync = {};
   /// The phase changed; the text says why.
   std::function<void(Phase, const std::string&)> phase;
   /// Something an operator should know: a peer lost its data, the disk is full, ...
@@ -62,6 +65,9 @@ class Life {
   /// Stops the node. If the error is `damaged`, the app is told so first.
   void fail(const storage::Error& error);
   void fail(const std::string& why);
+  [[nodiscard]] bool may_resync() const { return static_cast<bool>(events_.resync); }
+  /// Stops the node, and has the app start it again without its data. Requires may_resync().
+  void resync(const std::string& why);
 
   // --- for the app's log
   void notice(const std::string& text) const;

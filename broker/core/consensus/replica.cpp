@@ -143,7 +143,10 @@ void Replica::written(const std::expected<void, storage::Error>& result) {
   if (Observer* observer = life_.close_observer()) { observer->written(done.index, took_us); }
   watch_disk();
   release_held();
-  if (done.index != raft::Index{}) { raft_->persisted(done.term, done.index); }
+  if (done.index != raft::Index{}) {
+    has_no_room_for_snapshot_ = false;
+    raft_->persisted(done.term, done.index);
+  }
   if (done.installs) { hooks_.installed(); }
   hooks_.woken();
 }
@@ -241,8 +244,12 @@ void Replica::received(const raft::Snapshot& snapshot,
                        const std::expected<storage::PieceAnswer, storage::Error>& answer) {
   if (answer && *answer == storage::PieceAnswer::more) { return; }
   if (!answer || *answer == storage::PieceAnswer::refused) {
-    life_.notice("the snapshot of entry " + std::to_string(snapshot.index.value) +
-                 " is requested again: " + (answer ? std::string("it failed verification") : answer.error().text));
+    // Each attempt would say the same, and so would the pieces that were under way.
+    if (!has_no_room_for_snapshot_) {
+      life_.notice("the snapshot of entry " + std::to_string(snapshot.index.value) +
+                   " is requested again: " + (answer ? std::string("it failed verification") : answer.error().text));
+    }
+    if (!answer && answer.error().code == storage::Errc::disk_full) { has_no_room_for_snapshot_ = true; }
     raft_->snapshot_refused(snapshot);
     hooks_.woken();
     return;
@@ -286,6 +293,10 @@ void Replica::report_stall() {
     const std::uint64_t took_us = clock_.steady_us() - std::exchange(stalled_since_us_, 0);
     life_.notice("the disk responds again, after " + seconds_text(took_us));
   }
+}
+
+bool Replica::lacks_room_to_follow() const {
+  return has_no_room_for_snapshot_ || (stalled_ && disk_.space(0) != storage::DiskSpace::enough);
 }
 
 std::uint64_t Replica::write_under_way_us() const {

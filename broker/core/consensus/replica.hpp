@@ -98,6 +98,8 @@ class Replica : public Task {
   [[nodiscard]] std::uint64_t disk_write_us_p99() const;
   /// The write under way has taken longer than Limits::disk_stall_timeout_ms.
   [[nodiscard]] bool disk_is_stalled() const { return stalled_; }
+  /// The disk has no room for the write under way, or had none for the last snapshot.
+  [[nodiscard]] bool lacks_room_to_follow() const;
   /// "a write has been under way for 1.2 s"
   [[nodiscard]] std::string write_under_way_text() const;
 
@@ -153,7 +155,8 @@ class Replica : public Task {
   std::optional<Acknowledgement> acknowledgement_;
   TickKind tick_kind_ = TickKind::timely;
   bool stalled_ = false;
-  std::uint64_t stalled_since_us_ = 0;  ///< 0 = no stall has been reported that still lasts
+  bool has_no_room_for_snapshot_ = false;  ///< until the log moves on
+  std::uint64_t stalled_since_us_ = 0;     ///< 0 = no stall has been reported that still lasts
   bool stopped_ = false;
   std::uint64_t disk_writes_ = 0;
   std::uint64_t disk_write_us_ = 0;

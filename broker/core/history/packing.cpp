@@ -17,6 +17,7 @@ Packing::Packing(const Uses& uses)
       healing_(uses.self, uses.members, uses.roster, uses.state, uses.checkpoints, uses.trimming, uses.disk,
                uses.network, uses.clock, uses.life),
       serving_(uses.state, uses.disk, uses.network, uses.self.config().snapshot_piece_bytes, trouble()),
+      resync_(uses.state, uses.replica, healing_, uses.disk, uses.network, uses.clock, uses.life),
       erasure_(uses.self.config().packs, uses.state, uses.checkpoints, uses.trimming, uses.disk, uses.clock, uses.life),
       sweep_(uses.self.config().packs, uses.state, uses.clock),
       purges_(uses.self, uses.members, uses.roster, uses.levels, uses.replica, uses.state, erasure_, proposals_, sweep_,
@@ -46,6 +47,8 @@ void Packing::receive(raft::NodeId peer, const wire::PeerMessage& message) {
     serving_.serve(peer, *request);
   } else if (const auto* piece = std::get_if<wire::PackPiece>(&message)) {
     healing_.receive(peer, *piece);
+  } else if (const auto* resync = std::get_if<wire::Resync>(&message)) {
+    resync_.receive(peer, *resync);
   } else if (const auto* digest = std::get_if<wire::PackDigest>(&message); digest && !node_.life.is_installing()) {
     comparison_.receive(peer, *digest);
   }

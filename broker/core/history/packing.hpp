@@ -13,6 +13,7 @@
 #include "broker/core/history/repair/pack_comparison.hpp"
 #include "broker/core/history/repair/pack_healing.hpp"
 #include "broker/core/history/repair/pack_serving.hpp"
+#include "broker/core/history/repair/resync.hpp"
 
 namespace weir::broker {
 
@@ -56,6 +57,7 @@ class Packing {
   [[nodiscard]] const PackBacklog& backlog() const { return backlog_; }
   [[nodiscard]] const PackComparison& comparison() const { return comparison_; }
   [[nodiscard]] PackHealing& healing() { return healing_; }
+  [[nodiscard]] Resync& resync() { return resync_; }
   [[nodiscard]] Erasure& erasure() { return erasure_; }
   [[nodiscard]] ScheduleSweep& sweep() { return sweep_; }
   [[nodiscard]] Purges& purges() { return purges_; }
@@ -74,6 +76,7 @@ class Packing {
   PackComparison comparison_;
   PackHealing healing_;
   PackServing serving_;
+  Resync resync_;
   Erasure erasure_;
   ScheduleSweep sweep_;
   Purges purges_;

@@ -26,7 +26,7 @@ Formation::Formation(Self& self, Members& members, Roster& roster, const Replica
 void Formation::begin() {
   if (self_.lost_data()) {
     life_.enter(Phase::waiting,
-                "the data of this node was damaged: waits to be readmitted by the other members (does not vote, serves "
+                "this node has given up its data: waits to be readmitted by the other members (does not vote, serves "
                 "nothing)");
     return;
   }

@@ -1,0 +1,32 @@
+#include "broker/app/node_scrub.hpp"
+
+#include <boost/asio/post.hpp>
+#include <chrono>
+#include <cstdint>
+
+namespace weir::broker {
+
+std::unique_ptr<storage::Scrub> start_scrub(storage::LmdbLogStore& store, const Config& config, Node& node,
+                                            const boost::asio::any_io_executor& core, const Log& log) {
+  const auto damaged = [&node, &log, core](const storage::Error& error) {
+    boost::asio::post(core, [&node, &log, why = error.text] {
+      log.error("a stored file is damaged", {{"why", why}});
+      node.stop_damaged(why);
+    });
+  };
+  const auto skipped = [&log, core](const storage::Error& error) {
+    boost::asio::post(core, [&log, why = error.text] {
+      log.warn("a stored file could not be checked; the next scrub tries again", {{"why", why}});
+    });
+  };
+  const auto pack_damaged = [&node, core](std::uint64_t number, const storage::Error& error) {
+    boost::asio::post(core, [&node, number, error] { node.pack_damaged(number, error); });
+  };
+  return std::make_unique<storage::Scrub>(
+      store,
+      storage::Scrub::Options{.bytes_per_s = config.scrub.bytes_per_s,
+                              .pause = std::chrono::milliseconds(config.scrub.pause_ms)},
+      storage::Scrub::Hooks{.damaged = damaged, .skipped = skipped, .pack_damaged = pack_damaged});
+}
+
+}  // namespace weir::broker
