@@ -94,12 +94,12 @@ san: tools-check ## build and test under asan+ubsan, then under tsan
 	cmake --preset asan
 	cmake --build --preset asan
 	ASAN_SYMBOLIZER_PATH=/usr/lib/llvm-19/bin/llvm-symbolizer ASAN_OPTIONS=detect_stack_use_after_return=1 \
-	  UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 ctest --preset asan -j $(TEST_JOBS)
+	  UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 ctest --preset asan -j $$((2 * $(TEST_JOBS)))
 	# Only what has threads: tests/tidy.py keeps them out of raft/ and broker/core/, wire/ and the simulator have none.
 	# tsan needs its address space where it expects it: no randomisation (tests are listed by running them).
 	setarch -R cmake --preset tsan
 	setarch -R cmake --build --preset tsan
-	TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1 setarch -R ctest --preset tsan -j $(TEST_JOBS)
+	TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1 setarch -R ctest --preset tsan -j $$((2 * $(TEST_JOBS)))
 
 soak: tools-test build ## all features under faults, with Garage; needs micromamba: make soak SOAK_SECONDS=900 SOAK_KILLS=100
 	WEIR_BINARY=$(release)/weir .ci/s3 garage -- tests/cluster/soak.py --seconds $(SOAK_SECONDS) --kills $(SOAK_KILLS)

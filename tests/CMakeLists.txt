@@ -61,8 +61,8 @@ function(weir_skipped_test name why)
 endfunction()
 
 # weir_starts_brokers(TEST): tests that start brokers mostly wait. So they run beside each other and beside all others,
-# and start before them, the longest first. A few have the machine for themselves, and so has each sanitized one. The
-# others' members call an election after a second and not after 150 ms, for which a busy machine pauses them often.
+# and start before them, the longest first. A few have the machine for themselves. The others' members call an election
+# after a second and not after 150 ms, for which a busy machine pauses them often.
 function(weir_starts_brokers test)
   # They measure times, or require that a leader stays one under load.
   set(alone cluster_descriptors_test cluster_failing_flush_test cluster_leader_kill_test cluster_many_topics_test
@@ -76,7 +76,7 @@ function(weir_starts_brokers test)
     set(cost 40)
   endif()
   set(is_alone FALSE)
-  if(WEIR_SANITIZE OR test IN_LIST alone)
+  if(test IN_LIST alone)
     set(is_alone TRUE)
   endif()
   set_tests_properties(${test} PROPERTIES COST ${cost} RUN_SERIAL ${is_alone})
