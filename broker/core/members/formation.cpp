@@ -26,7 +26,8 @@ Formation::Formation(Self& self, Members& members, Roster& roster, const Replica
 void Formation::begin() {
   if (self_.lost_data()) {
     life_.enter(Phase::waiting,
-                "this node has given up its data: waits to be readmitted by the other members (does not vote, serves "
+                "the data of this node was damaged, or deleted to make room: waits to be readmitted by the other "
+                "members (does not vote, serves "
                 "nothing)");
     return;
   }
