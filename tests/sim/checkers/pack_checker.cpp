@@ -46,7 +46,13 @@ void PackChecker::check_pack(const SimNode& node, const broker::BuiltPack& pack)
   const auto fail = [&](const std::string& what) {
     verdict_.fail("pack " + std::to_string(row.number) + " of " + node.name() + " " + what);
   };
-  if (first_built->second != pack.facts) { return fail("has other content than on another member"); }
+  if (first_built->second != pack.facts) {
+    const auto counts = [](const broker::PackFacts& facts) {
+      return std::to_string(facts.events) + " events and " + std::to_string(facts.ids) + " ids";
+    };
+    return fail("has other content than on another member: " + counts(pack.facts) + ", not " +
+                counts(first_built->second));
+  }
   if (!is_first) { return; }
   const auto ordered = model_.ordered().find(row.number);
   if (ordered == model_.ordered().end() || ordered->second.first != row.first_index ||

@@ -77,7 +77,12 @@ void LocalPacks::find_compacted() {
 void LocalPacks::drop(raft::Index first, raft::Index last, const PackTable& table) {
   Shelf shelf = *shelf_;
   shelf.packs.remove(first, last);
-  std::erase_if(jobs_, [first, last](const PackJob& each) { return each.row.lies_in(first, last); });
+  // Behind a cut that is not built, the stretch is still read from the log: by readers, and by a merge that spans it.
+  // Only its jobs say what compaction has removed there. They stay, and build nothing once their turn comes.
+  const bool is_in_log = shelf.last_index.next() < first;
+  std::erase_if(jobs_, [=](const PackJob& each) {
+    return each.row.lies_in(first, last) && (!is_in_log || each.compacted->empty());
+  });
   publish(std::move(shelf), table);
 }
 
