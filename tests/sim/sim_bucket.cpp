@@ -158,13 +158,26 @@ void SimBucket::swap() {
 void SimBucket::rescue_last_copies() {
   if (losses_.count() == 0) { return; }
   for (const Model::Copy& copy : world_.checkers->model.copies()) {
-    if (copy.needless_from || !losses_.is_lost(copy.copy.key)) { continue; }
+    if (!losses_.is_lost(copy.copy.key) || (copy.needless_from && !is_evicted_on_all_members(copy.copy.pack))) {
+      continue;
+    }
     if (copy.left_table_at || !is_whole_on_a_member(copy.copy.pack)) {
       world_.history.say([&] { return "the operator puts back " + copy.copy.key; });
       losses_.put_back(copy.copy.key);
     }
   }
   world_.timeline.after(kRescueUs, [this] { rescue_last_copies(); });
+}
+
+/// A rewrite of the pack may have a copy although no member that is left has built it.
+bool SimBucket::is_evicted_on_all_members(std::uint64_t pack) const {
+  const ConfigPtr config = world_.checkers->raft.config();
+  return std::ranges::all_of(world_.nodes,
+                             [&](const auto& node) {
+                               if (!node->running() || find_member(*config, node->id()) == nullptr) { return true; }
+                               return node->node().state().shelf()->packs.find(pack) != nullptr;
+                             }) &&
+         !is_whole_on_a_member(pack);
 }
 
 bool SimBucket::is_whole_on_a_member(std::uint64_t pack) const {

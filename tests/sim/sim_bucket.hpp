@@ -47,6 +47,7 @@ class SimBucket {
   void repeat(void (SimBucket::*fault)(), std::uint32_t pause_max_ms);
   void lose_objects();
   void swap();
+  [[nodiscard]] bool is_evicted_on_all_members(std::uint64_t pack) const;
   [[nodiscard]] bool is_whole_on_a_member(std::uint64_t pack) const;
   [[nodiscard]] BucketFault fault_of(const SimNode& node, const BucketRequest& request);
   [[nodiscard]] BucketFault draw_fault(const BucketRequest& request);
