@@ -165,6 +165,7 @@ class RunningNodes(LossCase):
     def test_a_node_without_its_bucket_says_so(self) -> None:
         self.start_one()
         self.pack_of(Noise("noise"))
+        self.store_state(self.cluster)  # without a checkpoint, the start would build the pack again from the log
         self.node.extra = []
         self.node.restart()
         wait_until(lambda: "bucket" in (self.node.status() or {}), 30, "it has counted its evicted packs", 0.05)
