@@ -140,7 +140,9 @@ class Order(ApiCase):
 
     def test_a_long_queue_in_one_lane_hides_no_other(self) -> None:
         self.create(order="key", lanes=LANES)
-        self.publish([*(f"a{number}" for number in range(20_000)), "b1"])
+        for first in range(0, 20_000, 1000):  # one request would time out under a sanitizer, and be stored twice
+            self.publish(f"a{number}" for number in range(first, first + 1000))
+        self.publish(["b1"])
         self.nack(self.claim(max=1), delay="1h")
         self.assertEqual(data_of(self.claim()), ["b1"])
         self.assert_has(self.shown(), unfinished=20_001, waiting=1, blocked=19_999)
