@@ -99,6 +99,7 @@ class FakeDisk final : public Disk {
   [[nodiscard]] std::uint64_t log_bytes() const override { return log_size; }
   [[nodiscard]] raft::Index hollow_to() const override { return hollow; }
   [[nodiscard]] raft::Index first_index() const override { return first; }
+  [[nodiscard]] std::shared_ptr<storage::ObjectStore> bucket() const override { return objects; }
   /// Work on the state that is being loaded needs no store, and is done at once.
   void work(Lane /*lane*/, Step step, std::move_only_function<void()> done) override {
     sim::SimDisk empty("n1", 1);
@@ -299,6 +300,7 @@ class FakeDisk final : public Disk {
   std::deque<PendingWrite> writes;
   std::deque<PendingRead> reads;
   std::vector<raft::Entry> log;
+  std::shared_ptr<storage::ObjectStore> objects;  ///< null = it has no bucket
 };
 
 /// Keeps what a part says.

@@ -4,10 +4,13 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
+#include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "tests/core/node_fixture.hpp"
+#include "tests/sim/memory_bucket.hpp"
 
 namespace weir::broker::test {
 namespace {
@@ -17,7 +20,12 @@ class ResyncTest : public testing::Test {
  protected:
   static constexpr std::uint64_t kOwnBytes = 5'000;
 
-  ResyncTest() {
+  explicit ResyncTest(std::shared_ptr<storage::ObjectStore> bucket = nullptr) {
+    if (bucket != nullptr) {
+      three_.disk.objects = std::move(bucket);
+      three_.adapt = [](NodeConfig& config) { config.packs.bucket.is_read_only = true; };
+      three_.restart();
+    }
     three_.join();
     for (const std::uint64_t number : {2U, 3U}) {
       wire::Hello hello = hello_of(kThree[number - 1], "c", number);
@@ -127,6 +135,8 @@ TEST_F(StuckMember, KeepsItsDataIfTheWriteEndsBeforeTheGrantArrives) {
 
 class LeaderOfStuckMember : public ResyncTest {
  protected:
+  using ResyncTest::ResyncTest;
+
   /// n3 has nothing behind last_.
   void commit_without_n3() {
     three_.obedient.erase("n3");
@@ -162,6 +172,40 @@ TEST_F(LeaderOfStuckMember, RefusesWhileTheThirdMemberIsSilent) {
   }
   ASSERT_EQ(three_.node->status().role, raft::Role::leader);
   EXPECT_FALSE(grants("n3"));
+}
+
+class LeaderWithBucket : public LeaderOfStuckMember {
+ protected:
+  explicit LeaderWithBucket(const std::shared_ptr<sim::MemoryBucket>& bucket = std::make_shared<sim::MemoryBucket>())
+      : LeaderOfStuckMember(bucket) {
+    bucket->on_request = [this](const sim::BucketRequest& /*request*/) { return fault_; };
+  }
+
+  /// Returns when the node has noticed it.
+  void set_fault(sim::BucketFault fault) {
+    fault_ = fault;
+    const auto is_noticed = [&] {
+      return three_.node->status().bucket.trouble.empty() == (fault == sim::BucketFault::none);
+    };
+    for (int i = 0; i < 10'000 && !is_noticed(); ++i) {
+      three_.tick();
+      three_.settle();
+    }
+    ASSERT_TRUE(is_noticed());
+  }
+
+ private:
+  sim::BucketFault fault_ = sim::BucketFault::none;
+};
+
+TEST_F(LeaderWithBucket, RefusesWhileEvictedEventsMayBeOnlyOnThatMember) {
+  commit_without_n3();
+  for (const sim::BucketFault fault : {sim::BucketFault::fails, sim::BucketFault::no_bucket}) {
+    set_fault(fault);
+    EXPECT_FALSE(grants("n3"));
+    set_fault(sim::BucketFault::none);
+    EXPECT_TRUE(grants("n3"));
+  }
 }
 
 }  // namespace

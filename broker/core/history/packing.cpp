@@ -17,7 +17,7 @@ Packing::Packing(const Uses& uses)
       healing_(uses.self, uses.members, uses.roster, uses.state, uses.checkpoints, uses.trimming, uses.disk,
                uses.network, uses.clock, uses.life),
       serving_(uses.state, uses.disk, uses.network, uses.self.config().snapshot_piece_bytes, trouble()),
-      resync_(uses.state, uses.replica, healing_, uses.disk, uses.network, uses.clock, uses.life),
+      resync_(uses.state, uses.replica, healing_, bucket_, uses.disk, uses.network, uses.clock, uses.life),
       erasure_(uses.self.config().packs, uses.state, uses.checkpoints, uses.trimming, uses.disk, uses.clock, uses.life),
       sweep_(uses.self.config().packs, uses.state, uses.clock),
       purges_(uses.self, uses.members, uses.roster, uses.levels, uses.replica, uses.state, erasure_, proposals_, sweep_,

@@ -71,8 +71,12 @@ bool Resync::may_grant(raft::NodeId member, const wire::Resync& request) const {
   };
   const auto followers = static_cast<std::size_t>(std::ranges::count_if(raft.progress(), stands_in));
   const std::size_t own = raft.configuration().is_voter(raft.leader()) ? 1 : 0;
-  return followers + own >= raft::majority(raft.configuration().voters.size()) && healing_.damaged() == 0 &&
+  return followers + own >= raft::majority(raft.configuration().voters.size()) && are_packs_safe() &&
          data_bytes() <= request.room_bytes;
+}
+
+bool Resync::are_packs_safe() const {
+  return healing_.damaged() == 0 && !bucket_.health().is_down() && bucket_.bad_objects().suspected().empty();
 }
 
 std::uint64_t Resync::data_bytes() const {

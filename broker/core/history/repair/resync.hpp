@@ -8,6 +8,7 @@
 
 #include "broker/core/consensus/life.hpp"
 #include "broker/core/consensus/replica.hpp"
+#include "broker/core/history/objects/bucket_link.hpp"
 #include "broker/core/history/repair/pack_healing.hpp"
 #include "broker/core/ports/ports.hpp"
 #include "broker/core/state/query/state_view.hpp"
@@ -18,11 +19,12 @@ namespace weir::broker {
 
 class Resync : public Task {
  public:
-  Resync(const StateView& state, const Replica& replica, const PackHealing& healing, Disk& disk, PeerNetwork& network,
-         const Clock& clock, Life& life)
+  Resync(const StateView& state, const Replica& replica, const PackHealing& healing, BucketLink& bucket, Disk& disk,
+         PeerNetwork& network, const Clock& clock, Life& life)
       : state_(state),
         replica_(replica),
         healing_(healing),
+        bucket_(bucket),
         disk_(disk),
         network_(network),
         clock_(clock),
@@ -43,11 +45,14 @@ class Resync : public Task {
   [[nodiscard]] bool is_stuck_for_long() const;
   void ask(std::uint64_t spare_bytes);
   [[nodiscard]] bool may_grant(raft::NodeId member, const wire::Resync& request) const;
+  /// If not, the member may have the last good copy of one.
+  [[nodiscard]] bool are_packs_safe() const;
   [[nodiscard]] std::uint64_t data_bytes() const;
 
   const StateView& state_;
   const Replica& replica_;
   const PackHealing& healing_;
+  BucketLink& bucket_;
   Disk& disk_;
   PeerNetwork& network_;
   const Clock& clock_;
