@@ -53,7 +53,9 @@ Rows rows_with(std::span<const std::uint32_t> column, std::uint32_t value) {
     const auto end = static_cast<std::uint32_t>(column.size());
     return {end, end};
   }
-  auto from = static_cast<std::uint32_t>(std::uint64_t{value} * column.size() / (std::uint64_t{column.back()} + 1));
+  // One row for each is the usual case, and needs no division.
+  const std::uint64_t values = std::uint64_t{column.back()} + 1;
+  auto from = column.size() == values ? value : static_cast<std::uint32_t>(value * column.size() / values);
   if (column[from] < value || (from > 0 && column[from - 1] >= value)) {
     from = static_cast<std::uint32_t>(std::ranges::lower_bound(column, value) - column.begin());
   }

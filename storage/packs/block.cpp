@@ -2,8 +2,10 @@
 
 #include <zstd.h>
 
+#include <algorithm>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "storage/row_format.hpp"
 
@@ -13,6 +15,19 @@ namespace {
 /// A column of this size gets entropy tables of its own, as its bytes are distributed unlike those of the next one. For
 /// less, the tables would cost more than they save.
 constexpr std::size_t kOwnTablesBytesMin = 512;
+/// Light compression lets neighbours that are both smaller share their tables, as building those takes longest.
+constexpr std::size_t kSmallColumnBytes = 4096;
+/// It also looks for longer matches, in a table that fits the processor's first cache. 0 leaves both to the level.
+constexpr int kLightMatchBytesMin = 7;
+constexpr int kLightHashBits = 13;
+
+/// Whether the tables should change behind this column. What precedes `begin` is compressed already.
+bool ends_tables(const RawBlock& block, std::size_t column, std::size_t begin, bool is_light) {
+  const std::vector<std::size_t>& ends = block.column_ends;
+  if (column + 1 == ends.size() || ends[column] - begin < kOwnTablesBytesMin) { return false; }
+  const std::size_t own_bytes = ends[column] - (column == 0 ? 0 : ends[column - 1]);
+  return !is_light || std::max(own_bytes, ends[column + 1] - ends[column]) >= kSmallColumnBytes;
+}
 
 std::unexpected<Error> compression_failed(const char* why) {
   return std::unexpected(Error{Errc::io, std::string("cannot compress a block: ") + why});
@@ -28,11 +43,13 @@ std::expected<void, Error> compress_part(ZSTD_CCtx* context, std::string_view by
   ZSTD_inBuffer input{bytes.data(), bytes.size(), 0};
   for (std::size_t left = 1; left > 0;) {
     const std::size_t begin = out.size();
-    out.resize(begin + ZSTD_compressBound(bytes.size()));
-    ZSTD_outBuffer output{out.data(), out.size(), begin};
-    left = ZSTD_compressStream2(context, &output, &input, then);
+    const std::size_t room = begin + ZSTD_compressBound(bytes.size());
+    out.resize_and_overwrite(room, [&](char* data, std::size_t /*room*/) {
+      ZSTD_outBuffer output{data, room, begin};
+      left = ZSTD_compressStream2(context, &output, &input, then);
+      return output.pos;
+    });
     if (ZSTD_isError(left) != 0) { return compression_failed(ZSTD_getErrorName(left)); }
-    out.resize(output.pos);
   }
   return {};
 }
@@ -55,16 +72,20 @@ BlockCompressor::BlockCompressor(int level) : context_(ZSTD_createCCtx()), level
 std::expected<std::string, Error> BlockCompressor::compress(const RawBlock& block) {
   ZSTD_CCtx* const context = context_.get();
   if (context == nullptr) { return compression_failed("no memory"); }
+  const bool is_light = level_ < ZSTD_CLEVEL_DEFAULT;
   for (const std::size_t code : {ZSTD_CCtx_reset(context, ZSTD_reset_session_only),
                                  ZSTD_CCtx_setParameter(context, ZSTD_c_compressionLevel, level_),
+                                 ZSTD_CCtx_setParameter(context, ZSTD_c_minMatch, is_light ? kLightMatchBytesMin : 0),
+                                 ZSTD_CCtx_setParameter(context, ZSTD_c_hashLog, is_light ? kLightHashBits : 0),
                                  ZSTD_CCtx_setPledgedSrcSize(context, block.bytes.size())}) {
     if (ZSTD_isError(code) != 0) { return compression_failed(ZSTD_getErrorName(code)); }
   }
   const std::string_view raw = block.bytes;
   std::string stored;
   std::size_t begin = 0;
-  for (const std::size_t end : block.column_ends) {
-    if (end - begin < kOwnTablesBytesMin || end == raw.size()) { continue; }
+  for (std::size_t column = 0; column < block.column_ends.size(); ++column) {
+    if (!ends_tables(block, column, begin, is_light)) { continue; }
+    const std::size_t end = block.column_ends[column];
     if (auto done = compress_part(context, raw.substr(begin, end - begin), ZSTD_e_flush, stored); !done) {
       return std::unexpected(std::move(done.error()));
     }

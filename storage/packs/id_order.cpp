@@ -5,13 +5,13 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <boost/sort/pdqsort/pdqsort.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <span>
 #include <string>
 #include <string_view>
-#include <tuple>
 #include <utility>
 
 #include "values/little_endian.hpp"
@@ -44,9 +44,13 @@ struct RankedId {
   KeyExcerpt excerpt;
   std::size_t number = 0;  ///< in the order given
 
+  /// Without a branch: the processor could not predict the order of random ids.
   friend bool operator<(const RankedId& one, const RankedId& other) {
-    return std::tie(one.excerpt.high, one.excerpt.low, one.number) <
-           std::tie(other.excerpt.high, other.excerpt.low, other.number);
+    const auto precedes = [](std::uint64_t left, std::uint64_t right, unsigned on_tie) {
+      return static_cast<unsigned>(left < right) | (static_cast<unsigned>(left == right) & on_tie);
+    };
+    const auto by_number = static_cast<unsigned>(one.number < other.number);
+    return precedes(one.excerpt.high, other.excerpt.high, precedes(one.excerpt.low, other.excerpt.low, by_number)) != 0;
   }
 };
 
@@ -61,7 +65,7 @@ class IdRanking {
       unsorted_.pop_back();
       const std::size_t shared = shared_bytes(part);
       for (RankedId& each : part) { each.excerpt = KeyExcerpt::of(key_of(each).substr(shared)); }
-      std::ranges::sort(part, std::less<>());
+      boost::sort::pdqsort_branchless(part.begin(), part.end(), std::less<>());
       find_ties(part);
     }
   }

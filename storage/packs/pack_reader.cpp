@@ -201,8 +201,13 @@ std::expected<std::span<const Event>, Error> events_in(std::span<const Event> bl
               .first_row = slice.first_row,
               .block = slice.block,
               .timestamps_below = slice.timestamps_below};
+  std::string_view topic = slice.topic;
   for (const Event& event : events) {
-    if (event.topic != slice.topic || (found.count > 0 && !found.precedes(event))) {
+    // A block stores a text that repeats only once, so the address nearly always tells.
+    const bool is_same =
+        event.topic.size() == topic.size() && (event.topic.data() == topic.data() || event.topic == topic);
+    topic = event.topic;
+    if (!is_same || (found.count > 0 && !found.precedes(event))) {
       return damaged("the events of a block are out of order");
     }
     found.add(event);

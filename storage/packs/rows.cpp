@@ -157,6 +157,12 @@ std::expected<void, Error> read_fields(ColumnReader& columns, std::vector<Row>& 
   return {};
 }
 
+/// Copying a blank row is several times faster than the `rep stos` with which g++ would clear each one.
+template <class Row>
+[[gnu::noinline]] void resize_rows(std::vector<Row>& rows, std::size_t count, const Row& blank = {}) {
+  rows.resize(count, blank);
+}
+
 std::unexpected<Error> uneven_columns() {
   return damaged("the columns of a block do not have its count of rows");
 }
@@ -293,7 +299,8 @@ template <class Row>
 std::expected<std::vector<Row>, Error> read_rows(std::string_view block) {
   auto columns = open_columns<Row>(block);
   if (!columns) { return std::unexpected(std::move(columns.error())); }
-  std::vector<Row> rows(columns->row_count());
+  std::vector<Row> rows;
+  resize_rows(rows, columns->row_count());
   if (auto read = read_fields(*columns, rows); !read) { return std::unexpected(std::move(read.error())); }
   if (!columns->is_exhausted()) { return uneven_columns(); }
   return rows;
@@ -316,7 +323,7 @@ std::expected<std::span<const Event>, Error> EventRows::read(std::uint64_t first
     Layout<Event>::visit(fields, any);
   }
   next_row_ = first_row + count;
-  events_.resize(count);
+  resize_rows(events_, count);
   auto decoded = read_fields(columns, events_);
   if (decoded && !(next_row_ == columns.row_count() ? columns.is_exhausted() : columns.is_intact())) {
     decoded = uneven_columns();

@@ -291,7 +291,7 @@ std::expected<raft::Index, storage::Error> measure_cut(const storage::LogStore& 
       return std::unexpected(entries ? missing_entry(last.next()) : entries.error());
     }
     for (const raft::Entry& entry : *entries) {
-      const auto decoded = decode(entry);
+      const auto decoded = decode_verified(entry);
       if (!decoded) { return std::unexpected(not_understood(decoded.error())); }
       if ((*decoded)->time_ms() >= limits.before_ms) { return last; }
       std::size_t rows = 1;

@@ -38,7 +38,7 @@ void WindowEntry::Names::clear() {
   numbers_.clear();
 }
 
-void WindowEntry::add(const storage::packs::Event& event) {
+[[gnu::flatten]] void WindowEntry::add(const storage::packs::Event& event) {
   body_.add(event.body);
   id_.add(event.id);
   source_.add(event.source);
