@@ -1,6 +1,7 @@
 #include "broker/kafka/apis/partition_read.hpp"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "broker/kafka/records/copied_id.hpp"
@@ -34,10 +35,12 @@ constexpr int kFetchWithStorageError = 6;
 [[nodiscard]] std::size_t likely_bytes(const ReadBatch& batch, std::uint64_t count) {
   constexpr std::size_t kBytesBesideValue = 128;
   constexpr std::uint64_t kCountMax = std::uint64_t{1} << 20U;
+  constexpr std::size_t kSampleEvents = 256;
   if (batch.events.empty()) { return 0; }
+  const auto sample = std::span(batch.events).first(std::min(batch.events.size(), kSampleEvents));
   std::size_t bytes = 0;
-  for (const ReadEvent& event : batch.events) { bytes += event.body_bytes + kBytesBesideValue; }
-  return bytes * std::min(count, kCountMax) / batch.events.size();
+  for (const ReadEvent& event : sample) { bytes += event.body_bytes + kBytesBesideValue; }
+  return bytes * std::min(count, kCountMax) / sample.size();
 }
 
 }  // namespace

@@ -192,15 +192,17 @@ bool EventRecord::take_headers(const wire::PublishColumns& columns, std::uint32_
   return was_record;
 }
 
-[[gnu::noinline]] void EventRecord::take_created(std::string_view text) {
-  if (text != created_) {
-    created_ = text;
-    std::int64_t number = 0;
-    const bool is_number = std::from_chars(text.data(), text.data() + text.size(), number).ec == std::errc();
-    created_ms_ = is_number ? std::optional(number) : std::nullopt;
-  }
+void EventRecord::take_created(std::string_view text) {
+  if (text != created_) [[unlikely]] { parse_created(text); }
   record_.has_append_time = text.empty();
   record_.time_ms = created_ms_.value_or(record_.time_ms);
+}
+
+[[gnu::noinline]] void EventRecord::parse_created(std::string_view text) {
+  created_ = text;
+  std::int64_t number = 0;
+  const bool is_number = std::from_chars(text.data(), text.data() + text.size(), number).ec == std::errc();
+  created_ms_ = is_number ? std::optional(number) : std::nullopt;
 }
 
 void EventRecord::add_header(std::string_view name, std::string_view value) {

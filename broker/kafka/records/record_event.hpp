@@ -84,6 +84,7 @@ class EventRecord {
   /// Returns whether the event was produced as a record.
   bool take_headers(const wire::PublishColumns& columns, std::uint32_t ordinal);
   void take_created(std::string_view text);
+  void parse_created(std::string_view text);
   void add_header(std::string_view name, std::string_view value);
 
   Record record_;
