@@ -1,18 +1,27 @@
 #include "broker/app/lane_pool.hpp"
 
+#include <sys/resource.h>
+
 #include <boost/asio/post.hpp>
 #include <utility>
 
 #include "storage/thread_start.hpp"
 
 namespace weir::broker {
+namespace {
+
+/// The kernel gives each thread its share. At this priority, two get as much as one other background thread.
+constexpr int kPoolNice = 8;
+
+}  // namespace
 
 LanePool::LanePool(const char* name, std::size_t threads, Priority priority, const storage::LogStore& store,
                    boost::asio::any_io_executor core)
     : store_(store), core_(std::move(core)) {
   while (threads_.size() < threads) {
     threads_.emplace_back([this, name, priority] {
-      priority == Priority::low ? storage::begin_background_thread(name) : storage::begin_thread(name);
+      storage::begin_thread(name);
+      if (priority == Priority::low) { static_cast<void>(::setpriority(PRIO_PROCESS, 0, kPoolNice)); }
       context_.run();
     });
   }
