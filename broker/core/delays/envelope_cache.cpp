@@ -17,6 +17,7 @@ constexpr std::size_t kUsualTextBytes = 160;
 constexpr std::uint64_t kNearOffsets = 64;
 /// Keeping so many takes one or two milliseconds.
 constexpr std::uint64_t kEnvelopesPerRead = 4096;
+/// Buckets, which hold one copy on average at most.
 constexpr std::size_t kStaleLooks = 64;
 
 [[nodiscard]] std::size_t copy_bytes(const EventCopy& envelope) {
@@ -117,16 +118,17 @@ void EnvelopeCache::erase(Position position) {
 }
 
 void EnvelopeCache::drop_stale() {
-  auto next = envelopes_.upper_bound(checked_to_);
-  for (std::size_t looks = kStaleLooks; looks > 0 && next != envelopes_.end(); --looks) {
-    checked_to_ = (next++)->first;
-    if (node_.state.schedule().find(checked_to_) == nullptr) { erase(checked_to_); }
+  for (std::size_t looks = kStaleLooks; looks > 0 && !envelopes_.empty(); --looks) {
+    next_bucket_ = (next_bucket_ + 1) % envelopes_.bucket_count();
+    for (auto each = envelopes_.begin(next_bucket_); each != envelopes_.end(next_bucket_);) {
+      const Position position = (each++)->first;
+      if (node_.state.schedule().find(position) == nullptr) { erase(position); }
+    }
   }
-  if (next == envelopes_.end()) { checked_to_ = {}; }
 }
 
 void EnvelopeCache::clear() {
-  envelopes_.clear();
+  envelopes_ = decltype(envelopes_)();  // frees the buckets too
   bytes_ = 0;
 }
 

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <unordered_map>
 
 #include "broker/core/history/read/event_copy.hpp"
 #include "broker/core/history/read/pack_reads.hpp"
@@ -70,9 +71,9 @@ class EnvelopeCache {
   Uses node_;
   const Scope& scope_;
   Selector selector_;
-  std::map<Position, EventCopy> envelopes_;
+  std::unordered_map<Position, EventCopy> envelopes_;
   std::size_t bytes_ = 0;
-  Position checked_to_;  ///< by drop_stale()
+  std::size_t next_bucket_ = 0;  ///< of envelopes_, for drop_stale()
 };
 
 }  // namespace weir::broker
