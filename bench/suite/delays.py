@@ -320,8 +320,8 @@ def add_options(parser: ArgumentParser) -> None:
     add("--lead", type=float, default=200, help="seconds until the first is due; all must be prepared by then")
     add("--drain", type=float, default=40, help="seconds within which the --events then fall due")
     add("--kills", type=int, default=3, help="leaders that are killed during scheduling, and again during delivery")
-    add("--backlog", type=int, default=300_000, help="how many events of the table `backlog` fall due at once")
-    add("--drain-for", type=float, default=4, help="seconds for which their delivery is measured, at most")
+    add("--backlog", type=int, default=1_000_000, help="how many events of the table `backlog` fall due at once")
+    add("--drain-for", type=float, default=10, help="seconds for which their delivery is measured, at most")
     add("--seed", type=int, default=1, help="chooses the order of publishing")
 
 
