@@ -16,6 +16,7 @@
 #include "storage/file.hpp"
 #include "storage/huge_pages.hpp"
 #include "storage/ids/id_filter.hpp"
+#include "storage/ids/id_run_merge.hpp"
 #include "storage/ids/id_sorter.hpp"
 #include "storage/row_format.hpp"
 
@@ -413,30 +414,6 @@ std::expected<std::shared_ptr<const IdRun>, Error> open_id_run(const std::string
   return std::make_shared<const FileRun>(*std::move(file), *head, std::move(rest->fences), std::move(rest->filter));
 }
 
-void IdRun::add_candidates(std::span<const IdKey> keys, std::vector<std::uint32_t>& numbers) const {
-  for (std::uint32_t i = 0; i < keys.size(); ++i) {
-    if (may_contain(keys[i])) { numbers.push_back(i); }
-  }
-}
-
-bool has_damaged(const IdRuns& runs) {
-  return std::ranges::any_of(runs, [](const auto& run) { return run->is_damaged(); });
-}
-
-std::expected<std::vector<KeyedPlace>, Error> find_ids(const IdRuns& runs, const std::vector<IdKey>& keys) {
-  std::vector<KeyedPlace> found;
-  std::vector<IdPlace> places;
-  for (const IdKey key : keys) {
-    places.clear();
-    for (const auto& run : runs) {
-      if (!run->may_contain(key)) { continue; }
-      if (auto looked = run->find(key, places); !looked) { return std::unexpected(std::move(looked.error())); }
-    }
-    for (const IdPlace& place : places) { found.push_back({key, place}); }
-  }
-  return found;
-}
-
 std::expected<void, Error> write_id_run(const std::string& path, raft::Index first, raft::Index last,
                                         const std::vector<KeyedPlace>& ids) {
   auto writer = Writer::begin(path, ids.size());
@@ -453,10 +430,18 @@ std::expected<void, Error> merge_id_runs(const std::string& path, const IdRuns& 
   return merge_id_runs(path, runs.front()->first_index(), runs.back()->last_index(), runs, first_needed);
 }
 
-// Each round takes from all runs what is certain to come next, and sorts it. Choosing the least record each time would
-// be several times slower, because the processor cannot predict which run has it.
 std::expected<void, Error> merge_id_runs(const std::string& path, raft::Index first, raft::Index last,
                                          const IdRuns& runs, raft::Index first_needed) {
+  auto step = begin_merge(path, first, last, runs, first_needed);
+  if (!step) { return std::unexpected(std::move(step.error())); }
+  if (auto merged = (*step)(UINT64_MAX); !merged) { return std::unexpected(std::move(merged.error())); }
+  return {};
+}
+
+// Each round takes from all runs what is certain to come next, and sorts it. Choosing the least record each time would
+// be several times slower, because the processor cannot predict which run has it.
+std::expected<MergeStep, Error> begin_merge(const std::string& path, raft::Index first, raft::Index last,
+                                            const IdRuns& runs, raft::Index first_needed) {
   std::list<Reader> readers;
   std::uint64_t count_max = 0;
   for (const auto& run : runs) {
@@ -465,21 +450,27 @@ std::expected<void, Error> merge_id_runs(const std::string& path, raft::Index fi
   }
   auto writer = Writer::begin(path, count_max);
   if (!writer) { return std::unexpected(std::move(writer.error())); }
-  IdSorter sorter;
-  std::vector<Record> taken;
-  for (bool has_more = true; has_more;) {
-    std::optional<Record> limit;
-    for (Reader& reader : readers) {
-      if (auto filled = reader.fill(); !filled) { return filled; }
-      if (const auto bound = reader.bound(); bound && (!limit || *bound < *limit)) { limit = bound; }
+  return [readers = std::move(readers), writer = *std::move(writer), first, last,
+          first_needed](std::uint64_t ids) mutable -> std::expected<bool, Error> {
+    IdSorter sorter;
+    std::vector<Record> taken;
+    for (bool has_more = true; has_more;) {
+      if (ids == 0) { return false; }
+      std::optional<Record> limit;
+      for (Reader& reader : readers) {
+        if (auto filled = reader.fill(); !filled) { return std::unexpected(std::move(filled.error())); }
+        if (const auto bound = reader.bound(); bound && (!limit || *bound < *limit)) { limit = bound; }
+      }
+      has_more = limit.has_value();
+      taken.clear();
+      for (Reader& reader : readers) { reader.take(limit, taken); }
+      ids -= std::min<std::uint64_t>(ids, taken.size());
+      std::erase_if(taken, [first_needed](const Record& record) { return record.log_index < first_needed.value; });
+      if (auto added = writer.add(sorter.sorted(taken)); !added) { return std::unexpected(std::move(added.error())); }
     }
-    has_more = limit.has_value();
-    taken.clear();
-    for (Reader& reader : readers) { reader.take(limit, taken); }
-    std::erase_if(taken, [first_needed](const Record& record) { return record.log_index < first_needed.value; });
-    if (auto added = writer->add(sorter.sorted(taken)); !added) { return added; }
-  }
-  return writer->finish(first, last);
+    if (auto ended = writer.finish(first, last); !ended) { return std::unexpected(std::move(ended.error())); }
+    return true;
+  };
 }
 
 }  // namespace weir::storage

@@ -65,6 +65,14 @@ std::expected<std::vector<Range>, Error> ranges_in(const std::string& generation
   return ranges;
 }
 
+/// Removes the files whose names begin like this.
+void remove_begun(const std::string& generation, const std::string& begun) {
+  std::error_code code;
+  for (fs::directory_iterator it(generation, code), end; !code && it != end; it.increment(code)) {
+    if (it->path().filename().string().starts_with(begun)) { static_cast<void>(unlink(it->path().c_str())); }
+  }
+}
+
 /// Runs of about the same size have the same number.
 unsigned size_class(std::uint64_t size) {
   unsigned number = 0;
@@ -97,7 +105,7 @@ std::expected<std::shared_ptr<IdRunFiles>, Error> IdRunFiles::find(const std::st
                                                                    raft::Index first_needed, raft::Index last_covered,
                                                                    std::string_view chain) {
   auto files = std::make_shared<IdRunFiles>(generation, chain);
-  static_cast<void>(unlink(files->begun_.c_str()));
+  remove_begun(generation, fs::path(files->begun_).filename().string());
   const auto ranges = ranges_in(generation, chain);
   if (!ranges) { return std::unexpected(ranges.error()); }
   bool is_chain = true;
@@ -138,9 +146,10 @@ void IdRunFiles::publish(IdRuns runs) {
   runs_.swap(runs);
 }
 
-std::expected<std::shared_ptr<const IdRun>, Error> IdRunFiles::put_in_place(raft::Index first, raft::Index last) {
+std::expected<std::shared_ptr<const IdRun>, Error> IdRunFiles::put_in_place(const std::string& written,
+                                                                            raft::Index first, raft::Index last) {
   const std::string path = path_of(first, last);
-  if (std::rename(begun_.c_str(), path.c_str()) != 0) { return failure_errno(path, "put in place"); }
+  if (std::rename(written.c_str(), path.c_str()) != 0) { return failure_errno(path, "put in place"); }
   const auto synced = sync_folder(generation_);
   auto run = synced ? open_id_run(path) : std::unexpected(synced.error());
   // Its ids go into another run, which may have another name.
@@ -185,9 +194,10 @@ std::expected<void, Error> IdRunFiles::add_merged(raft::Index last, const IdRuns
 std::expected<void, Error> IdRunFiles::append(raft::Index last, std::expected<void, Error> written) {
   if (!written) {
     static_cast<void>(unlink(begun_.c_str()));
+    merges_.clear();  // their files may be in the way
     return written;
   }
-  auto run = put_in_place(covered().next(), last);
+  auto run = put_in_place(begun_, covered().next(), last);
   if (!run) { return std::unexpected(std::move(run.error())); }
   IdRuns more = runs();
   more.push_back(*std::move(run));
@@ -195,30 +205,61 @@ std::expected<void, Error> IdRunFiles::append(raft::Index last, std::expected<vo
   return {};
 }
 
+IdRunFiles::Merge::~Merge() {
+  static_cast<void>(unlink(path.c_str()));
+}
+
 void IdRunFiles::merge(raft::Index first_needed) {
-  for (;;) {
-    IdRuns all = runs();
-    const auto begin = first_to_merge(all);
-    if (begin == all.cend()) { return; }
-    const IdRuns parts(begin, all.cend());
-    auto merged = merge_id_runs(begun_, parts, first_needed);
-    if (!merged) {
-      static_cast<void>(unlink(begun_.c_str()));
-      return;
-    }
-    auto run = put_in_place(parts.front()->first_index(), parts.back()->last_index());
-    if (!run) { return; }
-    WEIR_CHECK(
-        (*run)->first_index() == parts.front()->first_index() && (*run)->last_index() == parts.back()->last_index(),
-        (*run)->first_index(), (*run)->last_index());
-    all.erase(begin, all.cend());
-    all.push_back(*std::move(run));
-    publish(std::move(all));
-    // Look-ups that are under way have these files open.
-    for (const auto& part : parts) {
-      static_cast<void>(unlink(path_of(part->first_index(), part->last_index()).c_str()));
-    }
+  const IdRuns all = runs();
+  if (all.empty()) { return; }
+  const std::uint64_t ids = std::max(merge_step_ids_, std::uint64_t{kFanIn} * all.back()->size());
+  for (auto each = merges_.begin(); each != merges_.end();) {
+    each = go_on(*each, ids, first_needed) == Merging::goes_on ? std::next(each) : merges_.erase(each);
   }
+  while (Merge* const next = next_merge()) {
+    const Merging merging = go_on(*next, ids, first_needed);
+    if (merging != Merging::goes_on) { merges_.pop_back(); }
+    if (merging == Merging::failed) { return; }
+  }
+}
+
+IdRunFiles::Merge* IdRunFiles::next_merge() {
+  IdRuns parts = runs();
+  if (!merges_.empty()) {
+    const raft::Index taken = merges_.back().parts.back()->last_index();
+    std::erase_if(parts, [taken](const auto& run) { return run->last_index() <= taken; });
+  }
+  parts.erase(parts.cbegin(), first_to_merge(parts));
+  if (parts.empty()) { return nullptr; }
+  std::string path = begun_ + "-" + digits_of(parts.front()->first_index());
+  return &merges_.emplace_back(std::move(parts), std::move(path));
+}
+
+IdRunFiles::Merging IdRunFiles::go_on(Merge& merge, std::uint64_t ids, raft::Index first_needed) {
+  const raft::Index first = merge.parts.front()->first_index();
+  const raft::Index last = merge.parts.back()->last_index();
+  if (!merge.step) {
+    auto begun = begin_merge(merge.path, first, last, merge.parts, first_needed);
+    if (!begun) { return Merging::failed; }
+    merge.step = *std::move(begun);
+  }
+  const auto is_complete = merge.step(ids);
+  if (!is_complete || !*is_complete) { return is_complete ? Merging::goes_on : Merging::failed; }
+  auto run = put_in_place(merge.path, first, last);
+  if (!run) { return Merging::failed; }
+  WEIR_CHECK((*run)->first_index() == first && (*run)->last_index() == last, (*run)->first_index(),
+             (*run)->last_index());
+  IdRuns all = runs();
+  const auto parts = std::ranges::search(all, merge.parts);
+  WEIR_CHECK(!parts.empty(), first, last);
+  parts.front() = *std::move(run);
+  all.erase(std::next(parts.begin()), parts.end());
+  publish(std::move(all));
+  // Look-ups that are under way have these files open.
+  for (const auto& part : merge.parts) {
+    static_cast<void>(unlink(path_of(part->first_index(), part->last_index()).c_str()));
+  }
+  return Merging::complete;
 }
 
 void IdRunFiles::forget_before(raft::Index index) {
@@ -249,6 +290,7 @@ std::expected<void, Error> IdRunFiles::clear() {
 void IdRunFiles::keep(IdRuns kept) {
   const IdRuns all = runs();
   if (kept.size() == all.size()) { return; }
+  merges_.remove_if([&kept](const Merge& merge) { return std::ranges::search(kept, merge.parts).empty(); });
   publish(kept);
   for (const auto& run : all) {
     if (std::ranges::find(kept, run) == kept.end()) {

@@ -6,7 +6,9 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <expected>
+#include <list>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -15,6 +17,7 @@
 #include <vector>
 
 #include "storage/ids/id_run.hpp"
+#include "storage/ids/id_run_merge.hpp"
 
 namespace weir::storage {
 
@@ -54,6 +57,9 @@ class IdRunFiles {
   /// Merges runs as kFanIn says, without ids of entries before `first_needed`. If this fails, there are more runs until
   /// the next time. Call it after the last of several add() calls, so that the new runs are merged at once.
   void merge(raft::Index first_needed);
+  /// From now on, a call of merge() takes each merge only so many ids further, or kFanIn times those of the newest run.
+  /// A large one then goes on with the next calls, and is complete before its like is due.
+  void pace_merges(std::uint64_t ids) { merge_step_ids_ = ids; }
   /// Removes runs whose entries all lie before `index`.
   void forget_before(raft::Index index);
   /// The same, unless take_ids() is running.
@@ -66,11 +72,29 @@ class IdRunFiles {
   [[nodiscard]] std::expected<void, Error> clear();
 
  private:
+  /// A merge that has begun. Unless it is completed, its file goes with it.
+  struct Merge {
+    Merge(IdRuns merged, std::string written) : parts(std::move(merged)), path(std::move(written)) {}
+    Merge(const Merge&) = delete;
+    Merge& operator=(const Merge&) = delete;
+    ~Merge();
+
+    const IdRuns parts;
+    const std::string path;
+    MergeStep step;
+  };
+  enum class Merging : std::uint8_t { goes_on = 1, complete = 2, failed = 3 };
+
   [[nodiscard]] std::string path_of(raft::Index first, raft::Index last) const;
-  /// Gives the file written as `begun_` its final name.
-  [[nodiscard]] std::expected<std::shared_ptr<const IdRun>, Error> put_in_place(raft::Index first, raft::Index last);
+  /// Gives a file that was written its final name.
+  [[nodiscard]] std::expected<std::shared_ptr<const IdRun>, Error> put_in_place(const std::string& written,
+                                                                                raft::Index first, raft::Index last);
   /// Makes the file `begun_` the next run if it was `written`, and removes it otherwise.
   [[nodiscard]] std::expected<void, Error> append(raft::Index last, std::expected<void, Error> written);
+  /// Null if none is due among the runs behind those that are being merged.
+  [[nodiscard]] Merge* next_merge();
+  /// A merge that is complete replaces its parts.
+  [[nodiscard]] Merging go_on(Merge& merge, std::uint64_t ids, raft::Index first_needed);
   void publish(IdRuns runs);
   /// Removes all other runs.
   void keep(IdRuns kept);
@@ -81,6 +105,8 @@ class IdRunFiles {
   std::mutex taking_mutex_;   // held by take_ids()
   mutable std::mutex mutex_;  // protects runs_ (docs/design/ids.md#ids-on-disk)
   IdRuns runs_;
+  std::uint64_t merge_step_ids_ = UINT64_MAX;
+  std::list<Merge> merges_;  ///< that go on, in the order of the log
 };
 
 }  // namespace weir::storage

@@ -260,6 +260,8 @@ std::expected<IdRuns, Error> PackFiles::index(std::span<const IndexedPack> packs
                                               OldKeys old_keys) {
   const auto folder = generation();
   if (!folder) { return replaced_by_snapshot(); }
+  // No pack is written meanwhile, and a merge of all keys may take minutes. But a full disk cannot spare its file.
+  if (const auto files = segment_files_.lock()) { runs_->pace_merges(files->space(0) == DiskSpace::enough); }
   auto updated = with_reserve(segment_files_, [&](SegmentFiles::ReserveUse* use) {
     const auto next_keys = [&](const PackFilePtr& file, std::vector<KeyedPlace>& keys) -> std::expected<void, Error> {
       if (!generation()) { return replaced_by_snapshot(); }

@@ -44,6 +44,12 @@ PackRuns::PackRuns(const std::string& generation, std::shared_ptr<IdRunFiles> du
       drafts_(generation, kDraftChain),
       in_use_(durable_.get()) {}
 
+void PackRuns::pace_merges(bool are_paced) {
+  for (IdRunFiles* const chain : {durable_.get(), &interim_}) {
+    chain->pace_merges(are_paced ? keys_in_memory_ : UINT64_MAX);
+  }
+}
+
 std::expected<void, Error> PackRuns::update(std::span<const IndexedPack> packs, const KeysOf& keys_of,
                                             OldKeys old_keys) {
   const IdRuns current = runs();

@@ -33,6 +33,8 @@ class PackRuns {
   /// See PackStore::index.
   [[nodiscard]] std::expected<void, Error> update(std::span<const IndexedPack> packs, const KeysOf& keys_of,
                                                   OldKeys old_keys);
+  /// Whether update() may leave the rest of a large merge to its next calls.
+  void pace_merges(bool are_paced);
   /// See PackStore::forget_runs_behind.
   void forget_behind(raft::Index index);
 
