@@ -406,7 +406,14 @@ class ThreeNodes(unittest.TestCase):
         for broker in self.cluster:
             broker.kill()
         self.cluster.start_all()
-        producer.client = self.connect(self.cluster.follower())
+        follower = self.cluster.follower()
+
+        def serves():
+            """Until the new leader has committed an entry, a node may close connections."""
+            return follower.client.request("GET", "/v1/events/killed?limit=1&consistency=linear").status == 200
+
+        wait_until(serves, 30, "the follower has caught up")
+        producer.client = self.connect(follower)
         producer.check_after_six(self)
         self.assertGreater(Producer(producer.client, "killed").id, last_id)
 
