@@ -399,6 +399,8 @@ TEST(Node, Fault024AnAdmittedNodeStartsFromTheFirstConfigAndIsNoVoterInItsOwnEye
   wiped.network.sent.clear();
   wiped.tick(200);
   EXPECT_THAT(wiped.network.take<raft::Message>(), IsEmpty()) << "it asks for no votes";
+  wiped.tick(200);
+  EXPECT_FALSE(wiped.network.take<wire::FirstConfig>().empty()) << "n2 may have missed that it was admitted";
 }
 
 // A restored log begins with the CONFIG of the old cluster (docs/design/snapshots.md#restore-and-recover).

@@ -81,10 +81,11 @@ void Formation::founded(const wire::ConfigEntry& config, const std::string& clus
 }
 
 /// Tells peers that met this node while it was empty that it now belongs to the cluster. Otherwise they would not treat
-/// its messages as those of a member, not even if it leads them by a CONFIG that they do not have yet.
+/// its messages as those of a member, not even if it leads them by a CONFIG that they do not have yet. Those that
+/// respond to it know that already.
 void Formation::tell_founded() {
   for (const auto& [node, peer] : roster_.connected()) {
-    if (!peer.cluster_id.empty()) {
+    if (!peer.cluster_id.empty() && !(replica_.has_begun() && roster_.is_heard(node))) {
       static_cast<void>(network_.send(
           node, wire::FirstConfig{.config = wire::encode(members_.founding()), .admission = admission_data_}));
     }
@@ -160,6 +161,8 @@ void Formation::help_again() {
   for (const auto& [node, peer] : roster_.connected()) {
     if (to_be_founded_.contains(node)) { help(peer); }
   }
+  // The news of its own admission may have been lost. A founder needs none: the first CONFIG names it.
+  if (!admission_data_.empty()) { tell_founded(); }
 }
 
 }  // namespace weir::broker
