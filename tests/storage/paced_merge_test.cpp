@@ -64,13 +64,13 @@ class PacedMerge : public testing::Test {
 TEST_F(PacedMerge, TakesAStepWithEachRunWhileLaterRunsAreMergedBehindIt) {
   std::uint64_t steps = 1;
   for (; files_->runs().front()->last_index() == raft::Index{1}; ++steps) {
-    ASSERT_LE(steps, 3 * kMany / kStepIds);
+    ASSERT_LE(steps, std::uint64_t{3} * kMany / kStepIds);
     ASSERT_EQ(unfinished(), 1U);
     ASSERT_LT(files_->runs().size(), 2U * IdRunFiles::kFanIn);
     expect_ids(101);
     add(10);
   }
-  EXPECT_GT(steps, 2 * kMany / kStepIds);
+  EXPECT_GT(steps, std::uint64_t{2} * kMany / kStepIds);
   EXPECT_EQ(files_->runs().front()->last_index(), raft::Index{4});
   expect_ids(1);
 }
