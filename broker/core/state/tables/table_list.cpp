@@ -213,25 +213,12 @@ constexpr Section kLossDatesSection{
 
 // --- the list
 
-/// In the order of the saved state. A new table comes last, with a new version, and a tag that neither another table
-/// nor an outcome has (digest.cpp).
 constexpr std::array kSections{
-    kTopicsSection,
-    table<&Tables::groups>(3, 6),
-    kForeverIdsSection,
-    kLevelsSection,
-    table<&Tables::tokens>(kVersionWithTokens, 9),
-    kDeliveriesSection,
-    table<&Tables::leased_ids>(kVersionWithDeliveries, 10),
-    table<&Tables::senders>(kVersionWithDeliveries, 11),
-    kScheduleSection,
-    table<&Tables::kafka>(kVersionWithPacks, 15),
-    kPackedClaimsSection,
-    kPacksSection,
-    kBuiltSection,
-    kRulesSection,
-    kUploadBoundSection,
-    kLossDatesSection,
+#define WEIR_TABLE(Class, member, section) section,
+#define WEIR_SECTION(section) section,
+#include "broker/core/state/tables/tables.inc"
+#undef WEIR_SECTION
+#undef WEIR_TABLE
 };
 
 constexpr auto kSectionsByTag = [] {

@@ -1,4 +1,4 @@
-// Saves, restores and digests all tables, by the one list of them in table_list.cpp. state_image.hpp specifies the
+// Saves, restores and digests all tables, by the one list of them in tables.inc. state_image.hpp specifies the
 // bytes. Runs on the core strand.
 #pragma once
 

@@ -1,4 +1,4 @@
-// The replicated tables. Members that have applied the same entries have the same. Each has a row in table_list.cpp.
+// The replicated tables. Members that have applied the same entries have the same. tables.inc lists them.
 // Runs on the core strand.
 #pragma once
 
@@ -17,17 +17,11 @@
 namespace weir::broker {
 
 struct Tables {
-  Topics topics;
-  Groups groups;
-  KnownIds ids;
-  LevelRaises levels;
-  Tokens tokens;
-  LeasedIds leased_ids;
-  Senders senders;
-  Schedule schedule;
-  KafkaState kafka;
-  PackTable packs;
-  UploadBound upload_bound;
+#define WEIR_TABLE(Class, member, section) Class member;
+#define WEIR_SECTION(section)
+#include "broker/core/state/tables/tables.inc"
+#undef WEIR_SECTION
+#undef WEIR_TABLE
 };
 
 }  // namespace weir::broker
