@@ -45,6 +45,7 @@ enum class Level : std::uint16_t {
   upload_bound = 6,     ///< PackAction::archive
   producer_resume = 6,  ///< a Kafka producer that may have been forgotten continues with any sequence number
   large_batches = 6,    ///< a record batch has up to kRecordBatchEventsMax events
+  key_deletes = 6,      ///< the table KeyDeletes
   copied_ids = 6,       ///< fetches mark ids with `weir-copy`; the setting `copied_ids`
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/core/state/query/lost_deletes.hpp"
 #include "broker/core/tasks/lane.hpp"
 
 namespace weir::broker {
@@ -36,9 +37,10 @@ struct KeyReads::Search {
   ReadState next = scan_after(start.last_position);
 
   /// True: the search is over.
-  [[nodiscard]] bool take(const ReadBatch& batch) {
+  [[nodiscard]] bool take(const ReadBatch& batch, const Tables& tables) {
     for (const ReadEvent& event : batch.events) {
       if (missing.count == 0 || event.entry->key(event.ordinal) != missing.key) { continue; }
+      if (!missing.wants_tombstone && may_have_lost_delete(tables, event)) { return true; }
       start.state.after = event.position.prev();
       --missing.count;
     }
@@ -71,6 +73,11 @@ void KeyReads::start(Selector selector, FromKey from, ReadStart start, LogReader
                }
                const auto latest =
                    table ? (*table)->latest(*asked->selector.single_topic(), asked->missing.key) : std::nullopt;
+               if (latest && state_.tables().key_deletes.find(*asked->selector.single_topic()) != nullptr) {
+                 // Only the event says which partition it is in.
+                 asked->next.after = *latest;
+                 return search(std::move(asked));
+               }
                if (latest) { asked->start.state.after = latest->prev(); }
                const bool is_known = latest || (table && !asked->missing.wants_tombstone);
                is_known ? asked->done(std::move(asked->start)) : search(std::move(asked));
@@ -83,7 +90,7 @@ void KeyReads::search(std::unique_ptr<Search> search) {
                      search = std::move(search)](const std::expected<ReadBatch, ReadError>& batch) mutable {
     if (token.is_cancelled() || !batch) {
       search->done(std::unexpected(batch ? StartError::unreadable : start_error_of(batch.error())));
-    } else if (search->take(*batch)) {
+    } else if (search->take(*batch, state_.tables())) {
       search->done(std::move(search->start));
     } else {
       turns_.later(scope_.guard([this, search = std::move(search)]() mutable { this->search(std::move(search)); }));
@@ -102,17 +109,21 @@ void KeyReads::read_state(const Selector& selector, ReadState from, ReadLimits l
                  return;
                }
                from.after = (*table)->next(from.after, as_of).value_or(as_of.next()).prev();
-               reader_.read(
-                   selector, from, limits,
-                   [table = *table, as_of, done = std::move(done)](std::expected<ReadBatch, ReadError> batch) mutable {
-                     if (batch) {
-                       std::erase_if(batch->events, [&](const ReadEvent& event) {
-                         return event.position <= as_of && !table->has(event.position, as_of);
-                       });
-                       batch->complete_at = std::max(batch->complete_at, table->complete_at(as_of));
-                     }
-                     done(std::move(batch));
-                   });
+               const bool spans_partitions = !selector.patterns.front().is_partition();
+               // A batch never comes once the node is gone.
+               reader_.read(selector, from, limits,
+                            [this, spans_partitions, table = *table, as_of,
+                             done = std::move(done)](std::expected<ReadBatch, ReadError> batch) mutable {
+                              if (batch) {
+                                std::erase_if(batch->events, [&](const ReadEvent& event) {
+                                  return event.position <= as_of &&
+                                         (!table->has(event.position, as_of) ||
+                                          (spans_partitions && may_have_lost_delete(state_.tables(), event)));
+                                });
+                                batch->complete_at = std::max(batch->complete_at, table->complete_at(as_of));
+                              }
+                              done(std::move(batch));
+                            });
              });
 }
 

@@ -16,7 +16,7 @@ namespace weir::broker {
 namespace {
 
 /// These tell outcomes apart in what is hashed. They are not on disk, but must never change, because members of
-/// different versions compare the results. The tags of tables (table_list.cpp) have the numbers between.
+/// different versions compare the results. The tags of tables (tables.inc) have the numbers between.
 constexpr std::uint64_t kPublished = 1;
 constexpr std::uint64_t kClaimed = 2;
 constexpr std::uint64_t kRefused = 3;

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "broker/core/state/query/lost_deletes.hpp"
 #include "broker/core/state/query/partitioning.hpp"
 #include "broker/core/state/query/same_content.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
@@ -341,9 +342,17 @@ void PublishPass::store_event(std::uint32_t ordinal) {
   part.bytes += static_cast<std::uint32_t>(events_.body_size(ordinal));
   part.last = stored_++;
   if (is_envelope(ordinal)) { return schedule_event(ordinal); }
+  if (current_.may_be_partitioned && events_.body_size(ordinal) == 0) { note_delete(ordinal); }
   if (!part.remembers_ids || events_.id(ordinal).empty()) { return; }
   ids_.add(hashes_[ordinal], {.log_index = entry_->index, .ordinal = ordinal});
   if (part.remembers_forever) { remember_forever(ordinal); }
+}
+
+void PublishPass::note_delete(std::uint32_t ordinal) {
+  if (state_.level() < wire::Level::key_deletes) { return; }
+  if (auto deletes = deletes_after(tables_, events_.event(ordinal), results_[ordinal].position)) {
+    tables_.key_deletes.put(std::string(values::whole_topic(topic_of(ordinal))), *std::move(deletes));
+  }
 }
 
 void PublishPass::remember_forever(std::uint32_t ordinal) {

@@ -128,6 +128,8 @@ class PublishPass {
   [[nodiscard]] EventId id_of(std::uint32_t ordinal) const;
   [[nodiscard]] Offset next_offset(std::string_view topic) const;
   void store_event(std::uint32_t ordinal);
+  /// For an event without a body that was just stored.
+  void note_delete(std::uint32_t ordinal);
   /// Gives the id of an event that was just stored a row that outlives it.
   void remember_forever(std::uint32_t ordinal);
   void skip_request();

@@ -151,6 +151,7 @@ wire::Outcome StateMachine::change(const wire::TopicChange& asked) {
     if (changed->what == wire::TopicWhat::removed) {
       tables_.leased_ids.forget(asked.topic);
       tables_.kafka.notes.forget(asked.topic);
+      tables_.key_deletes.erase(asked.topic);
       if (level() >= wire::Level::kafka_commits) { tables_.kafka.groups.forget_topic(asked.topic); }
       tables_.schedule.cancel(topic, last_position());
       for (const auto& [name, group] : tables_.groups.all()) {

@@ -81,6 +81,8 @@
 //     behind the UploadBound, count of groups with a dated `gap told` u32, then so many {size u16, name; index u64}
 //     in each topic, behind those dates, u8: 1 copied ids are ignored, 2 they are kept, 32 that comes from defaults
 //     in the defaults of a pattern, four times that setting is added to `compact`
+//     at the end, count of topics with KeyDeletes u32, then so many {size u16, name; count u32, then so many
+//        {partitions u16; the last delete u64, and the last without compaction u64 (positions)}}
 //
 // A reader refuses later versions and left-over bytes.
 #pragma once

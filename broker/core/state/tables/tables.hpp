@@ -10,6 +10,7 @@
 #include "broker/core/state/tables/pack_table.hpp"
 #include "broker/core/state/tables/schedule/schedule.hpp"
 #include "broker/core/state/tables/tokens.hpp"
+#include "broker/core/state/tables/topics/key_deletes.hpp"
 #include "broker/core/state/tables/topics/senders.hpp"
 #include "broker/core/state/tables/topics/topics.hpp"
 #include "broker/core/state/tables/upload_bound.hpp"

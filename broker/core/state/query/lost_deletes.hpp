@@ -1,0 +1,20 @@
+// Which values may have been deleted by a tombstone that retention has removed from another partition
+// (docs/design/keys.md#retention). Runs on the core strand. Deterministic.
+#pragma once
+
+#include <optional>
+
+#include "broker/core/ports/reading.hpp"
+#include "broker/core/state/tables/tables.hpp"
+#include "wire/event.hpp"
+
+namespace weir::broker {
+
+/// The row of the event's topic once the event is stored. Empty unless it deletes a key from several partitions.
+[[nodiscard]] std::optional<TopicDeletes> deletes_after(const Tables& tables, const wire::EventView& event,
+                                                        Position position);
+
+/// Such an event is no part of its topic's state.
+[[nodiscard]] bool may_have_lost_delete(const Tables& tables, const ReadEvent& event);
+
+}  // namespace weir::broker
