@@ -45,9 +45,10 @@ struct Pager {
                                            Direction direction) {
     ReadState state;
     state.after = from;
+    state.direction = direction;
     state.known_losses = direction == Direction::forward ? wire::kAllLosses : wire::KnownLosses{};
     std::optional<std::expected<ReadBatch, ReadError>> batch;
-    reader.read(selector, state, limits, [&batch](auto result) { batch = std::move(result); }, direction);
+    reader.read(selector, state, limits, [&batch](auto result) { batch = std::move(result); });
     for (int turn = 0; turn < 1'000'000 && !batch; ++turn) {
       between_turns();
       one.settle();

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/core/names/topic.hpp"
+#include "broker/core/ports/direction.hpp"
 #include "raft/types.hpp"
 #include "wire/entry.hpp"
 #include "wire/known_losses.hpp"
@@ -83,6 +84,7 @@ struct ReadState {
   std::uint64_t time_floor_ms = 0;
   wire::KnownLosses known_losses = {};
   Baseline baseline = {};
+  Direction direction = Direction::forward;  ///< backward, it continues with what matches up to `after`
 
   /// A loss up to here is no gap. Events that are gone are no part of a state.
   [[nodiscard]] Position needs_after() const { return baseline.is_state ? std::max(after, baseline.position) : after; }

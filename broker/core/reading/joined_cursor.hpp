@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <utility>
 
-#include "broker/core/history/read/direction.hpp"
+#include "broker/core/ports/direction.hpp"
 #include "broker/core/reading/event_cursor.hpp"
 
 namespace weir::broker {

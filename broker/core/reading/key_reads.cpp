@@ -34,7 +34,7 @@ struct KeyReads::Search {
   FromKey missing;  ///< its count falls with each event that is found
   ReadStart start;  ///< before the oldest event that was found so far
   LogReader::StartDone done;
-  ReadState next = scan_after(start.last_position);
+  ReadState next = {.after = start.last_position, .direction = Direction::backward};
 
   /// True: the search is over.
   [[nodiscard]] bool take(const ReadBatch& batch, const Tables& tables) {
@@ -96,7 +96,7 @@ void KeyReads::search(std::unique_ptr<Search> search) {
       turns_.later(scope_.guard([this, search = std::move(search)]() mutable { this->search(std::move(search)); }));
     }
   };
-  reader_.read(held.selector, held.next, kSearchLimits, std::move(take_batch), Direction::backward);
+  reader_.read(held.selector, held.next, kSearchLimits, std::move(take_batch));
 }
 
 void KeyReads::read_state(const Selector& selector, ReadState from, ReadLimits limits, LogReader::BatchDone done) {

@@ -19,12 +19,12 @@ constexpr std::size_t kLooksToWait = 1024;
 }  // namespace
 
 struct LogReader::PageRead {
-  PageRead(LogReader& reader, const Selector& selector, ReadState from, ReadLimits limits, Direction direction)
-      : page(reader.state_, selector, from, limits, direction),
+  PageRead(LogReader& reader, const Selector& selector, ReadState from, ReadLimits limits)
+      : page(reader.state_, selector, from, limits),
         gaps(reader.state_, page.selector()),
         packs(reader.state_, reader.packs_, reader.pace_, page),
         log(reader.state_, reader.entries_, page),
-        history(packs, log, direction) {}
+        history(packs, log, from.direction) {}
 
   ReadPage page;
   GapSearch gaps;
@@ -66,8 +66,8 @@ bool LogReader::has_events(const Selector& selector, Position after) const {
          RowSearch(state_, selector).next(after, looks) != RowSearch::Found::nothing;
 }
 
-void LogReader::read(const Selector& selector, ReadState from, ReadLimits limits, BatchDone done, Direction direction) {
-  auto read = std::make_shared<PageRead>(*this, selector, from, limits, direction);
+void LogReader::read(const Selector& selector, ReadState from, ReadLimits limits, BatchDone done) {
+  auto read = std::make_shared<PageRead>(*this, selector, from, limits);
   read->done = std::move(done);
   begin_turn(std::move(read));
 }

@@ -10,7 +10,6 @@
 #include <string>
 #include <vector>
 
-#include "broker/core/history/read/direction.hpp"
 #include "broker/core/history/read/pack_reads.hpp"
 #include "broker/core/history/shelf/local_state.hpp"
 #include "broker/core/ports/ports.hpp"
@@ -36,8 +35,7 @@ class LogReader {
   /// A batch may end below its limits. It is empty only at a gap or at the end.
   /// Backward, it has the retained events up to `from.after`, newest first, and never a gap. Its `next` is then where
   /// the older ones continue, and `up_to_date` says that there are none.
-  void read(const Selector& selector, ReadState from, ReadLimits limits, BatchDone done,
-            Direction direction = Direction::forward);
+  void read(const Selector& selector, ReadState from, ReadLimits limits, BatchDone done);
   /// True if a matching event after this position is applied or was removed. Also true if so much follows the position
   /// that only a read can tell.
   [[nodiscard]] bool has_events(const Selector& selector, Position after) const;

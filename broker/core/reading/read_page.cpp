@@ -14,8 +14,8 @@ namespace {
 
 }  // namespace
 
-ReadPage::ReadPage(const LocalState& state, Selector selector, ReadState from, ReadLimits limits, Direction direction)
-    : state_(state), selector_(std::move(selector)), limits_(limits), direction_(direction) {
+ReadPage::ReadPage(const LocalState& state, Selector selector, ReadState from, ReadLimits limits)
+    : state_(state), selector_(std::move(selector)), limits_(limits) {
   batch_.next = from;
   skip_to(is_forward() ? Position{} : state.last_position());
 }

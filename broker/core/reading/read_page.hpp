@@ -6,20 +6,20 @@
 #include <cstddef>
 #include <utility>
 
-#include "broker/core/history/read/direction.hpp"
 #include "broker/core/history/shelf/local_state.hpp"
+#include "broker/core/ports/direction.hpp"
 #include "broker/core/ports/reading.hpp"
 
 namespace weir::broker {
 
 class ReadPage {
  public:
-  ReadPage(const LocalState& state, Selector selector, ReadState from, ReadLimits limits, Direction direction);
+  ReadPage(const LocalState& state, Selector selector, ReadState from, ReadLimits limits);
 
   [[nodiscard]] const Selector& selector() const { return selector_; }
   [[nodiscard]] const ReadLimits& limits() const { return limits_; }
-  [[nodiscard]] Direction direction() const { return direction_; }
-  [[nodiscard]] bool is_forward() const { return direction_ == Direction::forward; }
+  [[nodiscard]] Direction direction() const { return next().direction; }
+  [[nodiscard]] bool is_forward() const { return direction() == Direction::forward; }
   /// Where the next read would continue.
   [[nodiscard]] const ReadState& next() const { return batch_.next; }
 
@@ -66,7 +66,6 @@ class ReadPage {
   const LocalState& state_;
   Selector selector_;
   ReadLimits limits_;
-  Direction direction_;
   ReadBatch batch_;
   std::size_t bytes_ = 0;  ///< of the bodies
 };

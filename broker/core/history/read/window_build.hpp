@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "broker/core/history/read/direction.hpp"
 #include "broker/core/history/read/window_entry.hpp"
 #include "broker/core/history/shelf/open_pack.hpp"
+#include "broker/core/ports/direction.hpp"
 
 namespace weir::broker {
 
