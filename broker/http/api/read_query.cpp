@@ -20,6 +20,7 @@ constexpr std::string_view kFromForms =
     "after:<cursor> or group:<name>, not ";
 
 constexpr std::string_view kFullCursors = "full-cursors";
+constexpr std::string_view kBefore = "before:";
 
 /// Parses a time, or a duration, which means that long ago.
 std::optional<std::uint64_t> parse_moment(std::string_view text, std::uint64_t now_ms) {
@@ -92,7 +93,45 @@ std::string_view last_event_id_of(const Request& request, const Query& query) {
   return {};
 }
 
+Taken take_order(ReadQuery& plan, const Query& query) {
+  const std::string_view given = query.get("order").value_or("asc");
+  const std::string order = values::word(given);
+  if (order == "asc") { return {}; }
+  if (order != "desc") { return refuse("order must be asc or desc, not " + values::quoted(given)); }
+  // With min_position, `wait` is the time that a node has to reach it.
+  if (plan.mode == Mode::stream || (plan.mode == Mode::long_poll && !query.get("min_position"))) {
+    return refuse("order=desc returns one page of stored events; it cannot be streamed or wait for new ones");
+  }
+  plan.mode = Mode::pull;
+  plan.direction = Direction::backward;
+  return {};
+}
+
+Taken take_backward_range(ReadQuery& plan, const Query& query, std::uint64_t now_ms) {
+  if (query.get("until")) { return refuse("order=desc takes no until: it begins at from, and ends at limit"); }
+  plan.from = FromLatest{};
+  const std::string_view given = query.get("from").value_or("latest");
+  if (const std::string_view text = values::bare(given); text.starts_with(kBefore)) {
+    const auto cursor = parse_cursor(text.substr(kBefore.size()));
+    if (!cursor) { return refuse("the text after 'before:' is not a valid cursor"); }
+    plan.until = UntilCursor{.epoch = cursor->epoch, .position = std::max(cursor->position, Position{1}).prev()};
+    return {};
+  }
+  const From from = parse_from(given, now_ms).value_or(FromEarliest{});
+  if (const auto* at = std::get_if<FromOffset>(&from)) {
+    plan.until = at->offset;
+  } else if (const auto* time = std::get_if<FromTime>(&from)) {
+    plan.until = UntilTime{time->time_ms};
+  } else if (!std::holds_alternative<FromLatest>(from)) {
+    return refuse("with order=desc, from must be latest, before:<cursor>, an offset or a time, not " +
+                  values::quoted_time(given));
+  }
+  auto checked = check_range(plan.from, plan.until, *plan.selector);
+  return checked ? Taken{} : refuse(std::move(checked.error()));
+}
+
 Taken take_range(ReadQuery& plan, const Request& request, const Query& query, std::uint64_t now_ms) {
+  if (plan.is_backward()) { return take_backward_range(plan, query, now_ms); }
   plan.from = plan.mode == Mode::stream ? From(FromLatest{}) : From(FromEarliest{});
   // Last-Event-ID overrides `from`, because an EventSource always repeats its original URL.
   const std::string_view last_event_id = last_event_id_of(request, query);
@@ -182,7 +221,8 @@ Taken take_choices(ReadQuery& plan, const Query& query, const HttpLimits& limits
   plan.timeout_ms = *timeout;
   const bool several =
       !plan.single_topic() || plan.mode == Mode::stream || std::holds_alternative<FromState>(plan.from);
-  if (several && plan.format != Format::sse) { plan.cursor = ShowCursor::yes; }
+  const bool needs_cursors = several || plan.is_backward() || plan.cursor_form == CursorForm::full;
+  if (needs_cursors && plan.format != Format::sse) { plan.cursor = ShowCursor::yes; }
   return {};
 }
 
@@ -204,6 +244,7 @@ std::expected<From, std::string> parse_from(std::string_view given, std::uint64_
     if (!cursor) { return std::unexpected("the text after 'after:' is not a valid cursor"); }
     return from_cursor(*cursor);
   }
+  if (text.starts_with(kBefore)) { return std::unexpected("before:<cursor> needs a page with order=desc"); }
   if (text.starts_with("group:")) {
     const std::string_view name = text.substr(6);
     if (auto checked = check_group(name); !checked) { return std::unexpected(std::move(checked.error())); }
@@ -254,12 +295,13 @@ std::expected<ReadQuery, Failure> parse_read(const Request& request, std::string
   const auto query = Query::parse(
       request.query,
       {"topic", "from", "limit", "max_bytes", "wait", "follow", "until", "key", "data", "consistency", "missing",
-       "min_position", "timeout", "partition", "prefer", "lastEventId", "lastEventID", "Last-Event-ID"},
+       "min_position", "timeout", "partition", "order", "prefer", "lastEventId", "lastEventID", "Last-Event-ID"},
       "topic");
   if (!query) { return refuse(query.error()); }
   ReadQuery plan;
   Taken taken = take_selector(plan, *query, name);
   if (taken) { taken = take_mode(plan, request, *query, transport); }
+  if (taken) { taken = take_order(plan, *query); }
   if (taken) { taken = take_range(plan, request, *query, now_ms); }
   if (taken) { taken = take_cursor_form(plan, request, *query); }
   if (taken) { taken = take_sizes(plan, *query); }

@@ -107,6 +107,16 @@ Answer pull(std::shared_ptr<Connection> connection, std::shared_ptr<HttpSubscrip
     }
     connection->end_watch();
   }
+  // An empty page backward means the beginning, so the search for a rare key goes on while its client waits.
+  const auto is_searching = [&] { return plan.is_backward() && page && body.count() == 0 && !page->up_to_date; };
+  if (is_searching()) {
+    connection->watch();
+    while (is_searching() && !connection->gone() && !connection->draining()) {
+      page = co_await collect(connection, subscription, &body);
+    }
+    connection->end_watch();
+    if (is_searching()) { co_return to_response(failure_of(ReadError::stopping)); }
+  }
   if (!page) { co_return to_response(page.error()); }
   const auto status = co_await connection->thread().status();
   co_return finished_pull(*subscription, body, *page, *status);
@@ -171,6 +181,7 @@ Answer head_route(std::shared_ptr<Connection> connection, SharedRequest request,
   auto plan = parse_read(*request, name, thread->limits(), wall_clock_ms());
   if (!plan) { co_return to_response(plan.error()); }
   plan->from = FromLatest{};
+  plan->direction = Direction::forward;
   auto opened = co_await HttpSubscription::open(connection->session(), std::move(*plan));
   if (!opened) { co_return to_response(opened.error()); }
   const HttpSubscription& subscription = **opened;
@@ -196,7 +207,7 @@ constexpr Operation kReadOperation{
     .description = R"json({
   "summary": "Read events: a page, everything, or a stream",
   "description": "`Accept` chooses the format. Without `limit`, `max_bytes` or `wait`, lines return all events that are stored now. An upgrade to a WebSocket subscribes (see /asyncapi.json).",
-  "parameters": ["partition", "from", "until", "limit", "max_bytes", "wait", "follow", "only_key", "data", "missing", "consistency", "min_position", "timeout",
+  "parameters": ["partition", "from", "until", "page_order", "limit", "max_bytes", "wait", "follow", "only_key", "data", "missing", "consistency", "min_position", "timeout",
     "last_event_id", "last_event_id_query", "prefer_of_read", "prefer_query"],
   "headers": ["Weir-Cursor", "Weir-Next", "Weir-Applied", "Weir-Partition", "Weir-Offset", "Weir-Position", "Weir-Time", "Weir-Created", "Weir-Topic", "Weir-Id", "Weir-Key", "Weir-Content-Type", "Preference-Applied"],
   "responses": {

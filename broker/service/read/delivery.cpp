@@ -34,7 +34,8 @@ Delivery::Delivery(ReadPlan plan, const ReadStart& start)
       applied_at_start_(start.last_position),
       end_at_start_(start.next_offset),
       left_(plan_.limit),
-      single_(plan_.single_topic() && (start.partitions == 1 || plan_.selector->patterns.front().is_partition())),
+      single_(!plan_.is_backward() && plan_.single_topic() &&
+              (start.partitions == 1 || plan_.selector->patterns.front().is_partition())),
       has_holes_(baseline_.is_state) {
   if (!single_) { return; }
   if (const auto* from = std::get_if<FromOffset>(&plan_.from)) {
@@ -90,6 +91,7 @@ bool Delivery::beyond_end(const ReadEvent& event) const {
 }
 
 bool Delivery::end_reached(const ReadBatch& batch, std::uint64_t now_ms) const {
+  if (plan_.is_backward()) { return batch.up_to_date; }
   if (plan_.mode == Mode::replay && (batch.up_to_date || batch.next.after >= applied_at_start_)) { return true; }
   if (const auto* offset = std::get_if<Offset>(&plan_.until)) { return next_offset_ > *offset; }
   if (const auto* cursor = std::get_if<UntilCursor>(&plan_.until)) { return batch.next.after >= cursor->position; }
@@ -147,7 +149,7 @@ Step Delivery::take(std::shared_ptr<const ReadBatch> batch, std::uint64_t now_ms
     return step;
   }
   auto wanted = std::make_shared<std::vector<ReadEvent>>();
-  std::ranges::copy_if(step.events, std::back_inserter(*wanted), [this](const auto& one) { return is_wanted(one); });
+  std::ranges::copy_if(step.events, std::back_inserter(*wanted), [this](const auto& one) { return plan_.wants(one); });
   step.events = *wanted;
   step.owner = std::move(wanted);
   return step;
@@ -158,7 +160,7 @@ bool Delivery::pass(std::span<const ReadEvent> events, Room room, Step& step) {
   for (const ReadEvent& event : events) {
     finished_ = finished_ || left_ == 0 || beyond_end(event);
     if (finished_) { break; }
-    const bool wanted = is_wanted(event);
+    const bool wanted = plan_.wants(event);
     const std::size_t size = wanted ? text_bytes(event) : 0;
     step.full = taken + size > std::max(room.bytes, taken == 0 ? room.first : 0);
     if (step.full) { return false; }
@@ -167,7 +169,7 @@ bool Delivery::pass(std::span<const ReadEvent> events, Room room, Step& step) {
       if (taken > 0) { return false; }
       step.gap = std::move(gap);
     }
-    state_.after = event.position;
+    state_.after = place_past(plan_.direction, event.position);
     position_ = event.position;
     is_placed_ = true;
     next_offset_ = event.offset.next();

@@ -56,7 +56,9 @@ class Delivery {
   [[nodiscard]] const ReadPlan& plan() const { return plan_; }
   /// The position for cursors: the reader has seen everything up to it. nullopt if no position can express what is
   /// still wanted: the read waits for a future offset or time, or began in the middle of a log entry.
+  /// Backward, the reader has seen everything from it on.
   [[nodiscard]] std::optional<Position> position() const {
+    if (plan_.is_backward()) { return state_.after.next(); }
     return is_placed_ ? std::optional(position_) : std::nullopt;
   }
   /// How many events are left until the plan's limit, if it has one.
@@ -71,7 +73,6 @@ class Delivery {
   [[nodiscard]] Step take(std::shared_ptr<const ReadBatch> batch, std::uint64_t now_ms, Room room = {});
 
  private:
-  [[nodiscard]] bool is_wanted(const ReadEvent& event) const { return !plan_.key || event.view().key == *plan_.key; }
   /// Moves past events until one has no room, lies beyond the end, or follows a gap that has to wait for the next step.
   /// Sets Step::events to those that it passed, wanted or not. False: the reader has to read the others again.
   bool pass(std::span<const ReadEvent> events, Room room, Step& step);

@@ -47,7 +47,12 @@ struct ReadPlan {
   Consistency consistency = Consistency::committed;
   Missing missing = Missing::error;
   std::optional<Position> min_position;
+  /// Backward, it is a pull that begins at `until`, or without one at the end of the log.
+  Direction direction = Direction::forward;
 
+  [[nodiscard]] bool is_backward() const { return direction == Direction::backward; }
+  [[nodiscard]] bool has_until() const { return !std::holds_alternative<std::monostate>(until); }
+  [[nodiscard]] bool wants(const ReadEvent& event) const { return !key || event.entry->key(event.ordinal) == *key; }
   [[nodiscard]] std::optional<std::string_view> single_topic() const { return selector->single_topic(); }
 };
 

@@ -4,6 +4,7 @@
 
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/access/authorize.hpp"
+#include "broker/service/read/count_back.hpp"
 #include "broker/service/read/lineage.hpp"
 #include "broker/service/session/barrier.hpp"
 
@@ -33,6 +34,7 @@ asio::awaitable<std::expected<void, Failure>> meet_consistency(std::shared_ptr<N
 Decision adopt_cursors(ReadPlan& plan, const Lineage& lineage) {
   if (const auto* until = std::get_if<UntilCursor>(&plan.until)) {
     Decision holds = check_cursor({.epoch = until->epoch, .position = until->position}, lineage);
+    if (!holds && plan.is_backward()) { return holds; }
     if (!holds) { return std::unexpected(std::move(holds.error()).at("until is a cursor of another epoch: ")); }
   }
   auto* const from = std::get_if<FromCursor>(&plan.from);
@@ -44,6 +46,13 @@ bool is_beyond(const std::expected<ReadStart, StartError>& start, const ReadPlan
   if (!start) { return start.error() == StartError::beyond_log; }
   const auto* from = std::get_if<FromCursor>(&plan.from);
   return from != nullptr && from->position > start->last_position;
+}
+
+/// True if the read counts back from a cursor that this node has not reached, and so would begin too early.
+bool counts_from_beyond(const std::expected<ReadStart, StartError>& start, const ReadPlan& plan) {
+  const auto* until = std::get_if<UntilCursor>(&plan.until);
+  return start && until != nullptr && std::holds_alternative<FromLast>(plan.from) &&
+         until->position > start->last_position;
 }
 
 /// True if a pull names a topic that does not exist, which is a 404. Other reads wait for the topic.
@@ -76,7 +85,8 @@ asio::awaitable<std::expected<ReadStart, StartError>> look_up_start(std::shared_
 asio::awaitable<std::expected<ReadStart, Failure>> find_start(std::shared_ptr<NetThread> thread, ReadPlan plan,
                                                               std::string epoch) {
   auto start = co_await look_up_start(thread, plan);
-  if (is_beyond(start, plan) || is_missing(start, plan) || is_time_in_offsets(start, plan)) {
+  if (is_beyond(start, plan) || counts_from_beyond(start, plan) || is_missing(start, plan) ||
+      is_time_in_offsets(start, plan)) {
     auto passed = co_await pass_barrier(thread, plan.timeout_ms);
     if (!passed) { co_return std::unexpected(std::move(passed.error())); }
     start = co_await thread->gateway().start_read(plan.selector, plan.from);
@@ -128,12 +138,17 @@ asio::awaitable<std::expected<OpenedRead, Failure>> open_read(std::shared_ptr<Cl
     if (!cursor) { co_return std::unexpected(std::move(cursor.error())); }
     plan.from = *std::move(cursor);
   }
-  if (const auto* last = std::get_if<FromLast>(&plan.from); last != nullptr && last->count > 0 && plan.key) {
-    if (last->count > kLastOfKeyMax) {
-      co_return std::unexpected(
-          bad_request("with a key, from=-N can ask for at most " + std::to_string(kLastOfKeyMax) + " events"));
-    }
-    plan.from = FromKey{.key = *plan.key, .count = last->count};
+  const auto* const last = std::get_if<FromLast>(&plan.from);
+  const std::uint64_t last_count = last == nullptr ? 0 : last->count;
+  if (plan.key && last_count > kLastOfKeyMax) {
+    co_return std::unexpected(
+        bad_request("with a key, from=-N can ask for at most " + std::to_string(kLastOfKeyMax) + " events"));
+  }
+  const bool counts_back = plan.has_until() && (last_count > 0 || plan.is_backward());
+  if (counts_back) {
+    plan.from = FromLast{0};
+  } else if (plan.key && last_count > 0) {
+    plan.from = FromKey{.key = *plan.key, .count = last_count};
   }
   auto start = co_await find_start(thread, plan, status->epoch);
   if (start && start->partitions > 1 && counts_in_first_partition(plan)) {
@@ -141,12 +156,19 @@ asio::awaitable<std::expected<OpenedRead, Failure>> open_read(std::shared_ptr<Cl
     start = co_await find_start(thread, plan, status->epoch);
   }
   if (!start) { co_return std::unexpected(std::move(start.error())); }
+  if (counts_back) {
+    auto place = co_await count_back(thread, plan, start->last_position, last_count);
+    if (!place) { co_return std::unexpected(std::move(place.error())); }
+    start->state.after = *place;
+  }
+  start->state.direction = plan.direction;
   OpenedRead opened{.thread = thread, .plan = std::move(plan), .start = *start, .epoch = status->epoch};
   co_return opened;
 }
 
 ReadTurn first_turn(const ReadStart& start) {
-  return start.state.after < start.last_position ? ReadTurn::memory : ReadTurn::none;
+  const bool is_behind = start.state.direction == Direction::backward || start.state.after < start.last_position;
+  return is_behind ? ReadTurn::memory : ReadTurn::none;
 }
 
 Subscription::Subscription(OpenedRead opened)
@@ -181,8 +203,7 @@ std::expected<Step, Failure> Subscription::take(const Tail::Result& batch, Room 
   const ReadTurn next = (*batch)->fetched ? ReadTurn::disk : ReadTurn::memory;
   Step step = delivery_.take(*batch, wall_clock_ms(), room);
   const ReadPlan& plan = delivery_.plan();
-  const bool has_end = !std::holds_alternative<std::monostate>(plan.until);
-  follows_ = follows_ || (step.caught_up && plan.mode == Mode::stream && !has_end);
+  follows_ = follows_ || (step.caught_up && plan.mode == Mode::stream && !plan.has_until());
   turn_ = step.caught_up ? ReadTurn::none : next;
   if (step.full && step.events.empty()) { turn_ = ReadTurn::room; }
   thread_->metrics().events_delivered.fetch_add(step.events.size(), std::memory_order_relaxed);
