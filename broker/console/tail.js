@@ -1,25 +1,27 @@
-// Shows events as they are stored. Only what is shown is taken apart, so a busy topic costs the page little; the broker
-// waits for a page that is paused, and nothing is missed.
-import {copyButton, curl, pathOf} from "./publish.js";
+// Shows events as they are stored, or a page of older ones. Only what is shown is taken apart, so a busy topic costs the
+// page little; the broker waits for a page that is paused, and nothing is missed.
+import {copyButton, curl} from "./publish.js";
 import {drawnLater, html, put, say} from "./draw.js";
-import {memberText, shown, shownText} from "./json.js";
+import {eventRow} from "./event_row.js";
+import {Search, isFollowed} from "./search.js";
 import {Stream} from "./stream.js";
-import {clock, count, list, offsetOf, things} from "./text.js";
+import {count, list, things} from "./text.js";
 
 /** @typedef {import("./weir.js").Weir} Weir */
+/** @typedef {import("./search.js").Page} Page */
 
 const kRowsMax = 200;
 const kDrawEveryMs = 100;
-const kTombstone = "tombstone: the key is deleted";
+
+/** @param {string} name */
+const field = (name) => html("input", {"aria-label": `Find by ${name}`, placeholder: name, size: 9, spellcheck: "false"});
 
 export class Tail {
   #weir;
   #pattern = "";
-  /**
-   * The parts of it that the token may read.
-   * @type {string[]}
-   */
-  #readable = [];
+  #search;
+  /** A page that arrives after a later request is dropped. */
+  #requests = 0;
   #limits = html("p", {class: "note"});
   /** @type {Stream | null} */
   #stream = null;
@@ -35,6 +37,7 @@ export class Tail {
   #isHeld = false;
 
   #from = html("input", {"aria-label": "From", value: "-20", list: "places", size: 12, spellcheck: "false"});
+  #filters = {key: field("key"), id: field("id"), source: field("source of the id")};
   #hold = html(
     "button",
     {type: "button", class: "plain", "aria-pressed": "false", onclick: () => this.#pause(!this.#isHeld)},
@@ -48,26 +51,33 @@ export class Tail {
   /** @param {Weir} weir */
   constructor(weir) {
     this.#weir = weir;
+    this.#search = new Search(weir, [], "");
+    const cursors = () => [...this.#rows.rows].flatMap((row) => row.dataset.cursor ?? []);
+    const turn = (/** @type {string} */ name, /** @type {() => Promise<Page>} */ find) =>
+      html("button", {type: "button", class: "plain", onclick: () => this.#showPage(find)}, name);
     const places = [
       ["-20", "the last 20"],
       ["earliest", "the first that is kept"],
       ["state", "the latest of each key"],
       ["latest", "only new ones"],
-      ["1h", "the last hour"],
+      ["1h", "an hour ago"],
     ];
     const form = html(
       "form",
       {class: "seek"},
       html("label", {}, "From ", this.#from),
       html("datalist", {id: "places"}, ...places.map(([value, label]) => html("option", {value}, label))),
+      ...Object.values(this.#filters),
       html("button", {class: "plain"}, "Go"),
+      turn("Older", () => this.#search.older(cursors().at(-1))),
+      turn("Newer", () => this.#search.newer(cursors()[0])),
       this.#hold,
-      copyButton("Copy as curl", () => curl(weir, this.#path(this.#from.value), "-N")),
+      copyButton("Copy as curl", () => curl(weir, this.#search.lastPath, "-N")),
       this.#read,
     );
     form.addEventListener("submit", (event) => {
       event.preventDefault();
-      this.follow(this.#pattern, this.#from.value);
+      this.#go();
     });
     const heads = ["Time", "Topic", "Offset", "Id", "Key", "Data"].map((name) => html("th", {scope: "col"}, name));
     this.#reading = html(
@@ -84,30 +94,59 @@ export class Tail {
     this.element = html("div", {class: "tail"}, this.#limits, this.#reading);
   }
 
-  /** @param {string} from */
-  #path(from) {
-    const query = `follow=1&from=${encodeURIComponent(from.trim() || "latest")}`;
-    if (this.#readable.length === 1) return `${pathOf(this.#readable[0])}?${query}`;
-    return `/v1/events?${this.#readable.map((part) => `topic=${encodeURIComponent(part)}&`).join("")}${query}`;
-  }
-
   /** @param {string} pattern @param {string} [from] */
-  follow(pattern, from = "-20") {
-    this.stop();
+  open(pattern, from = "-20") {
     this.#pattern = pattern;
     this.#from.value = from;
+    for (const input of Object.values(this.#filters)) input.value = "";
+    this.#go();
+  }
+
+  #go() {
+    this.stop();
     [this.#lines, this.#count, this.#missed, this.#missedDeletions] = [[], 0, 0, false];
     put(this.#rows);
     say(this.#read, "");
     this.#pause(false);
-    this.#readable = this.#weir.rights?.within("sub", pattern) ?? [];
-    this.#reading.hidden = this.#readable.length === 0;
+    const readable = this.#weir.rights?.within("sub", this.#pattern) ?? [];
+    this.#reading.hidden = readable.length === 0;
     if (this.#reading.hidden) return say(this.#limits, "This token may not read these events.");
-    say(this.#limits, this.#readable[0] === pattern ? "" : `This token may read only ${list(this.#readable)}.`);
+    say(this.#limits, readable[0] === this.#pattern ? "" : `This token may read only ${list(readable)}.`);
+    const {key, id, source} = this.#filters;
+    const from = this.#from.value.trim();
+    this.#search = new Search(this.#weir, readable, key.value);
+    if (id.value !== "") this.#showPage(() => this.#search.byId(id.value, source.value));
+    else if (source.value !== "") this.#tell("A source is a part of an id: enter that too.", true);
+    else if (isFollowed(from)) this.#openStream(from || "latest");
+    else this.#showPage(() => this.#search.at(from));
+  }
+
+  /** @param {() => Promise<Page>} find */
+  async #showPage(find) {
+    this.stop();
+    const request = this.#requests;
+    this.#lines = [];
+    say(this.#read, "");
+    try {
+      const {lines, note, isFound} = await find();
+      if (request !== this.#requests) return;
+      if (lines.length > 0) put(this.#rows, ...lines.map((line) => this.#row(line)));
+      if (isFound) this.#rows.rows[0].classList.add("found");
+      this.#rows.closest(".scrolls")?.scrollTo(0, 0);
+      this.#tell(note || "A page of stored events. From -20 follows new ones.", false);
+    } catch (error) {
+      if (request === this.#requests) this.#tell(/** @type {Error} */ (error).message, true);
+    }
+  }
+
+  /** @param {string} from */
+  #openStream(from) {
+    this.#hold.disabled = false;
     // The last line that says where to resume.
     let last = "";
+    const place = () => (last === "" ? from : "after:" + (JSON.parse(last).resume ?? JSON.parse(last).cursor));
     this.#stream = new Stream({
-      path: () => this.#path(last === "" ? from : "after:" + (JSON.parse(last).resume ?? JSON.parse(last).cursor)),
+      path: () => this.#search.path({follow: "1", from: place()}),
       headers: {...this.#weir.credentials, Prefer: "full-cursors"},
       take: (line) => {
         if (line.includes('"cursor":"') || line.includes('"resume":"')) last = line;
@@ -126,6 +165,8 @@ export class Tail {
   stop() {
     this.#stream?.stop();
     this.#stream = null;
+    this.#hold.disabled = true;
+    this.#requests++;
   }
 
   /**
@@ -156,6 +197,7 @@ export class Tail {
   }
 
   #draw = drawnLater(() => {
+    if (!this.#stream) return;
     const lines = this.#lines.slice(-kRowsMax);
     this.#lines = [];
     const rows = lines.map((line) => this.#row(line)).reverse();
@@ -168,21 +210,7 @@ export class Tail {
   /** @param {string} line */
   #row(line) {
     const event = JSON.parse(line);
-    if (event.control) return this.#control(event);
-    let data = shownText(String(event.data));
-    if (typeof event.data !== "string")
-      data = "data" in event ? shown(memberText(line, "data") ?? "") : shownText("base64 " + event.data_base64);
-    const key = event.key ?? (event.key_base64 ? "base64 " + event.key_base64 : null);
-    return html(
-      "tr",
-      {},
-      html("td", {class: "mono soft", title: event.time}, clock(event.time)),
-      html("td", {class: "topic", title: event.topic}, event.topic),
-      html("td", {class: "mono"}, offsetOf(event)),
-      html("td", {class: "mono id", title: event.id}, event.id ?? ""),
-      html("td", {class: "mono key", title: key}, key),
-      html("td", {class: "mono value"}, event.tombstone ? html("i", {class: "soft"}, kTombstone) : data),
-    );
+    return event.control ? this.#control(event) : eventRow(event, line);
   }
   /** @param {any} message */
   #control(message) {

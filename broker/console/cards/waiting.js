@@ -1,6 +1,6 @@
 // The oldest events that one group has failed to process: which they are, why, and what is queued behind them.
 import {card, html, put, say} from "../draw.js";
-import {age, clock, count, things} from "../text.js";
+import {age, clock, count, offsetOf, things} from "../text.js";
 
 /** @typedef {import("../progress.js").Group} Group */
 /** @typedef {import("../progress.js").Waiting} Waiting */
@@ -48,11 +48,12 @@ function adviceFor({dead, dead_letter, order}) {
  */
 function cellsOf(range, {order, max_deliveries}) {
   const place = `${range.partition ? `partition ${range.partition}, ` : ""}offset ${range.offset}`;
-  const first = range.topic === undefined ? `up to ${range.cursor}` : `${range.topic}, ${place}`;
+  const href = `#topics/${encodeURIComponent(range.topic ?? "")}?from=${offsetOf(range)}`;
+  const first = range.topic === undefined ? `up to ${range.cursor}` : html("a", {href}, `${range.topic}, ${place}`);
   const more = range.events > 1 ? ` (${things(range.events, "event")})` : "";
   const own = (/** @type {string | null | undefined} */ text) => (text ? html("bdi", {class: "mono"}, text) : "–");
   return {
-    Event: first + more,
+    Event: html("span", {}, first, more),
     Id: own(range.id),
     Key: own(range.key),
     Published: clock(range.time, "s"),

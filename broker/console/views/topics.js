@@ -41,12 +41,14 @@ export function start(root, weir) {
     if (pattern === chosen) say(facts, text);
   }
   function open() {
-    const pattern = patternOf(location.hash);
-    if (pattern === chosen) return;
+    const [address, query] = location.hash.split("?");
+    const pattern = patternOf(address);
+    const from = new URLSearchParams(query).get("from") ?? undefined;
+    if (pattern === chosen && from === undefined) return;
     chosen = pattern;
     say(name, pattern === "**" ? "All events" : pattern);
     if (!isPattern(pattern) && weir.rights?.within("pub", pattern).length) form.fields.topic.value = pattern;
-    tail.follow(pattern);
+    tail.open(pattern, from);
     level.choose(pattern);
     showFacts();
   }

@@ -1,0 +1,92 @@
+#!/usr/bin/env python3
+"""An operator finds an event in the console, in Chromium."""
+
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
+from browser import Browser  # noqa: E402  (the path comes first)
+from cluster import wait_until  # noqa: E402
+from command_case import CommandCase  # noqa: E402
+
+SHOWN = "return [...document.querySelectorAll('#events .value')].map((cell) => Number(cell.textContent))"
+
+
+class Finding(CommandCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.start_broker()
+        folder = cls.enterClassContext(tempfile.TemporaryDirectory(ignore_cleanup_errors=True))
+        cls.browser = cls.enterClassContext(Browser(folder))
+
+    def open(self, view):
+        self.browser.open("about:blank")
+        self.browser.open(f"http://{self.broker.http_address}/ui/#{view}")
+
+    def store(self, events):
+        self.ask(201, "POST", "/v1/batch", {"publish": [{"topic": self.topic, **event} for event in events]})
+
+    def find(self, label, text):
+        self.browser.fill(f"[aria-label='{label}']", text)
+        self.browser.press(".seek button", "Go")
+
+    def shows(self, newest, oldest, step=1):
+        expected = list(range(newest, oldest - 1, -step))
+        wait_until(lambda: self.browser.run(SHOWN) == expected, 30, lambda: str(self.browser.run(SHOWN)), every_s=0.05)
+
+    def test_pages_turn_both_ways_from_an_offset(self):
+        self.publish(range(3000))
+        self.open(f"topics/{self.topic}")
+        self.shows(2999, 2980)
+        self.browser.press(".seek button", "Older")
+        self.shows(2979, 2930)
+        self.find("From", "2,468")
+        self.shows(2468, 2419)
+        self.browser.press(".seek button", "Newer")
+        self.shows(2518, 2469)
+        self.find("From", "2001-01-01T00:00:00Z")
+        self.shows(49, 0)
+        self.browser.press(".seek button", "Older")
+        self.browser.wait_for_text(".tail [role=status]", "no older events")
+        self.find("From", "5000")
+        self.browser.wait_for_text(".tail [role=status]", "no event at offset 5,000")
+        self.find("From", "-1")
+        self.shows(2999, 2999)
+        self.publish([3000])
+        self.shows(3000, 2999)
+
+    def test_ids_and_keys_are_found_in_any_partition(self):
+        self.ask(201, "PUT", f"/v1/topics/{self.topic}", {"partitions": 3})
+        self.store({"id": f"a+{n}&", "source": "/shop", "key": f"k {n % 10}", "data": n} for n in range(100))
+        self.open(f"topics/{self.topic}")
+        self.find("Find by key", "k 7")
+        self.shows(97, 7, 10)
+        self.browser.fill("[aria-label='Find by key']", "")
+        self.browser.fill("[aria-label='Find by source of the id']", "/shop")
+        for number in range(40, 46):
+            self.find("Find by id", f"a+{number}&")
+            self.browser.wait_for_text("#events .found .value", f"^{number}$")
+        self.find("Find by id", "unknown")
+        self.browser.wait_for_text(".tail .bad", "id")
+
+    def test_a_waiting_event_links_to_its_payload(self):
+        self.store([{"data": "poison", "headers": {"region": "<b>eu</b>"}}, *({"data": n} for n in range(300))])
+        self.create()
+        self.nack(self.claim(max=1), delay="1h")
+        self.open(f"groups/{self.group}")
+        self.browser.press(".waiting a", self.topic)
+        self.browser.wait_for_text("#events .found", 'poison headers: {"region":"<b>eu</b>"}')
+
+    def test_a_dead_letter_shows_its_reason(self):
+        self.publish([1])
+        self.create(max_deliveries=1, dead_letter="dead")
+        for _ in range(2):
+            self.nack(self.claim(), delay="1ms", reason="no <i>price</i>")
+        self.open("topics/dead")
+        self.browser.wait_for_text("#events .bad", "^dead letter: no <i>price</i>$")
+
+
+if __name__ == "__main__":
+    unittest.main()
