@@ -4,6 +4,7 @@ import {EncodedEvents} from "./encoding.js";
 import {WeirError, olderMembers, reasonOfError} from "./error.js";
 import {Group} from "./groups.js";
 import {getKey, keyText} from "./keys.js";
+import {readPage} from "./pages.js";
 import {PublishQueue} from "./publish_queue.js";
 import {batchWrite, cancelWrite, checkTopic, topicWrite} from "./publishing.js";
 import {Requests} from "./requests.js";
@@ -90,6 +91,11 @@ class Client {
 
   ready() {
     return this.#queue.ready();
+  }
+
+  /** @param {string | string[]} topics @param {import("./weir.js").ReadOptions} options */
+  read(topics, options = {}) {
+    return readPage(this.#requests, topics, options);
   }
 
   /** @param {string | string[]} topics @param {import("./weir.js").SubscribeOptions} options */

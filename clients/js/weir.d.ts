@@ -106,6 +106,13 @@ export interface Weir {
    */
   ready(): Promise<void>;
   /**
+   * One page of stored events. A topic that does not exist is empty. Forward, events that were removed unread are the
+   * error `gap`.
+   *
+   * @example const {events, next} = await weir.read("rooms/7/*", {order: "desc", limit: 50});
+   */
+  read<T = any>(topics: string | string[], options?: ReadOptions): Promise<Page<T>>;
+  /**
    * The events of topics and patterns, in order, each once. A subscription begins when the loop does, and ends when the
    * loop is left or `signal` is aborted. If the connection is lost, it resumes on another.
    *
@@ -291,6 +298,27 @@ export interface WeirEvent<T = any> {
 
 /** `traceparent` and `tracestate` of W3C Trace Context; empty for an event without a trace. */
 export type Trace = Record<string, string>;
+
+export interface ReadOptions extends GetKeyOptions {
+  /** An offset, a time, or the `next` of a page. Default: the oldest event, or with `desc` the newest. */
+  from?: string | number | Date;
+  /** `desc`: the newest event first. Default: `asc`. */
+  order?: "asc" | "desc";
+  /** Default: 1,000. A page may end before that, as it does at 1 MiB. */
+  limit?: number;
+  /** Only events with this key. */
+  key?: string | number;
+  /** Only this partition of a single topic. Set it to page from an offset in a topic that has several. */
+  partition?: number;
+}
+
+export interface Page<T = any> {
+  events: WeirEvent<T>[];
+  /** The `from` of the next page in the same direction. */
+  next: string;
+  /** No further event exists now in that direction. */
+  isLast: boolean;
+}
 
 export interface SubscribeOptions extends CallOptions {
   /**

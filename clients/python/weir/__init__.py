@@ -16,6 +16,7 @@ from weir.client import Client, Subscription
 from weir.errors import EpochChangedError, ExpectationFailedError, GapError, LeaseLostError, WeirError
 from weir.events import CaughtUp, Event, Gap, Lost, Notice, OutgoingEvent, Published, Resumed
 from weir.named_group import Order, Replayed
+from weir.pages import Page
 from weir.producer import Producer
 from weir.rows import Change
 from weir.transport import Answer
@@ -38,6 +39,7 @@ __all__ = [
     "Notice",
     "Order",
     "OutgoingEvent",
+    "Page",
     "Producer",
     "Published",
     "Replayed",

@@ -23,6 +23,7 @@ from weir.events import Event, Notice, OutgoingEvent, Published, tombstone_of
 from weir.keys import key_request, latest_event
 from weir.leases import Leases
 from weir.outgoing import Outgoing
+from weir.pages import Page, PageOrder, PageQuery
 from weir.process import PerProcess
 from weir.rows import OnChange, OnLive
 from weir.scheduled import cancel_event, cancel_request
@@ -243,6 +244,33 @@ class Client:
                 batch.publish("log", "one more order")
         """
         return OrderedBatch(self._session, lambda: self._publisher.get().wait_for_earlier(next(self._tickets)))
+
+    async def read(
+        self,
+        *topics: str,
+        from_: Start | None = None,
+        order: PageOrder = "asc",
+        limit: int = 1000,
+        key: Name | None = None,
+        partition: int | None = None,
+        linear: bool = False,
+    ) -> Page:
+        """Returns one page of stored events. Forward, it raises GapError if events were removed unread.
+
+        Example::
+
+            page = await client.read("orders/**", order="desc", limit=50)
+            older = await client.read("orders/**", order="desc", limit=50, from_=page.next)
+
+        Args:
+            from_: An offset, a time, or the `next` of a page. Default: the oldest event, or with "desc" the newest.
+            order: "desc" for the newest event first.
+            limit: A page may end before that, as it does at 1 MiB.
+            key: Only events with this key.
+            partition: Only this partition of a single topic. Set it to page from an offset in a topic that has several.
+            linear: The result reflects every write that was acknowledged before the call. Default: this client's.
+        """
+        return await PageQuery(topics, from_, order, limit, key, partition, linear=linear).read(self._session)
 
     def subscribe(
         self,

@@ -154,7 +154,7 @@ class Event:
             topic=line["topic"],
             offset=line["offset"],
             position=line["position"],
-            cursor=line["cursor"],
+            cursor=line.get("cursor", ""),  # older brokers give none in a page of one topic
             id=line["id"],
             time=datetime.fromisoformat(line["time"]),
             raw=base64.b64decode(line["data_base64"]),

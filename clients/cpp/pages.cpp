@@ -1,0 +1,50 @@
+#include "clients/cpp/pages.hpp"
+
+#include <utility>
+
+#include "clients/cpp/event_json.hpp"
+#include "clients/cpp/json_fields.hpp"
+#include "clients/cpp/text.hpp"
+
+namespace weir::client {
+namespace {
+
+HttpRequest page_request(std::string_view pattern, const PageOptions& options) {
+  std::string target = events_target(pattern) + "?missing=empty&limit=" + std::to_string(options.limit);
+  add_parameter(target, "from", options.from);
+  add_parameter(target, "key", options.key);
+  if (options.order == PageOrder::desc) { add_parameter(target, "order", "desc"); }
+  if (options.partition) { add_parameter(target, "partition", std::to_string(*options.partition)); }
+  if (options.linearizable) { add_parameter(target, "consistency", "linear"); }
+  if (options.payload == Payload::exact) { add_parameter(target, "data", "base64"); }
+  return {.method = "GET",
+          .target = std::move(target),
+          .headers = {{"Accept", "application/json"}, {"Prefer", "full-cursors"}}};
+}
+
+Result<EventPage> decode_page(std::string_view body, const PageOptions& options) {
+  const auto members = json_object_without(body, "events");
+  const auto items = json_items(json_member(body, "events").value_or(""));
+  if (!members || !items) { return failure(errc::bad_answer, "the response is not a page of events"); }
+  EventPage page{.events = {}, .next = options.from, .is_last = json_bool(*members, "up_to_date").value_or(false)};
+  // There is no cursor for an offset or a time that has yet to come.
+  if (const auto cursor = json_text(*members, "cursor")) {
+    page.next = (options.order == PageOrder::desc ? "before:" : "after:") + *cursor;
+  }
+  for (const std::string_view item : *items) {
+    auto event = decode_event(item);
+    if (!event) { return std::unexpected(std::move(event.error())); }
+    page.events.push_back(*std::move(event));
+  }
+  return page;
+}
+
+}  // namespace
+
+Result<EventPage> read(Client& client, std::string_view pattern, const PageOptions& options) {
+  auto response = client.ask_twice(page_request(pattern, options));
+  if (!response) { return std::unexpected(std::move(response.error())); }
+  return decode_page(response->body, options);
+}
+
+}  // namespace weir::client

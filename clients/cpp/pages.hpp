@@ -1,0 +1,37 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "clients/cpp/client.hpp"
+
+/// Reads stored events a page at a time, in either direction.
+namespace weir::client {
+
+enum class PageOrder : std::uint8_t { asc, desc };
+
+struct PageOptions {
+  /// An offset, a time, or EventPage::next. Empty: the oldest event, or for PageOrder::desc the newest.
+  std::string from = {};
+  PageOrder order = PageOrder::asc;
+  std::uint64_t limit = 1000;  ///< a page may end before that, as it does at 1 MiB
+  std::string key = {};        ///< only events with this key; empty: all
+  /// Only this partition. Set it to page from an offset in a topic that has several.
+  std::optional<std::uint32_t> partition = {};
+  bool linearizable = false;  ///< see every event that was acknowledged before, also on a follower
+  Payload payload = Payload::shown;
+};
+
+struct EventPage {
+  std::vector<ReceivedEvent> events;
+  std::string next;      ///< the `from` of the next page in the same direction
+  bool is_last = false;  ///< no further event exists now in that direction
+};
+
+/// A topic that does not exist is empty. Forward, events that were removed unread are the problem `gap`.
+[[nodiscard]] Result<EventPage> read(Client& client, std::string_view pattern, const PageOptions& options = {});
+
+}  // namespace weir::client

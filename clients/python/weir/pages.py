@@ -1,0 +1,73 @@
+"""One page of stored events, in either direction."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any, Literal
+from urllib.parse import quote, urlencode
+
+from weir.errors import WeirError, older_members
+from weir.events import Event
+from weir.named_group import whole_number
+from weir.session import Session, decoded
+from weir.transport import Request
+from weir.values import Name, Start, name_text, start_text
+
+PageOrder = Literal["asc", "desc"]
+HEADERS = {"Accept": "application/json", "Prefer": "full-cursors"}
+
+
+@dataclass(frozen=True)
+class Page:
+    """What read() returns."""
+
+    events: list[Event]
+    next: str  #: the `from_` of the next page in the same direction
+    is_last: bool  #: no further event exists now in that direction
+
+
+class PageQuery:
+    """The checked arguments of one read()."""
+
+    def __init__(
+        self,
+        topics: Sequence[str],
+        start: Start | None,
+        order: PageOrder,
+        limit: int,
+        key: Name | None,
+        partition: int | None,
+        *,
+        linear: bool,
+    ) -> None:
+        if not topics:
+            raise ValueError("name at least one topic or pattern, such as orders/**")
+        if order not in ("asc", "desc"):
+            raise ValueError(f'order must be "asc" or "desc", not {order!r}')
+        self._start = "" if start is None else start_text(start)
+        self._side = "before" if order == "desc" else "after"
+        query = {
+            "topic": topics,
+            "from": self._start,
+            "order": "desc" if order == "desc" else "",  # older brokers refuse the parameter
+            "limit": str(whole_number(limit, "limit", 1)),
+            "key": "" if key is None else name_text(key, "key"),
+            "partition": "" if partition is None else str(whole_number(partition, "partition", 0)),
+            "consistency": "linear" if linear else "",
+            "missing": "empty",
+            "data": "base64",
+        }
+        text = urlencode({name: value for name, value in query.items() if value}, doseq=True, quote_via=quote)
+        self._request = Request("GET", f"/v1/events?{text}", headers=HEADERS, takes_timeout=linear)
+
+    async def read(self, session: Session) -> Page:
+        try:
+            return decoded(await session.call(self._request), self._page_of)
+        except WeirError as error:
+            if older := older_members(error):
+                raise older from None
+            raise
+
+    def _page_of(self, body: Any) -> Page:
+        # There is no cursor for an offset or a time that has yet to come.
+        following = f"{self._side}:{body['cursor']}" if body["cursor"] else self._start
+        return Page([Event.from_json(event) for event in body["events"]], following, body["up_to_date"])
