@@ -3,13 +3,16 @@
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <variant>
 
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cli/events/sub_group.hpp"
+#include "clients/cpp/pages.hpp"
 #include "clients/cpp/subscription.hpp"
+#include "values/quantity.hpp"
 #include "values/typed.hpp"
 
 namespace weir::cli {
@@ -64,19 +67,44 @@ ExitCode print_events(client::Subscription& subscription, const SubOptions& opti
   return flush_data(ExitCode::ok);
 }
 
+client::Payload payload_for(Format format) {
+  return format == Format::raw ? client::Payload::exact : client::Payload::shown;
+}
+
+/// Prints stored events, newest first, until there were as many as asked for or no older ones exist.
+ExitCode print_backward(const SubOptions& options, client::ClientOptions settings, Format format) {
+  client::Client broker(std::move(settings));
+  client::PageOptions wanted{.from = options.from,
+                             .order = client::PageOrder::desc,
+                             .partition = options.partition,
+                             .payload = payload_for(format)};
+  // A cursor does not say that the read began with an offset, and so in one partition.
+  if (!wanted.partition && values::parse_count(options.from, 0, UINT64_MAX)) { wanted.partition = 0; }
+  for (std::uint64_t left = options.count == 0 ? UINT64_MAX : options.count; left > 0;) {
+    wanted.limit = std::min(wanted.limit, left);
+    const auto page = client::read(broker, options.pattern, wanted);
+    if (!page) { return report(page.error()); }
+    for (const client::ReceivedEvent& event : page->events) { print_data(event_text(event, format)); }
+    if (flush_data(ExitCode::ok) != ExitCode::ok) { return ExitCode::refused; }
+    left = page->is_last ? 0 : left - page->events.size();
+    wanted.from = page->next;
+  }
+  return ExitCode::ok;
+}
+
 ExitCode run_sub(const SubOptions& options, const Invocation& invocation) {
   auto settings = client_options(invocation);
   if (!settings) { return report(settings.error()); }
   const auto format = invocation.output();
   if (!options.group.empty()) { return run_group_member(options, *std::move(settings), format); }
-  const client::SubscribeOptions wanted{
-      .pattern = options.pattern,
-      .from = options.from,
-      .payload = format == Format::raw ? client::Payload::exact : client::Payload::shown,
-      .connect_for = settings->deadline,
-      .reconnect_for = kReconnectFor,
-      .partition = options.partition,
-      .until = options.until};
+  if (options.order == "desc") { return print_backward(options, *std::move(settings), format); }
+  const client::SubscribeOptions wanted{.pattern = options.pattern,
+                                        .from = options.from,
+                                        .payload = payload_for(format),
+                                        .connect_for = settings->deadline,
+                                        .reconnect_for = kReconnectFor,
+                                        .partition = options.partition,
+                                        .until = options.until};
   client::Subscription subscription(std::move(*settings), wanted);
   return print_events(subscription, options, format);
 }
@@ -106,6 +134,10 @@ void add_sub(CLI::App& root, Invocation& invocation, SubOptions& options) {
                    "Stop after this offset, cursor or time, or with latest after the last event that exists now")
       ->check(check_not_empty, "", "")
       ->excludes("--group");
+  verb->add_option("--order", options.order,
+                   "desc: print the stored events, newest first; --from is then an offset, a time or before:CURSOR")
+      ->transform(CLI::IsMember({"asc", "desc"}, CLI::ignore_case))
+      ->excludes("--group", "--until");
   verb->add_option("--count", options.count, "Stop after this many events")
       ->transform(CLI::Validator(read_whole_number, ""));
   add_shared_options(*verb, invocation);

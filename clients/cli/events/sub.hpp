@@ -14,6 +14,7 @@ struct SubOptions {
   std::string from;
   std::string until;
   std::string group;
+  std::string order = "asc";
   std::uint64_t count = 0;  ///< 0: until stopped
   std::optional<std::uint32_t> partition;
 };
