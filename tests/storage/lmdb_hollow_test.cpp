@@ -160,7 +160,8 @@ TEST_F(LmdbHollow, FAULTS44_NoFlippedBitChangesWhatIsRead) {
   const std::string whole = read_file(path);
   std::mt19937_64 random{test_seed()};
   std::size_t damaged = 0;
-  for (std::size_t round = 0; round < 60; ++round) {
+  // A bit may lie in unused space, so some seeds need more rounds to do enough damage.
+  for (std::size_t round = 0; round < 60 || (damaged <= 30 && round < 120); ++round) {
     std::string rotten = whole;
     // The head, the tree and the first chunk's beginning are in the first pages.
     const std::size_t at = random() % (round % 2 == 0 ? std::min<std::size_t>(whole.size(), 32'768) : whole.size());
