@@ -29,7 +29,7 @@ def noise(seed, size=EVENT_BYTES):
 
 
 class FullDisk(unittest.TestCase):
-    def start(self, count, small):
+    def start(self, count, small, disk_bytes=DISK_BYTES):
         """Starts `count` members; those named in `small` have a small disk each."""
         self.cluster = Cluster(count, start=False)
         self.addCleanup(self.cluster.__exit__, None, None, None)
@@ -39,7 +39,7 @@ class FullDisk(unittest.TestCase):
         for broker in self.cluster:
             broker.extra = ["--segment-bytes", str(SEGMENT_BYTES)]
             if broker.name in small:
-                disk = SmallDisk(self.cluster.folder / f"disk-{broker.name}", DISK_BYTES)
+                disk = SmallDisk(self.cluster.folder / f"disk-{broker.name}", disk_bytes)
                 self.addCleanup(disk.close)
                 if not disk.mounted:
                     skips.skip(disk.why_not)
@@ -139,7 +139,8 @@ class FullDisk(unittest.TestCase):
         wait_until(lambda: leader.client.publish_lines("other", [noise(0)]).status == 201, 60, "there is room")
 
     def test_a_member_whose_disk_fills_holds_up_nobody_and_comes_back(self):
-        self.start(3, ["n1", "n2", "n3"])
+        # The others need room for their reserve, and for these events both in the log and in packs.
+        self.start(3, ["n1", "n2", "n3"], 2 * DISK_BYTES)
         full = self.cluster.follower()
         others = self.cluster.others(full)
         disk = self.disks[full.name]
