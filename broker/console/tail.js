@@ -14,7 +14,8 @@ const kRowsMax = 200;
 const kDrawEveryMs = 100;
 
 /** @param {string} name */
-const field = (name) => html("input", {"aria-label": `Find by ${name}`, placeholder: name, size: 9, spellcheck: "false"});
+const field = (name) =>
+  html("input", {"aria-label": `Find by ${name}`, placeholder: name, size: 12, spellcheck: "false"});
 
 export class Tail {
   #weir;
