@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "broker/http/message/weighted_names.hpp"
 #include "values/typed.hpp"
 
 namespace weir::broker::http {
@@ -26,6 +27,18 @@ std::expected<std::optional<values::Compression>, std::string> content_coding(co
     compression = known->second;
   }
   return compression;
+}
+
+/// `*` is left to mean no compression: programs that send it seldom know zstd, and some know no coding at all.
+std::optional<values::Compression> accepted_coding(const Request& request) {
+  const std::vector<WeightedName> names = weighted_names(request.list("accept-encoding").value_or(""));
+  const auto weight_of = [&names](std::string_view name) {
+    const auto found = std::ranges::find(names, name, &WeightedName::name);
+    return found == names.end() ? 0 : found->weight;
+  };
+  const int best = std::max(weight_of("zstd"), weight_of("gzip"));
+  if (best == 0 || best < weight_of("identity")) { return std::nullopt; }
+  return best == weight_of("zstd") ? values::Compression::zstd : values::Compression::gzip;
 }
 
 }  // namespace weir::broker::http

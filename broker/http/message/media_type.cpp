@@ -6,31 +6,12 @@
 #include <utility>
 
 #include "broker/http/message/request.hpp"
+#include "broker/http/message/weighted_names.hpp"
 #include "values/text_file.hpp"
 
 namespace weir::broker::http {
 
 namespace {
-
-/// The `q` of one element of Accept, in thousandths; 1000 when there is none, 0 when it is not a number.
-int quality(std::string_view parameters) {
-  while (!parameters.empty()) {
-    const auto end = parameters.find(';');
-    const std::string_view parameter = trim(parameters.substr(0, end));
-    parameters.remove_prefix(end == std::string_view::npos ? parameters.size() : end + 1);
-    if (!parameter.starts_with("q=") && !parameter.starts_with("Q=")) { continue; }
-    const std::string_view value = parameter.substr(2);
-    if (value.starts_with('1')) { return 1000; }
-    int thousandths = 0;
-    int weight = 100;
-    for (std::size_t i = 2; i < value.size() && i < 5; ++i, weight /= 10) {
-      if (value[i] < '0' || value[i] > '9') { return 0; }
-      thousandths += (value[i] - '0') * weight;
-    }
-    return thousandths;
-  }
-  return 1000;
-}
 
 std::optional<Format> format_of(std::string_view type) {
   if (values::is_json_lines(type)) { return Format::ndjson; }
@@ -116,13 +97,8 @@ std::expected<Format, std::string> negotiate(std::string_view accept) {
   if (trim(accept).empty()) { return Format::ndjson; }
   std::optional<Format> best;
   int best_quality = 0;
-  while (!accept.empty()) {
-    const auto end = accept.find(',');
-    const std::string_view element = trim(accept.substr(0, end));
-    accept.remove_prefix(end == std::string_view::npos ? accept.size() : end + 1);
-    const auto semicolon = element.find(';');
-    const auto format = format_of(to_lower(trim(element.substr(0, semicolon))));
-    const int weight = semicolon == std::string_view::npos ? 1000 : quality(element.substr(semicolon + 1));
+  for (const auto& [name, weight] : weighted_names(accept)) {
+    const auto format = format_of(name);
     if (!format || weight <= best_quality) { continue; }
     best = format;
     best_quality = weight;

@@ -8,6 +8,7 @@
 #include "broker/http/api/gap_text.hpp"
 #include "broker/http/api/pull_body.hpp"
 #include "broker/http/api/url_check.hpp"
+#include "broker/http/connection/response_coding.hpp"
 #include "broker/http/routes/stream_route.hpp"
 #include "broker/runtime/hop.hpp"
 #include "broker/runtime/wall_clock.hpp"
@@ -23,6 +24,8 @@ namespace {
 constexpr int kBatchesPerPullMax = 64;
 constexpr std::uint64_t kEventsPerRead = 1000;
 constexpr std::size_t kBytesPerRead = std::size_t{1} << 20U;
+/// A shorter page fits into a packet as it is.
+constexpr std::size_t kCompressedPageBytesMin = 1024;
 
 /// What belongs to one answer besides its body.
 struct Page {
@@ -173,6 +176,13 @@ Answer read_route(std::shared_ptr<Connection> connection, SharedRequest request,
   } else {
     response = co_await pull_then_stream(connection, request, *subscription);
   }
+  // The exact bytes of an event are often compressed already.
+  if (response.status != 200 || response.body.size() < kCompressedPageBytesMin || format == Format::octets) {
+    co_return response;
+  }
+  if (const auto coding = ResponseCoding::begin(*request, response)) {
+    response.body = co_await coding->encode(connection, std::move(response.body), ResponseCoding::Rest::none);
+  }
   co_return response;
 }
 
@@ -206,7 +216,7 @@ constexpr Operation kReadOperation{
     .handle = read_route,
     .description = R"json({
   "summary": "Read events: a page, everything, or a stream",
-  "description": "`Accept` chooses the format. Without `limit`, `max_bytes` or `wait`, lines return all events that are stored now. An upgrade to a WebSocket subscribes (see /asyncapi.json).",
+  "description": "`Accept` chooses the format, and `Accept-Encoding` the compression of all but streams. Without `limit`, `max_bytes` or `wait`, lines return all events that are stored now. An upgrade to a WebSocket subscribes (see /asyncapi.json).",
   "parameters": ["partition", "from", "until", "page_order", "limit", "max_bytes", "wait", "follow", "only_key", "data", "missing", "consistency", "min_position", "timeout",
     "last_event_id", "last_event_id_query", "prefer_of_read", "prefer_query"],
   "headers": ["Weir-Cursor", "Weir-Next", "Weir-Applied", "Weir-Partition", "Weir-Offset", "Weir-Position", "Weir-Time", "Weir-Created", "Weir-Topic", "Weir-Id", "Weir-Key", "Weir-Content-Type", "Preference-Applied"],

@@ -7,6 +7,7 @@
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/stream_text.hpp"
 #include "broker/http/connection/body_writer.hpp"
+#include "broker/http/connection/response_coding.hpp"
 #include "broker/runtime/hop.hpp"
 #include "broker/service/read/cursor.hpp"
 
@@ -217,15 +218,19 @@ bool ends_without_bucket(Connection& connection, Clock::time_point stalled_at) {
   return connection.draining() || Clock::now() - stalled_at >= patience;
 }
 
-/// `bytes`: finished text that is written before `piece`.
+/// `bytes`: finished text that is written before `piece`. `coding` may be null.
 asio::awaitable<void> write_stream(std::shared_ptr<Connection> connection, BodyWriter writer,
                                    std::shared_ptr<HttpSubscription> subscription, std::string bytes, Piece piece,
-                                   CaughtUp caught_up) {
+                                   CaughtUp caught_up, ResponseCoding* coding) {
   const StreamText text = text_of(*subscription);
   const bool is_replay = subscription->delivery().plan().mode == Mode::replay;
   auto heard_at = Clock::now();
   auto read_at = heard_at;
   while (!connection->gone()) {
+    if (coding != nullptr) {
+      const auto rest = piece.ending == Ending::whole ? ResponseCoding::Rest::none : ResponseCoding::Rest::follows;
+      piece.text = co_await coding->encode(connection, std::move(piece.text), rest);
+    }
     bytes += writer.piece(std::move(piece.text));
     if (piece.ending == Ending::whole) { bytes += writer.end(); }
     const bool has_news = !bytes.empty();
@@ -304,11 +309,18 @@ asio::awaitable<void> serve_stream(std::shared_ptr<Connection> connection, Share
                                    std::shared_ptr<HttpSubscription> subscription, StreamBeginning beginning) {
   const auto status = co_await connection->thread().status();
   const BodyWriter writer(connection, request);
-  std::string head = writer.head(stream_head(*subscription, *status));
-  const OpenStream open(connection, subscription->delivery().plan().mode);
+  const Mode mode = subscription->delivery().plan().mode;
+  std::unique_ptr<ResponseCoding> coding;
+  std::string head = [&] {
+    Response response = stream_head(*subscription, *status);
+    // A stream without end would hold its compressor for good.
+    if (mode == Mode::replay) { coding = ResponseCoding::begin(*request, response); }
+    return writer.head(response);
+  }();
+  const OpenStream open(connection, mode);
   CaughtUp caught_up;
   Piece piece = first_piece(*connection, *subscription, std::move(beginning), caught_up);
-  co_await write_stream(connection, writer, subscription, std::move(head), std::move(piece), caught_up);
+  co_await write_stream(connection, writer, subscription, std::move(head), std::move(piece), caught_up, coding.get());
 }
 
 Answer serve_event_source(std::shared_ptr<Connection> connection, SharedRequest request, ReadQuery plan) {
@@ -334,7 +346,7 @@ Answer serve_event_source(std::shared_ptr<Connection> connection, SharedRequest 
     CaughtUp caught_up;
     Piece piece = first_piece(*connection, **opened, {}, caught_up);
     std::string head_is_out;
-    co_await write_stream(connection, writer, *opened, std::move(head_is_out), std::move(piece), caught_up);
+    co_await write_stream(connection, writer, *opened, std::move(head_is_out), std::move(piece), caught_up, nullptr);
   } else if (!opened.error().is_transient()) {
     std::string last = "event: problem\nid: " + std::string(kNoMoreId) + "\ndata: " + to_json(opened.error()) + "\n\n";
     last = writer.piece(std::move(last)) + writer.end();
