@@ -114,6 +114,7 @@ class OneBroker(Paging):
         for query in [{"follow": 1}, {"wait": "1s"}, {"until": 0}, *({"from": start} for start in starts)]:
             self.refused(400, "bad-request", "GET", path, order="desc", **query)
         self.refused(400, "bad-request", "GET", path, order="down")
+        self.refused(400, "bad-request", "GET", path, order="desc", lastEventId=cursor)
         self.refused(400, "bad-request", "GET", path + "/*", order="desc", **{"from": 0})
         self.assertIn("order=desc", self.ask(400, "GET", path, **{"from": f"before:{cursor}"})["detail"])
         self.refused(410, "epoch-changed", "GET", path, order="desc", **{"from": "before:e22qpnbaw.2"})

@@ -131,7 +131,12 @@ Taken take_backward_range(ReadQuery& plan, const Query& query, std::uint64_t now
 }
 
 Taken take_range(ReadQuery& plan, const Request& request, const Query& query, std::uint64_t now_ms) {
-  if (plan.is_backward()) { return take_backward_range(plan, query, now_ms); }
+  if (plan.is_backward()) {
+    if (!last_event_id_of(request, query).empty()) {
+      return refuse("order=desc takes no Last-Event-ID: continue with from=before:CURSOR");
+    }
+    return take_backward_range(plan, query, now_ms);
+  }
   plan.from = plan.mode == Mode::stream ? From(FromLatest{}) : From(FromEarliest{});
   // Last-Event-ID overrides `from`, because an EventSource always repeats its original URL.
   const std::string_view last_event_id = last_event_id_of(request, query);
