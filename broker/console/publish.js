@@ -5,7 +5,7 @@ import {Refusal} from "./weir.js";
 
 /** @typedef {{topic: string, partition?: number, offset: number, id: string | null, time: string,
  *   duplicate: boolean}} Stored */
-/** @typedef {{topic: string, id: string, data: string}} Asked */
+/** @typedef {{topic: string, id: string, key: string, headers: string, data: string}} Asked */
 
 /**
  * In a path, '/' separates the levels of a topic.
@@ -33,49 +33,95 @@ export function curl(weir, path, ...more) {
 /**
  * A button that copies a text, or shows it where the browser does not let pages copy.
  * @param {string} name
- * @param {() => string} text
+ * @param {() => string} text  may throw an error that says why there is none
  */
 export function copyButton(name, text) {
   const button = html("button", {type: "button", class: "plain"}, name);
-  button.addEventListener("click", async () => {
+  /** @param {string} wanted */
+  async function copy(wanted) {
     try {
-      await navigator.clipboard.writeText(text());
+      await navigator.clipboard.writeText(wanted);
       put(button, "Copied");
       setTimeout(() => put(button, name), 1500);
     } catch (error) {
-      prompt(name, text());
+      prompt(name, wanted);
+    }
+  }
+  button.addEventListener("click", () => {
+    try {
+      copy(text());
+    } catch (error) {
+      alert(String(error));
     }
   });
   return button;
 }
 
 /**
- * @param {import("./weir.js").Weir} weir
- * @param {{topic: string, onstored?: (stored: Stored) => void}} wanted
+ * The request headers for lines such as `region: eu`. Throws an error that names a line that is none.
+ * @param {string} text
  */
-export function publishForm(weir, {topic, onstored = () => {}}) {
+function headersIn(text) {
+  /** @type {Map<string, string>} */
+  const headers = new Map();
+  for (const line of text.split("\n").filter((one) => one.trim() !== "")) {
+    const [, name, value] = /^([\w!#$%&'*+.^`|~-]+)\s*:\s*(.+)$/.exec(line.trim()) ?? [];
+    if (name === undefined) throw new Error(`“${line}” is no header: write name: value, one on each line`);
+    const field = "Weir-H-" + name.toLowerCase();
+    if (headers.has(field)) throw new Error(`the header “${name}” occurs twice`);
+    headers.set(field, value);
+  }
+  return [...headers];
+}
+
+/**
+ * A browser sends each character of a header as one byte.
+ * @param {string} text
+ */
+const asBytes = (text) => Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join("");
+
+/** @param {Asked} asked */
+function targetOf({topic, id, key}) {
+  const given = Object.entries({id, key}).filter(([, value]) => value !== "");
+  const query = given.map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join("&");
+  return pathOf(topic) + (query && "?" + query);
+}
+
+/** @param {import("./weir.js").Weir} weir @param {Asked} asked */
+function curlOf(weir, asked) {
+  const headers = headersIn(asked.headers).flatMap((header) => ["-H", quoted(header.join(": "))]);
+  // With -d, data that begins with @ would name a file.
+  return curl(weir, targetOf(asked), ...headers, "--data-raw", quoted(asked.data));
+}
+
+/** @param {string} label @param {string} placeholder */
+const named = (label, placeholder) => ({
+  name: label.toLowerCase(),
+  "aria-label": label,
+  placeholder,
+  spellcheck: "false",
+});
+
+/**
+ * It has no sample, which a stray click would store in a real topic.
+ * @param {import("./weir.js").Weir} weir
+ * @param {{onstored: (stored: Stored) => void}} wanted
+ */
+export function publishForm(weir, {onstored}) {
   // Others who try this page begin with other ids.
   const first = "try-" + Math.random().toString(36).slice(2, 5);
   let number = 1;
   const fields = {
-    topic: html("input", {name: "topic", "aria-label": "Topic", value: topic, required: true, spellcheck: "false"}),
-    id: html("input", {
-      name: "id",
-      "aria-label": "Id",
-      value: `${first}-${number}`,
-      placeholder: "no id",
-      spellcheck: "false",
-    }),
-    data: html("textarea", {name: "data", "aria-label": "Data", rows: 1, spellcheck: "false"}, '{"sku":"A1","n":2}'),
+    topic: html("input", {...named("Topic", "topic"), required: true}),
+    id: html("input", {...named("Id", "no id"), value: `${first}-${number}`}),
+    key: html("input", named("Key", "no key")),
+    headers: html("textarea", {...named("Headers", "header: value"), rows: 1}),
+    data: html("textarea", {...named("Data", "data, as JSON or text"), rows: 1, required: true}),
   };
   const again = html("button", {type: "button", class: "plain", disabled: true}, "Send again");
   const said = html("p", {class: "answer", role: "status"});
   /** @type {Asked | null} */
   let last = null;
-
-  const path = (/** @type {Asked} */ asked) =>
-    // In the URL, not in a header: those hold no letters beyond Latin-1.
-    pathOf(asked.topic) + (asked.id === "" ? "" : "?id=" + encodeURIComponent(asked.id));
 
   /** @param {Asked} asked */
   async function send(asked) {
@@ -84,7 +130,8 @@ export function publishForm(weir, {topic, onstored = () => {}}) {
     // The broker looks at the data: JSON, text, or bytes.
     const headers = {"Content-Type": "application/x-www-form-urlencoded", "Weir-Trace": "1"};
     try {
-      const answer = await weir.request("POST", path(asked), {body: asked.data, headers});
+      const own = Object.fromEntries(headersIn(asked.headers).map(([name, text]) => [name, asBytes(text)]));
+      const answer = await weir.request("POST", targetOf(asked), {body: asked.data, headers: {...headers, ...own}});
       const stored = /** @type {Stored} */ (JSON.parse(answer.text));
       const place = `${inText(stored.topic)} ${offsetOf(stored)}`;
       said.className = "answer good";
@@ -108,14 +155,18 @@ export function publishForm(weir, {topic, onstored = () => {}}) {
   const form = html(
     "form",
     {class: "publish"},
-    fields.topic,
-    fields.id,
-    fields.data,
+    ...Object.values(fields),
     html("button", {}, "Publish"),
     again,
-    copyButton("Copy as curl", () => curl(weir, path(value()), "-d", quoted(fields.data.value))),
+    copyButton("Copy as curl", () => curlOf(weir, value())),
   );
-  const value = () => ({topic: fields.topic.value.trim(), id: fields.id.value, data: fields.data.value});
+  const value = () => ({
+    topic: fields.topic.value.trim(),
+    id: fields.id.value,
+    key: fields.key.value,
+    headers: fields.headers.value,
+    data: fields.data.value,
+  });
   form.addEventListener("submit", (event) => {
     event.preventDefault();
     send(value());

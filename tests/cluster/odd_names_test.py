@@ -396,6 +396,7 @@ class Console(NamesCase):
             browser.wait_for_text("[aria-label=Events] .note", "^Offsets 0 to 0")
             self.assertEqual(browser.run("return location.hash"), f"#topics/{quote(name)}")
             self.assertEqual(browser.wait_for_text("[aria-label=Events] h2", ""), name)
+            browser.fill(".publish [name=data]", "1")
             browser.press(".publish button", "Publish")
             self.assertIn(f" {name} 1 try-", browser.wait_for_text("#events tr", " 1 try-"))
         self.ask(201, "PUT", self.path(), {"pattern": self.names[3], "max_deliveries": 1, "dead_letter": self.names[1]})

@@ -74,6 +74,8 @@ async function main() {
 // An event that is published is seen in the log of every node.
 async function publish(page, {members}) {
   await see(page, "#state", /leads term/);
+  await page.fill(".publish [name=topic]", "orders/new");
+  await page.fill(".publish [name=data]", '{"sku":"A1","n":2}');
   await page.getByRole("button", {name: "Publish"}).click();
   await see(page, ".publish + .answer", /^Stored as orders\/new 0, on disk on a majority/);
   const names = members.map((member) => member.node);

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
-"""An operator finds an event in the console, in Chromium."""
+"""An operator finds and publishes an event in the console, in Chromium."""
 
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -86,6 +87,22 @@ class Finding(CommandCase):
             self.nack(self.claim(), delay="1ms", reason="no <i>price</i>")
         self.open("topics/dead")
         self.browser.wait_for_text("#events .bad", "^dead letter: no <i>price</i>$")
+
+    def test_the_form_and_its_command_publish_a_key_and_headers(self):
+        self.open(f"topics/{self.topic}")
+        self.browser.press(".publish button", "Publish")  # there is no sample to store
+        for name, text in {"id": "", "key": "a+b ü", "data": "@it's", "headers": "region eu"}.items():
+            self.browser.fill(f".publish [name={name}]", text)
+        self.browser.press(".publish button", "Publish")
+        self.browser.wait_for_text(".answer.bad", "“region eu” is no header")
+        self.browser.fill(".publish [name=headers]", "City: 東京\n\nlink : http://a/'b'\n")
+        self.browser.press(".publish button", "Publish")
+        self.browser.wait_for_text(".answer.good", "^Stored as .* 0,")
+        self.browser.run("navigator.clipboard.writeText = async (text) => { window.copied = text; }")
+        self.browser.press(".publish button", "Copy as curl")
+        subprocess.run(self.browser.run("return window.copied"), shell=True, check=True, capture_output=True)
+        expected = ("a+b ü", "@it's", {"city": "東京", "link": "http://a/'b'"})
+        self.assertEqual([(one["key"], one["data"], one["headers"]) for one in self.stored()], [expected] * 2)
 
 
 if __name__ == "__main__":

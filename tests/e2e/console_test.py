@@ -111,6 +111,8 @@ class Console(unittest.TestCase):
 
     def test_an_event_is_seen_until_every_node_has_it(self):
         self.show("live")
+        self.browser.fill(".publish [name=topic]", "orders/new")
+        self.browser.fill(".publish [name=data]", "1")
         self.browser.run("document.querySelector('.publish button').click()")
 
         def seen():

@@ -33,7 +33,6 @@ export class WayCard {
   constructor(weir) {
     this.#weir = weir;
     const form = publishForm(weir, {
-      topic: "orders/new",
       onstored: (stored) => {
         if (stored.duplicate) return;
         this.#own = stored;

@@ -31,8 +31,7 @@ export function start(root, weir) {
   const level = new LevelCard(weir, ids);
   const tail = new Tail(weir);
   const writable = weir.rights?.patterns("pub") ?? [];
-  const example = weir.rights?.within("pub", "orders/new")[0] ?? writable[0]?.replace(/[*+#]+/g, "new") ?? "";
-  const form = publishForm(weir, {topic: example, onstored: countIds});
+  const form = publishForm(weir, {onstored: countIds});
 
   let chosen = "";
   async function showFacts() {
