@@ -229,7 +229,7 @@ class DevCluster {
 
   void announce(const Leadership& leader) const {
     const std::string url = url_of(file_.nodes.front());
-    std::string text = "console " + url + "/ui/\n";
+    std::string text = "console " + url + "/ui/#live\n";
     text += "weir dev: " + std::to_string(file_.nodes.size()) + (file_.nodes.size() == 1 ? " node" : " nodes") +
             ", leader " + escape(leader.node) + " of term " + std::to_string(leader.term) + "\n";
     for (const auto& node : file_.nodes) { text += node.node + " http " + node.http + " raft " + node.raft + "\n"; }

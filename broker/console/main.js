@@ -13,11 +13,11 @@ import {Weir, consoleOf} from "./weir.js";
 let hasPlayground = false;
 /** @type {{name: string, title: string, isFor: (rights: Rights) => boolean}[]} */
 const kViews = [
-  {name: "live", title: "Raft", isFor: (rights) => rights.isAdmin},
-  {name: "timeline", title: "Timeline", isFor: (rights) => rights.isAdmin},
   {name: "topics", title: "Topics", isFor: (rights) => rights.sees("**")},
   {name: "groups", title: "Groups", isFor: (rights) => rights.patterns("group").length > 0},
   {name: "cluster", title: "Cluster", isFor: () => true},
+  {name: "live", title: "Raft", isFor: (rights) => rights.isAdmin},
+  {name: "timeline", title: "Timeline", isFor: (rights) => rights.isAdmin},
   {name: "tokens", title: "Tokens", isFor: (rights) => rights.isAdmin},
   {name: "playground", title: "Playground", isFor: (rights) => rights.isAdmin && hasPlayground},
 ];

@@ -71,7 +71,7 @@ class WithTokens(unittest.TestCase):
         self.assertEqual([hint for hint in hints if "autocomplete attributes" not in hint], [])
 
     def test_each_level_of_the_topics_has_its_true_totals(self):
-        self.enter(self.admin, "topics")
+        self.enter(self.admin)
         top = r"all topics 1,202 topics 1,202 .*accounts/ 1,200 topics 1,200 .*audit/ 1 topic 1 .*orders/ 1 topic 1 "
         self.browser.wait_for_text(".level", top)
         self.browser.press(".level a", "accounts/")
@@ -156,7 +156,7 @@ class WithTokens(unittest.TestCase):
             for broker, closed in zip(cluster, free_ports(3)):
                 broker.extra = ["--advertise-http", f"{LOOPBACK}:{closed}"]
             cluster.start_all()
-            self.browser.open(f"http://{cluster.follower().http_address}/ui/")
+            self.browser.open(f"http://{cluster.follower().http_address}/ui/#live")
             self.browser.wait_for_text(".live", "(The messages of n. are not shown.*){2}")
             self.browser.wait_for_text("#state", "3 of 3 nodes · n. leads")
             self.browser.press("nav a", "Cluster")
