@@ -1,7 +1,7 @@
 // Finds stored events by id, key, offset or time, and the pages before and after them.
 import {memberText, members} from "./json.js";
 import {pathOf} from "./publish.js";
-import {clock, offsetOf} from "./text.js";
+import {clock, isPattern, offsetOf} from "./text.js";
 
 /** @typedef {{lines: string[], note: string, isFound?: boolean}} Page  newest first; `isFound`: the first is the one */
 
@@ -21,6 +21,7 @@ export class Search {
   #key;
   /** An offset counts in one partition, so the pages around it do too. */
   #partition = "";
+  #stops = 0;
 
   /** @param {import("./weir.js").Weir} weir @param {string[]} patterns @param {string} key  empty for all */
   constructor(weir, patterns, key) {
@@ -68,9 +69,14 @@ export class Search {
     return this.#page(cursor ? `after:${cursor}` : "earliest", "asc", "There are no newer events.");
   }
 
+  /** Ends the search for a rare key that is under way. */
+  stop() {
+    this.#stops++;
+  }
+
   /** @param {string} what */
   #topic(what) {
-    if (this.#patterns.length === 1 && !/[*+#]/.test(this.#patterns[0])) return this.#patterns[0];
+    if (this.#patterns.length === 1 && !isPattern(this.#patterns[0])) return this.#patterns[0];
     throw new Error(`${what} belongs to one topic: choose it first.`);
   }
 
@@ -87,11 +93,13 @@ export class Search {
   /** @param {string} from @param {"asc" | "desc"} order @param {string} ifEmpty @returns {Promise<Page>} */
   async #page(from, order, ifEmpty) {
     const headers = {Accept: "application/json", Prefer: "full-cursors"};
+    const stops = this.#stops;
     const {text} = await this.#weir.request("GET", this.path({from, order, limit: String(kPageEvents)}), {headers});
     const lines = members(memberText(text, "events") ?? "[]").map((member) => member.text);
     if (lines.length > 0) return {lines: order === "asc" ? lines.reverse() : lines, note: ""};
     // Forward, a page can end before it has met a rare key.
     const {cursor, up_to_date} = JSON.parse(text);
-    return up_to_date || !cursor ? {lines, note: ifEmpty} : this.#page(`after:${cursor}`, order, ifEmpty);
+    const isOver = up_to_date || !cursor || stops !== this.#stops;
+    return isOver ? {lines, note: ifEmpty} : this.#page(`after:${cursor}`, order, ifEmpty);
   }
 }

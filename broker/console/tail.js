@@ -166,6 +166,7 @@ export class Tail {
   stop() {
     this.#stream?.stop();
     this.#stream = null;
+    this.#search.stop();
     this.#hold.disabled = true;
     this.#requests++;
   }

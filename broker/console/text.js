@@ -98,3 +98,6 @@ export const inText = (topic) => (/[\u0590-\uffff]/.test(topic) ? topic + "\u200
  */
 export const list = (names) =>
   names.length < 2 ? names.join() : names.slice(0, -1).join(", ") + " and " + names.at(-1);
+
+/** @param {string} name  of a topic, or a pattern */
+export const isPattern = (name) => /[*+#]/.test(name);

@@ -72,6 +72,20 @@ class Finding(CommandCase):
         self.find("Find by id", "unknown")
         self.browser.wait_for_text(".tail .bad", "id")
 
+    def test_a_stopped_search_asks_for_no_more_pages(self):
+        self.open("topics")
+        script = """import("./search.js").then(async ({Search}) => {
+            let pages = 0;
+            const request = async () => {
+                if (++pages === 3) search.stop();
+                return {text: JSON.stringify({events: [], cursor: "e.1", up_to_date: pages === 100})};
+            };
+            const search = new Search({request}, ["a"], "rare");
+            await search.newer();
+            return pages;
+        })"""
+        self.assertEqual(self.browser.evaluate(script), 3)
+
     def test_a_waiting_event_links_to_its_payload(self):
         self.store([{"data": "poison", "headers": {"region": "<b>eu</b>"}}, *({"data": n} for n in range(300))])
         self.create()

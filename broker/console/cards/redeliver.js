@@ -1,6 +1,6 @@
 // The two ways to give a group events again: seek, and replay of its dead letters. Both ask first.
 import {ask, card, html, say} from "../draw.js";
-import {count, things} from "../text.js";
+import {count, isPattern, things} from "../text.js";
 
 /** @typedef {import("../weir.js").Weir} Weir */
 /** @typedef {import("../progress.js").Group} Group */
@@ -60,7 +60,7 @@ export function seekCard(weir, name) {
 
   /** @param {Group} group */
   function draw({patterns}) {
-    const isOneTopic = patterns.length === 1 && !/[*+#]/.test(patterns[0]);
+    const isOneTopic = patterns.length === 1 && !isPattern(patterns[0]);
     // Naming a topic needs the right to read it.
     topicField.hidden = isOneTopic || !patterns.some((pattern) => weir.rights?.within("sub", pattern).length);
   }

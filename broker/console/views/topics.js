@@ -3,7 +3,7 @@ import {LevelCard} from "../cards/level.js";
 import {card, html, say} from "../draw.js";
 import {publishForm} from "../publish.js";
 import {Tail} from "../tail.js";
-import {clock, count, things} from "../text.js";
+import {clock, count, isPattern, things} from "../text.js";
 
 export const title = "Topics";
 
@@ -78,8 +78,6 @@ export function start(root, weir) {
  * @param {string} hash
  */
 const patternOf = (hash) => (hash.startsWith("#topics/") && decodeURIComponent(hash.slice("#topics/".length))) || "**";
-/** @param {string} pattern */
-const isPattern = (pattern) => /[*+#]/.test(pattern);
 
 /** @param {Topic} topic */
 function describe(topic) {
