@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help run test build install package machines check fmt bench sim mutants san soak disks upgrade s3 kafka fuzz tools tools-test tools-check
+.PHONY: help run test build install package machines check fmt bench sim mutants san soak disks upgrade s3 kafka sql fuzz tools tools-test tools-check
 
 # Processors for tests. `make test` runs three times as many tests at a time, because those that start brokers mostly wait.
 TEST_JOBS ?= 2
@@ -122,6 +122,11 @@ s3: tools-test ## the bucket against real S3 servers; needs micromamba: make s3 
 kafka: tools-test build ## current Kafka clients, Java's, Trino and tshark on the Kafka port; needs micromamba and 4 GiB
 	@.ci/install kafka
 	WEIR_BINARY=$(release)/weir .ci/kafka $(FAULTS)
+
+sql: tools build ## the guides for PostgreSQL and DuckDB, with the real programs; needs micromamba
+	.ci/conda databases python=3.12 postgresql=18 psycopg=3 duckdb-cli=1
+	export PATH="$$PWD/build/databases/bin:$$PATH" WEIR_BINARY=$(release)/weir PYTHONDONTWRITEBYTECODE=1; \
+	  tests/e2e/postgresql_guide.py; tests/e2e/duckdb_guide.py
 
 fuzz: tools tools-check ## libFuzzer on everything that reads strangers' bytes: make fuzz FUZZ_SECONDS=60
 	cmake --preset fuzz

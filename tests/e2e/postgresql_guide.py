@@ -1,0 +1,117 @@
+#!/usr/bin/env python3
+"""Follows docs/guides/postgresql.md with the real PostgreSQL, and kills its programs at the worst moments. `make sql`
+runs it."""
+
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+import psycopg
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
+from api_case import ApiCase  # noqa: E402  (the path comes first)
+from cluster import Cluster, wait_until  # noqa: E402
+from manual import DOCS, blocks  # noqa: E402
+
+PAGE = "guides/postgresql.md"
+WRITE, RELAY, PROJECT = "1. Write the event in the transaction", "2. Relay the outbox", "3. Project the events"
+# PostgreSQL refuses to run as root. In a user namespace it has another number, and can still reach its files.
+NOT_AS_ROOT = ["unshare", "--map-user=1"] if os.getuid() == 0 else []
+
+
+class Bank(ApiCase):
+    def setUp(self):
+        self.topic = "transfers"
+        self.folder = self.enterContext(tempfile.TemporaryDirectory(prefix="weir-test-"))
+        self.cluster = self.enterContext(Cluster(3))
+        self.broker = self.cluster.wait_for_leader()
+        self.environment = {name: value for name, value in os.environ.items() if not name.startswith("PG")} | {
+            "PGHOST": self.folder,
+            "PGUSER": "postgres",
+            "PGDATA": f"{self.folder}/data",
+            "PYTHONPATH": str(DOCS.parent / "clients/python"),
+            "WEIR_SERVER": ",".join(broker.http_address for broker in self.cluster),
+        }
+        self.assertEqual(self.spawn(*NOT_AS_ROOT, "initdb", "--no-sync", "-A", "trust", "-U", "postgres").wait(), 0)
+        self.spawn(*NOT_AS_ROOT, "postgres", "-h", "", "-k", self.folder, stop=signal.SIGINT)
+        wait_until(lambda: self.spawn("pg_isready").wait() == 0, 60, "PostgreSQL is up", every_s=0.1)
+        for step in (WRITE, PROJECT):
+            self.assertEqual(self.spawn("psql", "-Xc", *blocks(PAGE, step, "sql")).wait(), 0)
+        self.db = self.connect()
+
+    def spawn(self, *command, stop=signal.SIGKILL):
+        process = subprocess.Popen(command, env=self.environment, stdout=subprocess.DEVNULL)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.send_signal, stop)
+        return process
+
+    def start(self, step):
+        return self.spawn(sys.executable, "-c", *blocks(PAGE, step, "python"))
+
+    def connect(self):
+        place = {"host": self.folder, "port": 5432, "user": "postgres", "dbname": "postgres"}
+        return self.enterContext(psycopg.connect(**place, autocommit=True))
+
+    def wait_for(self, condition):
+        wait_until(lambda: self.db.execute(f"SELECT {condition}").fetchone()[0], 60, condition, every_s=0.05)
+
+    def save(self, amounts):
+        for cents in amounts:
+            self.db.execute("CALL transfer('cash', 'savings', %s)", [cents])
+
+    def check_once(self, amounts):
+        self.wait_for("count(*) = 0 FROM outbox")
+        events = self.stored()
+        self.assertEqual([event["data"]["cents"] for event in events], [950, *amounts])
+        self.wait_for(f"next LIKE '%.{events[-1]['position']}' FROM progress")
+        received = self.db.execute("SELECT * FROM received ORDER BY 1").fetchall()
+        self.assertEqual(received, [("rent", 1, 950), ("savings", len(amounts), sum(amounts))])
+
+    def test_a_program_that_dies_before_it_notes_its_progress_repeats_nothing(self):
+        self.save([1, 2])
+        for step, table in ((RELAY, "outbox"), (PROJECT, "progress")):
+            blocker = self.connect()
+            with blocker.transaction():
+                blocker.execute(f"LOCK TABLE {table} IN SHARE MODE")
+                program = self.start(step)
+                self.wait_for(f"count(*) FROM pg_locks WHERE NOT granted AND relation = '{table}'::regclass")
+                program.kill()
+                program.wait()
+        self.assertEqual(len(self.stored()), 3)
+        self.wait_for("count(*) = 3 FROM outbox")
+        self.save([3])
+        self.start(RELAY)
+        self.start(PROJECT)
+        self.check_once([1, 2, 3])
+
+    def test_two_of_each_go_through_kills_of_the_leader(self):
+        for step in (RELAY, PROJECT) * 2:
+            self.start(step)
+        for first in (0, 100, 200):
+            self.save(range(first, first + 50))
+            self.wait_for(f"sum(transfers) > {first + 1} FROM received")
+            leader = self.cluster.wait_for_leader()
+            leader.kill()
+            self.save(range(first + 50, first + 100))
+            leader.start()
+        self.check_once(range(300))
+
+    def test_a_late_commit_is_relayed_and_a_rollback_is_not(self):
+        self.start(RELAY)
+        self.start(PROJECT)
+        slow = self.connect()
+        with slow.transaction():
+            slow.execute("CALL transfer('savings', 'savings', 0)")
+            self.db.execute("INSERT INTO outbox (topic, data) VALUES ('other', '1')")
+            self.wait_for("count(*) = 0 FROM outbox")
+        with self.db.transaction(force_rollback=True):
+            self.save([5])
+        self.check_once([0])
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
