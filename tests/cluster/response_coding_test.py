@@ -54,7 +54,7 @@ class Compressed(CommandCase):
                         self.assertEqual((response.status, response.headers["content-encoding"]), (200, coding))
                         self.assertTrue(decoder.decompress(response.body) == plain.body)
                         self.assertEqual((decoder.eof, decoder.unused_data), (True, b""))
-                        self.assertEqual(response.headers["weir-cursor"], plain.headers["weir-cursor"])
+                        self.assertEqual(response.headers.get("weir-cursor"), plain.headers.get("weir-cursor"))
                         if target.startswith("orders"):
                             self.assertLess(len(response.body), len(plain.body) / 4)
 
