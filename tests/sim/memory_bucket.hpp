@@ -59,7 +59,7 @@ class MemoryBucket final : public storage::ObjectStore {
   [[nodiscard]] Result<void> put(const std::string& key, std::string_view bytes) override {
     const BucketFault fault = begin({.call = BucketCall::put, .key = key, .bytes = bytes.size()});
     if (fault != BucketFault::fails && fault != BucketFault::stores_nothing && fault != BucketFault::no_bucket) {
-      (*objects_)[key] = flipped_if(fault, std::string(bytes));
+      (*objects_)[key] = flipped_if(fault, std::string(bytes), kStoredFlip);
     }
     return end(fault);
   }
@@ -71,7 +71,7 @@ class MemoryBucket final : public storage::ObjectStore {
     const std::string_view source = fault == BucketFault::other_object ? other_than(*object) : *object;
     std::string bytes(source.substr(std::min(offset, source.size()), size));
     bytes.resize(size);
-    return flipped_if(fault, std::move(bytes));
+    return flipped_if(fault, std::move(bytes), kReturnedFlip);
   }
   [[nodiscard]] Result<std::uint64_t> size_of(const std::string& key) override {
     const auto object = find(key, begin({.call = BucketCall::size_of, .key = key}));
@@ -144,8 +144,11 @@ class MemoryBucket final : public storage::ObjectStore {
     }
     return {};
   }
-  [[nodiscard]] static std::string flipped_if(BucketFault fault, std::string bytes) {
-    if (fault == BucketFault::flips_bit) { bytes[bytes.size() / 3] = static_cast<char>(bytes[bytes.size() / 3] ^ 4); }
+  /// They differ, or a faulty get would return a damaged object whole, which no node could notice.
+  static constexpr char kStoredFlip = 8;
+  static constexpr char kReturnedFlip = 4;
+  [[nodiscard]] static std::string flipped_if(BucketFault fault, std::string bytes, char bit) {
+    if (fault == BucketFault::flips_bit) { bytes[bytes.size() / 3] = static_cast<char>(bytes[bytes.size() / 3] ^ bit); }
     return bytes;
   }
   [[nodiscard]] static std::unexpected<storage::Error> bad(const std::string& key, const std::string& what) {
