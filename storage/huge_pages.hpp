@@ -1,5 +1,8 @@
 // Memory for tables that are read in random order. With pages of 4 KiB, most reads also miss the processor's cache of
 // page addresses (TLB), which on a virtual machine doubles their cost. Any thread.
+//
+// Not for buffers that come and go: each allocation takes the lock of the address space
+// (docs/design/limits.md#scheduling).
 #pragma once
 
 #include <sys/mman.h>

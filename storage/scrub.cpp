@@ -123,7 +123,9 @@ void Scrub::pass(const std::stop_token& stop) {
   }
   look_at_packs(stop, pace);
   look_at_derived(stop, pace);
-  if (!stop.stop_requested()) { passes_.fetch_add(1, std::memory_order_relaxed); }
+  if (stop.stop_requested()) { return; }
+  hooks_.passed();
+  passes_.fetch_add(1, std::memory_order_relaxed);
 }
 
 Scrub::Done Scrub::look_at(const RolledFile& file, Pace& pace) {

@@ -45,6 +45,8 @@ class Scrub {
     std::function<void(const Error&)> skipped = [](const Error&) {};
     /// Called whenever a pack is found damaged: in each pass, and soon after it has kept a snapshot from being sent.
     std::function<void(std::uint64_t number, const Error&)> pack_damaged = [](std::uint64_t, const Error&) {};
+    /// A pass is complete, and its buffers are freed.
+    std::function<void()> passed = [] {};
   };
   Scrub(const LmdbLogStore& store, Options options, Hooks hooks);
   Scrub(const Scrub&) = delete;

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <cstdint>
 
+#include "broker/process/process_memory.hpp"
+
 namespace weir::broker {
 
 std::unique_ptr<storage::Scrub> start_scrub(storage::LmdbLogStore& store, const Config& config, Node& node,
@@ -26,7 +28,8 @@ std::unique_ptr<storage::Scrub> start_scrub(storage::LmdbLogStore& store, const 
       store,
       storage::Scrub::Options{.bytes_per_s = config.scrub.bytes_per_s,
                               .pause = std::chrono::milliseconds(config.scrub.pause_ms)},
-      storage::Scrub::Hooks{.damaged = damaged, .skipped = skipped, .pack_damaged = pack_damaged});
+      storage::Scrub::Hooks{
+          .damaged = damaged, .skipped = skipped, .pack_damaged = pack_damaged, .passed = give_back_unused_memory});
 }
 
 }  // namespace weir::broker

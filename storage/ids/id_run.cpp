@@ -7,6 +7,7 @@
 #include <array>
 #include <atomic>
 #include <list>
+#include <new>
 #include <numeric>
 #include <optional>
 #include <ranges>
@@ -14,7 +15,6 @@
 
 #include "raft/check.hpp"
 #include "storage/file.hpp"
-#include "storage/huge_pages.hpp"
 #include "storage/ids/id_filter.hpp"
 #include "storage/ids/id_run_merge.hpp"
 #include "storage/ids/id_sorter.hpp"
@@ -43,7 +43,19 @@ constexpr std::size_t kVerifiedBlocks = 256;
 /// A number of the filter's lines.
 constexpr std::size_t kTailPieceBytes = std::size_t{256} << 10U;
 
-using Piece = std::vector<char, HugePageAllocator<char>>;
+template <class T>
+struct DirectAllocator {
+  using value_type = T;
+  static constexpr std::align_val_t kAlignment{kDirectAlignment};
+
+  [[nodiscard]] T* allocate(std::size_t count) {
+    return static_cast<T*>(::operator new(count * sizeof(T), kAlignment));
+  }
+  void deallocate(T* memory, std::size_t /*count*/) { ::operator delete(memory, kAlignment); }
+  bool operator==(const DirectAllocator&) const = default;
+};
+
+using Piece = std::vector<char, DirectAllocator<char>>;
 
 /// An empty buffer whose memory is aligned for writes past the page cache.
 Piece new_piece(std::size_t blocks) {
@@ -125,7 +137,7 @@ class Parts {
   }
 
  private:
-  std::vector<Record, HugePageAllocator<Record>> records_;
+  std::vector<Record> records_;
   std::array<std::size_t, kCount + 1> begins_{};
 };
 

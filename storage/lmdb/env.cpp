@@ -28,8 +28,6 @@ namespace {
 // WRITEMAP: it writes many times as much.
 unsigned flags_of(const Env::Options& options) {
   unsigned flags = MDB_NOSUBDIR | MDB_NOTLS;
-  if (options.access == Env::Access::read) { flags |= MDB_RDONLY | MDB_NOLOCK; }
-  if (options.read_ahead == Env::ReadAhead::off) { flags |= MDB_NORDAHEAD; }
   if (options.flush == Flush::data) { flags |= MDB_NOMETASYNC; }
   if (options.flush == Flush::none) { flags |= MDB_NOSYNC; }
   return flags;
@@ -228,10 +226,8 @@ std::expected<Env, Error> Env::open(Options options) {
   int code = mdb_env_set_mapsize(raw, options.map_bytes);
   if (code == 0) { code = mdb_env_set_maxreaders(raw, options.readers_max); }
   LockFile lock(options.path + "-lock");
-  if (options.access == Access::write) {
-    if (code == 0) { code = lock.make(options.readers_max); }
-    if (code == 0 && access(options.path.c_str(), F_OK) != 0) { overwrite_in_place(options.path); }
-  }
+  if (code == 0) { code = lock.make(options.readers_max); }
+  if (code == 0 && access(options.path.c_str(), F_OK) != 0) { overwrite_in_place(options.path); }
   MDB_stat stat{};
   if (code == 0) {
     code = guarded([&] { return mdb_env_open(raw, options.path.c_str(), flags_of(options), kFileMode); });

@@ -37,23 +37,17 @@ enum class Flush : std::uint8_t {
 
 class Env {
  public:
-  enum class Access : std::uint8_t { write = 1, read = 2 };
-  /// Whether a page that is not in memory is read together with its neighbours.
-  enum class ReadAhead : std::uint8_t { on = 1, off = 2 };
   struct Options {
     std::string path;  ///< the data file
     /// The reserved address space, and so the largest size of the file. Memory and disk are used only as needed.
     std::uint64_t map_bytes = 0;
-    /// The most ReadTxns at the same time; one more fails. No limit with Access::read.
+    /// The most ReadTxns at the same time; one more fails.
     std::uint32_t readers_max = 1;
-    /// read: the file must exist and nobody may write to it; no lock file is made.
-    Access access = Access::write;
     Flush flush = Flush::data_and_meta;
     /// The final size of a file with many small commits; 0 for other files. Space is allocated in steps up to that
     /// size, and reserve() also writes zeros where small commits will go: a flush into blocks that were never written
     /// must change the file system's own tables as well.
     std::uint64_t full_bytes = 0;
-    ReadAhead read_ahead = ReadAhead::on;
   };
 
   /// Creates the file if it does not exist. LMDB's lock file lies in memory and has a name next to the data only during

@@ -7,11 +7,10 @@
 #include <bit>
 #include <concepts>
 #include <cstring>
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
-
-#include "storage/file.hpp"
 
 namespace weir::storage {
 namespace {
@@ -97,8 +96,17 @@ class Walk {
   /// Walks only the pages of the rows' own tree, not those of large values.
   std::expected<TreeShape, Error> run_on_tree(const RowVisitor& visitor);
   std::expected<std::uint64_t, Error> run_on_meta_pages();
+  Done run_from(std::string_view from, std::uint64_t used_bytes, const RowReader& reader);
 
  private:
+  /// A page on the way from the root to a row.
+  struct Level {
+    raft::Bytes page;
+    std::vector<Node> nodes;
+    std::size_t at = 0;
+  };
+  enum class Side : std::uint8_t { before = 1, after = 2 };
+
   std::expected<TreeShape, Error> walk_rows(const RowVisitor& visitor);
   struct TableWalk {
     const RowVisitor& visitor;
@@ -122,6 +130,11 @@ class Walk {
   std::expected<std::string_view, Error> value_of(const Node& node);
   std::expected<std::string_view, Error> value_left_out(const Node& node);
   Done claim_free_pages(std::string_view list);
+  std::expected<std::string, Error> read_page(std::uint64_t number, std::uint16_t kind) const;
+  Done descend(std::string_view key);
+  std::expected<bool, Error> step(Side side);
+  [[nodiscard]] const Node& current() const { return levels_.back().nodes[levels_.back().at]; }
+  [[nodiscard]] std::expected<raft::Bytes, Error> current_value() const;
 
   const std::string& path_;
   const File& file_;
@@ -130,6 +143,7 @@ class Walk {
   bool reads_values_ = true;
   std::vector<bool> claimed_;  // by page number: is in use already
   std::string value_;
+  std::vector<Level> levels_;  // the root first
 };
 
 std::expected<Meta, Error> Walk::read_meta(std::uint64_t number) {
@@ -291,15 +305,22 @@ Done Walk::walk_branch(TableWalk& walk, std::string_view page, std::uint16_t dep
   return {};
 }
 
-Done Walk::walk_page(TableWalk& walk, std::uint64_t number, std::uint16_t depth, const Bounds& bounds) {
-  if (auto ok = claim(number, 1); !ok) { return ok; }
+std::expected<std::string, Error> Walk::read_page(std::uint64_t number, std::uint16_t kind) const {
+  if (number > meta_.last_page) { return damaged("page " + std::to_string(number) + " is beyond the last page"); }
   std::string page(page_size_, '\0');
-  if (auto ok = file_.read_at(number * page_size_, page); !ok) { return ok; }
-  const std::uint16_t kind = depth == walk.depth ? kLeafPage : kBranchPage;
+  if (auto ok = file_.read_at(number * page_size_, page); !ok) { return std::unexpected(std::move(ok.error())); }
   if (load_at<std::uint64_t>(page, 0) != number || load_at<std::uint16_t>(page, 10) != kind) {
     return damaged("page " + std::to_string(number) + " is not the page that belongs there");
   }
-  return kind == kLeafPage ? walk_leaf(walk, page, bounds) : walk_branch(walk, page, depth, bounds);
+  return page;
+}
+
+Done Walk::walk_page(TableWalk& walk, std::uint64_t number, std::uint16_t depth, const Bounds& bounds) {
+  if (auto ok = claim(number, 1); !ok) { return ok; }
+  const std::uint16_t kind = depth == walk.depth ? kLeafPage : kBranchPage;
+  const auto page = read_page(number, kind);
+  if (!page) { return std::unexpected(page.error()); }
+  return kind == kLeafPage ? walk_leaf(walk, *page, bounds) : walk_branch(walk, *page, depth, bounds);
 }
 
 Done Walk::walk_table(const Table& table, bool integer_keys, const RowVisitor& visitor) {
@@ -357,7 +378,87 @@ std::expected<TreeShape, Error> Walk::walk_rows(const RowVisitor& visitor) {
   return TreeShape{.rows = meta_.main.entries, .used_bytes = (meta_.last_page + 1) * page_size_};
 }
 
+// --- some rows
+
+// Completes the way down to a leaf. On each page it takes the last node whose key is at most `key`, or else the first.
+Done Walk::descend(std::string_view key) {
+  while (levels_.size() < meta_.main.depth) {
+    const std::uint64_t number = levels_.empty() ? meta_.main.root : current().child;
+    auto read = read_page(number, levels_.size() + 1 == meta_.main.depth ? kLeafPage : kBranchPage);
+    if (!read) { return std::unexpected(std::move(read.error())); }
+    raft::Bytes page = raft::Bytes::own(*std::move(read));
+    auto nodes = nodes_of(page.view(), number);
+    if (!nodes) { return std::unexpected(std::move(nodes.error())); }
+    const auto second = std::next(nodes->begin());
+    const auto behind = std::find_if(second, nodes->end(), [key](const Node& node) { return node.key > key; });
+    const auto at = static_cast<std::size_t>(behind - second);
+    levels_.push_back({.page = std::move(page), .nodes = *std::move(nodes), .at = at});
+  }
+  return {};
+}
+
+// Goes to the neighbouring row. False: there is none, and the place stays.
+std::expected<bool, Error> Walk::step(Side side) {
+  const auto turn = std::find_if(levels_.rbegin(), levels_.rend(), [side](const Level& level) {
+    return side == Side::before ? level.at > 0 : level.at + 1 < level.nodes.size();
+  });
+  if (turn == levels_.rend()) { return false; }
+  const std::string left(current().key);
+  turn->at = side == Side::before ? turn->at - 1 : turn->at + 1;
+  levels_.erase(turn.base(), levels_.end());
+  if (auto ok = descend(left); !ok) { return std::unexpected(std::move(ok.error())); }
+  // This also ends a walk through pages that damage has put into the tree twice.
+  if (side == Side::before ? current().key >= left : current().key <= left) {
+    return damaged("it has keys out of order");
+  }
+  return true;
+}
+
+std::expected<raft::Bytes, Error> Walk::current_value() const {
+  const Node& node = current();
+  if ((node.flags & kBigValueNode) == 0) {
+    const raft::Bytes& page = levels_.back().page;
+    return page.slice(page.size() - node.rest.size(), node.value_size);
+  }
+  const auto first = load_at<std::uint64_t>(node.rest, 0);
+  if (first > meta_.last_page || kPageHeaderSize + node.value_size > (meta_.last_page + 1 - first) * page_size_) {
+    return damaged("a value ends beyond the last page");
+  }
+  const auto buffer = std::make_shared_for_overwrite<char[]>(node.value_size);
+  if (auto ok = file_.read_at((first * page_size_) + kPageHeaderSize, {buffer.get(), node.value_size}); !ok) {
+    return std::unexpected(std::move(ok.error()));
+  }
+  return raft::Bytes({buffer, buffer.get()}, {buffer.get(), node.value_size});
+}
+
+Done Walk::run_from(std::string_view from, std::uint64_t used_bytes, const RowReader& reader) {
+  const auto used = run_on_meta_pages();
+  if (!used) { return std::unexpected(used.error()); }
+  if (*used != used_bytes) { return damaged("it has changed since it was last written"); }
+  const std::uint16_t depth = meta_.main.depth;
+  if (depth > kDepthMax || (depth == 0) != (meta_.main.root == kNoRoot)) {
+    return damaged("a meta page contradicts itself");
+  }
+  if (depth == 0) { return {}; }
+  if (auto ok = descend(from); !ok) { return ok; }
+  // A separator may be lower than all keys below it, once rows were deleted.
+  auto goes_on = current().key > from ? step(Side::before) : true;
+  if (!goes_on) { return std::unexpected(std::move(goes_on.error())); }
+  for (goes_on = true; goes_on.value_or(false);) {
+    const auto value = current_value();
+    if (!value) { return std::unexpected(value.error()); }
+    goes_on = reader(current().key, *value);
+    if (goes_on.value_or(false)) { goes_on = step(Side::after); }
+  }
+  return goes_on ? Done() : std::unexpected(std::move(goes_on.error()));
+}
+
 }  // namespace
+
+std::expected<void, Error> read_rows(const File& file, std::uint64_t used_bytes, std::string_view from,
+                                     const RowReader& reader) {
+  return Walk(file).run_from(from, used_bytes, reader);
+}
 
 std::expected<TreeShape, Error> visit_tree(const std::string& path, const RowVisitor& visitor) {
   const auto file = File::open(path, O_RDONLY);

@@ -4,6 +4,7 @@
 // branch page may crash it, one in a meta page can bring back an older tree. So before LMDB maps a file, this code
 // walks it with plain reads: both meta pages, every branch and leaf page, every extent of a large value, and the list
 // of free pages. A file that passes is safe to map. The content of the values is verified by the visitor.
+// A file that no longer changes is never mapped, and is read here too.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +13,9 @@
 #include <string>
 #include <string_view>
 
+#include "raft/types.hpp"
 #include "storage/error.hpp"
+#include "storage/file.hpp"
 
 namespace weir::storage {
 
@@ -27,11 +30,19 @@ struct TreeShape {
 /// Errors: damaged if a rule of LMDB's format (0.9, 64 bits) is broken, io if the disk cannot be read, setup if the
 /// file does not exist. Error texts name the file. Requires that nobody writes to the file meanwhile.
 [[nodiscard]] std::expected<TreeShape, Error> visit_rows(const std::string& path, const RowVisitor& visitor);
-/// Like visit_rows, but does not read large values: the visitor gets an empty one. A file that passes can be mapped for
-/// reading without a crash. Values are verified when they are read. This reads only a few pages of each segment.
+/// Like visit_rows, but does not read large values: the visitor gets an empty one. Values are verified when they are
+/// read. This reads only a few pages of each segment.
 [[nodiscard]] std::expected<TreeShape, Error> visit_tree(const std::string& path, const RowVisitor& visitor);
 /// Checks only both meta pages and the file's size, and returns TreeShape::used_bytes. For a file that has passed a
-/// walk and is mapped again: LMDB takes its page size and its root from these pages.
+/// walk.
 [[nodiscard]] std::expected<std::uint64_t, Error> check_meta_pages(const std::string& path);
+
+/// Called with each row in key order, until it returns false or an error. It may keep the value.
+using RowReader = std::function<std::expected<bool, Error>(std::string_view key, const raft::Bytes& value)>;
+
+/// Begins at the last row whose key is at most `from`, or else at the first row. Reads only the pages on its way.
+/// Errors as for visit_rows; also damaged if the file no longer has `used_bytes`.
+[[nodiscard]] std::expected<void, Error> read_rows(const File& file, std::uint64_t used_bytes, std::string_view from,
+                                                   const RowReader& reader);
 
 }  // namespace weir::storage

@@ -7,12 +7,17 @@
 #include <utility>
 
 #include "raft/check.hpp"
+#include "storage/file.hpp"
 
 namespace weir::storage {
 namespace {
 
 /// A read of fewer entries gets only their pages from the disk. It is likely for a topic that is rare in the log.
 constexpr std::uint64_t kFewEntries = 16;
+/// Caches count only the bytes of entries. So entries stay in the value that they were read with only if little of it
+/// is something else, and if it is too large to be a part of a page.
+constexpr std::size_t kUnusedShareMax = 16;
+constexpr std::size_t kKeptValueBytesMin = std::size_t{32} << 10U;
 
 // What a read still wants. Each chunk takes its part off.
 struct Wanted {
@@ -54,17 +59,19 @@ Range take_range(const ChunkView& chunk, Wanted& wanted) {
   return range;
 }
 
+raft::Bytes copy_of_records(std::string_view records) {
+  const auto buffer = std::make_shared_for_overwrite<char[]>(records.size());
+  std::memcpy(buffer.get(), records.data(), records.size());
+  return {{buffer, buffer.get()}, {buffer.get(), records.size()}};
+}
+
 // All entries share one buffer.
-void copy_entries(const ChunkView& chunk, raft::Index first, Range range, std::vector<raft::Entry>& out) {
-  const std::size_t size = range.end - range.begin;
-  const auto buffer = std::make_shared_for_overwrite<char[]>(size);
-  std::memcpy(buffer.get(), chunk.body().data() + range.begin, size);
-  const std::shared_ptr<const void> owner(buffer, buffer.get());
-  const std::string_view records(buffer.get(), size);
+void add_entries(const raft::Bytes& records, raft::Index first, std::vector<raft::Entry>& out) {
   raft::Index index = first;
-  for (std::size_t offset = 0; offset < size; index = index.next()) {
-    const RecordView record = record_at(records, offset);
-    out.push_back({index, record.term, record.command, record.checksum, raft::Bytes(owner, record.data)});
+  for (std::size_t offset = 0; offset < records.size(); index = index.next()) {
+    const RecordView record = record_at(records.view(), offset);
+    out.push_back({index, record.term, record.command, record.checksum,
+                   records.slice(offset + kRecordHeaderSize, record.data.size())});
     offset += record_size(record.data.size());
   }
 }
@@ -82,26 +89,43 @@ std::expected<ChunkView, Error> verify(const Row& row, const std::string& path, 
   return chunk;
 }
 
-// Adds the wanted entries of one segment.
-std::expected<void, Error> read_segment(const Segment& segment, Wanted& wanted, std::vector<raft::Entry>& entries) {
-  const auto env =
-      segment.open_for_reading(wanted.last - wanted.next < kFewEntries ? Env::ReadAhead::off : Env::ReadAhead::on);
-  if (!env) { return std::unexpected(env.error()); }
-  auto view = segment.journal->view(**env, wanted.last);
+// Adds the wanted entries of a row. False: no later row has any. `kept` is the row's value if it may be kept, or empty.
+std::expected<bool, Error> read_row(const Segment& segment, const Row& row, const raft::Bytes& kept, Wanted& wanted,
+                                    std::vector<raft::Entry>& entries) {
+  if (index_of_key(row.key) == raft::Index{0}) { return true; }  // the head
+  const auto chunk = verify(row, segment.path(), segment.record.segment_id);
+  if (!chunk) { return std::unexpected(chunk.error()); }
+  const raft::Index from = wanted.next;
+  if (chunk->header().first_index > from) {
+    return in_file(segment.path(), {Errc::damaged, "at index " + std::to_string(from.value) + ": a chunk is gone"});
+  }
+  if (const Range range = take_range(*chunk, wanted); range.end > range.begin) {
+    const std::size_t size = range.end - range.begin;
+    const bool keeps = kept.size() >= kKeptValueBytesMin && kept.size() - size <= size / kUnusedShareMax;
+    add_entries(keeps ? kept.slice(kChunkHeaderSize + range.begin, size)
+                      : copy_of_records(chunk->body().substr(range.begin, size)),
+                from, entries);
+  }
+  return !wanted.done && wanted.next <= wanted.segment_last;
+}
+
+std::expected<void, Error> read_rolled(const Segment& segment, Wanted& wanted, std::vector<raft::Entry>& entries) {
+  const auto read_ahead = wanted.last - wanted.next < kFewEntries ? Segment::ReadAhead::off : Segment::ReadAhead::on;
+  return segment.read_rolled(wanted.next, read_ahead, [&](std::string_view key, const raft::Bytes& value) {
+    return read_row(segment, {key, value.view()}, value, wanted, entries);
+  });
+}
+
+std::expected<void, Error> read_active(const Segment& segment, Wanted& wanted, std::vector<raft::Entry>& entries) {
+  auto view = segment.journal->view(*segment.env, wanted.last);
   if (!view) { return std::unexpected(std::move(view.error())); }
   auto cursor = view->tree.cursor();
   if (!cursor) { return std::unexpected(std::move(cursor.error())); }
   auto row = cursor->seek_at_or_before(segment_key(wanted.next));
-  if (row && *row && index_of_key((*row)->key) == raft::Index{0}) {
-    row = cursor->next();  // the head
-  }
-  while (row && *row && !wanted.done && wanted.next <= wanted.segment_last) {
-    auto chunk = verify(**row, segment.path(), segment.record.segment_id);
-    if (!chunk) { return std::unexpected(std::move(chunk.error())); }
-    const raft::Index from = wanted.next;
-    const Range range = take_range(*chunk, wanted);
-    if (range.end > range.begin) { copy_entries(*chunk, from, range, entries); }
-    if (!wanted.done) { row = cursor->next(); }
+  for (; row && *row; row = cursor->next()) {
+    const auto goes_on = read_row(segment, **row, {}, wanted, entries);
+    if (!goes_on) { return std::unexpected(goes_on.error()); }
+    if (!*goes_on) { break; }
   }
   if (!row) { return std::unexpected(std::move(row.error())); }
   for (raft::Entry& entry : view->entries) {
@@ -126,9 +150,9 @@ std::expected<std::vector<raft::Entry>, Error> read_segments(const Segments& seg
   for (auto segment = std::prev(after); segment != segments.end() && !wanted.done; ++segment) {
     const auto following = std::next(segment);
     wanted.segment_last = following == segments.end() ? last : first_index_of(*following).prev();
-    if (auto done = read_segment(**segment, wanted, entries); !done) {
-      return std::unexpected(std::move(done.error()));
-    }
+    if (wanted.next > wanted.segment_last) { continue; }
+    auto done = (*segment)->env ? read_active(**segment, wanted, entries) : read_rolled(**segment, wanted, entries);
+    if (!done) { return std::unexpected(std::move(done.error())); }
   }
   return entries;
 }

@@ -23,31 +23,47 @@ std::vector<const raft::Entry*> pointers_to(const std::vector<raft::Entry>& entr
   return pointers;
 }
 
-// The chunk that holds `index`. It is verified, because records that are kept must not get a new checksum if they are
-// damaged.
-std::expected<ChunkView, Error> chunk_with(const Txn& txn, const std::string& path, raft::Index index) {
-  auto cursor = txn.cursor();
-  if (!cursor) { return std::unexpected(std::move(cursor.error())); }
-  auto row = cursor->seek_at_or_before(segment_key(index));
-  if (!row) { return std::unexpected(std::move(row.error())); }
+// The chunk in the last row at or before `index`, which must hold it. It is verified, because records that are kept
+// must not get a new checksum if they are damaged.
+std::expected<ChunkView, Error> chunk_in(const std::optional<Row>& row, const std::string& path, raft::Index index) {
   const std::string at = path + ": at index " + std::to_string(index.value) + ": ";
-  if (!*row || index_of_key((*row)->key) == raft::Index{0}) {
+  if (!row || index_of_key(row->key) == raft::Index{0}) {
     return std::unexpected(Error{Errc::damaged, at + "a chunk is gone"});
   }
-  auto chunk = ChunkView::verify((*row)->value);
+  auto chunk = ChunkView::verify(row->value);
   if (!chunk) { return std::unexpected(Error{chunk.error().code, at + chunk.error().text}); }
   if (chunk->last_index() < index) { return std::unexpected(Error{Errc::damaged, at + "a chunk is gone"}); }
   return chunk;
 }
 
-std::expected<std::uint64_t, Error> checksum_at(const Segment& segment, raft::Index index) {
-  const auto env = segment.open_for_reading();
-  if (!env) { return std::unexpected(env.error()); }
-  const auto txn = ReadTxn::begin(**env);
-  if (!txn) { return std::unexpected(txn.error()); }
-  const auto chunk = chunk_with(*txn, segment.path(), index);
+std::expected<ChunkView, Error> chunk_with(const Txn& txn, const std::string& path, raft::Index index) {
+  auto cursor = txn.cursor();
+  if (!cursor) { return std::unexpected(std::move(cursor.error())); }
+  auto row = cursor->seek_at_or_before(segment_key(index));
+  if (!row) { return std::unexpected(std::move(row.error())); }
+  return chunk_in(*row, path, index);
+}
+
+std::expected<std::uint64_t, Error> checksum_of(const std::expected<ChunkView, Error>& chunk) {
   if (!chunk) { return std::unexpected(chunk.error()); }
   return chunk->checksum();
+}
+
+std::expected<std::uint64_t, Error> checksum_at(const Segment& segment, raft::Index index) {
+  if (segment.env) {
+    const auto txn = ReadTxn::begin(*segment.env);
+    if (!txn) { return std::unexpected(txn.error()); }
+    return checksum_of(chunk_with(*txn, segment.path(), index));
+  }
+  std::string key;
+  std::optional<raft::Bytes> value;
+  const auto read = segment.read_rolled(index, Segment::ReadAhead::off, [&](auto found, const raft::Bytes& bytes) {
+    key = found;
+    value = bytes;
+    return false;
+  });
+  if (!read) { return std::unexpected(read.error()); }
+  return checksum_of(chunk_in(value ? std::optional(Row{key, value->view()}) : std::nullopt, segment.path(), index));
 }
 
 }  // namespace

@@ -1,23 +1,25 @@
 #include "storage/log/segment.hpp"
 
+#include <fcntl.h>
+
 #include <filesystem>
 #include <iterator>
 #include <utility>
 
 #include "storage/file.hpp"
-#include "storage/lmdb/page_file.hpp"
 
 namespace weir::storage {
 
-std::expected<std::shared_ptr<const Env>, Error> Segment::open_for_reading(Env::ReadAhead read_ahead) const {
-  if (env) { return env; }
-  const auto bytes = check_meta_pages(path());
-  if (!bytes) { return file->open_failed(bytes.error()); }
-  if (*bytes != rolled_bytes) { return in_file(path(), {Errc::damaged, "has changed since it rolled"}); }
-  auto mapped =
-      Env::open({.path = path(), .map_bytes = rolled_bytes, .access = Env::Access::read, .read_ahead = read_ahead});
-  if (!mapped) { return file->open_failed(std::move(mapped.error())); }
-  return std::make_shared<const Env>(*std::move(mapped));
+std::expected<void, Error> Segment::read_rolled(raft::Index from, ReadAhead read_ahead, const RowReader& reader) const {
+  const auto opened = File::open(path(), O_RDONLY);
+  if (!opened) { return file->open_failed(opened.error()); }
+  if (read_ahead == ReadAhead::off) { static_cast<void>(posix_fadvise(opened->descriptor(), 0, 0, POSIX_FADV_RANDOM)); }
+  const std::string first = segment_key(from);
+  return read_rows(*opened, rolled_bytes, first,
+                   [&](std::string_view key, const raft::Bytes& value) -> std::expected<bool, Error> {
+                     if (key.size() != first.size()) { return in_file(path(), {Errc::damaged, "a key is no index"}); }
+                     return reader(key, value);
+                   });
 }
 
 raft::Index first_index_of(const std::shared_ptr<const Segment>& segment) {

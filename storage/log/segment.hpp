@@ -9,6 +9,7 @@
 
 #include "raft/types.hpp"
 #include "storage/lmdb/env.hpp"
+#include "storage/lmdb/page_file.hpp"
 #include "storage/log/journal.hpp"
 #include "storage/log_store.hpp"
 #include "storage/schema.hpp"
@@ -27,9 +28,13 @@ struct Segment {
 
   [[nodiscard]] const std::string& path() const { return file->path(); }
   [[nodiscard]] std::uint64_t used_bytes() const { return env ? env->used_bytes() : rolled_bytes; }
-  /// A file that has rolled is mapped until the result is released. That takes some tens of microseconds.
-  [[nodiscard]] std::expected<std::shared_ptr<const Env>, Error> open_for_reading(
-      Env::ReadAhead read_ahead = Env::ReadAhead::on) const;
+
+  /// Whether pages that are not in memory are read together with those that follow.
+  enum class ReadAhead : std::uint8_t { on = 1, off = 2 };
+  /// The rows of a segment that has rolled, from the one that has this entry. Mapping the file for that would stall
+  /// other threads (docs/design/limits.md#scheduling).
+  [[nodiscard]] std::expected<void, Error> read_rolled(raft::Index from, ReadAhead read_ahead,
+                                                       const RowReader& reader) const;
 };
 /// All files of the log in the order of their indexes; at least one. The last one is in use, the others have rolled.
 using Segments = std::vector<std::shared_ptr<const Segment>>;

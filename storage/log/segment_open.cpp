@@ -54,7 +54,6 @@ Env::Options active_options(const std::string& path, std::uint64_t file_size, co
   return {.path = path,
           .map_bytes = std::max(options.segment_bytes, file_size) + kOvershootBytes,
           .readers_max = kLogReadersMax + kSpareReaders,
-          .access = Env::Access::write,
           .flush = flush_of(options.durability),
           .full_bytes = options.segment_bytes};
 }

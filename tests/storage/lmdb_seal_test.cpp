@@ -57,6 +57,22 @@ TEST(RolledSegment, ASmallEntryBetweenLargeOnesIsReadWithoutThem) {
   EXPECT_LT(cached_pages(file), 100) << "a neighbour has 488";
 }
 
+// Only plain reads meet UnreadableBytes, so this also shows that the file is not mapped.
+TEST(RolledSegment, FAULTS44_BytesThatCannotBeReadAreDamageOfTheirChunkAlone) {
+  const TempFolder folder;
+  const auto store = must_open(folder / "data");
+  for (std::uint64_t index = 1; index <= 3; ++index) {
+    ASSERT_TRUE(append_one(*store, {hard_state(1), std::nullopt, entries(index, index, 1, 2'000'000)}).has_value());
+  }
+  ASSERT_TRUE(store->roll().has_value());
+  const UnreadableBytes unreadable(segment_file(folder / "data"), 3'000'000, 3'000'001);
+  const auto all = store->read(Index{1}, Index{3}, SIZE_MAX);
+  ASSERT_FALSE(all.has_value());
+  EXPECT_EQ(all.error().code, Errc::damaged);
+  EXPECT_EQ(store->read(Index{1}, Index{1}, 1).value(), entries(1, 1, 1, 2'000'000));
+  EXPECT_EQ(store->read(Index{3}, Index{3}, 1).value(), entries(3, 3, 1, 2'000'000));
+}
+
 TEST(SegmentSeal, IsReadAsItWasWritten) {
   const auto read = decode_seal(encode_seal(sample_seal()));
   ASSERT_TRUE(read.has_value()) << read.error().text;
