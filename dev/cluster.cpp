@@ -20,6 +20,7 @@
 #include "dev/origins.hpp"
 #include "dev/playground/launch.hpp"
 #include "dev/playground/nodes.hpp"
+#include "dev/playground/playground.hpp"
 #include "dev/ports.hpp"
 #include "dev/process.hpp"
 
@@ -194,6 +195,9 @@ class DevCluster {
     // Only in a playground can a clock be wrong. The empty value hides one that this process was given.
     const fs::path clock = playground_ == nullptr ? fs::path() : clock_file(file_.folder, node.node);
     ::setenv(kClockVariable, clock.c_str(), 1);  // NOLINT(concurrency-mt-unsafe): no other thread exists
+    // With either this or a playground, the console opens on Raft.
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread exists
+    if (playground_ == nullptr) { ::setenv(kPlaygroundVariable, "off", 1); }
     const auto child = start_process(plan);
     if (!child) { return std::unexpected(node.node + ": " + child.error()); }
     node.pid = *child;
@@ -229,7 +233,7 @@ class DevCluster {
 
   void announce(const Leadership& leader) const {
     const std::string url = url_of(file_.nodes.front());
-    std::string text = "console " + url + "/ui/#live\n";
+    std::string text = "console " + url + "/ui/\n";
     text += "weir dev: " + std::to_string(file_.nodes.size()) + (file_.nodes.size() == 1 ? " node" : " nodes") +
             ", leader " + escape(leader.node) + " of term " + std::to_string(leader.term) + "\n";
     for (const auto& node : file_.nodes) { text += node.node + " http " + node.http + " raft " + node.raft + "\n"; }

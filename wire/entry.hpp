@@ -138,6 +138,10 @@ class PublishView {
   [[nodiscard]] std::int64_t timestamp(std::uint32_t ordinal, std::uint64_t log_time_ms) const;
   /// False: the timestamp of each event is its log time.
   [[nodiscard]] bool has_timestamps() const;
+  /// Whether an event has one of values/event_marks.hpp.
+  [[nodiscard]] bool has_marks() const;
+  /// The value of this mark; nothing if the event does not have it.
+  [[nodiscard]] std::optional<std::string_view> mark(std::uint32_t ordinal, std::string_view name) const;
   [[nodiscard]] std::size_t body_size(std::uint32_t ordinal) const;
   [[nodiscard]] bool every_event_has_id() const;
   [[nodiscard]] bool has_takes() const;
@@ -273,6 +277,9 @@ struct RetainEntry {
   std::vector<Floor> floors;           ///< at most kFloorsMax
   raft::Index claims_before;           ///< claims made by earlier entries are forgotten
   std::uint64_t claims_before_ms = 0;  ///< from Level::packs on: so are claims with an earlier log time
+  // --- from Level::expiry on: numbers of topics, at most kFloorsMax of each kind
+  std::vector<std::uint32_t> expired = {};    ///< each is removed if it is still idle
+  std::vector<std::uint32_t> forgotten = {};  ///< each loses its row if it is still expired
   friend bool operator==(const RetainEntry&, const RetainEntry&) = default;
 };
 /// The most floors that one entry raises. Further ones follow in the next entry.

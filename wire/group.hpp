@@ -38,6 +38,11 @@ enum class GroupAction : std::uint8_t {
   // --- from Level::dispatch on
   queue = 8,  ///< the events in (from, to] of an ordered group join their lanes
   want = 9,   ///< a worker asks for events. Not in the log: the leader makes claims of it.
+  // --- from Level::many_groups on: an operator resolves the waiting event at `to`. The change has the group's order,
+  // and one part, which begins where the event's range does and has no other event.
+  retry = 10,        ///< its range is due at once
+  dead_letter = 11,  ///< it is dead, however often it was delivered
+  skip = 12,         ///< it is finished
 };
 
 /// What a claim asks for. Numbers are in the log: never re-used.
@@ -127,10 +132,12 @@ struct GroupChange {
   KnownLosses known_losses = {};  ///< for GroupStart::position: those of the cursor, if they are dated
   friend bool operator==(const GroupChange&, const GroupChange&) = default;
 
+  [[nodiscard]] bool resolves() const { return action >= GroupAction::retry; }
   /// The level from which on all members understand the change.
   [[nodiscard]] Level level() const {
     // Below Level::dispatch, a want is not forwarded.
     if (action == GroupAction::want) { return Level::first; }
+    if (resolves()) { return Level::many_groups; }
     if (known_losses != KnownLosses{}) { return Level::dated_losses; }
     if (order || !parts.empty() || claim_id != 0) { return Level::dispatch; }
     if (delivered == Delivered::uncounted) { return Level::uncounted_nack; }

@@ -34,8 +34,12 @@ void check_dispatch(const GroupChange& change, Rules& rules) {
   const GroupOrder order = change.order.value_or(GroupOrder{});
   rules.that(order.by <= OrderBy::topic && order.lanes <= kLanesMax, "order: a known one, of at most 1,024 lanes");
   rules.that(order.by != OrderBy::none || order.lanes == 0, "lanes: of an order");
-  rules.that(sets || claims || queues || !change.order, "order: where set, of a claim or of queue");
-  rules.that(claims || queues == !change.parts.empty(), "parts: of a claim or of queue");
+  rules.that(sets || claims || queues || change.resolves() || !change.order, "order: where set, or with parts");
+  rules.that(claims || (queues || change.resolves()) == !change.parts.empty(),
+             "parts: of a claim, of queue or of a waiting event");
+  rules.that(!change.resolves() || (change.order && change.parts.size() == 1 && change.parts.front().from < change.to &&
+                                    change.to <= change.parts.front().to),
+             "waiting event: an order, and one part around it");
   rules.that(!claims || std::ranges::adjacent_find(change.parts, {}, &GroupPart::lane) == change.parts.end(),
              "parts of a claim: one for each lane");
   rules.that(claims || wants == (change.claim_id != 0), "claim id: of a claim or a want");
@@ -50,14 +54,15 @@ void check_action(const GroupChange& change, Rules& rules) {
   const bool claims_range = claims && change.parts.empty();
   const bool queues = change.action == GroupAction::queue;
   const bool commits = change.action == GroupAction::commit;
-  rules.that(change.action >= GroupAction::put && change.action <= GroupAction::want, "action: a known one");
+  rules.that(change.action >= GroupAction::put && change.action <= GroupAction::skip, "action: a known one");
   rules.that(change.start <= GroupStart::time, "start: a known one");
   rules.that(sets || (change.patterns.empty() && change.start == GroupStart::keep), "patterns and start: where set");
   rules.that(change.action != GroupAction::create || !change.patterns.empty(), "patterns: of a new group");
   rules.that((change.start == GroupStart::time) == (change.time_ms != 0), "time: where a group starts by it");
   rules.that(claims_range ? change.from < change.to : change.from <= (queues ? change.to : Position{}),
              "range: of a claim, not empty");
-  rules.that(claims_range || queues || commits || change.start >= GroupStart::position || change.to == Position{},
+  rules.that(claims_range || queues || commits || change.resolves() || change.start >= GroupStart::position ||
+                 change.to == Position{},
              "to: of a claim, a commit or a start");
   rules.that(sets || !change.dead_letters, "dead letters: where set");
   rules.that(claims || change.kind == ClaimKind::events, "kind: of a claim");

@@ -47,6 +47,11 @@ enum class Level : std::uint16_t {
   large_batches = 6,    ///< a record batch has up to kRecordBatchEventsMax events
   key_deletes = 6,      ///< the table KeyDeletes
   copied_ids = 6,       ///< fetches mark ids with `weir-copy`; the setting `copied_ids`
+  marks = 6,            ///< events close their topics, have a time to live, or replace a delayed event
+  expiry = 6,           ///< the setting `expire`; topics are forgotten, and record where they were created
+  quotas = 6,           ///< TopicChange::quota
+  self_publish = 6,     ///< Verb::publish_self, and the rates of stored tokens
+  many_groups = 6,      ///< up to 10,000 groups; an operator retries, dead-letters or skips a waiting event
 };
 
 /// The highest level that this build knows.

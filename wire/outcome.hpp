@@ -100,6 +100,9 @@ enum class RefusalKind : std::uint8_t {
   out_of_sequence = 22,  ///< it does not follow the producer's last one
   old_epoch = 23,
   unknown_producer = 24,  ///< the producer's last batch may have been forgotten
+  // --- from Level::marks on
+  topic_closed = 25,    ///< 409; `event` = ordinal in the request
+  quota_exceeded = 26,  ///< 429: a quota of a pattern, which `detail` names; `event` = ordinal in the request
 };
 
 struct Refused {

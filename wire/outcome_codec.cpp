@@ -65,7 +65,8 @@ struct OutcomeEncoder {
             fbs::CreateTopicChanged(builder, static_cast<fbs::TopicWhat>(changed.what), vector,
                                     changed.first_offset.value, changed.next_offset.value, changed.bytes,
                                     changed.last_time_ms, senders.lines == LineForm::data, id_from, keep, senders.flags,
-                                    changed.settings.compact, changed.partitions, changed.settings.keeps_copied_ids)
+                                    changed.settings.compact, changed.partitions, changed.settings.keeps_copied_ids,
+                                    changed.settings.expire_ms, changed.is_closed)
                 .Union()};
   }
   Encoded operator()(const GroupChanged& changed) const {
@@ -127,7 +128,7 @@ Claimed decode_outcome(const fbs::Claimed& table, Rules& rules) {
 
 Refused decode_outcome(const fbs::Refused& table, Rules& rules) {
   const auto detail = text_of(table.detail());
-  rules.that(table.kind() >= fbs::RefusalKind::id_reuse && table.kind() <= fbs::RefusalKind::unknown_producer,
+  rules.that(table.kind() >= fbs::RefusalKind::id_reuse && table.kind() <= fbs::RefusalKind::quota_exceeded,
              "kind: a known one");
   rules.number(table.offset(), "offset: below 2^62");
   rules.that(detail.size() <= kDetailBytesMax, "detail: at most 4096 bytes");
@@ -162,6 +163,7 @@ TopicChanged decode_outcome(const fbs::TopicChanged& table, Rules& rules) {
   rules.that(table.flags() <= kSenderFlags, "flags: known ones");
   TopicSettings all = TopicSettings::from(settings);
   all.compact = table.compact();
+  all.expire_ms = table.expire_ms();
   all.keeps_copied_ids = table.keeps_copied_ids();
   return {.what = static_cast<TopicWhat>(table.what()),
           .settings = all,
@@ -173,7 +175,8 @@ TopicChanged decode_outcome(const fbs::TopicChanged& table, Rules& rules) {
                       .id_from = decode_sender_texts(table.id_from(), kIdPlacesMax, rules),
                       .keep = decode_sender_texts(table.keep(), kKeptNamesMax, rules),
                       .flags = table.flags()},
-          .partitions = table.partitions()};
+          .partitions = table.partitions(),
+          .is_closed = table.closed()};
 }
 
 std::optional<HandedOut> decode_handed_out(const fbs::GroupChanged& table, Rules& rules) {

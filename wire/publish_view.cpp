@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "values/event_marks.hpp"
 #include "values/stored_header.hpp"
 #include "wire/entry_generated.h"
 #include "wire/flat.hpp"
@@ -192,6 +193,19 @@ std::int64_t PublishView::timestamp(std::uint32_t ordinal, std::uint64_t log_tim
 bool PublishView::has_timestamps() const {
   const auto& names = state_->columns.header_name.names;
   return std::ranges::find(names, values::kCreatedHeader) != names.end();
+}
+
+bool PublishView::has_marks() const {
+  return std::ranges::any_of(state_->columns.header_name.names, values::is_mark);
+}
+
+std::optional<std::string_view> PublishView::mark(std::uint32_t ordinal, std::string_view name) const {
+  const auto& columns = state_->columns;
+  const auto rows = rows_with(columns.header_event, ordinal);
+  for (auto row = rows.from; row < rows.to; ++row) {
+    if (columns.header_name.at(row) == name) { return columns.header_value.at(row); }
+  }
+  return std::nullopt;
 }
 
 EventView PublishView::event(std::uint32_t ordinal) const {

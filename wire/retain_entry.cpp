@@ -13,8 +13,10 @@ raft::Bytes encode(const RetainEntry& entry) {
     floors.push_back(fbs::CreateFloor(builder, builder.CreateString(floor.topic), floor.first_offset.value,
                                       floor.from.value, floor.removed_to.value, floor.bytes));
   }
+  const auto expired = entry.expired.empty() ? 0 : builder.CreateVector(entry.expired);
+  const auto forgotten = entry.forgotten.empty() ? 0 : builder.CreateVector(entry.forgotten);
   builder.Finish(fbs::CreateRetainEntry(builder, entry.time_ms, builder.CreateVector(floors), entry.claims_before.value,
-                                        entry.claims_before_ms));
+                                        entry.claims_before_ms, expired, forgotten));
   return release(builder);
 }
 
@@ -34,6 +36,11 @@ std::expected<RetainEntry, Error> decode_retain(const raft::Bytes& data) {
   entry.claims_before_ms = table->claims_before_ms();
   entry.time_ms = table->time_ms().value_or(0);
   entry.claims_before = raft::Index{table->claims_before()};
+  const auto expired = elements(table->expired());
+  const auto forgotten = elements(table->forgotten());
+  rules.that(std::max(expired.size(), forgotten.size()) <= kFloorsMax, "topics: at most 1,024 of each kind");
+  entry.expired.assign(expired.begin(), expired.end());
+  entry.forgotten.assign(forgotten.begin(), forgotten.end());
   std::size_t bytes_copied = 0;
   for (const auto* floor : *table->floors()) {
     const auto topic = text_of(floor->topic());

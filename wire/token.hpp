@@ -1,6 +1,7 @@
 // Tokens: who may do what (docs/api/access.md#rights). Values only: no thread rule.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <string>
@@ -21,13 +22,23 @@ enum class Verb : std::uint8_t {
   group = 3,      ///< `group:NAME` or `group:BEGIN*`
   topic = 4,      ///< `topic:PATTERN`: settings and removal
   metrics = 5,
-  admin = 6,  ///< everything
+  admin = 6,         ///< everything
+  publish_self = 7,  ///< `pub-self:PATTERN`, from Level::self_publish on
 };
 
 struct Grant {
   Verb verb = Verb::subscribe;
   std::string pattern;  ///< of topics or of group names; empty for metrics and admin
   friend bool operator==(const Grant&, const Grant&) = default;
+};
+
+/// What a principal may publish on each node; 0 = no limit.
+struct PublishRate {
+  std::uint64_t events_per_s = 0;
+  std::uint64_t bytes_per_s = 0;
+  friend bool operator==(const PublishRate&, const PublishRate&) = default;
+
+  [[nodiscard]] bool is_limited() const { return events_per_s != 0 || bytes_per_s != 0; }
 };
 
 /// SHA-256 of the whole token text. The text itself is nowhere but with its owner.
@@ -49,10 +60,16 @@ struct TokenChange {
   std::vector<Grant> grants{};   ///< for create and create_first
   std::uint64_t expires_ms = 0;  ///< ms since 1970, by log time; 0 = never
   bool in_url = false;           ///< it is accepted as `?access_token=`
+  PublishRate rate{};
   friend bool operator==(const TokenChange&, const TokenChange&) = default;
 
   /// The level from which on all members understand the change.
-  [[nodiscard]] Level level() const { return in_url ? Level::url_tokens : Level::tokens; }
+  [[nodiscard]] Level level() const {
+    if (rate.is_limited() || std::ranges::count(grants, Verb::publish_self, &Grant::verb) > 0) {
+      return Level::self_publish;
+    }
+    return in_url ? Level::url_tokens : Level::tokens;
+  }
 };
 
 /// Numbers are on the wire: never re-used.

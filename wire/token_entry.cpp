@@ -19,7 +19,7 @@ Grant decode_grant(const fbs::Grant& table, std::string_view pattern, Rules& rul
   const auto verb = static_cast<Verb>(table.verb());
   const bool has_pattern = verb != Verb::metrics && verb != Verb::admin;
   const std::size_t size_max = verb == Verb::group ? kGroupPatternBytesMax : kTopicBytesMax;
-  rules.that(verb >= Verb::publish && verb <= Verb::admin, "verb: a known one");
+  rules.that(verb >= Verb::publish && verb <= Verb::publish_self, "verb: a known one");
   rules.that(has_pattern != pattern.empty(), "pattern: of publish, subscribe, group and topic alone");
   rules.that(pattern.size() <= size_max, "pattern: at most 255 bytes, or 65 of a group");
   if (!rules.hold()) { return {}; }
@@ -53,7 +53,8 @@ TokenChange decode_change(const fbs::TokenChange& table, std::size_t& bytes_left
                      .digest = decode_token_digest(table.digest(), rules),
                      .grants = {},
                      .expires_ms = table.expires_ms(),
-                     .in_url = table.in_url()};
+                     .in_url = table.in_url(),
+                     .rate = {.events_per_s = table.events_per_s(), .bytes_per_s = table.bytes_per_s()}};
   if (table.grants() != nullptr) {
     for (const auto* grant : *table.grants()) {
       change.grants.push_back(decode_grant(*grant, take(text_of(grant->pattern())), rules));
@@ -65,6 +66,7 @@ TokenChange decode_change(const fbs::TokenChange& table, std::size_t& bytes_left
   rules.that(removes == change.grants.empty(), "grants: of a new token, at least one");
   rules.that(!removes || change.expires_ms == 0, "expiry: of a new token");
   rules.that(!removes || !change.in_url, "in_url: of a new token");
+  rules.that(!removes || !change.rate.is_limited(), "rates: of a new token");
   return change;
 }
 
@@ -85,7 +87,8 @@ raft::Bytes encode(const TokenEntry& entry) {
         change.digest == TokenDigest{} ? 0 : builder.CreateVector(change.digest.data(), change.digest.size());
     const auto list = grants.empty() ? 0 : builder.CreateVector(grants);
     changes.push_back(fbs::CreateTokenChange(builder, name, static_cast<fbs::TokenAction>(change.action), digest, list,
-                                             change.expires_ms, change.in_url));
+                                             change.expires_ms, change.in_url, change.rate.events_per_s,
+                                             change.rate.bytes_per_s));
   }
   builder.Finish(fbs::CreateTokenEntry(builder, entry.time_ms, builder.CreateVector(changes)));
   return release(builder);

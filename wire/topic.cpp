@@ -35,10 +35,14 @@ TopicSettings TopicChange::applied_to(const TopicSettings& before) const {
   }
   const bool names_copied_ids = settings.keeps_copied_ids || unsets_copied_ids || action == TopicAction::remove;
   after.keeps_copied_ids = names_copied_ids ? settings.keeps_copied_ids : before.keeps_copied_ids;
+  const bool names_expire = settings.expire_ms || unsets_expire || action == TopicAction::remove;
+  after.expire_ms = names_expire ? settings.expire_ms : before.expire_ms;
   return after;
 }
 
 Level TopicChange::level() const {
+  if (quota) { return Level::quotas; }
+  if (settings.expire_ms || unsets_expire) { return Level::expiry; }
   if (kafka_configs) { return Level::topic_configs; }
   if (settings.dedup_ms.kind == Setting::Kind::retained) { return Level::retained_ids; }
   if (settings.keeps_copied_ids || unsets_copied_ids) { return Level::copied_ids; }

@@ -39,6 +39,8 @@ struct TopicSettings {
   /// Whether an id counts that a Kafka client has copied from a fetched record; empty = not set. From
   /// Level::copied_ids on.
   std::optional<bool> keeps_copied_ids = {};
+  /// The topic is removed once it has had no event for so long; 0 = never, empty = not set. From Level::expiry on.
+  std::optional<std::uint64_t> expire_ms = {};
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;
   /// Whether they are the same, if a `dedup_ms` that is unset counts as `retained`. Earlier levels have stored it so.
   [[nodiscard]] bool are_like(TopicSettings other) const;
@@ -103,6 +105,17 @@ enum class TopicAction : std::uint8_t {
   remove = 4,  ///< deletes its events, ids and settings; offsets continue
 };
 
+/// Limits for all topics that match a pattern together; 0 = none. From Level::quotas on.
+struct Quota {
+  std::uint64_t bytes = 0;  ///< of the bodies that are retained or delayed
+  std::uint64_t topics = 0;
+  /// A `*` level of the pattern, counted from 1. The limits then hold for each of its values.
+  std::uint8_t tenant_level = 0;
+  friend bool operator==(const Quota&, const Quota&) = default;
+
+  [[nodiscard]] bool is_set() const { return bytes != 0 || topics != 0; }
+};
+
 struct TopicChange {
   std::string topic;  ///< or a pattern with `*` or `**`, whose defaults are meant
   TopicAction action = TopicAction::put;
@@ -115,6 +128,9 @@ struct TopicChange {
   /// With any action, an empty `keeps_copied_ids` otherwise leaves it as it is: programs that do not know the setting
   /// must not reset it.
   bool unsets_copied_ids = false;
+  bool unsets_expire = false;  ///< the same for `expire_ms`
+  /// Only for a pattern. It replaces the one that it has; empty = that stays, unless the defaults are removed.
+  std::optional<Quota> quota = {};
   friend bool operator==(const TopicChange&, const TopicChange&) = default;
 
   [[nodiscard]] bool is_of_pattern() const { return topic.contains('*'); }
@@ -137,6 +153,7 @@ struct TopicChanged {
   std::uint64_t last_time_ms = 0;  ///< 0 = no event yet
   SenderSettings senders = {};
   std::uint16_t partitions = 1;  ///< the offsets are those of the first
+  bool is_closed = false;
   friend bool operator==(const TopicChanged&, const TopicChanged&) = default;
 };
 

@@ -67,10 +67,17 @@ TopicChange decode_change(const fbs::TopicChange& table, std::string_view topic,
                      .senders = decode_senders(table, rules),
                      .unsets_compact = table.unsets_compact(),
                      .partitions = table.partitions(),
-                     .unsets_copied_ids = table.unsets_copied_ids()};
+                     .unsets_copied_ids = table.unsets_copied_ids(),
+                     .unsets_expire = table.unsets_expire()};
   rules.that(change.partitions <= values::kPartitionsMax, "partitions: at most 1,000");
   change.settings.compact = table.compact();
   change.settings.keeps_copied_ids = table.keeps_copied_ids();
+  change.settings.expire_ms = table.expire_ms();
+  rules.number(table.expire_ms().value_or(0), "expire: below 2^62");
+  if (const auto bytes = table.quota_bytes()) {
+    change.quota = {.bytes = *bytes, .topics = table.quota_topics(), .tenant_level = table.tenant_level()};
+    rules.number(std::max(*bytes, table.quota_topics()), "quota: below 2^62");
+  }
   if (table.kafka_configs() != nullptr) { change.kafka_configs = decode_kafka_configs(table.kafka_configs(), rules); }
   const auto settings = change.settings.in_order();
   rules.that(table.action() >= fbs::TopicAction::put && table.action() <= fbs::TopicAction::remove,
@@ -99,10 +106,13 @@ raft::Bytes encode(const TopicEntry& entry) {
     const auto id_from = change.senders.id_from ? builder.CreateVectorOfStrings(*change.senders.id_from) : 0;
     const auto keep = change.senders.keep ? builder.CreateVectorOfStrings(*change.senders.keep) : 0;
     const auto configs = change.kafka_configs ? builder.CreateVectorOfStrings(config_texts(*change.kafka_configs)) : 0;
+    const Quota quota = change.quota.value_or(Quota{});
     changes.push_back(fbs::CreateTopicChange(
         builder, topic, static_cast<fbs::TopicAction>(change.action), &age, &bytes, &count, &dedup, lines, id_from,
         keep, change.senders.flags_on, change.senders.flags_off, change.settings.compact, change.unsets_compact,
-        change.partitions, configs, change.settings.keeps_copied_ids, change.unsets_copied_ids));
+        change.partitions, configs, change.settings.keeps_copied_ids, change.unsets_copied_ids,
+        change.settings.expire_ms, change.unsets_expire, change.quota ? std::optional(quota.bytes) : std::nullopt,
+        quota.topics, quota.tenant_level));
   }
   builder.Finish(fbs::CreateTopicEntry(builder, entry.time_ms, builder.CreateVector(changes)));
   return release(builder);

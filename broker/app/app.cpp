@@ -274,6 +274,8 @@ void App::build_node() {
   arrival_ = std::make_unique<Arrival>(*node_, *store_, *disk_, log_, web_url(config_.node.http_address), [this] {
     ports_->service().knows_all_tokens();
     notify_.ready();
+    // The allocator would keep the buffers in which the checkpoint was read for as long as their threads are idle.
+    asio::post(nets_.front()->context, give_back_unused_memory);
   });
   scrub_ = start_scrub(*store_, config_, *node_, core_.context.get_executor(), log_);
   disk_->count_scrubbed([&scrub = *scrub_] { return Scrubbed{.bytes = scrub.bytes(), .passes = scrub.passes()}; });

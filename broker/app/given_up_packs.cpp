@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <utility>
 
 #include "broker/core/history/shelf/open_pack.hpp"
@@ -38,7 +39,7 @@ struct TopicTrail {
 
 /// The sizes of the events are lost with them, so each counts the topic's average.
 [[nodiscard]] wire::Floor floor_of_trail(const Topic& topic, Offset next_offset, const TopicTrail& trail) {
-  return {.topic = topic.name,
+  return {.topic = std::string(topic.name),
           .first_offset = trail.first_offset,
           .from = topic.first_offset,
           .removed_to = std::min(trail.removed_to, topic.last_position),
@@ -68,8 +69,11 @@ BucketResult<void> put_empty_pack(const PackRow& row, storage::PackStore& store)
 
 BucketResult<std::vector<wire::Floor>> floors_behind_empty_packs(const LocalState& state) {
   const Topics& topics = state.topics();
-  std::vector<TopicTrail> trails(topics.size());
-  for (std::size_t id = 0; id < trails.size(); ++id) { trails[id].expected = topics[TopicId{id}].first_offset; }
+  std::map<TopicId, TopicTrail> trails;
+  for (const auto& [name, id] : topics.by_name()) {
+    trails[id].expected = topics[id].first_offset;
+    trails[id].seen_to = topics[id].created_after;
+  }
   Position lost_to;
   for (const BuiltPack& pack : state.shelf()->packs) {
     if (pack.facts.events == 0 && pack.facts.ids == 0) { lost_to = pack.row.last_position; }
@@ -78,23 +82,23 @@ BucketResult<std::vector<wire::Floor>> floors_behind_empty_packs(const LocalStat
     if (!slices) { return std::unexpected(slices.error().error); }
     for (const OpenPack::Slice& slice : slices->rows) {
       const auto id = topics.find(slice.topic);
-      if (!id) { continue; }
-      TopicTrail& trail = trails[id->value];
+      if (!id || slice.last_position <= topics[*id].created_after) { continue; }
+      TopicTrail& trail = trails[*id];
       trail.reach(slice.first_offset, lost_to);
       trail.expected = std::max(trail.expected, slice.last_offset.next());
       trail.seen_to = slice.last_position;
     }
   }
   std::vector<wire::Floor> floors;
-  for (std::size_t id = 0; id < trails.size(); ++id) {
-    const Topic& topic = topics[TopicId{id}];
-    trails[id].reach(first_offset_in_log(state, TopicId{id}), lost_to);
-    if (trails[id].first_offset <= topic.first_offset) { continue; }
+  for (auto& [id, trail] : trails) {
+    const Topic topic = topics[id];
+    trail.reach(first_offset_in_log(state, id), lost_to);
+    if (trail.first_offset <= topic.first_offset) { continue; }
     if (topic.name == kScheduleTopic && state.schedule().size() > 0) {
       return std::unexpected(storage::Error{storage::Errc::bad_object,
                                             "a lost pack may have delayed events that wait, and cannot be given up"});
     }
-    floors.push_back(floor_of_trail(topic, state.events().next_offset(TopicId{id}), trails[id]));
+    floors.push_back(floor_of_trail(topic, state.events().next_offset(id), trail));
   }
   return floors;
 }

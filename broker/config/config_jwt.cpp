@@ -11,6 +11,7 @@
 #include "broker/config/config_rows.hpp"
 #include "broker/service/access/openid_configuration.hpp"
 #include "tls/outgoing/server.hpp"
+#include "values/rate.hpp"
 #include "values/secret.hpp"
 #include "values/text_file.hpp"
 #include "values/typed.hpp"
@@ -283,6 +284,23 @@ constexpr std::array kSignedTokens = row::section(
             {.help = "The most that a JWT can give itself with the claim weir_allow. The flag can be repeated",
              .values = "A list of rights, such as `sub:rooms/**`",
              .preset = "none"}),
+        row::other(
+            "jwt.rate", "jwt-rate",
+            {.help = "Events that each subject of JWTs may publish on this node. More get 429",
+             .values = "`off`, or a rate such as `20/s`",
+             .advice = "A second's worth may come at once. See [rate limits](api/access.md#rate-limits)."},
+            [](Config& c, std::string_view text) {
+              return row::assign(c.tokens.jwt.rate.events_per_s, values::parse_event_rate(text));
+            },
+            [](const Config& c) { return values::show_event_rate(c.tokens.jwt.rate.events_per_s); }),
+        row::other(
+            "jwt.byte_rate", "jwt-byte-rate",
+            {.help = "Bytes that each subject of JWTs may publish on this node. More get 429",
+             .values = "`off`, or a rate such as `1MiB/s`"},
+            [](Config& c, std::string_view text) {
+              return row::assign(c.tokens.jwt.rate.bytes_per_s, values::parse_byte_rate(text));
+            },
+            [](const Config& c) { return values::show_byte_rate(c.tokens.jwt.rate.bytes_per_s); }),
     });
 
 }  // namespace
@@ -319,7 +337,7 @@ std::expected<void, std::string> complete_jwt(TokenSettings& tokens) {
   }
   const bool has_checks = !jwt.issuer.empty() || !jwt.audiences.empty() || !jwt.required.empty() ||
                           !jwt.types.empty() || jwt.leeway_ms || jwt.token_bytes_max != JwtRules{}.token_bytes_max;
-  if (!jwt.has_keys() && (has_checks || !jwt.allow.empty() || !jwt.allow_max.empty())) {
+  if (!jwt.has_keys() && (has_checks || !jwt.allow.empty() || !jwt.allow_max.empty() || jwt.rate.is_limited())) {
     return std::unexpected(
         "the jwt settings need a key; add --jwt-secret-file, --jwt-keys-file, --jwt-keys-url, or a --jwt-issuer that "
         "begins with https://");

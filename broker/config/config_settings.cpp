@@ -419,6 +419,16 @@ constexpr std::array kRetention = row::section(
             [](const Config& c) {
               return row::show_limit(c.node.retention.count, [](std::uint64_t n) { return std::to_string(n); });
             }),
+        row::other(
+            "expire.remember", "expire-remember",
+            {.help = "How long an expired topic keeps its offsets. Then its name is forgotten, and costs no memory",
+             .values = "An age such as `60s`, `1h` or `7d`",
+             .advice =
+                 "Until then, gaps are exact. Afterwards the name begins again at offset 0. The leader applies it."},
+            [](Config& c, std::string_view t) {
+              return row::assign(c.node.retention.remember_ms, values::parse_age(t));
+            },
+            [](const Config& c) { return values::show_age(c.node.retention.remember_ms); }),
     });
 
 constexpr std::array kProcess = row::section(

@@ -154,8 +154,9 @@ void Node::read(const Selector& selector, ReadState from, ReadLimits limits,
   if (Observer* observer = parts_->life.close_observer()) { done = observer->follow(std::move(done)); }
   parts_->reads.read(selector, from, limits, std::move(done));
 }
-WaiterId Node::wait(Selector selector, Position after, std::move_only_function<void()> wake) {
-  return parts_->reads.wait(std::move(selector), after, std::move(wake));
+WaiterId Node::wait(Selector selector, Position after, std::move_only_function<void()> wake,
+                    std::optional<raft::Index> read_at) {
+  return parts_->reads.wait(std::move(selector), after, std::move(wake), read_at);
 }
 void Node::cancel(WaiterId waiter) {
   parts_->reads.cancel(waiter);
@@ -266,6 +267,10 @@ TopicPage Node::topics(const TopicQuery& query) const {
 std::optional<TopicInfo> Node::topic(std::string_view name) const {
   return parts_->fetching.listings.topic(name);
 }
+std::expected<UsagePage, wire::Refused> Node::usage(const UsageQuery& query) const {
+  return parts_->writes.quotas().usage(query);
+}
+
 std::optional<GroupInfo> Node::group(std::string_view name) const {
   return parts_->fetching.listings.group(name);
 }

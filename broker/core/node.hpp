@@ -18,6 +18,7 @@
 #include "broker/core/ports/evicted_pack.hpp"
 #include "broker/core/ports/node_config.hpp"
 #include "broker/core/ports/ports.hpp"
+#include "broker/core/ports/quota_usage.hpp"
 #include "broker/core/ports/reading.hpp"
 #include "broker/core/ports/standby_page.hpp"
 #include "broker/core/ports/status.hpp"
@@ -105,7 +106,9 @@ class Node {
             std::move_only_function<void(std::expected<ReadBatch, ReadError>)> done);
   /// Runs `wake` once, when a matching event is applied at a position > after; if there is one already, at once, with
   /// the id 0. It may run without a new event, for example after a snapshot was installed: then read and wait again.
-  WaiterId wait(Selector selector, Position after, std::move_only_function<void()> wake);
+  /// With `read_at`, that of the caller's last ReadBatch, it also runs at once for a removal since then.
+  WaiterId wait(Selector selector, Position after, std::move_only_function<void()> wake,
+                std::optional<raft::Index> read_at = std::nullopt);
   void cancel(WaiterId waiter);
   /// Runs `done(true)` once the applied position is >= position, or `done(false)` after timeout_ms.
   void wait_applied(Position position, std::uint32_t timeout_ms, std::move_only_function<void(bool)> done);
@@ -187,6 +190,8 @@ class Node {
   /// without being the last.
   [[nodiscard]] TopicPage topics(const TopicQuery& query) const;
   [[nodiscard]] std::optional<TopicInfo> topic(std::string_view name) const;
+  /// Of the quota of a pattern.
+  [[nodiscard]] std::expected<UsagePage, wire::Refused> usage(const UsageQuery& query) const;
   /// Does not fill in the lag.
   [[nodiscard]] std::optional<GroupInfo> group(std::string_view name) const;
   /// Lists up to `count_max` groups with their lags, in order of name, starting at `from`. The list ends early once

@@ -168,10 +168,11 @@ void Node::applied(const DecodedEntry& entry, Applied& applied) {
   parts_->chores.retention.applied(entry, applied);
   parts_->fetching.standby.applied(entry, applied);
   parts_->fetching.timestamps.applied(entry);
+  parts_->writes.quotas().applied(applied);
   if (entry.token() != nullptr && std::ranges::any_of(applied.outcomes, changes_tokens)) {
     parts_->life.tokens_are(parts_->state.tokens());
   }
-  if (entry.topic() != nullptr) { parts_->life.senders_are(parts_->state.senders()); }
+  if (entry.topic() != nullptr || !applied.removed.empty()) { parts_->life.senders_are(parts_->state.senders()); }
   parts_->life.kafka_configs_are(parts_->state.kafka().notes.in_effect());
   // This comes before any answer, because a client that is answered may call again at once.
   parts_->checkpoints.applied(parts_->state, parts_->agreement.digest(), entry, parts_->applier.config(),

@@ -157,10 +157,14 @@ Counters Node::counters() const {
   counters.disk.scrub_passes = scrubbed.passes;
   counters.old_reads_waited = parts_->fetching.pace.waited();
   counters.forwarded = parts_->writes.forwarded();
-  counters.topics = parts_->state.topics().live_count();
+  counters.tables.topics = parts_->state.topics().live_count();
+  counters.tables.removed_topics = parts_->state.topics().removed_count();
+  counters.tables.forgotten_topics = parts_->state.topics().forgotten().count();
+  counters.tables.timed_keys = parts_->state.tables().key_timers.queue().size();
   counters.schedule =
       schedule_counters(parts_->state.schedule(), parts_->log_time.now(parts_->state.time_ms(), clock_));
-  counters.groups = parts_->state.groups().all().size();
+  counters.tables.groups = parts_->state.groups().all().size();
+  counters.group_checks = parts_->dispatcher.checks();
   counters.ids.in_memory = parts_->state.ids().index().size();
   counters.ids.memory_bytes = parts_->state.ids().index().memory_bytes();
   count_runs(parts_->state.ids().runs(), counters.ids);

@@ -2,9 +2,11 @@
 #include <memory>
 
 #include "broker/core/consensus/clock_watch.hpp"
+#include "broker/core/delays/key_expiry.hpp"
 #include "broker/core/delays/schedule_writer.hpp"
 #include "broker/core/groups/dead_letter_writer.hpp"
 #include "broker/core/node_parts.hpp"
+#include "broker/core/writing/expiry_proposals.hpp"
 
 namespace weir::broker {
 namespace {
@@ -70,9 +72,13 @@ void Node::Parts::list_tasks(Node& node, Disk& disk, const Clock& clock) {
   tasks.add(packing.proposals(), kEvery200Ms, DependsOn::role);
   tasks.add(packing.sweep(), kNever, DependsOn::role);
   tasks.add(fetching.timestamps, kEvery200Ms, DependsOn::state);
+  tasks.add(writes.quotas(), kEveryTick, DependsOn::state);
 
   // --- what a leader writes by itself
   tasks.add(chores.retention, kEverySecond, DependsOn::role);
+  tasks.add(std::make_unique<ExpiryProposals>(self.config().retention.remember_ms, state, replica, log_time, clock),
+            kEvery200Ms, DependsOn::role);
+  tasks.add(std::make_unique<KeyExpiry>(state, replica, log_time, clock, own_write(node)), kEvery50Ms, DependsOn::role);
   tasks.add(std::make_unique<DeadLetterWriter>(state, replica, fetching.log, log_time, clock, life, own_write(node)),
             kEveryTick, DependsOn::state);
   tasks.add([this] { dispatcher.wake_due(); }, kEveryTick, DependsOn::nothing);

@@ -22,6 +22,7 @@ Purpose purpose_of(const Request& request) {
 Decision authorize_route(const Caller& caller, const Match& match) {
   const std::optional<wire::Verb> verb = verb_of(match.route->needs);
   if (!verb) { return {}; }
+  if (verb == wire::Verb::publish) { return authorize_publisher(caller, match.name); }
   const bool is_named = verb != wire::Verb::admin && verb != wire::Verb::metrics;
   return authorize(caller, *verb, is_named ? std::string_view(match.name) : std::string_view());
 }

@@ -17,7 +17,10 @@
 #include "broker/http/routes/read_route.hpp"
 #include "broker/http/routes/standby_route.hpp"
 #include "broker/http/routes/token_routes.hpp"
+#include "broker/http/routes/topic_delayed_route.hpp"
+#include "broker/http/routes/topic_match_route.hpp"
 #include "broker/http/routes/topic_routes.hpp"
+#include "broker/http/routes/topic_usage_route.hpp"
 #include "broker/http/websocket/upgrade_route.hpp"
 
 namespace weir::broker::http {
@@ -43,15 +46,19 @@ std::span<const Route> route_table() {
       {"group_renew", post, "/v1/groups/{group}/renew", Needs::group, &kGroupRenewOperation, kByLeader},
       {"group_nack", post, "/v1/groups/{group}/nack", Needs::group, &kGroupNackOperation, kByLeader},
       {"group_replay", post, "/v1/groups/{group}/replay", Needs::group, &kGroupReplayOperation, kByLeader},
+      {"group_waiting", post, "/v1/groups/{group}/waiting", Needs::group, &kGroupWaitingOperation, kByLeader},
       {"group", get, "/v1/groups/{group}", Needs::group, &kGroupOperation, kWithHead},
       {"group_put", put, "/v1/groups/{group}", Needs::group, &kGroupPutOperation, kByLeader},
       {"group_remove", delete_, "/v1/groups/{group}", Needs::group, &kGroupRemoveOperation, kByLeader},
       {"topics", get, "/v1/topics", Needs::token, &kTopicsOperation, kWithHead | kReadsReplica | kReadsTables},
+      {"topics_remove", delete_, "/v1/topics", Needs::token, &kTopicsRemoveOperation, kByLeader},
       {"topic", get, "/v1/topics/{topic}", Needs::token, &kTopicOperation, kWithHead | kReadsReplica | kReadsTables},
       {"topic_put", put, "/v1/topics/{topic}", Needs::topic, &kTopicPutOperation, kByLeader},
       {"topic_change", patch, "/v1/topics/{topic}", Needs::topic, &kTopicChangeOperation, kByLeader},
       {"topic_remove", delete_, "/v1/topics/{topic}", Needs::topic, &kTopicRemoveOperation, kByLeader},
       {"defaults", get, "/v1/defaults", Needs::token, &kDefaultsOperation, kWithHead},
+      {"usage", get, "/v1/usage/{pattern}", Needs::token, &kUsageOperation},
+      {"delayed", get, "/v1/delayed/{topic}", Needs::subscribe, &kDelayedOperation},
       {"standby", get, "/v1/standby/{topic}", Needs::token, &kStandbyOperation},
       {"cluster", get, "/v1/cluster", Needs::token, &kClusterOperation, kWithHead},
       {"member_add", post, "/v1/cluster/members", Needs::admin, &kMemberAddOperation, kByLeader},

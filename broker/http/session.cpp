@@ -242,18 +242,18 @@ asio::awaitable<Next> serve_request(SharedConnection connection, SharedEncoders 
   if (!response) { response = co_await match->route->operation->handle(connection, request, std::move(match->name)); }
   if (match) { response = checked_answer(*connection, *request, *match->route, *std::move(response)); }
   forget_body(*connection, *request);
-  if (match && match->route->is(kStoresEvents)) { response = queueable_results(*connection, *std::move(response)); }
+  if (const auto ms = connection->session()->take_rate_refusal_ms()) { co_await connection->fair().hold_back(ms); }
+  if (match && stores_events) { response = queueable_results(*connection, *std::move(response)); }
   connection->http().metrics().answered(row, response->status);
   if (response->after == After::already_sent) { co_return after_stream(*connection, *request); }
   if (match) { connection->http().metrics().took(row, Clock::now() - began); }
   const After after = after_answer(*connection, *request, *response);
-  const bool keep = after == After::keep_alive;
   std::string answer = answer_text(*connection, *request, std::move(*response), after);
   const std::size_t sent_now = connection->write_now(answer);  // nearly always everything, without a coroutine
   bool sent = sent_now == answer.size();
   if (!sent) { sent = co_await connection->write(std::move(answer), sent_now); }
-  if (sent && !keep) { co_await connection->linger(); }
-  const Next next = sent && keep ? Next::request : Next::close;
+  if (sent && after != After::keep_alive) { co_await connection->linger(); }
+  const Next next = sent && after == After::keep_alive ? Next::request : Next::close;
   co_return next;
 }
 

@@ -53,6 +53,14 @@ Failure no_group(std::string_view name) {
   return {FailureKind::no_group, "group '" + std::string(name) + "' not found"};
 }
 
+Failure topic_closed(std::string_view name) {
+  return {FailureKind::topic_closed, "topic '" + std::string(name) + "' is closed; publish to another one"};
+}
+
+Failure rate_limited(std::string detail, std::uint32_t after_ms) {
+  return retriable(FailureKind::rate_limited, std::move(detail), after_ms);
+}
+
 Failure unauthenticated() {
   return {FailureKind::unauthenticated, "send a token that an admin has created"};
 }
@@ -95,6 +103,12 @@ Failure unfit(std::string detail) {
 
 Failure older_members(std::string detail) {
   return retriable(FailureKind::older_members, std::move(detail), kAfterOperatorMs);
+}
+
+bool names_event(const wire::Refused& refused) {
+  using Kind = wire::RefusalKind;
+  return refused.kind == Kind::id_reuse || refused.kind == Kind::id_claimed || refused.kind == Kind::topic_closed ||
+         refused.kind == Kind::quota_exceeded;
 }
 
 Failure failure_of(const wire::Refused& refused, Retry retry) {
@@ -147,6 +161,10 @@ Failure failure_of(const wire::Refused& refused, Retry retry) {
       return {FailureKind::lease_lost, detail_or("the lease has expired; nothing was stored; claim again")};
     case Kind::quota:
       return {FailureKind::quota, detail_or("limit reached; remove some")};
+    case Kind::topic_closed:
+      return {FailureKind::topic_closed, detail_or("the topic is closed; publish to another one")};
+    case Kind::quota_exceeded:
+      return {FailureKind::quota_exceeded, detail_or("a quota is used up; remove events or topics")};
     case Kind::moved_on:
       return overloaded(detail_or("other workers were faster; nothing is leased; try again"));
     case Kind::outcome_unknown:

@@ -33,11 +33,14 @@ enum class FailureKind : std::uint8_t {
   id_claimed,
   id_reuse,
   lease_lost,
+  topic_closed,
   expectation_failed,
   gap,
   epoch_changed,
   quota,
-  above_share,  ///< the client has more than its fair share in flight
+  quota_exceeded,  ///< of a pattern
+  rate_limited,    ///< the principal publishes faster than its rate
+  above_share,     ///< the client has more than its fair share in flight
   disk_full,
   too_many_keys,
   // This node cannot serve it now. Another one may, and this one may later.
@@ -106,6 +109,8 @@ inline constexpr std::string_view kTokenErrorFact = "error";
 [[nodiscard]] Failure forbidden(std::string detail);
 [[nodiscard]] Failure not_found(std::string detail);
 [[nodiscard]] Failure no_group(std::string_view name);
+[[nodiscard]] Failure topic_closed(std::string_view name);
+[[nodiscard]] Failure rate_limited(std::string detail, std::uint32_t after_ms);
 [[nodiscard]] Failure no_leader(std::string detail);
 [[nodiscard]] Failure overloaded(std::string detail);
 [[nodiscard]] Failure draining(std::string detail);
@@ -118,6 +123,8 @@ inline constexpr std::string_view kTokenErrorFact = "error";
 /// The request needs a feature that some member does not know, because it runs an older release.
 [[nodiscard]] Failure older_members(std::string detail);
 
+/// Whether `refused.event` says which event of the request is at fault.
+[[nodiscard]] bool names_event(const wire::Refused& refused);
 /// `retry`: whether the request can safely be retried if its outcome is unknown.
 [[nodiscard]] Failure failure_of(const wire::Refused& refused, Retry retry);
 [[nodiscard]] Failure failure_of(ReadError error);

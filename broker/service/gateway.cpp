@@ -58,15 +58,16 @@ Gateway::Watch::~Watch() {
 }
 
 Gateway::Watch Gateway::watch(std::shared_ptr<const Selector> selector, Position after, asio::any_io_executor reply_on,
-                              std::move_only_function<void()> woken) {
+                              std::move_only_function<void()> woken, std::optional<raft::Index> read_at) {
   auto state = std::make_shared<Watch::State>(core_, core_runs_, node_, std::move(woken), std::nullopt);
-  asio::post(core_, [state, selector = std::move(selector), after, reply_on = std::move(reply_on)] {
-    state->waiter = state->node.wait(*selector, after, [state, reply_on] {
+  asio::post(core_, [state, selector = std::move(selector), after, read_at, reply_on = std::move(reply_on)] {
+    auto wake = [state, reply_on] {
       state->waiter.reset();
       asio::post(reply_on, [state] {
         if (auto wanted = std::exchange(state->woken, nullptr)) { wanted(); }
       });
-    });
+    };
+    state->waiter = state->node.wait(*selector, after, std::move(wake), read_at);
   });
   return Watch(std::move(state));
 }
@@ -183,6 +184,11 @@ asio::awaitable<TopicPage> Gateway::topics(TopicQuery query) {
 
 asio::awaitable<std::optional<TopicInfo>> Gateway::topic(std::string name) {
   return hop<std::optional<TopicInfo>>(core_, [&node = node_, name = std::move(name)] { return node.topic(name); });
+}
+
+asio::awaitable<std::expected<UsagePage, wire::Refused>> Gateway::usage(UsageQuery query) {
+  return hop<std::expected<UsagePage, wire::Refused>>(
+      core_, [&node = node_, query = std::move(query)] { return node.usage(query); });
 }
 
 static constexpr std::size_t kNamesPerTurn = 1024;

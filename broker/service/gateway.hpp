@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "broker/core/node.hpp"
+#include "broker/core/ports/quota_usage.hpp"
 #include "broker/runtime/turn_end.hpp"
 #include "broker/runtime/turn_times.hpp"
 #include "broker/service/write/publish_lane.hpp"
@@ -54,9 +55,10 @@ class Gateway {
     std::shared_ptr<State> state_;
   };
   /// Runs `woken` on `reply_on`, once, when a matching event exists after `after`. The watch must be used and destroyed
-  /// there too.
+  /// there too. `read_at`: as for Node::wait.
   [[nodiscard]] Watch watch(std::shared_ptr<const Selector> selector, Position after,
-                            boost::asio::any_io_executor reply_on, std::move_only_function<void()> woken);
+                            boost::asio::any_io_executor reply_on, std::move_only_function<void()> woken,
+                            std::optional<raft::Index> read_at = std::nullopt);
   boost::asio::awaitable<bool> wait_applied(Position position, std::uint32_t timeout_ms);
   boost::asio::awaitable<bool> barrier(std::uint32_t timeout_ms);
   boost::asio::awaitable<std::expected<std::optional<wire::Claimed>, ReadError>> find_id(wire::IdClaim id);
@@ -86,6 +88,7 @@ class Gateway {
   boost::asio::awaitable<Counters> counters();
   boost::asio::awaitable<TopicPage> topics(TopicQuery query);
   boost::asio::awaitable<std::optional<TopicInfo>> topic(std::string name);
+  boost::asio::awaitable<std::expected<UsagePage, wire::Refused>> usage(UsageQuery query);
   /// Does not fill in the lag.
   boost::asio::awaitable<std::optional<GroupInfo>> group(std::string name);
   /// Like Node::groups.

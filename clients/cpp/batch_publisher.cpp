@@ -13,6 +13,7 @@
 #include "clients/cpp/limits.hpp"
 #include "clients/cpp/text.hpp"
 #include "clients/cpp/views.hpp"
+#include "values/event_marks.hpp"
 #include "values/stored_header.hpp"
 #include "values/time.hpp"
 #include "values/typed.hpp"
@@ -25,6 +26,8 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr std::string_view kSubprotocol = "weir.bin.v1";
+/// Below this feature level, a member would store `last` and `ttl` without acting on them.
+constexpr std::uint64_t kLevelOfMarks = 6;
 /// The pause between two tries while no member can take a batch.
 constexpr milliseconds kPause{50};
 /// Batches share a request up to this size, which is that of a log entry.
@@ -60,6 +63,11 @@ Result<void> add_headers(wire::EventView& view, const OutgoingEvent& event, std:
     view.headers.push_back({values::kCreatedHeader, event.created == "-1" ? std::string_view() : event.created});
   }
   if (event.key_bytes && event.key_bytes->empty()) { view.headers.push_back({values::kEmptyKeyHeader, {}}); }
+  if (event.last) { view.headers.push_back({values::kLastMark, {}}); }
+  if (event.ttl) {
+    if (auto valid = check_schedule(event); !valid) { return valid; }
+    view.headers.push_back({values::kTtlMark, texts.emplace_back(std::to_string(event.ttl->count()))});
+  }
   return {};
 }
 
@@ -71,7 +79,7 @@ Result<wire::PublishView> encode_batch(std::string_view topic, std::span<const O
   wire::PublishBuilder builder;
   std::deque<std::string> texts;
   for (const OutgoingEvent& event : events) {
-    if (event.delay || !event.deliver_at.empty()) {
+    if (event.delay || !event.deliver_at.empty() || event.replace) {
       return failure(errc::bad_argument, "a BatchPublisher cannot delay events; use Client::publish_batch");
     }
     const auto type = stated_type(event);
@@ -227,11 +235,22 @@ void BatchPublisher::connect(Deadline deadline) {
   }
   socket_ = std::move(*connected);
   is_token_replaced_ = false;
-  if (options_.learning == Learning::off) { return; }
+  level_ = 0;
+  if (options_.learning == Learning::members) { ask_cluster(bound); }
+}
+
+void BatchPublisher::ask_cluster(Deadline deadline) {
   HttpConnection asking(members_.current(), token_, trust_);
-  const auto answer = asking.exchange({.target = "/v1/cluster"}, bound);
+  const auto answer = asking.exchange({.target = "/v1/cluster"}, deadline);
   if (!answer || answer->status != 200) { return; }
-  if (const auto cluster = decode_cluster(answer->body)) { members_.learn(cluster->endpoints()); }
+  const auto cluster = decode_cluster(answer->body);
+  if (!cluster) { return; }
+  level_ = cluster->level;
+  if (options_.learning == Learning::members) { members_.learn(cluster->endpoints()); }
+}
+
+bool BatchPublisher::may_send(const Batch& batch) const {
+  return level_ >= kLevelOfMarks || !batch.events.has_marks();
 }
 
 /// Sends the first batches, unless a request is in flight or has to wait.
@@ -241,6 +260,12 @@ void BatchPublisher::send_request() {
   // A connection ends with its token. While nothing is in flight, no outcome is lost by replacing it.
   if (tokens_.current().value_or(token_) != token_) {
     socket_.reset();
+    return;
+  }
+  if (!may_send(queue_.front())) { ask_cluster(Clock::now() + options_.connect_timeout); }
+  if (!may_send(queue_.front())) {
+    why_lost_ = "last and ttl need feature level 6, which the cluster has not reported; upgrade all its members";
+    pause_until_ = Clock::now() + kPause;
     return;
   }
   InFlight flight{.rid = queue_.front().number,
@@ -253,7 +278,7 @@ void BatchPublisher::send_request() {
   for (; end != queue_.end() && flight.batch_count < window_; ++end, ++flight.batch_count) {
     bytes += end->events.bytes().size();
     count += end->events.event_count();
-    if (bytes > kRequestBytesTarget || count > kBatchCountMax) { break; }
+    if (bytes > kRequestBytesTarget || count > kBatchCountMax || !may_send(*end)) { break; }
   }
   if (flight.batch_count > 1) {
     wire::PublishBuilder builder;
@@ -331,7 +356,8 @@ void BatchPublisher::on_error(std::string_view frame) {
   const auto flight = std::exchange(in_flight_, nullptr);
   if (status == 503 || status == 504 || (status == 429 && error.problem && error.problem->retry_after)) {
     why_lost_ = std::move(error.text);
-    pause_until_ = Clock::now() + kPause;
+    const bool is_limited = error.problem && error.problem->name() == "rate-limited";
+    pause_until_ = Clock::now() + (is_limited ? error.problem->retry_after.value_or(kPause) : kPause);
   } else if (error.needs_token() && tokens_.replace(token_)) {
     lost(error.text);
   } else if (flight->batch_count > 1) {

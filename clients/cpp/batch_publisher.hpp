@@ -35,6 +35,9 @@ struct BatchOutcome {
 /// was lost is sent again only if every event of it has an id, because the broker then recognises it; otherwise its
 /// outcome is errc::outcome_unknown. Only a batch with that outcome may be stored after later ones.
 ///
+/// An older broker would store `last` and `ttl` as mere headers. So a batch with them is not sent until the cluster has
+/// feature level 6; if its deadline comes first, its outcome is errc::unreachable.
+///
 /// After fork(), the batches under way stay the parent's: the child starts with none, on a connection of its own.
 class BatchPublisher {
  public:
@@ -68,6 +71,8 @@ class BatchPublisher {
   void leave_parents_batches();
   void step(Deadline deadline);
   void connect(Deadline deadline);
+  void ask_cluster(Deadline deadline);
+  [[nodiscard]] bool may_send(const Batch& batch) const;
   void send_request();
   void handle(const std::string& message, MessageKind kind);
   void on_ack(const std::string& message);
@@ -85,6 +90,7 @@ class BatchPublisher {
   TokenSource tokens_;
   std::string token_;               // that of socket_
   bool is_token_replaced_ = false;  // after a 401, and no broker has accepted the new one yet
+  std::uint64_t level_ = 0;         // the feature level, as the member of socket_ has reported it
   Creator creator_;
   std::optional<WebSocket> socket_;
   std::string why_lost_;

@@ -47,9 +47,10 @@ void take_reason_from_wording(Problem& problem) {
   }
 }
 
-/// Brokers of the first two releases lack order and delayed events.
+/// Whether the broker has refused what a later release has added.
 bool is_of_older_broker(const Problem& problem) {
-  constexpr std::array<std::string_view, 3> kNewerNames = {"order", "delay", "deliver_at"};
+  constexpr std::array<std::string_view, 8> kNewerNames = {"order", "delay",   "deliver_at", "last",
+                                                           "ttl",   "replace", "expire",     "quota"};
   return problem.detail.contains(kNoCancellation) ||
          std::ranges::find(kNewerNames, problem.unknown_name) != kNewerNames.end();
 }

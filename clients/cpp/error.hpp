@@ -52,6 +52,10 @@ struct Error {
   [[nodiscard]] bool needs_token() const { return problem && problem->status == 401; }
   /// 403: the token is valid but does not allow this. Use one that does; an admin can create it.
   [[nodiscard]] bool is_forbidden() const { return problem && problem->status == 403; }
+  /// 409: the topic has had its last event.
+  [[nodiscard]] bool is_topic_closed() const { return problem && problem->name() == "topic-closed"; }
+  /// 429: a quota of a pattern is used up. It is not retried, because only removing data or raising it helps.
+  [[nodiscard]] bool is_quota_exceeded() const { return problem && problem->name() == "quota-exceeded"; }
   /// 400: the broker does not know this query parameter, because it is older than the client.
   [[nodiscard]] bool is_unknown_parameter(std::string_view name) const;
 };

@@ -42,6 +42,10 @@ struct OutgoingEvent {
   std::string created = {};                   ///< the producer's time: RFC 3339, or ms since 1970
   std::optional<std::string> key_bytes = {};  ///< any bytes, also none; overrides `key`
   std::vector<RawHeader> raw_headers = {};    ///< stored in this order, before `headers`
+  bool last = false;                          ///< it closes its topic: new events then get the problem `topic-closed`
+  /// If it is still the latest event of `key` after this time, the broker publishes a tombstone.
+  std::optional<std::chrono::milliseconds> ttl = {};
+  bool replace = false;  ///< this delayed event replaces the one that waits with its topic, source and key
 };
 // NOLINTEND(readability-redundant-member-init)
 template <>
@@ -92,6 +96,13 @@ enum class Payload {
   exact,  ///< every payload sent as base64, so that exactly the published bytes arrive
 };
 
+/// The place of an event in the atomic batch that stored it. A reader may get only some of a batch's events.
+struct BatchPart {
+  std::string id;
+  std::uint64_t index = 0;  ///< from 0
+  std::uint64_t size = 0;   ///< the number of its events
+};
+
 struct ReceivedEvent {
   std::string topic;
   std::uint64_t offset = 0;
@@ -109,6 +120,9 @@ struct ReceivedEvent {
   std::optional<std::string> key_bytes = {};
   /// All headers, if the member `headers` of `json` cannot hold them; else empty.
   std::vector<RawHeader> raw_headers = {};
+  bool last = false;  ///< it has closed its topic
+  std::optional<std::chrono::milliseconds> ttl = {};
+  std::optional<BatchPart> batch = {};
 };
 template <>
 inline constexpr auto kBound<ReceivedEvent> =

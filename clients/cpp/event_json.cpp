@@ -2,10 +2,13 @@
 
 #include <boost/json/array.hpp>
 #include <charconv>
+#include <utility>
 
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/json_slices.hpp"
 #include "clients/cpp/text.hpp"
+#include "values/event_marks.hpp"
+#include "values/quantity.hpp"
 #include "values/typed.hpp"
 
 namespace weir::client {
@@ -119,20 +122,39 @@ std::optional<Published> published_from(const boost::json::object& object) {
                    .partition = json_partition(object)};
 }
 
+std::string span_text(std::optional<std::chrono::milliseconds> span) {
+  return span ? std::to_string(span->count()) + "ms" : "";
+}
+
+std::optional<std::chrono::milliseconds> ttl_from(const boost::json::object& event) {
+  const auto text = json_text(event, "ttl");
+  const auto ms = text ? values::parse_span_ms(*text) : std::nullopt;
+  if (!ms) { return std::nullopt; }
+  return std::chrono::milliseconds(static_cast<std::int64_t>(*ms));
+}
+
+std::optional<BatchPart> batch_part_from(const boost::json::object& event) {
+  const auto* const found = json_at(event, "batch");
+  if (found == nullptr || !found->is_object()) { return std::nullopt; }
+  const boost::json::object& part = found->get_object();
+  return BatchPart{.id = text_or(part, "id"),
+                   .index = json_u64(part, "index").value_or(0),
+                   .size = json_u64(part, "size").value_or(0)};
+}
+
+}  // namespace
+
 Result<void> check_schedule(const OutgoingEvent& event) {
   if (event.delay && !event.deliver_at.empty()) {
     return failure(errc::bad_argument, "an event has a delay or a time of delivery, not both");
   }
   if (event.delay && event.delay->count() < 0) { return failure(errc::bad_argument, "the delay is negative"); }
   if (!is_utf8(event.deliver_at)) { return not_utf8("the time of delivery"); }
+  if (event.ttl && (event.ttl->count() <= 0 || std::cmp_greater(event.ttl->count(), values::kTtlMsMax))) {
+    return failure(errc::bad_argument, "the time to live must be between 1 ms and 366 days");
+  }
   return {};
 }
-
-std::string delay_text(const OutgoingEvent& event) {
-  return event.delay ? std::to_string(event.delay->count()) + "ms" : "";
-}
-
-}  // namespace
 
 std::optional<std::uint64_t> cursor_position(std::string_view cursor) {
   // `<epoch>.[<baseline>_]<position>[~<gap told>][-<events left>]`
@@ -165,11 +187,14 @@ Result<std::string> encode_line(const OutgoingEvent& event) {
   add_member(line, "id", event.id);
   add_member(line, "source", event.source);
   if (!event.key_bytes) { add_member(line, "key", event.key); }
-  add_member(line, "delay", delay_text(event));
+  add_member(line, "delay", span_text(event.delay));
+  add_member(line, "ttl", span_text(event.ttl));
   add_member(line, "deliver_at", event.deliver_at);
   const std::string_view content_type = stated->empty() ? guessed_type(event.data) : *stated;
   add_member(line, "content_type", content_type);
   add_record_members(line, event);
+  if (event.replace) { line += R"(,"replace":true)"; }
+  if (event.last) { line += R"(,"last":true)"; }
   if (!event.headers.empty()) {
     line += line.size() == 1 ? "\"headers\":{" : ",\"headers\":{";
     for (std::size_t i = 0; i < event.headers.size(); ++i) {
@@ -185,8 +210,14 @@ Result<std::string> encode_line(const OutgoingEvent& event) {
 
 Result<std::string> schedule_query(const OutgoingEvent& event) {
   if (auto valid = check_schedule(event); !valid) { return std::unexpected(std::move(valid.error())); }
-  if (event.delay) { return "delay=" + delay_text(event); }
-  return event.deliver_at.empty() ? "" : "deliver_at=" + percent_encode(event.deliver_at, Slash::escape);
+  std::string query;
+  add_parameter(query, "delay", span_text(event.delay));
+  add_parameter(query, "deliver_at", event.deliver_at);
+  add_parameter(query, "ttl", span_text(event.ttl));
+  add_parameter(query, "replace", event.replace ? "1" : "");
+  add_parameter(query, "last", event.last ? "1" : "");
+  query.erase(0, 1);
+  return query;
 }
 
 Result<Published> decode_published(std::string_view body) {
@@ -247,20 +278,20 @@ Result<std::string> payload_of(const boost::json::object& object, std::string_vi
   return json_string(data).value_or(std::string(data));
 }
 
-}  // namespace
+enum class EventState : std::uint8_t { stored, waiting };
 
-Result<ReceivedEvent> decode_event(std::string_view line) {
+Result<ReceivedEvent> event_from(std::string_view line, EventState state) {
   const auto object = json_object_without(line, "data");
   const auto topic = object ? json_text(*object, "topic") : std::nullopt;
   const auto offset = object ? json_u64(*object, "offset") : std::nullopt;
-  if (!topic || !offset) {
+  if (!topic || (!offset && state == EventState::stored)) {
     return failure(errc::bad_answer, "an event has no topic or offset: " + std::string(line.substr(0, 200)));
   }
   auto data = payload_of(*object, line);
   if (!data) { return std::unexpected(std::move(data.error())); }
   const auto key_bytes = base64_member(*object, "key");
   return ReceivedEvent{.topic = *topic,
-                       .offset = *offset,
+                       .offset = offset.value_or(0),
                        .position = json_u64(*object, "position"),
                        .cursor = json_text(*object, "cursor").value_or(""),
                        .id = json_text(*object, "id"),
@@ -272,7 +303,20 @@ Result<ReceivedEvent> decode_event(std::string_view line) {
                        .partition = json_partition(*object),
                        .created = text_or(*object, "created"),
                        .key_bytes = key_bytes,
-                       .raw_headers = raw_headers_from(*object)};
+                       .raw_headers = raw_headers_from(*object),
+                       .last = json_bool(*object, "last").value_or(false),
+                       .ttl = ttl_from(*object),
+                       .batch = batch_part_from(*object)};
+}
+
+}  // namespace
+
+Result<ReceivedEvent> decode_event(std::string_view line) {
+  return event_from(line, EventState::stored);
+}
+
+Result<ReceivedEvent> decode_waiting_event(std::string_view line) {
+  return event_from(line, EventState::waiting);
 }
 
 Headers trace_of(const ReceivedEvent& event) {

@@ -16,7 +16,10 @@ namespace weir::client {
 /// Returns the content type that the event asks for: its own, which may be empty, or that of a tombstone.
 [[nodiscard]] Result<std::string_view> stated_type(const OutgoingEvent& event);
 
-/// Returns "delay=…" or "deliver_at=…" for a URL; empty if the event is not delayed.
+/// Checks the event's delay, time of delivery and time to live.
+[[nodiscard]] Result<void> check_schedule(const OutgoingEvent& event);
+
+/// Returns these, `replace` and `last` as the query of a URL, such as "delay=…"; empty if the event has none of them.
 [[nodiscard]] Result<std::string> schedule_query(const OutgoingEvent& event);
 
 /// Decodes the answer to a single publish.
@@ -28,6 +31,8 @@ namespace weir::client {
 
 /// Decodes one line of a read, or one `event` frame (whose `op` and `sid` are left out of `json`).
 [[nodiscard]] Result<ReceivedEvent> decode_event(std::string_view line);
+/// The same for a delayed event that waits, and so has no offset.
+[[nodiscard]] Result<ReceivedEvent> decode_waiting_event(std::string_view line);
 
 /// Decodes an answer that is not a success. If the body cannot be read, the Problem has only the status.
 [[nodiscard]] Problem decode_problem(unsigned status, std::string_view retry_after, std::string_view body);

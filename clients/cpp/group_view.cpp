@@ -42,7 +42,8 @@ WaitingView waiting_from(const boost::json::object& range) {
           .id = text_or(range, "id"),
           .key = text_or(range, "key"),
           .time = text_or(range, "time"),
-          .partition = json_partition(range)};
+          .partition = json_partition(range),
+          .first_cursor = text_or(range, "first_cursor")};
 }
 
 KafkaOffsetView kafka_offset_from(const boost::json::object& row) {

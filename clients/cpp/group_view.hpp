@@ -51,6 +51,7 @@ struct WaitingView {
   std::string key;
   std::string time;
   std::uint32_t partition = 0;
+  std::string first_cursor = {};  ///< what resolve_waiting() takes; older brokers do not say
 };
 
 /// What a group of Kafka's clients has committed in one partition.

@@ -50,6 +50,11 @@ std::string claim_target(std::string_view group, const ClaimOptions& options, mi
   return target;
 }
 
+std::string_view waiting_action_name(WaitingAction action) {
+  if (action == WaitingAction::retry) { return "retry"; }
+  return action == WaitingAction::skip ? "skip" : "dead-letter";
+}
+
 std::string creation_query(const ClaimOptions& options) {
   std::string query = options.from.empty() ? "" : "&from=" + percent_encode(options.from, Slash::escape);
   for (const auto& topic : options.topics) { query += "&topic=" + percent_encode(topic, Slash::escape); }
@@ -256,6 +261,12 @@ Result<GroupAnswer> seek_group_to(Client& client, std::string_view group, std::u
   if (partition != 0) { body["partition"] = partition; }
   if (!topic.empty()) { body["topic"] = topic; }
   return answer_of(client.ask_leader(request_of("PUT", target_of(group), boost::json::serialize(body))));
+}
+
+Result<GroupAnswer> resolve_waiting(Client& client, std::string_view group, std::string_view cursor,
+                                    WaitingAction action) {
+  const boost::json::object body{{"cursor", cursor}, {"action", waiting_action_name(action)}};
+  return answer_of(client.ask_leader(request_of("POST", target_of(group, "waiting"), boost::json::serialize(body))));
 }
 
 Result<GroupAnswer> set_dead_letters(Client& client, std::string_view group, std::uint64_t max_deliveries,

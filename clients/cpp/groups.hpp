@@ -54,6 +54,16 @@ struct GroupChange {
 /// leased or waiting.
 [[nodiscard]] Result<GroupAnswer> change_group(Client& client, std::string_view group, const GroupChange& change);
 
+enum class WaitingAction : std::uint8_t {
+  retry = 1,        ///< redeliver it now, and those that wait in its range
+  dead_letter = 2,  ///< move it to the group's dead-letter topic
+  skip = 3,         ///< finish it without a worker
+};
+/// Acts on an event of GroupView::oldest_waiting, by its `first_cursor`, or by `cursor` if it is gone. Refused with
+/// "conflict" if it no longer waits. Not retried after a lost response, but a second call never hits another event.
+[[nodiscard]] Result<GroupAnswer> resolve_waiting(Client& client, std::string_view group, std::string_view cursor,
+                                                  WaitingAction action);
+
 /// Removes the group, but not its events. Its workers get "not-found".
 [[nodiscard]] Result<GroupAnswer> remove_group(Client& client, std::string_view group);
 

@@ -44,7 +44,27 @@ Result<EventPage> decode_page(std::string_view body, const PageOptions& options)
 Result<EventPage> read(Client& client, std::string_view pattern, const PageOptions& options) {
   auto response = client.ask_twice(page_request(pattern, options));
   if (!response) { return std::unexpected(std::move(response.error())); }
-  return decode_page(response->body, options);
+  auto page = decode_page(response->body, options);
+  if (page) { page->is_closed = response->header("Weir-Closed") == "true"; }
+  return page;
+}
+
+Result<DelayedPage> list_delayed(Client& client, std::string_view topic, const DelayedOptions& options) {
+  std::string target = "/v1/delayed/" + percent_encode(topic, Slash::keep) + "?limit=" + std::to_string(options.limit);
+  add_parameter(target, "after", options.after);
+  const auto response = client.get(target, "application/json");
+  if (!response) { return std::unexpected(response.error()); }
+  const auto members = json_object_without(response->body, "events");
+  const auto items = json_items(json_member(response->body, "events").value_or(""));
+  if (!members || !items) { return failure(errc::bad_answer, "the response is not a list of delayed events"); }
+  DelayedPage page{.count = json_u64(*members, "count").value_or(0), .events = {}, .next = text_or(*members, "next")};
+  for (const std::string_view item : *items) {
+    auto event = decode_waiting_event(item);
+    if (!event) { return std::unexpected(std::move(event.error())); }
+    page.events.push_back(
+        {.event = *std::move(event), .due = json_string(json_member(item, "due").value_or("")).value_or("")});
+  }
+  return page;
 }
 
 }  // namespace weir::client

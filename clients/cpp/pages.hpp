@@ -27,11 +27,32 @@ struct PageOptions {
 
 struct EventPage {
   std::vector<ReceivedEvent> events;
-  std::string next;      ///< the `from` of the next page in the same direction
-  bool is_last = false;  ///< no further event exists now in that direction
+  std::string next;        ///< the `from` of the next page in the same direction
+  bool is_last = false;    ///< no further event exists now in that direction
+  bool is_closed = false;  ///< the topic has had its last event
 };
 
 /// A topic that does not exist is empty. Forward, events that were removed unread are the problem `gap`.
 [[nodiscard]] Result<EventPage> read(Client& client, std::string_view pattern, const PageOptions& options = {});
+
+struct DelayedEvent {
+  ReceivedEvent event;  ///< without an offset and a cursor
+  std::string due;      ///< RFC 3339
+};
+
+struct DelayedPage {
+  std::uint64_t count = 0;  ///< all that wait in the topic
+  std::vector<DelayedEvent> events;
+  std::string next;  ///< the `after` of the next page; empty: there is none
+};
+
+struct DelayedOptions {
+  std::string after = {};
+  std::uint64_t limit = 100;
+};
+
+/// Lists the delayed events that wait in a topic.
+[[nodiscard]] Result<DelayedPage> list_delayed(Client& client, std::string_view topic,
+                                               const DelayedOptions& options = {});
 
 }  // namespace weir::client

@@ -7,6 +7,7 @@
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/json_slices.hpp"
 #include "clients/cpp/text.hpp"
+#include "clients/cpp/topics.hpp"
 #include "values/quantity.hpp"
 
 namespace weir::client {
@@ -56,6 +57,8 @@ Subscription::Subscription(ClientOptions client, SubscribeOptions options)
 
 Result<std::optional<Notice>> Subscription::next(milliseconds timeout) {
   const auto deadline = Clock::now() + timeout;
+  // A program that expects no end must not spin.
+  if (is_finished() && options_.until.empty()) { std::this_thread::sleep_until(deadline); }
   while (pending_.empty()) {
     if (is_all_sent_) { return std::nullopt; }
     if (!socket_) {
@@ -157,6 +160,7 @@ Result<void> Subscription::connect_once() {
     if (!answer || answer->status >= 500) { return failure(errc::unreachable, socket.error().text); }
     return std::unexpected(refusal(server.text(), decode_problem(answer->status, "", answer->body)));
   }
+  asks_for_last_ = options_.ends_with_topic && options_.until.empty() && !is_pattern(options_.pattern);
   if (auto sent = socket->send(subscribe_frame(), Clock::now() + kSendTimeout); !sent) {
     return failure(errc::unreachable, server.text() + ": " + sent.error());
   }
@@ -173,6 +177,7 @@ std::string Subscription::subscribe_frame() const {
   std::string frame = R"({"op":"sub","sid":1,"topic":)" + json_quoted(options_.pattern);
   if (!from.empty()) { frame += ",\"from\":" + json_quoted(from); }
   if (!options_.until.empty()) { frame += ",\"until\":" + json_quoted(until_now()); }
+  if (asks_for_last_) { frame += R"(,"until":"last")"; }
   if (options_.partition) { frame += ",\"partition\":" + std::to_string(*options_.partition); }
   if (options_.payload == Payload::exact) { frame += R"(,"data":"base64")"; }
   return frame + ",\"credit\":" + std::to_string(kCredit) + "}";
@@ -221,6 +226,8 @@ Result<void> Subscription::handle(const std::string& frame) {
   } else if (op == "finished") {
     is_all_sent_ = true;
     socket_.reset();
+  } else if (op == "removed" && options_.on_removed) {
+    options_.on_removed({.topic = text_or(*object, "topic"), .cause = text_or(*object, "cause")});
   } else if (op == "goaway") {
     auto left = lost(client_.members().current().text() + " is stopping or out of service");
     if (const auto to = parse_endpoint(json_text(*object, "to").value_or(""))) { client_.go_to(*to); }
@@ -231,6 +238,12 @@ Result<void> Subscription::handle(const std::string& frame) {
 
 Result<void> Subscription::on_error_frame(std::string_view frame) {
   const auto problem = decode_problem(0, "", json_member(frame, "problem").value_or("{}"));
+  if (asks_for_last_ && problem.status == 400 && problem.detail.contains("until")) {
+    // An older broker, whose topics never close.
+    asks_for_last_ = false;
+    const auto sent = socket_->send(subscribe_frame(), Clock::now() + kSendTimeout);
+    return sent ? Result<void>{} : lost(client_.members().current().text() + ": " + sent.error());
+  }
   auto error = refusal(options_.pattern, problem);
   const bool has_new_token = error.needs_token() && client_.tokens().replace(token_);
   if (problem.status != 503 && !has_new_token) { return std::unexpected(std::move(error)); }
@@ -260,7 +273,10 @@ Result<void> Subscription::on_gap(const std::string& frame) {
   if (!object) { return failure(errc::bad_answer, "a gap is not JSON"); }
   const auto missed = count_missing(*object);
   if (resuming_) { finish_resuming(missed); }
-  pending_.emplace_back(Gap{.source = Gap::Source::broker, .missed = missed, .detail = gap_text(*object, frame)});
+  pending_.emplace_back(Gap{.source = Gap::Source::broker,
+                            .missed = missed,
+                            .detail = gap_text(*object, frame),
+                            .cause = text_or(*object, "cause")});
   return advance(json_text(*object, "resume").value_or(""));
 }
 

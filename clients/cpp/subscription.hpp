@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <string>
 #include <variant>
@@ -11,6 +12,12 @@
 #include "clients/cpp/websocket.hpp"
 
 namespace weir::client {
+
+/// The topic of a subscription was removed. If its name is used again, offsets may begin again at 0.
+struct Removed {
+  std::string topic;
+  std::string cause;  ///< "deleted" or "expired"
+};
 
 struct SubscribeOptions {
   std::string pattern;  ///< a topic or a pattern
@@ -21,8 +28,13 @@ struct SubscribeOptions {
   std::chrono::milliseconds reconnect_for{60'000};
   /// Read only this partition of a topic. Without it, an offset in `from` is one of partition 0.
   std::optional<std::uint32_t> partition = {};
-  /// The last offset, cursor or time to read. "latest": the last event that exists at the start. Empty: no end.
+  /// The last offset, cursor or time to read. "latest": the last event that exists at the start.
   std::string until = {};
+  /// Without `until`, a subscription to one topic finishes after the event that closes it. False: it stays open.
+  bool ends_with_topic = true;
+  /// For a subscription to one topic: called by `next`, in order with the notices. The subscription
+  /// continues, and unread events are a Gap.
+  std::function<void(const Removed&)> on_removed = {};
 };
 template <>
 inline constexpr auto kBound<SubscribeOptions> =
@@ -49,13 +61,17 @@ struct CaughtUp {
 /// Events are missing. The holes that compaction leaves in a topic's offsets are no gap.
 struct Gap {
   enum class Source {
-    broker,  ///< the broker announced it: retention, a deleted topic, or a tombstone that compaction removed
+    broker,  ///< the broker announced it: retention, a removed topic, or a tombstone that compaction removed
     offsets  ///< never reported; kept for programs that name it
   };
   Source source = Source::broker;
   std::optional<std::uint64_t> missed;  ///< nothing: their number is unknown
   std::string detail;                   ///< names the events, the topic and the cause
+  /// "retention", "deleted", "expired", "compaction" or "unknown"; empty from older brokers.
+  std::string cause = {};
 };
+template <>
+inline constexpr auto kBound<Gap> = std::tuple(&Gap::source, &Gap::missed, &Gap::detail);
 
 using Notice = std::variant<ReceivedEvent, Lost, Resumed, CaughtUp, Gap>;
 
@@ -73,8 +89,8 @@ class Subscription {
   /// the subscription. Handle Gap: it is the only sign that events are lost.
   [[nodiscard]] Result<std::optional<Notice>> next(std::chrono::milliseconds timeout);
 
-  /// True once the broker has said that everything up to `until` was sent, and `next` has returned all of it. From then
-  /// on, `next` returns nothing at once.
+  /// True once the broker has said that everything up to `until`, or all of a closed topic, was sent, and `next` has
+  /// returned it. From then on, `next` returns nothing: at once with `until`, and otherwise after its timeout.
   [[nodiscard]] bool is_finished() const { return is_all_sent_ && pending_.empty(); }
 
   /// "Everything up to here has been seen"; empty before the first answer.
@@ -105,6 +121,7 @@ class Subscription {
   std::string token_;  // that of socket_
   bool was_subscribed_ = false;
   bool is_all_sent_ = false;
+  bool asks_for_last_ = false;        // on socket_, in place of an `until`
   std::optional<Deadline> began_at_;  // of the first connection
   std::deque<Notice> pending_;        // at most a few: those of one frame, taken before the next is read
   std::string cursor_;

@@ -5,6 +5,7 @@
 #include <boost/json/serialize.hpp>
 #include <utility>
 
+#include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/text.hpp"
 #include "values/quantity.hpp"
 
@@ -21,6 +22,15 @@ void add(boost::json::object& object, const char* name, const std::string& value
   } else if (!value.empty()) {
     object[name] = value;
   }
+}
+
+boost::json::value quota_json(const Quota& quota) {
+  boost::json::object limits;
+  if (quota.bytes != 0) { limits["bytes"] = quota.bytes; }
+  if (quota.topics != 0) { limits["topics"] = quota.topics; }
+  if (quota.tenant != 0) { limits["tenant"] = quota.tenant; }
+  if (limits.empty()) { return nullptr; }
+  return limits;
 }
 
 std::string body_of(const TopicSettings& settings) {
@@ -45,6 +55,8 @@ std::string body_of(const TopicSettings& settings) {
   add(body, "compact", settings.compact);
   add(body, "partitions", settings.partitions);
   add(body, "copied_ids", settings.copied_ids);
+  add(body, "expire", settings.expire);
+  if (settings.quota) { body["quota"] = quota_json(*settings.quota); }
   // These are no strings in JSON. Any other text is sent as it is, and the broker names the valid values.
   if (const auto status = values::parse_count(settings.status, kStatusMin, kStatusMax)) { body["status"] = *status; }
   if (settings.compact == "true" || settings.compact == "on") { body["compact"] = true; }
@@ -137,6 +149,37 @@ Result<std::vector<DefaultsView>> list_defaults(Client& client) {
   const auto response = client.get("/v1/defaults", "application/json");
   if (!response) { return std::unexpected(response.error()); }
   return decode_defaults_list(response->body);
+}
+
+Result<std::uint64_t> remove_topics(Client& client, std::string_view pattern,
+                                    const std::function<void(std::uint64_t)>& on_progress) {
+  if (!is_pattern(pattern)) { return failure(errc::bad_argument, std::string(pattern) + " has neither * nor **"); }
+  std::uint64_t total = 0;
+  std::string after;
+  do {
+    HttpRequest request{.method = "DELETE", .target = "/v1/topics"};
+    add_parameter(request.target, "match", pattern);
+    add_parameter(request.target, "after", after);
+    const auto response = client.ask_twice(request);
+    if (!response) { return std::unexpected(response.error()); }
+    const auto step = json_object(response->body).value_or(boost::json::object());
+    const auto removed = json_u64(step, "removed");
+    if (!removed) { return failure(errc::bad_answer, "the response does not say how many topics were removed"); }
+    total += *removed;
+    after = text_or(step, "next");
+    if (on_progress) { on_progress(total); }
+  } while (!after.empty());
+  return total;
+}
+
+Result<UsageView> quota_usage(Client& client, std::string_view pattern, const UsageOptions& options) {
+  std::string target = "/v1/usage/" + percent_encode(pattern, Slash::keep);
+  add_parameter(target, "tenant", options.tenant);
+  add_parameter(target, "from", options.from);
+  if (options.limit != 0) { add_parameter(target, "limit", std::to_string(options.limit)); }
+  const auto response = client.get(target, "application/json");
+  if (!response) { return std::unexpected(response.error()); }
+  return decode_usage(response->body);
 }
 
 }  // namespace weir::client

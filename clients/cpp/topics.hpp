@@ -1,6 +1,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -33,6 +35,9 @@ struct TopicSettings {
   std::string compact = {};     ///< "true": keep only the latest event of each key; or "false"
   std::string partitions = {};  ///< "12": it never falls, and stays if it is not given
   std::string copied_ids = {};  ///< "keep" or "ignore" the ids that Kafka clients copy; stays if it is not given
+  std::string expire = {};      ///< "1h": remove the topic after so long without an event; stays if it is not given
+  /// Only for a pattern. It is replaced as a whole, and stays if it is not given; `Quota{}` removes it.
+  std::optional<Quota> quota = {};
   // NOLINTEND(readability-redundant-member-init)
 
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;
@@ -84,5 +89,18 @@ struct DefaultsAnswer {
 [[nodiscard]] Result<DefaultsAnswer> remove_defaults(Client& client, std::string_view pattern);
 /// Returns the defaults of all patterns.
 [[nodiscard]] Result<std::vector<DefaultsView>> list_defaults(Client& client);
+
+/// Removes all topics that match, in steps, and returns their number. The defaults stay. `on_progress` gets the number
+/// so far after each step. A step whose response is lost is retried, and what it had removed is not counted.
+[[nodiscard]] Result<std::uint64_t> remove_topics(Client& client, std::string_view pattern,
+                                                  const std::function<void(std::uint64_t)>& on_progress = {});
+
+struct UsageOptions {
+  std::string tenant = {};  ///< only this one
+  std::string from = {};    ///< UsageView::next
+  std::uint64_t limit = 0;  ///< tenants in the page; 0: the broker's default
+};
+/// Returns how much of the quota of exactly this pattern is used.
+[[nodiscard]] Result<UsageView> quota_usage(Client& client, std::string_view pattern, const UsageOptions& options = {});
 
 }  // namespace weir::client

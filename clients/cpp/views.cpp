@@ -86,10 +86,12 @@ std::vector<TopicSettingView> settings_from(const object& in) {
   for (const std::string_view name : {"age", "bytes", "count"}) {
     add("retention.", name, object_from(own, "retention"), object_from(in_force, "retention"));
   }
-  for (const std::string_view name : {"dedup", "compact", "partitions", "copied_ids", "lines", "id_from", "keep",
-                                      "id_reuse", "status", "body", "query"}) {
+  for (const std::string_view name : {"dedup", "expire", "compact", "partitions", "copied_ids", "lines", "id_from",
+                                      "keep", "id_reuse", "status", "body", "query"}) {
     add("", name, own, in_force);
   }
+  const object quota = object_from(own, "quota");
+  for (const std::string_view name : {"bytes", "topics", "tenant"}) { add("quota.", name, quota, quota); }
   return settings;
 }
 
@@ -120,7 +122,15 @@ TopicView topic_from(const object& in) {
                    .settings = settings_from(in),
                    .partition_count = json_u64(object_from(in, "settings"), "partitions").value_or(1),
                    .partitions = partitions_from(in),
-                   .kafka_name = text_or(in, "kafka_name")};
+                   .kafka_name = text_or(in, "kafka_name"),
+                   .closed = json_bool(in, "closed").value_or(false),
+                   .delayed = json_u64(in, "delayed").value_or(0)};
+}
+
+TenantUsage tenant_usage_from(const object& in) {
+  return TenantUsage{.tenant = text_or(in, "tenant"),
+                     .bytes = json_u64(in, "bytes").value_or(0),
+                     .topics = json_u64(in, "topics").value_or(0)};
 }
 
 RaftEventView raft_event_from(const object& in) {
@@ -209,6 +219,17 @@ Result<std::vector<DefaultsView>> decode_defaults_list(std::string_view body) {
   const auto object = json_object(body);
   if (!object || json_at(*object, "defaults") == nullptr) { return not_a("a list of defaults", body); }
   return list_from<DefaultsView>(*object, "defaults", defaults_from);
+}
+
+Result<UsageView> decode_usage(std::string_view body) {
+  const auto object = json_object(body);
+  if (!object || json_at(*object, "usage") == nullptr) { return not_a("the usage of a quota", body); }
+  const auto quota = object_from(*object, "quota");
+  return UsageView{.quota = {.bytes = json_u64(quota, "bytes").value_or(0),
+                             .topics = json_u64(quota, "topics").value_or(0),
+                             .tenant = json_u64(quota, "tenant").value_or(0)},
+                   .usage = list_from<TenantUsage>(*object, "usage", tenant_usage_from),
+                   .next = text_or(*object, "next")};
 }
 
 Result<std::vector<RaftEntryView>> decode_raft_log(std::string_view body) {

@@ -123,6 +123,8 @@ struct TopicView {
   std::uint64_t partition_count = 1;
   std::vector<PartitionView> partitions = {};  ///< empty if it has only one, and in a list of topics
   std::string kafka_name = {};                 ///< empty: Kafka cannot spell it
+  bool closed = false;
+  std::uint64_t delayed = 0;  ///< events that wait
 };
 template <>
 inline constexpr auto kBound<TopicView> =
@@ -134,6 +136,28 @@ struct DefaultsView {
   std::string pattern;
   std::vector<TopicSettingView> settings;  ///< only those that the pattern sets
 };
+
+/// Limits for all topics of a pattern together; 0: none.
+struct Quota {
+  std::uint64_t bytes = 0;
+  std::uint64_t topics = 0;
+  std::uint64_t tenant = 0;  ///< a `*` level of the pattern, from 1: the limits hold for each of its values
+  friend bool operator==(const Quota&, const Quota&) = default;
+};
+
+struct TenantUsage {
+  std::string tenant;  ///< empty if the quota has no tenants
+  std::uint64_t bytes = 0;
+  std::uint64_t topics = 0;
+};
+
+/// GET /v1/usage/{pattern}.
+struct UsageView {
+  Quota quota;
+  std::vector<TenantUsage> usage;
+  std::string next;  ///< the `from` of the next page; empty: there is none
+};
+[[nodiscard]] Result<UsageView> decode_usage(std::string_view body);
 
 struct RaftEventView {
   std::string topic;

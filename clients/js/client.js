@@ -1,6 +1,6 @@
 // What connect() returns. The types and their documentation are in weir.d.ts.
 
-import {EncodedEvents} from "./encoding.js";
+import {EncodedEvents, flagOf} from "./encoding.js";
 import {WeirError, olderMembers, reasonOfError} from "./error.js";
 import {Group} from "./groups.js";
 import {getKey, keyText} from "./keys.js";
@@ -47,8 +47,9 @@ class Client {
   }
 
   /** @param {string} topic @param {Iterable<import("./weir.js").NewEvent>} events @param {PublishOptions} options */
-  async publishAll(topic, events, {expect, deadline, signal, delay, deliverAt} = {}) {
-    const encoded = new EncodedEvents({delay, deliverAt}).addAll(events, "events", () => undefined);
+  async publishAll(topic, events, {expect, deadline, signal, last, ...defaults} = {}) {
+    const encoded = new EncodedEvents(defaults).addAll(events, "events", () => undefined);
+    if (flagOf(last, "last")) encoded.markLast();
     checkTopic(topic);
     if (encoded.lines.length === 0) return {topic, results: [], stored: 0, duplicates: 0, cursor: ""};
     const write = topicWrite(topic, encoded, expect);

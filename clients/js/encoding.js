@@ -10,6 +10,7 @@ const kEventBytesMax = 2 ** 20;
 export const kBatchBytesMax = 8 * 2 ** 20;
 const kBatchEventsMax = 65_536;
 const kDelayMaxMs = 366 * 24 * 3_600_000;
+const kTtlMaxMs = kDelayMaxMs;
 // Arguments of one call are bounded; this many are safe everywhere.
 const kBytesAtOnce = 8_192;
 const kEncoder = new TextEncoder();
@@ -97,6 +98,27 @@ function dueOf({delay, deliverAt}, path) {
   const isValid = typeof delay === "number" && delay >= 0 && delay <= kDelayMaxMs;
   if (!isValid) throw badArgument(`${path}delay must be a number of milliseconds from 0 to 366 days`);
   return {delay: inMs(delay) ?? "0s"};
+}
+
+/** @param {unknown} given @param {string} name */
+export function flagOf(given, name) {
+  if (typeof (given ?? false) !== "boolean") throw badArgument(`${name} must be true or false`);
+  return given ? true : undefined;
+}
+
+/**
+ * The members `last`, `ttl` and `replace`; undefined if the event has none. The broker checks how they combine.
+ * @param {NewEvent} event
+ * @param {import("./weir.js").LifetimeOptions | undefined} defaults
+ * @param {string} path what errors put before the name of a member
+ */
+function marksOf(event, defaults, path) {
+  const ttl = event.ttl ?? defaults?.ttl ?? undefined;
+  const replace = event.replace ?? defaults?.replace;
+  if (ttl === undefined && !replace && !event.last) return undefined;
+  const isValid = ttl === undefined || (typeof ttl === "number" && ttl > 0 && ttl <= kTtlMaxMs);
+  if (!isValid) throw badArgument(`${path}ttl must be a number of milliseconds from 1 to 366 days`);
+  return {last: flagOf(event.last, `${path}last`), ttl: inMs(ttl), replace: flagOf(replace, `${path}replace`)};
 }
 
 /** @param {Uint8Array} bytes */
@@ -202,13 +224,16 @@ export class EncodedEvents {
   lines = [];
   /** @type {{topic: string | undefined, id: string, isOwnId: boolean}[]} */
   names = [];
-  /** Whether there are delayed events, tombstones or fields of Kafka records, which older brokers refuse. */
+  /** Whether there are delayed events, tombstones, marks or fields of Kafka records, which older brokers refuse. */
   needsNewBrokers = false;
   #size = 0;
   #due;
+  #defaults;
+  #endsWithLast = false;
 
-  /** @param {import("./weir.js").DelayOptions} [options] for the events that have no delay of their own */
+  /** @param {import("./weir.js").PublishOptions} [options] a delay, `ttl` and `replace` for events without their own */
   constructor(options) {
+    this.#defaults = options;
     this.#due = options && dueOf(options, "");
   }
 
@@ -230,16 +255,25 @@ export class EncodedEvents {
     };
     const due = dueOf(event, path) ?? this.#due;
     const record = recordOf(event, path);
-    if (due || record) Object.assign(about, due, record);
+    const marks = marksOf(event, this.#defaults, path);
+    if (due || record || marks) Object.assign(about, due, record, marks);
     const {member, size} = payloadOf(event, about.content_type, `${path}data`);
     if (size > kEventBytesMax) throw tooLarge(`${path}data has ${size} bytes, and an event holds at most 1 MiB`);
     if (this.#size + size > kBatchBytesMax) throw tooLarge("a batch holds at most 8 MiB of payload");
     if (this.lines.length === kBatchEventsMax) throw tooLarge(`a batch holds at most ${kBatchEventsMax} events`);
     this.#size += size;
-    this.needsNewBrokers ||= due !== undefined || record !== undefined || Boolean(event.tombstone);
+    this.needsNewBrokers ||= Boolean(due || record || marks || event.tombstone);
+    this.#endsWithLast = Boolean(marks?.last);
     this.lines.push(`${JSON.stringify(about).slice(0, -1)},${member}}`);
     this.names.push({topic: about.topic, id: about.id, isOwnId: ownId !== undefined});
     return this;
+  }
+
+  /** Lets the event that was added last close its topic. */
+  markLast() {
+    if (this.lines.length === 0) throw badArgument("last needs an event, which closes the topic");
+    if (!this.#endsWithLast) this.lines.push(`{"last":true,${this.lines.pop()?.slice(1)}`);
+    this.needsNewBrokers = this.#endsWithLast = true;
   }
 
   /**

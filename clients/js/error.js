@@ -17,7 +17,7 @@ const kOlderWording = [
 ];
 // The parameters and members that came with later releases, and that the client cannot do without.
 const kNewerNames = new Set(["order", "lanes", "delay", "deliver_at", "tombstone", "max_deliveries", "dead_letter",
-  "offset", "topic"]);
+  "offset", "topic", "last", "ttl", "replace"]);
 // After a broker has refused the newer form of a request, the client asks again this much later.
 export const kAskAgainMs = 60_000;
 export const kUnknownTitle = "It is not known whether this was carried out";

@@ -4,6 +4,8 @@ import {traceOf} from "./trace.js";
 
 const kJsonType = /^\s*(application\/json|[^;]*\+json)\s*(;|$)/i;
 const kTextType = /^\s*text\//i;
+/** @type {Record<string, number>} */
+const kUnitsMs = {ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000};
 const kDecoder = new TextDecoder("utf-8", {fatal: true, ignoreBOM: true});
 
 /** @param {string} contentType */
@@ -17,6 +19,15 @@ export const isJsonType = (contentType) => contentType === "application/json" ||
 export function fitsCharset(text, contentType) {
   const [, charset = "utf-8"] = /;\s*charset\s*=\s*"?([^\s";]+)/i.exec(contentType) ?? [];
   return /^utf-?8$/i.test(charset) || !(/^(utf|ucs)/i.test(charset) || /[^\0-\x7f]/.test(text));
+}
+
+/**
+ * The milliseconds of a duration such as `30s`; undefined for anything else.
+ * @param {unknown} duration
+ */
+export function msOf(duration) {
+  const [, count, unit] = /^(\d+)(ms|s|m|h|d)$/.exec(String(duration)) ?? [];
+  return unit ? Number(count) * kUnitsMs[unit] : undefined;
 }
 
 /** @param {string} binary one character for each byte */
@@ -70,6 +81,9 @@ export class WeirEvent {
     this.key = event.key;
     this.tombstone = event.tombstone === true;
     this.headers = event.headers ?? {};
+    if (event.last) this.last = true;
+    if (event.ttl !== undefined) this.ttl = msOf(event.ttl);
+    if (event.batch !== undefined) this.batch = event.batch;
     if (event.partition !== undefined) this.partition = event.partition;
     if (event.created !== undefined) this.created = event.created;
     if (event.key_base64 !== undefined) this.keyBytes = toBytes(atob(event.key_base64));

@@ -114,6 +114,12 @@ export class Group {
     await this.#put(body, {...options, repeat: true});
   }
 
+  /** @param {string} cursor @param {import("./weir.js").WaitingAction} action @param {CallOptions} options */
+  async resolveWaiting(cursor, action, {deadline, signal} = {}) {
+    const path = `${encodeURIComponent(this.name)}/waiting`;
+    await change(this.#requests, "POST", path, {body: {cursor, action}, deadline, signal});
+  }
+
   /** @param {import("./weir.js").ReplayOptions} options */
   async replay({from, until, topic, key, reason, dryRun, deadline, signal} = {}) {
     const path = `${encodeURIComponent(this.name)}/replay`;

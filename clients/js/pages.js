@@ -17,11 +17,13 @@ export async function readPage(requests, topics, {from, order, limit, key, parti
   const query = {topic: [topics].flat(), from, order: order === "asc" ? undefined : order, limit, key, partition,
     consistency, missing: "empty", data: "base64"};
   try {
-    const {text, body} = await requests.send("GET", "/v1/events", {query, headers: kHeaders, deadline, signal});
+    const wishes = {query, headers: kHeaders, deadline, signal};
+    const {response, text, body} = await requests.send("GET", "/v1/events", wishes);
     if (!Array.isArray(body?.events)) throw unknownAnswer("GET /v1/events", text);
     // There is no cursor for an offset or a time that has yet to come.
     const next = body.cursor ? `${order === "desc" ? "before" : "after"}:${body.cursor}` : textOf(from, "from") ?? "";
-    return {events: body.events.map((/** @type {any} */ event) => new WeirEvent(event)), next, isLast: body.up_to_date};
+    const events = body.events.map((/** @type {any} */ event) => new WeirEvent(event));
+    return {events, next, isLast: body.up_to_date, isClosed: response.headers.get("Weir-Closed") === "true"};
   } catch (error) {
     throw olderMembers(error) ?? error;
   }

@@ -22,7 +22,7 @@ const kWaitsForLeader = /^\/v1\/(events|topics|groups|ids|batch)\b/;
 // Responses to these writes have the cursor of their last event.
 const kStoresEvents = /^\/v1\/(events|batch|keys)\b/;
 // A follower serves these from its own replica.
-const kReadsReplica = /^\/v1\/(events|keys|topics)\b/;
+const kReadsReplica = /^\/v1\/(events|keys|topics|usage|delayed)\b/;
 // Node would open a connection for each of 10,000 requests.
 const kAtOnce = 32;
 const kJson = /[/+]json\b/i;

@@ -5,6 +5,8 @@ import {Feed} from "./feed.js";
 
 // Browsers hide pings, so a page asks for a sign of life: it ends this subscription, which never exists.
 const kProbeSid = 0;
+// A subscription that an older broker does not understand asks again in another way. Its WebSocket waits this long.
+const kSecondAskMs = 1_000;
 
 /** @typedef {import("./transports.js").Transport} Transport */
 
@@ -92,7 +94,7 @@ class SharedSocket {
       for (const feed of this.#feeds.values()) feed.beat();
     } else if (this.#feeds.has(sid)) {
       if (problem?.type.endsWith(":quota") && !problem.safe_to_retry && this.#feeds.size > 1) this.isFull = true;
-      if (!this.#feeds.get(sid)?.receive(message, text)) this.#forget(sid);
+      if (!this.#feeds.get(sid)?.receive(message, text)) this.#forget(sid, problem?.type.endsWith(":bad-request"));
     } else if (op === "goaway" || (op === "error" && (sid ?? null) === null)) {
       for (const [id, feed] of this.#feeds) feed.receive({...message, cursor: message.cursors?.[id]}, text);
       this.#end(new Error("the broker ended the WebSocket"));
@@ -100,8 +102,14 @@ class SharedSocket {
   }
 
   /** @param {number} sid */
-  #forget(sid) {
-    if (this.#feeds.delete(sid) && this.#feeds.size === 0) this.#end(undefined);
+  #forget(sid, mayAskAgain = false) {
+    if (!this.#feeds.delete(sid)) return;
+    if (mayAskAgain) setTimeout(() => this.#endIfUnused(), kSecondAskMs);
+    else this.#endIfUnused();
+  }
+
+  #endIfUnused() {
+    if (this.#feeds.size === 0) this.#end(undefined);
   }
 
   /** @param {unknown} reason */

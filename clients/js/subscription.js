@@ -1,14 +1,13 @@
 // A subscription that survives its broker: after any break it goes on behind the last event that it handed out.
 
 import {badArgument, fromProblem, gapError} from "./error.js";
-import {WeirEvent} from "./events.js";
+import {WeirEvent, msOf} from "./events.js";
 import {pauseAfter} from "./members.js";
 import {onAbort, pause} from "./span.js";
 
 // How long to ask an older broker where a gap ends, before the gap is reported without that.
 const kGapLookupMs = 2_000;
-/** @type {Record<string, number>} */
-const kUnitsMs = {ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000};
+const kWildcard = /[*+#]/;
 
 /**
  * @typedef {import("./requests.js").Requests} Requests
@@ -84,6 +83,8 @@ export class Subscription {
   #options;
   #tell;
   #until;
+  /** It reads one topic without another `until`, and so ends where that is closed. */
+  #endsAtLast;
   /** @type {number | string | undefined} */
   #partition;
   /** Aborted when the caller's signal is, or when the caller leaves. */
@@ -119,6 +120,7 @@ export class Subscription {
     this.#options = options;
     this.#tell = options.onNotice ?? (() => {});
     this.#until = options.until ?? undefined;
+    this.#endsAtLast = this.#until === undefined && this.#topics.length === 1 && !kWildcard.test(this.#topics[0]);
     this.#partition = options.partition;
   }
 
@@ -144,7 +146,8 @@ export class Subscription {
           if (message?.control === "finished") return;
           const event = message?.control ? await this.#obey(message) : this.#take(message);
           if (event) yield event;
-          if (signal.aborted) return;
+          // Without waiting for `finished`: by a reconnect, the topic may have expired.
+          if (signal.aborted || (this.#endsAtLast && message?.last)) return;
         }
       }
     } catch (error) {
@@ -211,19 +214,19 @@ export class Subscription {
 
   /** `until` for the next request. A duration means that long before the first one. */
   #untilNow() {
-    const [, count, unit] = /^(\d+)(ms|s|m|h|d)$/.exec(String(this.#until)) ?? [];
+    const ago = msOf(this.#until);
     const passed = performance.now() - (this.#beganAt ??= performance.now());
-    return unit ? `${Number(count) * kUnitsMs[unit] + Math.max(0, Math.floor(passed))}ms` : this.#until;
+    return ago === undefined ? this.#until : `${ago + Math.max(0, Math.floor(passed))}ms`;
   }
 
   /**
    * Asks for a stream of what was not handed out yet.
    * @param {Pick<import("./requests.js").Wishes, "headers" | "isRaw">} form
    */
-  #stream(form) {
+  #stream(form, until = this.#untilNow()) {
     const {key, deadline, reconnectFor = Infinity} = this.#options;
     const [topic, partition] = [this.#topics, this.#partition];
-    const query = {topic, partition, follow: 1, from: this.#from(), until: this.#untilNow(), key, data: "base64"};
+    const query = {topic, partition, follow: 1, from: this.#from(), until, key, data: "base64"};
     const wishes = {query, signal: this.#stop.signal, deadline: this.#wasOpen ? reconnectFor : deadline};
     return this.#requests.send("GET", "/v1/events", {...wishes, ...form, isStream: true});
   }
@@ -239,11 +242,20 @@ export class Subscription {
     }
   }
 
+  /** @param {SubscribeOptions["until"]} until */
+  #streamUntil(until) {
+    // A full cursor resumes without a gap for what was gone before the subscription began.
+    const prefer = until === undefined ? "full-cursors" : "full-cursors, finished";
+    return this.#stream({headers: {Accept: "application/x-ndjson", Prefer: prefer}}, until);
+  }
+
   async #open() {
     if (this.#until === "latest") this.#until = await this.#end();
-    // A full cursor resumes without a gap for what was gone before the subscription began.
-    const prefer = this.#until === undefined ? "full-cursors" : "full-cursors, finished";
-    const exchange = await this.#stream({headers: {Accept: "application/x-ndjson", Prefer: prefer}});
+    const exchange = await this.#streamUntil(this.#endsAtLast ? "last" : this.#untilNow()).catch((error) => {
+      if (!this.#endsAtLast || error?.code !== "bad-request" || !error.detail.includes("until")) throw error;
+      // Older brokers close no topics. The next connection asks again, as it may follow their upgrade.
+      return this.#streamUntil(undefined);
+    });
     // A stream that breaks before its first event then begins again at the same place.
     this.#cursor ??= exchange.response.headers.get("Weir-Cursor") ?? undefined;
     // A cursor does not say that the read began with an offset, and so in one partition.
@@ -280,6 +292,7 @@ export class Subscription {
       }
       this.#tell({kind: "gap", cursor, missing, ...(cause && {cause, detail})});
     }
+    if (control === "removed") this.#tell({kind: "removed", topic: message.topic, cause: message.cause});
     if (control === "caught-up") this.#tell({kind: "caught-up", cursor});
     this.#cursor = cursor;
     return undefined;

@@ -164,6 +164,9 @@ export class Table {
         const change = apply(this.#loading ?? this.#rows, event);
         if (change && !this.#loading) this.#options.onChange?.([change]);
       }
+      // Unless the table was closed, its topic is: these rows are final.
+      if (this.#loading && !signal.aborted) this.#swap(this.#loading);
+      this.close();
     } catch (error) {
       if (!needsReload(error)) throw error;
       this.#setLive(false);
@@ -175,9 +178,16 @@ export class Table {
   #notice(notice) {
     if (notice.kind === "gap") throw gapError("GET /v1/events", notice);
     if (notice.kind === "lost") this.#setLive(false);
+    if (notice.kind === "removed") this.#clear();
     if (notice.kind !== "caught-up") return;
     if (this.#loading) this.#swap(this.#loading);
     this.#setLive(true);
+  }
+
+  /** Only a table of a single topic learns of a removal, so no row is left. */
+  #clear() {
+    if (this.#loading) this.#loading.clear();
+    else this.#swap(new Map());
   }
 
   /** @param {Rows} rows */

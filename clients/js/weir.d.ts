@@ -62,7 +62,8 @@ export interface Weir {
   publish(topic: string, data: unknown, options?: EventOptions & PublishOptions): Promise<Published | Scheduled>;
   /**
    * Stores all events in order, or none: up to 65,536, and 8 MiB of payload. Without events, nothing is sent.
-   * `delay` or `deliverAt` in `options` holds for the events that have neither.
+   * `delay` or `deliverAt` in `options` holds for the events that have neither. So do `ttl` and `replace`; `last` marks
+   * the final event.
    *
    * @example await weir.publishAll("readings", [{data: 21.4, key: "kitchen"}, {data: 19.0, key: "hall"}]);
    */
@@ -114,7 +115,8 @@ export interface Weir {
   read<T = any>(topics: string | string[], options?: ReadOptions): Promise<Page<T>>;
   /**
    * The events of topics and patterns, in order, each once. A subscription begins when the loop does, and ends when the
-   * loop is left or `signal` is aborted. If the connection is lost, it resumes on another.
+   * loop is left or `signal` is aborted. If the connection is lost, it resumes on another. One of a single topic also
+   * ends where that topic is closed.
    *
    * @example for await (const event of weir.subscribe("orders/**", {from: "earliest"})) console.log(event.data);
    */
@@ -147,6 +149,16 @@ export interface DelayOptions {
   deliverAt?: Date | string;
 }
 
+/** What an event ends: its topic, its key after some time, or an earlier delayed event. */
+export interface LifetimeOptions {
+  /** Closes the topic: later events get `topic-closed`. Not with a delay or `ttl`, nor in a topic with partitions. */
+  last?: boolean;
+  /** Needs a key. If this is still its latest event after that time, the broker publishes a tombstone. */
+  ttl?: number;
+  /** Needs a key and a delay. Replaces the delayed event that waits with the same topic, source and key. */
+  replace?: boolean;
+}
+
 /** Selects the result types that have an offset. */
 export interface Undelayed {
   delay?: undefined;
@@ -159,10 +171,10 @@ export interface CancelOptions extends CallOptions {
 }
 
 /** What is stored with the data. */
-export interface EventOptions extends DelayOptions {
+export interface EventOptions extends DelayOptions, LifetimeOptions {
   /** Stands for this event: publishing it again stores nothing. Default: one that is made for it. */
   id?: string | number | null;
-  /** Part of the id's identity. */
+  /** Part of the id's identity. With the right `pub-self`, leave it out: the broker sets it. */
   source?: string;
   /** Readers can filter by it. */
   key?: string | number;
@@ -204,7 +216,7 @@ export interface NewEvent extends EventOptions {
   data: unknown;
 }
 
-export interface PublishOptions extends CallOptions, DelayOptions {
+export interface PublishOptions extends CallOptions, DelayOptions, LifetimeOptions {
   /** Store only if this is the topic's next offset; otherwise the error is `expectation-failed`. */
   expect?: number;
 }
@@ -286,6 +298,12 @@ export interface WeirEvent<T = any> {
   rawHeaders?: RawHeader[];
   /** Whether the event deletes its key. Then `data` is an empty Uint8Array. */
   tombstone: boolean;
+  /** True if the event has closed its topic. */
+  last?: boolean;
+  /** The time to live with which it was published. */
+  ttl?: number;
+  /** Its place in an atomic batch of several events. `index` begins at 0; `size` counts the events of all topics. */
+  batch?: {id: string; index: number; size: number};
   headers: Record<string, string>;
   contentType: string;
   /** The JSON value; a string for UTF-8 text; a Uint8Array for everything else. */
@@ -318,6 +336,8 @@ export interface Page<T = any> {
   next: string;
   /** No further event exists now in that direction. */
   isLast: boolean;
+  /** The page is of a single topic, which is closed. */
+  isClosed: boolean;
 }
 
 export interface SubscribeOptions extends CallOptions {
@@ -343,6 +363,8 @@ export type Notice =
   | {kind: "caught-up"; cursor: string}
   /** Events were removed before they were read. Older brokers give neither `cause` nor the sentence `detail`. */
   | {kind: "gap"; cursor: string | undefined; missing: Missing; cause?: string; detail?: string}
+  /** The only topic of the subscription was removed. Events follow if its name is used again, maybe from offset 0. */
+  | {kind: "removed"; topic: string; cause: "deleted" | "expired"}
   /** The connection broke; another follows. */
   | {kind: "lost"; error: unknown}
   | {kind: "resumed"; cursor: string | undefined; server: string};
@@ -385,7 +407,10 @@ export interface Table<T = any> extends Iterable<WeirEvent<T>> {
   readonly isLive: boolean;
   /** Resolves once the state is loaded. Rejects if the table fails or is closed before that. */
   ready(): Promise<void>;
-  /** Resolves after `close()`. Rejects if the table cannot continue, for instance without a valid token. */
+  /**
+   * Resolves after `close()`, or when the table's only topic is closed and its rows are final. Rejects if the table
+   * cannot continue, for instance without a valid token.
+   */
   readonly closed: Promise<void>;
   /** Stops following. The rows stay readable. */
   close(): void;
@@ -431,7 +456,17 @@ export interface Group {
    * @example const {replayed} = await group.replay({reason: "timeout"});
    */
   replay(options?: ReplayOptions): Promise<Replayed>;
+  /**
+   * Ends the wait of one event, named by `first_cursor` in `oldest_waiting`; `retry` makes its whole range due. If it
+   * does not wait, the error is `conflict`, and if the response is lost, `outcome-unknown`.
+   *
+   * @example await group.resolveWaiting((await group.info()).oldest_waiting[0].first_cursor, "skip");
+   */
+  resolveWaiting(cursor: string, action: WaitingAction, options?: CallOptions): Promise<void>;
 }
+
+/** Redeliver the event now, move it to the dead-letter topic, or count it as finished. */
+export type WaitingAction = "retry" | "dead-letter" | "skip";
 
 /** `key`: the events of one topic and key are handled in order. `topic`: all events of one topic are. */
 export type Order = "key" | "topic";
@@ -484,6 +519,7 @@ export interface Waiting {
   /** When they are redelivered; null if they are dead. */
   due: string | null;
   lane: number | null;
+  first_cursor?: string;
   blocked: number;
   topic?: string;
   partition?: number;

@@ -257,10 +257,10 @@ TEST_F(Tails, AnEventWakesAllThatWaitOnceAndNobodyWhoHasGone) {
   int first = 0;
   int second = 0;
   int gone = 0;
-  const auto waits = tail->wait(Position{}, [&first] { ++first; });
-  const auto also = tail->wait(Position{}, [&second] { ++second; });
+  const auto waits = tail->wait(Position{}, raft::Index{}, [&first] { ++first; });
+  const auto also = tail->wait(Position{}, raft::Index{}, [&second] { ++second; });
   {
-    const auto leaves = tail->wait(Position{}, [&gone] { ++gone; });
+    const auto leaves = tail->wait(Position{}, raft::Index{}, [&gone] { ++gone; });
     run();
   }
   EXPECT_EQ(first + second, 0);
@@ -282,7 +282,7 @@ TEST_F(Tails, ManyReadersAreWokenTogetherForAllThatHasCome) {
   std::vector<Follower> followers(300);
   std::function<void(Follower*)> follow = [&](Follower* one) {
     one->seen = stored;
-    one->waiting.emplace(tail->wait(Position{stored}, [&follow, one] {
+    one->waiting.emplace(tail->wait(Position{stored}, raft::Index{}, [&follow, one] {
       ++one->woken;
       follow(one);
     }));
@@ -313,11 +313,11 @@ TEST_F(Tails, ManyReadersAreWokenTogetherForAllThatHasCome) {
 TEST_F(Tails, OneThatIsWokenMayEndTheWaitOfAnother) {
   std::optional<Tail::Waiting> other;
   int woken = 0;
-  const auto waits = tail->wait(Position{}, [&] {
+  const auto waits = tail->wait(Position{}, raft::Index{}, [&] {
     ++woken;
     other.reset();
   });
-  other.emplace(tail->wait(Position{}, [&woken] { woken += 100; }));
+  other.emplace(tail->wait(Position{}, raft::Index{}, [&woken] { woken += 100; }));
   run();
   store("a");
   EXPECT_EQ(woken, 1);
@@ -338,12 +338,31 @@ TEST_F(Tails, OneThatIsBehindIsWokenThoughOthersWaitFurtherOn) {
   store("b");
   int behind = 0;
   int up_to_date = 0;
-  const auto waits = tail->wait(Position{2}, [&up_to_date] { ++up_to_date; });
+  const auto waits = tail->wait(Position{2}, raft::Index{}, [&up_to_date] { ++up_to_date; });
   run();
   EXPECT_EQ(up_to_date, 0);
-  const auto late = tail->wait(Position{1}, [&behind] { ++behind; });
+  const auto late = tail->wait(Position{1}, raft::Index{}, [&behind] { ++behind; });
   run();
   EXPECT_EQ(behind, 1);
+}
+
+TEST_F(Tails, ARemovalBetweenAReadAndItsWaitWakesTheReader) {
+  store("a");
+  const std::size_t before = read({});
+  run();
+  alone.write(wire::TopicChange{.topic = "t", .action = wire::TopicAction::remove, .settings = {}});
+  run();
+  const std::size_t after = read(batch(before)->next);
+  run();
+  ASSERT_FALSE(batch(after)->lifecycle.is_live);
+  int informed = 0;
+  int uninformed = 0;
+  const auto waits = tail->wait(Position{1}, batch(after)->read_at, [&informed] { ++informed; });
+  run();
+  EXPECT_EQ(informed, 0);
+  const auto late = tail->wait(Position{1}, batch(before)->read_at, [&uninformed] { ++uninformed; });
+  run();
+  EXPECT_EQ(uninformed, 1);
 }
 
 }  // namespace

@@ -29,6 +29,14 @@ class HttpBatch : public ::testing::Test {
   static std::string commit(const std::string& cursor, const std::string& lease = "L1") {
     return R"("commit":{"group":"g","lease":")" + lease + R"(","cursor":")" + cursor + "\"}";
   }
+  /// The events without their places in a batch, whose id is random.
+  std::string read(const std::string& target) {
+    std::string events = ask(broker, "GET /v1/events/" + target).body;
+    for (std::size_t at = 0; (at = events.find(R"(,"batch":{)")) != std::string::npos;) {
+      events.erase(at, events.find('}', at) + 1 - at);
+    }
+    return events;
+  }
   std::string group() { return ask(broker, "GET /v1/groups/g").body; }
   TestBroker broker;
 };
@@ -46,8 +54,7 @@ TEST_F(HttpBatch, StoresAndCommitsInOneEntry) {
   EXPECT_THAT(reply.body, HasSubstr(R"("stored":2,"duplicates":0)"));
   EXPECT_EQ(member(reply.body, "committed"), cursor);
   EXPECT_EQ(member(group(), "cursor"), cursor);
-  EXPECT_THAT(ask(broker, "GET /v1/events/invoices").body,
-              HasSubstr(R"("key":"k","headers":{"a":"b"},"data":{"n":1})"));
+  EXPECT_THAT(read("invoices"), HasSubstr(R"("key":"k","headers":{"a":"b"},"data":{"n":1})"));
   EXPECT_THAT(ask(broker, "GET /v1/raft/log").body, HasSubstr("BATCH"));
 }
 
@@ -101,12 +108,11 @@ TEST_F(HttpBatch, AnIdThatStandsTwiceInItIsNamedByItsPlaceAlone) {
 TEST_F(HttpBatch, WhatTheRequestSaysHoldsForEachEventThatSaysNothingElse) {
   const std::string body = R"({"publish":[{"topic":"out","data":1},{"topic":"out","key":"own","data":2}]})";
   ASSERT_EQ(ask(broker, "POST /v1/batch", "Weir-Key: k\r\nWeir-H-Region: eu\r\n", body).status, 201U);
-  const std::string events = ask(broker, "GET /v1/events/out").body;
+  const std::string events = read("out");
   EXPECT_THAT(events, HasSubstr(R"("key":"k","headers":{"region":"eu"},"data":1})"));
   EXPECT_THAT(events, HasSubstr(R"("key":"own","headers":{"region":"eu"},"data":2})"));
   ASSERT_EQ(ask(broker, "POST /v1/batch?key=q&source=s", "Weir-Key: k\r\nce-id: 7\r\n", body).status, 201U);
-  EXPECT_THAT(ask(broker, "GET /v1/events/out?from=2").body,
-              HasSubstr(R"("key":"q","headers":{"ce-id":"7"},"data":1})"));
+  EXPECT_THAT(read("out?from=2"), HasSubstr(R"("key":"q","headers":{"ce-id":"7"},"data":1})"));
 }
 
 TEST_F(HttpBatch, ItsIdIsItsKeyWhateverTheHeaderIsCalled) {

@@ -70,7 +70,7 @@ TEST(Router, NamesWhatIsWrong) {
   EXPECT_EQ(routed(Method::get, "/v1/groups/g/claim"), "405");
   EXPECT_EQ(routed(Method::post, "/v1/groups/g"), "405");
   EXPECT_EQ(routed(Method::post, "/v1/groups/claim"), "405");
-  EXPECT_EQ(routed(Method::delete_, "/v1/topics"), "405");
+  EXPECT_EQ(routed(Method::post, "/v1/topics"), "405");
   EXPECT_EQ(routed(Method::other, "/v1/events/a"), "501");
   const auto slash = find_route(request_to(Method::get, "/v1/events/a/b//"));
   EXPECT_TRUE(slash.error().detail.contains("/v1/events/a/b")) << slash.error().detail;

@@ -12,6 +12,7 @@
 #include "broker/runtime/wall_clock.hpp"
 #include "tests/broker/http_fixture.hpp"
 #include "tests/broker/tokens.hpp"
+#include "values/event_marks.hpp"
 #include "wire/client_message.hpp"
 
 namespace weir::broker::http {
@@ -306,6 +307,29 @@ TEST(WebSocketRights, BinaryMessagesAreJudgedAlike) {
   EXPECT_THAT(socket.next_text(), AllOf(HasSubstr(R"("rid":1)"), HasSubstr("urn:weir:problem:forbidden")));
   publish(2, "t");
   EXPECT_EQ(socket.next().opcode, 2) << "an Ack";
+}
+
+TEST(WebSocketRights, BinaryMessagesWithPubSelfGetTheirSourceAndCannotClose) {
+  TestBroker broker;
+  broker.set_tokens(table_of({{"ops", {"admin"}}, {"bob", {"pub-self:t"}}}));
+  TestWebSocket socket(broker.port(), "/v1/ws", "Sec-WebSocket-Protocol: weir.bin.v1\r\n" + bearer("bob"));
+  const auto publish = [&socket](const wire::EventView& event) {
+    wire::PublishBuilder builder;
+    builder.add(event);
+    std::string message;
+    wire::append_publish(message, 1, 0, builder.finish().value());
+    socket.send_frame(0x82, message);
+  };
+  const std::vector<wire::EventView> foreign = {{.topic = "t", .source = "token:ann"},
+                                                {.topic = "t", .key = "token:ann"},
+                                                {.topic = "t", .headers = {{.name = values::kLastMark, .value = {}}}}};
+  for (const wire::EventView& event : foreign) {
+    publish(event);
+    EXPECT_THAT(socket.next_text(), HasSubstr("urn:weir:problem:forbidden"));
+  }
+  publish({.topic = "t", .body = "x"});
+  EXPECT_EQ(socket.next().opcode, 2) << "an Ack";
+  EXPECT_THAT(ask(broker, "GET /v1/events/t?from=earliest", bearer("ops")).body, HasSubstr(R"("source":"token:bob")"));
 }
 
 TEST(WebSocketRights, ABrowserSendsItsTokenFirst) {

@@ -38,6 +38,13 @@ export async function main(signal: AbortSignal): Promise<void> {
   await table.ready();
   console.log([...table][0].tombstone, table.get("orders/new", 1)?.data.sku, table.isLive, await table.closed);
   console.log((await weir.getKey<Order>("a", "k"))?.data.sku, (await weir.deleteKey("a", "k")).offset + 1);
+  console.log((await weir.publishAll("a", [{data: 1, key: "k", ttl: 30_000}, {data: 2}], {last: true})).stored);
+  await weir.publish("a", 1, {key: "k", delay: 500, replace: true});
+  const {events: [first], isClosed} = await weir.read("a");
+  console.log(isClosed, first.last, first.ttl, first.batch?.index, await group.resolveWaiting(first.cursor, "skip"));
+  weir.subscribe("a", {onNotice: (notice) => notice.kind === "removed" && console.log(notice.topic, notice.cause)});
+  // @ts-expect-error: times are milliseconds
+  await weir.publish("a", 1, {key: "k", ttl: "30s"});
   // @ts-expect-error: an event needs data
   await weir.publishAll("orders/new", [{id: "o-2"}]);
   try {

@@ -26,7 +26,7 @@ test("pages", async (t) => {
   });
 
   await t.test("are empty where nothing is stored yet", async () => {
-    assert.deepEqual(await weir.read("a", {from: 9}), {events: [], next: "9", isLast: true});
+    assert.deepEqual(await weir.read("a", {from: 9}), {events: [], next: "9", isLast: true, isClosed: false});
     assert.deepEqual(dataOf(await weir.read("none", {order: "desc"})), []);
   });
 });

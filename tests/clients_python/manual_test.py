@@ -80,8 +80,8 @@ class Installed(unittest.TestCase):
             text = README.replace("localhost:7400", first).replace("localhost:7402", second)
             examples = re.findall(r"```python\n(.*?)```", text, re.S)
             ran = (self.run_example(one, installed) for one in examples)
-            publish, producer, delay, subscribe, notices, keys, table, *others = ran
-            pack, share, dead_letters, replay, stop, rest, mail, aio = others
+            publish, producer, delay, subscribe, notices, ending, keys, table, *others = ran
+            pack, share, dead_letters, replay, stop, rest, tenants, mail, aio = others
             orders = [("orders/new", {"sku": sku}) for sku in ("B7", "C3", "D4")]
             expected = [("orders/new", {"sku": "A1", "n": 2}), *orders]
             self.assertEqual(publish, ([], ["0 False"]))
@@ -92,6 +92,8 @@ class Installed(unittest.TestCase):
             self.assertEqual(replay, ([], ["0 Replayed(matched=0, replayed=0, duplicates=0)"]))
             self.assertEqual((subscribe[0], notices[0], aio[0]), (expected,) * 3)
             self.assertEqual(rest[1], [cluster.wait_for_leader().name])
+            self.assertEqual((ending[1], tenants[1]), (["Hello world"], ["1", "1"]))
+            self.assertEqual(cluster.wait_for_leader().client.get("/v1/topics/tenants/acme/log").status, 404)
             self.assertEqual(mail[1], ["the mail is sent"])
             invoices = cluster.brokers[0].client.events("invoices")
             self.assertEqual([one["data"]["order"] for one in invoices][0], "o-1001")

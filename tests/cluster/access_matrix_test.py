@@ -35,90 +35,95 @@ CALLERS = {
     "reader": ["sub:orders/*"],
     "worker": ["group:billing-*"],
     "admin": ["admin"],
+    "oneself": ["pub-self:orders/*"],
 }
 
 # Whatever is called `there` exists. What a caller may not do is also tried with `ghost`, which does not exist, and must
 # be refused in the same words.
 ROUTES = """
-                                               nobody  wrong  removed  elsewhere  reader  worker  admin
-POST   /v1/events/orders/there                 401     401    401      403        403     403     201
-POST   /v1/events/orders/there?delay=1h        401     401    401      403        403     403     202
-GET    /v1/events/orders/there?limit=1         401     401    401      403        200     403     200
-HEAD   /v1/events/orders/there                 401     401    401      403        200     403     200
-GET    /v1/events?topic=orders/there&limit=1   401     401    401      403        200     403     200
-HEAD   /v1/events?topic=orders/there           401     401    401      403        200     403     200
-DELETE /v1/keys/orders/there?key=k             401     401    401      403        403     403     201
-GET    /v1/keys/orders/there                   401     401    401      403        200     403     200
-GET    /v1/standby/orders/there                401     401    401      403        200     403     200
-GET    /v1/defaults                            401     401    401      200        200     200     200
-HEAD   /v1/defaults                            401     401    401      200        200     200     200
-PUT    /v1/topics/there/*                      401     401    401      403        403     403     201
-GET    /v1/ids/orders/there?id=first           401     401    401      403        200     403     200
-PUT    /v1/ids/orders/there?id=claimed         401     401    401      403        403     403     201
-DELETE /v1/ids/orders/there?id=free&owner=w    401     401    401      403        403     403     200
-DELETE /v1/ids/orders/there?id=free            401     401    401      403        403     403     200
-POST   /v1/batch                               401     401    401      403        403     403     201
-POST   /v1/batch?delay=1h                      401     401    401      403        403     403     202
-POST   /v1/batch?atomic=false                  401     401    401      200        200     200     200
-POST   /v1/events/orders/there?atomic=false    401     401    401      403        403     403     201
-GET    /v1/topics                              401     401    401      200        200     200     200
-HEAD   /v1/topics                              401     401    401      200        200     200     200
-GET    /v1/topics/orders/there                 401     401    401      403        200     403     200
-HEAD   /v1/topics/orders/there                 401     401    401      403        200     403     200
-PUT    /v1/topics/orders/there                 401     401    401      403        403     403     200
-PATCH  /v1/topics/orders/there                 401     401    401      403        403     403     200
-DELETE /v1/topics/orders/there                 401     401    401      403        403     403     200
-GET    /v1/groups                              401     401    401      200        200     200     200
-HEAD   /v1/groups                              401     401    401      200        200     200     200
-GET    /v1/groups/billing-there                401     401    401      403        403     200     200
-HEAD   /v1/groups/billing-there                401     401    401      403        403     200     200
-PUT    /v1/groups/billing-there                401     401    401      403        403     403     200
-POST   /v1/groups/billing-there/claim          401     401    401      403        403     200     200
-POST   /v1/groups/billing-there/commit         401     401    401      403        403     200     200
-POST   /v1/groups/billing-there/renew          401     401    401      403        403     409     409
-POST   /v1/groups/billing-there/nack           401     401    401      403        403     409     409
-POST   /v1/groups/billing-there/replay         401     401    401      403        403     409     409
-DELETE /v1/groups/billing-there                401     401    401      403        403     200     200
-GET    /v1/cluster                             401     401    401      200        200     200     200
-HEAD   /v1/cluster                             401     401    401      200        200     200     200
-POST   /v1/cluster/members                     401     401    401      403        403     403     503
-DELETE /v1/cluster/members/there               401     401    401      403        403     403     404
-POST   /v1/cluster/transfer                    401     401    401      403        403     403     202
-POST   /v1/cluster/verify                      401     401    401      403        403     403     200
-POST   /v1/cluster/purge?timeout=1ms            401     401    401      403        403     403     200
-POST   /v1/cluster/packs/7/give-up             401     401    401      403        403     403     409
-POST   /v1/cluster/drain                       401     401    401      403        403     403     409
-DELETE /v1/cluster/drain                       401     401    401      403        403     403     200
-GET    /v1/raft/log                            401     401    401      403        403     403     200
-HEAD   /v1/raft/log                            401     401    401      403        403     403     200
-GET    /v1/raft/watch?since=?                  401     401    401      403        403     403     400
-GET    /v1/backup                              401     401    401      403        403     403     200
-GET    /v1/tokens                              401     401    401      403        403     403     200
-HEAD   /v1/tokens                              401     401    401      403        403     403     200
-PUT    /v1/tokens/there                        401     401    401      403        403     403     200
-DELETE /v1/tokens/there                        401     401    401      403        403     403     204
-GET    /v1/session                             401     401    401      200        200     200     200
-POST   /v1/session                             401     401    401      204        204     204     204
-DELETE /v1/session                             204     204    204      204        204     204     204
-GET    /v1/ws                                  426     426    426      426        426     426     426
-GET    /v1/schema/client.fbs                   200     200    200      200        200     200     200
-HEAD   /v1/schema/client.fbs                   200     200    200      200        200     200     200
-GET    /openapi.json                           200     200    200      200        200     200     200
-HEAD   /openapi.json                           200     200    200      200        200     200     200
-GET    /asyncapi.json                          200     200    200      200        200     200     200
-HEAD   /asyncapi.json                          200     200    200      200        200     200     200
-GET    /readyz                                 401     401    401      403        403     403     200
-HEAD   /readyz                                 401     401    401      403        403     403     200
-GET    /metrics                                401     401    401      403        403     403     200
-HEAD   /metrics                                401     401    401      403        403     403     200
-GET    /healthz                                200     200    200      200        200     200     200
-HEAD   /healthz                                200     200    200      200        200     200     200
-GET    /                                       302     302    302      302        302     302     302
-HEAD   /                                       302     302    302      302        302     302     302
-GET    /ui/                                    200     200    200      200        200     200     200
-HEAD   /ui/                                    200     200    200      200        200     200     200
-GET    /ui/playground.json                     401     401    401      200        200     200     200
-HEAD   /ui/playground.json                     401     401    401      200        200     200     200
+                                               nobody  wrong  removed  elsewhere  reader  worker  admin  oneself
+POST   /v1/events/orders/there                 401     401    401      403        403     403     201    201
+POST   /v1/events/orders/there?delay=1h        401     401    401      403        403     403     202    202
+GET    /v1/events/orders/there?limit=1         401     401    401      403        200     403     200    403
+HEAD   /v1/events/orders/there                 401     401    401      403        200     403     200    403
+GET    /v1/events?topic=orders/there&limit=1   401     401    401      403        200     403     200    403
+HEAD   /v1/events?topic=orders/there           401     401    401      403        200     403     200    403
+DELETE /v1/keys/orders/there?key=k             401     401    401      403        403     403     201    403
+GET    /v1/keys/orders/there                   401     401    401      403        200     403     200    403
+GET    /v1/standby/orders/there                401     401    401      403        200     403     200    403
+GET    /v1/defaults                            401     401    401      200        200     200     200    200
+HEAD   /v1/defaults                            401     401    401      200        200     200     200    200
+PUT    /v1/topics/there/*                      401     401    401      403        403     403     201    403
+GET    /v1/ids/orders/there?id=first           401     401    401      403        200     403     200    403
+PUT    /v1/ids/orders/there?id=claimed         401     401    401      403        403     403     201    403
+DELETE /v1/ids/orders/there?id=free&owner=w    401     401    401      403        403     403     200    403
+DELETE /v1/ids/orders/there?id=free            401     401    401      403        403     403     200    200
+POST   /v1/batch                               401     401    401      403        403     403     201    201
+POST   /v1/batch?delay=1h                      401     401    401      403        403     403     202    202
+POST   /v1/batch?atomic=false                  401     401    401      200        200     200     200    200
+POST   /v1/events/orders/there?atomic=false    401     401    401      403        403     403     201    201
+GET    /v1/topics                              401     401    401      200        200     200     200    200
+HEAD   /v1/topics                              401     401    401      200        200     200     200    200
+GET    /v1/topics/orders/there                 401     401    401      403        200     403     200    403
+HEAD   /v1/topics/orders/there                 401     401    401      403        200     403     200    403
+PUT    /v1/topics/orders/there                 401     401    401      403        403     403     200    403
+PATCH  /v1/topics/orders/there                 401     401    401      403        403     403     200    403
+DELETE /v1/topics/orders/there                 401     401    401      403        403     403     200    403
+DELETE /v1/topics?match=orders/there           401     401    401      403        403     403     200    403
+GET    /v1/delayed/orders/there                401     401    401      403        200     403     200    403
+GET    /v1/usage/orders/there                  401     401    401      403        404     403     404    403
+GET    /v1/groups                              401     401    401      200        200     200     200    200
+HEAD   /v1/groups                              401     401    401      200        200     200     200    200
+GET    /v1/groups/billing-there                401     401    401      403        403     200     200    403
+HEAD   /v1/groups/billing-there                401     401    401      403        403     200     200    403
+PUT    /v1/groups/billing-there                401     401    401      403        403     403     200    403
+POST   /v1/groups/billing-there/claim          401     401    401      403        403     200     200    403
+POST   /v1/groups/billing-there/commit         401     401    401      403        403     200     200    403
+POST   /v1/groups/billing-there/renew          401     401    401      403        403     409     409    403
+POST   /v1/groups/billing-there/nack           401     401    401      403        403     409     409    403
+POST   /v1/groups/billing-there/replay         401     401    401      403        403     409     409    403
+POST   /v1/groups/billing-there/waiting        401     401    401      403        403     409     409    403
+DELETE /v1/groups/billing-there                401     401    401      403        403     200     200    403
+GET    /v1/cluster                             401     401    401      200        200     200     200    200
+HEAD   /v1/cluster                             401     401    401      200        200     200     200    200
+POST   /v1/cluster/members                     401     401    401      403        403     403     503    403
+DELETE /v1/cluster/members/there               401     401    401      403        403     403     404    403
+POST   /v1/cluster/transfer                    401     401    401      403        403     403     202    403
+POST   /v1/cluster/verify                      401     401    401      403        403     403     200    403
+POST   /v1/cluster/purge?timeout=1ms            401     401    401      403        403     403     200    403
+POST   /v1/cluster/packs/7/give-up             401     401    401      403        403     403     409    403
+POST   /v1/cluster/drain                       401     401    401      403        403     403     409    403
+DELETE /v1/cluster/drain                       401     401    401      403        403     403     200    403
+GET    /v1/raft/log                            401     401    401      403        403     403     200    403
+HEAD   /v1/raft/log                            401     401    401      403        403     403     200    403
+GET    /v1/raft/watch?since=?                  401     401    401      403        403     403     400    403
+GET    /v1/backup                              401     401    401      403        403     403     200    403
+GET    /v1/tokens                              401     401    401      403        403     403     200    403
+HEAD   /v1/tokens                              401     401    401      403        403     403     200    403
+PUT    /v1/tokens/there                        401     401    401      403        403     403     200    403
+DELETE /v1/tokens/there                        401     401    401      403        403     403     204    403
+GET    /v1/session                             401     401    401      200        200     200     200    200
+POST   /v1/session                             401     401    401      204        204     204     204    204
+DELETE /v1/session                             204     204    204      204        204     204     204    204
+GET    /v1/ws                                  426     426    426      426        426     426     426    426
+GET    /v1/schema/client.fbs                   200     200    200      200        200     200     200    200
+HEAD   /v1/schema/client.fbs                   200     200    200      200        200     200     200    200
+GET    /openapi.json                           200     200    200      200        200     200     200    200
+HEAD   /openapi.json                           200     200    200      200        200     200     200    200
+GET    /asyncapi.json                          200     200    200      200        200     200     200    200
+HEAD   /asyncapi.json                          200     200    200      200        200     200     200    200
+GET    /readyz                                 401     401    401      403        403     403     200    403
+HEAD   /readyz                                 401     401    401      403        403     403     200    403
+GET    /metrics                                401     401    401      403        403     403     200    403
+HEAD   /metrics                                401     401    401      403        403     403     200    403
+GET    /healthz                                200     200    200      200        200     200     200    200
+HEAD   /healthz                                200     200    200      200        200     200     200    200
+GET    /                                       302     302    302      302        302     302     302    302
+HEAD   /                                       302     302    302      302        302     302     302    302
+GET    /ui/                                    200     200    200      200        200     200     200    200
+HEAD   /ui/                                    200     200    200      200        200     200     200    200
+GET    /ui/playground.json                     401     401    401      200        200     200     200    200
+HEAD   /ui/playground.json                     401     401    401      200        200     200     200    200
 """
 BODIES = {
     "POST /v1/events/orders/there": MARK,
@@ -131,6 +136,7 @@ BODIES = {
     "POST /v1/groups/billing-there/commit": '{"cursor":"CURSOR"}',
     "POST /v1/groups/billing-there/renew": '{"lease":"L9999"}',
     "POST /v1/groups/billing-there/nack": '{"lease":"L9999"}',
+    "POST /v1/groups/billing-there/waiting": '{"cursor":"CURSOR","action":"skip"}',
     "POST /v1/cluster/members": '{"node":"there"}',
     "PUT /v1/tokens/there": json.dumps({"allow": ["metrics"], "digest": "1" * 64}),
 }
@@ -138,17 +144,17 @@ BODIES = {
 # The status of the problem that the broker answers, or the code with which it then closes the connection. 401: there is
 # no connection. 404: this connection has no subscription 1.
 FRAMES = """
-         nobody  wrong  removed  elsewhere  reader  worker  admin
-sub      1008    401    401      403        ok      403     ok
-credit   1008    401    401      404        404     404     404
-unsub    1008    401    401      404        404     404     404
-pub      1008    401    401      403        403     403     ok
-batch    1008    401    401      403        403     403     ok
-claim    1008    401    401      403        403     ok      ok
-commit   1008    401    401      403        403     ok      ok
-renew    1008    401    401      403        403     409     409
-nack     1008    401    401      403        403     409     409
-auth     ok      401    401      ok         ok      ok      ok
+         nobody  wrong  removed  elsewhere  reader  worker  admin  oneself
+sub      1008    401    401      403        ok      403     ok     403
+credit   1008    401    401      404        404     404     404    404
+unsub    1008    401    401      404        404     404     404    404
+pub      1008    401    401      403        403     403     ok     ok
+batch    1008    401    401      403        403     403     ok     ok
+claim    1008    401    401      403        403     ok      ok     403
+commit   1008    401    401      403        403     ok      ok     403
+renew    1008    401    401      403        403     409     409    403
+nack     1008    401    401      403        403     409     409    403
+auth     ok      401    401      ok         ok      ok      ok     ok
 """
 MESSAGES = {
     "sub": {"sid": 1, "topic": "orders/there"},
@@ -165,48 +171,53 @@ MESSAGES = {
 
 # 401 and 403 are what a command says of its token; otherwise this is its exit code.
 COMMANDS = """
-                                                  nobody  wrong  removed  elsewhere  reader  worker  admin
-pub orders/there x                                401     401    401      403        403     403     0
-sub orders/there --from earliest --count 1        401     401    401      403        0       403     0
-get orders/there OFFSET                           401     401    401      403        0       403     0
-id orders/there first                             401     401    401      403        0       403     0
-id orders/there free --cancel                     401     401    401      403        403     403     1
-pub orders/there x --delay 1h                     401     401    401      403        403     403     0
-key rm orders/there k                             401     401    401      403        403     403     0
-key get orders/there k                            401     401    401      403        1       403     1
-topic defaults                                    401     401    401      0          0       0       0
-topic create there/** --compact                   401     401    401      403        403     403     0
-topic ls                                          401     401    401      0          0       0       0
-topic create orders/there                         401     401    401      403        403     403     0
-topic info orders/there                           401     401    401      403        0       403     0
-topic set orders/there --dedup retained           401     401    401      403        403     403     0
-topic rm orders/there                             401     401    401      403        403     403     0
-group ls                                          401     401    401      0          0       0       0
-group info billing-there                          401     401    401      403        403     0       0
-group seek billing-there earliest                 401     401    401      403        403     0       0
-group set billing-there --no-dead-letter          401     401    401      403        403     0       0
-group replay billing-there                        401     401    401      403        403     1       1
-group rm billing-there                            401     401    401      403        403     0       0
-cluster status                                    401     401    401      0          0       0       0
-cluster add there --timeout 0.1                   401     401    401      403        403     403     1
-cluster promote there                             401     401    401      403        403     403     1
-cluster remove there                              401     401    401      403        403     403     1
-cluster transfer --timeout 0.1                    401     401    401      403        403     403     1
-cluster drain --end                               401     401    401      403        403     403     0
-cluster verify                                    401     401    401      403        403     403     0
-purge                                             401     401    401      403        403     403     0
-give-up 7                                         401     401    401      403        403     403     1
-raft log                                          401     401    401      403        403     403     0
-raft watch --since never                          401     401    401      403        403     403     1
-backup -                                          401     401    401      403        403     403     0
-token ls                                          401     401    401      403        403     403     0
-token create there --allow metrics                401     401    401      403        403     403     1
-token create there --allow metrics --in-url       401     401    401      403        403     403     1
-token rm there                                    401     401    401      403        403     403     0
-bench pub --events 1 --warm-up 0                  401     401    401      403        403     403     0
-bench sub --events 1                              401     401    401      403        403     403     0
-bench e2e --events 1 --warm-up 0                  401     401    401      403        403     403     0
-bench fanout --events 1 --warm-up 0 --readers 1   401     401    401      403        403     403     0
+                                                  nobody  wrong  removed  elsewhere  reader  worker  admin  oneself
+pub orders/there x                                401     401    401      403        403     403     0      0
+sub orders/there --from earliest --count 1        401     401    401      403        0       403     0      403
+get orders/there OFFSET                           401     401    401      403        0       403     0      403
+id orders/there first                             401     401    401      403        0       403     0      403
+id orders/there free --cancel                     401     401    401      403        403     403     1      1
+pub orders/there x --delay 1h                     401     401    401      403        403     403     0      0
+key rm orders/there k                             401     401    401      403        403     403     0      403
+key get orders/there k                            401     401    401      403        1       403     1      403
+topic defaults                                    401     401    401      0          0       0       0      0
+topic create there/** --compact                   401     401    401      403        403     403     0      403
+topic ls                                          401     401    401      0          0       0       0      0
+topic create orders/there                         401     401    401      403        403     403     0      403
+topic info orders/there                           401     401    401      403        0       403     0      403
+topic set orders/there --dedup retained           401     401    401      403        403     403     0      403
+topic usage orders/there                          401     401    401      403        1       403     1      403
+topic delayed orders/there                        401     401    401      403        0       403     0      403
+topic rm orders/there                             401     401    401      403        403     403     0      403
+group ls                                          401     401    401      0          0       0       0      0
+group info billing-there                          401     401    401      403        403     0       0      403
+group seek billing-there earliest                 401     401    401      403        403     0       0      403
+group set billing-there --no-dead-letter          401     401    401      403        403     0       0      403
+group replay billing-there                        401     401    401      403        403     1       1      403
+group retry billing-there CURSOR                  401     401    401      403        403     1       1      403
+group dead-letter billing-there CURSOR            401     401    401      403        403     1       1      403
+group skip billing-there CURSOR                   401     401    401      403        403     1       1      403
+group rm billing-there                            401     401    401      403        403     0       0      403
+cluster status                                    401     401    401      0          0       0       0      0
+cluster add there --timeout 0.1                   401     401    401      403        403     403     1      403
+cluster promote there                             401     401    401      403        403     403     1      403
+cluster remove there                              401     401    401      403        403     403     1      403
+cluster transfer --timeout 0.1                    401     401    401      403        403     403     1      403
+cluster drain --end                               401     401    401      403        403     403     0      403
+cluster verify                                    401     401    401      403        403     403     0      403
+purge                                             401     401    401      403        403     403     0      403
+give-up 7                                         401     401    401      403        403     403     1      403
+raft log                                          401     401    401      403        403     403     0      403
+raft watch --since never                          401     401    401      403        403     403     1      403
+backup -                                          401     401    401      403        403     403     0      403
+token ls                                          401     401    401      403        403     403     0      403
+token create there --allow metrics                401     401    401      403        403     403     1      403
+token create there --allow metrics --in-url       401     401    401      403        403     403     1      403
+token rm there                                    401     401    401      403        403     403     0      403
+bench pub --events 1 --warm-up 0                  401     401    401      403        403     403     0      403
+bench sub --events 1                              401     401    401      403        403     403     0      403
+bench e2e --events 1 --warm-up 0                  401     401    401      403        403     403     0      403
+bench fanout --events 1 --warm-up 0 --readers 1   401     401    401      403        403     403     0      403
 """
 # These ask no broker, need no token (health), or say themselves what a token lacks (doctor).
 LOCAL_COMMANDS = {"serve", "restore", "recover", "storage check", "storage dump", "config show", "config reference"}
@@ -265,7 +276,7 @@ class AccessMatrix(unittest.TestCase):
         cls.cluster.show_token(cls.tokens["admin"])
         cls.tokens["removed"] = cls.cluster.create_token("removed", "admin")
         assert cls.broker.client.request("DELETE", "/v1/tokens/removed").status == 204
-        for name in ("elsewhere", "reader", "worker"):
+        for name in ("elsewhere", "reader", "worker", "oneself"):
             cls.tokens[name] = cls.cluster.create_token(name, *CALLERS[name])
         cls.clients = {name: BrokerClient(cls.broker.http_port, token=token) for name, token in cls.tokens.items()}
         cls.addClassCleanup(lambda: [client.close() for client in cls.clients.values()])
@@ -374,8 +385,8 @@ class AccessMatrix(unittest.TestCase):
             )
             said = ran.stderr.decode()
             self.assertFalse(any(shown in said for shown in token.values()), "an error shows the token (FAULTS 113)")
-            for status, words in {"401": "show a valid token", "403": "does not allow"}.items():
-                if words in said:
+            for status, words in {"401": "show a valid token", "403": "does not allow|only as itself"}.items():
+                if re.search(words, said):
                     self.assertEqual(ran.returncode, 1, said)
                     return status, said
             return str(ran.returncode), said

@@ -18,6 +18,7 @@ import tomllib
 import unittest
 
 from cluster import LOOPBACK, TIME_FACTOR, Cluster, free_ports, wait_until
+from forgetting import wait_until_forgotten
 from programs import FOLDER, ROOT, Driver, drivers
 from stream_cutter import PLACES, WAYS, Cut, Cutter
 
@@ -72,8 +73,8 @@ class Proxy(FaultyServer):
             call.problem(404, "not-found", False)
         elif fault in ("overloaded", "no-leader"):
             call.problem(503, fault, True, retry_after_ms=1)
-        elif fault == "quota":
-            problem = {"type": "urn:weir:problem:quota", "status": 429, "safe_to_retry": True, "retry_after_ms": 1}
+        elif fault in ("quota", "rate-limited"):
+            problem = {"type": f"urn:weir:problem:{fault}", "status": 429, "safe_to_retry": True, "retry_after_ms": 1}
             call.answer(429, problem, retry_after=0)
         elif fault == "unauthenticated":
             call.problem(401, fault, False)
@@ -177,6 +178,9 @@ class Scene:
         members = json.loads(response.body or "{}")
         return members if response.status < 300 else {"error": members}
 
+    def forgotten(self):
+        wait_until_forgotten(self.broker, self.name)
+
     def stored(self, texts):
         response = self.broker.client.get(f"/v1/events/{self.name}?data=base64")
         events = [] if response.status == 404 else response.lines()
@@ -212,7 +216,10 @@ class Rules:
     def setUpClass(cls):
         if cls.client == "js":
             skips.node(cls.__name__)
-        cls.cluster = cls.enterClassContext(Cluster(1))
+        cls.cluster = cls.enterClassContext(Cluster(1, start=False))
+        cls.cluster["n1"].extra += ["--expire-remember", "1s"]
+        cls.cluster.start_all()
+        cls.cluster.wait_for_leader()
         cls.cluster.show_token(cls.cluster.create_token("ops", "admin"))
         (cls.unused_port,) = free_ports(1)
         cls.driver = Driver(drivers()[cls.client])

@@ -202,7 +202,7 @@ class Broker:
         assert name in metrics, f"{self.name} shows no {name}"
         return int(metrics[name])
 
-    def log_text(self):
+    def log_text(self) -> str:
         return self.log.read_text(errors="replace") if self.log.exists() else ""
 
     def shown(self):

@@ -114,7 +114,7 @@ class DevTls(unittest.TestCase):
 
     def test_its_commands_work_and_nobody_else_gets_in(self):
         printed = self.start("--tls", "--tokens")
-        url = re.search(r"^console (https://127\.0\.0\.1:\d+)/ui/#live$", printed, re.M)[1]
+        url = re.search(r"^console (https://127\.0\.0\.1:\d+)/ui/$", printed, re.M)[1]
         self.assertLess(printed.index(url), printed.index("export "), "the address comes first")
         self.check_commands_work(printed)
         files = self.data / "credentials"

@@ -8,8 +8,10 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "clients/cpp/batch_publisher.hpp"
 #include "clients/cpp/client.hpp"
 #include "clients/cpp/groups.hpp"
 #include "clients/cpp/ids.hpp"
@@ -37,6 +39,10 @@ std::int64_t times_of(const json::object& object) {
 OutgoingEvent event_of(const json::object& object) {
   OutgoingEvent event{
       .id = text_of(object, "id"), .key = text_of(object, "key"), .content_type = text_of(object, "content_type")};
+  event.last = object.contains("last");
+  event.replace = object.contains("replace");
+  if (object.contains("ttl_ms")) { event.ttl = std::chrono::milliseconds(object.at("ttl_ms").as_int64()); }
+  if (object.contains("delay_ms")) { event.delay = std::chrono::milliseconds(object.at("delay_ms").as_int64()); }
   const std::string once =
       text_of(object, "text") + text_of(object, "json") + values::decode_base64(text_of(object, "bytes")).value();
   for (std::int64_t left = times_of(object); left > 0; --left) { event.data += once; }
@@ -71,6 +77,7 @@ class Commands {
                                                    {"publish", &Commands::publish},
                                                    {"publish_all", &Commands::publish_all},
                                                    {"publish_in_child", &Commands::publish_in_child},
+                                                   {"queue", &Commands::queue},
                                                    {"empty_batch", &Commands::empty_batch},
                                                    {"cancel", &Commands::cancel},
                                                    {"get_key", &Commands::latest},
@@ -94,6 +101,7 @@ class Commands {
       options.token_callback = [file = text_of(command, "token_callback")] { return read_token_file(file); };
     }
     subscription_.reset();
+    removed_.clear();
     client_.emplace(std::move(options));
     return {};
   }
@@ -112,6 +120,20 @@ class Commands {
     const auto published = client_.value().publish_batch(text_of(command, "topic"), events);
     if (!published) { return failed(published.error()); }
     return {{"count", published->results.size()}};
+  }
+
+  json::object queue(const json::object& command) {
+    BatchPublisher publisher(client_.value().options());
+    for (const json::value& event : command.at("events").as_array()) {
+      const auto queued = publisher.publish(text_of(command, "topic"), std::vector{event_of(event.as_object())});
+      if (!queued) { return failed(queued.error()); }
+    }
+    json::array outcomes;
+    while (publisher.under_way() > 0) {
+      const auto outcome = publisher.next(std::chrono::seconds(1));
+      if (outcome) { outcomes.push_back(outcome->published ? json::object() : failed(outcome->published.error())); }
+    }
+    return {{"outcomes", outcomes}};
   }
 
   json::object publish_in_child(const json::object& command) {
@@ -174,15 +196,19 @@ class Commands {
 
   json::object subscribe(const json::object& command) {
     const std::string from = command.contains("from") ? text_of(command, "from") : "earliest";
-    subscription_.emplace(
-        client_.value().options(),
-        SubscribeOptions{.pattern = text_of(command, "topic"), .from = from, .payload = Payload::exact});
+    subscription_.emplace(client_.value().options(),
+                          SubscribeOptions{.pattern = text_of(command, "topic"),
+                                           .from = from,
+                                           .payload = Payload::exact,
+                                           .on_removed = [this](const Removed& removed) { removed_ = removed.cause; }});
     return {};
   }
 
   json::object next(const json::object& /*command*/) {
     while (true) {
-      const auto notice = subscription_.value().next(std::chrono::seconds(1));
+      if (!removed_.empty()) { return {{"removed", std::exchange(removed_, {})}}; }
+      if (subscription_.value().is_finished()) { return {{"finished", true}}; }
+      const auto notice = subscription_.value().next(std::chrono::milliseconds(100));
       if (!notice) { return failed(notice.error()); }
       if (!*notice) { continue; }
       if (const auto* event = std::get_if<ReceivedEvent>(&**notice)) {
@@ -190,7 +216,10 @@ class Commands {
         values::append_base64(bytes, event->data);
         json::array trace;
         for (const auto& [name, value] : trace_of(*event)) { trace.push_back(json::array{name, value}); }
-        return {{"bytes", bytes}, {"trace", trace}};
+        json::object result{{"bytes", bytes}, {"trace", trace}, {"offset", event->offset}, {"last", event->last}};
+        if (event->ttl) { result["ttl_ms"] = event->ttl->count(); }
+        if (event->batch) { result["batch"] = json::array{event->batch->index, event->batch->size}; }
+        return result;
       }
       if (const auto* gap = std::get_if<Gap>(&**notice)) { return {{"gap", gap->detail}}; }
       if (std::holds_alternative<Resumed>(**notice)) { return {{"resumed", true}}; }
@@ -219,6 +248,7 @@ class Commands {
 
   std::optional<Client> client_;
   std::optional<Subscription> subscription_;
+  std::string removed_;  // the cause, until `next` has told it
 };
 
 }  // namespace

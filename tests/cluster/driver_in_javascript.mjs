@@ -14,7 +14,8 @@ function dataOf({text, bytes, json, unfit, times = 1}) {
 
 function eventOf(event) {
   const {id, key, headers, text, content_type: contentType = text === undefined ? undefined : "text/plain"} = event;
-  return {data: dataOf(event), id, key, headers, contentType};
+  const {last, replace, ttl_ms: ttl, delay_ms: delay} = event;
+  return {data: dataOf(event), id, key, headers, contentType, last, replace, ttl, delay};
 }
 
 let weir;
@@ -99,14 +100,19 @@ const commands = {
     const control = new AbortController();
     const heard = new TransformStream({}, {}, {highWaterMark: Infinity});
     const writer = heard.writable.getWriter();
-    const onNotice = ({kind, detail}) => {
+    const onNotice = ({kind, detail, cause}) => {
+      if (kind === "removed") writer.write({removed: cause});
       if (kind === "gap") writer.write({gap: detail});
       if (kind === "resumed") writer.write({resumed: true});
     };
     const read = async () => {
-      for await (const {text, data, trace} of weir.subscribe(topic, {from, onNotice, signal: control.signal})) {
-        writer.write({bytes: Buffer.from(text ?? data).toString("base64"), trace: Object.entries(trace)});
+      for await (const event of weir.subscribe(topic, {from, onNotice, signal: control.signal})) {
+        const {text, data, trace, offset, last = false, ttl, batch} = event;
+        const marks = {last, ttl_ms: ttl, batch: batch && [batch.index, batch.size]};
+        const bytes = Buffer.from(text ?? data).toString("base64");
+        writer.write({bytes, trace: Object.entries(trace), offset, ...marks});
       }
+      writer.write({finished: true});
     };
     read().catch((error) => writer.write(failure(error)));
     subscription = {control, reader: heard.readable.getReader()};

@@ -10,6 +10,7 @@ its result, or with `error`, `status`, `reason` and `detail`.
     publish_in_child  an event, which a forked process publishes before it exits
     publish_many      count -> count. Publishes without waiting for each result. With `expect`, each event has its own
                       topic. In JavaScript, it blocks between the calls, for `computes_deadlines` timeouts in all.
+    queue             events -> outcomes. Only in C++: each event is a batch of a BatchPublisher.
     empty_batch       expect -> count
     cancel            id -> cancelled
     get_key           key -> bytes
@@ -17,12 +18,13 @@ its result, or with `error`, `status`, `reason` and `detail`.
     read              until -> texts and "gap", from the earliest event; without `until`, until it has caught up
     state             -> texts, of a table where the client has tables
     subscribe         from
-    next              -> bytes and trace, or gap (its detail), or resumed
+    next              -> bytes, trace, offset, last, ttl_ms and batch (index, size); or gap (its detail), removed (the
+                      cause), resumed or finished
     work              -> handled, gaps. Works on one event at a time in the group `topic`. The text of an event may tell
                       the handler to "fail", to "stop" the worker, or to "stop and give up".
 
-An event has id, key, headers, content_type, and one of: text or bytes (base64), repeated `times` times; json; unfit,
-which is {"order": {"tags": [0, X]}} with a "set" or "nan" as X.
+An event has id, key, headers, content_type, last, replace, ttl_ms, delay_ms, and one of: text or bytes (base64),
+repeated `times` times; json; unfit, which is {"order": {"tags": [0, X]}} with a "set" or "nan" as X.
 """
 
 import asyncio
@@ -66,7 +68,20 @@ def arguments_of(event):
         data = event["json"]
     else:
         data = (event["text"] if "text" in event else base64.b64decode(event["bytes"])) * event.get("times", 1)
-    return {"data": data, **{name: event.get(name) for name in ("id", "key", "headers", "content_type")}}
+    given = {name: event[name] for name in ("id", "key", "headers", "content_type", "last", "replace") if name in event}
+    seconds = {name: event[f"{name}_ms"] / 1000 for name in ("ttl", "delay") if f"{name}_ms" in event}
+    return {"data": data, **given, **seconds}
+
+
+def result_of(event):
+    return {
+        "bytes": base64.b64encode(event.raw).decode(),
+        "trace": list(event.trace.items()),
+        "offset": event.offset,
+        "last": event.last,
+        "ttl_ms": event.ttl and event.ttl.total_seconds() * 1000,
+        "batch": event.batch and [event.batch.index, event.batch.size],
+    }
 
 
 class Commands:
@@ -164,7 +179,11 @@ class Commands:
         while True:
             match notice := await following(self.notices):
                 case weir.Event():
-                    return {"bytes": base64.b64encode(notice.raw).decode(), "trace": list(notice.trace.items())}
+                    return result_of(notice)
+                case weir.Removed():
+                    return {"removed": notice.cause}
+                case None:
+                    return {"finished": True}
                 case weir.Gap():
                     return {"gap": notice.detail}
                 case weir.Resumed():

@@ -106,6 +106,24 @@ class Figures(unittest.TestCase):
         rows = self.take("users", "--users", "50", "--seconds", "0.1")[1]["users"]
         self.assertEqual([one["subscribers"] for (one,) in rows.values()], [50, 50, 50])
 
+    def test_expiry(self):
+        rest = ["--seconds", str(TIME_FACTOR)]
+        first, last = self.take("expiry", "--topics", "100", "--starts", "1", *rest)[1]["expiry"].values()
+        for figure in ("peak memory, MiB", "checkpoints, KiB", "backup, KiB", "start, ms"):
+            self.assertGreater(min(first[0][figure], last[0][figure]), 0)
+
+    def test_backwards(self):
+        ((one,),) = self.take("backwards", "--only", "10,000 events", "--starts", "1")[1]["backwards"].values()
+        self.assertGreater(one["packs, again, µs"], 0)
+
+    def test_presence(self):
+        ((one,),) = self.take("presence", "--keys", "100", "--every", str(TIME_FACTOR))[1]["presence"].values()
+        self.assertGreater(one["in quarter 4"], 0)
+
+    def test_tenants(self):
+        rows = self.take("tenants", "--seconds", str(TIME_FACTOR))[1]["tenants"]
+        self.assertEqual([one.get("its refused/s", 0) > 0 for (one,) in rows.values()], [False, True, True])
+
     def test_keys(self):
         rows = self.take("keys", "--keys", "100", "--writes", "3", "--only", "3 times")[1]["state"]
         self.assertLess(rows["3 times"][0]["events left"], 300)

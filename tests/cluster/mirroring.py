@@ -12,6 +12,7 @@ from cluster import LOOPBACK, TIME_FACTOR, binary, spawn, wait_until
 
 CHECKPOINTS = "weir/mirrors/"
 ADDED_HEADERS = ("created", "weir-mirrored-from")
+NOT_COPIED = ("offset", "position", "cursor", "time", "ttl", "batch")
 
 
 def servers(cluster):
@@ -75,7 +76,7 @@ def stored(cluster, pattern="**"):
 def content(event):
     """What a copy has in common with its original."""
     headers = {name: value for name, value in event.get("headers", {}).items() if name not in ADDED_HEADERS}
-    kept = {name: value for name, value in event.items() if name not in ("offset", "position", "cursor", "time")}
+    kept = {name: value for name, value in event.items() if name not in NOT_COPIED}
     return {**kept, "headers": headers, "created": event.get("headers", {}).get("created", event["time"])}
 
 
@@ -126,4 +127,4 @@ class RelayedRequest(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(response.body)
 
-    do_GET = do_PUT = do_POST = relay
+    do_GET = do_PUT = do_PATCH = do_DELETE = do_POST = relay

@@ -19,7 +19,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "clients/python"))
 import weir  # noqa: E402  (the path comes first)
 
 # Among three partitions, Kafka's hash puts the key "a" into 1, "b" into 2 and "f" into 0.
-PLACE = ("topic", "partition", "offset", "position", "cursor", "time")
+PLACE = ("topic", "partition", "offset", "position", "cursor", "time", "batch")
 
 
 def b64(data: bytes) -> str:

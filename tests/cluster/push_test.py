@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster import LOOPBACK, TIME_FACTOR, Cluster, binary, spawn, wait_until
+from forgetting import wait_until_forgotten
 from programs import ROOT
 from secrets_in_output import MARK, new_secret
 from tls_test import Authority
@@ -277,6 +278,35 @@ class OneBroker(Pushing):
         self.wait(lambda: len(endpoint.accepted()) == 2, "the replayed events")
         ids = collections.Counter(request.headers["webhook-id"] for request in endpoint.requests)
         self.assertEqual((list(ids.values()), {request.id for request in endpoint.requests}), ([3, 3], {"a"}))
+
+    def test_equal_events_of_a_reused_name_have_their_own_webhook_id(self) -> None:
+        self.cluster = self.enterContext(Cluster(1))
+        broker = self.cluster.brokers[0]
+        broker.extra += ["--expire-remember", "1s"]
+        broker.restart()
+        endpoint = self.serve(lambda _: (500, {}) if len(endpoint.requests) == 1 else OK)
+        self.push(endpoint.url)
+        for count in (1, 2):
+            self.assertEqual(self.weir("topic", "create", self.name, "--expire", "1h").returncode, 0)
+            self.publish([{"data": "done", "last": True}])
+            self.wait(lambda: len(endpoint.accepted()) == count, "the event")
+            if count == 1:
+                self.wait_until_finished()
+                self.weir("topic", "set", self.name, "--expire", "1s")
+                wait_until_forgotten(broker, self.name)
+        headers = [request.headers for request in endpoint.requests]
+        self.assertEqual({(each["weir-offset"], each["weir-last"]) for each in headers}, {("0", "true")})
+        self.assertEqual(list(collections.Counter(each["webhook-id"] for each in headers).values()), [2, 1])
+
+    def test_a_cloud_event_has_only_its_own_marks(self) -> None:
+        self.publish(
+            [{"data": 1, "key": "k", "ttl": "1h", "headers": {"ce-weirlast": "true"}}, {"data": 2, "last": True}]
+        )
+        endpoint = self.serve(lambda _: OK)
+        self.push(endpoint.url, "--format", "cloudevents", "--concurrency", "1")
+        self.wait_until_finished()
+        events = [json.loads(request.body) for request in endpoint.requests]
+        self.assertEqual([(each.get("weirttl"), each.get("weirlast")) for each in events], [("1h", None), (None, True)])
 
     def test_headers_come_from_a_file_that_may_change(self) -> None:
         file, (old, new) = self.cluster.folder / "headers", (f"Bearer {new_secret()}" for _ in range(2))

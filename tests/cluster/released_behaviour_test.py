@@ -18,6 +18,24 @@ from programs import FOLDER, ROOT, Driver
 
 RELEASE = "4afec5e"
 PATHS = ("clients/js", "clients/python", "tests/cluster/driver_in_*", "tests/cluster/client_behaviour.toml")
+TOPIC_ENDS = {
+    "when": "its topic is closed, deleted, and expires",
+    "steps": [
+        {"do": "subscribe", "from": "earliest"},
+        {"do": "http", "method": "POST", "path": "/v1/events/$name?last=1", "body": "closing"},
+        {"do": "next", "gives": {"text": "closing"}},
+        {"do": "http", "method": "DELETE", "path": "/v1/topics/$name"},
+        {"do": "publish", "text": "again"},
+        {"do": "next", "gives": {"text": "again"}},
+        {"do": "http", "method": "PATCH", "path": "/v1/topics/$name", "body": {"expire": "1s"}},
+        {"do": "until", "path": "/v1/topics/$name", "gives": {"error": {"status": 404}}},
+        {"do": "publish", "text": "kept"},
+        {"do": "next", "gives": {"text": "kept"}},
+        {"do": "subscribe", "from": "1"},
+        {"do": "next", "gives": {"gap": ".*expired.*"}},
+        {"do": "next", "gives": {"text": "kept"}},
+    ],
+}
 
 
 class ReleasedClients(unittest.TestCase):
@@ -30,7 +48,7 @@ class ReleasedClients(unittest.TestCase):
         with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as files:
             files.extractall(directory)
         cls.released = directory / "tests/cluster"
-        cls.rules = tomllib.loads((cls.released / "client_behaviour.toml").read_text())["rule"]
+        cls.rules = tomllib.loads((cls.released / "client_behaviour.toml").read_text())["rule"] + [TOPIC_ENDS]
         cls.cluster = cls.enterClassContext(Cluster(1))
         cls.cluster.show_token(cls.cluster.create_token("ops", "admin"))
         (cls.unused_port,) = free_ports(1)

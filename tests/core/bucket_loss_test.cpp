@@ -292,7 +292,7 @@ void expect_fence(int own_events) {
   copy.pass_ms(3 * kDeleteAfterMs);
   EXPECT_THAT(copy.status().trouble, HasSubstr("weir recover"));
   EXPECT_TRUE(copy.bucket->objects() == living.bucket->objects());
-  EXPECT_EQ(copy.node->counters().topics, 1U) << "the fence is no topic that users see";
+  EXPECT_EQ(copy.node->counters().tables.topics, 1U) << "the fence is no topic that users see";
 }
 
 TEST(CopiedDisks, ThatAreBehindTheBucketStayFencedAfterARestart) {

@@ -29,7 +29,7 @@ class DefaultsTest : public testing::Test {
   std::string publish(const std::string& topic, const std::string& id = "") {
     return outcome(log.publish({{.events = {{.topic = topic, .id = id}}}}));
   }
-  [[nodiscard]] const Topic& topic(const std::string& name) const {
+  [[nodiscard]] Topic topic(const std::string& name) const {
     return log.state.topics()[log.state.topics().find(name).value()];
   }
 

@@ -407,5 +407,73 @@ TEST_F(Dispatch, NoKeyIsOutOfOrderOrHeldTwiceWhateverWorkersDo) {
   EXPECT_GT(taken.size(), 100U);
 }
 
+TEST_F(Dispatch, IdleGroupsAreNotExaminedUntilTheirWantsTimeOut) {
+  start("");
+  constexpr std::uint64_t kIdleGroups = 200;
+  std::vector<std::size_t> wants;
+  for (std::uint64_t n = 1; n <= kIdleGroups; ++n) {
+    wire::GroupChange asked = want_of(1, 2'000, n);
+    asked.group = "idle" + std::to_string(n);
+    ASSERT_THAT(write({.group = asked.group, .patterns = {asked.group + "/**"}}), StartsWith("created"));
+    wants.push_back(three.write(asked, 60'000));
+    three.settle();
+  }
+  const std::uint64_t before = three.node->counters().group_checks;
+  for (int n = 0; n < 50; ++n) {
+    publish("a");
+    pass_ms(10);
+  }
+  EXPECT_EQ(three.node->counters().group_checks, before);
+  pass_ms(2'000);
+  for (const std::size_t place : wants) { EXPECT_THAT(three.outcomes[place], StartsWith("idle")); }
+  EXPECT_EQ(three.node->counters().group_checks, before + (2 * kIdleGroups)) << "to respond, and to forget the desk";
+}
+
+wire::GroupChange first_event_to(GroupAction action) {
+  return {.group = "g",
+          .action = action,
+          .to = Position{1},
+          .order = wire::GroupOrder{},
+          .parts = {{.lane = 0, .count = 1, .from = {}, .to = Position{1}}}};
+}
+
+TEST_F(Dispatch, ASkipThatAClaimOrAnotherSkipHasOvertakenIsRefused) {
+  start("abc");
+  EXPECT_EQ(claim(), "L1: 1 2 3");
+  EXPECT_EQ(write(first_event_to(GroupAction::skip)), "conflict(0)");
+  nack(1);
+  EXPECT_THAT(write(first_event_to(GroupAction::skip)), StartsWith("changed 1"));
+  EXPECT_EQ(write(first_event_to(GroupAction::skip)), "conflict(0)");
+  EXPECT_EQ(claim(), "L2: 2 x1");
+}
+
+TEST_F(Dispatch, AnEventThatWasGivenUpIsSavedAndGoesToNoWorker) {
+  start("ab");
+  write({.group = "g", .dead_letters = wire::DeadLetters{5, "dead"}});
+  EXPECT_EQ(claim(), "L1: 1 2");
+  nack(1);
+  EXPECT_THAT(write(first_event_to(GroupAction::dead_letter)), StartsWith("changed 0"));
+  expect_saved();
+  EXPECT_EQ(claim(), "L2: 2 x1");
+}
+
+TEST_F(Dispatch, NoWaitingEventIsResolvedBelowItsLevel) {
+  start("a", {}, wire::Level::dispatch);
+  EXPECT_EQ(write(first_event_to(GroupAction::skip)), "level_too_low(0)");
+}
+
+TEST_F(Dispatch, GroupsAreFoundByTheirDeadLetterTopicAlsoAfterARestore) {
+  start("");
+  for (const char* name : {"a", "b", "c"}) {
+    write({.group = name, .patterns = {"t"}, .dead_letters = wire::DeadLetters{1, "dead"}});
+  }
+  write({.group = "a", .action = GroupAction::remove});
+  write({.group = "b", .dead_letters = wire::DeadLetters{1, "dead2"}});
+  EXPECT_THAT(three.node->state().groups().with_dead_letters_in("dead"), testing::ElementsAre("c"));
+  LocalState restored;
+  ASSERT_TRUE(restored.restore(three.node->state().save()));
+  EXPECT_THAT(restored.groups().with_dead_letters_in("dead2"), testing::ElementsAre("b"));
+}
+
 }  // namespace
 }  // namespace weir::broker::test

@@ -366,7 +366,7 @@ TEST_F(GapsOfState, APageCostsTheLossesSinceTheLastOneAndNotThoseBeforeTheFirst)
   log.publish({to_topics_of_their_own(kTopics, "s/gone")});
   std::vector<wire::TopicChange> deletions;
   for (const auto& [name, topic] : log.state.topics().by_name()) {
-    if (name != "s/late") { deletions.push_back(deletion_of(name)); }
+    if (name != "s/late") { deletions.push_back(deletion_of(std::string(name))); }
   }
   for (const wire::TopicChange& deletion : deletions) { log.change(deletion); }
   const ReadState reader{.known_losses = {.to = log.state.last_position(), .as_of = log.state.topics().last_loss()}};

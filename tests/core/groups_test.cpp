@@ -176,12 +176,22 @@ TEST_F(GroupsTest, AreBounded) {
   for (std::uint64_t i = 0; i < kGroupLeasesMax; ++i) { ASSERT_EQ(claim(i, i + 1).substr(0, 7), "claimed") << i; }
   EXPECT_EQ(claim(kGroupLeasesMax, kGroupLeasesMax + 1), "quota(0)");
   EXPECT_EQ(claim(0, 1, 2'000).substr(0, 7), "claimed") << "what ran out is handed out again";
-  for (std::size_t i = 1; i < kGroupsMax; ++i) {
+  for (std::size_t i = 1; i < kTenantGroupsMax; ++i) {
     const wire::GroupChange more{.group = "g" + std::to_string(i), .action = wire::GroupAction::put, .patterns = {"t"}};
     ASSERT_EQ(outcome(log.change(more)).substr(0, 7), "created") << i;
   }
   EXPECT_THAT(detail({.group = "one-more", .action = wire::GroupAction::put, .patterns = {"t"}}),
               HasSubstr("none is deleted automatically"));
+}
+
+TEST(ManyGroups, AreBoundedAtTenThousand) {
+  Groups groups;
+  const auto creates = [&groups](std::size_t n) {
+    const wire::GroupChange asked{.group = "t" + std::to_string(n % 10) + "." + std::to_string(n), .patterns = {"t"}};
+    return std::holds_alternative<wire::GroupChanged>(groups.put(asked, Groups::Start{}, wire::Level::many_groups));
+  };
+  for (std::size_t n = 0; n < kGroupsMax; ++n) { ASSERT_TRUE(creates(n)) << n; }
+  EXPECT_FALSE(creates(kGroupsMax));
 }
 
 TEST_F(GroupsTest, ANewGroupIsNotToldOfWhatWasGoneBefore) {

@@ -182,7 +182,8 @@ TEST_F(EventIndexExample, WhatWasDroppedIsNotFoundAndTheRestIs) {
 TEST_F(EventIndexExample, RowsOfOldComeBackUpToWhereItEnded) {
   EventIndex resumed;
   const std::array next{Offset{5}, Offset{6}, Offset{1}};
-  resumed.resume(Position{12}, next);
+  resumed.resume(Position{12});
+  for (std::size_t i = 0; i < next.size(); ++i) { resumed.resume(TopicId{i}, next[i]); }
   EXPECT_TRUE(resumed.is_whole()) << "nothing of old may be wanted any more";
   EXPECT_EQ(resumed.defect_of(row(9, 14, 250, {part(0, 2, 3)})), "position");
   resumed.add(rows_[2]);

@@ -72,7 +72,7 @@ TEST_P(PartitionsTest, WhatMatchesATopicMatchesAllItsPartitions) {
   EXPECT_EQ(read_partition(5, 0), Lines{});
   EXPECT_EQ(one.node->topics({}).topics.size(), 2);
   EXPECT_EQ(one.node->topics({.after = "t"}).topics.at(0).name, "t-other");
-  EXPECT_EQ(one.node->counters().topics, 2);
+  EXPECT_EQ(one.node->counters().tables.topics, 2);
   EXPECT_EQ(one.node->topic("t")->partitions.at(1).next_offset, Offset{2});
 }
 

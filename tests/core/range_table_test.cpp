@@ -59,7 +59,7 @@ class RangeLimits : public testing::Test {
   /// A group in which each of so many events waits until 2,000. Loading them is faster than a claim and a nack each.
   void add_group(const std::string& name, std::uint64_t waiting) {
     groups.raise(now.level);
-    groups.put({.group = name, .patterns = {"t"}}, Groups::Start{.committed = Position{waiting}});
+    groups.put({.group = name, .patterns = {"t"}}, Groups::Start{.committed = Position{waiting}}, now.level);
     ImageWriter image;
     image.number(std::uint32_t{1});
     image.sized_text(name);

@@ -216,6 +216,10 @@ namespace {
       return "old_epoch";
     case wire::RefusalKind::unknown_producer:
       return "unknown_producer";
+    case wire::RefusalKind::topic_closed:
+      return "topic_closed";
+    case wire::RefusalKind::quota_exceeded:
+      return "quota_exceeded";
   }
   return "?";
 }

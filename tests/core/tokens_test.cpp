@@ -175,6 +175,33 @@ TEST_F(TokensTest, Fault044ComeBackFromTheSavedStateOrNotAtAll) {
   }
 }
 
+TEST_F(TokensTest, RatesAreSavedAndDigestedOnlyWhereThereAreSome) {
+  change(new_admin("admin"));
+  auto device = new_reader("device");
+  device.in_url = true;
+  change(device);
+  const std::uint64_t plain_digest = digest();
+  const std::size_t plain_bytes = log.state.tokens().saved_bytes();
+  change(removal("device"));
+  device.rate = {.events_per_s = 20, .bytes_per_s = 1024};
+  EXPECT_EQ(change(device), "created");
+  EXPECT_NE(digest(), plain_digest);
+  EXPECT_EQ(log.state.tokens().saved_bytes(), plain_bytes + 16);
+  LocalState restored;
+  ASSERT_TRUE(restored.restore(log.state.save()));
+  EXPECT_EQ(restored.tokens().table()->at("device").rate, device.rate);
+  EXPECT_EQ(restored.tokens().digest(), digest());
+}
+
+TEST(Tokens, RatesAndPubSelfWaitForTheirLevel) {
+  std::vector<wire::TokenChange> changes(3, new_reader("device"));
+  EXPECT_EQ(changes[0].level(), wire::Level::tokens);
+  changes[0].rate.events_per_s = 1;
+  changes[1].rate.bytes_per_s = 64;
+  changes[2].grants.push_back({.verb = wire::Verb::publish_self, .pattern = "t"});
+  for (const wire::TokenChange& change : changes) { EXPECT_EQ(change.level(), wire::Level::self_publish); }
+}
+
 // Members of the level before compare digests with this one and read what it saves.
 TEST_F(TokensTest, Fault040UntilThereIsOneAllIsAsBefore) {
   log.apply(noop_entry(1));

@@ -58,7 +58,7 @@ class Api(unittest.TestCase):
         shown = {re.sub(r"\{\w+\}", "{}", path): set(methods.split(", ")) for methods, path in rows}
         self.assertEqual(shown, routes_of_the_broker())
         known = [
-            re.sub(r"\\\{(\w+)\\\}", lambda name: ".+" if name[1] == "topic" else "[^/]+", re.escape(path))
+            re.sub(r"\\\{(\w+)\\\}", lambda name: ".+" if name[1] in ("topic", "pattern") else "[^/]+", re.escape(path))
             for _, path in rows
         ]
         for path in re.findall(r"/v1/[^\s`'?)]*", PAGE):

@@ -28,11 +28,12 @@ const isAlwaysSent = (parameter) => parameter.required || COMMON.includes(parame
 // Parameters that are valid only together with others.
 const NEXT = { next_lease: ["next"], claim_id: ["next"], max_bytes: ["next"], data: ["next"] };
 const EXPECT = { partition: ["expect"] };
+const MARKS = { ttl: ["key"], replace: ["key", "delay"] };
 const COMPANIONS = {
-  batch: NEXT,
+  batch: { ...NEXT, ...MARKS },
   group_commit: NEXT,
   group_claim: { order: ["topic"], lanes: ["topic", "order"] },
-  publish: EXPECT,
+  publish: { ...EXPECT, ...MARKS },
   key_delete: EXPECT,
 };
 // A batch takes `next` only with a commit.
@@ -48,6 +49,8 @@ const REFUSED = {
   "key_delete id": 422,
   "key_delete Idempotency-Key": 422,
   "batch key": 422,
+  "batch key ttl": 422,
+  "batch key delay replace": 422,
   "batch Weir-Key": 422,
   "group_commit lease": 409,
   "group_claim topic order": 409,
@@ -58,6 +61,7 @@ const REFUSED = {
   "group_remove timeout": 404,
   group_renew: 409,
   group_nack: 409,
+  group_waiting: 409,
   member_add: 503,
   member_remove: 404,
   give_up: 409,
@@ -227,6 +231,7 @@ const examples = new Examples(openapi);
 const all = new Map(examples.operations().map((operation) => [operation.operationId, operation]));
 const named = [...FIRST, ...LAST, ...WITH_TOKEN];
 named.forEach((id) => check(all.has(id), `there is no operation ${id}`));
+await fetch(`${base}/v1/topics/tenants/*/**`, { method: "PUT", body: '{"quota":{"topics":9,"tenant":2}}' });
 for (const id of FIRST) await examples.runAll(all.get(id));
 await exchange(asyncapi, ["sub", "credit", "pub", "batch", "claim", "commit", "unsub"]);
 await generatedClient(openapi);

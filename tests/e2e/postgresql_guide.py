@@ -25,7 +25,7 @@ NOT_AS_ROOT = ["unshare", "--map-user=1"] if os.getuid() == 0 else []
 
 class Bank(ApiCase):
     def setUp(self):
-        self.topic = "transfers"
+        self.topic = "entries"
         self.folder = self.enterContext(tempfile.TemporaryDirectory(prefix="weir-test-"))
         self.cluster = self.enterContext(Cluster(3))
         self.broker = self.cluster.wait_for_leader()
@@ -66,10 +66,11 @@ class Bank(ApiCase):
     def check_once(self, amounts):
         self.wait_for("count(*) = 0 FROM outbox")
         events = self.stored()
-        self.assertEqual([event["data"]["cents"] for event in events], [950, *amounts])
+        self.assertEqual([event["data"] for event in events], [n for cents in (950, *amounts) for n in (-cents, cents)])
         self.wait_for(f"next LIKE '%.{events[-1]['position']}' FROM progress")
-        received = self.db.execute("SELECT * FROM received ORDER BY 1").fetchall()
-        self.assertEqual(received, [("rent", 1, 950), ("savings", len(amounts), sum(amounts))])
+        totals = self.db.execute("SELECT * FROM totals ORDER BY 1").fetchall()
+        cash = ("cash", 1 + len(amounts), -950 - sum(amounts))
+        self.assertEqual(totals, [cash, ("rent", 1, 950), ("savings", len(amounts), sum(amounts))])
 
     def test_a_program_that_dies_before_it_notes_its_progress_repeats_nothing(self):
         self.save([1, 2])
@@ -81,7 +82,7 @@ class Bank(ApiCase):
                 self.wait_for(f"count(*) FROM pg_locks WHERE NOT granted AND relation = '{table}'::regclass")
                 program.kill()
                 program.wait()
-        self.assertEqual(len(self.stored()), 3)
+        self.assertEqual(len(self.stored()), 6)
         self.wait_for("count(*) = 3 FROM outbox")
         self.save([3])
         self.start(RELAY)
@@ -93,7 +94,7 @@ class Bank(ApiCase):
             self.start(step)
         for first in (0, 100, 200):
             self.save(range(first, first + 50))
-            self.wait_for(f"sum(transfers) > {first + 1} FROM received")
+            self.wait_for(f"sum(entries) > {2 * (first + 1)} FROM totals")
             leader = self.cluster.wait_for_leader()
             leader.kill()
             self.save(range(first + 50, first + 100))
@@ -105,12 +106,33 @@ class Bank(ApiCase):
         self.start(PROJECT)
         slow = self.connect()
         with slow.transaction():
-            slow.execute("CALL transfer('savings', 'savings', 0)")
-            self.db.execute("INSERT INTO outbox (topic, data) VALUES ('other', '1')")
+            slow.execute("CALL transfer('cash', 'savings', 0)")
+            self.db.execute("INSERT INTO outbox (topic, events) VALUES ('other', '[[null, 1]]')")
             self.wait_for("count(*) = 0 FROM outbox")
         with self.db.transaction(force_rollback=True):
             self.save([5])
         self.check_once([0])
+
+    def test_a_page_that_ends_inside_a_transfer_shows_no_half_of_it(self):
+        self.db.execute("CREATE TABLE sums (cents bigint)")
+        self.db.execute("CREATE RULE note AS ON UPDATE TO progress DO INSERT INTO sums SELECT sum(cents) FROM totals")
+        # One event alone, so that the first page of 1,000 ends with a debit.
+        self.db.execute("""INSERT INTO outbox (topic, events) VALUES ('entries', '[["cash", 0]]')""")
+        with self.db.transaction():
+            self.save([1] * 700)
+        self.start(RELAY)
+        self.wait_for("count(*) = 0 FROM outbox")
+        self.cluster.wait_for_position(1403)
+        self.start(PROJECT)
+        self.wait_for("sum(entries) = 1403 FROM totals")
+        self.assertEqual(self.db.execute("SELECT * FROM sums").fetchall(), [(0,), (0,)])
+
+    def test_an_unknown_account_is_refused_and_changes_nothing(self):
+        for accounts in (["cash", "nobody"], ["nobody", "cash"]):
+            with self.assertRaisesRegex(psycopg.errors.RaiseException, "unknown account: nobody"):
+                self.db.execute("CALL transfer(%s, %s, 5)", accounts)
+        left = self.db.execute("SELECT sum(cents), (SELECT count(*) FROM outbox) FROM accounts").fetchone()
+        self.assertEqual(left, (100000, 1))
 
 
 if __name__ == "__main__":

@@ -17,6 +17,7 @@ GRANTS = {
     "stranger": ["sub:other/**", "topic:other/**", "group:other*"],
     "elsewhere": ["pub:other/**"],
     "publisher": ["pub:shop/**"],
+    "oneself": ["pub-self:shop/**"],
     "reader": ["sub:shop/**"],
     "keeper": ["topic:shop/**"],
     "member": ["group:shop*"],

@@ -23,6 +23,7 @@ enum class Feature : std::uint8_t {
   compaction,
   bucket,
   small_disks,  ///< they have a size, and small log files
+  endings,      ///< topics are closed, expire and are soon forgotten; keys have a time to live
   // --- the bucket
   unordered_listing,
   lost_objects,

@@ -107,6 +107,16 @@ struct Coverage {
   std::uint64_t packed_dead_letters = 0;
   std::uint64_t packed_envelopes = 0;
   std::uint64_t topic_removals = 0;
+  std::uint64_t closed_topics = 0;
+  std::uint64_t closed_refusals = 0;
+  std::uint64_t expired_topics = 0;
+  std::uint64_t overtaken_expiries = 0;
+  std::uint64_t forgotten_topics = 0;
+  std::uint64_t reused_packed_names = 0;
+  std::uint64_t expired_keys = 0;
+  std::uint64_t overtaken_tombstones = 0;
+  std::uint64_t replaced_events = 0;
+  std::uint64_t backward_pages = 0;
   std::uint64_t damaged_packs = 0;
   std::uint64_t repaired_packs = 0;
   std::uint64_t purges = 0;

@@ -65,11 +65,14 @@ void draw_settings(World& world, Dice dice) {
       features.has(Feature::manual_readmission) ? broker::Readmission::by_hand : broker::Readmission::automatic;
   world.has_kafka = features.has(Feature::kafka);
   if (features.has(Feature::retention)) { world.retention = draw_retention(dice); }
-  world.checkers->model.set_default_limits(world.retention);
   if (features.has(Feature::early_packs)) { world.packs = draw_packs(dice); }
   if (features.has(Feature::compaction)) { draw_compaction(world.packs, dice); }
   if (features.has(Feature::small_disks)) { world.packs.segment_bytes = kSmallSegmentBytes; }
   if (features.has(Feature::bucket)) { world.packs.bucket = draw_bucket_limits(dice); }
+  if (features.has(Feature::endings)) {
+    world.retention.remember_ms = dice.between(1, dice.chance(1, 2) ? 300 : 3'000);
+  }
+  world.checkers->model.set_default_limits(world.retention);
 }
 
 std::string text_of_settings(const World& world) {
@@ -82,6 +85,7 @@ std::string text_of_settings(const World& world) {
   add("retention.age_ms", world.retention, &broker::RetentionLimits::age_ms);
   add("retention.bytes", world.retention, &broker::RetentionLimits::bytes);
   add("retention.count", world.retention, &broker::RetentionLimits::count);
+  add("expire.remember_ms", world.retention, &broker::RetentionLimits::remember_ms);
   add("pack.after_ms", world.packs, &broker::PackLimits::after_ms);
   add("pack.log_bytes", world.packs, &broker::PackLimits::log_bytes);
   add("pack.segment_bytes", world.packs, &broker::PackLimits::segment_bytes);

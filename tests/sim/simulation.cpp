@@ -65,7 +65,7 @@ Simulation::Simulation(const Settings& settings)
       faults_(world_, dice_.split()),
       operator_(world_, founder_count_, dice_.split()),
       look_ups_(world_, maker_, dice_.split()),
-      seeker_(world_, dice_.split()),
+      seeker_(world_, Seeker::Among::lasting_topics, dice_.split()),
       topic_admin_(world_, dice_.split()),
       scheduler_(world_, dice_.split()) {
   draw_settings(world_, dice_.split());
@@ -79,6 +79,7 @@ Simulation::Simulation(const Settings& settings)
   if (has(Feature::kafka)) { draw_kafka_clients(); }
   if (has(Feature::bucket)) { world_.bucket = std::make_unique<SimBucket>(world_, bucket_dice_.split()); }
   if (has(Feature::small_disks)) { small_disks_.emplace(world_, dice_.split()); }
+  if (has(Feature::endings)) { draw_ending_clients(); }
 }
 
 std::string Simulation::setup() const {
@@ -121,6 +122,15 @@ void Simulation::draw_kafka_clients() {
   subscribers_.push_back(std::make_unique<Subscriber>(world_, "of partitions", partitions, dice_.split()));
 }
 
+void Simulation::draw_ending_clients() {
+  ending_writer_.emplace(world_, dice_.split());
+  ending_seeker_.emplace(world_, Seeker::Among::ending_topics, dice_.split());
+  for (const char* const pattern : {"e/*", "e/1"}) {
+    subscribers_.push_back(std::make_unique<Subscriber>(world_, pattern, selector_of({pattern}), dice_.split()));
+    latecomers_.push_back(std::make_unique<Latecomer>(world_, selector_of({pattern}), dice_.split()));
+  }
+}
+
 Result Simulation::run() {
   world_.history.note("seed", world_.settings.seed, world_.nodes.size());
   for (const auto& node : world_.nodes) {
@@ -135,6 +145,8 @@ Result Simulation::run() {
   for (const auto& reader : table_readers_) { reader->start(); }
   if (key_writer_) { key_writer_->start(); }
   if (kafka_) { kafka_->start(); }
+  if (ending_writer_) { ending_writer_->start(); }
+  if (ending_seeker_) { ending_seeker_->start(); }
   look_ups_.start();
   operator_.start();
   seeker_.start();
@@ -232,6 +244,7 @@ void Simulation::run_healed() {
   for (const auto& publisher : publishers_) { publisher->retire(); }
   if (kafka_) { kafka_->retire(); }
   seeker_.retire();
+  if (ending_seeker_) { ending_seeker_->retire(); }
   for (const auto& reader : table_readers_) { reader->retire(); }
   finish_events();
   for (const auto& worker : workers_) { worker->retire(); }
@@ -306,7 +319,7 @@ std::string Simulation::event_left() const {
   if (const auto position = world_.checkers->groups.unfinished(model.log())) {
     return "the workers do not finish position " + std::to_string(*position);
   }
-  return {};
+  return model.ending_left();
 }
 
 void Simulation::come_together() {

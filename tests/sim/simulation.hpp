@@ -11,6 +11,7 @@
 
 #include "tests/sim/faults.hpp"
 #include "tests/sim/small_disks.hpp"
+#include "tests/sim/workload/ending_writer.hpp"
 #include "tests/sim/workload/kafka_clients.hpp"
 #include "tests/sim/workload/key_clients.hpp"
 #include "tests/sim/workload/latecomer.hpp"
@@ -52,6 +53,7 @@ class Simulation {
   void draw_clients();
   void draw_key_clients();
   void draw_kafka_clients();
+  void draw_ending_clients();
   void change_tokens();
   /// Now and then restores from the bucket.
   void try_restores();
@@ -67,7 +69,7 @@ class Simulation {
   void empty_bucket();
   /// Runs until `left` returns an empty text. If that takes too long, its text completes the `violation`.
   void wait_until_none(const std::string& violation, const std::function<std::string()>& left);
-  /// Waits until the workers have finished every event, and no delayed event is overdue.
+  /// Waits until the workers have finished every event, no delayed event is overdue, and all that expires is gone.
   void finish_events();
   [[nodiscard]] std::string event_left() const;
   void come_together();
@@ -107,6 +109,8 @@ class Simulation {
   std::optional<KeyWriter> key_writer_;
   std::vector<std::unique_ptr<TableReader>> table_readers_;
   std::optional<KafkaClients> kafka_;
+  std::optional<EndingWriter> ending_writer_;
+  std::optional<Seeker> ending_seeker_;
   std::optional<SmallDisks> small_disks_;
   std::size_t open_reads_ = 0;
   raft::Index purged_to_;  ///< what was removed up to this entry is erased

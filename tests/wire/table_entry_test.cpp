@@ -221,7 +221,7 @@ TEST(GroupEntry, Fault088LiesAreRefused) {
   EXPECT_TRUE(refused([](auto& e) { e.changes[3].lease = kNumberLimit; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[4].time_ms = 0; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[5].to = Position{1}; }));
-  EXPECT_TRUE(refused([](auto& e) { e.changes[5].action = GroupAction{10}; }));
+  EXPECT_TRUE(refused([](auto& e) { e.changes[5].action = GroupAction{13}; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[5].dead_letters = DeadLetters{}; })) << "of a group that is removed";
   EXPECT_TRUE(refused([](auto& e) { e.changes[6].dead_letters->topic = ""; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[6].dead_letters->max_deliveries = 0; }));
@@ -256,6 +256,22 @@ TEST(GroupEntry, WantsLanesAndOrdersComeBackAndNameTheirLevel) {
   for (const GroupChange& change : dispatch().changes) {
     EXPECT_EQ(change.level(), change.action == GroupAction::want ? Level::first : Level::dispatch);
   }
+}
+
+TEST(GroupEntry, AResolutionNeedsAnOrderAndOnePartAroundItsEvent) {
+  const GroupChange skip{.group = "g",
+                         .action = GroupAction::skip,
+                         .to = Position{4},
+                         .order = GroupOrder{},
+                         .parts = {{0, 1, Position{3}, Position{5}}}};
+  EXPECT_EQ(decode_group(encode(GroupEntry{7, {skip}})).value().changes.at(0), skip);
+  EXPECT_EQ(skip.level(), Level::many_groups);
+  std::vector<GroupChange> broken(4, skip);
+  broken[0].parts.clear();
+  broken[1].order.reset();
+  broken[2].to = Position{3};
+  broken[3].to = Position{6};
+  for (const GroupChange& change : broken) { EXPECT_FALSE(decode_group(encode(GroupEntry{7, {change}}))); }
 }
 
 TEST(GroupEntry, Fault088MalformedWantsLanesAndOrdersAreRefused) {
@@ -368,7 +384,7 @@ TEST(TokenEntry, Fault088LiesAreRefused) {
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants = {}; })) << "a token that allows nothing";
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants.resize(kGrantsMax + 1, {Verb::metrics, ""}); }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants[0].verb = Verb{0}; }));
-  EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants[0].verb = Verb{7}; }));
+  EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants[0].verb = Verb{8}; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants[0].pattern = "**"; })) << "an admin may do everything";
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants[1].pattern = "**"; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[1].grants[0].pattern = ""; }));

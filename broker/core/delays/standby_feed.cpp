@@ -99,7 +99,8 @@ bool StandbyFeed::add_changes(const Pattern& pattern, StandbyPage& page) const {
       continue;
     }
     const auto& ended = std::get<Schedule::Ended>(change->what);
-    if (pattern.matches(state_.topics()[TopicId{ended.topic}].name)) {
+    const std::string_view topic = state_.topics()[TopicId{ended.topic}].name;  // empty if it is forgotten
+    if (topic.empty() || pattern.matches(topic)) {
       page.ended.push_back({.due_ms = ended.due_ms, .number = ended.number});
     }
   }
@@ -141,7 +142,7 @@ void StandbyFeed::finish(Reading& reading, const EnvelopeCache& envelopes) {
     wire::PublishBuilder builder;
     builder.add(envelope->view());
     reading.page.waiting.push_back(
-        {.key = *key++, .envelope = wire::PublishView::verify(builder.finish().value()).value()});
+        {.key = *key++, .envelope = wire::PublishView::verify(builder.finish().value()).value(), .position = position});
   }
   reading.done(std::move(reading.page));
 }

@@ -23,9 +23,18 @@ constexpr std::uint64_t kLookPauseUs = 200'000;
 constexpr std::size_t kGroupsPerLook = 32;
 constexpr std::size_t kLetterIdBytesMax = 256;  // docs/api/limits.md
 
+/// A forgotten name begins again at offset 0. Without the position, a letter could pass for that of an earlier event.
+[[nodiscard]] std::string letter_id_end(const Topics& topics, std::string_view topic, Offset offset,
+                                        Position position) {
+  const auto known = topics.find(topic);
+  const auto covers = [topic](const auto& row) { return row.second.pattern.matches(topic); };
+  const bool may_repeat =
+      (known && topics[*known].settings.expire_ms > 0U) || std::ranges::any_of(topics.forgotten().rows(), covers);
+  return '/' + std::to_string(offset.value) + (may_repeat ? '@' + std::to_string(position.value) : "");
+}
+
 /// An event that dies again, because its group was set back, has the same id and gets no second letter.
-[[nodiscard]] std::string letter_id(const std::string& group, std::string_view topic, Offset offset) {
-  const std::string end = '/' + std::to_string(offset.value);
+[[nodiscard]] std::string letter_id(const std::string& group, std::string_view topic, const std::string& end) {
   std::string id = group + '/' + std::string(topic) + end;
   if (id.size() <= kLetterIdBytesMax) { return id; }
   const wire::Hash128 hash = wire::id_hash(topic, {}, {});
@@ -141,14 +150,14 @@ void DeadLetterWriter::store(Dead dead, const std::vector<ReadEvent>& events) {
 
 bool DeadLetterWriter::is_wanted(const Dead& dead, std::string_view topic, Offset offset) const {
   const Group* group = state_.groups().find(dead.group);
-  const auto known = state_.topics().find(topic);
-  if (group == nullptr || !known || offset < state_.topics()[*known].first_offset) { return false; }
+  if (group == nullptr || !state_.topics().retains(topic, offset, dead.to)) { return false; }
   return group_selector(dead.group, group->patterns, dead.topic).matches(topic);
 }
 
 std::expected<WriteRequest, wire::Refused> DeadLetterWriter::letter_of(const Dead& dead, const wire::EventView& event,
-                                                                       Offset offset) {
-  const std::string id = letter_id(dead.group, event.topic, offset);
+                                                                       Offset offset) const {
+  const std::string id =
+      letter_id(dead.group, event.topic, letter_id_end(state_.topics(), event.topic, offset, dead.to));
   const PublishedEvent original = as_published(event, offset);
   const auto [topic, number] = values::split_partition(original.event.topic);
   const std::string_view replayed_from = replayed_group(event.topic) ? header_of(event, kLetterPartition) : "";
@@ -166,6 +175,7 @@ std::expected<WriteRequest, wire::Refused> DeadLetterWriter::letter_of(const Dea
   letter.topic = dead.topic;
   letter.id = id;
   letter.source = {};
+  drop_marks(letter);
   // A dead letter that dies in another group says where it was last.
   std::erase_if(letter.headers, [](const wire::Header& header) { return header.name.starts_with(kLetterHeaders); });
   for (const auto& [name, value] : origin) {

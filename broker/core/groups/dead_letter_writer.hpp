@@ -69,9 +69,8 @@ class DeadLetterWriter : public Task {
   /// `events` begins with the dead event, unless retention has removed it.
   void store(Dead dead, const std::vector<ReadEvent>& events);
   [[nodiscard]] bool is_wanted(const Dead& dead, std::string_view topic, Offset offset) const;
-  [[nodiscard]] static std::expected<WriteRequest, wire::Refused> letter_of(const Dead& dead,
-                                                                            const wire::EventView& event,
-                                                                            Offset offset);
+  [[nodiscard]] std::expected<WriteRequest, wire::Refused> letter_of(const Dead& dead, const wire::EventView& event,
+                                                                     Offset offset) const;
   /// Retention has removed the event, or the group no longer reads its topic: there is nothing to store.
   void pass_over(const Dead& dead);
   void stored(const Dead& dead, const wire::Outcome& outcome);

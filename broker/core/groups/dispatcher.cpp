@@ -53,6 +53,18 @@ std::uint64_t Dispatcher::now_ms() const {
   return log_time_.now(state_.time_ms(), clock_);
 }
 
+bool Dispatcher::is_for_leader() const {
+  return state_.level() >= wire::Level::dispatch && !replica_.leads();
+}
+
+void Dispatcher::set_wake(const Desk& desk) {
+  wakes_.set(desk.group, desk.wants.empty() || is_for_leader() ? 0 : desk.wake_ms);
+}
+
+void Dispatcher::set_timeout(const WaitingWant& want) {
+  timeouts_.set(want.asked().group, std::min(want.until_us, want.job.deadline_us));
+}
+
 // Throughout, a want is taken out before it is answered, because whoever is answered may call again at once.
 
 void Dispatcher::take(WriteJob job) {
@@ -61,6 +73,7 @@ void Dispatcher::take(WriteJob job) {
   want.until_us = clock_.deadline_us(want.asked().want.wait_ms);
   const auto known = desks_.find(group);
   auto replaced = known == desks_.end() ? std::nullopt : known->second->wants.take(want.asked().claim_id);
+  if (replaced) { set_wake(*known->second); }
   if (want.asked().want.events_max == 0) {
     want.job.answer(without_lease(wire::GroupWhat::withdrawn));
   } else if (auto lease = earlier_lease(want.asked())) {
@@ -68,6 +81,7 @@ void Dispatcher::take(WriteJob job) {
   } else {
     DeskPtr& desk = desks_[group];
     if (!desk) { desk = std::make_shared<Desk>(Desk{.group = group}); }
+    set_timeout(want);
     desk->wants.push_back(std::move(want));
     wake(group);
   }
@@ -85,31 +99,49 @@ void Dispatcher::applied(const DecodedEntry& entry) {
 }
 
 void Dispatcher::wake_due() {
-  if (desks_.empty()) { return; }
-  const bool is_for_leader = state_.level() >= wire::Level::dispatch && !replica_.leads();
+  if (desks_.empty()) {
+    was_for_leader_ = false;
+    return;
+  }
+  if (is_for_leader() && !was_for_leader_) {
+    for (const auto& [group, desk] : desks_) { set_wake(*desk); }
+  }
+  was_for_leader_ = is_for_leader();
   const std::uint64_t now = now_ms();
-  for (auto place = desks_.begin(); place != desks_.end();) {
-    const DeskPtr desk = (place++)->second;
+  for (const std::string& name : wakes_.take_due(now)) {
+    ++checks_;
+    const DeskPtr desk = desks_.at(name);
     if (desk->has_round) { continue; }
     if (desk->wants.empty()) {
       reads_.cancel(std::exchange(desk->waiter, 0));
+      timeouts_.cancel(name);
       // While ranges may be due, the desk remembers whose turn it is. Else a slow worker would get only new events.
-      const Group* const group = state_.groups().find(desk->group);
-      if (group == nullptr || group->ranges.due().empty()) { desks_.erase(desk->group); }
-    } else if (is_for_leader || desk->wake_ms <= now) {
-      wake(desk->group);
+      const Group* const group = state_.groups().find(name);
+      if (group == nullptr || group->ranges.due().empty()) { desks_.erase(name); }
+    } else if (is_for_leader() || desk->wake_ms <= now) {
+      wake(name);
+    } else {
+      set_wake(*desk);
     }
   }
 }
 
 void Dispatcher::tick() {
-  for (const auto& [group, desk] : desks_) { answer_idle(*desk); }
+  if (desks_.empty()) { return; }
+  for (const std::string& name : timeouts_.take_due(clock_.steady_us())) {
+    ++checks_;
+    const DeskPtr desk = desks_.at(name);
+    answer_idle(*desk);
+    for (const WaitingWant& want : desk->wants.all()) { set_timeout(want); }
+    set_wake(*desk);
+  }
 }
 
 void Dispatcher::peer_down(raft::NodeId peer) {
   for (const auto& [group, desk] : desks_) {
     for (auto& want : desk->wants.take_if([peer](const WaitingWant& each) { return each.job.peer == peer; })) {
       want.job.refuse(wire::RefusalKind::not_leader, "the connection was lost");
+      set_wake(*desk);
     }
   }
 }
@@ -126,14 +158,15 @@ void Dispatcher::wake(std::string_view group) {
   if (known == desks_.end()) { return; }
   const DeskPtr& desk = known->second;
   desk->has_news = true;
-  if (desk->wants.empty() || std::exchange(desk->has_round, true)) { return; }
+  if (desk->wants.empty()) { return set_wake(*desk); }
+  if (std::exchange(desk->has_round, true)) { return; }
   reads_.cancel(std::exchange(desk->waiter, 0));
   turns_.later(scope().guard([this, desk] { begin(desk); }));
 }
 
 void Dispatcher::begin(const DeskPtr& desk) {
   desk->has_news = false;
-  if (state_.level() >= wire::Level::dispatch && !replica_.leads()) {
+  if (is_for_leader()) {
     for (auto& want : desk->wants.take_if(is_any_want)) { hooks_.give_back(std::move(want.job)); }
     return end(desk, 0);
   }
@@ -233,6 +266,7 @@ void Dispatcher::claimed(const RoundPtr& round, WaitingWant want, std::vector<wi
   } else {
     round->was_refused = true;
     desk.tried_to = std::min(desk.tried_to, want.number - 1);
+    set_timeout(want);
     desk.wants.push_front(std::move(want));
   }
 }
@@ -264,6 +298,7 @@ void Dispatcher::sleep(const RoundPtr& round) {
 void Dispatcher::end(const DeskPtr& desk, std::uint64_t wake_ms) {
   desk->has_round = false;
   desk->wake_ms = wake_ms;
+  set_wake(*desk);
   if (desk->has_news) { wake(desk->group); }
 }
 

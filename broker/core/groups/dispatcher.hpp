@@ -15,6 +15,7 @@
 
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/groups/claim_plan.hpp"
+#include "broker/core/groups/group_timers.hpp"
 #include "broker/core/groups/want_queue.hpp"
 #include "broker/core/reading/reads.hpp"
 #include "broker/core/state/entries/log_time.hpp"
@@ -46,6 +47,8 @@ class Dispatcher : public Task {
   /// Nobody would get the events for the wants that this node has forwarded.
   void peer_down(raft::NodeId peer);
   void stop(const std::string& why) override;
+  /// How often a tick has examined a group.
+  [[nodiscard]] std::uint64_t checks() const { return checks_; }
 
  private:
   /// A group at which somebody waits, that has a round, or that had one and still has ranges to hand out again.
@@ -72,6 +75,12 @@ class Dispatcher : public Task {
   using RoundPtr = std::shared_ptr<Round>;
 
   [[nodiscard]] std::uint64_t now_ms() const;
+  /// Whether another node must serve the wants.
+  [[nodiscard]] bool is_for_leader() const;
+  /// Sets when wake_due() examines the desk. Call this when its round has ended, or wants have left it.
+  void set_wake(const Desk& desk);
+  /// Sets when tick() examines the desk for this want.
+  void set_timeout(const WaitingWant& want);
 
   // --- a round, step by step
   void wake(std::string_view group);
@@ -104,6 +113,10 @@ class Dispatcher : public Task {
   Hooks hooks_;
   std::map<std::string, DeskPtr, std::less<>> desks_;
   std::uint64_t last_want_ = 0;
+  GroupTimers wakes_;            ///< of desks, in ms of log time
+  GroupTimers timeouts_;         ///< of desks, in µs of the steady clock
+  bool was_for_leader_ = false;  ///< at the last wake_due()
+  std::uint64_t checks_ = 0;
 };
 
 }  // namespace weir::broker

@@ -100,7 +100,7 @@ std::vector<std::string> find_topic_names(const StateView& state, std::span<cons
   names.reserve(ids.size());
   for (const TopicUuid id : ids) {
     const auto topic = state.topics().find_live(id);
-    names.push_back(topic ? state.topics()[*topic].name : std::string());
+    names.emplace_back(topic ? state.topics()[*topic].name : std::string_view());
   }
   return names;
 }

@@ -149,6 +149,16 @@ bool Pattern::covers(const Pattern& other) const {
   return levels_.size() == other.levels_.size();
 }
 
+bool Pattern::overlaps(const Pattern& other) const {
+  if (other.is_topic_) { return matches(other.text_); }
+  for (std::size_t i = 0; i < std::min(levels_.size(), other.levels_.size()); ++i) {
+    const std::string& theirs = other.levels_[i];
+    if (is_rest(levels_[i]) || is_rest(theirs)) { return true; }
+    if (!is_any(levels_[i]) && !is_any(theirs) && theirs != levels_[i]) { return false; }
+  }
+  return levels_.size() == other.levels_.size();
+}
+
 bool Pattern::matches(std::string_view topic) const {
   if (!is_partition_) { topic = values::whole_topic(topic); }
   if (is_topic_) { return topic == text_; }

@@ -35,6 +35,8 @@ class Pattern {
   [[nodiscard]] bool matches(std::string_view topic) const;
   /// Every topic that matches `other` matches this too.
   [[nodiscard]] bool covers(const Pattern& other) const;
+  /// Some topic matches both.
+  [[nodiscard]] bool overlaps(const Pattern& other) const;
   /// It has no wildcard, so it names one topic.
   [[nodiscard]] bool is_topic() const { return is_topic_; }
   [[nodiscard]] bool is_partition() const { return is_partition_; }

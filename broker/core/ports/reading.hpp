@@ -101,8 +101,8 @@ enum class StartError : std::uint8_t {
 };
 
 /// Why events are gone. `unknown`: the topic was deleted once and came back, and either that or retention took them.
-/// `compaction`: the tombstone of a deleted key is gone.
-enum class LossCause : std::uint8_t { retention = 1, deleted = 2, unknown = 3, compaction = 4 };
+/// `compaction`: the tombstone of a deleted key is gone. `expired`: a topic was removed for being idle.
+enum class LossCause : std::uint8_t { retention = 1, deleted = 2, unknown = 3, compaction = 4, expired = 5 };
 
 /// What one topic has lost.
 struct TopicLoss {
@@ -110,6 +110,21 @@ struct TopicLoss {
   LossCause cause = LossCause::retention;
   Offset first_offset = {};  ///< of what is left
   Position to = {};          ///< of the last event that is gone
+  /// Only a pattern remembers the loss, and `topic` is that pattern. The reader may have missed nothing.
+  bool is_forgotten = false;
+};
+
+/// Whether the single topic of a read has ended. All is 0 for a pattern, and for a name that is unused or forgotten.
+struct TopicLifecycle {
+  bool is_known = false;  ///< it exists, or was removed and keeps its offsets
+  bool is_live = false;
+  LossCause removal = LossCause::deleted;  ///< or `expired`: the cause of the one at `removed_at`
+  raft::Index created_at = {};             ///< if this changes, the name was forgotten and has begun again at offset 0
+  Position created_after = {};
+  raft::Index removed_at = {};  ///< the entry that last removed it; 0 = none
+  Position closed_at = {};      ///< of the event that has closed it; 0 = it is open
+
+  [[nodiscard]] bool is_closed() const { return closed_at != Position{}; }
 };
 
 /// What is known when a read starts.
@@ -124,6 +139,9 @@ struct ReadStart {
   /// Of a single topic. If a read is of several, the two offsets are those of the first.
   std::uint32_t partitions = 1;
   bool dates_losses = false;  ///< StateView::dates_losses
+  TopicLifecycle lifecycle = {};
+  /// The offset to start from lies beyond the topic's end, and may be one of a forgotten topic of the same name.
+  bool may_be_stale_offset = false;
 };
 
 /// Where a batch may end at its limits.
@@ -174,6 +192,12 @@ struct ReadBatch {
   Position complete_at = {};
   raft::Index last_loss = {};  ///< Topics::last_loss
   bool dates_losses = false;   ///< StateView::dates_losses
+  TopicLifecycle lifecycle = {};
+  raft::Index read_at = {};  ///< the applied index at the time, for the wait that follows
+  /// Topics are expiring, so a cursor before this position may soon get a needless gap.
+  Position stale_before = {};
+  /// Backward, of a single topic: its events up to here have expired.
+  Position expired_to = {};
 };
 
 enum class ReadError : std::uint8_t {
@@ -212,6 +236,8 @@ struct TopicInfo {
   std::uint64_t bytes = 0;                     ///< of the bodies that are retained, in all partitions
   std::vector<PartitionInfo> partitions = {};  ///< empty if it has only one
   TopicUuid uuid = {};
+  bool is_closed = false;
+  std::uint64_t delayed = 0;  ///< events that wait
   // --- not in a list of topics
   wire::TopicSettings in_force = {};                 ///< with the defaults of patterns
   std::vector<wire::NamedBytes> kafka_configs = {};  ///< as they were given

@@ -13,6 +13,8 @@ struct RetentionLimits {
   std::uint64_t age_ms = 0;  ///< by log time
   std::uint64_t bytes = 0;   ///< of bodies
   std::uint64_t count = 0;   ///< events
+  /// How long an expired topic keeps its row.
+  std::uint64_t remember_ms = std::uint64_t{60} * 60 * 1000;
   [[nodiscard]] bool none() const { return age_ms == 0 && bytes == 0 && count == 0; }
 };
 

@@ -28,6 +28,7 @@ struct StandbyPage {
   struct Waiting {
     DelayKey key;
     wire::PublishView envelope;  ///< an entry with that one event
+    Position position = {};      ///< of the envelope
   };
 
   /// The changes since the reader's cursor are unknown here, or it had none. All waiting events are listed anew.

@@ -194,6 +194,14 @@ struct ScheduleCounters {
   std::uint64_t overdue_ms = 0;  ///< of the first one
 };
 
+struct TableCounters {
+  std::uint64_t topics = 0;
+  std::uint64_t removed_topics = 0;  ///< that still have a row
+  std::uint64_t forgotten_topics = 0;
+  std::uint64_t timed_keys = 0;
+  std::uint64_t groups = 0;
+};
+
 struct Counters {
   ScheduleCounters schedule;
   std::uint64_t elections_started = 0;
@@ -213,8 +221,8 @@ struct Counters {
   PackCounters packs;
   std::uint64_t old_reads_waited = 0;  ///< reads that had to wait because publishers were busy
   std::uint64_t forwarded = 0;
-  std::uint64_t topics = 0;
-  std::uint64_t groups = 0;
+  TableCounters tables;
+  std::uint64_t group_checks = 0;  ///< Dispatcher::checks
   std::uint64_t pending_requests = 0;
   std::uint64_t pending_bytes = 0;
   std::uint64_t waiters = 0;

@@ -25,7 +25,8 @@ bool GapSearch::go_on(const ReadState& reader, std::size_t looks) {
   const Topics& topics = state_.topics();
   const bool is_same = last_loss_ == topics.last_loss();
   if (reader.after >= topics.some_removed_to() || (is_same && is_nothing_removed_)) { return true; }
-  if (!search_ || !is_same) {
+  if (!search_ || !is_same || forgotten_ != topics.forgotten().count()) {
+    forgotten_ = topics.forgotten().count();
     search_.emplace(state_, selector_, reader);
     last_loss_ = topics.last_loss();
     ++searches_;
@@ -35,16 +36,22 @@ bool GapSearch::go_on(const ReadState& reader, std::size_t looks) {
   const auto highest = search_->go_on(left);
   if (!highest) { return false; }
   is_nothing_removed_ = *highest == Position{};
-  if (!is_nothing_removed_) { gap_ = range_of(reader, search_->topic(), *highest); }
+  if (!is_nothing_removed_) { gap_ = range_of(reader, *search_, *highest); }
   search_.reset();
   return true;
 }
 
-RemovedRange GapSearch::range_of(const ReadState& reader, TopicId topic, Position to) const {
+RemovedRange GapSearch::range_of(const ReadState& reader, const LossSearch& search, Position to) const {
   const Topics& topics = state_.topics();
   Position after = reader.needs_after();
+  if (search.is_forgotten()) {
+    return {.from = after.next(),
+            .to = to,
+            .last = {.topic = search.pattern(), .cause = LossCause::expired, .to = to, .is_forgotten = true}};
+  }
+  const TopicId topic = search.topic();
   // One topic continues where it has left off. With several, a new loss may lie among the known ones.
-  if (reader.known_losses.to < to && is_only_floor(topics, selector_, topic, after)) {
+  if (reader.known_losses.to < to && search.pattern().empty() && is_only_floor(topics, selector_, topic, after)) {
     after = std::max(after, reader.known_losses.to);
   }
   RemovedRange range{.from = after.next(), .to = to, .last = topics.loss(topic, after)};

@@ -20,12 +20,13 @@ class GapSearch {
   [[nodiscard]] const std::optional<RemovedRange>& gap() const { return gap_; }
 
  private:
-  [[nodiscard]] RemovedRange range_of(const ReadState& reader, TopicId topic, Position to) const;
+  [[nodiscard]] RemovedRange range_of(const ReadState& reader, const LossSearch& search, Position to) const;
 
   const StateView& state_;
   const Selector& selector_;
   std::optional<LossSearch> search_;
-  raft::Index last_loss_;  ///< that of the state when the search began
+  raft::Index last_loss_;        ///< that of the state when the search began
+  std::uint64_t forgotten_ = 0;  ///< likewise ForgottenTopics::count
   int searches_ = 0;
   bool is_nothing_removed_ = false;  ///< valid for last_loss_
   std::optional<RemovedRange> gap_;

@@ -25,7 +25,10 @@ TopicPage Listings::topics(const TopicQuery& query) const {
     }
     const Topic& topic = state_.topics()[place->second];
     looks -= std::min<std::size_t>(looks, topic.partitions);
-    if (!topic.removed) { page.topics.push_back(state_.topics().info(place->second)); }
+    if (!topic.removed) {
+      page.topics.push_back(state_.topics().info(place->second));
+      page.topics.back().delayed = state_.schedule().count_of(place->second);
+    }
   }
   return page;
 }
@@ -35,6 +38,8 @@ std::optional<TopicInfo> Listings::topic(std::string_view name) const {
   if (!known) { return std::nullopt; }
   TopicInfo info = state_.topics().info(*known);
   info.in_force = state_.topics()[*known].settings;
+  if (info.in_force.expire_ms) { info.in_force.expire_ms = state_.topics()[*known].expire_ms(); }
+  info.delayed = state_.schedule().count_of(*known);
   info.kafka_configs = state_.kafka().notes.configs(name);
   return info;
 }

@@ -137,7 +137,7 @@ void LogOutlines::outline_events(const DecodedEntry& entry, EntryOutline& outlin
                        .id = std::string(events->id(i)),
                        .offset = std::nullopt,
                        .duplicate = is_indexed && (!row || std::ranges::binary_search(row->skipped, i))};
-    const auto topic = row && !event.duplicate ? state_.topics().find(event.topic) : std::nullopt;
+    const auto topic = row && !event.duplicate ? state_.topics().find_as_of(entry.index, event.topic) : std::nullopt;
     if (topic) {
       event.offset = row->part_of(*topic)->first_offset + given[events->topics()[events->topic_number(i)]]++;
     }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/core/reading/log_reader.hpp"
+#include "broker/core/reading/read_page.hpp"
 #include "broker/core/state/query/loss_search.hpp"
 #include "broker/core/state/query/topic_search.hpp"
 #include "values/partition_name.hpp"
@@ -158,6 +159,7 @@ ReadStart LogReader::started(const Starting& starting) const {
   ReadStart start;
   start.last_position = state_.last_position();
   start.dates_losses = state_.dates_losses();
+  start.lifecycle = lifecycle_of(state_.topics(), starting.selector);
   std::optional<TopicId> topic;
   if (const auto name = starting.selector.single_topic()) {
     topic = state_.topics().find(*name);
@@ -200,6 +202,10 @@ ReadStart LogReader::started(const Starting& starting) const {
   if (lost_to != Position{} && (offset == nullptr || offset->offset >= start.first_offset)) {
     start.state.known_losses = {.to = lost_to, .as_of = starting.last_loss};
   }
+  // What was lost before the topic was created belongs to forgotten ones.
+  const bool follows_forgotten =
+      lost_to != Position{} && (!start.lifecycle.is_known || lost_to <= start.lifecycle.created_after);
+  start.may_be_stale_offset = follows_forgotten && offset != nullptr && offset->offset > start.next_offset;
   return start;
 }
 

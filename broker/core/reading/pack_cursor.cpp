@@ -22,9 +22,10 @@ constexpr std::size_t kListedTopicsMax = 256;
 [[nodiscard]] Position packed_after(const LocalState& state, TopicId id) {
   const Shelf& shelf = *state.shelf();
   const Topic& topic = state.topics()[id];
-  if (topic.first_offset == state.events().next_offset(id)) { return shelf.last_position; }
+  if (topic.first_offset >= state.events().next_offset(id)) { return shelf.last_position; }
   // A floor from before there were packs may lie within an entry, whose other events are then before removed_to.
-  const std::size_t pack = shelf.first_after(topic.removed_to == Position{} ? Position{} : topic.removed_to.prev());
+  const std::size_t pack =
+      shelf.first_after(topic.removed_to == Position{} ? topic.created_after : topic.removed_to.prev());
   return pack < shelf.packs.size() ? shelf.packs[pack].row.after : shelf.last_position;
 }
 
@@ -83,7 +84,10 @@ bool PackCursor::take(Held& held, std::size_t& looks) {
   std::vector<ReadEvent>& events = held.packed.events;
   page_.expect(events.size() - held.taken);
   std::string topic;  // a copy, as its entry goes with an event that the page drops
-  Offset floor;
+  TopicRule floor;
+  const auto is_gone = [&floor](const ReadEvent& event) {
+    return event.offset < floor.first_offset || event.position <= floor.created_after;
+  };
   for (; held.taken < events.size() && !page_.is_full(); ++held.taken) {
     ReadEvent& event = events[held.taken];
     if (!is_ahead(page_.direction(), page_.place(), event.position)) { continue; }
@@ -95,12 +99,12 @@ bool PackCursor::take(Held& held, std::size_t& looks) {
       --looks;
       topic = name;
       const auto known = topics.find(name);
-      floor = known ? topics[*known].first_offset : Offset{};
+      floor = known ? topics[*known].rule() : TopicRule{.created_after = Position{kNumberLimit}};
       // Its older events are gone too.
-      if (topics_ && event.offset < floor) { std::erase(*topics_, *known); }
+      if (topics_ && known && is_gone(event)) { std::erase(*topics_, *known); }
     }
     page_.move_to(place_past(page_.direction(), event.position));
-    if (!may_be_gone || event.offset >= floor) { page_.add(std::move(event)); }
+    if (!may_be_gone || !is_gone(event)) { page_.add(std::move(event)); }
   }
   if (held.taken == events.size()) { page_.skip_to(held.packed.passed); }
   return true;
@@ -130,7 +134,7 @@ PackQuery PackCursor::query_from(Position place) const {
   PackQuery query{
       .selector = page_.selector(), .from = place, .limits = page_.limits(), .direction = page_.direction()};
   if (topics_) {
-    for (const TopicId id : *topics_) { query.topics.push_back(state_.topics()[id].name); }
+    for (const TopicId id : *topics_) { query.topics.emplace_back(state_.topics()[id].name); }
   }
   return query;
 }

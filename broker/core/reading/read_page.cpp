@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "values/partition_name.hpp"
+
 namespace weir::broker {
 namespace {
 
@@ -12,7 +14,29 @@ namespace {
   return topic && topics[*topic].has_holes;
 }
 
+[[nodiscard]] Position expired_to(const Topics& topics, const Selector& selector) {
+  const auto name = selector.single_topic();
+  if (!name) { return {}; }
+  const Position forgotten = std::min(topics.forgotten().to(selector), topics.created_after(*name));
+  const auto found = topics.find(*name);
+  return found && topics[*found].expired ? std::max(forgotten, topics[*found].removed_to) : forgotten;
+}
+
 }  // namespace
+
+TopicLifecycle lifecycle_of(const Topics& topics, const Selector& selector) {
+  const auto name = selector.single_topic();
+  const auto found = name ? topics.find(values::whole_topic(*name)) : std::nullopt;
+  if (!found) { return {}; }
+  const Topic topic = topics[*found];
+  return {.is_known = true,
+          .is_live = !topic.removed,
+          .removal = topic.expired ? LossCause::expired : LossCause::deleted,
+          .created_at = topic.created_at,
+          .created_after = topic.created_after,
+          .removed_at = topic.claims_before > topic.created_at ? topic.claims_before : raft::Index{},
+          .closed_at = topic.closed ? topic.last_position : Position{}};
+}
 
 ReadPage::ReadPage(const LocalState& state, Selector selector, ReadState from, ReadLimits limits)
     : state_(state), selector_(std::move(selector)), limits_(limits) {
@@ -61,6 +85,9 @@ void ReadPage::know_losses_so_far() {
 
 ReadBatch ReadPage::finish() {
   batch_.applied = state_.last_position();
+  batch_.read_at = state_.applied_index();
+  batch_.lifecycle = lifecycle_of(state_.topics(), selector_);
+  if (!is_forward()) { batch_.expired_to = expired_to(state_.topics(), selector_); }
   batch_.last_loss = state_.topics().last_loss();
   batch_.dates_losses = state_.dates_losses();
   batch_.has_holes = names_topic_with_holes(state_.topics(), selector_);

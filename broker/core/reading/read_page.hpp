@@ -12,6 +12,8 @@
 
 namespace weir::broker {
 
+[[nodiscard]] TopicLifecycle lifecycle_of(const Topics& topics, const Selector& selector);
+
 class ReadPage {
  public:
   ReadPage(const LocalState& state, Selector selector, ReadState from, ReadLimits limits);

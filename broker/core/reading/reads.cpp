@@ -4,6 +4,8 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/core/reading/read_page.hpp"
+
 namespace weir::broker {
 namespace {
 
@@ -30,6 +32,13 @@ void Reads::read(const Selector& selector, ReadState from, ReadLimits limits, Lo
     done(std::unexpected(ReadError::damaged));
     return;
   }
+  if (all_woken_at_ != Position{}) {
+    // A batch never comes once the node is gone.
+    done = [this, done = std::move(done)](std::expected<ReadBatch, ReadError> batch) mutable {
+      if (batch) { batch->stale_before = all_woken_at_; }
+      done(std::move(batch));
+    };
+  }
   if (from.baseline.is_state && from.after < from.baseline.position) {
     keys_.read_state(selector, from, limits, std::move(done));
     return;
@@ -45,13 +54,20 @@ void Reads::find_id(wire::IdClaim id, LogReader::IdDone done) {
   reader_.find_id(std::move(id), std::move(done));
 }
 
-std::uint64_t Reads::wait(Selector selector, Position after, std::move_only_function<void()> wake) {
+std::uint64_t Reads::wait(Selector selector, Position after, std::move_only_function<void()> wake,
+                          std::optional<raft::Index> read_at) {
   // On a failed node nothing is applied any more. The caller is woken, and its next read reports the failure.
-  if (life_.has_failed() || reader_.has_events(selector, after)) {
+  if (life_.has_failed() || reader_.has_events(selector, after) ||
+      (read_at && has_missed_removal(selector, *read_at))) {
     wake();
     return 0;
   }
   return waiters_.add(std::move(selector), std::move(wake));
+}
+
+bool Reads::has_missed_removal(const Selector& selector, raft::Index read_at) const {
+  return read_at < state_.applied_index() &&
+         read_at < std::max(last_expiry_, lifecycle_of(state_.topics(), selector).removed_at);
 }
 
 void Reads::wait_applied(Position position, std::uint32_t timeout_ms, Reached done) {
@@ -120,10 +136,25 @@ void Reads::settle_barriers() {
 
 void Reads::applied(const Applied& applied) {
   advanced_.insert(advanced_.end(), applied.topics.begin(), applied.topics.end());
+  for (const TopicId topic : applied.removed) { note_removal(topic); }
+}
+
+void Reads::note_removal(TopicId topic) {
+  // The waiters are marked now, because the name may be forgotten by the end of this run of entries.
+  const Topic removed = state_.topics()[topic];
+  waiters_.advance_removed(removed.name);
+  has_removals_ = true;
+  if (!removed.expired) { return; }
+  last_expiry_ = state_.applied_index();
+  // Once the topic is forgotten, readers that stand before its last event get a gap, even if they never wanted it.
+  if (removed.last_position > all_woken_at_) {
+    all_woken_at_ = state_.last_position();
+    waiters_.advance_all();
+  }
 }
 
 void Reads::settled() {
-  if (!advanced_.empty()) { wake(); }
+  if (std::exchange(has_removals_, false) || !advanced_.empty()) { wake(); }
   while (!applied_waits_.empty() && applied_waits_.begin()->first <= state_.last_position()) {
     // A client that is answered may call again at once.
     auto wait = applied_waits_.extract(applied_waits_.begin());
@@ -149,6 +180,7 @@ void Reads::wake() {
 }
 
 void Reads::wake_all() {
+  last_expiry_ = state_.applied_index();
   waiters_.advance_all();
   turns_.begin([this](std::size_t /*looks*/) { return waiters_.wake(); });
 }

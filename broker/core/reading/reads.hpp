@@ -8,6 +8,7 @@
 #include <expected>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -48,7 +49,8 @@ class Reads : public Task {
   void find_id(wire::IdClaim id, LogReader::IdDone done);
   void is_spelt_with_plus(const wire::IdClaim& id, std::move_only_function<void(std::expected<bool, ReadError>)> done);
   /// Never returns 0 if the caller has to wait.
-  std::uint64_t wait(Selector selector, Position after, std::move_only_function<void()> wake);
+  std::uint64_t wait(Selector selector, Position after, std::move_only_function<void()> wake,
+                     std::optional<raft::Index> read_at = std::nullopt);
   void cancel(std::uint64_t waiter) { waiters_.cancel(waiter); }
   void wait_applied(Position position, std::uint32_t timeout_ms, Reached done);
   /// The question goes to Raft with the next ask().
@@ -81,6 +83,9 @@ class Reads : public Task {
   };
 
   void wake();
+  void note_removal(TopicId topic);
+  /// Whether a removal after this entry would have woken the reader, had it been waiting already.
+  [[nodiscard]] bool has_missed_removal(const Selector& selector, raft::Index read_at) const;
 
   const Members& members_;
   const LocalState& state_;
@@ -92,6 +97,9 @@ class Reads : public Task {
   Life& life_;
   Waiters waiters_;
   std::vector<TopicId> advanced_;  ///< topics with new events since waiters were last woken
+  bool has_removals_ = false;      ///< since then
+  raft::Index last_expiry_;        ///< or the last snapshot, which may hide one
+  Position all_woken_at_;          ///< the end of the log when an expiry last woke everybody
   std::multimap<Position, AppliedWait> applied_waits_;
   ReadBarriers barriers_;
 };

@@ -23,14 +23,19 @@ void TimeSeeks::step(const TimeSeek& seek, SeekDone done) {
   const Offset floor = floor_of(seek.partition);
   const Offset end = std::min(seek.end, state_.events().next_offset(*topic));
   const TimestampSpans unknown;
-  const auto known = spans_.find(seek.partition);
+  const auto known = spans_.find(*topic);
   const TimestampSpans& spans = known == spans_.end() ? unknown : known->second;
   // If a record reaches the largest bound, it has the largest timestamp. If none does, that bound falls.
   const std::int64_t time_ms = std::max<std::int64_t>(seek.time_ms.value_or(spans.largest(floor, end)), 0);
   const auto from = spans.first_reaching(floor, end, time_ms);
   if (!from) { return done(SeekStep{.is_last = true}); }
 
-  Probe probe{.partition = seek.partition, .from = *from, .end = end, .time_ms = time_ms, .done = std::move(done)};
+  Probe probe{.partition = seek.partition,
+              .topic = *topic,
+              .from = *from,
+              .end = end,
+              .time_ms = time_ms,
+              .done = std::move(done)};
   if (const auto in_log = log_.skim(*topic, *from, time_ms, turns_.looks())) {
     return skimmed(std::move(probe), *in_log);
   }
@@ -83,7 +88,7 @@ void TimeSeeks::search(Probe probe, const ReadBatch& batch) {
 }
 
 void TimeSeeks::learn(const Probe& probe, const Skim& skim) {
-  const auto [place, is_new] = spans_.try_emplace(probe.partition);
+  const auto [place, is_new] = spans_.try_emplace(probe.topic);
   TimestampSpans& spans = place->second;
   span_count_ -= is_new ? 0 : spans.count();
   spans.forget_before(floor_of(probe.partition));

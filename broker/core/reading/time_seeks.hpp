@@ -30,6 +30,7 @@ class TimeSeeks {
   /// Looks for a timestamp of at least `time_ms` in [from, end). No record before `from` has one.
   struct Probe {
     std::string partition;
+    TopicId topic;
     Offset from;
     Offset end;
     std::int64_t time_ms = 0;
@@ -46,8 +47,8 @@ class TimeSeeks {
   PackReads& packs_;
   LogReader& reader_;
   const Turns& turns_;
-  std::map<std::string, TimestampSpans> spans_;  ///< by partition
-  std::size_t span_count_ = 0;                   ///< of all partitions
+  std::map<TopicId, TimestampSpans> spans_;  ///< by partition
+  std::size_t span_count_ = 0;               ///< of all partitions
   Scope scope_;
 };
 

@@ -7,6 +7,15 @@
 #include "values/partition_name.hpp"
 
 namespace weir::broker {
+namespace {
+
+/// Nothing unless the selector names one partition, and not the first.
+[[nodiscard]] std::optional<std::string_view> topic_of_later_partition(const Selector& selector) {
+  const auto name = selector.single_topic();
+  return name && values::is_later_partition(*name) ? std::optional(values::whole_topic(*name)) : std::nullopt;
+}
+
+}  // namespace
 
 bool Selector::matches(std::string_view topic) const {
   return values::whole_topic(topic) != except &&
@@ -42,11 +51,13 @@ Selector selector_of(const std::vector<std::string>& patterns) {
 std::uint64_t Waiters::add(Selector selector, Wake wake) {
   const auto place = waiters_.emplace(++last_, Waiter{.selector = std::move(selector), .wake = std::move(wake)}).first;
   for (const Pattern& pattern : place->second.selector.patterns) { tree_.add(pattern, last_); }
+  if (const auto topic = topic_of_later_partition(place->second.selector)) { of_partitions_.emplace(*topic, last_); }
   return last_;
 }
 
 void Waiters::take_out(std::uint64_t number, const Waiter& waiter) {
   for (const Pattern& pattern : waiter.selector.patterns) { tree_.remove(pattern, number); }
+  if (const auto topic = topic_of_later_partition(waiter.selector)) { of_partitions_.erase({*topic, number}); }
 }
 
 void Waiters::cancel(std::uint64_t waiter) {
@@ -68,7 +79,17 @@ void Waiters::advance(std::span<const std::string_view> topics) {
   }
 }
 
+void Waiters::advance_removed(std::string_view topic) {
+  advance(std::span(&topic, 1));
+  for (auto place = of_partitions_.lower_bound({topic, 0}); place != of_partitions_.end() && place->first == topic;) {
+    const std::uint64_t number = (place++)->second;
+    due_.insert(number);
+    take_out(number, waiters_.at(number));
+  }
+}
+
 void Waiters::advance_all() {
+  of_partitions_.clear();
   tree_ = {};
   for (const auto& [number, waiter] : waiters_) { due_.insert(due_.end(), number); }
 }

@@ -8,6 +8,7 @@
 #include <set>
 #include <span>
 #include <string_view>
+#include <utility>
 
 #include "broker/core/ports/reading.hpp"
 #include "broker/core/state/tables/topics/pattern_tree.hpp"
@@ -24,6 +25,8 @@ class Waiters {
   /// Marks everybody who wants one of these topics, to be woken once and then forgotten. The cost grows with their
   /// number, not with the number of all who wait.
   void advance(std::span<const std::string_view> topics);
+  /// The same for a topic that was removed. That includes the readers of any one of its partitions.
+  void advance_removed(std::string_view topic);
   /// Marks everybody: either it would take too long to find the right ones, or the node stops.
   void advance_all();
   /// Wakes up to `count_max` of the marked ones, in order of arrival. True: nobody is left.
@@ -44,6 +47,8 @@ class Waiters {
   std::map<std::uint64_t, Waiter> waiters_;
   PatternTree tree_;             ///< of those that are not marked
   std::set<std::uint64_t> due_;  ///< those that are marked
+  /// Those in the tree that read one later partition, by its topic. The names point into their selectors.
+  std::set<std::pair<std::string_view, std::uint64_t>> of_partitions_;
   std::uint64_t last_ = 0;
 };
 

@@ -31,6 +31,7 @@ struct LevelOfRequest {
     return change.partitions == 0 ? Level::kafka : Level::topic_configs;
   }
   Level operator()(const wire::PublishView& events) const {
+    if (events.has_marks() && !events.has_takes()) { return Level::marks; }
     if (events.has_placed()) { return Level::standby; }
     if (events.has_producers() && events.event_count() > wire::kBatchEventsMax) { return Level::large_batches; }
     if (events.has_producers() || std::ranges::any_of(events.topics(), values::is_later_partition)) {

@@ -9,6 +9,7 @@ namespace weir::broker {
 void RetentionProposals::applied(const DecodedEntry& entry, const Applied& applied) {
   if (!replica_.leads()) { return; }
   for (const TopicId topic : applied.topics) { watch_.changed(topic); }
+  for (const TopicId topic : applied.removed) { watch_.changed(topic); }
   if (const auto* kafka = entry.kafka()) {
     for (const wire::KafkaChange& change : kafka->changes) {
       if (change.action != wire::KafkaAction::truncate) { continue; }

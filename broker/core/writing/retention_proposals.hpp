@@ -31,6 +31,7 @@ class RetentionProposals : public Task {
         watch_(self.config().retention, state) {}
 
   void reset() override {
+    watch_.clear();
     watch_.begin_anew();
     is_asking_packs_ = false;
     proposed_ = {};  // another leader may have removed it from the log

@@ -102,6 +102,7 @@ Writes::Writes(const Self& self, const LocalState& state, Replica& replica, cons
       follower_room_(replica, clock),
       growth_(self.config().packs, state, disk),
       cluster_backlog_(self, roster, replica, state, backlog, network, clock),
+      quota_gate_(state, self.config().looks_per_turn),
       own_repeats_(state, reader, packs),
       forwarder_(network, clock, self.id(), self.config().random.boot_nonce,
                  [this](WriteJob job) { submit(std::move(job)); }),
@@ -207,7 +208,7 @@ std::optional<wire::Refused> Writes::refuse(const WriteJob& job) const {
                    std::to_string(pending()) + " requests with " + std::to_string(pending_bytes_) +
                        " bytes are already waiting for the log; nothing was stored, try again a little later");
   }
-  if (brings_events(job.request) && memory_ == MemoryLeft::none) {
+  if (brings_events(job.request) && seen_.memory == MemoryLeft::none) {
     return refusal(wire::RefusalKind::overloaded,
                    "this node has reached its memory limit (limits.memory; /metrics says what takes it); nothing was "
                    "stored: ask another member, remove topics, or raise the limit");
@@ -305,6 +306,7 @@ void Writes::submit(WriteJob job) {
   } else if (replica_.leads()) {
     auto refused = refuse_unknown_topic(job);
     if (!refused) { refused = place_events(job); }
+    if (!refused) { refused = quota_gate_.admit(job); }
     if (refused) {
       job.answer(*std::move(refused));
       return;

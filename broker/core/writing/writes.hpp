@@ -32,6 +32,7 @@
 #include "broker/core/writing/full_disk_growth.hpp"
 #include "broker/core/writing/own_repeats.hpp"
 #include "broker/core/writing/pipelines.hpp"
+#include "broker/core/writing/quota_gate.hpp"
 
 namespace weir::broker {
 
@@ -54,7 +55,7 @@ class Writes : public Task {
   void receive(raft::NodeId from, wire::ForwardReply reply) { forwarder_.replied(from, std::move(reply)); }
   /// Finds a new place for a write that was certainly not appended: with the leader, or back with who handed it over.
   void give_back(WriteJob job);
-  void set_memory(MemoryLeft left) { memory_ = left; }
+  void set_memory(MemoryLeft left) { seen_.memory = left; }
 
   // --- the leader
   /// kNobody while no leader is known.
@@ -88,11 +89,13 @@ class Writes : public Task {
   bool saw_room(storage::DiskSpace space);
   [[nodiscard]] FollowerRoom& follower_room() { return follower_room_; }
   [[nodiscard]] ClusterBacklog& cluster_backlog() { return cluster_backlog_; }
+  [[nodiscard]] QuotaBook& quotas() { return quota_gate_.book(); }
   [[nodiscard]] std::uint64_t refused() const { return refused_; }
   [[nodiscard]] std::uint64_t forwarded() const { return forwarder_.forwarded(); }
 
  private:
   struct SeenRoom {
+    MemoryLeft memory = MemoryLeft::enough;
     storage::DiskSpace space = storage::DiskSpace::enough;
     std::uint64_t refused_bytes = 0;  ///< the smallest write that the disk had no room for; 0 once it has room
   };
@@ -133,12 +136,12 @@ class Writes : public Task {
   FollowerRoom follower_room_;
   FullDiskGrowth growth_;
   ClusterBacklog cluster_backlog_;
+  QuotaGate quota_gate_;
   OwnRepeats own_repeats_;
   Forwarder forwarder_;
   Coalescer coalescer_;
   Pipelines pipelines_;
   std::size_t pending_bytes_ = 0;  ///< of writes that were taken and are not answered
-  MemoryLeft memory_ = MemoryLeft::enough;
   SeenRoom seen_;
   std::uint64_t refused_ = 0;
   std::uint32_t partition_turn_ = 0;  ///< for requests whose events have neither keys nor ids

@@ -69,7 +69,7 @@ Response batch_response(const PublishRequest& publish, const wire::Published& pu
 /// Adds the line number to a refusal that names an event of a batch.
 Failure with_line(Failure failure, const PublishRequest& publish, const wire::Refused& refused) {
   if (publish.shape != Shape::batch || refused.event >= publish.lines.size()) { return failure; }
-  if (refused.kind != wire::RefusalKind::id_reuse && refused.kind != wire::RefusalKind::id_claimed) { return failure; }
+  if (!names_event(refused)) { return failure; }
   return in_line(publish.lines[refused.event], std::move(failure));
 }
 

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "broker/core/names/topic.hpp"
+#include "broker/http/api/batch_marker.hpp"
 #include "broker/http/api/event_input.hpp"
 #include "broker/http/api/group_request.hpp"
 #include "broker/http/api/json_body.hpp"
@@ -61,13 +62,14 @@ std::expected<EventInput, Failure> batch_event(std::string_view text, JsonState 
 }
 
 Taken add_event(BatchRequest& batch, wire::PublishBuilder& builder, std::expected<EventInput, Failure> event,
-                const HttpLimits& limits) {
+                BatchMarker& marker, const HttpLimits& limits) {
   if (event) {
     wire::EventView view = event->view();
     const std::string placed = event->partition ? values::partition_name(event->topic, *event->partition) : "";
     if (event->partition) { view.topic = placed; }
     batch.payload_bytes += view.body.size();
     if (batch.payload_bytes > limits.batch_bytes_max) { return std::unexpected(too_large(batch_too_large(limits))); }
+    if (event->due.empty()) { marker.mark(view); }
     builder.add(view);
     if (event->partition) { builder.place(); }
   } else if (batch.atomic == Atomic::yes) {
@@ -82,12 +84,14 @@ Taken add_event(BatchRequest& batch, wire::PublishBuilder& builder, std::expecte
 }
 
 Taken add_events(BatchRequest& batch, wire::PublishBuilder& builder, const std::vector<std::string_view>& elements,
-                 JsonState state, const EventInput& shared, const HttpLimits& limits) {
+                 JsonState state, EventInput shared, const HttpLimits& limits, BatchMarker marker = {}) {
+  const bool closes = shared.marks.is_last;
   for (const std::string_view element : elements) {
     if (batch.ids.size() == limits.batch_events_max) {
       return std::unexpected(too_large("a batch holds at most " + std::to_string(limits.batch_events_max) + " events"));
     }
-    Taken added = add_event(batch, builder, batch_event(element, state, batch.atomic, shared, limits), limits);
+    shared.marks.is_last = closes && element.data() == elements.back().data();
+    Taken added = add_event(batch, builder, batch_event(element, state, batch.atomic, shared, limits), marker, limits);
     if (!added || !builder.fits()) { return added; }
   }
   return {};
@@ -209,7 +213,7 @@ std::expected<BatchRequest, Failure> non_atomic_batch(std::string_view body, con
 
 std::expected<BatchRequest, Failure> atomic_batch(const Request& request, const Lineage& lineage,
                                                   const EventInput& shared, const ClaimTexts& next,
-                                                  const HttpLimits& limits) {
+                                                  const HttpLimits& limits, wire::Level level) {
   const auto members = members_of_body(request.body, limits.json_depth_max + kLevelsAbovePayload);
   if (!members) { return refuse(members.error()); }
   for (const JsonMember& member : *members) {
@@ -220,7 +224,7 @@ std::expected<BatchRequest, Failure> atomic_batch(const Request& request, const 
   }
   auto key = key_of(request, limits);
   if (!key) { return std::unexpected(std::move(key.error())); }
-  return batch_of(*members, *std::move(key), lineage, limits, shared, next);
+  return batch_of(*members, *std::move(key), lineage, limits, shared, next, level);
 }
 
 }  // namespace
@@ -231,17 +235,20 @@ bool BatchRequest::is_known_again() const {
 
 std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& members, std::string key,
                                               const Lineage& lineage, const HttpLimits& limits,
-                                              const EventInput& shared, const ClaimTexts& next) {
+                                              const EventInput& shared, const ClaimTexts& next, wire::Level level) {
   BatchRequest batch;
   batch.timeout_ms = limits.publish_timeout_ms;
   wire::PublishBuilder builder;
   std::vector<wire::GroupChange> commits;
   bool expects = false;
+  const bool is_marked = level >= wire::Level::marks;
   for (const JsonMember& member : members) {
     Taken taken;
     if (member.name == "publish") {
       if (json_kind(member.value) != JsonKind::array) { return refuse("'publish' must be an array of events"); }
-      taken = add_events(batch, builder, json_elements(member.value), JsonState::checked, shared, limits);
+      const auto elements = json_elements(member.value);
+      taken = add_events(batch, builder, elements, JsonState::checked, shared, limits,
+                         is_marked ? BatchMarker(elements) : BatchMarker());
     } else if (member.name == "expect") {
       taken = add_expectations(builder, member.value);
       expects = true;
@@ -255,6 +262,9 @@ std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& mem
   auto claim = next_of(commits, next, limits);
   if (!claim) { return std::unexpected(std::move(claim.error())); }
   batch.next = *std::move(claim);
+  if (batch.ids.empty() && shared.marks.any()) {
+    return refuse("last, ttl and replace go with events: 'publish' is empty");
+  }
   if (batch.ids.empty()) { return without_events(std::move(batch), std::move(commits), expects); }
   for (const auto& commit : commits) {
     builder.commit({.group = commit.group, .lease = commit.lease, .position = commit.to});
@@ -262,15 +272,18 @@ std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& mem
   builder.set_request_id(key);
   batch.key = std::move(key);
   auto bytes = builder.finish();
+  // The marks must not lower the limits of a batch.
+  if (!bytes && is_marked) { return batch_of(members, std::move(batch.key), lineage, limits, shared, next); }
   if (!bytes) { return std::unexpected(too_large(std::move(bytes.error().text))); }
   batch.bytes = std::move(*bytes);
   return batch;
 }
 
 std::expected<BatchRequest, Failure> parse_batch(const Request& request, const Lineage& lineage,
-                                                 const HttpLimits& limits) {
-  const auto query = Query::parse(request.query, {"timeout", "key", "source", "atomic", "delay", "deliver_at", "next",
-                                                  "next_lease", "claim_id", "max_bytes", "data"});
+                                                 const HttpLimits& limits, wire::Level level) {
+  const auto query =
+      Query::parse(request.query, {"timeout", "key", "source", "atomic", "delay", "deliver_at", "next", "next_lease",
+                                   "claim_id", "max_bytes", "data", "last", "ttl", "replace"});
   if (!query) { return refuse(query.error()); }
   const auto timeout = parse_timeout(query->get("timeout"), limits.publish_timeout_ms);
   if (!timeout) { return std::unexpected(timeout.error()); }
@@ -282,7 +295,7 @@ std::expected<BatchRequest, Failure> parse_batch(const Request& request, const L
   if (const auto none = *atomic == Atomic::no ? next_of({}, next, limits) : std::nullopt; !none) {
     return std::unexpected(none.error());
   }
-  auto batch = *atomic == Atomic::yes ? atomic_batch(request, lineage, *shared, next, limits)
+  auto batch = *atomic == Atomic::yes ? atomic_batch(request, lineage, *shared, next, limits, level)
                                       : non_atomic_batch(request.body, *shared, limits);
   if (batch) { batch->timeout_ms = *timeout; }
   return batch;

@@ -49,13 +49,14 @@ struct BatchRequest {
   }
 };
 
-/// `lineage`: for the cursors of commits.
+/// `lineage`: for the cursors of commits. `level`: the one in force, which decides whether events get the batch mark.
 [[nodiscard]] std::expected<BatchRequest, Failure> parse_batch(const Request& request, const Lineage& lineage,
-                                                               const HttpLimits& limits);
+                                                               const HttpLimits& limits, wire::Level level = {});
 /// Builds a batch from the members `publish`, `commit` and `expect` of a checked frame or body; ignores all others.
 /// `shared`: see event_from_json(). `next`: see next_of().
 [[nodiscard]] std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& members, std::string key,
                                                             const Lineage& lineage, const HttpLimits& limits,
-                                                            const EventInput& shared = {}, const ClaimTexts& next = {});
+                                                            const EventInput& shared = {}, const ClaimTexts& next = {},
+                                                            wire::Level level = {});
 
 }  // namespace weir::broker::http

@@ -109,7 +109,8 @@ bool is_core_attribute(std::string_view name) {
 
 bool is_set_by_broker(std::string_view attribute) {
   return attribute == "weirtopic" || attribute == "weirpartition" || attribute == "weiroffset" ||
-         attribute == "weircursor";
+         attribute == "weircursor" || attribute == "weirlast" || attribute == "weirttl" || attribute == "weirbatch" ||
+         attribute == "weirbatchindex" || attribute == "weirbatchsize";
 }
 
 std::expected<void, std::string> check_attribute(std::string_view name, std::string_view value) {

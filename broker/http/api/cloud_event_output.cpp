@@ -10,6 +10,7 @@
 #include "broker/service/read/cursor.hpp"
 #include "broker/service/write/json_check.hpp"
 #include "values/base64.hpp"
+#include "values/quantity.hpp"
 #include "values/utf8.hpp"
 
 namespace weir::broker::http {
@@ -67,6 +68,14 @@ void append_extensions(JsonObject& object, const wire::EventView& view) {
       append_attribute(object, view, name, header.value);
     }
   }
+}
+
+void append_mark_attributes(JsonObject& object, const ShownMarks& marks) {
+  if (marks.is_last) { object.raw("weirlast", "true"); }
+  if (marks.ttl_ms != 0) { object.text("weirttl", values::show_age(marks.ttl_ms)); }
+  if (marks.batch_id.empty()) { return; }
+  object.text("weirbatch", marks.batch_id);
+  object.number("weirbatchindex", marks.batch_index).number("weirbatchsize", marks.batch_size);
 }
 
 enum class DataMember : std::uint8_t { none, json, string, base64 };
@@ -136,6 +145,7 @@ void append_cloud_members(JsonObject& object, std::string& out, const ReadEvent&
   object.text("weirtopic", view.topic).text("weiroffset", std::to_string(event.offset.value));
   if (shown.partition != 0) { object.text("weirpartition", std::to_string(shown.partition)); }
   object.text("weircursor", format_cursor(epoch, event.position, context));
+  append_mark_attributes(object, shown.marks);
   append_payload(object, out, view);
 }
 

@@ -135,7 +135,7 @@ Checked take_headers(EventInput& event, const Request& request, const SenderOpti
   return {};
 }
 
-/// Takes the first of ?source= and ce-source, the first of ?key=, Weir-Key and ce-partitionkey, a delay, and the
+/// Takes the first of ?source= and ce-source, the first of ?key=, Weir-Key and ce-partitionkey, a delay, marks, and the
 /// headers.
 Checked take_shared(EventInput& event, const Request& request, const Query& query, const HttpLimits& limits,
                     const SenderOptions& senders) {
@@ -155,6 +155,7 @@ Checked take_shared(EventInput& event, const Request& request, const Query& quer
   auto due = parse_due(query.get("delay"), query.get("deliver_at"));
   if (!due) { return std::unexpected(std::move(due.error())); }
   event.due = *std::move(due);
+  if (auto taken = take_marks(event.marks, query); !taken) { return taken; }
   event.may_differ = senders.has(wire::SenderFlag::reuse_is_duplicate);
   return take_headers(event, request, senders);
 }
@@ -266,6 +267,7 @@ Checked take_member(EventInput& event, JsonPayload& payload, const JsonMember& m
     return is_valid ? Checked{} : std::unexpected("'tombstone' must be true or false");
   }
   if (member.name != "headers" && !is_text_member(member.name)) {
+    if (is_mark_member(member.name)) { return take_mark(event.marks, member); }
     return std::unexpected("'" + member.name +
                            "' is not a member of an event; put your own record under 'data': {\"data\":{…}}");
   }
@@ -309,8 +311,8 @@ Checked take_due(EventInput& event, std::span<const JsonMember> members) {
 
 /// True for members that readers' output has and that publishing sets anew.
 bool is_ignored(std::string_view name) {
-  static constexpr std::array<std::string_view, 6> kIgnored = {"partition", "offset", "position",
-                                                               "time",      "cursor", "control"};
+  static constexpr std::array<std::string_view, 7> kIgnored = {"partition", "offset",  "position", "time",
+                                                               "cursor",    "control", "batch"};
   return std::ranges::find(kIgnored, name) != kIgnored.end();
 }
 
@@ -348,6 +350,7 @@ wire::EventView EventInput::view() const {
                        .may_differ = may_differ};
   view.headers.reserve(headers.size());
   for (const auto& [name, value] : headers) { view.headers.push_back({name, value}); }
+  if (marks.any()) { marks.append_to(view.headers); }
   if (due.empty()) { return view; }
   return in_envelope(std::move(view), due);
 }
@@ -459,6 +462,7 @@ std::expected<JsonEvent, Failure> event_from_members(std::span<const JsonMember>
     return std::unexpected(std::move(complete.error()));
   }
   if (auto taken = take_record(result.event, *std::move(record)); !taken) { return refuse(std::move(taken.error())); }
+  if (auto checked = check_marks(result.event); !checked) { return refuse(std::move(checked.error())); }
   return result;
 }
 

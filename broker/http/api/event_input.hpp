@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/http/api/mark_input.hpp"
 #include "broker/http/api/problem.hpp"
 #include "broker/http/api/sender_options.hpp"
 #include "broker/http/message/query.hpp"
@@ -33,10 +34,15 @@ struct EventInput {
   std::string due;                              ///< parse_due(); empty = the event is not delayed
   bool may_differ = false;                      ///< as in wire::EventView
   std::optional<std::uint16_t> partition = {};  ///< that the client has chosen; only in an atomic batch
+  MarkInput marks = {};
 
   /// The view points into this object and into the request's bytes. Of a delayed event, it is the envelope.
   [[nodiscard]] wire::EventView view() const;
 };
+
+[[nodiscard]] inline std::expected<void, std::string> check_marks(const EventInput& event) {
+  return event.marks.any() ? check_marks(event.view()) : std::expected<void, std::string>();
+}
 
 /// Caches the last content type that was checked: events of one request nearly always share it.
 struct CheckedType {
@@ -55,7 +61,8 @@ struct CheckedType {
                                                                   const HttpLimits& limits,
                                                                   const SenderOptions& senders = {},
                                                                   std::string id = {});
-/// Reads what a request of several events says of each of them: source, key, headers and a delay, but no id.
+/// Reads what a request of several events says of each of them: source, key, headers, a delay and marks, but no id.
+/// The caller moves `last` to the final event.
 [[nodiscard]] std::expected<EventInput, std::string> shared_fields(const Request& request, const Query& query,
                                                                    const HttpLimits& limits,
                                                                    const SenderOptions& senders = {});

@@ -6,6 +6,7 @@
 #include "broker/runtime/time_text.hpp"
 #include "broker/service/read/cursor.hpp"
 #include "values/base64.hpp"
+#include "values/quantity.hpp"
 #include "values/utf8.hpp"
 
 namespace weir::broker::http {
@@ -21,6 +22,14 @@ void append_headers(JsonObject& object, std::string& out, const std::vector<wire
   JsonObject members(out);
   for (const wire::Header& header : headers) { members.text(header.name, header.value); }
   members.end();
+}
+
+void append_shown_marks(JsonObject& object, std::string& out, const ShownMarks& marks) {
+  if (marks.is_last) { object.raw("last", "true"); }
+  if (marks.ttl_ms != 0) { object.text("ttl", values::show_age(marks.ttl_ms)); }
+  if (marks.batch_id.empty()) { return; }
+  object.raw("batch", "");
+  JsonObject(out).text("id", marks.batch_id).number("index", marks.batch_index).number("size", marks.batch_size).end();
 }
 
 /// Writes everything that publishing needs to store an identical event. The type is omitted only where publishing would
@@ -56,6 +65,7 @@ void append_content(JsonObject& object, std::string& out, const ShownEvent& show
   append_headers(object, out, view.headers);
   if (shown.lacks_headers) { object.raw("raw_headers", raw_headers_json(stored_headers)); }
   if (wire::is_tombstone(view.content_type, view.body)) { object.raw("tombstone", "true"); }
+  append_shown_marks(object, out, shown.marks);
   append_data(object, out, view, form);
 }
 
@@ -88,6 +98,14 @@ void append_delayed_json(std::string& out, const wire::EventView& event, std::ui
   JsonObject object(out);
   object.text("topic", event.topic).text_or_null("id", event.id).text("deliver_at", format_time(due_ms));
   append_content(object, out, shown_event(event), event.headers, DataForm::base64);
+  object.end();
+}
+
+void append_waiting_json(std::string& out, const wire::EventView& event, std::uint64_t due_ms, DataForm form) {
+  JsonObject object(out);
+  append_topic(object, event.topic);
+  object.text_or_null("id", event.id).text("due", format_time(due_ms));
+  append_content(object, out, shown_event(event), event.headers, form);
   object.end();
 }
 

@@ -29,6 +29,8 @@ void append_event_members(JsonObject& object, std::string& out, const ReadEvent&
 void append_event_json(std::string& out, const ReadEvent& event, const EventShape& shape);
 /// Appends a waiting event as a publish would schedule it, with its payload in base64.
 void append_delayed_json(std::string& out, const wire::EventView& event, std::uint64_t due_ms);
+/// Appends a waiting event as a reader will get it, with `due` instead of its place and time.
+void append_waiting_json(std::string& out, const wire::EventView& event, std::uint64_t due_ms, DataForm form);
 /// Appends only the payload and a line break (text/plain). JSON is put on one line.
 void append_payload_line(std::string& out, const ReadEvent& event, DataForm form);
 

@@ -24,6 +24,8 @@ CauseText cause_text(LossCause cause) {
       return {.name = "deleted", .phrase = "deleted with the topic"};
     case LossCause::compaction:
       return {.name = "compaction", .phrase = "tombstones of deleted keys, which compaction has removed"};
+    case LossCause::expired:
+      return {.name = "expired", .phrase = "removed when the topic expired"};
     case LossCause::unknown:
       break;
   }
@@ -64,8 +66,12 @@ std::string gap_detail(const Gap& gap) {
   if (!gap.positions) {
     return "offsets " + std::to_string(gap.from.value) + " to " + std::to_string(gap.to.value) + what;
   }
-  return "events between positions " + std::to_string(gap.positions->from.value) + " and " +
-         std::to_string(gap.positions->to.value) + " are gone: those" + what;
+  const std::string events = "events between positions " + std::to_string(gap.positions->from.value) + " and " +
+                             std::to_string(gap.positions->to.value);
+  if (gap.positions->last.is_forgotten) {
+    return events + " may be gone: topics of '" + gap.topic + "' have expired, and their names are forgotten";
+  }
+  return events + " are gone: those" + what;
 }
 
 std::string resume_cursor(const Gap& gap, std::string_view epoch) {
@@ -84,6 +90,13 @@ std::string gap_members(const Gap& gap, std::string_view epoch) {
   std::vector<Fact> facts = gap_facts(gap);
   facts.push_back({"detail", gap_detail(gap)});
   facts.push_back({"resume", resume_cursor(gap, epoch)});
+  return facts_json(facts);
+}
+
+std::string removed_members(std::string_view topic, LossCause cause) {
+  std::vector<Fact> facts;
+  add_topic_facts(facts, values::whole_topic(topic));
+  facts.push_back({"cause", std::string(cause_text(cause).name)});
   return facts_json(facts);
 }
 

@@ -17,6 +17,8 @@ namespace weir::broker::http {
 [[nodiscard]] Failure gap_failure(const Gap& gap, std::string_view epoch);
 /// The members of a stream's `gap` message, as JSON without braces.
 [[nodiscard]] std::string gap_members(const Gap& gap, std::string_view epoch);
+/// The same for its `removed` message. `topic` may name a partition.
+[[nodiscard]] std::string removed_members(std::string_view topic, LossCause cause);
 /// The `gap` of a claim, as a JSON object.
 [[nodiscard]] std::string claim_gap_json(const RemovedRange& range);
 

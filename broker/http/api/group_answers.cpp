@@ -42,7 +42,7 @@ std::string waiting_json(const GroupInfo& group, const std::vector<std::optional
       const bool is_text = values::is_utf8(event.key);
       object.text_or_null("key", is_text ? event.key : "");
       if (!is_text) { append_bytes(object, "key", event.key); }
-      object.text("time", format_time(first->time_ms));
+      object.text("time", format_time(first->time_ms)).text("first_cursor", format_cursor(epoch, first->position));
     }
     object.text("cursor", format_cursor(epoch, waiting.part.to)).number("events", waiting.events);
     object.number("deliveries", waiting.deliveries).text("reason", waiting.reason);
@@ -219,7 +219,8 @@ Response kafka_removal_response(const KafkaGroupInfo& group, const wire::Outcome
   return response;
 }
 
-Response group_response(const wire::GroupChange& asked, const wire::Outcome& outcome, std::string_view epoch) {
+Response group_response(const wire::GroupChange& asked, const wire::Outcome& outcome, std::string_view epoch,
+                        const std::optional<RemovedRange>& gap) {
   const bool commits = asked.action == wire::GroupAction::commit;
   if (const auto* refused = std::get_if<wire::Refused>(&outcome)) {
     // Whatever names a lease may be repeated.
@@ -234,6 +235,10 @@ Response group_response(const wire::GroupChange& asked, const wire::Outcome& out
   object.text("group", asked.group);
   if (changed->what == wire::GroupWhat::removed) { object.raw("removed", "true"); }
   if (commits) { object.text("committed", format_cursor(epoch, asked.to)); }
+  if (asked.resolves()) {
+    object.text("action", resolution_name(asked.action)).text("event", format_cursor(epoch, asked.to));
+  }
+  if (gap) { object.raw("gap", claim_gap_json(*gap)); }
   if (!commits && asked.lease != 0) { object.text("lease", format_lease(asked.lease)); }
   if (changed->what == wire::GroupWhat::renewed) { object.text("expires", format_time(changed->expires_ms)); }
   object.text("cursor", format_cursor(epoch, changed->committed)).number("generation", changed->generation).end();
@@ -273,8 +278,7 @@ std::string replayed_json(std::string_view group, const Replayed& replayed) {
 
 Failure batch_failure(const BatchRequest& batch, const wire::Refused& refused) {
   Failure failure = failure_of(refused, batch.is_known_again() ? Retry::safe : Retry::unsafe);
-  const bool of_an_event = refused.kind == wire::RefusalKind::id_reuse || refused.kind == wire::RefusalKind::id_claimed;
-  if (!of_an_event) { return failure; }
+  if (!names_event(refused)) { return failure; }
   if (refused.event >= batch.ids.size()) {
     failure.facts.clear();  // the whole batch differs, so there is no single offset to report
     return failure;

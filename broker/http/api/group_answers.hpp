@@ -26,9 +26,9 @@ namespace weir::broker::http {
 [[nodiscard]] std::string groups_json(const std::vector<GroupInfo>& groups,
                                       const std::vector<KafkaGroupInfo>& kafka_groups, std::string_view epoch);
 [[nodiscard]] Response kafka_removal_response(const KafkaGroupInfo& group, const wire::Outcome& outcome);
-/// Answers PUT, DELETE, commit, renew and nack: 201, 200, or the problem that matches the outcome.
+/// Answers a change of a group: 201, 200, or the problem that matches the outcome. `gap`: Resolution::gap.
 [[nodiscard]] Response group_response(const wire::GroupChange& asked, const wire::Outcome& outcome,
-                                      std::string_view epoch);
+                                      std::string_view epoch, const std::optional<RemovedRange>& gap = {});
 
 /// The lease with its events; `null` if there is none.
 [[nodiscard]] std::string claimed_json(const ClaimQuery& asked, const Claimed& leased, std::string_view epoch);

@@ -302,6 +302,30 @@ std::expected<GroupPut, Failure> parse_group_put(const Request& request, std::st
   return put;
 }
 
+std::string_view resolution_name(wire::GroupAction action) {
+  if (action == wire::GroupAction::retry) { return "retry"; }
+  return action == wire::GroupAction::skip ? "skip" : "dead-letter";
+}
+
+Change parse_group_waiting(const Request& request, std::string group, const Lineage& lineage) {
+  if (auto checked = check_group(group); !checked) { return refuse(std::move(checked.error())); }
+  auto texts = texts_of(request, {"cursor", "action", "timeout"});
+  if (!texts) { return std::unexpected(std::move(texts.error())); }
+  const std::string_view cursor_text = (*texts)["cursor"];
+  const std::string_view action_text = (*texts)["action"];
+  const auto cursor = parse_cursor(cursor_text);
+  if (!cursor) {
+    return refuse("cursor must be one from the group's oldest_waiting, not " + values::quoted(cursor_text));
+  }
+  if (auto holds = check_cursor(*cursor, lineage); !holds) { return std::unexpected(std::move(holds.error())); }
+  for (const auto action : {wire::GroupAction::retry, wire::GroupAction::dead_letter, wire::GroupAction::skip}) {
+    if (resolution_name(action) == action_text) {
+      return wire::GroupChange{.group = std::move(group), .action = action, .to = cursor->position};
+    }
+  }
+  return refuse("action must be retry, dead-letter or skip, not " + values::quoted(action_text));
+}
+
 Change parse_group_renew(const Request& request, std::string group) {
   if (auto checked = check_group(group); !checked) { return refuse(std::move(checked.error())); }
   auto texts = texts_of(request, {"lease", "for", "timeout"});

@@ -68,6 +68,12 @@ struct GroupCommit {
 [[nodiscard]] std::expected<GroupCommit, Failure> parse_group_commit(const Request& request, std::string group,
                                                                      const Lineage& lineage, const HttpLimits& limits);
 
+/// Parses {"cursor":…,"action":"skip"}, or a query with these parameters. plan_resolution() completes the change.
+[[nodiscard]] std::expected<wire::GroupChange, Failure> parse_group_waiting(const Request& request, std::string group,
+                                                                            const Lineage& lineage);
+/// The `action` of that request.
+[[nodiscard]] std::string_view resolution_name(wire::GroupAction action);
+
 /// Parses `?lease=L7&for=30s`, or a body with these members.
 [[nodiscard]] std::expected<wire::GroupChange, Failure> parse_group_renew(const Request& request, std::string group);
 /// Parses `?lease=L7&delay=5s&reason=…&count=false`, or a body with these members.

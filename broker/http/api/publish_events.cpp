@@ -56,6 +56,8 @@ class EventAdder {
   /// Payloads in lines or in an array, as other tools send them.
   Added add_payloads();
   Added add_cloud_batch();
+  /// Ends every request. With `last=1`, the final one of several events closes the topic.
+  Added finish();
 
  private:
   using Id = std::expected<std::string, Failure>;
@@ -69,11 +71,13 @@ class EventAdder {
   [[nodiscard]] Id id_instead_of_own(std::string_view sent) const;
   /// True if the id of a single event stands in the URL or in a header.
   [[nodiscard]] bool has_own_id() const;
+  Added add_alone(EventInput& event);
   /// Checks that the request does not give all of its events one id, and reads what it says of each of them.
   Added begin_several();
   /// Counts an event, valid or not, for the response.
   Added count(std::string id, std::uint32_t line);
   Added add(EventInput event, std::uint32_t line);
+  void release_held();
   /// The event in this line is invalid. That refuses an atomic request.
   Added reject(std::uint32_t line, Failure failure);
   /// Calls `add_one(line, number)` for each line that is not blank, until it fails or no more events fit.
@@ -97,6 +101,8 @@ class EventAdder {
   wire::PublishBuilder& builder_;
   std::size_t payload_bytes_ = 0;
   EventInput shared_;  ///< what holds for each of several events that says nothing else
+  bool closes_ = false;
+  std::optional<EventInput> held_;  ///< if `closes_`: the latest event, until it is known whether another follows
 };
 
 std::string_view EventAdder::json_in(const EventInput& event) const {
@@ -121,6 +127,14 @@ EventAdder::Id EventAdder::id_instead_of_own(std::string_view sent) const {
 
 bool EventAdder::has_own_id() const {
   return query_.get("id") || request_.field("weir-id") || request_.field("idempotency-key") || request_.field("ce-id");
+}
+
+Added EventAdder::add_alone(EventInput& event) {
+  event.topic = publish_.topic;
+  if (auto checked = check_marks(event); !checked) { return refuse_body(std::move(checked.error())); }
+  builder_.add(event.view());
+  publish_.ids.push_back(std::move(event.id));
+  return {};
 }
 
 Added EventAdder::add_single() {
@@ -152,10 +166,7 @@ Added EventAdder::add_single() {
   if (is_cloud_event) {
     if (auto noted = note_binary_data(*event, content_type); !noted) { return refuse_body(std::move(noted.error())); }
   }
-  event->topic = publish_.topic;
-  builder_.add(event->view());
-  publish_.ids.push_back(std::move(event->id));
-  return {};
+  return add_alone(*event);
 }
 
 Added EventAdder::add_cloud_event() {
@@ -170,10 +181,7 @@ Added EventAdder::add_cloud_event() {
   std::string other_id = std::exchange(fields->id, {});
   auto event = event_from_cloud(body, limits_, *std::move(fields), std::move(other_id));
   if (!event) { return std::unexpected(std::move(event.error())); }
-  event->topic = publish_.topic;
-  builder_.add(event->view());
-  publish_.ids.push_back(std::move(event->id));
-  return {};
+  return add_alone(*event);
 }
 
 Added EventAdder::begin_several() {
@@ -188,6 +196,7 @@ Added EventAdder::begin_several() {
   auto shared = shared_fields(request_, query_, limits_, senders_);
   if (!shared) { return refuse_body(std::move(shared.error())); }
   shared_ = *std::move(shared);
+  closes_ = std::exchange(shared_.marks.is_last, false);
   return {};
 }
 
@@ -207,15 +216,37 @@ Added EventAdder::count(std::string id, std::uint32_t line) {
 
 Added EventAdder::add(EventInput event, std::uint32_t line) {
   event.topic = publish_.topic;
+  if (auto checked = check_marks(event); !checked) { return reject(line, bad_request(std::move(checked.error()))); }
   const wire::EventView view = event.view();
   payload_bytes_ += view.body.size();
   if (payload_bytes_ > limits_.batch_bytes_max) { return std::unexpected(too_large(batch_too_large(limits_))); }
+  if (closes_) {
+    release_held();
+    return count(held_.emplace(std::move(event)).id, line);
+  }
   builder_.add(view);
   return count(std::move(event.id), line);
 }
 
+void EventAdder::release_held() {
+  if (held_) { builder_.add(held_->view()); }
+  held_.reset();
+}
+
+Added EventAdder::finish() {
+  if (closes_ && publish_.ids.empty()) { return refuse_body("last needs an event, and the body contains none"); }
+  if (!held_) { return {}; }
+  held_->marks.is_last = true;
+  if (auto checked = check_marks(*held_); !checked) {
+    return std::unexpected(in_line(publish_.lines.back(), bad_request(std::move(checked.error()))));
+  }
+  release_held();
+  return {};
+}
+
 Added EventAdder::reject(std::uint32_t line, Failure failure) {
   if (publish_.atomic == Atomic::yes) { return std::unexpected(in_line(line, std::move(failure))); }
+  release_held();
   publish_.invalid.push_back({.number = publish_.ids.size(), .failure = std::move(failure)});
   return count({}, line);
 }
@@ -368,15 +399,7 @@ bool is_one_event(const PublishBody& body) {
   return !find_json_fault(json, body.limits.json_depth_max) && json_kind(json) != JsonKind::array;
 }
 
-}  // namespace
-
-Failure in_line(std::uint32_t line, Failure failure) {
-  return std::move(failure).at("line " + std::to_string(line) + ": ").with("line", std::uint64_t{line});
-}
-
-std::expected<void, Failure> read_events(const PublishBody& body, PublishRequest& publish,
-                                         wire::PublishBuilder& builder) {
-  EventAdder adder(body, publish, builder);
+Added add_body(EventAdder& adder, const PublishBody& body) {
   const BodyKind kind = body_kind(body.request.field("content-type").value_or(""));
   const bool is_envelope = kind == BodyKind::ce_structured || kind == BodyKind::ce_batch;
   const bool asks_for_lines = body.senders.lines_are_data && !body.senders.lines_are_of_topic;
@@ -396,6 +419,19 @@ std::expected<void, Failure> read_events(const PublishBody& body, PublishRequest
   }
   const bool has_lines = body.senders.lines_are_data && !(body.senders.lines_are_of_topic && is_one_event(body));
   return has_lines ? adder.add_payloads() : adder.add_single();
+}
+
+}  // namespace
+
+Failure in_line(std::uint32_t line, Failure failure) {
+  return std::move(failure).at("line " + std::to_string(line) + ": ").with("line", std::uint64_t{line});
+}
+
+std::expected<void, Failure> read_events(const PublishBody& body, PublishRequest& publish,
+                                         wire::PublishBuilder& builder) {
+  EventAdder adder(body, publish, builder);
+  const Added added = add_body(adder, body);
+  return added ? adder.finish() : added;
 }
 
 }  // namespace weir::broker::http

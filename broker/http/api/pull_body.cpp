@@ -9,6 +9,7 @@
 #include "broker/http/text/json_text.hpp"
 #include "broker/runtime/time_text.hpp"
 #include "broker/service/read/cursor.hpp"
+#include "values/quantity.hpp"
 
 namespace weir::broker::http {
 
@@ -18,6 +19,14 @@ namespace {
 void add_if_printable(Response& response, std::string_view name, std::string_view value) {
   const auto printable = [](char c) { return c > 0x20 && c < 0x7f; };
   if (!value.empty() && std::ranges::all_of(value, printable)) { response.add_header(name, value); }
+}
+
+void add_shown_marks(Response& response, const ShownMarks& marks) {
+  if (marks.is_last) { response.add_header("Weir-Last", "true"); }
+  if (marks.ttl_ms != 0) { response.add_header("Weir-Ttl", values::show_age(marks.ttl_ms)); }
+  if (marks.batch_id.empty()) { return; }
+  response.add_header("Weir-Batch", std::string(marks.batch_id) + ' ' + std::to_string(marks.batch_index) + ' ' +
+                                        std::to_string(marks.batch_size));
 }
 
 }  // namespace
@@ -36,6 +45,7 @@ void PullBody::add_octets(const ReadEvent& event) {
   add_if_printable(exact_, "Weir-Created", shown.created);
   add_if_printable(exact_, "Weir-Id", view.id);
   add_if_printable(exact_, "Weir-Key", view.key);
+  add_shown_marks(exact_, shown.marks);
   for (const wire::Header& header : view.headers) {
     const bool is_attribute = header.name.starts_with("ce-");
     const std::string name = (is_attribute || header.name == "traceparent" ? "" : "Weir-H-") + std::string(header.name);

@@ -75,6 +75,7 @@ Taken take_mode(ReadQuery& plan, const Request& request, const Query& query, Tra
     plan.wait_ms = static_cast<std::uint32_t>(std::min<std::uint64_t>(*ms, kWaitMsMax));
     if (plan.mode == Mode::pull) { plan.mode = Mode::long_poll; }
   }
+  plan.implies_until_last = plan.format == Format::sse || plan.mode == Mode::long_poll;
   const bool has_lines = plan.format == Format::ndjson || plan.format == Format::text;
   const bool has_pages = query.get("limit") || query.get("max_bytes");
   // In HTTP/1.0, only a Content-Length lets the client tell a complete body from one that was cut off.
@@ -268,11 +269,13 @@ std::expected<From, std::string> parse_from(std::string_view given, std::uint64_
 }
 
 std::expected<Until, std::string> parse_until(std::string_view text, std::uint64_t now_ms) {
+  if (values::word(text) == "last") { return UntilLast{}; }
   if (const auto offset = parse_unsigned(text)) { return Offset{*offset}; }
   if (const auto cursor = parse_cursor(text)) { return UntilCursor{cursor->epoch, cursor->position}; }
   if (const auto moment = parse_moment(text, now_ms)) { return UntilTime{*moment}; }
-  return std::unexpected("until must be the last offset, cursor or time to read (2026-11-20T08:00:00Z or 1h), not " +
-                         values::quoted_time(text));
+  return std::unexpected(
+      "until must be the last offset, cursor or time to read (2026-11-20T08:00:00Z or 1h), or last, not " +
+      values::quoted_time(text));
 }
 
 std::expected<void, std::string> check_range(const From& from, const Until& until, const Selector& selector) {
@@ -280,7 +283,11 @@ std::expected<void, std::string> check_range(const From& from, const Until& unti
   if (by_offset && !selector.single_topic()) {
     return std::unexpected("offsets count within one topic; for several topics, use a cursor or a time");
   }
-  if (std::holds_alternative<FromState>(from) && !std::holds_alternative<std::monostate>(until)) {
+  const bool until_last = std::holds_alternative<UntilLast>(until);
+  if (until_last && !selector.single_topic()) {
+    return std::unexpected("until=last ends where one topic is closed; name one, without a wildcard");
+  }
+  if (std::holds_alternative<FromState>(from) && !until_last && !std::holds_alternative<std::monostate>(until)) {
     return std::unexpected("from=state is the state of now, so it cannot be combined with until");
   }
   return {};

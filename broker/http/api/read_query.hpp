@@ -55,7 +55,7 @@ inline constexpr std::uint32_t kWaitMsMax = 300'000;
 /// Parses `from=`. `now_ms` resolves durations such as `1h`. The error is the detail of a 400 response.
 [[nodiscard]] std::expected<From, std::string> parse_from(std::string_view text, std::uint64_t now_ms);
 [[nodiscard]] std::expected<Until, std::string> parse_until(std::string_view text, std::uint64_t now_ms);
-/// Checks that `from` and `until` suit the selector: offsets need a single topic.
+/// Checks that `from` and `until` suit the selector: offsets and `last` need a single topic.
 [[nodiscard]] std::expected<void, std::string> check_range(const From& from, const Until& until,
                                                            const Selector& selector);
 

@@ -8,6 +8,7 @@
 #include "broker/http/message/request.hpp"
 #include "broker/runtime/time_text.hpp"
 #include "values/base64.hpp"
+#include "values/event_marks.hpp"
 #include "values/partition_name.hpp"
 #include "values/stored_header.hpp"
 #include "values/time.hpp"
@@ -118,8 +119,12 @@ ShownEvent shown_event(wire::EventView stored) {
   auto kept = headers.begin();
   for (auto each = headers.begin(); each != headers.end(); ++each) {
     const values::StoredHeader header = header_meaning(*each);
-    const auto repeats = [&header](const wire::Header& later) { return header_meaning(later).name == header.name; };
-    if (header.kind == HeaderKind::created) {
+    const auto repeats = [&header](const wire::Header& later) {
+      return header_meaning(later).name == header.name && !values::is_mark(later.name);
+    };
+    if (values::is_mark(each->name)) {
+      shown.marks.add(*each);
+    } else if (header.kind == HeaderKind::created) {
       shown.created = created_text(each->value);
     } else if (header.kind == HeaderKind::empty_key) {
       shown.has_empty_key = shown.view.key.empty();
@@ -163,7 +168,7 @@ std::string raw_headers_json(const std::vector<wire::Header>& stored) {
   std::string json = "[";
   for (const wire::Header& each : stored) {
     const values::StoredHeader header = header_meaning(each);
-    if (!is_of_producer(header)) { continue; }
+    if (!is_of_producer(header) || values::is_mark(each.name)) { continue; }
     if (json.size() > 1) { json += ','; }
     JsonObject object(json);
     append_bytes(object, "name", header.name);

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/http/api/shown_marks.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/service/failure.hpp"
 #include "wire/event.hpp"
@@ -29,6 +30,7 @@ struct ShownEvent {
   std::string created = {};  ///< a time, or milliseconds if they are none; empty = no producer has set one
   bool has_empty_key = false;
   bool lacks_headers = false;  ///< some are left out
+  ShownMarks marks = {};
 };
 [[nodiscard]] ShownEvent shown_event(wire::EventView stored);
 

@@ -9,6 +9,7 @@
 #include "broker/http/text/json_text.hpp"
 #include "broker/service/access/rights.hpp"
 #include "values/quantity.hpp"
+#include "values/rate.hpp"
 #include "values/secret.hpp"
 #include "values/time.hpp"
 #include "values/typed.hpp"
@@ -53,6 +54,16 @@ Taken take_end(std::uint64_t& expires_ms, std::string_view value, std::uint64_t 
                       values::quoted_time(text));
 }
 
+Taken take_rate(wire::PublishRate& rate, const JsonMember& member) {
+  const std::string text =
+      json_kind(member.value) == JsonKind::string ? json_unquoted(member.value) : std::string(member.value);
+  const bool counts_events = member.name == "rate";
+  const auto per_s = counts_events ? values::parse_event_rate(text) : values::parse_byte_rate(text);
+  if (!per_s) { return refuse_token("'" + std::string(member.name) + "' must be " + per_s.error()); }
+  (counts_events ? rate.events_per_s : rate.bytes_per_s) = *per_s;
+  return {};
+}
+
 Taken take_digest(wire::TokenDigest& digest, std::string_view value) {
   constexpr std::string_view kDigits = "0123456789abcdef";
   const std::string text = json_kind(value) == JsonKind::string ? to_lower(json_unquoted(value)) : std::string{};
@@ -92,10 +103,13 @@ std::expected<wire::TokenChange, Failure> parse_token_put(const Request& request
     } else if (member.name == "in_url") {
       change.in_url = member.value == "true";
       if (!change.in_url && member.value != "false") { taken = refuse_token("'in_url' must be true or false"); }
+    } else if (member.name == "rate" || member.name == "byte_rate") {
+      taken = take_rate(change.rate, member);
     } else if (member.name == "digest") {
       taken = take_digest(change.digest, member.value);
     } else {
-      taken = refuse_token("the body has an unknown member; the known members are allow, expires, in_url and digest");
+      taken = refuse_token(
+          "the body has an unknown member; the known members are allow, expires, in_url, rate, byte_rate and digest");
     }
     if (!taken) { return std::unexpected(std::move(taken.error())); }
   }

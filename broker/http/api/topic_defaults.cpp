@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "broker/http/api/topic_quota.hpp"
 #include "broker/http/api/topic_settings.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/service/access/authorize.hpp"
@@ -30,11 +31,18 @@ std::expected<std::string, Failure> parse_topic_or_pattern(std::string_view name
 }
 
 std::string defaults_json(std::string_view pattern, const wire::TopicSettings& settings,
-                          const wire::SenderSettings& senders) {
+                          const wire::SenderSettings& senders, const wire::Quota& quota) {
+  std::string all = settings_json(settings, senders);
+  if (quota.is_set()) { add_last_member(all, "quota", quota_json(quota)); }
   std::string json;
   JsonObject object(json);
-  object.text("pattern", pattern).raw("settings", settings_json(settings, senders)).end();
+  object.text("pattern", pattern).raw("settings", all).end();
   return json;
+}
+
+wire::Quota quota_of(const Defaults& defaults, std::string_view pattern) {
+  const Defaults::Row* const row = defaults.find(pattern);
+  return row == nullptr ? wire::Quota{} : row->quota;
 }
 
 std::string all_defaults_json(const Defaults& defaults, const Caller& caller) {
@@ -42,7 +50,7 @@ std::string all_defaults_json(const Defaults& defaults, const Caller& caller) {
   for (const Defaults::Row& row : defaults.rows()) {
     if (!authorize_topic(caller, row.pattern.text())) { continue; }
     if (!rows.empty()) { rows += ','; }
-    rows += defaults_json(row.pattern.text(), row.settings, row.senders);
+    rows += defaults_json(row.pattern.text(), row.settings, row.senders, row.quota);
   }
   return R"({"defaults":[)" + rows + "]}";
 }

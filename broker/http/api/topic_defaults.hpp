@@ -15,7 +15,9 @@ namespace weir::broker::http {
 [[nodiscard]] std::expected<std::string, Failure> parse_topic_or_pattern(std::string_view name);
 
 [[nodiscard]] std::string defaults_json(std::string_view pattern, const wire::TopicSettings& settings,
-                                        const wire::SenderSettings& senders);
+                                        const wire::SenderSettings& senders, const wire::Quota& quota);
+/// Without limits if the pattern has none.
+[[nodiscard]] wire::Quota quota_of(const Defaults& defaults, std::string_view pattern);
 /// Those of the patterns that the caller has a right for.
 [[nodiscard]] std::string all_defaults_json(const Defaults& defaults, const Caller& caller);
 

@@ -8,6 +8,7 @@
 #include "broker/http/api/json_body.hpp"
 #include "broker/http/api/sender_options.hpp"
 #include "broker/http/api/topic_kafka_configs.hpp"
+#include "broker/http/api/topic_quota.hpp"
 #include "broker/http/message/query.hpp"
 #include "broker/http/message/request.hpp"
 #include "broker/http/text/json_text.hpp"
@@ -161,6 +162,14 @@ std::expected<void, Failure> parse_copied_ids(std::string_view value, ParsedSett
   return {};
 }
 
+std::expected<void, Failure> parse_expire(std::string_view value, ParsedSettings& parsed) {
+  const auto setting = parse_setting("expire", value, values::parse_age, "off, or ");
+  if (!setting) { return std::unexpected(setting.error()); }
+  parsed.unsets_expire = setting->kind == Kind::unset;
+  parsed.settings.expire_ms = parsed.unsets_expire ? std::nullopt : std::optional(setting->value);
+  return {};
+}
+
 std::expected<void, Failure> parse_partitions(std::string_view value, ParsedSettings& parsed) {
   if (json_kind(value) == JsonKind::null) { return {}; }
   const auto count = values::parse_count(text_of_setting(value), 1, values::kPartitionsMax);
@@ -217,6 +226,9 @@ std::string json_of(const wire::TopicSettings& settings, std::string_view dedup,
   object.raw("retention", retention);
   object.raw("dedup", setting_json(settings.dedup_ms, json_quoted(values::show_age(settings.dedup_ms.value)), dedup));
   if (settings.compact) { object.raw("compact", *settings.compact ? "true" : "false"); }
+  if (settings.expire_ms) {
+    object.text("expire", *settings.expire_ms == 0 ? "off" : values::show_age(*settings.expire_ms));
+  }
   if (settings.keeps_copied_ids) { object.text("copied_ids", *settings.keeps_copied_ids ? "keep" : "ignore"); }
   if (senders.lines == wire::LineForm::data) { object.text("lines", "data"); }
   if (!senders.id_from.empty()) { object.raw("id_from", texts_json(senders.id_from)); }
@@ -243,6 +255,13 @@ std::expected<void, Failure> parse_member(const JsonMember& member, ParsedSettin
     parsed.settings.dedup_ms = *dedup;
     return {};
   }
+  if (member.name == "quota") {
+    const auto quota = parse_quota(member.value);
+    if (!quota) { return std::unexpected(quota.error()); }
+    parsed.quota = *quota;
+    return {};
+  }
+  if (member.name == "expire") { return parse_expire(member.value, parsed); }
   if (member.name == "compact") { return parse_compact(member.value, parsed); }
   if (member.name == "copied_ids") { return parse_copied_ids(member.value, parsed); }
   if (member.name == kKafkaConfigsSetting) { return {}; }  // is merged with the stored ones: parse_kafka_configs()
@@ -252,9 +271,10 @@ std::expected<void, Failure> parse_member(const JsonMember& member, ParsedSettin
   }
   const auto* const flag = std::ranges::find(kFlagSpellings, member.name, &FlagSpelling::name);
   if (flag != kFlagSpellings.end()) { return parse_flag_setting(*flag, member.value, parsed.senders); }
-  return std::unexpected(bad_request("the body has an unknown member '" + member.name +
-                                     "'; the known members are retention, dedup, compact, partitions, lines, id_from, "
-                                     "keep, id_reuse, status, body, query, copied_ids and kafka_configs"));
+  return std::unexpected(
+      bad_request("the body has an unknown member '" + member.name +
+                  "'; the known members are retention, dedup, compact, partitions, lines, id_from, "
+                  "keep, id_reuse, status, body, query, copied_ids, kafka_configs, expire and quota"));
 }
 
 }  // namespace
@@ -278,7 +298,9 @@ wire::TopicChange change_of(const ParsedSettings& parsed, std::string topic, wir
           .senders = parsed.senders,
           .unsets_compact = parsed.unsets_compact && action == wire::TopicAction::change,
           .partitions = parsed.partitions,
-          .unsets_copied_ids = parsed.unsets_copied_ids};
+          .unsets_copied_ids = parsed.unsets_copied_ids,
+          .unsets_expire = parsed.unsets_expire,
+          .quota = parsed.quota};
 }
 
 std::string settings_json(const wire::TopicSettings& settings, const wire::SenderSettings& senders) {
@@ -293,7 +315,8 @@ std::string in_force_json(const wire::TopicSettings& settings, const RetentionLi
                   .count = as_setting(own.count),
                   .dedup_ms = settings.dedup_ms,
                   .compact = settings.compact == true ? settings.compact : std::nullopt,
-                  .keeps_copied_ids = settings.keeps_copied_ids == true ? settings.keeps_copied_ids : std::nullopt},
+                  .keeps_copied_ids = settings.keeps_copied_ids == true ? settings.keeps_copied_ids : std::nullopt,
+                  .expire_ms = settings.expire_ms.value_or(0) != 0 ? settings.expire_ms : std::nullopt},
                  R"("retained")", senders);
 }
 

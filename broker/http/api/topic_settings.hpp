@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,6 +21,8 @@ struct ParsedSettings {
   bool unsets_compact = false;
   std::uint16_t partitions = 0;  ///< 0 = as many as it has
   bool unsets_copied_ids = false;
+  bool unsets_expire = false;
+  std::optional<wire::Quota> quota = {};  ///< if the body names it
   friend bool operator==(const ParsedSettings&, const ParsedSettings&) = default;
 };
 

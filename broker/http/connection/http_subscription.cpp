@@ -15,11 +15,11 @@ bool lacks_partition(const std::expected<OpenedRead, Failure>& opened) {
 
 /// Nobody waits for a partition, as for a topic. But this node may be the last to learn of it.
 boost::asio::awaitable<std::expected<OpenedRead, Failure>> open_existing(std::shared_ptr<ClientSession> session,
-                                                                         ReadPlan plan) {
-  auto opened = co_await open_read(session, plan);
+                                                                         ReadPlan plan, HasLeft has_left) {
+  auto opened = co_await open_read(session, plan, has_left);
   if (!lacks_partition(opened)) { co_return opened; }
   plan.consistency = Consistency::linear;
-  opened = co_await open_read(session, plan);
+  opened = co_await open_read(session, plan, has_left);
   if (!lacks_partition(opened)) { co_return opened; }
   co_return std::unexpected(no_partition(*plan.single_topic()));
 }
@@ -27,10 +27,10 @@ boost::asio::awaitable<std::expected<OpenedRead, Failure>> open_existing(std::sh
 }  // namespace
 
 boost::asio::awaitable<std::expected<std::shared_ptr<HttpSubscription>, Failure>> HttpSubscription::open(
-    std::shared_ptr<ClientSession> session, ReadQuery query) {
+    std::shared_ptr<ClientSession> session, ReadQuery query, HasLeft has_left) {
   Rendering rendering = query;
   ReadPlan plan = std::move(query);
-  auto opened = co_await open_existing(std::move(session), std::move(plan));
+  auto opened = co_await open_existing(std::move(session), std::move(plan), std::move(has_left));
   if (!opened) { co_return std::unexpected(std::move(opened.error())); }
   // Without one sequence of offsets, a reader can only resume by cursor.
   const bool spans = opened->start.partitions > 1 && !opened->plan.selector->patterns.front().is_partition();
@@ -53,7 +53,7 @@ CursorContext HttpSubscription::event_context() const {
 
 std::string HttpSubscription::event_id() const {
   const auto position = delivery().position();
-  if (!position) { return {}; }
+  if (!position) { return delivery().finished() ? std::string(kNoMoreId) : std::string(); }
   const auto left = delivery().finished() ? std::optional<std::uint64_t>(0) : delivery().left();
   return format_cursor({epoch(), *position, delivery().context(), left});
 }

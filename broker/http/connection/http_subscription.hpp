@@ -18,7 +18,7 @@ class HttpSubscription : public Subscription {
  public:
   /// Fails as open_read() does, and if the read names a partition that does not exist.
   static boost::asio::awaitable<std::expected<std::shared_ptr<HttpSubscription>, Failure>> open(
-      std::shared_ptr<ClientSession> session, ReadQuery query);
+      std::shared_ptr<ClientSession> session, ReadQuery query, HasLeft has_left);
 
   HttpSubscription(OpenedRead opened, Rendering rendering) : Subscription(std::move(opened)), rendering_(rendering) {}
 

@@ -3,7 +3,7 @@ R"json({
 "responses": {
   "problem": {"description": "An error (RFC 9457).", "headers": {"Weir-Request-Id": {"$ref": "#/components/headers/Weir-Request-Id"}, "Weir-Node": {"$ref": "#/components/headers/Weir-Node"}, "Retry-After": {"$ref": "#/components/headers/Retry-After"}}, "content": {"application/problem+json": {"schema": {"$ref": "#/components/schemas/Problem"}}}},
   "unauthenticated": {"description": "The request has no valid token.", "headers": {"Weir-Request-Id": {"$ref": "#/components/headers/Weir-Request-Id"}, "Weir-Node": {"$ref": "#/components/headers/Weir-Node"}, "WWW-Authenticate": {"$ref": "#/components/headers/WWW-Authenticate"}}, "content": {"application/problem+json": {"schema": {"$ref": "#/components/schemas/Problem"}}}},
-  "quota": {"description": "With `Retry-After`: this client has more in flight than its quota, and nothing was stored. Without it: there are too many groups, leases, waiting events, scheduled events, tokens or the like.", "headers": {"Weir-Request-Id": {"$ref": "#/components/headers/Weir-Request-Id"}, "Weir-Node": {"$ref": "#/components/headers/Weir-Node"}, "Retry-After": {"$ref": "#/components/headers/Retry-After"}}, "content": {"application/problem+json": {"schema": {"$ref": "#/components/schemas/Problem"}}}},
+  "quota": {"description": "With `Retry-After`: this client has more in flight than its quota or exceeds its rate, and nothing was stored. Without it: a pattern's quota is used up, or there are too many groups, leases, waiting events, scheduled events, tokens or the like.", "headers": {"Weir-Request-Id": {"$ref": "#/components/headers/Weir-Request-Id"}, "Weir-Node": {"$ref": "#/components/headers/Weir-Node"}, "Retry-After": {"$ref": "#/components/headers/Retry-After"}}, "content": {"application/problem+json": {"schema": {"$ref": "#/components/schemas/Problem"}}}},
   "redirect": {"description": "With `Prefer: redirect`, on a follower: the leader's address.", "headers": {"Weir-Request-Id": {"$ref": "#/components/headers/Weir-Request-Id"}, "Weir-Node": {"$ref": "#/components/headers/Weir-Node"}, "Location": {"$ref": "#/components/headers/Location"}}}
 },
 "headers": {
@@ -17,6 +17,10 @@ R"json({
   "Weir-Cursor": {"description": "Where the next read continues: `from=after:CURSOR`.", "schema": {"type": "string"}},
   "Weir-Next": {"description": "The offset at which a read of a single topic continues, unless it spans partitions.", "schema": {"type": "string"}},
   "Weir-First": {"description": "The topic's first retained offset.", "schema": {"type": "string"}},
+  "Weir-Closed": {"description": "`true`: the topic is closed.", "schema": {"type": "string"}},
+  "Weir-Last": {"description": "With `application/octet-stream`: `true` if the event has closed its topic.", "schema": {"type": "string"}},
+  "Weir-Ttl": {"description": "With `application/octet-stream`: the event's `ttl`.", "schema": {"type": "string"}},
+  "Weir-Batch": {"description": "With `application/octet-stream`: the event's atomic batch, as `ID INDEX SIZE`.", "schema": {"type": "string"}},
   "Weir-Epoch": {"description": "The epoch of this log's cursors.", "schema": {"type": "string"}},
   "Preference-Applied": {"description": "`finished`: the stream will say when it is complete.", "schema": {"type": "string"}},
   "Weir-Applied": {"description": "The last position that this node has applied.", "schema": {"type": "string"}},
@@ -74,6 +78,9 @@ R"json({
   "expect": {"name": "expect", "in": "query", "description": "Store the event only if this is the topic's next offset.", "schema": {"type": "integer"}, "example": 0},
   "expected_partition": {"name": "partition", "in": "query", "description": "With `expect`: the partition whose next offset it is.", "schema": {"type": "integer", "minimum": 0, "default": 0}, "example": 0},
   "partition": {"name": "partition", "in": "query", "description": "Read only this partition of a single topic. An offset without it is one of partition 0.", "schema": {"type": "integer", "minimum": 0}, "example": 0},
+  "last": {"name": "last", "in": "query", "description": "The last event of the request closes its topic.", "schema": {"type": "boolean"}, "example": false},
+  "ttl": {"name": "ttl", "in": "query", "description": "Delete the key after this long, unless it gets another event. An event's own `ttl` overrides it.", "schema": {"type": "string"}, "example": "1h"},
+  "replace": {"name": "replace", "in": "query", "description": "A delayed event replaces the one that waits with its topic, source and key.", "schema": {"type": "boolean"}, "example": true},
   "delay": {"name": "delay", "in": "query", "description": "Deliver after this long, at most 366 days. An event's own `delay` or `deliver_at` overrides it.", "schema": {"type": "string"}, "example": "10m"},
   "deliver_at": {"name": "deliver_at", "in": "query", "description": "Instead of `delay`: deliver at this time, or at once if it is past.", "schema": {"type": "string", "format": "date-time"}, "example": "2025-01-01T09:00:00Z"},
   "ack": {"name": "ack", "in": "query", "description": "`none`: do not wait for the outcome.", "schema": {"enum": ["quorum", "none"]}, "example": "none"},
@@ -88,7 +95,7 @@ R"json({
   "id_reuse": {"name": "id_reuse", "in": "query", "description": "`duplicate`: an id that is stored with other content is a duplicate, and not 422.", "schema": {"enum": ["duplicate", "refuse"]}, "example": "duplicate"},
   "status": {"name": "status", "in": "query", "description": "`200`: respond with that in place of 201 and 202.", "schema": {"enum": ["200", "exact"]}, "example": "200"},
   "body": {"name": "body", "in": "query", "description": "`verbatim`: a form keeps its content type.", "schema": {"enum": ["verbatim", "guess"]}, "example": "verbatim"},
-  "until": {"name": "until", "in": "query", "description": "The last offset, cursor or time to return.", "schema": {"type": "string"}, "example": "0"},
+  "until": {"name": "until", "in": "query", "description": "The last offset, cursor or time to return, or `last`: the event that closes the topic.", "schema": {"type": "string"}, "example": "0"},
   "page_order": {"name": "order", "in": "query", "description": "`desc`: one page with the newest event first. An empty one is the beginning.", "schema": {"enum": ["asc", "desc"]}, "example": "asc"},
   "limit": {"name": "limit", "in": "query", "schema": {"type": "integer", "minimum": 1}, "example": 10},
   "max_bytes": {"name": "max_bytes", "in": "query", "schema": {"type": "integer"}, "example": 65536},
@@ -103,6 +110,12 @@ R"json({
   "all_members": {"name": "all", "in": "query", "description": "Ask the other members for their own figures.", "schema": {"type": "boolean"}, "example": true},
   "topics_limit": {"name": "limit", "in": "query", "schema": {"type": "integer", "minimum": 1, "maximum": 10000}, "example": 100},
   "standby_after": {"name": "after", "in": "query", "description": "`next_after` of the page before.", "schema": {"type": "string"}, "example": "e22qpnbaw.9.4"},
+  "pattern": {"name": "pattern", "in": "path", "required": true, "description": "A pattern that has a quota.", "schema": {"type": "string"}, "example": "tenants/*/**"},
+  "tenant": {"name": "tenant", "in": "query", "description": "Only this tenant's row.", "schema": {"type": "string"}, "example": "acme"},
+  "usage_from": {"name": "from", "in": "query", "description": "`next` of the page before.", "schema": {"type": "string"}, "example": "acme"},
+  "match": {"name": "match", "in": "query", "required": true, "description": "The pattern of the topics to remove.", "schema": {"type": "string"}, "example": "jobs/**"},
+  "match_after": {"name": "after", "in": "query", "description": "`next` of the step before.", "schema": {"type": "string"}, "example": "jobs/17"},
+  "delayed_after": {"name": "after", "in": "query", "description": "`next` of the page before.", "schema": {"type": "string"}, "example": "4"},
   "topics_after": {"name": "after", "in": "query", "description": "`next_after` of the page before.", "schema": {"type": "string"}, "example": "invoices"},
   "if_none_match": {"name": "If-None-Match", "in": "header", "description": "Never change what exists.", "schema": {"enum": ["*"]}, "example": "*"},
   "claim_topic": {"name": "topic", "in": "query", "description": "Creates the group with these topics and patterns if it does not exist.", "schema": {"type": "array", "items": {"type": "string"}}, "example": ["orders/**"]},
@@ -144,6 +157,7 @@ R"json({
     "event": {"type": "integer", "description": "The element of `publish` that was refused, from 0."},
     "offset": {"type": "integer", "description": "`id-reuse`: the event that has the id."},
     "next": {"type": ["integer", "null"], "description": "`expectation-failed`: the topic's next offset."},
+    "removed": {"type": "integer", "description": "How many topics a failed removal by pattern is known to have removed."},
     "share_bytes": {"type": "integer", "description": "`quota`: how much this client may have in flight."},
     "earliest": {"type": ["string", "null"], "description": "`epoch-changed`: the cursor before the first event."},
     "cursor": {"type": "string", "description": "`gap`: the cursor that continues behind it."},
@@ -156,12 +170,12 @@ R"json({
   "RawHeaders": {"type": ["array", "null"], "description": "All headers in their order, if `headers` cannot hold them.", "items": {"type": "object", "properties": {
     "name": {"type": "string"}, "name_base64": {"type": "string"}, "value": {"type": ["string", "null"]}, "value_base64": {"type": "string"}
   }}},
-  "GapCause": {"enum": ["retention", "deleted", "compaction", "unknown"]},
+  "GapCause": {"enum": ["retention", "deleted", "compaction", "expired", "unknown"]},
   "Missing": {"type": "object", "description": "Offsets of one topic, or positions.", "properties": {
     "topic": {"type": "string"}, "partition": {"$ref": "#/components/schemas/Partition"}, "from": {"type": "integer"}, "to": {"type": "integer"}, "from_position": {"type": "integer"}, "to_position": {"type": "integer"}
   }},
   "Control": {"type": "object", "description": "A line between the events of a stream.", "required": ["control"], "properties": {
-    "control": {"enum": ["caught-up", "gap", "goaway", "finished"]}, "cursor": {"type": ["string", "null"]},
+    "control": {"enum": ["caught-up", "gap", "goaway", "finished", "removed"]}, "cursor": {"type": ["string", "null"]},
     "to": {"type": ["string", "null"], "description": "`goaway`: the node on which to resume."},
     "missing": {"$ref": "#/components/schemas/Missing"}, "first": {"type": "integer"}, "topic": {"type": "string"}, "partition": {"$ref": "#/components/schemas/Partition"}, "cause": {"$ref": "#/components/schemas/GapCause"},
     "detail": {"type": "string"}, "resume": {"type": "string", "description": "`gap`: the cursor that continues behind it."}
@@ -173,16 +187,29 @@ R"json({
     "created": {"$ref": "#/components/schemas/Created"}, "key_base64": {"$ref": "#/components/schemas/KeyBytes"}, "raw_headers": {"$ref": "#/components/schemas/RawHeaders"},
     "content_type": {"type": ["string", "null"]}, "data": {}, "data_base64": {"type": "string"},
     "delay": {"type": "string", "description": "Deliver after this long, at most 366 days."}, "deliver_at": {"type": "string", "description": "Instead of `delay`: deliver at this time (RFC 3339)."},
+    "last": {"type": ["boolean", "null"], "description": "The event closes its topic."}, "ttl": {"type": ["string", "null"], "description": "Delete the key after this long, unless it gets another event."},
+    "replace": {"type": ["boolean", "null"], "description": "A delayed event replaces the one that waits with its topic, source and key."},
     "topic": {"type": "string", "description": "Ignored where the URL names the topic."},
     "to_partition": {"type": ["integer", "null"], "description": "Only in an atomic batch: store the event in this partition, whatever its key."},
-    "offset": {"description": "Ignored, like the next four: a read's output is valid input."}, "partition": {}, "position": {}, "cursor": {}, "time": {}
+    "offset": {"description": "Ignored, like the next five: a read's output is valid input."}, "partition": {}, "position": {}, "cursor": {}, "time": {}, "batch": {}
   }},
   "Event": {"type": "object", "required": ["topic", "offset", "position", "id", "time"], "properties": {
     "topic": {"type": "string"}, "partition": {"$ref": "#/components/schemas/Partition"}, "offset": {"type": "integer"}, "position": {"type": "integer"}, "cursor": {"type": "string"},
     "id": {"type": ["string", "null"]}, "time": {"type": "string", "format": "date-time"},
     "source": {"type": "string"}, "key": {"type": "string"}, "headers": {"type": "object", "additionalProperties": {"type": "string"}},
     "created": {"$ref": "#/components/schemas/Created"}, "key_base64": {"$ref": "#/components/schemas/KeyBytes"}, "raw_headers": {"$ref": "#/components/schemas/RawHeaders"},
+    "last": {"const": true}, "ttl": {"type": "string"}, "batch": {"$ref": "#/components/schemas/BatchMark"},
     "tombstone": {"const": true}, "content_type": {"type": "string"}, "data": {}, "data_base64": {"type": "string"}
+  }},
+  "BatchMark": {"type": "object", "description": "The event's place in its atomic batch.", "required": ["id", "index", "size"], "properties": {"id": {"type": "string"}, "index": {"type": "integer"}, "size": {"type": "integer"}}},
+  "DelayedPage": {"type": "object", "required": ["count", "events"], "properties": {
+    "count": {"type": "integer", "description": "All that wait for the topic."}, "next": {"type": "string"},
+    "events": {"type": "array", "items": {"type": "object", "required": ["topic", "id", "due"], "properties": {
+      "topic": {"type": "string"}, "id": {"type": ["string", "null"]}, "due": {"type": "string", "format": "date-time"}, "ttl": {"type": "string"},
+      "source": {"type": "string"}, "key": {"type": "string"}, "headers": {"type": "object", "additionalProperties": {"type": "string"}},
+      "created": {"$ref": "#/components/schemas/Created"}, "key_base64": {"$ref": "#/components/schemas/KeyBytes"}, "raw_headers": {"$ref": "#/components/schemas/RawHeaders"},
+      "tombstone": {"const": true}, "content_type": {"type": "string"}, "data": {}, "data_base64": {"type": "string"}
+    }}}
   }},
   "Page": {"type": "object", "required": ["events", "next", "cursor", "up_to_date"], "properties": {
     "events": {"type": "array", "items": {"$ref": "#/components/schemas/Event"}},
@@ -192,6 +219,7 @@ R"json({
     "specversion": {"const": "1.0"}, "id": {"type": "string"}, "source": {"type": "string"}, "type": {"type": "string"},
     "time": {"type": "string", "format": "date-time"}, "subject": {"type": "string"}, "datacontenttype": {"type": "string"},
     "dataschema": {"type": "string"}, "partitionkey": {"type": ["string", "integer", "boolean"]}, "data": {}, "data_base64": {"type": "string"},
+    "weirlast": {"type": "boolean"}, "weirttl": {"type": "string"}, "weirbatch": {"type": "string"}, "weirbatchindex": {"type": "integer"}, "weirbatchsize": {"type": "integer"},
     "weirtopic": {"type": "string"}, "weirpartition": {"type": "string"}, "weiroffset": {"type": "string"}, "weircursor": {"type": "string"}
   }},
   "Published": {"oneOf": [{"$ref": "#/components/schemas/PublishedEvent"}, {"$ref": "#/components/schemas/Scheduled"}, {"$ref": "#/components/schemas/PublishedBatch"}]},
@@ -237,11 +265,20 @@ R"json({
     "scheduled": {"type": "integer", "description": "New delayed events, if any. They are not counted in `stored`."}, "next": {"$ref": "#/components/schemas/NextClaim"},
     "stored": {"type": "integer"}, "duplicates": {"type": "integer"}, "refused": {"type": "integer"}, "cursor": {"type": ["string", "null"]}, "committed": {"type": ["string", "array"]}
   }},
+  "Quota": {"type": ["object", "null"], "description": "Only for a pattern: limits for all its topics together. It is replaced as a whole, and stays if a PUT omits it.", "properties": {
+    "bytes": {"type": ["string", "integer", "null"]}, "topics": {"type": ["string", "integer", "null"]},
+    "tenant": {"type": ["string", "integer", "null"], "description": "The number of a `*` level, from 1. The limits hold for each of its values."}
+  }},
+  "Usage": {"type": "object", "required": ["pattern", "quota", "usage"], "properties": {
+    "pattern": {"type": "string"}, "quota": {"$ref": "#/components/schemas/Quota"}, "next": {"type": "string"},
+    "usage": {"type": "array", "items": {"type": "object", "required": ["tenant", "bytes", "topics"], "properties": {"tenant": {"type": ["string", "null"]}, "bytes": {"type": "integer"}, "topics": {"type": "integer"}}}}
+  }},
   "TopicSettings": {"type": "object", "properties": {
     "retention": {"type": ["object", "null"], "properties": {"age": {"type": ["string", "null"]}, "bytes": {"type": ["string", "integer", "null"]}, "count": {"type": ["string", "integer", "null"]}}},
     "dedup": {"type": ["string", "null"], "description": "`retained`, a duration, `forever` or `off`."},
     "compact": {"type": ["boolean", "null"], "description": "Remove events once a later one has their key."},
     "partitions": {"type": ["integer", "string", "null"], "description": "1 to 1,000. It never falls, and stays if a PUT omits it. Shown if it is not 1."},
+    "expire": {"type": ["string", "null"], "description": "Remove the topic once it has had no event for this long, or `off`. It stays if a PUT omits it."}, "quota": {"$ref": "#/components/schemas/Quota"},
     "copied_ids": {"enum": ["keep", "ignore", null], "description": "Whether an id counts that a Kafka client has copied from a fetched record. It stays if a PUT omits it."},
     "kafka_configs": {"type": ["object", "null"], "additionalProperties": {"type": ["string", "integer"]}, "description": "Kafka's configs of compaction, timestamps and sizes. They stay if a PUT omits them."},
     "lines": {"enum": ["data", "events", null], "description": "How requests are read that do not say it themselves, like all that follow."},
@@ -252,6 +289,7 @@ R"json({
   }},
   "Topic": {"type": "object", "required": ["topic", "first_offset", "next_offset", "events", "settings"], "properties": {
     "topic": {"type": "string"}, "first_offset": {"type": "integer"}, "next_offset": {"type": "integer"}, "events": {"type": "integer"},
+    "closed": {"const": true}, "delayed": {"type": "integer", "description": "How many delayed events wait, if any."},
     "kafka_name": {"type": ["string", "null"], "description": "`null`: Kafka cannot spell the name."},
     "published": {"type": "integer", "description": "With several partitions: the sum of their next offsets. The two offsets above are those of partition 0."},
     "partitions": {"type": "array", "description": "If there are several. Not in a list of topics.", "items": {"type": "object", "properties": {
@@ -301,6 +339,7 @@ R"json({
     }}}
   }},
   "WaitingEvents": {"type": "object", "description": "A range of events that wait for redelivery.", "required": ["cursor", "events", "deliveries", "reason", "due", "lane", "blocked"], "properties": {
+    "first_cursor": {"type": "string"},
     "cursor": {"type": "string", "description": "Of the last event."}, "events": {"type": "integer"}, "deliveries": {"type": "integer"},
     "reason": {"type": "string", "description": "`lease expired`, `given back` or the reason of the nack."},
     "due": {"type": ["string", "null"], "description": "`null`: on its way to the dead-letter topic."},
@@ -387,6 +426,7 @@ R"json({
   }},
   "TopicRemoved": {"type": "object", "required": ["removed"], "properties": {"topic": {"type": "string"}, "pattern": {"type": "string"}, "removed": {"enum": [true, "defaults"], "description": "`true` for a topic. A pattern loses only its defaults."}, "topics_removed": {"const": 0}, "next_offset": {"type": "integer"}}},
   "Token": {"type": "object", "required": ["name", "allow", "created", "expires"], "properties": {
+    "rate": {"type": "string"}, "byte_rate": {"type": "string"},
     "name": {"type": "string"}, "allow": {"type": "array", "items": {"type": "string"}}, "created": {"type": "string"}, "expires": {"type": ["string", "null"]}, "in_url": {"const": true}, "token": {"type": "string"}
   }}
 }

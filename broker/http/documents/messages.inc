@@ -12,6 +12,7 @@ R"json({
     "op": {"const": "pub"}, "rid": {"type": "integer", "description": "A number of your choice, which the answer repeats."}, "topic": {"type": "string"},
     "id": {"type": "string"}, "source": {"type": "string"}, "key": {"type": "string"}, "headers": {"type": "object"}, "content_type": {"type": "string"},
     "created": {"$ref": "#/components/schemas/Created"}, "key_base64": {"$ref": "#/components/schemas/KeyBytes"}, "raw_headers": {"$ref": "#/components/schemas/RawHeaders"},
+    "last": {"type": "boolean"}, "ttl": {"type": "string"}, "replace": {"type": "boolean"},
     "data": {}, "data_base64": {"type": "string"}, "partition": {"$ref": "#/components/schemas/Partition"}, "expect": {"type": "integer"}, "delay": {"type": "string"}, "deliver_at": {"type": "string"}
   }}, "examples": [{"payload": {"op": "pub", "rid": 9, "topic": "orders/new", "id": "w-1", "data": {"n": 1}}}]},
   "batch": {"summary": "Store events of several topics and commit groups, all or nothing", "payload": {"type": "object", "required": ["op"], "properties": {
@@ -53,6 +54,7 @@ R"json({
     "op": {"const": "event"}, "sid": {"type": "integer"}, "topic": {"type": "string"}, "offset": {"type": "integer"}, "position": {"type": "integer"},
     "cursor": {"type": "string"}, "id": {"type": ["string", "null"]}, "time": {"type": "string"}, "source": {"type": "string"}, "key": {"type": "string"},
     "partition": {"$ref": "#/components/schemas/Partition"}, "created": {"$ref": "#/components/schemas/Created"}, "key_base64": {"$ref": "#/components/schemas/KeyBytes"}, "raw_headers": {"$ref": "#/components/schemas/RawHeaders"},
+    "last": {"const": true}, "ttl": {"type": "string"}, "batch": {"$ref": "#/components/schemas/BatchMark"},
     "headers": {"type": "object", "additionalProperties": {"type": "string"}}, "content_type": {"type": "string"}, "data": {}, "data_base64": {"type": "string"}
   }}},
   "caught-up": {"summary": "All existing events have been sent", "payload": {"type": "object", "required": ["op", "sid", "cursor"], "properties": {
@@ -65,6 +67,9 @@ R"json({
   }}},
   "finished": {"summary": "The subscription has reached its end", "payload": {"type": "object", "required": ["op", "sid", "cursor"], "properties": {
     "op": {"const": "finished"}, "sid": {"type": "integer"}, "cursor": {"type": ["string", "null"]}
+  }}},
+  "removed": {"summary": "The subscription's one topic was removed", "payload": {"type": "object", "required": ["op", "sid", "topic", "cause"], "properties": {
+    "op": {"const": "removed"}, "sid": {"type": "integer"}, "topic": {"type": "string"}, "cause": {"enum": ["deleted", "expired"]}
   }}},
   "goaway": {"summary": "This node stops serving: go on with another one", "payload": {"type": "object", "required": ["op", "to"], "properties": {
     "op": {"const": "goaway"}, "to": {"type": ["string", "null"]}, "cursors": {"type": "object", "description": "Where each subscription resumes, by `sid`.", "additionalProperties": {"type": ["string", "null"]}}

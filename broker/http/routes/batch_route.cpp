@@ -9,6 +9,7 @@
 #include "broker/http/routes/claim_routes.hpp"
 #include "broker/http/routes/each_route.hpp"
 #include "broker/http/routes/route_parts.hpp"
+#include "broker/service/session/authentication.hpp"
 #include "broker/service/session/offload.hpp"
 
 namespace weir::broker::http {
@@ -21,13 +22,19 @@ std::size_t batch_bytes_max(const Request& /*request*/, const std::string& /*nam
 
 Answer batch_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
+  if (!thread->credentials().are_complete()) {
+    // This node has just started, and may not know the feature level yet.
+    const std::uint32_t timeout_ms = timeout_in(request->query, thread->limits().publish_timeout_ms);
+    const Decision learnt = co_await learn_tokens(thread, timeout_ms);
+    if (!learnt) { co_return to_response(learnt.error()); }
+  }
   const auto before = co_await thread->status();
   std::expected<BatchRequest, Failure> batch;
   if (request->body.size() < kLongTextBytes) {
-    batch = parse_batch(*request, lineage_of(*before), thread->limits());
+    batch = parse_batch(*request, lineage_of(*before), thread->limits(), before->level.in_force);
   } else {
     auto parse = [&, limits = limits_for_later(*thread)] {
-      return parse_batch(*request, lineage_of(*before), *limits);
+      return parse_batch(*request, lineage_of(*before), *limits, before->level.in_force);
     };
     batch = co_await offload<std::expected<BatchRequest, Failure>>(*thread, std::move(parse));
   }
@@ -60,7 +67,7 @@ constexpr Operation kBatchOperation{
     .description = R"json({
   "summary": "Store events of several topics and commit groups, all or nothing",
   "description": "With `atomic=false`, each event succeeds or fails by itself, and the body has only `publish`.",
-  "parameters": ["idempotency_key", "source", "key", "timeout", "atomic", "delay", "deliver_at", "next", "next_lease", "claim_id", "max_bytes", "data", "id_header", "key_header"],
+  "parameters": ["idempotency_key", "source", "key", "timeout", "atomic", "delay", "deliver_at", "last", "ttl", "replace", "next", "next_lease", "claim_id", "max_bytes", "data", "id_header", "key_header"],
   "requestBody": {"required": true, "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Batch"}, "example": {"publish": [{"topic": "invoices", "id": "i-1", "data": {"n": 1}}]}}}},
   "headers": ["Weir-Durability"],
   "responses": {

@@ -78,7 +78,8 @@ Answer playground_route(std::shared_ptr<Connection> connection, SharedRequest re
   const Playground playground = playground_of(connection->http().config());
   // A browser would report a 404 as an error of the page.
   if (playground.address.empty() || !allows(request->caller, wire::Verb::admin, {})) {
-    co_return json_response("{\"address\":null}\n");
+    const bool is_dev = connection->http().config().playground == "off";
+    co_return json_response(is_dev ? "{\"address\":null,\"dev\":true}\n" : "{\"address\":null}\n");
   }
   co_return json_response(R"({"address":")" + playground.address + R"(","secret":")" + playground.secret + "\"}\n");
 }
@@ -98,7 +99,7 @@ constexpr Operation kPlaygroundOperation{
     .handle = playground_route,
     .description = R"json({
   "summary": "Where the playground of `weir dev` is",
-  "responses": {"200": {"description": "Its address and secret. The address is null without a playground, and for a token that is no admin's.", "content": {"application/json": {"schema": {"type": "object"}}}}}
+  "responses": {"200": {"description": "Its address and secret. The address is null without a playground, and for a token that is no admin's. `dev` marks a node of `weir dev` without a playground.", "content": {"application/json": {"schema": {"type": "object"}}}}}
 })json",
 };
 

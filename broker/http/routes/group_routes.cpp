@@ -21,6 +21,7 @@
 #include "broker/runtime/hop.hpp"
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/access/authorize.hpp"
+#include "broker/service/groups/resolve.hpp"
 #include "broker/service/session/barrier.hpp"
 #include "values/partition_name.hpp"
 
@@ -50,10 +51,10 @@ Answer change(std::shared_ptr<Connection> connection, wire::GroupChange asked, s
   co_return response;
 }
 
-/// `timeout=` of a request that names a lease. Its other parameters were checked before.
+/// `timeout=` of a request that names a lease or a waiting event. Its other parameters were checked before.
 std::expected<std::uint32_t, Failure> lease_timeout(const Request& request, const NetThread& thread) {
   const auto query = Query::parse(request.query, {"cursor", "lease", "for", "delay", "reason", "count", "timeout",
-                                                  "next", "next_lease", "claim_id", "max_bytes", "data"});
+                                                  "next", "next_lease", "claim_id", "max_bytes", "data", "action"});
   return parse_timeout(query ? query->get("timeout") : std::nullopt, thread.limits().publish_timeout_ms);
 }
 
@@ -249,6 +250,22 @@ Answer group_nack_route(std::shared_ptr<Connection> connection, SharedRequest re
   return change_lease(std::move(connection), std::move(request), std::move(asked));
 }
 
+Answer group_waiting_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string group) {
+  const auto& thread = connection->thread_ptr();
+  const auto status = co_await thread->status();
+  const auto asked = parse_group_waiting(*request, std::move(group), lineage_of(*status));
+  if (!asked) { co_return to_response(asked.error()); }
+  const auto timeout = lease_timeout(*request, *thread);
+  if (!timeout) { co_return to_response(timeout.error()); }
+  const auto plan = co_await plan_resolution(thread, *asked, *timeout);
+  if (!plan) { co_return to_response(plan.error()); }
+  const Written written = co_await write_for(*connection, plan->change, *timeout);
+  if (!written) { co_return to_response(written.error()); }
+  Response response = group_response(plan->change, *written, status->epoch, plan->gap);
+  response.add_header("Weir-Node", node_header(*status));
+  co_return response;
+}
+
 }  // namespace
 
 constexpr Operation kGroupsOperation{
@@ -292,6 +309,18 @@ constexpr Operation kGroupNackOperation{
   "headers": ["Weir-Durability"],
   "responses": {"200": {"description": "Given back.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/GroupChanged"}}}}},
   "problems": [404, 409, 504, 507]
+})json",
+};
+
+constexpr Operation kGroupWaitingOperation{
+    .handle = group_waiting_route,
+    .description = R"json({
+  "summary": "Retry, dead-letter or skip a waiting event",
+  "parameters": ["timeout"],
+  "requestBody": {"required": true, "content": {"application/json": {"schema": {"type": "object", "required": ["cursor", "action"], "properties": {"cursor": {"type": "string", "description": "A first_cursor from the group's oldest_waiting."}, "action": {"type": "string", "enum": ["retry", "dead-letter", "skip"]}}}, "example": {"cursor": "e22qpnbaw.1", "action": "retry"}}}},
+  "headers": ["Weir-Durability"],
+  "responses": {"200": {"description": "Done. A dead letter follows shortly.", "content": {"application/json": {"schema": {"type": "object", "required": ["group", "action", "event", "cursor", "generation"], "properties": {"group": {"type": "string"}, "action": {"type": "string"}, "event": {"type": "string"}, "gap": {"type": "object"}, "cursor": {"type": "string"}, "generation": {"type": "integer"}}}}}}},
+  "problems": [404, 409, 410, 504, 507]
 })json",
 };
 

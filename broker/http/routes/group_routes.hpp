@@ -9,6 +9,7 @@ extern const Operation kGroupsOperation;
 extern const Operation kGroupCommitOperation;
 extern const Operation kGroupRenewOperation;
 extern const Operation kGroupNackOperation;
+extern const Operation kGroupWaitingOperation;
 extern const Operation kGroupOperation;
 extern const Operation kGroupPutOperation;
 extern const Operation kGroupRemoveOperation;

@@ -11,6 +11,7 @@
 #include "broker/http/routes/id_spelling.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/runtime/wall_clock.hpp"
+#include "broker/service/access/self_publish.hpp"
 #include "broker/service/session/barrier.hpp"
 #include "broker/service/session/certain_refusal.hpp"
 #include "values/utf8.hpp"
@@ -58,7 +59,9 @@ std::expected<IdRequest, Failure> parse_id_request(const Request& request, std::
     query->keep_plus("source");
   }
   const std::string_view id = query->get_text("id").value_or("");
-  const std::string_view source = query->get_text("source").value_or("");
+  std::string_view own_source;
+  if (publishes_as_self(request.caller, topic)) { own_source = request.caller->own_source; }
+  const std::string_view source = query->get_text("source").value_or(own_source);
   if (id.empty() || id.size() > limits.id_bytes_max || !values::is_utf8(id)) {
     return std::unexpected(
         bad_request("id= must have 1 to " + std::to_string(limits.id_bytes_max) + " bytes of UTF-8"));

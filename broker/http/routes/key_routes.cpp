@@ -57,7 +57,7 @@ Answer key_route(std::shared_ptr<Connection> connection, SharedRequest request, 
 }
 
 Answer key_delete_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {
-  const auto query = Query::parse(request->query, {"key", "id", "source", "expect", "partition", "timeout"});
+  const auto query = Query::parse(request->query, {"key", "id", "source", "expect", "partition", "timeout", "last"});
   if (!query) { co_return to_response(bad_request(query.error())); }
   if (!request->body.empty()) { co_return to_response(bad_request("this route takes no body")); }
   auto tombstone = std::make_shared<Request>(*request);
@@ -85,7 +85,7 @@ constexpr Operation kKeyDeleteOperation{
     .description = R"json({
   "summary": "Delete a key",
   "description": "Publishes a tombstone.",
-  "parameters": ["current_key", "id", "idempotency_key", "source", "expect", "expected_partition", "timeout"],
+  "parameters": ["current_key", "id", "idempotency_key", "source", "expect", "expected_partition", "timeout", "last"],
   "headers": ["Weir-Durability", "Weir-Partition", "Weir-Offset", "Weir-Duplicate"],
   "responses": {
     "200": {"description": "A tombstone with this id was stored before.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/PublishedEvent"}}}},

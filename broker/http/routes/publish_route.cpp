@@ -65,6 +65,13 @@ WriteOptions options_of(NetThread& thread, const Request& request, std::uint32_t
 /// ack=none: nobody waits for the outcome.
 Answer publish_unacknowledged(std::shared_ptr<Connection> connection, PublishRequest publish,
                               std::shared_ptr<const NodeStatus> status) {
+  if (connection->session()->is_restricted()) {
+    // Such a caller must receive its 403 or 429, and must learn nothing about the ids of other sources.
+    const Written written = co_await write_for(*connection, std::move(publish.bytes), publish.timeout_ms);
+    if (!written) { co_return to_response(written.error()); }
+    if (!std::holds_alternative<wire::Refused>(*written)) { co_return accepted(*status); }
+    co_return publish_response(publish, *written, status->epoch);
+  }
   const bool is_lone = publish.shape == Shape::single && !publish.ids.front().empty();
   UnacknowledgedPublish asked{.topic = std::move(publish.topic),
                               .expected_next = publish.expected_next,
@@ -158,7 +165,7 @@ constexpr Operation kPublishOperation{
     .description = R"json({
   "summary": "Publish an event, or many",
   "description": "The Content-Type decides how the body is read. A request that is repeated with the same ids stores nothing twice. Headers `ce-*` make the body the data of a CloudEvent, and headers `Weir-H-NAME` are stored with the event. The body may be compressed with gzip, deflate, zstd or snappy.",
-  "parameters": ["id", "idempotency_key", "source", "key", "expect", "expected_partition", "ack", "timeout", "trace", "lines", "id_from", "keep", "atomic", "delay", "deliver_at", "id_reuse", "status", "body",
+  "parameters": ["id", "idempotency_key", "source", "key", "expect", "expected_partition", "ack", "timeout", "trace", "lines", "id_from", "keep", "atomic", "delay", "deliver_at", "last", "ttl", "replace", "id_reuse", "status", "body",
     "id_header", "key_header", "trace_header", "if_match", "if_empty"],
   "requestBody": {"content": {
     "application/json": {"schema": {}, "example": {"sku": "A1", "n": 2}},

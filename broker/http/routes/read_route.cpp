@@ -88,6 +88,7 @@ Response finished_pull(const HttpSubscription& subscription, PullBody& body, con
   if (!page.cursor.empty()) { response.add_header("Weir-Cursor", page.cursor); }
   if (single) { response.add_header("Weir-Next", std::to_string(page.next.value)); }
   response.add_header("Weir-Applied", std::to_string(subscription.applied().value));
+  if (delivery.is_closed()) { response.add_header("Weir-Closed", "true"); }
   response.add_header("Weir-Node", node_header(status));
   if (no_content) { return response; }
   body.finish(
@@ -158,7 +159,7 @@ Answer read_route(std::shared_ptr<Connection> connection, SharedRequest request,
     auto refused = co_await serve_event_source(connection, request, std::move(*plan));
     co_return refused;
   }
-  auto subscription = co_await HttpSubscription::open(connection->session(), std::move(*plan));
+  auto subscription = co_await open_subscription(connection, std::move(*plan));
   if (!subscription) { co_return to_response(subscription.error()); }
   if (mode == Mode::stream && format != Format::text) {
     StreamBeginning nothing_yet;
@@ -192,7 +193,7 @@ Answer head_route(std::shared_ptr<Connection> connection, SharedRequest request,
   if (!plan) { co_return to_response(plan.error()); }
   plan->from = FromLatest{};
   plan->direction = Direction::forward;
-  auto opened = co_await HttpSubscription::open(connection->session(), std::move(*plan));
+  auto opened = co_await open_subscription(connection, std::move(*plan));
   if (!opened) { co_return to_response(opened.error()); }
   const HttpSubscription& subscription = **opened;
   const ReadStart& start = subscription.start();
@@ -205,6 +206,7 @@ Answer head_route(std::shared_ptr<Connection> connection, SharedRequest request,
     response.add_header("ETag", format_etag(subscription.epoch(), start.next_offset));
   }
   response.add_header("Weir-Cursor", format_cursor(subscription.epoch(), start.last_position));
+  if (start.lifecycle.is_closed()) { response.add_header("Weir-Closed", "true"); }
   response.add_header("Weir-Epoch", subscription.epoch());
   response.add_header("Weir-Applied", std::to_string(start.last_position.value));
   co_return response;
@@ -219,7 +221,7 @@ constexpr Operation kReadOperation{
   "description": "`Accept` chooses the format, and `Accept-Encoding` the compression of all but streams. Without `limit`, `max_bytes` or `wait`, lines return all events that are stored now. An upgrade to a WebSocket subscribes (see /asyncapi.json).",
   "parameters": ["partition", "from", "until", "page_order", "limit", "max_bytes", "wait", "follow", "only_key", "data", "missing", "consistency", "min_position", "timeout",
     "last_event_id", "last_event_id_query", "prefer_of_read", "prefer_query"],
-  "headers": ["Weir-Cursor", "Weir-Next", "Weir-Applied", "Weir-Partition", "Weir-Offset", "Weir-Position", "Weir-Time", "Weir-Created", "Weir-Topic", "Weir-Id", "Weir-Key", "Weir-Content-Type", "Preference-Applied"],
+  "headers": ["Weir-Cursor", "Weir-Next", "Weir-Applied", "Weir-Closed", "Weir-Partition", "Weir-Offset", "Weir-Position", "Weir-Time", "Weir-Created", "Weir-Topic", "Weir-Id", "Weir-Key", "Weir-Last", "Weir-Ttl", "Weir-Batch", "Weir-Content-Type", "Preference-Applied"],
   "responses": {
     "200": {"description": "Events, in order.", "content": {
       "application/x-ndjson": {"schema": {"anyOf": [{"$ref": "#/components/schemas/Event"}, {"$ref": "#/components/schemas/Control"}, {"$ref": "#/components/schemas/Problem"}]}},
@@ -231,7 +233,7 @@ constexpr Operation kReadOperation{
       "application/octet-stream": {"schema": {"type": "string"}}
     }},
     "101": {"description": "The connection is a WebSocket."},
-    "204": {"description": "Nothing arrived within `wait`, or a stream with an end is complete."}
+    "204": {"description": "Nothing arrived within `wait`, the topic is closed, or a stream with an end is complete."}
   },
   "problems": [404, 406, 410, 426]
 })json",
@@ -242,7 +244,7 @@ constexpr Operation kHeadOperation{
     .description = R"json({
   "summary": "Get the end of a topic, in headers",
   "parameters": ["partition", "consistency", "missing", "min_position", "timeout"],
-  "headers": ["Weir-First", "Weir-Next", "Weir-Cursor", "Weir-Epoch", "Weir-Applied", "ETag"],
+  "headers": ["Weir-First", "Weir-Next", "Weir-Cursor", "Weir-Epoch", "Weir-Applied", "Weir-Closed", "ETag"],
   "responses": {"200": {"description": "Weir-First and Weir-Next are the first and the next offset; ETag is for If-Match."}},
   "problems": [404, 406]
 })json",

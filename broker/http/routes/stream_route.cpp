@@ -25,12 +25,12 @@ constexpr std::uint32_t kHeadTimeoutMs = 1000;
 /// The pause between attempts to begin a stream that this node cannot serve yet.
 constexpr auto kOpenPause = std::chrono::seconds(1);
 
-/// Decides when to send `caught-up`: once each time the stream catches up.
+/// Decides when to send `caught-up`: once each time the stream catches up, and to renew the cursor.
 class CaughtUp {
  public:
-  [[nodiscard]] bool to_be_told(bool caught_up) {
-    const bool now = caught_up && !was_;
-    was_ = caught_up;
+  [[nodiscard]] bool to_be_told(const Step& step) {
+    const bool now = (step.caught_up && !was_) || step.renews_cursor;
+    was_ = step.caught_up;
     return now;
   }
 
@@ -84,6 +84,10 @@ void append_step(std::string& out, const Step& step, const StreamText& text, con
   for (const ReadEvent& event : step.events) { bodies += event.body_bytes; }
   constexpr std::size_t kMembers = 256;
   out.reserve(out.size() + bodies + step.events.size() * kMembers);
+  if (step.removal) {
+    const std::string_view topic = *subscription.delivery().plan().single_topic();
+    text.append_control(out, "removed", removed_members(topic, *step.removal), {});
+  }
   if (step.gap) {
     const auto left_then = left.transform([&](std::uint64_t count) { return count + to_come; });
     append_gap(out, *step.gap, text, subscription.epoch(), left_then);
@@ -103,8 +107,7 @@ void add_end_of_replay(Response& head, const HttpSubscription& subscription) {
   const ReadPlan& plan = subscription.delivery().plan();
   const auto* const until = std::get_if<Offset>(&plan.until);
   const auto* const until_cursor = std::get_if<UntilCursor>(&plan.until);
-  const bool reaches_all = std::holds_alternative<std::monostate>(plan.until) ||
-                           (until != nullptr && until->next() >= start.next_offset) ||
+  const bool reaches_all = !plan.has_until() || (until != nullptr && until->next() >= start.next_offset) ||
                            (until_cursor != nullptr && until_cursor->position >= start.last_position);
   if (reaches_all) {
     head.add_header("Weir-Cursor", format_cursor(subscription.epoch(), start.last_position));
@@ -115,6 +118,7 @@ void add_end_of_replay(Response& head, const HttpSubscription& subscription) {
   if (subscription.delivery().has_offsets() && (reaches_all || until != nullptr)) {
     head.add_header("Weir-Next", std::to_string(reaches_all ? start.next_offset.value : until->next().value));
   }
+  if (start.lifecycle.is_closed()) { head.add_header("Weir-Closed", "true"); }
   head.add_header("Weir-Applied", std::to_string(start.last_position.value));
 }
 
@@ -180,7 +184,7 @@ Piece piece_of(const Step& step, Connection& connection, const HttpSubscription&
   append_step(piece.text, step, text, subscription);
   if (plan.mode == Mode::replay) { return piece; }
   const std::string id = subscription.event_id();
-  if (caught_up.to_be_told(step.caught_up)) {
+  if (caught_up.to_be_told(step)) {
     text.append_control(piece.text, "caught-up", caught_up_members(subscription.cursor()), id);
   }
   if (step.finished && subscription.rendering().says_finished) {
@@ -227,7 +231,7 @@ asio::awaitable<void> write_stream(std::shared_ptr<Connection> connection, BodyW
   auto heard_at = Clock::now();
   auto read_at = heard_at;
   while (!connection->gone()) {
-    if (coding != nullptr) {
+    if (coding != nullptr && (!piece.text.empty() || piece.ending == Ending::whole)) {
       const auto rest = piece.ending == Ending::whole ? ResponseCoding::Rest::none : ResponseCoding::Rest::follows;
       piece.text = co_await coding->encode(connection, std::move(piece.text), rest);
     }
@@ -285,18 +289,31 @@ Piece first_piece(Connection& connection, const HttpSubscription& subscription, 
 asio::awaitable<std::expected<std::shared_ptr<HttpSubscription>, Failure>> open_patiently(
     std::shared_ptr<Connection> connection, BodyWriter* writer, ReadQuery plan, Failure failure) {
   std::expected<std::shared_ptr<HttpSubscription>, Failure> opened = std::unexpected(std::move(failure));
+  const HasLeft has_left = [connection] { return connection->gone(); };
   while (!opened && opened.error().is_transient()) {
     std::string comment = writer->piece(":\n\n");
     const bool written = co_await writer->write(std::move(comment));
     const bool leaves = connection->gone() || connection->draining() || !connection->visitor().is_admitted();
     if (!written || leaves) { break; }
     co_await connection->interrupted().wait(Clock::now() + kOpenPause);
-    opened = co_await HttpSubscription::open(connection->session(), plan);
+    opened = co_await HttpSubscription::open(connection->session(), plan, has_left);
   }
   co_return opened;
 }
 
 }  // namespace
+
+asio::awaitable<std::expected<std::shared_ptr<HttpSubscription>, Failure>> open_subscription(
+    std::shared_ptr<Connection> connection, ReadQuery plan) {
+  bool is_watched = false;
+  const HasLeft has_left = [&connection, &is_watched] {
+    if (!std::exchange(is_watched, true)) { connection->watch(); }
+    return connection->gone();
+  };
+  auto opened = co_await HttpSubscription::open(connection->session(), std::move(plan), has_left);
+  if (is_watched) { connection->end_watch(); }
+  co_return opened;
+}
 
 asio::awaitable<void> wait_for_events(std::shared_ptr<Connection> connection,
                                       std::shared_ptr<HttpSubscription> subscription, Clock::time_point deadline) {
@@ -325,7 +342,7 @@ asio::awaitable<void> serve_stream(std::shared_ptr<Connection> connection, Share
 
 Answer serve_event_source(std::shared_ptr<Connection> connection, SharedRequest request, ReadQuery plan) {
   plan.timeout_ms = std::min(plan.timeout_ms, kHeadTimeoutMs);
-  auto opened = co_await HttpSubscription::open(connection->session(), plan);
+  auto opened = co_await open_subscription(connection, plan);
   if (opened) {
     StreamBeginning nothing_yet;
     co_await serve_stream(connection, request, *opened, std::move(nothing_yet));

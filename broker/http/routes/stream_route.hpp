@@ -3,6 +3,7 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
+#include <expected>
 #include <memory>
 #include <optional>
 #include <string>
@@ -21,6 +22,9 @@ struct StreamBeginning {
   bool caught_up = false;
 };
 
+/// HttpSubscription::open for a connection that is not being watched.
+boost::asio::awaitable<std::expected<std::shared_ptr<HttpSubscription>, Failure>> open_subscription(
+    std::shared_ptr<Connection> connection, ReadQuery plan);
 /// Waits until there may be more events, the connection is interrupted, or `deadline` passes.
 boost::asio::awaitable<void> wait_for_events(std::shared_ptr<Connection> connection,
                                              std::shared_ptr<HttpSubscription> subscription,

@@ -18,6 +18,7 @@
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/session/authentication.hpp"
 #include "broker/service/session/barrier.hpp"
+#include "values/rate.hpp"
 #include "values/secret.hpp"
 
 namespace weir::broker::http {
@@ -68,12 +69,18 @@ std::string grants_json(const std::vector<wire::Grant>& grants) {
   return allow + ']';
 }
 
+void add_rate_members(JsonObject& object, const wire::PublishRate& rate) {
+  if (rate.events_per_s != 0) { object.text("rate", values::show_event_rate(rate.events_per_s)); }
+  if (rate.bytes_per_s != 0) { object.text("byte_rate", values::show_byte_rate(rate.bytes_per_s)); }
+}
+
 std::string token_json(const std::string& name, const Token& token, const std::string& text) {
   std::string json;
   JsonObject object(json);
   object.text("name", name).raw("allow", grants_json(token.grants)).text("created", format_time(token.created_ms));
   object.text_or_null("expires", token.expires_ms == 0 ? std::string{} : format_time(token.expires_ms));
   if (token.in_url) { object.raw("in_url", "true"); }
+  add_rate_members(object, token.rate);
   if (!text.empty()) { object.text("token", text); }
   object.end();
   return json;
@@ -139,7 +146,8 @@ Answer token_put_route(std::shared_ptr<Connection> connection, SharedRequest req
                .grants = token->change.grants,
                .created_ms = wall_clock_ms(),
                .expires_ms = token->change.expires_ms,
-               .in_url = token->change.in_url};
+               .in_url = token->change.in_url,
+               .rate = token->change.rate};
   const auto table = thread->credentials().table();
   if (const auto found = table->find(token->change.name); found != table->end()) { stored = found->second; }
   Response response = json_response(token_json(token->change.name, stored, token->text) + '\n');
@@ -216,6 +224,8 @@ Answer session_route(std::shared_ptr<Connection> /*connection*/, SharedRequest r
   std::string json;
   JsonObject object(json);
   object.text_or_null("name", caller.name).raw("allow", grants_json(caller.grants));
+  if (!caller.own_source.empty()) { object.text("source", caller.own_source); }
+  add_rate_members(object, caller.rate);
   if (!caller.withheld.empty()) { object.raw("withheld", withheld_json(caller.withheld)); }
   object.text_or_null("expires", caller.expires_ms == 0 ? std::string{} : format_time(caller.expires_ms)).end();
   co_return json_response(json + '\n');
@@ -245,6 +255,8 @@ constexpr Operation kTokenPutOperation{
     "allow": {"type": "array", "items": {"type": "string"}},
     "expires": {"type": "string", "description": "A duration such as `90d`, or a time."},
     "in_url": {"type": "boolean", "description": "Accept it as `?access_token=`."},
+    "rate": {"type": "string", "description": "The events that it may publish on each node, such as `20/s`."},
+    "byte_rate": {"type": "string", "description": "The same in bytes, such as `1MiB/s`."},
     "digest": {"type": "string", "description": "The SHA-256 of a token that the client has made itself."}
   }}, "example": {"allow": ["admin"]}}}},
   "responses": {
@@ -269,7 +281,7 @@ constexpr Operation kSessionOperation{
     .handle = session_route,
     .description = R"json({
   "summary": "Show the caller's token: its name and its rights",
-  "responses": {"200": {"description": "`name` is null while the broker needs no token.", "content": {"application/json": {"schema": {"type": "object", "required": ["name", "allow", "expires"], "properties": {"name": {"type": ["string", "null"]}, "allow": {"type": "array", "items": {"type": "string"}}, "withheld": {"description": "Rights that a JWT did not get.", "type": "array", "items": {"type": "object", "required": ["right", "why"], "properties": {"right": {"type": "string"}, "why": {"type": "string"}}}}, "expires": {"type": ["string", "null"]}}}}}}}
+  "responses": {"200": {"description": "`name` is null while the broker needs no token.", "content": {"application/json": {"schema": {"type": "object", "required": ["name", "allow", "expires"], "properties": {"name": {"type": ["string", "null"]}, "allow": {"type": "array", "items": {"type": "string"}}, "source": {"description": "The source of what it publishes with `pub-self:`.", "type": "string"}, "rate": {"type": "string"}, "byte_rate": {"type": "string"}, "withheld": {"description": "Rights that a JWT did not get.", "type": "array", "items": {"type": "object", "required": ["right", "why"], "properties": {"right": {"type": "string"}, "why": {"type": "string"}}}}, "expires": {"type": ["string", "null"]}}}}}}}
 })json",
 };
 

@@ -62,6 +62,8 @@ std::string topic_json(const TopicInfo& topic, const wire::SenderSettings& sende
                                        all == senders ? wire::SenderSettings{} : all);
   object.raw("in_force", with_partitions(std::move(in_force), topic));
   object.text_or_null("kafka_name", kafka_name(topic.name).value_or(""));
+  if (topic.is_closed) { object.raw("closed", "true"); }
+  if (topic.delayed != 0) { object.number("delayed", topic.delayed); }
   if (!topic.partitions.empty()) {
     object.number("published", published_events(topic));
     if (detail == TopicDetail::whole) { object.raw("partitions", partitions_json(topic.partitions)); }
@@ -250,9 +252,9 @@ asio::awaitable<void> write_topics(std::shared_ptr<Connection> connection, std::
   }
 }
 
-/// `partitions`: as this node knows them. The outcome only has their number, and the offsets of the first.
+/// `known`: the topic on this node. The outcome lacks its delayed events, and the offsets of later partitions.
 Response topic_response(const wire::TopicChange& asked, const wire::Outcome& outcome,
-                        std::vector<PartitionInfo> partitions, const NetThread& thread) {
+                        const std::optional<TopicInfo>& known, const NetThread& thread) {
   if (const auto* refused = std::get_if<wire::Refused>(&outcome)) {
     return to_response(failure_of(*refused, Retry::unsafe));
   }
@@ -270,11 +272,13 @@ Response topic_response(const wire::TopicChange& asked, const wire::Outcome& out
         .number("topics_removed", 0)
         .end();
   } else if (asked.is_of_pattern()) {
-    response.body = defaults_json(asked.topic, changed->settings, changed->senders);
+    const wire::Quota quota = asked.quota.value_or(quota_of(thread.senders().defaults, asked.topic));
+    response.body = defaults_json(asked.topic, changed->settings, changed->senders, quota);
   } else if (changed->what == wire::TopicWhat::removed) {
     JsonObject object(response.body);
     object.text("topic", asked.topic).raw("removed", "true").number("next_offset", changed->next_offset.value).end();
   } else {
+    std::vector<PartitionInfo> partitions = known ? known->partitions : std::vector<PartitionInfo>();
     partitions.resize(changed->partitions > 1 ? changed->partitions : 0);
     if (!partitions.empty()) {
       partitions.front().first_offset = changed->first_offset;
@@ -286,7 +290,9 @@ Response topic_response(const wire::TopicChange& asked, const wire::Outcome& out
                                 .last_time_ms = changed->last_time_ms,
                                 .settings = changed->settings,
                                 .bytes = changed->bytes,
-                                .partitions = std::move(partitions)},
+                                .partitions = std::move(partitions),
+                                .is_closed = changed->is_closed,
+                                .delayed = known ? known->delayed : 0},
                                changed->senders, thread, TopicDetail::whole);
   }
   response.body += '\n';
@@ -302,6 +308,8 @@ Answer change(std::shared_ptr<Connection> connection, SharedRequest request, wir
   if (!timeout) { co_return to_response(timeout.error()); }
   const auto added = co_await add_kafka_configs(thread, request->body, asked, *timeout);
   if (!added) { co_return to_response(added.error()); }
+  const auto settled = co_await settle_quota(connection, asked, *timeout);
+  if (!settled) { co_return to_response(settled.error()); }
   const Written written = co_await write_topic_change(connection, asked, *timeout);
   if (!written) { co_return to_response(written.error()); }
   const wire::Outcome& outcome = *written;
@@ -309,13 +317,9 @@ Answer change(std::shared_ptr<Connection> connection, SharedRequest request, wir
     // The next request to this node then sees the change, which is committed even if the barrier times out.
     static_cast<void>(co_await pass_barrier(thread, *timeout));
   }
-  std::vector<PartitionInfo> partitions;
-  if (const auto* changed = std::get_if<wire::TopicChanged>(&outcome); changed != nullptr && changed->partitions > 1) {
-    auto known = co_await thread->gateway().topic(asked.topic);
-    if (known) { partitions = std::move(known->partitions); }
-  }
+  const auto known = co_await thread->gateway().topic(asked.topic);
   const auto status = co_await thread->status();
-  Response response = topic_response(asked, outcome, std::move(partitions), *thread);
+  Response response = topic_response(asked, outcome, known, *thread);
   response.add_header("Weir-Node", node_header(*status));
   co_return response;
 }
@@ -369,7 +373,7 @@ Answer defaults_route(std::shared_ptr<Connection> connection, SharedRequest requ
   if (pattern.empty()) { co_return json_response(all_defaults_json(defaults, request->caller) + '\n'); }
   const Defaults::Row* const row = defaults.find(pattern);
   if (row == nullptr) { co_return to_response(not_found("the pattern '" + pattern + "' has no defaults")); }
-  co_return json_response(defaults_json(pattern, row->settings, row->senders) + '\n');
+  co_return json_response(defaults_json(pattern, row->settings, row->senders, row->quota) + '\n');
 }
 
 Answer topic_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string name) {

@@ -4,7 +4,9 @@
 #include <variant>
 #include <vector>
 
+#include "broker/http/api/topic_defaults.hpp"
 #include "broker/http/api/topic_kafka_configs.hpp"
+#include "broker/service/access/authorize.hpp"
 #include "broker/service/session/barrier.hpp"
 
 namespace weir::broker::http {
@@ -27,6 +29,26 @@ boost::asio::awaitable<std::expected<void, Failure>> add_kafka_configs(std::shar
   if (asked.is_of_pattern()) { co_return std::unexpected(bad_request("only a topic has kafka_configs, no pattern")); }
   asked.kafka_configs = replace_kafka_configs(std::move(stored), configs);
   co_return std::expected<void, Failure>();
+}
+
+boost::asio::awaitable<Decision> settle_quota(std::shared_ptr<Connection> connection, wire::TopicChange& asked,
+                                              std::uint32_t timeout_ms) {
+  const wire::Quota wanted = asked.quota.value_or(wire::Quota{});
+  if (!asked.is_of_pattern()) {
+    if (wanted.is_set()) { co_return refuse("only a pattern has a quota; limit one topic with retention.bytes"); }
+    asked.quota.reset();
+    co_return Decision{};
+  }
+  if (!asked.quota && asked.action != wire::TopicAction::remove) { co_return Decision{}; }
+  const auto passed = co_await pass_barrier(connection->thread_ptr(), timeout_ms);
+  if (!passed) { co_return passed; }
+  if (wanted == quota_of(connection->thread().senders().defaults, asked.topic)) {
+    asked.quota.reset();
+    co_return Decision{};
+  }
+  Decision allowed = authorize(connection->session()->caller(), wire::Verb::admin, {});
+  if (!allowed) { allowed.error().detail += ", which changing or removing a quota needs"; }
+  co_return allowed;
 }
 
 boost::asio::awaitable<Written> write_topic_change(std::shared_ptr<Connection> connection, wire::TopicChange asked,

@@ -17,6 +17,11 @@ boost::asio::awaitable<std::expected<void, Failure>> add_kafka_configs(std::shar
                                                                        std::string_view body, wire::TopicChange& asked,
                                                                        std::uint32_t timeout_ms);
 
+/// Only an admin may change a quota, or remove defaults that have one. A quota that the pattern has already is dropped
+/// from the change, which then needs neither that right nor a feature level. The caller keeps `asked`.
+boost::asio::awaitable<Decision> settle_quota(std::shared_ptr<Connection> connection, wire::TopicChange& asked,
+                                              std::uint32_t timeout_ms);
+
 /// Below Level::retained_ids, `"dedup":"retained"` is stored as not set, unless compaction would make that an hour.
 boost::asio::awaitable<Written> write_topic_change(std::shared_ptr<Connection> connection, wire::TopicChange asked,
                                                    std::uint32_t timeout_ms);

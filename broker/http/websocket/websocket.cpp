@@ -93,7 +93,8 @@ asio::awaitable<void> WebSocket::run(std::shared_ptr<const Request> request, std
   const Self self = shared_from_this();
   const auto status = co_await thread_->status();
   lineage_ = lineage_of(*status);
-  node_name_ = status->name;
+  node_.level = status->level.in_force;
+  node_.name = status->name;
   negotiated_.cursor_form = cursor_form_of(*request);
   count_for_caller();
   if (subprotocol_ == Subprotocol::cloud_events) { cloud_.emplace(*request, name); }
@@ -121,13 +122,11 @@ asio::awaitable<void> WebSocket::read_frames(Self self) {
       co_await may_read_.wait();
       ping_.sent = Clock::time_point::min();  // its pong may have arrived, but was not read
     }
-    if (lineage_.epoch.empty()) {
-      const auto status = co_await thread_->status();
-      lineage_ = lineage_of(*status);
-    }
+    if (lineage_.epoch.empty() || node_.is_level_stale) { co_await refresh_status(); }
     if (!handle_waiting_messages()) { continue; }
     const bool read = co_await read_message(self, buffer);
-    if (!read) { co_return; }
+    if (read && node_.is_level_stale) { co_await refresh_status(); }
+    if (!read || ended_) { co_return; }
     const FrameKind kind = decompress(buffer);
     const auto data = buffer.cdata();
     const std::string_view message(static_cast<const char*>(data.data()), data.size());
@@ -135,8 +134,8 @@ asio::awaitable<void> WebSocket::read_frames(Self self) {
     if (!visitor().is_admitted()) {
       handle_stranger(message, kind);
     } else if (kind == FrameKind::text && !cloud_ && message.size() >= kLongTextBytes) {
-      auto parse = [message, limits = limits_for_later(*thread_), lineage = lineage_] {
-        return parse_operation(message, *limits, wall_clock_ms(), lineage);
+      auto parse = [message, limits = limits_for_later(*thread_), lineage = lineage_, level = node_.level] {
+        return parse_operation(message, *limits, wall_clock_ms(), lineage, level);
       };
       WsOperation operation = co_await offload<WsOperation>(*thread_, std::move(parse));
       if (!ended_) { perform(std::move(operation)); }
@@ -322,6 +321,13 @@ void WebSocket::answer(std::string_view message, FrameKind kind) {
   if (!alone.bytes.empty()) { enqueue(std::move(alone)); }
 }
 
+asio::awaitable<void> WebSocket::refresh_status() {
+  const auto status = co_await thread_->status();
+  lineage_ = lineage_of(*status);
+  node_.level = status->level.in_force;
+  node_.is_level_stale = false;
+}
+
 bool WebSocket::reading_pauses() const {
   const bool leaves = sent_away_ && !close_code_;  // else a client that never stops asking would stay
   return leaves || sign_in_.is_checked || session_->is_saturated() || outbox_.answer_bytes() >= kAnswerBytesMax ||
@@ -331,7 +337,7 @@ bool WebSocket::reading_pauses() const {
 void WebSocket::handle_message(std::string_view message, FrameKind kind) {
   if (kind == FrameKind::text) {
     perform(cloud_ ? cloud_->parse(message, thread_->limits())
-                   : parse_operation(message, thread_->limits(), wall_clock_ms(), lineage_));
+                   : parse_operation(message, thread_->limits(), wall_clock_ms(), lineage_, node_.level));
   } else if (subprotocol_ == Subprotocol::bin) {
     handle_binary(raft::Bytes::copy_of(message));
   } else {
@@ -347,6 +353,7 @@ void WebSocket::handle_binary(raft::Bytes message) {
     perform(*std::move(publish));
   } else {
     handle(publish.error());
+    refused_ = refused_ || publish.error().failure.kind == FailureKind::rate_limited;
     // Without a rid, the client cannot tell which message was refused: the two sides disagree about the format.
     if (!publish.error().rid) { close(ws::close_code::bad_payload); }
   }
@@ -424,6 +431,7 @@ void WebSocket::handle(const wire::PublishMessage& message) {
 
 void WebSocket::tick(Clock::time_point now) {
   check_visitor(now);
+  node_.is_level_stale = node_.level < wire::Level::marks;
   if (std::exchange(refused_, false)) { may_read_.notify(); }
   const HttpLimits& limits = thread_->limits();
   const WsWire& wire = stream_.next_layer();

@@ -87,7 +87,8 @@ void WebSocket::handle(const WsUnsubscribe& operation) {
 }
 
 asio::awaitable<void> WebSocket::open_feed(Self /*self*/, std::shared_ptr<Feed> feed, ReadQuery plan) {
-  auto opened = co_await HttpSubscription::open(session_, std::move(plan));
+  const HasLeft has_left = [this, &feed] { return feed->stopped || ended_; };
+  auto opened = co_await HttpSubscription::open(session_, std::move(plan), has_left);
   if (feed->stopped || ended_) { co_return; }
   if (!opened) {
     answer(error_frame(std::nullopt, feed->sid, opened.error()));
@@ -97,7 +98,7 @@ asio::awaitable<void> WebSocket::open_feed(Self /*self*/, std::shared_ptr<Feed> 
   feed->subscription = std::move(*opened);
   if (!check_feed(feed)) { co_return; }
   feed->counted.emplace(http_->metrics().subscriptions_open);
-  std::string subscribed = subscribed_frame(feed->sid, message_cursor(*feed->subscription), node_name_);
+  std::string subscribed = subscribed_frame(feed->sid, message_cursor(*feed->subscription), node_.name);
   if (const auto partition = feed->subscription->partition()) {
     add_last_member(subscribed, "partition", std::to_string(*partition));
   }
@@ -196,10 +197,14 @@ void WebSocket::deliver(const std::shared_ptr<Feed>& feed, const std::expected<S
     return;
   }
   HttpSubscription& subscription = *feed->subscription;
+  if (step->removal) {
+    const std::string_view topic = *subscription.delivery().plan().single_topic();
+    push_control(feed, control_frame("removed", feed->sid, removed_members(topic, *step->removal)));
+  }
   if (step->gap) { push_control(feed, control_frame("gap", feed->sid, gap_members(*step->gap, subscription.epoch()))); }
   if (feed->credit) { *feed->credit -= std::min<std::uint64_t>(*feed->credit, step->events.size()); }
   push_events(feed, *step);
-  const bool tell = (step->caught_up && !feed->was_caught_up) || step->finished;
+  const bool tell = (step->caught_up && !feed->was_caught_up) || step->renews_cursor || step->finished;
   feed->was_caught_up = step->caught_up;
   if (tell) {
     push_control(feed, control_frame(step->finished ? "finished" : "caught-up", feed->sid,

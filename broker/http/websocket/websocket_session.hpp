@@ -231,6 +231,7 @@ class WebSocket : public Client, public std::enable_shared_from_this<WebSocket> 
   [[nodiscard]] bool is_gone() const { return ended_ || sent_away_ || close_code_ || stream_.next_layer().finishing(); }
   void written(const Frames& frames);
   [[nodiscard]] bool reading_pauses() const;
+  asio::awaitable<void> refresh_status();
   [[nodiscard]] QueueShare& queued() { return stream_.next_layer().queued(); }
   /// Says goaway and closes, if this client is sent away and has all its answers.
   void leave_if_answered();
@@ -251,7 +252,12 @@ class WebSocket : public Client, public std::enable_shared_from_this<WebSocket> 
   BudgetShare feeds_share_;    ///< holds memory for subscriptions; it never shrinks
   SignIn sign_in_;
   Lineage lineage_;
-  std::string node_name_;
+  struct NodeFacts {
+    std::string name;
+    wire::Level level = {};
+    bool is_level_stale = false;  ///< it may have risen, as connections outlast an upgrade
+  };
+  NodeFacts node_;
   std::unordered_map<std::uint64_t, std::shared_ptr<Feed>> feeds_;
   WsClaims claims_;
   Outbox outbox_;

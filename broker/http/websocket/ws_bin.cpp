@@ -27,11 +27,12 @@ std::expected<void, Failure> check_request(const wire::PublishView& request, con
   }
   std::size_t bytes = 0;
   CheckedType type;
+  const bool has_marks = request.has_marks();
   for (std::uint32_t ordinal = 0; ordinal < request.event_count(); ++ordinal) {
     const wire::EventView event = request.event(ordinal);
-    if (auto checked = check_event(event, type, limits); !checked) {
-      return std::unexpected(bad_request("event " + std::to_string(ordinal) + ": " + checked.error()));
-    }
+    auto checked = check_event(event, type, limits);
+    if (checked && has_marks) { checked = check_marks(event); }
+    if (!checked) { return std::unexpected(bad_request("event " + std::to_string(ordinal) + ": " + checked.error())); }
     if (event.body.size() > limits.event_bytes_max) {
       return std::unexpected(too_large("the payload of event " + std::to_string(ordinal) + " is longer than " +
                                        std::to_string(limits.event_bytes_max) + " bytes"));

@@ -29,8 +29,12 @@ namespace {
     case FailureKind::behind:
     case FailureKind::unfit:
       return Error::not_leader_or_follower;
+    case FailureKind::topic_closed:
+    case FailureKind::quota_exceeded:
+      return Error::policy_violation;
     case FailureKind::quota:
     case FailureKind::above_share:
+    case FailureKind::rate_limited:
     case FailureKind::overloaded:
     case FailureKind::older_members:
       return Error::not_enough_replicas;

@@ -10,6 +10,7 @@
 #include "broker/kafka/records/copied_id.hpp"
 #include "broker/service/write/header_limits.hpp"
 #include "broker/service/write/json_check.hpp"
+#include "values/event_marks.hpp"
 #include "values/mirror_headers.hpp"
 #include "values/stored_header.hpp"
 #include "values/utf8.hpp"
@@ -176,7 +177,8 @@ bool EventRecord::take_headers(const wire::PublishColumns& columns, std::uint32_
   }
   bool was_record = false;
   for (; row < events.size() && events[row] == ordinal; ++row) {
-    const auto [kind, name] = values::read_header_name(columns.header_name.at(row));
+    const std::string_view stored = columns.header_name.at(row);
+    const auto [kind, name] = values::read_header_name(stored);
     if (kind == values::HeaderKind::created) {
       was_record = true;
       take_created(columns.header_value.at(row));
@@ -184,7 +186,7 @@ bool EventRecord::take_headers(const wire::PublishColumns& columns, std::uint32_
       record_.key.emplace();
     } else if (kind == values::HeaderKind::null) {
       record_.headers.emplace_back().name = name;
-    } else {
+    } else if (!values::is_mark(stored)) {
       add_header(name, columns.header_value.at(row));
     }
   }

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "broker/core/state/tables/schedule/envelope.hpp"
+#include "broker/service/access/self_publish.hpp"
 
 namespace weir::broker {
 namespace {
@@ -30,7 +31,10 @@ struct WriteRights {
   const Caller& caller;
 
   Decision operator()(const wire::PublishView& events) const { return authorize(caller, events); }
-  Decision operator()(const wire::IdClaim& claim) const { return authorize(caller, Verb::publish, claim.topic); }
+  Decision operator()(const wire::IdClaim& claim) const {
+    return publishes_as_self(caller, claim.topic) ? authorize_as_self(*caller, claim)
+                                                  : authorize(caller, Verb::publish, claim.topic);
+  }
   Decision operator()(const wire::TopicChange& change) const { return authorize(caller, Verb::topic, change.topic); }
   Decision operator()(const wire::GroupChange& change) const { return authorize(caller, change); }
   Decision operator()(const wire::TokenChange& /*change*/) const { return authorize(caller, Verb::admin, {}); }
@@ -42,6 +46,10 @@ struct WriteRights {
 Decision authorize(const Caller& caller, Verb verb, std::string_view what) {
   if (allows(caller, verb, what)) { return {}; }
   return not_allowed(caller, to_string({.verb = verb, .pattern = std::string(what)}));
+}
+
+Decision authorize_publisher(const Caller& caller, std::string_view topic) {
+  return publishes_as_self(caller, topic) ? Decision{} : authorize(caller, Verb::publish, topic);
 }
 
 Decision authorize_topic(const Caller& caller, std::string_view topic) {
@@ -67,20 +75,35 @@ Decision authorize(const Caller& caller, const wire::PublishView& request) {
   Decision for_events;
   const auto is_allowed = [&](std::string_view topic) {
     const auto group = replayed_group(topic);
-    for_events = group ? authorize(caller, Verb::group, *group) : authorize(caller, Verb::publish, topic);
+    for_events = group ? authorize(caller, Verb::group, *group) : authorize_publisher(caller, topic);
     return for_events.has_value();
   };
   if (!all_destinations(request, is_allowed)) { return for_events; }
+  for (const std::uint32_t ordinal : self_events(caller, request)) {
+    if (auto decision = authorize_as_self(*caller, request.event(ordinal)); !decision) { return decision; }
+  }
   for (std::uint32_t number = 0; number < request.request_count(); ++number) {
     const wire::RequestView part = request.request(number);
     for (const wire::Expectation& expected : part.expectations) {
-      if (auto decision = authorize(caller, Verb::publish, expected.topic); !decision) { return decision; }
+      if (auto decision = authorize_publisher(caller, expected.topic); !decision) { return decision; }
     }
     for (const wire::GroupPosition& commit : part.commits) {
       if (auto decision = authorize(caller, Verb::group, commit.group); !decision) { return decision; }
     }
   }
   return {};
+}
+
+std::map<std::uint32_t, Failure> forbidden_events(const Caller& caller, const wire::PublishView& events) {
+  std::map<std::uint32_t, Failure> refused;
+  if (authorize(caller, events)) { return refused; }
+  for (std::uint32_t ordinal = 0; ordinal < events.event_count(); ++ordinal) {
+    const std::string_view topic = destination(events, ordinal);
+    Decision allowed = publishes_as_self(caller, topic) ? authorize_as_self(*caller, events.event(ordinal))
+                                                        : authorize(caller, Verb::publish, topic);
+    if (!allowed) { refused.emplace(ordinal, std::move(allowed.error())); }
+  }
+  return refused;
 }
 
 Decision authorize(const Caller& caller, const wire::KafkaChange& change) {

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "broker/service/access/self_publish.hpp"
 #include "values/secret.hpp"
 
 namespace weir::broker {
@@ -47,11 +48,14 @@ Caller Credentials::owner_of(std::string_view token, std::uint64_t now_ms) const
   if (!name) { return nullptr; }
   if (admin_ && is_admins) { return admin_; }
   if (!is_known || !is_own || is_over(found->second.expires_ms, now_ms)) { return nullptr; }
-  return std::make_shared<const Identity>(Identity{.name = found->first,
-                                                   .digest = digest,
-                                                   .grants = found->second.grants,
-                                                   .expires_ms = found->second.expires_ms,
-                                                   .in_url = found->second.in_url});
+  Identity owner{.name = found->first,
+                 .digest = digest,
+                 .grants = found->second.grants,
+                 .expires_ms = found->second.expires_ms,
+                 .in_url = found->second.in_url,
+                 .rate = found->second.rate};
+  owner.own_source = own_source_of(owner);
+  return std::make_shared<const Identity>(std::move(owner));
 }
 
 Failure Credentials::refusal_of(std::string_view token, std::uint64_t now_ms) const {
@@ -74,7 +78,7 @@ bool Credentials::admits(const Caller& caller, std::uint64_t now_ms) const {
   if (caller->is_signed) { return !is_over(caller->expires_ms, now_ms); }
   const auto found = table_->find(caller->name);
   return found != table_->end() && found->second.digest == caller->digest && found->second.grants == caller->grants &&
-         !is_over(found->second.expires_ms, now_ms);
+         found->second.rate == caller->rate && !is_over(found->second.expires_ms, now_ms);
 }
 
 }  // namespace weir::broker

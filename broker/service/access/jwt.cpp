@@ -172,8 +172,12 @@ std::expected<Caller, Failure> verify_jwt(std::string_view token, const JwtRules
   const auto expires_ms = check_lifetime(claims, rules, now_ms);
   if (!expires_ms) { return std::unexpected(expires_ms.error()); }
   // No stored token has a colon in its name, so a subject never takes from the share of one.
-  Identity identity{
-      .name = "jwt:" + claims.text("sub"), .digest = {}, .grants = {}, .expires_ms = *expires_ms, .is_signed = true};
+  Identity identity{.name = "jwt:" + claims.text("sub"),
+                    .digest = {},
+                    .grants = {},
+                    .expires_ms = *expires_ms,
+                    .is_signed = true,
+                    .rate = rules.rate};
   grant_rights(identity, claims, rules);
   return std::make_shared<const Identity>(std::move(identity));
 }

@@ -42,6 +42,7 @@ struct JwtRules {
   std::size_t token_bytes_max = 8192;    ///< half of the default limit for all headers of a request
   std::vector<RightTemplate> allow;      ///< what every valid token gets
   std::vector<RightTemplate> allow_max;  ///< bounds the claim `weir_allow`
+  wire::PublishRate rate = {};           ///< of each subject
 
   /// Whether there is a source of keys, even if it has none at the moment.
   [[nodiscard]] bool has_keys() const { return secret || has_keys_file || fetched; }

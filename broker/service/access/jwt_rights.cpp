@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "broker/service/access/self_publish.hpp"
 #include "values/typed.hpp"
 
 namespace weir::broker {
@@ -21,26 +22,31 @@ void withhold(Identity& identity, std::string_view right, std::string_view why) 
   }
 }
 
-void grant_by_templates(Identity& identity, const JwtClaims& claims, const std::vector<RightTemplate>& templates) {
+/// Beside `group:{tenant}.*`, the right `group:{sub}` would give the subject `acme.billing` a group of `acme`.
+RightTemplate::GroupDots group_dots_of(const JwtRules& rules) {
+  const bool are_separators = std::ranges::any_of(rules.allow, &RightTemplate::divides_groups) ||
+                              std::ranges::any_of(rules.allow_max, &RightTemplate::divides_groups);
+  return are_separators ? RightTemplate::GroupDots::separate : RightTemplate::GroupDots::plain;
+}
+
+void grant_by_templates(Identity& identity, const JwtClaims& claims, const std::vector<RightTemplate>& templates,
+                        RightTemplate::GroupDots dots) {
   const RightTemplate::Claims values_of = [&claims](std::string_view name) {
     // A token has one subject, so a list is none.
     return name == "sub" && claims.text(name).empty() ? std::vector<std::string>{} : claims.texts(name);
   };
   for (const RightTemplate& right : templates) {
-    RightTemplate::Filled filled = right.fill(values_of, kJwtRightsMax - identity.grants.size());
+    RightTemplate::Filled filled = right.fill(values_of, kJwtRightsMax - identity.grants.size(), dots);
     std::ranges::move(filled.grants, std::back_inserter(identity.grants));
     if (!filled.shortfall.empty()) { withhold(identity, right.text(), filled.shortfall); }
   }
 }
 
-}  // namespace
-
-void grant_rights(Identity& identity, const JwtClaims& claims, const JwtRules& rules) {
-  grant_by_templates(identity, claims, rules.allow);
+void grant_asked_rights(Identity& identity, const JwtClaims& claims, const JwtRules& rules) {
   const std::vector<std::string> asked = claims.texts("weir_allow");
   if (asked.empty()) { return; }
   Identity most;
-  grant_by_templates(most, claims, rules.allow_max);
+  grant_by_templates(most, claims, rules.allow_max, group_dots_of(rules));
   for (const std::string& text : asked) {
     auto grant = parse_grant(text);
     if (!grant) {
@@ -53,6 +59,24 @@ void grant_rights(Identity& identity, const JwtClaims& claims, const JwtRules& r
       identity.grants.push_back(*std::move(grant));
     }
   }
+}
+
+/// All tokens without a subject would be the same publisher.
+void withhold_self_rights(Identity& identity) {
+  const auto is_self = [](const wire::Grant& grant) { return grant.verb == wire::Verb::publish_self; };
+  for (const wire::Grant& grant : identity.grants) {
+    if (is_self(grant)) { withhold(identity, to_string(grant), "the token has no value for sub"); }
+  }
+  std::erase_if(identity.grants, is_self);
+}
+
+}  // namespace
+
+void grant_rights(Identity& identity, const JwtClaims& claims, const JwtRules& rules) {
+  grant_by_templates(identity, claims, rules.allow, group_dots_of(rules));
+  grant_asked_rights(identity, claims, rules);
+  if (claims.text("sub").empty()) { withhold_self_rights(identity); }
+  identity.own_source = own_source_of(identity);
 }
 
 }  // namespace weir::broker

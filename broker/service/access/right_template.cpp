@@ -11,6 +11,7 @@ namespace weir::broker {
 namespace {
 
 constexpr std::string_view kEncodedSuffix = "|base64url";
+constexpr std::string_view kGroupRightPrefix = "group:";
 
 std::string encoded_level(std::string_view value) {
   std::string text;
@@ -43,13 +44,17 @@ std::vector<std::string> continued_rights(const std::vector<std::string>& beginn
 std::expected<RightTemplate, std::string> RightTemplate::parse(std::string_view text) {
   RightTemplate right{std::string(text)};
   std::string sample;
+  const char separator = text.starts_with(kGroupRightPrefix) ? '.' : '/';
   for (auto open = text.find('{'); open != std::string_view::npos; open = text.find('{')) {
     const std::size_t close = text.find('}', open);
     sample += text.substr(0, open);
     // Only the first colon ends the verb; later ones are part of a level.
-    const bool begins_level = sample.ends_with('/') || (sample.ends_with(':') && sample.find(':') == sample.size() - 1);
-    if (!begins_level || close == std::string_view::npos || (close + 1 < text.size() && text[close + 1] != '/')) {
-      return std::unexpected("a placeholder must be a whole level or a whole group name, as in sub:users/{sub}/**");
+    const bool begins_level =
+        sample.ends_with(separator) || (sample.ends_with(':') && sample.find(':') == sample.size() - 1);
+    if (!begins_level || close == std::string_view::npos || (close + 1 < text.size() && text[close + 1] != separator)) {
+      return std::unexpected(
+          "a placeholder must be a whole level, as in sub:users/{sub}/**, or a whole part of a group's name, as in "
+          "group:{tenant}.*");
     }
     std::string_view claim = text.substr(open + 1, close - open - 1);
     const bool is_encoded = claim.ends_with(kEncodedSuffix);
@@ -67,7 +72,14 @@ std::expected<RightTemplate, std::string> RightTemplate::parse(std::string_view 
   return right;
 }
 
-RightTemplate::Filled RightTemplate::fill(const Claims& claims, std::size_t count_max) const {
+bool RightTemplate::divides_groups() const {
+  return text_.starts_with(kGroupRightPrefix) && !placeholders_.empty() &&
+         (!end_.empty() || placeholders_.back().before != kGroupRightPrefix);
+}
+
+RightTemplate::Filled RightTemplate::fill(const Claims& claims, std::size_t count_max, GroupDots dots) const {
+  const bool refuses_dots = divides_groups() || (dots == GroupDots::separate && text_.starts_with(kGroupRightPrefix));
+  const auto spans_parts = [refuses_dots](const std::string& value) { return refuses_dots && value.contains('.'); };
   Filled filled;
   std::vector<std::string> rights(1);
   for (const Placeholder& placeholder : placeholders_) {
@@ -77,6 +89,11 @@ RightTemplate::Filled RightTemplate::fill(const Claims& claims, std::size_t coun
     if (const auto invalid = std::ranges::find_if_not(levels, is_one_level); invalid != levels.end()) {
       filled.shortfall = values::quoted(*invalid) + " in " + placeholder.claim + " is not valid as a level";
       std::erase_if(levels, std::not_fn(is_one_level));
+    }
+    if (const auto dotted = std::ranges::find_if(levels, spans_parts); dotted != levels.end()) {
+      filled.shortfall =
+          values::quoted(*dotted) + " in " + placeholder.claim + " has a dot, so it could name the groups of others";
+      std::erase_if(levels, spans_parts);
     }
     // One more than may be given shows that there are too many.
     rights = continued_rights(rights, placeholder.before, levels, count_max + 1);

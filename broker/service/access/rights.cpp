@@ -14,14 +14,16 @@ namespace {
 using wire::Grant;
 using wire::Verb;
 
-constexpr std::array<std::pair<Verb, std::string_view>, 6> kVerbs = {{{Verb::publish, "pub"},
+constexpr std::array<std::pair<Verb, std::string_view>, 7> kVerbs = {{{Verb::publish, "pub"},
+                                                                      {Verb::publish_self, "pub-self"},
                                                                       {Verb::subscribe, "sub"},
                                                                       {Verb::group, "group"},
                                                                       {Verb::topic, "topic"},
                                                                       {Verb::metrics, "metrics"},
                                                                       {Verb::admin, "admin"}}};
 constexpr std::string_view kForms =
-    "; a right is pub:PATTERN, sub:PATTERN, topic:PATTERN, group:NAME, group:BEGIN*, metrics or admin";
+    "; a right is pub:PATTERN, pub-self:PATTERN, sub:PATTERN, topic:PATTERN, group:NAME, group:BEGIN*, metrics or "
+    "admin";
 
 bool covers_group(std::string_view granted, std::string_view name) {
   if (granted.ends_with('*')) { return name.starts_with(granted.substr(0, granted.size() - 1)); }
@@ -48,7 +50,7 @@ bool covers_topics(std::string_view granted, std::string_view what) {
 
 bool is_about(Verb verb, const Grant& grant, std::string_view what) {
   if (grant.verb == Verb::admin) { return true; }
-  if (grant.verb != verb) { return false; }
+  if (grant.verb != verb && (grant.verb != Verb::publish || verb != Verb::publish_self)) { return false; }
   if (verb == Verb::metrics) { return true; }
   return verb == Verb::group ? covers_group(grant.pattern, what)
                              : covers_topics(grant.pattern, values::whole_topic(what));

@@ -28,11 +28,13 @@ struct Identity {
   bool is_signed = false;        ///< a JWT, which only its expiry ends
   bool in_url = false;           ///< a stored token that may be sent as `?access_token=`
   std::vector<WithheldRight> withheld = {};
+  wire::PublishRate rate = {};
+  std::string own_source = {};  ///< of what it publishes with `pub-self:`; empty if it has no such right
 };
 using Caller = std::shared_ptr<const Identity>;
 
 /// `what` is a topic or one of its partitions, a pattern of topics (which is allowed if everything that matches it is)
-/// or a group's name; empty for metrics and admin.
+/// or a group's name; empty for metrics and admin. `pub:` includes `pub-self:`.
 [[nodiscard]] bool allows(const std::vector<wire::Grant>& grants, wire::Verb verb, std::string_view what);
 /// The same; true for a null caller.
 [[nodiscard]] bool allows(const Caller& caller, wire::Verb verb, std::string_view what);

@@ -107,15 +107,21 @@ boost::asio::awaitable<std::expected<Claimable, Failure>> read_lease(std::shared
   co_return range;
 }
 
+LeaseRead first_event_read(const GroupInfo& group, const WaitingRange& waiting) {
+  return {.group = group.name,
+          .events = {.parts = {waiting.part},
+                     .patterns = group.patterns,
+                     .dead_letter_topic = group.dead_letters.topic,
+                     .order = group.order,
+                     .known_losses = group.known_losses},
+          .events_max = 1};
+}
+
 boost::asio::awaitable<std::vector<std::optional<ReadEvent>>> read_waiting(std::shared_ptr<NetThread> thread,
                                                                            GroupInfo group) {
   std::vector<std::optional<ReadEvent>> firsts;
-  LeaseRead asked{.group = group.name, .events = {}, .events_max = 1};
-  asked.events.patterns = group.patterns;
-  asked.events.dead_letter_topic = group.dead_letters.topic;
-  asked.events.order = group.order;
   for (const WaitingRange& waiting : group.oldest_waiting) {
-    asked.events.parts.assign(1, waiting.part);
+    const LeaseRead asked = first_event_read(group, waiting);
     const auto range = co_await read_lease(thread, asked);
     firsts.emplace_back();
     if (range && !range->events.empty()) { firsts.back() = range->events.front(); }

@@ -34,6 +34,9 @@ struct LeaseRead {
 boost::asio::awaitable<std::expected<Claimable, Failure>> read_lease(std::shared_ptr<NetThread> thread,
                                                                      LeaseRead asked);
 
+/// What reads the first event of a range of this group.
+[[nodiscard]] LeaseRead first_event_read(const GroupInfo& group, const WaitingRange& waiting);
+
 /// The first event of each range in `oldest_waiting`; nothing where it is gone, or cannot be read at the moment.
 boost::asio::awaitable<std::vector<std::optional<ReadEvent>>> read_waiting(std::shared_ptr<NetThread> thread,
                                                                            GroupInfo group);

@@ -90,6 +90,7 @@ boost::asio::awaitable<std::expected<Letters, Failure>> read_letters(std::shared
     copy.topic = topic;
     copy.id = id;
     copy.source = {};
+    drop_marks(copy);
     builder.add(copy);
   }
   result.matched = builder.event_count();

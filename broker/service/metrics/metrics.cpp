@@ -82,9 +82,12 @@ void add_counters(MetricsText& out, const Counters& counters) {
   counter("weir_log_rewritten_bytes_total", "Always 0; see the metrics of packs.", 0);
   counter("weir_scrub_passes_total", "Complete scrubs of all stored files.", counters.disk.scrub_passes);
   gauge("weir_disk_log_bytes", "Size of the log's files.", counters.disk.log_bytes);
-  gauge("weir_topics", "Topics. The same on every node.", counters.topics);
+  gauge("weir_topics", "Topics. The same on every node.", counters.tables.topics);
+  gauge("weir_topics_removed", "Deleted and expired topics that still have a row.", counters.tables.removed_topics);
+  counter("weir_topics_forgotten_total", "Expired topics that have lost their row.", counters.tables.forgotten_topics);
+  gauge("weir_ttl_keys", "Keys whose latest event has a time to live.", counters.tables.timed_keys);
   gauge("weir_groups", "Consumer groups. The same on every node. The first 100 by name have lines of their own.",
-        counters.groups);
+        counters.tables.groups);
   gauge("weir_ids", "Event ids remembered in memory.", counters.ids.in_memory);
   gauge("weir_ids_bytes", "Memory of the id table.", counters.ids.memory_bytes);
   gauge("weir_id_runs", "Files with older ids.", counters.ids.runs);

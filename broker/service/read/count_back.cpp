@@ -11,6 +11,9 @@ namespace asio = boost::asio;
 
 namespace {
 
+/// A client that has only closed its sending side looks as if it had left. It is served if so many reads suffice.
+constexpr std::uint64_t kUnwatchedReadsMax = 64;
+
 /// Removed events are not counted, and so are no gap.
 asio::awaitable<std::expected<ReadBatch, ReadError>> read_retained(std::shared_ptr<NetThread> thread,
                                                                    std::shared_ptr<const Selector> selector,
@@ -40,13 +43,15 @@ asio::awaitable<std::expected<Position, Failure>> place_of_until(std::shared_ptr
 }  // namespace
 
 asio::awaitable<std::expected<Position, Failure>> count_back(std::shared_ptr<NetThread> thread, ReadPlan plan,
-                                                             Position applied, std::uint64_t count) {
+                                                             Position applied, std::uint64_t count, HasLeft has_left) {
   auto place = co_await place_of_until(thread, plan);
   if (!place) { co_return place; }
   *place = std::min(*place, applied);
   if (count >= place->value) { co_return Position{}; }
+  std::uint64_t reads = 0;
   for (ReadState from{.after = *place, .direction = Direction::backward}; count > 0;) {
-    if (thread->draining()) { co_return std::unexpected(failure_of(ReadError::stopping)); }
+    const bool is_abandoned = ++reads > kUnwatchedReadsMax && has_left && has_left();
+    if (is_abandoned || thread->draining()) { co_return std::unexpected(failure_of(ReadError::stopping)); }
     const std::uint64_t wanted = plan.key ? kNoLimit : count;
     const auto batch = co_await read_retained(thread, plan.selector, from, wanted);
     if (!batch) { co_return std::unexpected(failure_of(batch.error())); }

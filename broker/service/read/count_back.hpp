@@ -15,6 +15,7 @@ namespace weir::broker {
 /// The place before the last `count` events of the plan up to its `until`. `applied` is the end of the log, which
 /// stands in for an `until` that has yet to come. It reads those events, in turns with other readers.
 boost::asio::awaitable<std::expected<Position, Failure>> count_back(std::shared_ptr<NetThread> thread, ReadPlan plan,
-                                                                    Position applied, std::uint64_t count);
+                                                                    Position applied, std::uint64_t count,
+                                                                    HasLeft has_left);
 
 }  // namespace weir::broker

@@ -36,7 +36,15 @@ Delivery::Delivery(ReadPlan plan, const ReadStart& start)
       left_(plan_.limit),
       single_(!plan_.is_backward() && plan_.single_topic() &&
               (start.partitions == 1 || plan_.selector->patterns.front().is_partition())),
-      has_holes_(baseline_.is_state) {
+      has_holes_(baseline_.is_state),
+      lifecycle_(start.lifecycle),
+      client_position_(start.last_position) {
+  if (!std::holds_alternative<FromCursor>(plan_.from)) {
+    wanted_after_ = lifecycle_.created_after;
+  } else if (plan_.ends_with_topic() && lifecycle_.is_known && !lifecycle_.is_live) {
+    // The reader may have been away at the removal, and waits for an end that will not come.
+    removal_ = lifecycle_.removal;
+  }
   if (!single_) { return; }
   if (const auto* from = std::get_if<FromOffset>(&plan_.from)) {
     next_offset_ = std::max(from->offset, start.first_offset);
@@ -92,6 +100,7 @@ bool Delivery::beyond_end(const ReadEvent& event) const {
 
 bool Delivery::end_reached(const ReadBatch& batch, std::uint64_t now_ms) const {
   if (plan_.is_backward()) { return batch.up_to_date; }
+  if (is_closed() && plan_.ends_with_topic() && batch.next.after >= lifecycle_.closed_at) { return true; }
   if (plan_.mode == Mode::replay && (batch.up_to_date || batch.next.after >= applied_at_start_)) { return true; }
   if (const auto* offset = std::get_if<Offset>(&plan_.until)) { return next_offset_ > *offset; }
   if (const auto* cursor = std::get_if<UntilCursor>(&plan_.until)) { return batch.next.after >= cursor->position; }
@@ -109,14 +118,30 @@ std::optional<Gap> Delivery::gap_before(const ReadEvent& event) const {
   return gap;
 }
 
+std::optional<Gap> Delivery::gap_below(const ReadBatch& batch) const {
+  const bool has_begun = left_ < plan_.limit || std::holds_alternative<UntilCursor>(plan_.until);
+  const bool is_cut_off = batch.events.empty() ? has_begun && state_.after < batch.expired_to
+                                               : batch.events.front().position <= batch.expired_to;
+  if (!is_cut_off || state_.after == Position{}) { return std::nullopt; }
+  const TopicLoss loss{.topic = std::string(*plan_.single_topic()), .cause = LossCause::expired};
+  return Gap{.topic = loss.topic,
+             .from = {},
+             .to = {},
+             .positions = RemovedRange{.from = Position{1}, .to = state_.after, .last = loss},
+             .after = {},
+             .cause = loss.cause};
+}
+
 std::optional<Gap> Delivery::pass_removed(const RemovedRange& removed) {
-  const bool lost_oldest = single_ && removed.last.cause != LossCause::compaction;
+  if (removed.last.is_forgotten && removed.to <= wanted_after_) { return std::nullopt; }
+  const bool lost_oldest = single_ && !removed.last.is_forgotten && removed.last.cause != LossCause::compaction;
   if (lost_oldest && next_is_known_) {
     const Offset first = removed.last.first_offset;
     if (first <= next_offset_) { return std::nullopt; }
     // Reported at once: a deleted topic may never have another event, and the next cursor lies behind the gap.
     return offsets_lost(std::exchange(next_offset_, first), first, removed.last);
   }
+  if (lost_oldest) { next_offset_ = std::max(next_offset_, removed.last.first_offset); }
   // One topic loses its oldest events first. With several, retained events may precede what others lost.
   return Gap{.topic = removed.last.topic,
              .from = {},
@@ -126,8 +151,34 @@ std::optional<Gap> Delivery::pass_removed(const RemovedRange& removed) {
              .cause = removed.last.cause};
 }
 
+bool Delivery::follow_lifecycle(const ReadBatch& batch) {
+  const TopicLifecycle before = std::exchange(lifecycle_, batch.lifecycle);
+  const bool is_forgotten = before.is_known && (!lifecycle_.is_known || lifecycle_.created_at != before.created_at);
+  const bool is_removed = lifecycle_.removed_at > before.removed_at;
+  if (plan_.is_backward() || (!is_forgotten && !is_removed)) { return true; }
+  if (is_removed) {
+    removal_ = lifecycle_.removal;
+  } else if (before.is_live) {
+    removal_ = LossCause::expired;
+  }
+  const bool had_stale_floor = is_forgotten && state_.offset_floor != Offset{};
+  if (is_forgotten) { reset_offsets(); }
+  // A read takes several turns, so its events may be from both sides of the removal.
+  return batch.events.empty() && !had_stale_floor;
+}
+
+void Delivery::reset_offsets() {
+  state_.offset_floor = {};
+  next_offset_ = {};
+  end_at_start_ = {};
+  next_is_known_ = false;
+}
+
 Step Delivery::take(std::shared_ptr<const ReadBatch> batch, std::uint64_t now_ms, Room room) {
   Step step;
+  if (!follow_lifecycle(*batch)) { return step; }
+  step.gap = gap_below(*batch);
+  if (step.gap) { return step; }
   has_holes_ = has_holes_ || batch->has_holes;
   single_ = single_ && !batch->spans_partitions;
   applied_at_start_ = std::max(applied_at_start_, batch->complete_at);
@@ -139,20 +190,31 @@ Step Delivery::take(std::shared_ptr<const ReadBatch> batch, std::uint64_t now_ms
     if (step.gap) { step.gap->context = context_behind_gap(); }
     return step;
   }
+  if (plan_.mode == Mode::stream) { step.removal = std::exchange(removal_, std::nullopt); }
   if (pass(batch->events, room, step)) {
     step.caught_up = batch->up_to_date;
     pass_end(*batch, now_ms);
   }
   step.finished = finished_;
-  if (!plan_.key) {
-    step.owner = std::move(batch);
-    return step;
-  }
+  if (plan_.key) { filter_by_key(step); }
+  renew_cursor(batch->stale_before, step);
+  if (!plan_.key) { step.owner = std::move(batch); }
+  return step;
+}
+
+void Delivery::filter_by_key(Step& step) const {
   auto wanted = std::make_shared<std::vector<ReadEvent>>();
   std::ranges::copy_if(step.events, std::back_inserter(*wanted), [this](const auto& one) { return plan_.wants(one); });
   step.events = *wanted;
   step.owner = std::move(wanted);
-  return step;
+}
+
+void Delivery::renew_cursor(Position stale_before, Step& step) {
+  if (!step.events.empty()) { client_position_ = std::max(client_position_, step.events.back().position); }
+  // The gaps of a topic that exists are exact from its creation on.
+  const bool is_exact = lifecycle_.is_live && client_position_ >= lifecycle_.created_after;
+  step.renews_cursor = step.caught_up && !is_exact && client_position_ < stale_before;
+  if (step.renews_cursor) { client_position_ = position_; }
 }
 
 bool Delivery::pass(std::span<const ReadEvent> events, Room room, Step& step) {

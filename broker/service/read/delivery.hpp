@@ -30,7 +30,7 @@ struct Gap {
   CursorContext context = {};
 };
 
-/// What to deliver from one batch, in this order: the gap, the events, the end.
+/// What to deliver from one batch, in this order: the removal, the gap, the events, the end.
 struct Step {
   std::optional<Gap> gap;
   std::span<const ReadEvent> events;
@@ -38,6 +38,9 @@ struct Step {
   bool full = false;                  ///< there was no room for the next event, which will be read again
   bool caught_up = false;             ///< this node has applied no further event that matches
   bool finished = false;              ///< limit or until was reached
+  /// The single topic of a stream was deleted, or has expired. A gap for its unread events came in an earlier step.
+  std::optional<LossCause> removal = {};
+  bool renews_cursor = false;  ///< the client should get the cursor even if it knows that it has caught up
 };
 
 class Delivery {
@@ -68,11 +71,21 @@ class Delivery {
   /// The offset at which reading continues. Only meaningful if has_offsets().
   [[nodiscard]] Offset next_offset() const { return next_offset_; }
   [[nodiscard]] bool finished() const { return finished_; }
+  /// Whether the single topic was closed at the last read.
+  [[nodiscard]] bool is_closed() const { return lifecycle_.is_closed(); }
 
   /// Takes as many events as there is room for.
   [[nodiscard]] Step take(std::shared_ptr<const ReadBatch> batch, std::uint64_t now_ms, Room room = {});
 
  private:
+  /// Notes what has become of the single topic. False: the batch is void, and has to be read again.
+  bool follow_lifecycle(const ReadBatch& batch);
+  /// Drops all that was known of the offsets of a topic that is forgotten.
+  void reset_offsets();
+  /// Leaves in `step` the events that have the plan's key.
+  void filter_by_key(Step& step) const;
+  /// Sets Step::renews_cursor.
+  void renew_cursor(Position stale_before, Step& step);
   /// Moves past events until one has no room, lies beyond the end, or follows a gap that has to wait for the next step.
   /// Sets Step::events to those that it passed, wanted or not. False: the reader has to read the others again.
   bool pass(std::span<const ReadEvent> events, Room room, Step& step);
@@ -83,6 +96,8 @@ class Delivery {
   /// The gap that a batch without events reports, unless the reader has heard of it.
   std::optional<Gap> pass_removed(const RemovedRange& removed);
   std::optional<Gap> gap_before(const ReadEvent& event) const;
+  /// For a backward reader that has seen a part of a topic which has expired since.
+  std::optional<Gap> gap_below(const ReadBatch& batch) const;
   /// For the cursor that continues behind a gap.
   CursorContext context_behind_gap() const;
   bool is_placed_at(const ReadStart& start) const;
@@ -104,6 +119,10 @@ class Delivery {
   bool has_holes_ = false;      ///< offsets may be missing without a gap
   bool finished_ = false;
   std::optional<Gap> gap_at_start_;
+  TopicLifecycle lifecycle_;
+  std::optional<LossCause> removal_;  ///< yet to be reported
+  Position wanted_after_;             ///< forgotten topics up to here had expired before the read began
+  Position client_position_;          ///< a client that has caught up has a cursor from here on
 };
 
 }  // namespace weir::broker

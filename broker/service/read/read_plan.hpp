@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <functional>
 #include <limits>
 #include <memory>
 #include <optional>
@@ -23,7 +24,7 @@ enum class Consistency : std::uint8_t { committed = 1, linear = 2 };
 /// What a page of a topic that does not exist is.
 enum class Missing : std::uint8_t { error = 1, empty = 2 };
 
-/// The end of a bounded read. All three forms are inclusive.
+/// The end of a bounded read. All forms are inclusive.
 struct UntilTime {
   std::uint64_t time_ms = 0;
 };
@@ -31,7 +32,9 @@ struct UntilCursor {
   std::string epoch;
   Position position;
 };
-using Until = std::variant<std::monostate, Offset, UntilCursor, UntilTime>;
+/// The event that closes the topic.
+struct UntilLast {};
+using Until = std::variant<std::monostate, Offset, UntilCursor, UntilTime, UntilLast>;
 
 struct ReadPlan {
   std::shared_ptr<const Selector> selector;
@@ -49,12 +52,20 @@ struct ReadPlan {
   std::optional<Position> min_position;
   /// Backward, it is a pull that begins at `until`, or without one at the end of the log.
   Direction direction = Direction::forward;
+  bool implies_until_last = false;  ///< for a single topic, besides any other `until`
 
   [[nodiscard]] bool is_backward() const { return direction == Direction::backward; }
-  [[nodiscard]] bool has_until() const { return !std::holds_alternative<std::monostate>(until); }
+  /// Whether `until` is an offset, a cursor or a time.
+  [[nodiscard]] bool has_until() const {
+    return !std::holds_alternative<std::monostate>(until) && !std::holds_alternative<UntilLast>(until);
+  }
+  [[nodiscard]] bool ends_with_topic() const { return implies_until_last || std::holds_alternative<UntilLast>(until); }
   [[nodiscard]] bool wants(const ReadEvent& event) const { return !key || event.entry->key(event.ordinal) == *key; }
   [[nodiscard]] std::optional<std::string_view> single_topic() const { return selector->single_topic(); }
 };
+
+/// Tells whether the client has left. Only a long search for the start of a read calls it. It may be empty.
+using HasLeft = std::function<bool()>;
 
 inline constexpr std::uint64_t kNoLimit = std::numeric_limits<std::uint64_t>::max();
 /// How many patterns one reader can name.

@@ -86,7 +86,7 @@ asio::awaitable<std::expected<ReadStart, Failure>> find_start(std::shared_ptr<Ne
                                                               std::string epoch) {
   auto start = co_await look_up_start(thread, plan);
   if (is_beyond(start, plan) || counts_from_beyond(start, plan) || is_missing(start, plan) ||
-      is_time_in_offsets(start, plan)) {
+      is_time_in_offsets(start, plan) || (start && start->may_be_stale_offset)) {
     auto passed = co_await pass_barrier(thread, plan.timeout_ms);
     if (!passed) { co_return std::unexpected(std::move(passed.error())); }
     start = co_await thread->gateway().start_read(plan.selector, plan.from);
@@ -114,6 +114,11 @@ asio::awaitable<std::expected<FromCursor, Failure>> find_group(std::shared_ptr<N
 }  // namespace
 
 asio::awaitable<std::expected<OpenedRead, Failure>> open_read(std::shared_ptr<ClientSession> session, ReadPlan plan) {
+  return open_read(std::move(session), std::move(plan), nullptr);
+}
+
+asio::awaitable<std::expected<OpenedRead, Failure>> open_read(std::shared_ptr<ClientSession> session, ReadPlan plan,
+                                                              HasLeft has_left) {
   if (!session->visitor().is_admitted()) { co_return std::unexpected(session->visitor().refusal()); }
   if (auto allowed = authorize(session->caller(), plan); !allowed) {
     co_return std::unexpected(std::move(allowed.error()));
@@ -156,8 +161,13 @@ asio::awaitable<std::expected<OpenedRead, Failure>> open_read(std::shared_ptr<Cl
     start = co_await find_start(thread, plan, status->epoch);
   }
   if (!start) { co_return std::unexpected(std::move(start.error())); }
+  if (start->may_be_stale_offset) {
+    // To wait for the offset would skip events. A reader that asks for everything gets the gap, and then all of them.
+    plan.from = FromCursor{.epoch = status->epoch, .position = {}};
+    start->state = {};
+  }
   if (counts_back) {
-    auto place = co_await count_back(thread, plan, start->last_position, last_count);
+    auto place = co_await count_back(thread, plan, start->last_position, last_count, has_left);
     if (!place) { co_return std::unexpected(std::move(place.error())); }
     start->state.after = *place;
   }
@@ -200,6 +210,7 @@ void Subscription::read(ReadTurns::Size size, BatchEnd end, FindRoom room, StepD
 std::expected<Step, Failure> Subscription::take(const Tail::Result& batch, Room room) {
   if (!batch) { return std::unexpected(failure_of(batch.error())); }
   applied_ = (*batch)->applied;
+  read_at_ = (*batch)->read_at;
   const ReadTurn next = (*batch)->fetched ? ReadTurn::disk : ReadTurn::memory;
   Step step = delivery_.take(*batch, wall_clock_ms(), room);
   const ReadPlan& plan = delivery_.plan();
@@ -216,7 +227,7 @@ Tail& Subscription::tail() {
 }
 
 Tail::Waiting Subscription::watch(Tail::Wake wake) {
-  return tail().wait(delivery_.state().after, std::move(wake));
+  return tail().wait(delivery_.state().after, read_at_, std::move(wake));
 }
 
 std::string Subscription::cursor(const CursorContext& context) const {

@@ -35,6 +35,10 @@ struct OpenedRead {
 /// The way in for every read: authorizes the plan, establishes its consistency, and finds the start. Fails as
 /// epoch_changed for a cursor that does not hold here (check_cursor), and transiently if this node cannot tell yet.
 boost::asio::awaitable<std::expected<OpenedRead, Failure>> open_read(std::shared_ptr<ClientSession> session,
+                                                                     ReadPlan plan, HasLeft has_left);
+
+/// For reads that do not count back from an `until`.
+boost::asio::awaitable<std::expected<OpenedRead, Failure>> open_read(std::shared_ptr<ClientSession> session,
                                                                      ReadPlan plan);
 
 /// Tells how much may be queued for the client. Called when events have arrived.
@@ -82,6 +86,7 @@ class Subscription : public std::enable_shared_from_this<Subscription> {
   Delivery delivery_;
   std::string epoch_;
   Position applied_;
+  raft::Index read_at_;  ///< of the last batch
 };
 
 }  // namespace weir::broker

@@ -10,6 +10,7 @@
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "broker/runtime/hop.hpp"
 #include "broker/service/access/authorize.hpp"
+#include "broker/service/access/self_publish.hpp"
 #include "broker/service/session/authentication.hpp"
 #include "broker/service/write/event_merger.hpp"
 
@@ -56,7 +57,7 @@ void ClientSession::write(WriteContent content, WriteOptions options, Done done)
     content = *std::move(events);
   }
   auto& request = std::get<WriteRequest>(content);
-  if (must_defer()) {
+  if (must_defer() || may_lack_keys(request)) {
     defer({std::move(request), options, std::move(done)});
   } else {
     submit(std::move(request), options, std::move(done));
@@ -65,7 +66,7 @@ void ClientSession::write(WriteContent content, WriteOptions options, Done done)
 
 void ClientSession::publish(const wire::EventView& event, std::optional<Offset> expected, WriteOptions options,
                             Done done) {
-  if (expected || !merges(event)) {
+  if (expected || has_own_source(caller()) || !merges(event)) {
     wire::PublishBuilder builder;
     builder.add(event);
     if (expected) { builder.expect(destination(event), *expected); }
@@ -113,24 +114,40 @@ void ClientSession::defer(Deferred write) {
 boost::asio::awaitable<void> ClientSession::resume(std::shared_ptr<ClientSession> self, std::uint32_t timeout_ms) {
   // Their callbacks own the connection, which owns this session. If the thread stops first, this breaks the cycle.
   std::unique_ptr<std::vector<Deferred>, ClearContainer> waiting(&self->deferred_);
-  const Decision learnt = co_await learn_tokens(self->thread_, timeout_ms);
-  std::vector<Deferred> writes = std::exchange(*waiting.release(), {});
-  for (Deferred& write : writes) {
-    if (learnt) {
+  Decision learnt;
+  if (!self->thread_->credentials().are_complete()) { learnt = co_await learn_tokens(self->thread_, timeout_ms); }
+  while (!waiting->empty()) {
+    Decision ready = learnt;
+    if (ready && self->may_lack_keys(waiting->front().request)) {
+      ready = co_await require_keys(self, std::get<wire::PublishView>(waiting->front().request));
+    }
+    Deferred write = std::move(waiting->front());
+    waiting->erase(waiting->begin());
+    if (ready) {
       self->submit(std::move(write.request), write.options, std::move(write.done));
     } else {
-      self->fail(learnt.error(), std::move(write.done));
+      self->fail(std::move(ready.error()), std::move(write.done));
     }
   }
+  waiting.reset();
+  if (self->resume_) { self->resume_(); }
 }
 
-Decision ClientSession::admit(const WriteRequest& request) {
+Decision ClientSession::admit(WriteRequest& request) {
   if (!visitor_.is_admitted()) { return std::unexpected(visitor_.refusal()); }
+  if (has_own_source(caller())) {
+    if (auto own = set_own_source(request); !own) { return own; }
+  }
   if (auto allowed = authorize_write(caller(), request); !allowed) { return allowed; }
+  if (const auto* const claim = std::get_if<wire::IdClaim>(&request)) {
+    return pay_rate(
+        RateLimiter::Cost{.events = 1, .bytes = claim->topic.size() + claim->source.size() + claim->id.size()});
+  }
   // Only events are refused for their quota: commits and removals are how clients make room.
   const auto* const events = std::get_if<wire::PublishView>(&request);
   if (events == nullptr) { return {}; }
   if (auto admitted = reserved_bytes_ == 0 ? fair_.admit_write() : Decision{}; !admitted) { return admitted; }
+  if (auto paid = pay_rate(*events); !paid) { return paid; }
   return pay(events->bytes().size());
 }
 
@@ -138,7 +155,9 @@ Decision ClientSession::admit(const wire::EventView& event) {
   if (!visitor_.is_admitted()) { return std::unexpected(visitor_.refusal()); }
   if (auto allowed = authorize(caller(), wire::Verb::publish, destination(event)); !allowed) { return allowed; }
   if (auto admitted = fair_.admit_write(); !admitted) { return admitted; }
-  return pay(unencoded_bytes(event));
+  const std::size_t bytes = unencoded_bytes(event);
+  if (auto paid = pay_rate(RateLimiter::Cost{.events = 1, .bytes = bytes}); !paid) { return paid; }
+  return pay(bytes);
 }
 
 void ClientSession::submit(WriteRequest request, WriteOptions options, Done done) {
@@ -191,10 +210,13 @@ Decision ClientSession::reserve(std::size_t bytes) {
 
 void ClientSession::release() {
   announced_bytes_.reset();
+  is_screened_ = false;
   fair_.end_write(std::exchange(reserved_bytes_, 0));
 }
 
 bool ClientSession::is_saturated() const {
+  // The next message may be another sign-in, and a deferred write must not get that source.
+  if (!deferred_.empty() && has_own_source(caller())) { return true; }
   return deferred_.size() >= kDeferredMax || in_flight_ >= kInFlightMax || in_flight_bytes_ >= kInFlightBytesMax ||
          (in_flight_ > 0 && !fair_.may_write()) || (is_throttled_ && resume_ && !announced_bytes_);
 }
@@ -204,6 +226,9 @@ bool ClientSession::is_saturated() const {
 Decision ClientSession::announce(std::size_t bytes) {
   const std::size_t known = announced_bytes_.value_or(0);
   if (announced_bytes_ && bytes <= known) { return {}; }
+  if (has_rate() && !announced_bytes_) {
+    if (auto within = check_rate(); !within) { return within; }
+  }
   if (throttle().is_on()) {
     if (auto open = throttle().admit_any(); !open) { return refuse_for_throttle(std::move(open.error())); }
     if (auto charged = admit_and_charge(bytes - known); !charged) { return charged; }
@@ -236,9 +261,13 @@ Decision ClientSession::refuse_for_throttle(Failure failure) {
 
 void ClientSession::charge(std::size_t bytes) {
   const Throttle::Seconds wait = throttle().charge(account_, fair_.place(), bytes, SteadyClock::now());
-  if (wait <= Throttle::kLead || std::exchange(is_throttled_, true)) { return; }
+  if (wait <= Throttle::kLead || is_throttled_) { return; }
   thread_->metrics().throttle_pauses.fetch_add(1, std::memory_order_relaxed);
-  if (resume_) { spawn(thread_->executor(), wait_for_turn(weak_from_this())); }
+  pause_reading();
+}
+
+void ClientSession::pause_reading() {
+  if (!std::exchange(is_throttled_, true) && resume_) { spawn(thread_->executor(), wait_for_turn(weak_from_this())); }
 }
 
 void ClientSession::on_resume(std::function<void()> resume) {
@@ -248,7 +277,10 @@ void ClientSession::on_resume(std::function<void()> resume) {
 
 SteadyClock::duration ClientSession::next_pause(SteadyClock::time_point began) {
   const auto now = SteadyClock::now();
-  const Throttle::Seconds wait = throttle().wait(account_, now);
+  Throttle::Seconds wait = throttle().wait(account_, now);
+  if (const auto for_rate = is_paced_ ? rate_wait() : SteadyClock::duration::zero(); for_rate.count() > 0) {
+    wait = std::max<Throttle::Seconds>(wait, for_rate + Throttle::kLead);  // a rate limit allows no lead
+  }
   const Throttle::Seconds left = began + Throttle::kWaitMax - now;
   if (wait <= Throttle::kLead || left <= Throttle::Seconds::zero() || thread_->draining()) { return {}; }
   // It goes on with a little debt left, so that the rate is used while it reads.

@@ -6,9 +6,12 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "broker/service/access/visitor.hpp"
@@ -52,11 +55,27 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   /// Takes the quota ahead of write(), for a request that is expensive to decode: an overloaded node then refuses it
   /// cheaply. Until release(), writes take no quota of their own.
   [[nodiscard]] Decision reserve(std::size_t bytes);
-  /// Asks the throttle ahead of write(), for a request with events that is not parsed yet. It may be called again when
-  /// more of the request's size is known. Until release(), the throttle neither refuses writes nor pauses reading.
+  /// Asks the rate limit and the throttle ahead of write(), for a request with events that is not parsed yet. It may be
+  /// called again when more of the request's size is known. Until release(), the throttle neither refuses writes nor
+  /// pauses reading.
   [[nodiscard]] Decision announce(std::size_t bytes);
-  /// Ends reserve() and announce().
+
+  struct Screened {
+    wire::PublishView events;                    ///< with the source that `pub-self:` sets
+    std::map<std::uint32_t, Failure> forbidden;  ///< by ordinal
+  };
+  /// For events that succeed or fail one by one, which may take several writes: authorizes each, and charges the rate
+  /// limit once for all. Until release(), only those that are not forbidden may be written.
+  static boost::asio::awaitable<std::expected<Screened, Failure>> screen(std::shared_ptr<ClientSession> self,
+                                                                         wire::PublishView events,
+                                                                         std::uint32_t timeout_ms);
+  /// Ends reserve(), announce() and screen().
   void release();
+
+  /// The caller has `pub-self:` or a rate limit, so a write may fail even though its topic was authorized.
+  [[nodiscard]] bool is_restricted() const;
+  /// If the rate limit has refused a write since the last call, when to retry that; else 0.
+  [[nodiscard]] std::uint32_t take_rate_refusal_ms() { return std::exchange(rate_refusal_ms_, 0); }
 
   /// Writes whose `done` has not run yet.
   [[nodiscard]] std::size_t in_flight() const { return in_flight_; }
@@ -78,17 +97,18 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
     Done done;
   };
 
-  /// Writes that came before this node knew whether tokens are needed go on, in order, once it does.
+  /// Deferred writes continue in order, once this node knows whether they need tokens, and whether they need keys.
   static boost::asio::awaitable<void> resume(std::shared_ptr<ClientSession> self, std::uint32_t timeout_ms);
   void defer(Deferred write);
   void submit(WriteRequest request, WriteOptions options, Done done);
-  [[nodiscard]] Decision admit(const WriteRequest& request);
+  [[nodiscard]] Decision admit(WriteRequest& request);
   [[nodiscard]] Decision admit(const wire::EventView& event);
   /// Charges the throttle for events, as far as they were not announced.
   [[nodiscard]] Decision pay(std::size_t bytes);
   [[nodiscard]] Decision admit_and_charge(std::size_t bytes);
   [[nodiscard]] Decision refuse_for_throttle(Failure failure);
   void charge(std::size_t bytes);
+  void pause_reading();
   /// How much longer the connection waits before it looks again; zero: it may go on.
   [[nodiscard]] SteadyClock::duration next_pause(SteadyClock::time_point began);
   [[nodiscard]] Throttle& throttle() { return thread_->server().throttle; }
@@ -98,6 +118,18 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   [[nodiscard]] PublishLane::Done holding_quota(std::size_t bytes, Done done);
   void fail(Failure failure, Done done);
 
+  // In client_restrictions.cpp:
+  /// True if the request is allowed only where topics are not compacted, which only the core knows.
+  [[nodiscard]] bool may_lack_keys(const WriteRequest& request) const;
+  static boost::asio::awaitable<Decision> require_keys(std::shared_ptr<ClientSession> self, wire::PublishView events);
+  [[nodiscard]] Decision set_own_source(WriteRequest& request) const;
+  [[nodiscard]] bool has_rate() const { return caller() && caller()->rate.is_limited(); }
+  /// How long the caller may publish nothing at all.
+  [[nodiscard]] SteadyClock::duration rate_wait() const;
+  [[nodiscard]] Decision check_rate() const;
+  [[nodiscard]] Decision pay_rate(RateLimiter::Cost cost);
+  [[nodiscard]] Decision pay_rate(const wire::PublishView& events);
+
   std::shared_ptr<NetThread> thread_;
   Visitor visitor_;
   FairClient fair_;
@@ -105,6 +137,9 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   Throttle::Account account_;
   std::optional<std::size_t> announced_bytes_;  ///< that no write has used yet
   bool is_throttled_ = false;
+  bool is_screened_ = false;
+  bool is_paced_ = false;  ///< a pause also waits for the rate limit, as Kafka's clients expect
+  std::uint32_t rate_refusal_ms_ = 0;
   std::function<void()> resume_;
   std::size_t in_flight_ = 0;
   std::size_t in_flight_bytes_ = 0;  ///< of those that took quota of their own

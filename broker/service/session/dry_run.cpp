@@ -75,6 +75,9 @@ std::expected<EventOutcome, Failure> outcome_of_probe(const Written& written) {
   if (refused->kind == wire::RefusalKind::id_reuse && refused->names_no_event) {
     return EventOutcome(std::unexpect, failure_of(*refused, Retry::unsafe));
   }
+  if (refused->kind == wire::RefusalKind::conflict || refused->kind == wire::RefusalKind::quota) {
+    return EventOutcome(std::unexpect, failure_of(*refused, Retry::unsafe));
+  }
   if (auto failure = event_failure(*refused)) { return EventOutcome(std::unexpect, *std::move(failure)); }
   if (refused->kind == wire::RefusalKind::outcome_unknown) {
     return std::unexpected(no_leader("no leader checked the events in time; nothing was stored"));
@@ -113,7 +116,10 @@ boost::asio::awaitable<std::expected<EventOutcomes, Failure>> dry_run(std::share
 
 std::optional<Failure> event_failure(const wire::Refused& refused) {
   using Kind = wire::RefusalKind;
-  if (refused.kind == Kind::id_claimed || refused.kind == Kind::no_topic) { return failure_of(refused, Retry::unsafe); }
+  if (refused.kind == Kind::id_claimed || refused.kind == Kind::no_topic || refused.kind == Kind::topic_closed ||
+      refused.kind == Kind::quota_exceeded) {
+    return failure_of(refused, Retry::unsafe);
+  }
   if (refused.kind != Kind::id_reuse || refused.names_no_event) { return std::nullopt; }
   // The core's own text says that nothing of the request was stored.
   return failure_of({.kind = Kind::id_reuse, .event = 0, .offset = refused.offset, .detail = {}}, Retry::unsafe);

@@ -83,6 +83,7 @@ void NetThread::arm() {
     const auto now = SteadyClock::now();
     for (Client* const client : clients) { client->tick(now); }
     for (const auto& task : self->tick_tasks_) { task(); }
+    self->server_->rates.forget_idle(now);
     self->ticking_ = false;
     if (!self->clients_.empty()) { self->arm(); }
   });

@@ -23,6 +23,7 @@
 #include "broker/service/gateway.hpp"
 #include "broker/service/metrics/metrics.hpp"
 #include "broker/service/quota/memory_budget.hpp"
+#include "broker/service/quota/rate_limiter.hpp"
 #include "broker/service/quota/throttle.hpp"
 #include "broker/service/thread/delivery_rounds.hpp"
 #include "broker/service/thread/read_turns.hpp"
@@ -41,6 +42,7 @@ struct ServiceState {
   ServiceMetrics metrics;
   MemoryBudget budget;
   Throttle throttle;
+  RateLimiter rates;
   boost::asio::thread_pool offload{1};  ///< see offload.hpp
 };
 

@@ -1,5 +1,6 @@
 #include "broker/service/thread/tail.hpp"
 
+#include <algorithm>
 #include <bit>
 #include <boost/asio/post.hpp>
 #include <utility>
@@ -44,13 +45,18 @@ void Tail::read(const ReadState& from, ReadLimits limits, Done done) {
   gateway_.read(selector_, from, limits, net_, std::move(answer));
 }
 
-Tail::Waiting Tail::wait(Position after, Wake wake) {
+Tail::Waiting Tail::wait(Position after, raft::Index read_at, Wake wake) {
   const std::uint64_t number = ++last_number_;
   waiting_.emplace(number, std::move(wake));
-  if (!has_event_ && (!watch_ || after < watch_->after)) {
-    watch_.emplace(after, gateway_.watch(selector_, after, net_, [weak = weak_from_this()] {
+  if (!has_event_ && (!watch_ || after < watch_->after || read_at < watch_->read_at)) {
+    if (watch_) {
+      after = std::min(after, watch_->after);
+      read_at = std::min(read_at, watch_->read_at);
+    }
+    auto on_event = [weak = weak_from_this()] {
       if (const auto self = weak.lock()) { self->woken(); }
-    }));
+    };
+    watch_.emplace(after, read_at, gateway_.watch(selector_, after, net_, std::move(on_event), read_at));
   }
   return {shared_from_this(), number};
 }

@@ -52,8 +52,8 @@ class Tail : public std::enable_shared_from_this<Tail> {
     std::uint64_t number_;
   };
   /// `wake` runs once, later, when a matching event after `after` exists, and the reader's round has come. Wake-ups may
-  /// be spurious: read again.
-  [[nodiscard]] Waiting wait(Position after, Wake wake);
+  /// be spurious: read again. A removal after the entry `read_at` counts as an event (Node::wait).
+  [[nodiscard]] Waiting wait(Position after, raft::Index read_at, Wake wake);
 
  private:
   /// A read in progress. Its callback in the core owns it, so a core that stops destroys it and those who wait for it.
@@ -66,6 +66,7 @@ class Tail : public std::enable_shared_from_this<Tail> {
   /// The wake-up that was requested from the core.
   struct Watch {
     Position after;
+    raft::Index read_at;
     Gateway::Watch handle;
   };
 

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "broker/service/limits.hpp"
+#include "values/event_marks.hpp"
 #include "values/mirror_headers.hpp"
 #include "values/stored_header.hpp"
 
@@ -28,7 +29,7 @@ inline constexpr std::array<std::string_view, 3> kAddedHeaders = {values::kMirro
                                                                   values::kMirrorRouteHeader, "content-type"};
 
 /// Checks the number of headers and their total size. `headers`: pairs, or wire::Header. What the broker notes of a
-/// CloudEvent or a Kafka record takes no room from the event's attributes, and has a limit of its own.
+/// CloudEvent or a Kafka record takes no room from the event's attributes, and has a limit of its own. Marks take none.
 std::expected<void, std::string> check_header_room(const auto& headers) {
   constexpr std::size_t kNotesMax = 4;
   std::size_t count = 0;
@@ -37,6 +38,7 @@ std::expected<void, std::string> check_header_room(const auto& headers) {
   std::size_t notes = 0;
   std::array<bool, kAddedHeaders.size()> is_free = {true, true, true};
   for (const auto& [name, value] : headers) {
+    if (values::is_mark(name)) { continue; }
     const auto added = static_cast<std::size_t>(std::ranges::find(kAddedHeaders, name) - kAddedHeaders.begin());
     if (added < is_free.size() && value.size() <= values::kMirrorHeaderBytesMax &&
         std::exchange(is_free.at(added), false)) {

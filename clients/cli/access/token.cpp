@@ -36,6 +36,8 @@ std::string creation_body(const TokenOptions& options, const std::string& digest
   boost::json::object body{{"allow", std::move(allow)}};
   if (!options.expires.empty()) { body["expires"] = options.expires; }
   if (options.in_url) { body["in_url"] = true; }
+  if (!options.rate.empty()) { body["rate"] = options.rate; }
+  if (!options.byte_rate.empty()) { body["byte_rate"] = options.byte_rate; }
   body["digest"] = digest;
   return boost::json::serialize(body);
 }
@@ -95,6 +97,16 @@ std::string rights_of(const boost::json::object& token) {
   return text.empty() ? "-" : text;
 }
 
+std::string rates_of(const boost::json::object& token) {
+  std::string text;
+  for (const std::string_view name : {"rate", "byte_rate"}) {
+    if (const auto rate = client::json_text(token, name)) {
+      text.append(" (").append(name).append(" ").append(escape(*rate)).append(")");
+    }
+  }
+  return text;
+}
+
 ExitCode run_token_ls(const Invocation& invocation) {
   const auto response = fetch(invocation, "/v1/tokens", "application/json");
   if (!response) { return report(response.error()); }
@@ -113,7 +125,8 @@ ExitCode run_token_ls(const Invocation& invocation) {
     const auto text = [&token](std::string_view name) { return client::json_text(token, name); };
     const bool in_url = client::json_bool(token, "in_url").value_or(false);
     table.add({escape(text("name").value_or("-")), escape(text("created").value_or("-")),
-               escape(text("expires").value_or("never")), rights_of(token) + (in_url ? " (also in URLs)" : "")});
+               escape(text("expires").value_or("never")),
+               rights_of(token) + rates_of(token) + (in_url ? " (also in URLs)" : "")});
   }
   print_data(table.text());
   return ExitCode::ok;
@@ -137,12 +150,16 @@ void add_tokens(CLI::App& parent, Invocation& invocation, TokenOptions& options)
   create->add_option("NAME", options.name, "Names the token in lists and messages; a-z, 0-9 and '-'")->required();
   create
       ->add_option("--allow", options.allow,
-                   "A right: pub:PATTERN, sub:PATTERN, topic:PATTERN (settings and removal), group:NAME, group:BEGIN*, "
-                   "metrics or admin; may be repeated")
+                   "A right: pub:PATTERN, pub-self:PATTERN (only as itself), sub:PATTERN, topic:PATTERN (settings and "
+                   "removal), group:NAME, group:BEGIN*, metrics or admin; may be repeated")
       ->required()
       ->allow_extra_args(false)
       ->check(check_not_empty, "", "");
   create->add_option("--expires", options.expires, "How long it is valid, such as 90d (default: until it is removed)")
+      ->check(check_not_empty, "", "");
+  create->add_option("--rate", options.rate, "The events that it may publish on each node, such as 20/s")
+      ->check(check_not_empty, "", "");
+  create->add_option("--byte-rate", options.byte_rate, "The same in bytes, such as 1MiB/s")
       ->check(check_not_empty, "", "");
   create->add_flag("--in-url", options.in_url,
                    "Accept it also as ?access_token=, for senders that cannot set a header. Proxies may log URLs, so "

@@ -13,6 +13,8 @@ struct TokenOptions {
   std::string expires;             ///< "90d"; empty: never
   std::string out;                 ///< the file for the new token; empty: standard output
   bool in_url = false;             ///< it is accepted as ?access_token=
+  std::string rate;                ///< "20/s"; empty: no limit
+  std::string byte_rate;           ///< "1MiB/s"; likewise
 };
 
 /// `token create`, `ls` and `rm`, as subcommands of `parent`.

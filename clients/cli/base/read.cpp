@@ -4,6 +4,7 @@
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
 
+#include "clients/cli/base/print_events.hpp"
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cpp/event_json.hpp"
 #include "clients/cpp/ids.hpp"
@@ -68,6 +69,47 @@ ExitCode run_get(const ReadOptions& options, const Invocation& invocation) {
   if (event->offset != options.offset) { return no_such_offset(options, invocation, event->offset); }
   print_data(format == Format::table ? event_line(*event) : event->json + "\n");
   return ExitCode::ok;
+}
+
+ExitCode run_get_page(const CLI::App& verb, const ReadOptions& options, const Invocation& invocation) {
+  auto settings = client_options(invocation);
+  if (!settings) { return report(settings.error()); }
+  client::Client broker(std::move(*settings));
+  client::PageOptions wanted{.from = verb.count("OFFSET") > 0 ? std::to_string(options.offset) : options.from,
+                             .order = options.order == "desc" ? client::PageOrder::desc : client::PageOrder::asc,
+                             .limit = options.count,
+                             .key = options.key};
+  if (verb.count("--partition") > 0) { wanted.partition = options.partition; }
+  const PrintedPages printed = print_pages(broker, options.topic, std::move(wanted), invocation.output());
+  if (!printed.resume.empty()) { say("next page: " + printed.resume); }
+  return printed.code;
+}
+
+void add_get(CLI::App& root, Invocation& invocation, ReadOptions& options) {
+  auto* get = root.add_subcommand("get", "Print one event, or a page of them in either direction");
+  get->add_option("TOPIC", options.topic, "A topic; for a page also a pattern")->required();
+  get->add_option("OFFSET", options.offset, "Of the event, or where the page begins")
+      ->transform(CLI::Validator(read_whole_number, ""));
+  get->add_option("--partition", options.partition, "The partition of the offset; default: 0")
+      ->transform(CLI::Validator(read_whole_number, ""));
+  get->add_option("--order", options.order, "A page that begins with the oldest event (asc) or the newest (desc)")
+      ->transform(CLI::IsMember({"asc", "desc"}, CLI::ignore_case));
+  get->add_option("--count", options.count, "A page of up to so many events; default: 1")
+      ->transform(CLI::Validator(read_whole_number, ""))
+      ->check([](const std::string& text) { return std::string(text == "0" ? "must be at least 1" : ""); }, "", "");
+  get->add_option("--from", options.from, "A page that begins at a time, after:CURSOR, or with desc before:CURSOR")
+      ->check(check_not_empty, "", "")
+      ->excludes("OFFSET");
+  get->add_option("--key", options.key, "A page of the events with this key")->check(check_not_empty, "", "");
+  add_shared_options(*get, invocation);
+  get->footer(
+      "A line is TOPIC OFFSET ID DATA; -o raw writes exactly the published bytes, and in a page a line break\n"
+      "after each event. Standard error names the --from of the next page.");
+  get->callback([get, &options, &invocation] {
+    const bool is_page = get->count("--order") + get->count("--count") + get->count("--from") + get->count("--key") > 0;
+    if (!is_page && get->count("OFFSET") == 0) { throw CLI::RequiredError("OFFSET"); }
+    invocation.exit_code = is_page ? run_get_page(*get, options, invocation) : run_get(options, invocation);
+  });
 }
 
 std::string delayed_line(const ReadOptions& options, const client::IdView& id) {
@@ -156,14 +198,7 @@ void print_json(std::string_view body, std::string_view name, Format format) {
 }
 
 void add_reading(CLI::App& root, const Parents& parents, Invocation& invocation, ReadOptions& options) {
-  auto* get = root.add_subcommand("get", "Print one event");
-  get->add_option("TOPIC", options.topic)->required();
-  get->add_option("OFFSET", options.offset)->required()->transform(CLI::Validator(read_whole_number, ""));
-  get->add_option("--partition", options.partition, "The partition of the offset; default: 0")
-      ->transform(CLI::Validator(read_whole_number, ""));
-  add_shared_options(*get, invocation);
-  get->footer("A line is TOPIC OFFSET ID DATA; -o raw writes exactly the published bytes.");
-  get->callback([&] { invocation.exit_code = run_get(options, invocation); });
+  add_get(root, invocation, options);
 
   auto* id = root.add_subcommand("id", "Show where and when an id was stored (UTC), or cancel its delayed event");
   id->add_option("TOPIC", options.topic)->required();

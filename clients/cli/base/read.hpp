@@ -15,6 +15,11 @@ struct ReadOptions {
   std::string id;
   std::string source;
   bool cancels = false;
+  // For a `get` of a page.
+  std::string order;
+  std::string from;
+  std::string key;
+  std::uint64_t count = 1;
 };
 
 struct RaftLogOptions {

@@ -11,6 +11,7 @@
 
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cpp/json_slices.hpp"
+#include "values/event_marks.hpp"
 #include "values/quantity.hpp"
 #include "values/time.hpp"
 #include "values/typed.hpp"
@@ -129,6 +130,19 @@ Result<void> take_schedule(client::OutgoingEvent& event, const PubOptions& optio
   return {};
 }
 
+Result<void> take_marks(client::OutgoingEvent& event, const PubOptions& options) {
+  event.last = options.last && !options.lines;  // of lines, only the last one closes
+  event.replace = options.replace;
+  if (options.ttl.empty()) { return {}; }
+  const auto ttl_ms = values::parse_span_ms(options.ttl);
+  if (!ttl_ms || *ttl_ms == 0 || *ttl_ms > values::kTtlMsMax) {
+    return failure(errc::bad_argument,
+                   "--ttl must be a duration of 1ms to 366 days, such as 30s, not " + values::quoted(options.ttl));
+  }
+  event.ttl = std::chrono::milliseconds(static_cast<std::int64_t>(*ttl_ms));
+  return {};
+}
+
 /// Takes the type from the file's name if nothing else gives it. A damaged .json file is then refused; without a type
 /// the broker would store it as text.
 void take_type_from_name(client::OutgoingEvent& event, const PubOptions& options) {
@@ -187,6 +201,7 @@ ExitCode run_pub(const PubOptions& options, const Invocation& invocation) {
   auto event = shared_parts(options);
   if (!event) { return report(event.error()); }
   if (auto taken = take_schedule(*event, options); !taken) { return report(taken.error()); }
+  if (auto taken = take_marks(*event, options); !taken) { return report(taken.error()); }
   take_type_from_name(*event, options);
   if (options.data && options.data != "-") {
     event->data = *options.data;
@@ -224,6 +239,13 @@ void add_pub(CLI::App& root, Invocation& invocation, PubOptions& options) {
   verb->add_option("--at", options.deliver_at, "Deliver it at this time, such as 2027-01-31T09:00:00Z")
       ->check(check_not_empty, "", "")
       ->excludes(delay);
+  verb->add_flag("--replace", options.replace, "With a delay and a key: replace the event that waits with this key");
+  verb->add_option("--ttl", options.ttl,
+                   "Delete its key after this time, such as 30s, unless the key has a newer event")
+      ->check(check_not_empty, "", "");
+  verb->add_flag("--last", options.last,
+                 "Close the topic with this event. With --lines: with the last line, so each line waits for the next")
+      ->excludes("--delay", "--at", "--ttl", "--replace");
   verb->add_option("-H,--header", options.headers, "'Name: value', kept with the event; may be repeated")
       ->allow_extra_args(false);
   verb->add_option("--content-type", options.content_type,

@@ -20,6 +20,9 @@ struct PubOptions {
   std::string from_file;
   std::string delay;
   std::string deliver_at;
+  std::string ttl;
+  bool last = false;
+  bool replace = false;
   bool lines = false;
   bool quiet = false;
   double rate = 0;  ///< events per second; 0: no limit

@@ -62,6 +62,18 @@ struct Batch {
   std::string lines;
   std::vector<std::uint64_t> numbers;  // line numbers in the input
   client::Client::Ids ids = client::Client::Ids::on_every_line;
+  bool closes = false;
+
+  /// Moves the last line, if there is one, into a batch of its own.
+  Batch take_last() {
+    if (numbers.empty()) { return {}; }
+    const std::size_t before = lines.rfind('\n', lines.size() - 2);
+    const std::size_t start = before == std::string::npos ? 0 : before + 1;
+    Batch last{.lines = lines.substr(start), .numbers = {numbers.back()}, .ids = ids};
+    lines.resize(start);
+    numbers.pop_back();
+    return last;
+  }
 
   [[nodiscard]] std::string range() const {
     return numbers.size() == 1 ? "line " + std::to_string(numbers.front())
@@ -119,9 +131,15 @@ class LinePublisher {
   ExitCode run() {
     const auto start = Clock::now();
     auto code = ExitCode::ok;
+    Batch held;  // with --last: the line that may turn out to be the last
     for (bool more = true; more && code == ExitCode::ok;) {
-      Batch batch;
+      Batch batch = std::exchange(held, {});
       more = gather(batch, code);
+      if (options_.last && more) { held = batch.take_last(); }
+      batch.closes = options_.last && !more && code == ExitCode::ok;
+      if (batch.closes && batch.numbers.empty()) {
+        return cli::refuse("the input has no line to close the topic with");
+      }
       if (!batch.numbers.empty()) { code = std::max(code, publish(std::move(batch))); }
       progress();
     }
@@ -130,12 +148,14 @@ class LinePublisher {
   }
 
  private:
-  /// Fills `batch` with the lines that are there; waits only for the first. Returns false at the end of the input.
+  /// Adds the lines that are there to `batch`; waits only for the first. Returns false at the end of the input.
   bool gather(Batch& batch, ExitCode& code) {
     const std::size_t most = pacer_.take();
     std::string line;
-    while (batch.numbers.size() < most && batch.lines.size() < kBatchBytes) {
-      const auto outcome = reader_.next(line, batch.numbers.empty() ? Wait::yes : Wait::no);
+    const std::size_t held = batch.numbers.size();
+    const std::size_t bytes_max = batch.lines.size() + kBatchBytes;
+    while (batch.numbers.size() < held + most && batch.lines.size() < bytes_max) {
+      const auto outcome = reader_.next(line, batch.numbers.size() == held ? Wait::yes : Wait::no);
       if (outcome == Outcome::nothing_yet) { return true; }
       if (outcome == Outcome::end) { return false; }
       if (outcome != Outcome::line) { return refuse(outcome, code); }
@@ -247,7 +267,9 @@ class LinePublisher {
     if (lines_ != Lines::events && !ids_) { batch.ids = client::Client::Ids::not_on_every_line; }
     const std::size_t count = batch.numbers.size();
     // Whole events are passed on as they are, so the request names the time.
-    const std::string schedule = lines_ == Lines::events ? client::schedule_query(pattern_).value_or("") : "";
+    client::OutgoingEvent shared = lines_ == Lines::events ? pattern_ : client::OutgoingEvent{};
+    shared.last = batch.closes;
+    const std::string schedule = client::schedule_query(shared).value_or("");
     auto published = broker_.publish_lines(options_.topic, std::move(batch.lines), count, batch.ids, schedule);
     if (!published) {
       published.error().text = batch.describe(published.error());

@@ -3,7 +3,6 @@
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
-#include <algorithm>
 #include <optional>
 #include <utility>
 #include <variant>
@@ -12,7 +11,6 @@
 #include "clients/cli/events/sub_group.hpp"
 #include "clients/cpp/pages.hpp"
 #include "clients/cpp/subscription.hpp"
-#include "values/quantity.hpp"
 #include "values/typed.hpp"
 
 namespace weir::cli {
@@ -52,7 +50,7 @@ class Printer {
   std::uint64_t events_ = 0;
 };
 
-/// Prints events until there were as many as asked for, or the broker says that `--until` is reached.
+/// Prints events until there were as many as asked for, `--until` is reached, or the topic is closed.
 ExitCode print_events(client::Subscription& subscription, const SubOptions& options, Format format) {
   Printer printer(format, values::word(options.from) == "state" ? Label::key : Label::id);
   bool unflushed = false;
@@ -67,32 +65,25 @@ ExitCode print_events(client::Subscription& subscription, const SubOptions& opti
   return flush_data(ExitCode::ok);
 }
 
-client::Payload payload_for(Format format) {
-  return format == Format::raw ? client::Payload::exact : client::Payload::shown;
-}
-
 /// Prints stored events, newest first, until there were as many as asked for or no older ones exist.
 ExitCode print_backward(const SubOptions& options, client::ClientOptions settings, Format format) {
   client::Client broker(std::move(settings));
-  client::PageOptions wanted{.from = options.from,
-                             .order = client::PageOrder::desc,
-                             .partition = options.partition,
-                             .payload = payload_for(format)};
-  // A cursor does not say that the read began with an offset, and so in one partition.
-  if (!wanted.partition && values::parse_count(options.from, 0, UINT64_MAX)) { wanted.partition = 0; }
-  for (std::uint64_t left = options.count == 0 ? UINT64_MAX : options.count; left > 0;) {
-    wanted.limit = std::min(wanted.limit, left);
-    const auto page = client::read(broker, options.pattern, wanted);
-    if (!page) { return report(page.error()); }
-    for (const client::ReceivedEvent& event : page->events) { print_data(event_text(event, format)); }
-    if (flush_data(ExitCode::ok) != ExitCode::ok) { return ExitCode::refused; }
-    left = page->is_last ? 0 : left - page->events.size();
-    wanted.from = page->next;
-  }
-  return ExitCode::ok;
+  const client::PageOptions wanted{.from = options.from,
+                                   .order = client::PageOrder::desc,
+                                   .limit = options.count == 0 ? UINT64_MAX : options.count,
+                                   .partition = options.partition};
+  return print_pages(broker, options.pattern, wanted, format).code;
+}
+
+void say_removed(const client::Removed& removed) {
+  say(escape(removed.topic) + " was removed (" + escape(removed.cause) + "); waiting for new events");
 }
 
 ExitCode run_sub(const SubOptions& options, const Invocation& invocation) {
+  if (options.order == "desc" && !(options.group.empty() && options.until.empty())) {
+    say("weir: --order desc excludes --group and --until");
+    return ExitCode::usage;
+  }
   auto settings = client_options(invocation);
   if (!settings) { return report(settings.error()); }
   const auto format = invocation.output();
@@ -104,17 +95,13 @@ ExitCode run_sub(const SubOptions& options, const Invocation& invocation) {
                                         .connect_for = settings->deadline,
                                         .reconnect_for = kReconnectFor,
                                         .partition = options.partition,
-                                        .until = options.until};
+                                        .until = options.until,
+                                        .on_removed = say_removed};
   client::Subscription subscription(std::move(*settings), wanted);
   return print_events(subscription, options, format);
 }
 
 }  // namespace
-
-std::string event_text(const client::ReceivedEvent& event, Format format, Label label) {
-  if (format == Format::table) { return event_line(event, label); }
-  return (format == Format::raw ? event.data : event.json) + "\n";
-}
 
 void add_sub(CLI::App& root, Invocation& invocation, SubOptions& options) {
   auto* verb = root.add_subcommand("sub", "Print events as they are stored, one line each");
@@ -136,8 +123,7 @@ void add_sub(CLI::App& root, Invocation& invocation, SubOptions& options) {
       ->excludes("--group");
   verb->add_option("--order", options.order,
                    "desc: print the stored events, newest first; --from is then an offset, a time or before:CURSOR")
-      ->transform(CLI::IsMember({"asc", "desc"}, CLI::ignore_case))
-      ->excludes("--group", "--until");
+      ->transform(CLI::IsMember({"asc", "desc"}, CLI::ignore_case));
   verb->add_option("--count", options.count, "Stop after this many events")
       ->transform(CLI::Validator(read_whole_number, ""));
   add_shared_options(*verb, invocation);
@@ -145,7 +131,8 @@ void add_sub(CLI::App& root, Invocation& invocation, SubOptions& options) {
       "A line is TOPIC OFFSET ID DATA, with control characters escaped; with --from state, TOPIC OFFSET KEY DATA.\n"
       "OFFSET is PARTITION:OFFSET outside partition 0.\n"
       "A tombstone has (deleted: KEY) for DATA. -o raw prints each payload unchanged, followed by a line break;\n"
-      "-o ndjson or json prints one object per event.");
+      "-o ndjson or json prints one object per event.\n"
+      "A subscription to one topic ends after the event that closes it, except in a group.");
   verb->callback([&] { invocation.exit_code = run_sub(options, invocation); });
 }
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "clients/cli/base/invocation.hpp"
-#include "clients/cli/base/text_format.hpp"
+#include "clients/cli/base/print_events.hpp"
 
 namespace weir::cli {
 
@@ -20,8 +20,5 @@ struct SubOptions {
 };
 
 void add_sub(CLI::App& root, Invocation& invocation, SubOptions& options);
-
-/// What is printed of an event, with the line break.
-[[nodiscard]] std::string event_text(const client::ReceivedEvent& event, Format format, Label label = Label::id);
 
 }  // namespace weir::cli

@@ -37,8 +37,8 @@ std::string removed(const GroupView& group) {
 }
 
 /// Prints `words` for people, or the broker's own answer for programs.
-template <class Ask>
-ExitCode print(const Invocation& invocation, Ask&& ask, std::string (*words)(const GroupView&)) {
+template <class Ask, class Words>
+ExitCode print(const Invocation& invocation, Ask&& ask, const Words& words) {
   auto options = client_options(invocation);
   if (!options) { return report(options.error()); }
   Client broker(std::move(*options));
@@ -146,6 +146,19 @@ void add_replay_options(CLI::App& verb, client::ReplayOptions& options) {
       "Only this group gets the events again. Each dead letter is replayed once, so it is safe to repeat this.");
 }
 
+/// The command for one action. `outcome` follows "the event at CURSOR".
+auto resolving(client::WaitingAction action, const char* outcome) {
+  return [action, outcome](const GroupOptions& options, const Invocation& invocation) {
+    const auto resolve = [&](Client& broker) {
+      return client::resolve_waiting(broker, options.group, options.cursor, action);
+    };
+    const auto words = [&](const GroupView& group) {
+      return escape(group.group) + ": the event at " + escape(options.cursor) + " " + outcome + "\n";
+    };
+    return print(invocation, resolve, words);
+  };
+}
+
 ExitCode run_rm(const GroupOptions& options, const Invocation& invocation) {
   return print(invocation, [&options](Client& broker) { return client::remove_group(broker, options.group); }, removed);
 }
@@ -207,6 +220,14 @@ void add_groups(const Parents& parents, Invocation& invocation, GroupOptions& op
   add_group_settings(set, options.settings);
   set.add_flag("--no-dead-letter", options.no_dead_letter, "Try such events again for ever")->excludes("--dead-letter");
   set.footer("The order and the lanes can change only while no event is leased or waiting.");
+  for (CLI::App* resolver :
+       {&add("retry", "Redeliver a waiting event now", resolving(client::WaitingAction::retry, "is due now")),
+        &add("dead-letter", "Move a waiting event to the dead-letter topic",
+             resolving(client::WaitingAction::dead_letter, "goes to the dead-letter topic")),
+        &add("skip", "Finish a waiting event without processing it",
+             resolving(client::WaitingAction::skip, "was skipped"))}) {
+    resolver->add_option("CURSOR", options.cursor, "The event's cursor, as 'weir group info' lists it")->required();
+  }
   add_replay_options(add("replay", "Hand a group's dead letters to that group again", run_replay), options.replay);
   add("rm", "Remove a group", run_rm);
 }

@@ -33,7 +33,7 @@ struct GroupOptions {
   client::ReplayOptions replay;
 };
 
-/// `group ls`, `info`, `seek`, `set`, `replay` and `rm`.
+/// `group ls`, `info`, `seek`, `set`, `retry`, `dead-letter`, `skip`, `replay` and `rm`.
 void add_groups(const Parents& parents, Invocation& invocation, GroupOptions& options);
 
 }  // namespace weir::cli

@@ -71,12 +71,14 @@ std::string waiting_table(const GroupView& group) {
                {"LANE", right},
                {"BLOCKS", right},
                {"DUE", left},
+               {"CURSOR", left},
                {"REASON", left}});
   for (const auto& range : group.oldest_waiting) {
     table.add({text_cell(range.topic), range.offset ? offset_text(range.partition, *range.offset) : "-",
                text_cell(range.id), text_cell(range.key), std::to_string(range.events),
                std::to_string(range.deliveries), number_cell(range.lane), std::to_string(range.blocked),
-               range.due.empty() ? "dead" : escape(range.due), text_cell(range.reason)});
+               range.due.empty() ? "dead" : escape(range.due),
+               escape(range.first_cursor.empty() ? range.cursor : range.first_cursor), text_cell(range.reason)});
   }
   return group.oldest_waiting.empty() ? "" : "the oldest events that wait:\n" + table.text();
 }

@@ -17,6 +17,9 @@ namespace {
 constexpr std::chrono::milliseconds kMirrorPause{250};
 /// A standby may have a million events to drop at once.
 constexpr std::size_t kMirrorRequestStepsMax = 10'000;
+/// A checkpoint also moves past events that are not copied, or it would get a gap when their topics are forgotten. That
+/// takes `expire.remember`, an hour by default.
+constexpr std::chrono::minutes kCheckpointRefresh{5};
 
 std::string random_writer() {
   std::random_device random;
@@ -30,6 +33,7 @@ client::Error refusal_of_step(const MirrorBatch::Step& step, client::Error error
   if (has_problem(error, "id-reuse")) {
     error.text += "; if the source reuses ids, turn deduplication off for this topic at the target";
   }
+  if (error.is_topic_closed()) { error.text += "; remove the topic at the target, or let it expire there"; }
   return error;
 }
 
@@ -76,6 +80,13 @@ client::Result<MirrorCopier::Copied> MirrorCopier::copy_batch(const MirrorBatch&
   const auto& last = target_.checkpoint();
   const bool is_new = !last || last->cursor.empty() || last->role != role();
   if (!batch.steps.empty() && (batch.needs_checkpoint || is_new)) { return copy(batch.steps); }
+  MirrorBatch::Step passed;
+  if (batch.is_idle) { passed.cursor = source_.cursor(); }
+  if (!batch.steps.empty()) { passed.cursor = batch.steps.back().cursor; }
+  if (!is_new && client::Clock::now() >= refresh_due_ &&
+      client::cursor_position(passed.cursor) > client::cursor_position(last->cursor)) {
+    return copy(Steps(&passed, 1));
+  }
   if (batch.is_idle) { complete_until_ = std::chrono::system_clock::now(); }
   on_progress_(progress());
   return Copied::all;
@@ -126,6 +137,12 @@ client::Result<void> MirrorCopier::open() {
     return client::failure(client::errc::bad_argument, "--from and --to name the same cluster");
   }
   if (auto found = seek_to_checkpoint(); !found) { return from_cluster("target", std::move(found.error())); }
+  if (target_.checkpoint()) {
+    // Its topic may be older than the setting.
+    if (auto kept = exempt_from_expiry(target_.client(), target_.topic()); !kept) {
+      return from_cluster("target", std::move(kept.error()));
+    }
+  }
   return rules_.is_standby ? open_standby() : keep_equal_partitions();
 }
 
@@ -194,11 +211,21 @@ client::Result<MirrorCopier::Copied> MirrorCopier::copy(Steps steps) {
       auto named = from_cluster("target", std::move(error));
       if (!wait_out(named.error())) { return named; }
     } else if (part.size() == 1) {
-      return from_cluster("target", refusal_of_step(part.front(), std::move(error)));
+      const auto handled = handle_refusal(part.front(), std::move(error));
+      if (!handled && !wait_out(handled.error())) { return std::unexpected(handled.error()); }
     }
     window_ = std::max<std::size_t>(part.size() / 2, 1);
   }
   return Copied::all;
+}
+
+client::Result<void> MirrorCopier::handle_refusal(const MirrorBatch::Step& step, client::Error error) {
+  if (standby_ && !step.copy.empty() && error.is_topic_closed()) {
+    const auto reopened = standby_->reopen(step);
+    if (!reopened) { return std::unexpected(reopened.error()); }
+    if (*reopened) { return {}; }
+  }
+  return from_cluster("target", refusal_of_step(step, std::move(error)));
 }
 
 client::Result<void> MirrorCopier::store(Steps steps) {
@@ -222,6 +249,7 @@ client::Result<void> MirrorCopier::store(Steps steps) {
   note_time(steps.back());
   duplicates_ += *duplicates;
   is_only_writer_ = true;
+  refresh_due_ = client::Clock::now() + kCheckpointRefresh;
   note_resumed();
   return {};
 }
@@ -245,7 +273,8 @@ client::Result<void> MirrorCopier::resume_after_conflict() {
 }
 
 bool MirrorCopier::wait_out(const client::Error& error) {
-  if (rules_.runs_once || !is_transient(error)) { return false; }
+  // Retention and expiry free a quota later at the target than at the source.
+  if (rules_.runs_once || !(is_transient(error) || error.is_quota_exceeded())) { return false; }
   const std::string cluster = error.text.substr(0, error.text.find(':'));
   if (std::exchange(failing_, cluster) != cluster) { say(escape(error.text) + ", retrying"); }
   std::this_thread::sleep_for(kMirrorPause);

@@ -52,6 +52,8 @@ class MirrorCopier {
   [[nodiscard]] client::Result<Copied> follow_source();
   [[nodiscard]] client::Result<Copied> copy(Steps steps);
   [[nodiscard]] client::Result<void> store(Steps steps);
+  /// Succeeds if the step should be tried again.
+  [[nodiscard]] client::Result<void> handle_refusal(const MirrorBatch::Step& step, client::Error error);
   [[nodiscard]] client::Result<void> resume_after_conflict();
   /// Pauses and returns true if the error, which names its cluster, may pass.
   [[nodiscard]] bool wait_out(const client::Error& error);
@@ -68,6 +70,7 @@ class MirrorCopier {
   std::string failing_;            // the cluster that is being waited for
   std::size_t window_ = SIZE_MAX;  // steps in the next request: doubles with a success, halves with a failure
   std::uint64_t duplicates_ = 0;
+  client::Deadline refresh_due_ = client::Clock::now();  // of a checkpoint without events
   std::chrono::system_clock::time_point complete_until_ = std::chrono::system_clock::now();
 };
 

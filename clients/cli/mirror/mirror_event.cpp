@@ -14,9 +14,9 @@ namespace weir::cli {
 namespace {
 
 /// Every other member is copied byte for byte, also one that a later release adds. The content type alone makes a
-/// tombstone, in a form that older targets accept too.
-constexpr std::array<std::string_view, 7> kMembersNotCopied = {"partition", "offset",  "position", "cursor",
-                                                               "time",      "headers", "tombstone"};
+/// tombstone, in a form that older targets accept too. With `ttl`, the target would add a tombstone to the source's.
+constexpr std::array<std::string_view, 9> kMembersNotCopied = {"partition", "offset",    "position", "cursor", "time",
+                                                               "headers",   "tombstone", "ttl",      "batch"};
 
 using JsonMembers = std::vector<std::pair<std::string_view, std::string_view>>;
 

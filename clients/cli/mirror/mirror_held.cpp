@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 
+#include "clients/cli/mirror/mirror_target.hpp"
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/text.hpp"
 #include "clients/cpp/topics.hpp"
@@ -69,7 +70,7 @@ client::Result<void> HeldTopic::create(client::Client& target) const {
   const auto made = client::put_topic(
       target, name_, {.age = "off", .bytes = "off", .count = "off", .dedup = "off", .compact = "true"});
   if (!made) { return std::unexpected(made.error()); }
-  return {};
+  return exempt_from_expiry(target, name_);
 }
 
 std::string HeldTopic::holding(const HeldKey& key, std::string_view event) const {

@@ -101,8 +101,9 @@ client::Result<void> Promoter::release(const Events& events) {
     if (is_transient(error) || has_problem(error, "expectation-failed")) { return std::unexpected(error); }
     window_ = std::max<std::size_t>(changes.size() / 2, 1);
     if (changes.size() > 1) { continue; }
-    if (!has_problem(error, "id-reuse") && !has_problem(error, "id-claimed")) { return std::unexpected(error); }
-    // One id that is taken must not hold back the other events.
+    const bool is_id_taken = has_problem(error, "id-reuse") || has_problem(error, "id-claimed");
+    if (!is_id_taken && !error.is_topic_closed() && !error.is_quota_exceeded()) { return std::unexpected(error); }
+    // One id, topic or tenant must not hold back the other events.
     say("the event " + escape(client::json_member(first->second, "id").value_or("")) + " of " +
         escape(client::json_member(first->second, "topic").value_or("")) + " stays held: " + escape(error.text));
     ++totals_.refused;

@@ -6,6 +6,8 @@
 #include <optional>
 #include <utility>
 
+#include "clients/cli/base/invocation.hpp"
+#include "clients/cli/base/text_format.hpp"
 #include "clients/cli/mirror/mirror_error.hpp"
 #include "clients/cli/mirror/mirror_target.hpp"
 #include "clients/cpp/json_fields.hpp"
@@ -111,6 +113,8 @@ client::Result<void> put_settings(client::Client& target, std::string_view name,
   // Unless the source sets them: a PUT leaves them as they are if they are omitted.
   settings.emplace("copied_ids", nullptr);
   settings.emplace("kafka_configs", nullptr);
+  settings.emplace("expire", nullptr);
+  if (client::is_pattern(name)) { settings.emplace("quota", nullptr); }
   const auto put = [&] {
     return target.ask_twice({.method = "PUT",
                              .target = settings_target(name),
@@ -118,6 +122,10 @@ client::Result<void> put_settings(client::Client& target, std::string_view name,
                              .body = boost::json::serialize(settings)});
   };
   auto response = put();
+  if (!response && response.error().is_forbidden() && settings.erase("quota") > 0) {
+    response = put();
+    if (response) { say("target: the quota of " + escape(name) + " was not copied; that needs an admin's token"); }
+  }
   // The target has more partitions, and their number never falls.
   if (!response && has_status(response.error(), 409) && settings.erase("partitions") > 0) { response = put(); }
   if (response) { return {}; }
@@ -129,6 +137,8 @@ client::Result<void> drop_defaults(client::Client& target, std::string_view patt
   const auto response =
       target.ask_twice({.method = "DELETE", .target = settings_target(pattern), .headers = {}, .body = {}});
   if (response || has_status(response.error(), 404)) { return {}; }
+  // Only an admin may remove defaults that have a quota.
+  if (response.error().is_forbidden()) { return put_settings(target, pattern, boost::json::object()); }
   return from_cluster("target", response.error());
 }
 

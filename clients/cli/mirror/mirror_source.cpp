@@ -53,7 +53,8 @@ void MirrorSource::seek(std::string from) {
                                                                      .from = from_,
                                                                      .payload = client::Payload::exact,
                                                                      .connect_for = patience,
-                                                                     .reconnect_for = patience});
+                                                                     .reconnect_for = patience,
+                                                                     .ends_with_topic = false});
   is_caught_up_ = false;
 }
 

@@ -61,6 +61,8 @@ class MirrorSource {
   void seek(std::string from);
   /// Returns what has arrived, after waiting up to a second for the first event. Requires seek().
   [[nodiscard]] MirrorBatch next(std::string_view target_epoch);
+  /// Everything up to here was returned; may be empty. Requires seek().
+  [[nodiscard]] const std::string& cursor() const { return subscription_->cursor(); }
   [[nodiscard]] client::Client& client() { return client_; }
 
  private:

@@ -2,6 +2,8 @@
 
 #include "clients/cli/mirror/mirror_error.hpp"
 #include "clients/cli/mirror/mirror_settings.hpp"
+#include "clients/cpp/pages.hpp"
+#include "clients/cpp/topics.hpp"
 
 namespace weir::cli {
 namespace {
@@ -135,6 +137,21 @@ MirrorStandby::Steps MirrorStandby::settle(std::uint64_t position) {
     }
   }
   return steps;
+}
+
+client::Result<bool> MirrorStandby::reopen(const MirrorBatch::Step& step) {
+  const auto oldest = client::read(source_, step.topic, {.limit = 1, .linearizable = true});
+  if (!oldest) { return from_cluster("source", oldest.error()); }
+  if (!oldest->events.empty() && oldest->events.front().position < client::cursor_position(step.cursor)) {
+    return false;
+  }
+  const auto removed = client::remove_topic(target_.client(), step.topic);
+  if (!removed && !has_status(removed.error(), 404)) { return from_cluster("target", removed.error()); }
+  if (auto copied = copy_settings(source_, target_.client(), step.topic); !copied) {
+    after_.clear();  // the next round compares all settings
+    return std::unexpected(std::move(copied.error()));
+  }
+  return true;
 }
 
 void MirrorStandby::forget() {

@@ -39,6 +39,9 @@ class MirrorStandby {
   void match(MirrorBatch::Step& step);
   /// The source's events up to this position are copied. Drops what had ended by then without a delivery among them.
   [[nodiscard]] Steps settle(std::uint64_t position);
+  /// The step's topic is closed at the target. Removes it there and returns true if the source no longer has an event
+  /// of that name before the step's, as after it has used the name again. Errors name their cluster.
+  [[nodiscard]] client::Result<bool> reopen(const MirrorBatch::Step& step);
   void forget();
 
   /// Of the source, when it was last followed.

@@ -45,6 +45,16 @@ std::optional<MirrorCheckpoint> decode_checkpoint(std::string_view json) {
 
 }  // namespace
 
+client::Result<void> exempt_from_expiry(client::Client& target, std::string_view topic) {
+  const auto response =
+      target.ask_if_supported({.method = "PATCH",
+                               .target = "/v1/topics/" + client::percent_encode(topic, client::Slash::keep),
+                               .headers = {{"Content-Type", "application/json"}},
+                               .body = R"({"expire":"off"})"});
+  if (response || response.error().code == client::errc::refused) { return {}; }
+  return std::unexpected(response.error());
+}
+
 MirrorTarget::MirrorTarget(client::ClientOptions options, std::string_view name)
     : client_(std::move(options)), topic_(std::string(kCheckpointPrefix).append(name)) {}
 
@@ -75,6 +85,18 @@ client::Result<void> MirrorTarget::refuse_if_promoted() {
   return std::unexpected(refusal_of_promoted());
 }
 
+/// The target may refuse these before it checks the expectation. Then an earlier try of the same batch, or another
+/// process, may be what has closed the topic or used up the quota.
+client::Error MirrorTarget::cause_of(client::Error refusal) {
+  if (!refusal.is_topic_closed() && !refusal.is_quota_exceeded()) { return refusal; }
+  const auto page = read_one_event(client_, topic_, "-1", "application/x-ndjson");
+  if (!page) { return page.error(); }
+  if (const auto last = client::decode_event(page->body); last && next_offset_ != last->offset + 1) {
+    refusal.problem->type = "urn:weir:problem:expectation-failed";
+  }
+  return refusal;
+}
+
 client::Error MirrorTarget::refusal_of_promoted() const {
   return {.code = client::errc::refused,
           .text = "this standby was promoted, and takes nothing more from its source; remove the topic " + topic_ +
@@ -87,6 +109,7 @@ client::Result<void> MirrorTarget::create_topic() {
   const auto made =
       client::put_topic(client_, topic_, {.age = "off", .bytes = "off", .count = kCheckpointsKept, .dedup = {}});
   if (!made) { return std::unexpected(made.error()); }
+  if (auto kept = exempt_from_expiry(client_, topic_); !kept) { return kept; }
   // Not the next offset: a checkpoint that was stored since load() must fail the first batch.
   next_offset_ = made->topic.first_offset;
   return {};
@@ -107,7 +130,7 @@ client::Result<std::uint64_t> MirrorTarget::store(std::span<const std::string_vi
                                            .target = "/v1/batch",
                                            .headers = {{"Content-Type", "application/json"}},
                                            .body = std::move(body)});
-  if (!response) { return std::unexpected(response.error()); }
+  if (!response) { return std::unexpected(cause_of(response.error())); }
   const auto totals = client::json_object_without(response->body, "results").value_or(boost::json::object());
   const auto cursor = client::json_text(totals, "cursor");
   const auto duplicates = client::json_u64(totals, "duplicates");

@@ -26,6 +26,10 @@ struct MirrorCheckpoint {
   MirrorRole role = MirrorRole::plain;
 };
 
+/// Keeps the defaults of a pattern from expiring one of a mirror's own topics. A refusal, as of a cluster that knows no
+/// expiry, is no error.
+[[nodiscard]] client::Result<void> exempt_from_expiry(client::Client& target, std::string_view topic);
+
 class MirrorTarget {
  public:
   MirrorTarget(client::ClientOptions options, std::string_view name);
@@ -47,6 +51,7 @@ class MirrorTarget {
 
  private:
   [[nodiscard]] client::Result<void> create_topic();
+  [[nodiscard]] client::Error cause_of(client::Error refusal);
 
   client::Client client_;
   std::string topic_;

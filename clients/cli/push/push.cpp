@@ -14,6 +14,7 @@
 #include "clients/cli/base/stop_signals.hpp"
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cli/push/push_endpoint.hpp"
+#include "clients/cli/push/push_expiry.hpp"
 #include "clients/cpp/worker.hpp"
 #include "values/secret.hpp"
 #include "values/typed.hpp"
@@ -75,6 +76,7 @@ class Pusher {
         // Time for the requests in flight, then for a commit and a nack.
         grace_(std::chrono::ceil<std::chrono::seconds>(endpoint.timeout + 2 * settings.deadline)),
         endpoint_(std::move(endpoint)),
+        expiring_(settings),
         worker_(std::move(settings), options.group, push_worker_options(options)) {}
 
   ExitCode run() {
@@ -94,7 +96,7 @@ class Pusher {
   client::Result<void> deliver(const client::ReceivedEvent& event) {
     if (!await_end_of_pause()) { return client::failure(client::errc::unreachable, "not sent"); }
     // On another thread, because only this one can renew the lease meanwhile.
-    auto request = std::async(std::launch::async, [&] { return endpoint_.post(push_message(event, format_)); });
+    auto request = std::async(std::launch::async, [&] { return post(event); });
     while (request.wait_for(kPushTick) != std::future_status::ready) { worker_.keep_lease(); }
     auto posted = request.get();
     if (posted) {
@@ -109,6 +111,12 @@ class Pusher {
       worker_.stop();
     }
     return posted;
+  }
+
+  client::Result<void> post(const client::ReceivedEvent& event) {
+    const auto offsets = expiring_.offsets_of(event);
+    if (!offsets) { return client::failure(offsets.error().code, "not sent: " + offsets.error().text); }
+    return endpoint_.post(push_message(event, format_, *offsets));
   }
 
   /// The libraries of Standard Webhooks parse the body after they have verified it, and throw if it is no JSON.
@@ -131,6 +139,7 @@ class Pusher {
   std::atomic<bool> warns_of_bodies_;
   std::chrono::seconds grace_;
   PushEndpoint endpoint_;
+  ExpiringTopics expiring_;
   client::Worker worker_;
   std::atomic<std::uint64_t> delivered_count_ = 0;
   std::atomic<std::uint64_t> failed_count_ = 0;

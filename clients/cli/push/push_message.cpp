@@ -9,6 +9,7 @@
 #include "clients/cli/mirror/mirror_event.hpp"
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/text.hpp"
+#include "values/quantity.hpp"
 #include "values/secret.hpp"
 #include "values/time.hpp"
 #include "values/typed.hpp"
@@ -39,13 +40,18 @@ EventMetadata metadata_of(const client::ReceivedEvent& event) {
 /// The offset identifies an event: unlike the cursor, it survives a replay, and unlike an id, it is not used again once
 /// the dedup window has passed. Offsets that are used again after a restore or a removal differ in the payload and the
 /// id, or without an id in the epoch.
-std::string message_id(const client::ReceivedEvent& event, const EventMetadata& metadata) {
+std::string message_id(const client::ReceivedEvent& event, const EventMetadata& metadata, TopicOffsets offsets) {
   constexpr std::size_t kDigits = 32;  // 128 bits
   const std::string origin = event.id ? client::json_quoted(metadata.source) + client::json_quoted(*event.id)
                                       : std::string(epoch_of_cursor(event.cursor));
-  const std::string identity =
-      client::json_quoted(event.topic) + offset_text(event.partition, event.offset) + ' ' + origin + ' ' + event.data;
+  const std::string time = offsets == TopicOffsets::reusable ? event.time : "";
+  const std::string identity = time + client::json_quoted(event.topic) + offset_text(event.partition, event.offset) +
+                               ' ' + origin + ' ' + event.data;
   return "msg_" + values::to_text(values::sha256(identity)).substr(0, kDigits);
+}
+
+std::string push_ttl_text(std::chrono::milliseconds ttl) {
+  return values::show_age(static_cast<std::uint64_t>(ttl.count()));
 }
 
 /// Percent-encodes the bytes that are not printable ASCII, and those in `also`.
@@ -107,6 +113,8 @@ boost::json::object cloud_attributes(const client::ReceivedEvent& event, const E
       {"weiroffset", std::to_string(event.offset)},
       {"weircursor", event.cursor}};
   if (event.partition != 0) { attributes["weirpartition"] = std::to_string(event.partition); }
+  if (event.last) { attributes["weirlast"] = true; }
+  if (event.ttl) { attributes["weirttl"] = push_ttl_text(*event.ttl); }
   if (!metadata.key.empty()) {
     const std::string key = client::is_utf8(metadata.key) ? metadata.key : printable_ascii(metadata.key, "");
     attributes["partitionkey"] = typed_attribute(metadata, "partitionkey", key);
@@ -117,6 +125,7 @@ boost::json::object cloud_attributes(const client::ReceivedEvent& event, const E
     const std::string_view name = stored.substr(kAttributeHeader.size());
     const std::string value = client::text_or(metadata.headers, stored);
     const bool is_of_data = name == "data" || name == "datacontenttype";
+    if (name == "weirlast" || name == "weirttl") { continue; }
     const bool lacks_value = value.empty() && (name == "subject" || name == "dataschema");
     if (name.empty() || name.find_first_not_of(kNameCharacters) != name.npos || is_of_data || lacks_value) { continue; }
     attributes.emplace(name, typed_attribute(metadata, name, value));
@@ -170,15 +179,17 @@ void add_stored_headers(client::Headers& headers, const EventMetadata& metadata)
 
 }  // namespace
 
-PushMessage push_message(const client::ReceivedEvent& event, PushFormat format) {
+PushMessage push_message(const client::ReceivedEvent& event, PushFormat format, TopicOffsets offsets) {
   const EventMetadata metadata = metadata_of(event);
-  PushMessage message{.id = message_id(event, metadata), .headers = {}, .body = {}};
+  PushMessage message{.id = message_id(event, metadata, offsets), .headers = {}, .body = {}};
   message.headers = {{"Idempotency-Key", event.id ? encoded_header(*event.id) : message.id},
                      {"Weir-Topic", encoded_header(event.topic)},
                      {"Weir-Offset", std::to_string(event.offset)}};
   if (event.partition != 0) { message.headers.emplace_back("Weir-Partition", std::to_string(event.partition)); }
   if (!metadata.key.empty()) { message.headers.emplace_back("Weir-Key", encoded_header(metadata.key)); }
   if (!metadata.source.empty()) { message.headers.emplace_back("Weir-Source", encoded_header(metadata.source)); }
+  if (event.last) { message.headers.emplace_back("Weir-Last", "true"); }
+  if (event.ttl) { message.headers.emplace_back("Weir-Ttl", push_ttl_text(*event.ttl)); }
   if (format == PushFormat::cloud_event) {
     message.headers.emplace_back("Content-Type", "application/cloudevents+json; charset=utf-8");
     message.body = cloud_event_body(event, metadata, message.id);

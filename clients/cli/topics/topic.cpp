@@ -5,6 +5,9 @@
 #include <CLI/Formatter.hpp>
 
 #include "clients/cli/base/text_format.hpp"
+#include "clients/cli/topics/topic_pages.hpp"
+#include "values/quantity.hpp"
+#include "values/typed.hpp"
 
 namespace weir::cli {
 namespace {
@@ -31,7 +34,9 @@ std::string shown(const client::TopicView& topic) {
   for (const auto& setting : topic.settings) {
     settings.add({setting.name, escape(setting.value), setting.of_topic ? "topic" : "default"});
   }
-  return topics_table({topic}) + settings.text() + partitions_table(topic.partitions);
+  return topics_table({topic}) + settings.text() + partitions_table(topic.partitions) +
+         (topic.closed ? "closed: it takes no new events\n" : "") +
+         (topic.delayed > 0 ? "delayed events: " + std::to_string(topic.delayed) + "\n" : "");
 }
 
 std::string removed(const client::TopicView& topic) {
@@ -77,6 +82,32 @@ ExitCode run_topic_verb(const std::string& name, const Invocation& invocation, T
                                   : print(of_topic(broker, name, settings...));
 }
 
+/// Reads the value of --quota. The broker checks the upper limits.
+client::Quota read_quota(const std::string& text) {
+  constexpr std::uint64_t kExactInJsonMax = std::uint64_t{1} << 53U;
+  constexpr const char* kForm = "must be off, or like bytes=1GiB,topics=1000,tenant=2 with bytes or topics";
+  client::Quota quota;
+  if (values::word(text) == "off" || values::word(text) == "default") { return quota; }
+  for (const std::string& item : CLI::detail::split(text, ',')) {
+    const std::size_t equals = item.find('=');
+    const std::string name = values::word(item.substr(0, equals));
+    std::uint64_t* const limit = name == "bytes"    ? &quota.bytes
+                                 : name == "topics" ? &quota.topics
+                                 : name == "tenant" ? &quota.tenant
+                                                    : nullptr;
+    if (equals == std::string::npos || limit == nullptr || *limit != 0) {
+      throw CLI::ValidationError("--quota", kForm);
+    }
+    const std::string value = item.substr(equals + 1);
+    const auto number =
+        name == "bytes" ? values::parse_size(value, kExactInJsonMax) : values::parse_count(value, 1, kExactInJsonMax);
+    if (!number) { throw CLI::ValidationError("--quota", name + " must be " + number.error()); }
+    *limit = *number;
+  }
+  if (quota.bytes == 0 && quota.topics == 0) { throw CLI::ValidationError("--quota", kForm); }
+  return quota;
+}
+
 void add_settings(CLI::App& verb, TopicOptions& options) {
   const auto add = [&verb](const char* name, std::string& value, const char* what) {
     verb.add_option(name, value, what)->check(check_not_empty, "", "");
@@ -87,6 +118,11 @@ void add_settings(CLI::App& verb, TopicOptions& options) {
   add("--dedup", options.settings.dedup,
       "How long an id is remembered: retained (as long as its event), at most a duration such as 12h, or "
       "forever, even when its event is gone");
+  add("--expire", options.settings.expire, "Remove the whole topic when it has had no event for this long: 1h");
+  verb.add_option_function<std::string>(
+      "--quota", [&options](const std::string& text) { options.settings.quota = read_quota(text); },
+      "For all topics of a pattern together: bytes=1GiB,topics=1000; with tenant=2, for each value of the * at level "
+      "2. It is replaced as a whole");
   add("--partitions", options.settings.partitions,
       "How many partitions Kafka's clients see, each with offsets of its own: 1 to 1000; it never falls");
   add("--copied-ids", options.settings.copied_ids,
@@ -104,7 +140,7 @@ void add_settings(CLI::App& verb, TopicOptions& options) {
   add("--status", options.settings.status, "200: the status of a successful publish, for senders that accept no other");
   add("--body", options.settings.body, "verbatim: a form keeps its content type");
   add("--query", options.settings.query,
-      "ignore: a publish ignores URL parameters other than access_token, also --id, --key and --delay of 'weir pub'");
+      "ignore: a publish ignores URL parameters other than access_token, such as --id, --key and --last of 'weir pub'");
   auto* compact = verb.add_flag("--compact", options.settings.compact,
                                 "Keep only the latest event of each key; --compact=default resets the setting");
   verb.add_flag_callback(
@@ -133,6 +169,7 @@ ExitCode run_topic_set(const TopicOptions& options, const Invocation& invocation
 }
 
 ExitCode run_topic_rm(const TopicOptions& options, const Invocation& invocation) {
+  if (options.removes_matching) { return run_topic_rm_matching(options, invocation); }
   return run_topic_verb(options.topic, invocation, TopicChange::removal, client::remove_topic, client::remove_defaults);
 }
 
@@ -164,7 +201,18 @@ void add_topics(const Parents& parents, Invocation& invocation, TopicOptions& op
   add_settings(add("create", "Create a topic; refused if it exists with other settings", run_topic_create), options);
   add("info", "Show a topic's settings and size", run_topic_info);
   add_settings(add("set", "Change the settings that are given", run_topic_set), options);
-  add("rm", "Remove a topic with all its events and ids; of a pattern, only the defaults", run_topic_rm);
+  add("rm", "Remove a topic with all its events and ids; of a pattern, only the defaults", run_topic_rm)
+      .add_flag("--match", options.removes_matching, "Remove all topics that match the pattern, and keep its defaults");
+
+  CLI::App& usage = add("usage", "Show how much of a pattern's quota is used", run_topic_usage);
+  usage.get_option("TOPIC")->description("The pattern that has the quota");
+  usage.add_option("--tenant", options.tenant, "Only this tenant")->check(check_not_empty, "", "");
+
+  CLI::App& delayed = add("delayed", "List the delayed events that wait in a topic", run_topic_delayed);
+  delayed.get_option("TOPIC")->description("A topic");
+  delayed.add_option("--count", options.count, "Stop after this many events")
+      ->transform(CLI::Validator(read_whole_number, ""));
+  delayed.footer("A line is DUE ID KEY DATA; -o ndjson or json prints one object per event.");
 
   auto* defaults = parents.topic.add_subcommand("defaults", "List the patterns that have defaults, and what they set");
   add_shared_options(*defaults, invocation);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "clients/cli/base/invocation.hpp"
@@ -11,9 +12,12 @@ namespace weir::cli {
 struct TopicOptions {
   std::string topic;  ///< or a pattern, for its defaults
   client::TopicSettings settings;
+  bool removes_matching = false;
+  std::string tenant;
+  std::uint64_t count = 0;  ///< of delayed events to list; 0: all
 };
 
-/// `topic create`, `info`, `set`, `rm` and `defaults`.
+/// `topic create`, `info`, `set`, `rm`, `defaults`, `usage` and `delayed`.
 void add_topics(const Parents& parents, Invocation& invocation, TopicOptions& options);
 
 }  // namespace weir::cli

@@ -14,8 +14,8 @@ from weir.blocking_groups import Batch, Claim, Group
 from weir.blocking_table import Table
 from weir.client import Client, Subscription
 from weir.errors import EpochChangedError, ExpectationFailedError, GapError, LeaseLostError, WeirError
-from weir.events import CaughtUp, Event, Gap, Lost, Notice, OutgoingEvent, Published, Resumed
-from weir.named_group import Order, Replayed
+from weir.events import BatchPart, CaughtUp, Event, Gap, Lost, Notice, OutgoingEvent, Published, Removed, Resumed
+from weir.named_group import Order, Replayed, WaitingAction
 from weir.pages import Page
 from weir.producer import Producer
 from weir.rows import Change
@@ -24,6 +24,7 @@ from weir.transport import Answer
 __all__ = [
     "Answer",
     "Batch",
+    "BatchPart",
     "CaughtUp",
     "Change",
     "Claim",
@@ -42,9 +43,11 @@ __all__ = [
     "Page",
     "Producer",
     "Published",
+    "Removed",
     "Replayed",
     "Resumed",
     "Subscription",
     "Table",
+    "WaitingAction",
     "WeirError",
 ]

@@ -11,7 +11,7 @@ from weir.batches import Contents
 from weir.claim_requests import ClaimOptions
 from weir.events import Event, Gap
 from weir.groups import Claimed, Claimer
-from weir.named_group import NamedGroup, Order, Replayed
+from weir.named_group import NamedGroup, Order, Replayed, WaitingAction
 from weir.values import Name, Start
 from weir.workers import Flag, Handlers, Workers
 
@@ -176,6 +176,18 @@ class Group(NamedGroup):
             dry_run: Only count them, in `matched`.
         """
         return await self._replay(start, until, topic=topic, key=key, reason=reason, dry_run=dry_run)
+
+    async def resolve_waiting(self, cursor: str, action: WaitingAction) -> None:
+        """Ends the wait of one event that has failed. info() has its cursor in "oldest_waiting".
+
+        Example::
+
+            await group.resolve_waiting(info["oldest_waiting"][0]["first_cursor"], "skip")
+
+        Args:
+            action: "retry" redelivers it now, "dead-letter" moves it to the dead-letter topic, and "skip" finishes it.
+        """
+        await self._resolve_waiting(cursor, action)
 
     async def seek(self, cursor: Start) -> str:
         """Moves the group to a cursor, "earliest", "latest", a datetime or a timedelta (that long ago), which cancels

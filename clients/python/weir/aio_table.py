@@ -32,7 +32,7 @@ class Table(Rows):
         await self._set_live(False)  # a task that is cancelled before its start runs nothing
 
     async def wait(self) -> None:
-        """Returns when the table or its client is closed. Raises the error with which the table has stopped."""
+        """Returns when the table, its client or its only topic is closed. Raises the error that has stopped it."""
         self._current()
         await asyncio.wait([self._task])
         self._raise_failure()

@@ -43,6 +43,9 @@ class Contents:
         content_type: str | None = None,
         delay: Delay | None = None,
         deliver_at: Moment | None = None,
+        replace: bool = False,
+        ttl: Delay | None = None,
+        last: bool = False,
     ) -> None:
         """Adds an event, with the arguments of Client.publish(). It is encoded at once, and stored with the whole batch
         at the end of the `with` block. Raises RuntimeError after that.
@@ -52,7 +55,10 @@ class Contents:
             batch.publish("reminders", {"order": event.id}, delay=timedelta(days=3))
         """
         self._check_open()
-        self._outgoing.add(topic, OutgoingEvent(data, id, source, key, headers, content_type, delay, deliver_at))
+        event = OutgoingEvent(
+            data, id, source, key, headers, content_type, delay, deliver_at, replace=replace, ttl=ttl, last=last
+        )
+        self._outgoing.add(topic, event)
 
     def delete_key(self, topic: str, key: Name, *, id: Name | None = None, source: Name | None = None) -> None:
         """Adds a tombstone, with the arguments of Client.delete_key()."""

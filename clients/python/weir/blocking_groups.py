@@ -14,7 +14,7 @@ from weir.blocking import Latch, complete, start_daemon
 from weir.claim_requests import WAIT_S, ClaimOptions
 from weir.events import Event, Gap
 from weir.groups import Claimed, Claimer
-from weir.named_group import NamedGroup, Order, Replayed
+from weir.named_group import NamedGroup, Order, Replayed, WaitingAction
 from weir.values import Name, Start
 from weir.workers import Flag, Handlers, Unawaited, Workers
 
@@ -187,6 +187,18 @@ class Group(NamedGroup):
             dry_run: Only count them, in `matched`.
         """
         return complete(self._replay(start, until, topic=topic, key=key, reason=reason, dry_run=dry_run))
+
+    def resolve_waiting(self, cursor: str, action: WaitingAction) -> None:
+        """Ends the wait of one event that has failed. info() has its cursor in "oldest_waiting".
+
+        Example::
+
+            group.resolve_waiting(info["oldest_waiting"][0]["first_cursor"], "skip")
+
+        Args:
+            action: "retry" redelivers it now, "dead-letter" moves it to the dead-letter topic, and "skip" finishes it.
+        """
+        complete(self._resolve_waiting(cursor, action))
 
     def seek(self, cursor: Start) -> str:
         """Moves the group to a cursor, "earliest", "latest", a datetime or a timedelta (that long ago), which cancels

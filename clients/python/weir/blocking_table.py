@@ -35,7 +35,7 @@ class Table(Rows):
             self._ended.wait(self._timeout_s)
 
     def wait(self) -> None:
-        """Blocks until the table or its client is closed. Raises the error with which the table has stopped."""
+        """Blocks until the table, its client or its only topic is closed. Raises the error that has stopped it."""
         self._current()
         while not self._ended.wait(CONNECT_S):  # on Windows, Ctrl-C does not interrupt a lock
             pass

@@ -126,6 +126,9 @@ class Client:
         expect: int | None = None,
         delay: Delay | None = None,
         deliver_at: Moment | None = None,
+        replace: bool = False,
+        ttl: Delay | None = None,
+        last: bool = False,
     ) -> Published:
         """Stores an event and returns where it is. Retries are idempotent, so a lost response does not store it twice.
 
@@ -147,12 +150,17 @@ class Client:
             delay: Deliver the event after so many seconds, or a timedelta, up to 366 days. The result is `scheduled`,
                 and has no offset.
             deliver_at: The same for a point in time: an aware datetime, or RFC 3339 text.
+            replace: This delayed event replaces the one that waits with its topic, source and key.
+            ttl: Seconds, or a timedelta. If this is still its key's latest event then, the broker deletes the key.
+            last: This event closes its topic: subscriptions end, and new events fail with "topic-closed".
 
         Raises:
             TypeError, ValueError: A value cannot be stored as it is. The message has its path.
             WeirError: The event is too large, the broker refused it, or no server responded in time.
         """
-        event = OutgoingEvent(data, id, source, key, headers, content_type, delay, deliver_at)
+        event = OutgoingEvent(
+            data, id, source, key, headers, content_type, delay, deliver_at, replace=replace, ttl=ttl, last=last
+        )
         return complete(self._session.store(Outgoing.one(topic, event, expect)))[0]
 
     def publish_all(self, topic: str, events: Iterable[Any]) -> list[Published]:
@@ -272,7 +280,8 @@ class Client:
         key: Name | None = None,
         partition: int | None = None,
     ) -> "Subscription":
-        """Reads topics and patterns, without end unless it has `until`.
+        """Reads topics and patterns, up to `until` if it has one. The loop over a single topic otherwise ends when
+        that is closed.
 
         Example::
 
@@ -367,7 +376,7 @@ class Subscription:
         return event
 
     def notices(self) -> Iterator[Notice]:
-        """Iterates over everything that happens: Event, Gap, CaughtUp, Lost and Resumed."""
+        """Iterates over everything that happens: Event, Gap, Removed, CaughtUp, Lost and Resumed."""
         while notice := complete(self._reader.next()):
             yield notice
 

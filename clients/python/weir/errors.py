@@ -67,6 +67,11 @@ class GapError(WeirError):
         missing: Mapping[str, Any] = self.problem.get("missing", {})
         return missing
 
+    @property
+    def cause(self) -> str:
+        """One of "retention", "compaction", "deleted", "expired" and "unknown"."""
+        return str(self.problem.get("cause", "unknown"))
+
 
 class EpochChangedError(WeirError):
     """The cursor belongs to another log, for example to the one before a restore. `earliest` is the cursor with which

@@ -4,11 +4,11 @@ import base64
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Any
 
 from weir.traces import trace_of
-from weir.values import Delay, Moment, Name
+from weir.values import Delay, Moment, Name, timedelta_of
 
 JSON = "application/json"
 TEXT = "text/plain"
@@ -48,6 +48,9 @@ class OutgoingEvent:
     created: Moment | int | None = None  #: the producer's time, as Kafka's clients see it; an int is ms since 1970
     key_bytes: bytes | None = None  #: in place of `key`: any bytes, also none
     raw_headers: Sequence[RawHeader] | None = None  #: stored in this order, before `headers`
+    replace: bool = False
+    ttl: Delay | None = None
+    last: bool = False
 
 
 def tombstone_of(key: Name, event_id: Name | None, source: Name | None) -> OutgoingEvent:
@@ -96,6 +99,21 @@ class Published:
 
 
 @dataclass(frozen=True)
+class BatchPart:
+    """An event's place in the atomic batch that stored it. A reader does not get the batch's duplicates, or its events
+    of other topics. So a batch also ends at an event of another or no batch, and when the reader has caught up."""
+
+    id: str
+    index: int  #: from 0
+    size: int
+
+    @property
+    def remaining(self) -> int:
+        """How many events of the batch follow at most."""
+        return self.size - 1 - self.index
+
+
+@dataclass(frozen=True)
 class Event:
     """An event as it was stored. `raw` has the exact bytes that were published, `data` what they mean."""
 
@@ -115,6 +133,9 @@ class Event:
     created: datetime | int | None = None  #: the producer's time; ms since 1970 if that is no time
     key_bytes: bytes | None = None  #: in place of `key`, if the key is empty or not UTF-8
     raw_headers: Sequence[RawHeader] | None = None  #: all headers, if `headers` cannot hold them
+    last: bool = False  #: the event has closed its topic
+    ttl: timedelta | None = None  #: its key is deleted after this time, unless a later event has that key
+    batch: BatchPart | None = None  #: if it was stored atomically with others
 
     @property
     def data(self) -> Any:
@@ -142,8 +163,12 @@ class Event:
     @classmethod
     def from_json(cls, line: Mapping[str, Any]) -> "Event":
         """Reads an event that was asked for with data=base64."""
-        names = ("content_type", "source", "key", "headers", "tombstone", "partition")
+        names = ("content_type", "source", "key", "headers", "tombstone", "partition", "last")
         optional = {name: line[name] for name in names if name in line}
+        if ttl := line.get("ttl"):
+            optional["ttl"] = timedelta_of(ttl)
+        if batch := line.get("batch"):
+            optional["batch"] = BatchPart(batch["id"], batch["index"], batch["size"])
         if created := line.get("created"):
             optional["created"] = datetime.fromisoformat(created) if "T" in created else int(created)
         if "key_base64" in line:
@@ -183,7 +208,7 @@ class Gap:
 
     missing: Mapping[str, Any]
     cursor: str = ""  #: where a subscription resumes
-    cause: str = "unknown"  #: or "retention", "compaction", or "deleted" with their topic
+    cause: str = "unknown"  #: or "retention", "compaction", or "deleted" or "expired" with their topic
     detail: str = ""  #: all of it in a sentence
 
     @classmethod
@@ -203,6 +228,15 @@ class Gap:
             partition = f" partition {self.missing['partition']}" if "partition" in self.missing else ""
             return f"{self.missing['topic']}{partition} offsets {self.missing['from']}-{self.missing['to']}"
         return f"positions {self.missing.get('from_position')}-{self.missing.get('to_position')}"
+
+
+@dataclass(frozen=True)
+class Removed:
+    """The only topic of a subscription was removed. The subscription continues: if the name is used again, its events
+    follow, and their offsets may begin at 0."""
+
+    topic: str
+    cause: str  #: "deleted" or "expired"
 
 
 @dataclass(frozen=True)
@@ -227,4 +261,4 @@ class Resumed:
     server: str
 
 
-Notice = Event | Gap | CaughtUp | Lost | Resumed
+Notice = Event | Gap | Removed | CaughtUp | Lost | Resumed

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Literal
+from typing import Any, Literal, get_args
 from urllib.parse import quote, urlencode
 
 from weir.errors import WeirError, older_members
@@ -13,6 +13,8 @@ from weir.values import Name, Start, name_text, start_text
 
 #: What a group keeps in order: the events of each key of a topic, or those of each topic.
 Order = Literal["key", "topic"]
+#: What an operator can do with an event that waits for its redelivery.
+WaitingAction = Literal["retry", "dead-letter", "skip"]
 
 # The limit of docs/api.md.
 LANES_MAX = 1024
@@ -98,6 +100,12 @@ class NamedGroup:
     async def _info(self) -> dict[str, Any]:
         request = Request("GET", f"/v1/groups/{quote(self.name, safe='')}", is_named_by=names_group(self.name))
         return decoded(await self._session.call(request), dict)
+
+    async def _resolve_waiting(self, cursor: str, action: WaitingAction) -> None:
+        if action not in get_args(WaitingAction):
+            raise ValueError(f'action must be "retry", "dead-letter" or "skip", not {action!r}')
+        members = {"cursor": cursor, "action": action}
+        await change(self._session, group_request("POST", self.name, "waiting", members, repeatable=False))
 
     async def _replay(
         self,

@@ -43,7 +43,7 @@ class Encoded:
     is_id_generated: bool
     size: int  #: of the payload
     json: bytes  #: an element of `publish` in POST /v1/batch
-    needs_new_brokers: bool  #: it is delayed, a tombstone, or has fields of a Kafka record
+    needs_new_brokers: bool  #: it is delayed, a tombstone, or has marks or fields of a Kafka record
 
 
 def encode_event(topic: str, event: OutgoingEvent) -> Encoded:
@@ -63,7 +63,7 @@ def encode_event(topic: str, event: OutgoingEvent) -> Encoded:
             head += f',"{name}":{ascii_json(text)}'
     if headers := headers_of(event):
         head += f',"headers":{ascii_json(headers)}'
-    newer = schedule_member(event) + record_members(event)
+    newer = schedule_member(event) + mark_members(event) + record_members(event)
     head += newer
     if event.tombstone:
         return Encoded(topic, event_id, event.id is None, 0, b'{%b,"tombstone":true}' % head.encode(), True)
@@ -89,6 +89,16 @@ def schedule_member(event: OutgoingEvent) -> str:
     if event.delay is not None:
         raise ValueError("an event takes delay or deliver_at, not both")
     return f',"deliver_at":{ascii_json(moment_text(event.deliver_at))}'
+
+
+def mark_members(event: OutgoingEvent) -> str:
+    """Returns `replace`, `ttl` and `last`, each after a comma. The broker checks that they fit the event."""
+    if not isinstance(event.last, bool) or not isinstance(event.replace, bool):
+        raise TypeError("last and replace must be True or False")
+    members = ',"replace":true' if event.replace else ""
+    if event.ttl is not None:
+        members += f',"ttl":"{delay_text(event.ttl, "ttl")}"'
+    return members + ',"last":true' if event.last else members
 
 
 def record_members(event: OutgoingEvent) -> str:
@@ -142,6 +152,7 @@ class Outgoing:
         self.size = 0  #: of all payloads
         self.encoded_size = 0  #: of the events in the body
         self.expect: dict[str, int] = {}
+        self.closes: set[str] = set()  #: the topics whose last event is among them
 
     @classmethod
     def one(cls, topic: str, event: OutgoingEvent, expect: int | None) -> "Outgoing":
@@ -174,12 +185,15 @@ class Outgoing:
         self.events.append(encoded)
         self.size += encoded.size
         self.encoded_size += len(encoded.json)
+        if event.last:
+            self.closes.add(topic)
 
     def extend(self, other: "Outgoing") -> None:
         self.events += other.events
         self.size += other.size
         self.encoded_size += other.encoded_size
         self.expect |= other.expect
+        self.closes |= other.closes
 
     @property
     def needs_new_brokers(self) -> bool:

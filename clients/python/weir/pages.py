@@ -1,6 +1,6 @@
 """One page of stored events, in either direction."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 from urllib.parse import quote, urlencode
@@ -23,6 +23,7 @@ class Page:
     events: list[Event]
     next: str  #: the `from_` of the next page in the same direction
     is_last: bool  #: no further event exists now in that direction
+    is_closed: bool = False  #: its only topic is closed, and gets no new events
 
 
 class PageQuery:
@@ -61,13 +62,15 @@ class PageQuery:
 
     async def read(self, session: Session) -> Page:
         try:
-            return decoded(await session.call(self._request), self._page_of)
+            answer = await session.call(self._request)
+            return decoded(answer, lambda body: self._page_of(body, answer.headers))
         except WeirError as error:
             if older := older_members(error):
                 raise older from None
             raise
 
-    def _page_of(self, body: Any) -> Page:
+    def _page_of(self, body: Any, headers: Mapping[str, str]) -> Page:
         # There is no cursor for an offset or a time that has yet to come.
         following = f"{self._side}:{body['cursor']}" if body["cursor"] else self._start
-        return Page([Event.from_json(event) for event in body["events"]], following, body["up_to_date"])
+        events = [Event.from_json(event) for event in body["events"]]
+        return Page(events, following, body["up_to_date"], headers.get("weir-closed") == "true")

@@ -83,6 +83,9 @@ class Producer:
         expect: int | None = None,
         delay: Delay | None = None,
         deliver_at: Moment | None = None,
+        replace: bool = False,
+        ttl: Delay | None = None,
+        last: bool = False,
     ) -> Future[Published]:
         """Encodes and queues an event, with the arguments of Client.publish(). Blocks while the queue is full.
 
@@ -97,7 +100,9 @@ class Producer:
             TypeError, ValueError: A value cannot be stored as it is. The message has its path.
             WeirError: The event is too large, or the producer is closed.
         """
-        event = OutgoingEvent(data, id, source, key, headers, content_type, delay, deliver_at)
+        event = OutgoingEvent(
+            data, id, source, key, headers, content_type, delay, deliver_at, replace=replace, ttl=ttl, last=last
+        )
         return self._sender.get().publish(Outgoing.one(topic, event, expect))
 
     def delete_key(

@@ -132,10 +132,13 @@ class PublishQueue(Generic[F]):
         return batch if batch.calls else None
 
     def _fits(self, call: Call[F], batch: SharedBatch[F], topics: set[str]) -> bool:
+        closes = batch.outgoing.closes
         return (
             batch.outgoing.encoded_size + call.outgoing.encoded_size <= SHARED_BYTES_MAX
             # The broker checks expectations before it stores any event of the batch.
             and topics.isdisjoint(call.outgoing.expect)
+            # An event after the last one of its topic must fail alone.
+            and not (closes and any(event.topic in closes for event in call.outgoing.events))
             and self.left_s(call, batch.began) <= batch.timeout_s + self._timeout_s * LAST_PART
         )
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import TypeVar
 
 from weir.errors import EpochChangedError, closed
-from weir.events import CaughtUp, Event, Gap, Lost
+from weir.events import CaughtUp, Event, Gap, Lost, Removed
 from weir.leases import LOG
 from weir.process import Owner
 from weir.subscription import Reader
@@ -122,7 +122,7 @@ class Rows(Mapping[Row, Event]):
         self._owner.take()
         try:
             while self._rows is None:
-                if not await self._step():
+                if not await self._step() and self._rows is None:
                     raise closed()
         except BaseException:
             self.close()
@@ -142,7 +142,7 @@ class Rows(Mapping[Row, Event]):
             LOG.error("a table has stopped: %r", error)
 
     async def _step(self) -> bool:
-        """Handles what happens next. Returns False after close()."""
+        """Handles what happens next. Returns False after close(), and at the end of a closed topic."""
         try:
             notice = await self._reader.next()
         except EpochChangedError:
@@ -153,10 +153,12 @@ class Rows(Mapping[Row, Event]):
         elif isinstance(notice, CaughtUp):
             await self._swap()
             await self._set_live(True)
-        elif isinstance(notice, Gap):
+        elif isinstance(notice, (Gap, Removed)):
             await self._reload()
         elif isinstance(notice, Lost):
             await self._set_live(False)
+        elif notice is None and self._reader.is_complete:
+            await self._swap()
         return notice is not None
 
     async def _take(self, event: Event) -> None:

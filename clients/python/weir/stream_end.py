@@ -1,13 +1,10 @@
 """Where a subscription with `until` ends. The end of a body proves nothing: a proxy may say that of a cut, too."""
 
-import re
 import time
 
 from weir.transport import NoAnswer, Response
-from weir.values import Start, start_text
+from weir.values import DURATION, UNITS_MS, Start, start_text
 
-UNITS_MS = {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000}
-DURATION = re.compile(r"(\d+)(ms|s|m|h|d)")
 # Enough of a line of server-sent events to tell its kind.
 FIELD_BYTES = 64
 

@@ -9,7 +9,7 @@ from urllib.parse import urlencode
 
 from weir.addresses import Address
 from weir.errors import GapError, WeirError, error_of
-from weir.events import CaughtUp, Event, Gap, Lost, Notice, Resumed
+from weir.events import CaughtUp, Event, Gap, Lost, Notice, Removed, Resumed
 from weir.named_group import whole_number
 from weir.process import Owner
 from weir.session import Session
@@ -52,7 +52,8 @@ class Reader:
         self._partition = "" if partition is None else str(whole_number(partition, "partition", 0))
         self._start = start_text(start)
         self._until = None if until is None else Until(until)
-        self._is_finished = False  # everything up to `until` has arrived
+        self._ends_at_last = until is None and len(topics) == 1 and "*" not in topics[0]
+        self._is_finished = False  # everything up to `until`, or the topic's last event, has arrived
         self._may_be_finished = False  # the body of an older broker has ended
         self._received = ""  # the cursor of what has arrived, which is ahead of what was delivered
         self._position = 0  # of the last event that has arrived
@@ -66,8 +67,13 @@ class Reader:
         self._was_lost = False
         self._closed = False
 
+    @property
+    def is_complete(self) -> bool:
+        """Whether all was delivered up to the end that the broker has confirmed."""
+        return self._is_finished and not self._ready
+
     async def next(self) -> Notice | None:
-        """Returns what happened next; nothing after `until` or close()."""
+        """Returns what happened next; nothing after `until`, the topic's last event, or close()."""
         self._owner.take()
         try:
             while not self._ready and not self._closed and not self._is_finished:
@@ -107,6 +113,7 @@ class Reader:
         self._ready.clear()
         self.cursor = self._received = ""
         self._position = 0
+        self._is_finished = False
         self._tries = Tries(self._session.members, READ, self._session.reconnect_s)
 
     def close(self) -> None:
@@ -117,13 +124,13 @@ class Reader:
         if stream := self._stream:
             stream.close()
 
-    def _request(self, headers: Mapping[str, str]) -> Request:
+    def _request(self, headers: Mapping[str, str], *more: tuple[str, str]) -> Request:
         """Returns the request for a stream of what has not arrived yet."""
         start = f"after:{self._received}" if self._received else self._start
         query = [*self._query, *self._of_partition(), ("from", start), ("follow", "1"), ("data", "base64")]
         if self._until:
             query.append(("until", self._until.now()))
-        return dataclasses.replace(READ, path=f"{READ.path}?{urlencode(query)}", headers=headers)
+        return dataclasses.replace(READ, path=f"{READ.path}?{urlencode([*query, *more])}", headers=headers)
 
     def _of_partition(self) -> list[tuple[str, str]]:
         return [("partition", self._partition)] if self._partition else []
@@ -150,6 +157,19 @@ class Reader:
         if not self._is_finished:
             self._lose("the server ended the stream")
 
+    async def _open_stream(self, tries: Tries) -> Response:
+        # A full cursor resumes without a gap for what was gone before the subscription began.
+        has_end = self._until or self._ends_at_last
+        headers = {**READ.headers, "Prefer": "full-cursors, finished" if has_end else "full-cursors"}
+        if self._ends_at_last:
+            try:
+                return await self._session.open(self._request(headers, ("until", "last")), tries)
+            except WeirError as error:
+                # A broker that refuses it has no closed topics. The next connection may find it upgraded.
+                if error.status != 400 or "until" not in error.detail:
+                    raise
+        return await self._session.open(self._request(headers), tries)
+
     async def _connect(self) -> None:
         if self._until and self._until.text == "latest":
             self._until = Until(await self._latest())
@@ -162,9 +182,7 @@ class Reader:
             await self._session.pause(self._tries.next() + random.uniform(0, SPREAD_S))
             self._tries.server = self._preferred or self._tries.server
             self._preferred = None
-        # A full cursor resumes without a gap for what was gone before the subscription began.
-        headers = {**READ.headers, "Prefer": "full-cursors, finished" if self._until else "full-cursors"}
-        stream = await self._session.open(self._request(headers), self._tries)
+        stream = await self._open_stream(self._tries)
         self._stream, self._server = stream, self._tries.server
         self._received = self._received or stream.headers.get("weir-cursor", "")
         # A cursor does not say that the read began with an offset, and so in one partition.
@@ -214,6 +232,8 @@ class Reader:
             elif control == "gap":
                 self._received = message.get("resume") or message.get("cursor") or self._received
                 self._ready.append(Gap.from_json(message, message["missing"], self._received))
+            elif control == "removed":
+                self._ready.append(Removed(message["topic"], message["cause"]))
             elif control == "finished":
                 self._is_finished = True
                 self._drop()
@@ -227,7 +247,7 @@ class Reader:
             self._end(WeirError("bad-answer", f"the server does not answer like a broker ({error!r})"))
 
     def _take_event(self, event: Event) -> None:
-        if event.position > self._position:  # else it was sent again
+        if event.position > self._position:  # else it was sent again; offsets begin anew after an expiry
             self._position = event.position
             self._received = event.cursor
             self._ready.append(event)

@@ -30,6 +30,7 @@ class Tries:
         self._failed = 0
         self._pause_s = PAUSE_MIN_S
         self._asked_s = 0.0  # the pause that the last answer asked for
+        self._stays = False  # the last answer was a rate limit, which is no fault of its server
         self._silent: list[str] = []  # servers that did not answer, and why
         self._refusal: WeirError | None = None
         self._may_be_done = False
@@ -81,6 +82,7 @@ class Tries:
         elif not error.safe_to_retry or error.code in self._request.final:
             raise error
         self._refusal = error
+        self._stays = error.code == "rate-limited"
         if error.code not in ELSEWHERE:
             seconds = answer.headers.get("retry-after", "")
             self._asked_s = problem.get("retry_after_ms", 0) / 1000 or (float(seconds) if seconds.isdecimal() else 0.0)
@@ -91,16 +93,19 @@ class Tries:
         if not self._request.is_wanted():
             raise closed()
         self._failed += 1
-        self._members.doubt(self.server)
+        stays, self._stays = self._stays, False
+        if not stays:
+            self._members.doubt(self.server)
         pause_s, self._asked_s = self._asked_s, 0.0
-        if pause_s or self._failed % len(self._members.all) == 0:
+        if pause_s or stays or self._failed % len(self._members.all) == 0:
             pause_s += random.uniform(self._pause_s / 2, self._pause_s)
             self._pause_s = min(self._pause_s * 2, PAUSE_MAX_S)
         # An answer that comes too late would turn a refusal into an unknown outcome.
         was_refused = pause_s > 0 and self._refusal is not None and not self._may_be_done
         if pause_s + (self._way_back_s if was_refused else 0.0) >= self.left_s:
             raise self.given_up()
-        self.server = self._members.after(self.server)
+        if not stays:
+            self.server = self._members.after(self.server)
         return pause_s
 
     def stop(self) -> None:

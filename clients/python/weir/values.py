@@ -15,10 +15,13 @@ from typing import Any
 Name = str | int | uuid.UUID
 #: Where to start reading: "earliest", "latest", "state", a cursor, an offset, a point in time, or a time ago.
 Start = str | int | datetime | date | timedelta
-#: How long an event waits before it is delivered: seconds, or a timedelta.
+#: How long an event waits before it is delivered, or its key lives: seconds, or a timedelta.
 Delay = float | timedelta
 #: When an event is delivered: an aware datetime, or RFC 3339 text.
 Moment = datetime | str
+
+UNITS_MS = {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000}
+DURATION = re.compile(r"(\d+)(ms|s|m|h|d)")
 
 quoted = json.JSONEncoder(ensure_ascii=False).encode
 # Several times as fast as json_text(), with the same result for the values that it takes.
@@ -165,13 +168,18 @@ def duration(seconds: float) -> str:
     return f"{round(seconds * 1000)}ms"
 
 
-def delay_text(delay: Delay) -> str:
+def timedelta_of(text: str) -> timedelta:
+    """Reads a duration that a broker has written, such as 1m30s."""
+    return timedelta(milliseconds=sum(int(count) * UNITS_MS[unit] for count, unit in DURATION.findall(text)))
+
+
+def delay_text(delay: Delay, argument: str = "delay") -> str:
     """Rounds up to the broker's milliseconds, so that no event is early."""
     if isinstance(delay, bool) or not isinstance(delay, (int, float, timedelta)):
-        raise TypeError(f"delay must be seconds or a timedelta, not {type(delay).__name__}")
+        raise TypeError(f"{argument} must be seconds or a timedelta, not {type(delay).__name__}")
     seconds = delay.total_seconds() if isinstance(delay, timedelta) else delay
     if not 0 <= seconds <= timedelta.max.total_seconds():
-        raise ValueError(f"delay must be between 0 seconds and 366 days, not {delay}")
+        raise ValueError(f"{argument} must be between 0 seconds and 366 days, not {delay}")
     return f"{math.ceil(round(seconds * 1000, 3))}ms"
 
 

@@ -7,7 +7,7 @@ CURSOR = re.compile(r"(\w+)\.(\d+)", re.ASCII)
 #: Responses to these writes have the cursor of their last event.
 STORES_EVENTS = re.compile(r"/v1/(events|batch|keys)\b")
 #: A follower serves these from its own replica.
-READS_REPLICA = re.compile(r"/v1/(events|keys|topics)\b")
+READS_REPLICA = re.compile(r"/v1/(events|keys|topics|usage|delayed)\b")
 
 
 class Written:

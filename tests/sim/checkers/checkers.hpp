@@ -74,7 +74,7 @@ class Checkers {
     indexes.after(node);
     if (!node.running()) { return; }
     model.schedule().check(node.name(), node.node().state());
-    model.check_kafka(node.name(), node.node().state());
+    model.check(node.name(), node.node().state());
   }
 
   Verdict verdict;

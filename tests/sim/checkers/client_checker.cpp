@@ -200,6 +200,12 @@ void ClientChecker::check_refused(const Attempt& attempt, const wire::Refused& r
     case wire::RefusalKind::expectation_failed:
       check_expectation(attempt, refused);
       break;
+    case wire::RefusalKind::topic_closed:
+      ++world_.history.coverage.closed_refusals;
+      if (!model_.was_too_late(request.events.at(refused.event).body, attempt.begun_at)) {
+        fail(request, "it is refused although its topic is open, or it is a duplicate");
+      }
+      break;
     case wire::RefusalKind::moved_on:
       if (model_.misplaced_at() <= attempt.begun_at) {
         fail(request, "it is refused although its partitions are right");

@@ -77,7 +77,7 @@ void GroupModel::follow(Log log) {
 void GroupModel::put(const wire::GroupChange& asked, Log log) {
   const bool seeks = asked.start == wire::GroupStart::position;
   const auto start = seeks ? std::optional(broker::Groups::Start{.committed = asked.to}) : std::nullopt;
-  const wire::Outcome outcome = table_.put(asked, start);
+  const wire::Outcome outcome = table_.put(asked, start, level_);
   const auto* const changed = std::get_if<wire::GroupChanged>(&outcome);
   if (changed == nullptr) { return; }
   if (seeks) {

@@ -15,10 +15,9 @@ void IndexChecker::after(SimNode& node) {
   // While there is a pack, some members no longer have the rows that a floor lies in.
   const bool has_all_rows = state.packs().rows().empty();
   std::optional<raft::Index> first_kept;
-  Position removed_to;
+  Position removed_to = state.topics().forgotten().to();
   std::uint64_t kept_events = 0;
-  for (std::size_t i = 0; i < state.topics().size(); ++i) {
-    const TopicId topic{i};
+  for (const auto& [name, topic] : state.topics().by_name()) {
     removed_to = std::max({removed_to, state.topics()[topic].removed_to, state.topics()[topic].tombstones_to});
     kept_events += state.events().next_offset(topic) - state.topics()[topic].first_offset;
     if (!has_all_rows) { continue; }

@@ -18,6 +18,14 @@ void Model::apply(const raft::Entry& entry) {
   first_indexes_.push_back(first_index_);
 }
 
+void Model::check(const std::string& name, const broker::LocalState& state) {
+  learn_numbers(state.topics());
+  if (state.is_applying() || state.applied_index() != applied_index_) { return; }
+  if (std::exchange(compared_at_[name], applied_index_) == applied_index_) { return; }
+  check_kafka(name, state);
+  check_endings(name, state);
+}
+
 void Model::apply_content(const raft::Entry& entry) {
   const auto apply_if = [this](const auto& decoded, auto... more) {
     if (!decoded) { return verdict_.fail("a committed entry cannot be read: " + decoded.error().text); }
@@ -70,7 +78,9 @@ void Model::apply(const wire::DedupEntry& entry) {
     const bool is_packed_claim =
         known != nullptr && known->position == 0 && known->expires_ms == 0 && known->since <= packed_to_;
     coverage_.packed_claims += is_packed_claim ? 1 : 0;
-    if (ids_.apply(claim, entry.time_ms)) { claim_entries_.push_back(applied_index_); }
+    if (!ids_.apply(claim, entry.time_ms)) { continue; }
+    claim_entries_.push_back(applied_index_);
+    if (default_expire_ms_ != 0 && claim.topic.starts_with(kEndingPrefix)) { open_topic(claim.topic); }
   }
 }
 

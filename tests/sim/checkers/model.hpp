@@ -41,6 +41,11 @@ struct BatchAnswer {
 /// The only admin. No other token can exist before it, and it cannot be removed.
 inline constexpr const char* kAdminToken = "admin";
 
+/// Only topics whose names begin with this expire. Their pattern is the only one with a default.
+inline constexpr std::string_view kEndingPrefix = "e/";
+/// It shares batches with them, and has keys with a time to live too.
+inline constexpr const char* kLastingTopic = "lasting";
+
 class Model {
  public:
   /// `groups` gets the entries about the workers' group.
@@ -56,6 +61,8 @@ class Model {
   /// The limits of retention for topics without settings.
   void set_default_limits(const broker::RetentionLimits& limits) { default_limits_ = limits; }
   void apply(const raft::Entry& entry);
+  /// Compares a node's tables with the model's, if it has applied as much. Call it after each of the node's steps.
+  void check(const std::string& name, const broker::LocalState& state);
   /// The latest entry in the model.
   [[nodiscard]] raft::Index applied_index() const { return applied_index_; }
   [[nodiscard]] std::uint64_t time_ms() const { return time_ms_; }
@@ -101,8 +108,18 @@ class Model {
   [[nodiscard]] const ProducerModel& producers() const { return producers_; }
   [[nodiscard]] const ConsumerModel& consumers() const { return consumers_; }
   [[nodiscard]] const Predictions& predictions() const { return predictions_; }
-  /// Compares a node's producers and groups with the model's, if it has applied as much.
-  void check_kafka(const std::string& name, const broker::LocalState& state);
+
+  // --- topics and keys that end
+  /// 0 until the pattern has it.
+  [[nodiscard]] std::uint64_t default_expire_ms() const { return default_expire_ms_; }
+  /// The last event of any forgotten topic.
+  [[nodiscard]] std::uint64_t forgotten_to() const { return forgotten_to_; }
+  /// Whether an entry after `index` has refused this event because its topic was closed.
+  [[nodiscard]] bool was_too_late(const std::string& body, raft::Index index) const {
+    return too_late_.contains(body) && too_late_.at(body) > index;
+  }
+  /// What has yet to expire or to be forgotten; empty = nothing.
+  [[nodiscard]] std::string ending_left() const;
 
   // --- packs
   struct Pack {
@@ -137,6 +154,11 @@ class Model {
   [[nodiscard]] const std::vector<Copy>& copies() const { return copies_; }
 
  private:
+  struct Timer {
+    std::uint64_t position = 0;
+    std::uint64_t due_ms = 0;
+    friend bool operator==(const Timer&, const Timer&) = default;
+  };
   /// Or a later partition of one, which has its settings.
   struct Topic {
     std::vector<std::uint64_t> positions;  ///< by offset
@@ -147,6 +169,14 @@ class Model {
     bool is_removed = false;
     /// Its settings since the start, latest last. A leader may have worked out a floor by any of them.
     std::vector<wire::TopicSettings> settings{{}};
+    std::optional<std::uint64_t> expire_ms;  ///< its own
+    std::uint64_t created_after = 0;         ///< a position
+    std::uint64_t since_ms = 0;              ///< its creation, its last event or its removal, whichever came last
+    bool is_closed = false;
+    bool is_pinned = false;               ///< it was ever deleted, or created below Level::expiry
+    std::map<std::string, Timer> timers;  ///< by key
+
+    [[nodiscard]] bool may_be_forgotten() const { return is_removed && !is_pinned; }
   };
   /// A batch that was stored with a key.
   struct Batch {
@@ -169,7 +199,7 @@ class Model {
   /// A batch with a commit has one event: a worker's result, or a leader's dead letter.
   void apply_result(const wire::EventView& result, const wire::GroupPosition& commit);
   void apply_letter(const wire::EventView& letter, const wire::GroupPosition& commit);
-  [[nodiscard]] bool accepts(const wire::PublishView& entry, const wire::RequestView& request) const;
+  [[nodiscard]] bool accepts(const wire::PublishView& entry, const wire::RequestView& request);
   [[nodiscard]] bool meets_expectations(const wire::PublishView& entry, const wire::RequestView& request) const;
   /// Null if the key is not remembered.
   [[nodiscard]] const Batch* find_batch(const std::string& key) const;
@@ -182,7 +212,26 @@ class Model {
   void schedule_event(const wire::EventView& envelope);
   void apply_takes(const wire::PublishView& entry, const wire::RequestView& request);
 
+  // --- topics and keys that end (model_endings.cpp)
+  /// Creates it, or brings it back, if need be.
+  Topic& open_topic(const std::string& name);
+  /// Of the event that was stored last.
+  void follow_marks(const wire::EventView& event, Topic& topic);
+  [[nodiscard]] bool is_closed(std::string_view topic) const;
+  void expire_keys(const wire::PublishView& entry, const wire::RequestView& request);
+  /// 0 = never.
+  [[nodiscard]] std::uint64_t expire_ms(const std::string& name, const Topic& topic) const;
+  void end_topics(const wire::RetainEntry& entry);
+  void forget(std::uint32_t number);
+  /// Entries name topics by the numbers that members give them.
+  void learn_numbers(const broker::Topics& topics);
+  /// Empty if there is none.
+  [[nodiscard]] std::string difference_of(const std::string& name, const Topic& topic,
+                                          const broker::LocalState& state) const;
+  void check_endings(const std::string& node, const broker::LocalState& state);
+
   // --- Kafka (model_kafka.cpp)
+  void check_kafka(const std::string& name, const broker::LocalState& state);
   /// Whether each event stands in a partition that exists, and in that of its key if it has one and its client has
   /// not chosen.
   [[nodiscard]] bool is_placed(const wire::PublishView& entry, const wire::RequestView& request) const;
@@ -200,6 +249,7 @@ class Model {
   }
   void raise_floor(Topic& topic, std::uint64_t first_offset);
   void apply(const wire::TopicEntry& entry);
+  void remove_topic(const std::string& name, Topic& topic);
   void apply(const wire::PackEntry& entry);
   void cut(raft::Index last);
   void follow_floors();
@@ -235,7 +285,13 @@ class Model {
   std::map<std::string, Batch> batches_;  ///< the latest with each key
   std::map<std::string, std::vector<BatchAnswer>> answers_;
   std::set<std::string> tokens_;
-  std::deque<raft::Index> claim_entries_;  ///< unpacked ones that retention has not passed, ascending
+  std::uint64_t default_expire_ms_ = 0;
+  std::map<std::uint64_t, std::string> names_;  ///< of topics, by number
+  TopicId next_number_;
+  std::map<std::string, std::uint64_t> forgotten_;  ///< the last forgotten position of each name
+  std::uint64_t forgotten_to_ = 0;
+  std::map<std::string, raft::Index> too_late_;  ///< by body
+  std::deque<raft::Index> claim_entries_;        ///< unpacked ones that retention has not passed, ascending
   std::vector<Pack> packs_;
   std::map<std::uint64_t, Pack> ordered_;
   std::vector<Copy> copies_;

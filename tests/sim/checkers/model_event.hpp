@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "raft/types.hpp"
+#include "values/event_marks.hpp"
 #include "wire/event.hpp"
 
 namespace weir::sim {
@@ -25,6 +26,12 @@ namespace weir::sim {
 
 [[nodiscard]] inline bool has_header_named(const wire::EventView& event, std::string_view name) {
   return std::ranges::find(event.headers, name, &wire::Header::name) != event.headers.end();
+}
+
+/// 0 if it has none.
+[[nodiscard]] inline std::uint64_t ttl_of(const wire::EventView& event) {
+  const auto mark = std::ranges::find(event.headers, values::kTtlMark, &wire::Header::name);
+  return mark == event.headers.end() ? 0 : values::ttl_ms_of(mark->value).value_or(0);
 }
 
 struct ModelEvent {

@@ -104,8 +104,6 @@ wire::Outcome Model::truncate(const wire::KafkaOffset& before) {
 }
 
 void Model::check_kafka(const std::string& name, const broker::LocalState& state) {
-  if (state.is_applying() || state.applied_index() != applied_index_) { return; }
-  if (std::exchange(compared_at_[name], applied_index_) == applied_index_) { return; }
   const bool has_producers = producers_.has_rows_of(state);
   if (has_producers && consumers_.has_groups_of(state)) { return; }
   verdict_.fail("after entry " + std::to_string(applied_index_.value) + ", " + name + " has other " +

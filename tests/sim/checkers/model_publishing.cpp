@@ -93,8 +93,11 @@ void Model::apply_result(const wire::EventView& result, const wire::GroupPositio
 void Model::apply_letter(const wire::EventView& letter, const wire::GroupPosition& commit) {
   const ModelEvent& event = events_.at(commit.position.value - 1);
   const std::string id = std::string(kWorkersGroup) + "/" + event.topic + "/" + std::to_string(event.offset);
-  if (!groups_.is_for_dead(commit.lease) || letter.topic != kDeadTopic || letter.id != id ||
-      letter.body != event.body) {
+  // The offsets of a forgotten name repeat, so they do not make an id.
+  const bool may_repeat = forgotten_.contains(event.topic) && forgotten_.at(event.topic) != 0 && !event.removed_by;
+  const bool has_id = letter.id == id + "@" + std::to_string(event.position) || (letter.id == id && !may_repeat);
+  if (!groups_.is_for_dead(commit.lease) || letter.topic != kDeadTopic || !has_id || letter.body != event.body ||
+      std::ranges::any_of(letter.headers, values::is_mark, &wire::Header::name)) {
     verdict_.fail("the dead letter '" + std::string(letter.id) + "' is not that of '" + event.body + "'");
   }
   const bool is_packed = event.log_index <= packed_to_;
@@ -106,7 +109,8 @@ void Model::apply_letter(const wire::EventView& letter, const wire::GroupPositio
   }
 }
 
-bool Model::accepts(const wire::PublishView& entry, const wire::RequestView& request) const {
+bool Model::accepts(const wire::PublishView& entry, const wire::RequestView& request) {
+  std::set<std::string_view> closing;
   bool any_new = false;
   std::map<IdModel::Id, std::string> own;
   for (std::uint32_t i = 0; i < request.event_count; ++i) {
@@ -120,6 +124,11 @@ bool Model::accepts(const wire::PublishView& entry, const wire::RequestView& req
     }
     any_new = true;
     if (has_id && own.try_emplace(id_of(event), event.body).first->second != event.body) { return false; }
+    if (const std::string_view topic = broker::destination(event); is_closed(topic) || closing.contains(topic)) {
+      too_late_[std::string(event.body)] = applied_index_;
+      return false;
+    }
+    if (has_header_named(event, values::kLastMark)) { closing.insert(event.topic); }
   }
   return !any_new || meets_expectations(entry, request);
 }
@@ -160,7 +169,7 @@ std::vector<std::uint64_t> Model::recall(const Batch& batch) const {
 }
 
 std::uint64_t Model::store(const wire::EventView& event) {
-  Topic& topic = topics_[std::string(event.topic)];
+  Topic& topic = open_topic(std::string(event.topic));
   const std::uint64_t position = events_.size() + 1;
   events_.push_back({.topic = std::string(event.topic),
                      .source = std::string(event.source),
@@ -180,7 +189,8 @@ std::uint64_t Model::store(const wire::EventView& event) {
   event_ids_.push_back(
       event.id.empty() || event.topic == broker::kScheduleTopic ? nullptr : ids_.add_event(id_of(event), position));
   coverage_.partitioned_events += partition_in(event.topic) != 0 ? 1 : 0;
-  topic.is_removed = false;
+  topic.since_ms = time_ms_;
+  if (event.topic != broker::kScheduleTopic) { follow_marks(event, topic); }
   topic.positions.push_back(position);
   topic.sums.push_back(topic.sums.back() + event.body.size());
   return position;

@@ -17,12 +17,14 @@ void Model::apply(const wire::RetainEntry& entry) {
     const bool says_what_goes = level_ >= wire::Level::packs && floor.removed_to != Position{};
     const bool counts = says_what_goes ? floor.from.value == topic.first_offset : packed_to_ == raft::Index{};
     if (!counts || floor.first_offset.value <= topic.first_offset) { continue; }
+    if (says_what_goes && floor.removed_to.value <= topic.created_after) { continue; }
     check_floor(topic, floor);
     if (!verdict_.holds()) { return; }
     ++coverage_.floors_raised;
     coverage_.packed_floors += events_[topic.positions[topic.first_offset] - 1].log_index <= packed_to_ ? 1 : 0;
     raise_floor(topic, floor.first_offset.value);
   }
+  end_topics(entry);
   if (entry.claims_before_ms != 0 &&
       (default_limits_.age_ms == 0 || entry.claims_before_ms + default_limits_.age_ms > time_ms_)) {
     verdict_.fail("entry " + std::to_string(applied_index_.value) + " ends claims that are not old enough");
@@ -101,28 +103,39 @@ void Model::raise_floor(Topic& topic, std::uint64_t first_offset) {
 void Model::apply(const wire::TopicEntry& entry) {
   pass(entry.time_ms);
   for (const auto& change : entry.changes) {
-    if (change.action == wire::TopicAction::put) {
+    if (change.is_of_pattern()) {
+      default_expire_ms_ = change.settings.expire_ms.value_or(0);
+    } else if (change.action == wire::TopicAction::put) {
       if (change.partitions != 0 && change.partitions < partition_count(change.topic)) { continue; }
-      if (change.partitions != 0) { topics_[change.topic].partitions = change.partitions; }
-      topics_[change.topic].is_removed = false;
-      topics_[change.topic].settings.push_back(change.settings);
+      Topic& topic = open_topic(change.topic);
+      if (change.partitions != 0) { topic.partitions = change.partitions; }
+      if (change.settings.expire_ms) { topic.expire_ms = change.settings.expire_ms; }
+      topic.settings.push_back(change.settings);
       ids_.set_dedup(change.topic, change.settings.dedup_ms);
     } else if (const auto known = topics_.find(change.topic); known != topics_.end() && !known->second.is_removed) {
-      Topic& topic = known->second;
       ++coverage_.topic_removals;
-      for (auto& [name, partition] : topics_) {
-        if (topic_in(name) == change.topic) { raise_floor(partition, partition.positions.size()); }
-      }
-      topic.partitions = 1;
-      topic.is_removed = true;
-      topic.settings.emplace_back();
-      ids_.remove_topic(change.topic);
-      producers_.remove_topic(change.topic);
-      if (level_ >= wire::Level::kafka_commits) { consumers_.forget_topic(change.topic); }
-      schedule_.cancel_topic(change.topic, applied_index_);
+      known->second.is_pinned = true;
+      remove_topic(change.topic, known->second);
       follow_floors();
     }
   }
+}
+
+void Model::remove_topic(const std::string& name, Topic& topic) {
+  for (auto& [each, partition] : topics_) {
+    if (topic_in(each) == name) { raise_floor(partition, partition.positions.size()); }
+  }
+  topic.partitions = 1;
+  topic.is_removed = true;
+  topic.is_closed = false;
+  topic.since_ms = time_ms_;
+  topic.settings.emplace_back();
+  topic.expire_ms.reset();
+  topic.timers.clear();
+  ids_.remove_topic(name);
+  producers_.remove_topic(name);
+  if (level_ >= wire::Level::kafka_commits) { consumers_.forget_topic(name); }
+  schedule_.cancel_topic(name, applied_index_);
 }
 
 // --- packs

@@ -16,10 +16,13 @@ void Model::schedule_event(const wire::EventView& envelope) {
   const broker::DelayedEvent delayed = broker::open_envelope(envelope, time_ms_).value();
   const std::string topic(delayed.event.topic);
   const std::uint64_t position = store(envelope);
-  topics_[topic].is_removed = false;
+  open_topic(topic);
+  if (has_header_named(envelope, values::kReplaceMark)) { schedule_.replace(topic, envelope.key, applied_index_); }
   schedule_.add({.topic = topic,
                  .id = std::string(envelope.id),
                  .body = std::string(envelope.body),
+                 .key = std::string(envelope.key),
+                 .ttl_ms = ttl_of(envelope),
                  .has_known_id = !envelope.id.empty() && ids_.remembers_ids(topic),
                  .stored_ms = time_ms_,
                  .due_ms = delayed.due_ms,
@@ -28,6 +31,8 @@ void Model::schedule_event(const wire::EventView& envelope) {
 }
 
 void Model::apply_takes(const wire::PublishView& entry, const wire::RequestView& request) {
+  // No client here delays a tombstone.
+  if (entry.event(request.first_event).content_type == wire::kTombstoneType) { return expire_keys(entry, request); }
   if (!schedule_.may_take(entry, request, time_ms_)) { return; }
   for (const wire::Take& take : request.takes) {
     const wire::EventView event = entry.event(take.ordinal);

@@ -11,6 +11,23 @@
 
 namespace weir::sim {
 
+namespace {
+
+/// Without the deltas. Requires a checkpoint.
+[[nodiscard]] bool restore_newest(const SimDisk& image, broker::LocalState& saved) {
+  std::string_view frames = image.checkpoints().back().state.view();
+  static_cast<void>(broker::take_frame(frames));
+  return saved.restore(broker::take_frame(frames).value()).has_value();
+}
+
+/// A start would need their deltas, even if those ids have gone since.
+[[nodiscard]] bool has_saved_forever_ids(const SimDisk& image) {
+  broker::LocalState saved;
+  return !image.checkpoints().empty() && restore_newest(image, saved) && !saved.ids().is_whole();
+}
+
+}  // namespace
+
 void PackChecker::after(SimNode& node) {
   if (!node.running() || !verdict_.holds()) { return; }
   const broker::LocalState& state = node.node().state();
@@ -80,10 +97,8 @@ void PackChecker::check_keys(const SimNode& node) {
   std::uint64_t count = 0;
   for (const auto& run : runs) { count += run->size(); }
   if (count >= std::exchange(seen_[node.place()].key_count, count) || runs.empty()) { return; }
-  std::string_view frames = node.image().checkpoints().back().state.view();
-  static_cast<void>(broker::take_frame(frames));
   broker::LocalState saved;
-  if (!saved.restore(*broker::take_frame(frames))) { return verdict_.fail("a checkpoint cannot be restored"); }
+  if (!restore_newest(node.image(), saved)) { return verdict_.fail("a checkpoint cannot be restored"); }
   broker::Shelf shelf = *saved.shelf();
   // A start forgets the runs that end behind its shelf, and adds the keys of packs behind the others.
   shelf.runs = runs;
@@ -191,7 +206,7 @@ std::string PackChecker::work_left(SimNode& node) const {
   if (node.node().counters().packs.damaged > 0) { return "waits for a pack to be repaired"; }
   // Small files are not worth a new one for the log. Ids that outlive their events keep their deltas.
   if (image.sendable() < image.covered() || state.ids().forever().size() > 0) { return {}; }
-  if (image.first_index() <= model_.packed_to()) {
+  if (image.first_index() <= model_.packed_to() && !has_saved_forever_ids(image)) {
     return "keeps entry " + std::to_string(image.first_index().value) + ", which is packed";
   }
   if (image.packs().files.size() != state.shelf()->packs.size()) { return "keeps packs that were replaced"; }

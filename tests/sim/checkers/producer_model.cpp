@@ -113,7 +113,7 @@ bool ProducerModel::has_rows_of(const broker::LocalState& state) const {
   };
   const auto& rows = state.kafka().producers.rows();
   return rows.size() == rows_.size() && std::ranges::all_of(rows, [&](const auto& theirs) {
-           const auto own = rows_.find({theirs.first.first, state.topics()[theirs.first.second].name});
+           const auto own = rows_.find({theirs.first.first, std::string(state.topics()[theirs.first.second].name)});
            if (own == rows_.end()) { return false; }
            const Row& row = own->second;
            const auto latest = std::span(row.batches).last(std::min(row.batches.size(), kBatchesRecognised));

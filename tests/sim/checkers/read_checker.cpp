@@ -29,6 +29,7 @@ void ReadChecker::read(std::string reader, broker::Selector selector, const brok
             .next = batch.next.after.value,
             .applied = batch.applied.value,
             .up_to_date = batch.up_to_date,
+            .direction = from.direction,
             .events = {}};
   for (const auto& event : batch.events) {
     const auto view = event.view();
@@ -43,7 +44,9 @@ void ReadChecker::read(std::string reader, broker::Selector selector, const brok
 }
 
 void ReadChecker::after() {
-  for (const Read& read : std::exchange(reads_, {})) { check(read); }
+  for (const Read& read : std::exchange(reads_, {})) {
+    read.direction == broker::Direction::forward ? check(read) : check_backward(read);
+  }
 }
 
 bool ReadChecker::is_same(const Event& event, const ModelEvent& stored) {
@@ -102,7 +105,23 @@ void ReadChecker::check(const Read& read) {
   }
 }
 
-/// Checks that something is missing in a reported gap.
+/// Such a reader gets what is retained, and no gaps.
+void ReadChecker::check_backward(const Read& read) {
+  if (read.next > read.from) { return fail(read, "goes forward to", read.next); }
+  auto given = read.events.begin();
+  for (std::uint64_t position = read.from; position > (read.up_to_date ? 0 : read.next); --position) {
+    const ModelEvent& event = model_.events().at(position - 1);
+    if (given != read.events.end() && is_same(*given, event) && is_selected(read.selector, event)) {
+      ++given;
+    } else if (is_missing(read, event)) {
+      return fail(read, "goes backward, and is not given", position);
+    }
+  }
+  if (given != read.events.end()) { fail(read, "is given what does not belong there:", given->position); }
+}
+
+/// Checks that something is missing in a reported gap. Only forgotten topics excuse a needless one, and only for
+/// readers of their pattern.
 void ReadChecker::check_gap(const Read& read) {
   if (!read.removed) { return; }
   const Position from = read.removed->from;
@@ -111,6 +130,13 @@ void ReadChecker::check_gap(const Read& read) {
     return fail(read, "is told a gap that cannot be, up to", to.value);
   }
   if (read.awareness) { check_news(read, *read.removed, *read.awareness); }
+  const auto may_end = [](const broker::Pattern& pattern) {
+    return pattern.text() == "**" || pattern.text().starts_with(kEndingPrefix);
+  };
+  if (read.removed->last.is_forgotten && to.value <= model_.forgotten_to() &&
+      std::ranges::any_of(read.selector.patterns, may_end)) {
+    return;
+  }
   for (std::uint64_t position = from.value; position <= to.value; ++position) {
     const ModelEvent& event = model_.events()[position - 1];
     if (is_selected(read.selector, event) && event.is_gone(read.applied_index)) { return; }
@@ -122,7 +148,7 @@ void ReadChecker::check_gap(const Read& read) {
 /// merges may name the same tombstone, so a gap that ends at such an event is believed.
 void ReadChecker::check_news(const Read& read, const broker::RemovedRange& gap, Awareness& awareness) {
   const ModelEvent& last = model_.events()[gap.to.value - 1];
-  if (!last.is_compacted && last.is_gone(awareness.informed_to)) {
+  if (!gap.last.is_forgotten && !last.is_compacted && last.is_gone(awareness.informed_to)) {
     fail(read, "is told a gap for what was gone when it began or was last told, up to", gap.to.value);
   }
   awareness.informed_to = read.applied_index;

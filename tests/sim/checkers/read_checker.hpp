@@ -55,10 +55,12 @@ class ReadChecker {
     std::uint64_t next = 0;
     std::uint64_t applied = 0;
     bool up_to_date = false;
+    broker::Direction direction = broker::Direction::forward;
     std::vector<Event> events;
   };
 
   void check(const Read& read);
+  void check_backward(const Read& read);
   void check_gap(const Read& read);
   void check_news(const Read& read, const broker::RemovedRange& gap, Awareness& awareness);
   void fail(const Read& read, const std::string& what, std::uint64_t position);

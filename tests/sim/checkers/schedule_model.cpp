@@ -22,7 +22,8 @@ bool ScheduleModel::may_take(const wire::PublishView& entry, const wire::Request
     const ModelDelayed& waiting = *known->second;
     const auto moved = broker::open_envelope(entry.event(take.ordinal), 0);
     const wire::EventView copy = moved ? moved->event : entry.event(take.ordinal);
-    if (topic_in(copy.topic) != waiting.topic || copy.id != waiting.id || copy.body != waiting.body) {
+    if (topic_in(copy.topic) != waiting.topic || copy.id != waiting.id || copy.body != waiting.body ||
+        ttl_of(copy) != waiting.ttl_ms) {
       verdict_.fail("'" + std::string(copy.body) + "' takes the place of the delayed event '" + waiting.body + "'");
     }
     if (moved) { continue; }
@@ -57,6 +58,23 @@ void ScheduleModel::cancel_topic(const std::string& topic, raft::Index index) {
     const ModelDelayed& event = *(place++)->second;
     if (event.topic == topic) { cancel(event.envelope, index); }
   }
+}
+
+void ScheduleModel::replace(const std::string& topic, std::string_view key, raft::Index index) {
+  const ModelDelayed* last = nullptr;
+  for (const auto& [envelope, event] : waiting_) {
+    if (event->topic == topic && event->key == key && (last == nullptr || event->number > last->number)) {
+      last = event;
+    }
+  }
+  if (last == nullptr) { return; }
+  cancel(last->envelope, index);
+  ++coverage_.replaced_events;
+}
+
+std::size_t ScheduleModel::count_of(const std::string& topic) const {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(waiting_, [&topic](const auto& row) { return row.second->topic == topic; }));
 }
 
 const ModelDelayed* ScheduleModel::find(std::string_view topic, std::string_view id) const {

@@ -25,6 +25,8 @@ struct ModelDelayed {
   std::string topic;
   std::string id;
   std::string body;
+  std::string key;
+  std::uint64_t ttl_ms = 0;
   bool has_known_id = false;  ///< false if it has no id, or its topic ignored ids when it was scheduled
   std::uint64_t stored_ms = 0;
   std::uint64_t due_ms = 0;
@@ -47,12 +49,15 @@ class ScheduleModel {
   void move(std::uint64_t envelope, std::uint64_t to);
   void cancel(std::uint64_t envelope, raft::Index index);
   void cancel_topic(const std::string& topic, raft::Index index);
+  /// Cancels the waiting event that was scheduled last with this key, if there is one.
+  void replace(const std::string& topic, std::string_view key, raft::Index index);
   /// The next entry has been applied.
   void end_entry() { counts_.push_back(waiting_.size()); }
 
   // --- questions
   /// The waiting event with this id; null if there is none.
   [[nodiscard]] const ModelDelayed* find(std::string_view topic, std::string_view id) const;
+  [[nodiscard]] std::size_t count_of(const std::string& topic) const;
   /// Whether an event waits in an envelope at or before this position.
   [[nodiscard]] bool waits_up_to(std::uint64_t position) const {
     return !waiting_.empty() && waiting_.begin()->first <= position;

@@ -8,6 +8,7 @@
 
 #include "tests/sim/checkers/checkers.hpp"
 #include "tests/sim/sim_node.hpp"
+#include "tests/sim/workload/ending_writer.hpp"
 #include "tests/sim/workload/request_maker.hpp"
 
 namespace weir::sim {
@@ -54,7 +55,7 @@ const Model& Seeker::model() const {
 }
 
 void Seeker::start() {
-  world_.timeline.after(dice_.between(20, 600) * kMillisecond, [this] {
+  world_.timeline.after(dice_.between(20, among_ == Among::ending_topics ? 200 : 600) * kMillisecond, [this] {
     if (retired_) { return; }
     SimNode& node = *world_.nodes[dice_.below(world_.nodes.size())];
     if (node.ready() && !model().events().empty()) {
@@ -67,6 +68,11 @@ void Seeker::start() {
 }
 
 std::vector<std::string> Seeker::draw_patterns() {
+  if (among_ == Among::ending_topics) {
+    std::vector<std::string> patterns{dice_.chance(1, 3) ? "e/*" : kEndingTopics[dice_.below(kEndingTopics.size())]};
+    if (dice_.chance(1, 5)) { patterns.emplace_back(kLastingTopic); }
+    return patterns;
+  }
   const std::vector<std::vector<std::string>> sets{{"**"}, {"a/*"}, {"a/2", "c/**"}, {"b", "c/x/z"}};
   if (dice_.chance(1, 2)) { return {kTopics[dice_.below(kTopics.size())]}; }
   return sets[dice_.below(sets.size())];
@@ -94,7 +100,8 @@ Seeker::Seek Seeker::draw_seek(SimNode& node) {
   if (topic && (!may_have_several || seek.selector.patterns.front().is_partition()) && dice_.chance(1, 2)) {
     seek.from = broker::FromOffset{Offset{dice_.below(model().next_offset(std::string(*topic)) + 1)}};
   } else if (dice_.chance(1, 3)) {
-    seek.from = broker::FromLast{1 + dice_.below(model().events().size() / (topic ? kTopics.size() : 1) + 1)};
+    const std::size_t events = among_ == Among::ending_topics ? 150 : model().events().size();
+    seek.from = broker::FromLast{1 + dice_.below((events / (topic ? kTopics.size() : 1)) + 1)};
   } else if (dice_.chance(1, 3)) {
     const Position position{dice_.below(node.node().state().last_position().value + 1)};
     seek.from = broker::FromCursor{.epoch = node.node().status().epoch, .position = position};
@@ -105,9 +112,18 @@ Seeker::Seek Seeker::draw_seek(SimNode& node) {
 
 void Seeker::seek(SimNode& node) {
   const auto seek = std::make_shared<Seek>(draw_seek(node));
+  if (dice_.chance(1, 6)) {
+    const std::uint64_t last = node.node().state().last_position().value;
+    seek->state = {.after = Position{dice_.chance(1, 2) ? last : dice_.below(last + 1)},
+                   .direction = broker::Direction::backward};
+    seek->has_first = true;
+    return read(node, seek);
+  }
   node.node().start_read(seek->selector, seek->from, [this, &node, seek](const auto& started) {
     if (!started) { return; }
     seek->state = started->state;
+    seek->begun_after = started->state.after;
+    seek->created_at = started->lifecycle.created_at;
     world_.history.note("seek", node.place(), seek->from.index(), seek->state.after.value);
     world_.history.coverage.packed_seeks += seek->state.after < node.node().state().shelf()->last_position ? 1 : 0;
     read(node, seek);
@@ -116,12 +132,19 @@ void Seeker::seek(SimNode& node) {
 
 void Seeker::read(SimNode& node, const std::shared_ptr<Seek>& seek) {
   broker::ReadLimits limits;
-  limits.events_max = 1 + dice_.below(300);
+  limits.events_max = 1 + dice_.below(among_ == Among::ending_topics ? 30 : 300);
   limits.bytes_max = dice_.chance(1, 3) ? 1 + dice_.below(3'000) : limits.bytes_max;
-  node.node().read(seek->selector, seek->state, limits, [this, &node, seek](const auto& batch) {
-    world_.history.coverage.failed_fetches += !batch && batch.error() == broker::ReadError::bucket_unavailable ? 1 : 0;
-    if (batch) { got(node, seek, *batch); }
-  });
+  node.node().read(
+      seek->selector, seek->state, limits, [this, &node, seek, asked_at = applied_at(node)](const auto& batch) {
+        world_.history.coverage.failed_fetches +=
+            !batch && batch.error() == broker::ReadError::bucket_unavailable ? 1 : 0;
+        if (!batch) { return; }
+        world_.history.coverage.backward_pages += seek->state.direction == broker::Direction::backward ? 1 : 0;
+        check_soon([this, events = batch->events, asked_at] { check_retained(events, asked_at); });
+        // An offset means nothing to a new topic of the same name. The broker's sessions drop it then.
+        if (seek->state.offset_floor != Offset{} && batch->lifecycle.created_at != seek->created_at) { return; }
+        got(node, seek, *batch);
+      });
 }
 
 void Seeker::got(SimNode& node, const std::shared_ptr<Seek>& seek, const broker::ReadBatch& batch) {
@@ -139,6 +162,16 @@ void Seeker::got(SimNode& node, const std::shared_ptr<Seek>& seek, const broker:
   seek->state = batch.next;
   if (seek->reads_left > 0 && !batch.up_to_date) {
     node.later(dice_.between(100, 5'000), [this, &node, seek] { read(node, seek); });
+  }
+}
+
+void Seeker::check_retained(const std::vector<broker::ReadEvent>& events, raft::Index asked_at) {
+  for (const broker::ReadEvent& given : events) {
+    const ModelEvent& event = model().events().at(given.position.value - 1);
+    if (event.is_gone(asked_at) && !event.is_compacted) {
+      return world_.checkers->verdict.fail("a reader gets position " + std::to_string(event.position) + " of " +
+                                           event.topic + ", which was removed before it asked");
+    }
   }
 }
 
@@ -161,12 +194,16 @@ void Seeker::check_last(const Seek& seek, std::uint64_t first, raft::Index ended
   const std::uint64_t count = std::get<broker::FromLast>(seek.from).count;
   std::uint64_t at_least = 0;
   std::uint64_t at_most = 0;
-  std::uint64_t holes_before = 0;  // the read may have begun with these
+  std::uint64_t holes_before = 0;  // the read may have begun with these: compacted, or removed before it got them
   bool has_more = false;
   for (const ModelEvent* const event : matching(model(), seek.selector, 0)) {
     const bool is_there = was_always_there(*event, seek.begun_at, ended_at);
     has_more = has_more || (is_there && event->position < first);
-    if (event->position < first) { holes_before = is_there ? 0 : holes_before + (event->is_compacted ? 1 : 0); }
+    const bool has_gone_since =
+        event->position > seek.begun_after.value && was_ever_there(*event, seek.begun_at, ended_at);
+    if (event->position < first) {
+      holes_before = is_there ? 0 : holes_before + (event->is_compacted || has_gone_since ? 1 : 0);
+    }
     at_least += is_there && event->position >= first ? 1 : 0;
     at_most += event->position >= first && was_ever_there(*event, seek.begun_at, ended_at) ? 1 : 0;
   }

@@ -1,6 +1,7 @@
-// A client that goes back in history: it starts to read at an offset, a time, a cursor or the last few events, starts
-// a group at a time, and asks for the lags of groups. It checks the responses against the model. A node's state moves
-// on while it answers, so whatever held at some moment between request and response is right. One thread.
+// A client that goes back in history: it starts to read at an offset, a time, a cursor or the last few events, reads
+// backward, starts a group at a time, and asks for the lags of groups. It checks the responses against the model. A
+// node's state moves on while it answers, so whatever held at some moment between request and response is right. One
+// thread.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +18,9 @@ namespace weir::sim {
 
 class Seeker {
  public:
-  Seeker(World& world, Dice dice) : world_(world), dice_(dice) {}
+  enum class Among : std::uint8_t { lasting_topics = 1, ending_topics = 2 };
+
+  Seeker(World& world, Among among, Dice dice) : world_(world), among_(among), dice_(dice) {}
 
   void start();
   void retire() { retired_ = true; }
@@ -30,6 +33,8 @@ class Seeker {
     broker::ReadState state = {};
     bool has_first = false;  ///< the first event has arrived, so the rest follows by the cursor
     std::size_t reads_left = 0;
+    raft::Index created_at = {};  ///< of its single topic
+    Position begun_after = {};
   };
 
   [[nodiscard]] std::vector<std::string> draw_patterns();
@@ -39,6 +44,8 @@ class Seeker {
   void seek(SimNode& node);
   void read(SimNode& node, const std::shared_ptr<Seek>& seek);
   void got(SimNode& node, const std::shared_ptr<Seek>& seek, const broker::ReadBatch& batch);
+  /// None of the events was removed when the node had applied `asked_at`.
+  void check_retained(const std::vector<broker::ReadEvent>& events, raft::Index asked_at);
   /// `first` is the position of the first event that the reader got, or one behind all that it looked at.
   void check_start(const Seek& seek, std::uint64_t first, raft::Index ended_at);
   void check_last(const Seek& seek, std::uint64_t first, raft::Index ended_at);
@@ -51,6 +58,7 @@ class Seeker {
   void check_soon(Timeline::Task check) { world_.timeline.after(0, std::move(check)); }
 
   World& world_;
+  Among among_;
   Dice dice_;
   bool retired_ = false;
 };

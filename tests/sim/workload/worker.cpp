@@ -67,7 +67,8 @@ wire::GroupChange Worker::draw(SimNode& node) {
   const broker::Group* const group = state.groups().find(kWorkersGroup);
   if (group == nullptr) {
     // These match the dead letters, which the group must leave out, and not the results.
-    return {.group = kWorkersGroup, .action = wire::GroupAction::create, .patterns = {"*", "a/*", "c/**", "k/*"}};
+    return {
+        .group = kWorkersGroup, .action = wire::GroupAction::create, .patterns = {"*", "a/*", "c/**", "e/*", "k/*"}};
   }
   if (auto put = draw_put(*group, state)) { return *std::move(put); }
   if (!want_) { want_ = draw_want(); }

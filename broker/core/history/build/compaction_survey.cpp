@@ -86,7 +86,7 @@ PackResult<std::vector<KeyScan::Event>> CompactionSurvey::events_of(const BuiltP
   if (!slices) { return std::unexpected(slices.error()); }
   result_.survey.rows += kRowsToOpen + slices->rows.size();
   std::erase_if(slices->rows, [this](const OpenPack::Slice& slice) {
-    return !rules_->is_compacted(slice.topic) || slice.last_offset < rules_->first_offset(slice.topic);
+    return !rules_->is_compacted(slice.topic) || slice.last_offset < rules_->first_offset(slice);
   });
   std::vector<KeyScan::Event> met;
   if (!slices->rows.empty() && left_out_.contains(pack.row.number)) {
@@ -96,7 +96,7 @@ PackResult<std::vector<KeyScan::Event>> CompactionSurvey::events_of(const BuiltP
   }
   if (auto needed = open->need(slices->rows); !needed) { return std::unexpected(std::move(needed.error())); }
   for (const OpenPack::Slice& slice : slices->rows) {
-    const Offset first = rules_->first_offset(slice.topic);
+    const Offset first = rules_->first_offset(slice);
     const KafkaConfigs& configs = terms_.configs->of(slice.topic);
     const auto events = open->events(slice);
     if (!events) { return std::unexpected(events.error()); }

@@ -9,7 +9,6 @@
 
 #include "broker/core/history/shelf/open_pack.hpp"
 #include "broker/core/history/shelf/pack_keys.hpp"
-#include "storage/huge_pages.hpp"
 #include "storage/packs/id_order.hpp"
 #include "storage/prefetch.hpp"
 
@@ -62,7 +61,13 @@ PackContent::OfTopic& PackContent::topic_named(std::string_view name) {
   auto found = topics_.find(name);
   if (found == topics_.end()) {
     const std::string_view own = hold(name);
-    found = topics_.emplace(own, OfTopic{.name = own, .first_retained = rules_.first_offset(name), .events = {}}).first;
+    const TopicRule& rule = rules_.rule(name);
+    found = topics_
+                .emplace(own, OfTopic{.name = own,
+                                      .first_retained = rule.first_offset,
+                                      .created_after = rule.created_after,
+                                      .events = {}})
+                .first;
   }
   last_topic_ = &found->second;
   return *last_topic_;
@@ -70,7 +75,10 @@ PackContent::OfTopic& PackContent::topic_named(std::string_view name) {
 
 void PackContent::add(const storage::packs::Event& event) {
   OfTopic& topic = topic_named(event.topic);
-  if (event.offset < topic.first_retained || rules_.compacted().contains(event.position)) { return; }
+  if (event.offset < topic.first_retained || event.position <= topic.created_after ||
+      rules_.compacted().contains(event.position)) {
+    return;
+  }
   facts_.topics += topic.events.empty() ? 1 : 0;
   ++facts_.events;
   facts_.weight += weight_of(event);
@@ -107,7 +115,7 @@ PackResult<void> PackContent::add_pack(const BuiltPack& pack) {
   auto slices = open->all_slices();
   if (!slices) { return std::unexpected(slices.error()); }
   std::erase_if(slices->rows,
-                [this](const OpenPack::Slice& slice) { return slice.last_offset < rules_.first_offset(slice.topic); });
+                [this](const OpenPack::Slice& slice) { return slice.last_offset < rules_.first_offset(slice); });
   if (auto needed = open->need(slices->rows); !needed) { return needed; }
   std::optional<storage::packs::BlockHandle> held;
   for (const OpenPack::Slice& slice : slices->rows) {
@@ -175,9 +183,7 @@ PackContent::Written PackContent::write_ids(storage::packs::PackWriter& writer) 
 
 std::expected<PackContent::Encoded, storage::Error> PackContent::encode(const PackRow& row, int zstd_level) {
   count_loose_ids();
-  // Memory of this size comes fresh from the kernel, with a fault for each page.
-  const auto bytes =
-      std::make_shared<std::basic_string<char, std::char_traits<char>, storage::HugePageAllocator<char>>>();
+  const auto bytes = std::make_shared<std::string>();
   bytes->reserve(facts_.weight / kWeightPerFileByte);
   const auto append = [&bytes](std::string_view more) {
     bytes->append(more);

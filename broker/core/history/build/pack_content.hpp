@@ -48,6 +48,7 @@ class PackContent {
   struct OfTopic {
     std::string_view name;
     Offset first_retained;
+    Position created_after;
     std::vector<const storage::packs::Event*> events;
 
     [[nodiscard]] bool has(Offset offset) const;

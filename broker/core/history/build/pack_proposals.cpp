@@ -17,6 +17,8 @@ constexpr std::uint64_t kSurveyPauseUs = 1'000'000;
 constexpr std::uint64_t kRoomPauseUs = 2'000'000;
 /// A cut packs the events of all topics, so no setting of one makes them more frequent than this.
 constexpr std::uint64_t kCompactionCutPauseMs = 5'000;
+/// The index keeps about 200 bytes for a forgotten topic until its entries are cut.
+constexpr std::size_t kForgottenPerCut = 32'768;
 
 [[nodiscard]] std::ptrdiff_t jobs_from(const LocalState& state, PackSource source) {
   return std::ranges::count(state.local_packs().jobs(), source, &PackJob::source);
@@ -82,6 +84,10 @@ void PackProposals::tick() {
   }
   if (std::exchange(wanted_.room, false) && clock_.steady_us() >= room_at_us_) { begin_to_make_room(); }
   cut_for_compaction();
+  if (const EventIndex& events = state_.events();
+      events.forgotten_count() >= kForgottenPerCut && events.first_index() >= state_.first_uncut()) {
+    cut_to(events.index_of(state_.topics().forgotten().to()).value_or(raft::Index{}));
+  }
   if (measured_) {
     if (propose({.action = wire::PackAction::cut, .last = *measured_})) { measured_.reset(); }
     return;

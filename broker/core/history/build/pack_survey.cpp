@@ -76,7 +76,7 @@ PackResult<PackSurvey::Remains> PackSurvey::look_at(const BuiltPack& pack) {
 PackSurvey::KeptEvents PackSurvey::count_events(std::span<const storage::packs::Slice> slices) const {
   KeptEvents kept;
   for (const storage::packs::Slice& slice : slices) {
-    const Offset first = std::max(slice.first_offset, rules_->first_offset(slice.topic));
+    const Offset first = std::max(slice.first_offset, rules_->first_offset(slice));
     const std::uint64_t count = first > slice.last_offset ? 0 : std::min(slice.count, slice.last_offset - first + 1);
     const std::uint64_t weight = slice.body_bytes + (slice.count * kRowWeight);
     const std::uint64_t gone_bodies = slice.body_bytes * (slice.count - count) / slice.count;

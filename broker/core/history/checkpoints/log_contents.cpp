@@ -202,9 +202,9 @@ LogContents Replay::contents() const {
                        .committed = committed_,
                        .packs = {}};
   for (const PackRow& row : state_.packs().rows()) { contents.packs.insert(row.number); }
-  for (std::uint64_t i = 0; i < state_.topics().size(); ++i) {
-    if (!state_.topics()[TopicId{i}].removed) {
-      const TopicInfo topic = state_.topics().info(TopicId{i});
+  for (const auto& [name, id] : state_.topics().by_name()) {
+    if (!state_.topics()[id].removed) {
+      const TopicInfo topic = state_.topics().info(id);
       contents.events += topic.next_offset.value - topic.first_offset.value;
       contents.bytes += topic.bytes;
     }

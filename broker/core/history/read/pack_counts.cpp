@@ -11,9 +11,11 @@ constexpr std::size_t kPacksPerCount = 8;
 /// With more counts than this, which take about 12 MiB, all are forgotten.
 constexpr std::size_t kCountsMax = std::size_t{1} << 18U;
 
-[[nodiscard]] Offset floor_in(const TopicFloors& floors, std::string_view topic) {
-  const auto floor = floors.first_offsets.find(topic);
-  return floor == floors.first_offsets.end() ? Offset{} : floor->second;
+[[nodiscard]] Offset floor_in(const TopicFloors& floors, const OpenPack::Slice& slice) {
+  const auto known = floors.floors.find(slice.topic);
+  const TopicFloors::Floor floor =
+      known == floors.floors.end() ? TopicFloors::Floor{{}, floors.forgotten_to} : known->second;
+  return slice.last_position <= floor.created_after ? Offset{kNumberLimit} : floor.first_offset;
 }
 
 [[nodiscard]] PackResult<PackedCount> count_slices(OpenPack& pack, const OpenPack::Slices& slices,
@@ -21,7 +23,7 @@ constexpr std::size_t kCountsMax = std::size_t{1} << 18U;
   PackedCount count;
   std::vector<OpenPack::Slice> divided;
   for (const OpenPack::Slice& slice : slices.rows) {
-    const Offset first = floor_in(floors, slice.topic);
+    const Offset first = floor_in(floors, slice);
     if (slice.last_position <= after || slice.last_offset < first) { continue; }
     if (slice.first_position > after && slice.first_offset >= first) {
       count.add({.events = slice.count, .oldest_ms = slice.first_time_ms});
@@ -31,7 +33,7 @@ constexpr std::size_t kCountsMax = std::size_t{1} << 18U;
   }
   if (auto needed = pack.need(divided); !needed) { return std::unexpected(std::move(needed.error())); }
   for (const OpenPack::Slice& slice : divided) {
-    const Offset first = floor_in(floors, slice.topic);
+    const Offset first = floor_in(floors, slice);
     const auto events = pack.events(slice);
     if (!events) { return std::unexpected(events.error()); }
     const auto counted = std::ranges::partition_point(*events, [first, after](const OpenPack::Event& event) {
@@ -50,7 +52,7 @@ constexpr std::size_t kCountsMax = std::size_t{1} << 18U;
     if (slice.last_position <= after) { continue; }
     const auto events = pack.events(slice);
     if (!events) { return std::unexpected(events.error()); }
-    const Offset first = floor_in(floors, slice.topic);
+    const Offset first = floor_in(floors, slice);
     for (const OpenPack::Event& event : *events) {
       if (event.position > after && event.offset >= first) { positions.push_back(event.position); }
     }
@@ -69,7 +71,7 @@ constexpr std::size_t kCountsMax = std::size_t{1} << 18U;
   if (!slices) { return std::unexpected(slices.error()); }
   std::vector<std::pair<Position, std::uint64_t>> whole;  // slices without a removed event: their beginning and size
   for (const OpenPack::Slice& slice : slices->rows) {
-    if (slice.first_offset >= floor_in(question.floors, slice.topic)) {
+    if (slice.first_offset >= floor_in(question.floors, slice)) {
       whole.emplace_back(slice.first_position, slice.count);
     }
   }

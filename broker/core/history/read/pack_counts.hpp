@@ -16,8 +16,13 @@ namespace weir::broker {
 
 /// The matching topics that have lost events in the packs that are counted.
 struct TopicFloors {
-  std::map<std::string, Offset, std::less<>> first_offsets;
-  Position removed_to;  ///< the highest of them
+  struct Floor {
+    Offset first_offset;
+    Position created_after;
+  };
+  std::map<std::string, Floor, std::less<>> floors;
+  Position forgotten_to;  ///< unless it is 0, `floors` has all that match, and other names retain nothing up to here
+  Position removed_to;    ///< the highest of them
 };
 
 struct PackedCount {

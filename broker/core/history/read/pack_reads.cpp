@@ -80,9 +80,10 @@ void PackReads::pick(std::string topic, std::vector<Position> positions, Done<Pi
 }
 
 void PackReads::position_of(std::string topic, Offset offset, Done<Position> done) {
+  const Position after = state_.topics().created_after(topic);
   ask<Position>(
-      [shelf = state_.shelf(), topic = std::move(topic), offset]() -> PackResult<Position> {
-        const auto place = find_offset(*shelf, topic, offset);
+      [shelf = state_.shelf(), topic = std::move(topic), after, offset]() -> PackResult<Position> {
+        const auto place = find_offset(*shelf, {topic, after}, offset);
         if (!place) { return std::unexpected(place.error()); }
         return *place ? (*place)->position : shelf->last_position.next();
       },
@@ -94,24 +95,38 @@ void PackReads::position_at(std::uint64_t time_ms, Done<Position> done) {
 }
 
 void PackReads::skim(std::string topic, Offset from, std::int64_t time_ms, Done<Skim> done) {
-  ask<Skim>([shelf = state_.shelf(), topic = std::move(topic), from,
-             time_ms] { return skim_packs(*shelf, topic, from, time_ms); },
+  const Position after = state_.topics().created_after(topic);
+  ask<Skim>([shelf = state_.shelf(), topic = std::move(topic), from, after,
+             time_ms] { return skim_packs(*shelf, {topic, after}, from, time_ms); },
             std::move(done));
 }
 
 void PackReads::with_floors(ShelfPtr shelf, Selector selector, Position after,
                             std::move_only_function<void(PackCounts::Question)> next) {
   PackCounts::Question question{.shelf = std::move(shelf), .selector = std::move(selector), .floors = {}};
-  turns_.begin([this, question = std::move(question), after, walk = TopicWalk(),
+  const auto forgotten_to = [this, after](const Selector& of) {
+    const Position to = state_.topics().forgotten().to(of);
+    return to > after ? to : Position{};
+  };
+  const Position forgotten_before = forgotten_to(question.selector);
+  question.floors = {.floors = {}, .forgotten_to = forgotten_before, .removed_to = forgotten_before};
+  turns_.begin([this, question = std::move(question), after, walk = TopicWalk(), forgotten_to,
                 next = std::move(next)](std::size_t looks) mutable {
     TopicFloors& floors = question.floors;
     const auto note = [&](TopicId id) {
       const Topic& topic = state_.topics()[id];
-      if (topic.removed_to <= after) { return; }
-      floors.first_offsets.insert_or_assign(topic.name, topic.first_offset);
+      if (topic.removed_to <= after && floors.forgotten_to == Position{}) { return; }
+      floors.floors.emplace(topic.name, TopicFloors::Floor{topic.first_offset, topic.created_after});
       floors.removed_to = std::max(floors.removed_to, topic.removed_to);
     };
     if (state_.topics().some_removed_to() > after && !walk.go_on(state_, question.selector, looks, note)) {
+      return false;
+    }
+    // A topic that was forgotten meanwhile is told by its absence, so all others must be listed.
+    const Position to = forgotten_to(question.selector);
+    floors.removed_to = std::max(floors.removed_to, to);
+    if (std::exchange(floors.forgotten_to, to) == Position{} && to != Position{}) {
+      walk = TopicWalk();
       return false;
     }
     next(std::move(question));

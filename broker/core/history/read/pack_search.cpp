@@ -29,7 +29,7 @@ class FloorWalk {
     const auto slices = open->slices_of(limits_.topic);
     if (!slices) { return std::unexpected(slices.error()); }
     for (const OpenPack::Slice& slice : slices->rows) {
-      if (slice.last_offset < limits_.from) { continue; }
+      if (slice.last_offset < limits_.from || slice.last_position <= limits_.created_after) { continue; }
       if (goes_whole(slice)) {
         remove(slice.last_offset, slice.last_position, hole_bytes(slice.last_offset, slice.count) + slice.body_bytes);
         continue;
@@ -96,11 +96,13 @@ struct TopicInPack {
   OpenPack::Slices slices;
 };
 
-[[nodiscard]] PackResult<TopicInPack> open_topic_in(const Shelf& shelf, std::size_t place, std::string_view topic) {
+[[nodiscard]] PackResult<TopicInPack> open_topic_in(const Shelf& shelf, std::size_t place, PackedTopic topic) {
   auto open = OpenPack::open(shelf.packs[place]);
   if (!open) { return std::unexpected(std::move(open.error())); }
-  auto slices = open->slices_of(topic);
+  auto slices = open->slices_of(topic.name);
   if (!slices) { return std::unexpected(std::move(slices.error())); }
+  std::erase_if(slices->rows,
+                [&topic](const OpenPack::Slice& slice) { return slice.last_position <= topic.created_after; });
   return TopicInPack{.place = place, .pack = *std::move(open), .slices = *std::move(slices)};
 }
 
@@ -108,7 +110,7 @@ struct TopicInPack {
 /// out.
 [[nodiscard]] PackResult<std::optional<TopicInPack>> first_pack_reaching(const Shelf& shelf,
                                                                          std::vector<std::size_t>& packs,
-                                                                         std::string_view topic, Offset offset) {
+                                                                         PackedTopic topic, Offset offset) {
   std::optional<TopicInPack> nearest;
   for (std::size_t low = 0, high = packs.size(); low < high;) {
     const std::size_t middle = low + ((high - low) / 2);
@@ -143,8 +145,8 @@ struct TopicInPack {
 
 }  // namespace
 
-PackResult<std::optional<PackedPlace>> find_offset(const Shelf& shelf, std::string_view topic, Offset offset) {
-  auto packs = packs_with_topic(shelf, topic);
+PackResult<std::optional<PackedPlace>> find_offset(const Shelf& shelf, PackedTopic topic, Offset offset) {
+  auto packs = packs_with_topic(shelf, topic.name);
   if (!packs) { return std::unexpected(std::move(packs.error())); }
   auto first = first_pack_reaching(shelf, *packs, topic, offset);
   if (!first) { return std::unexpected(std::move(first.error())); }
@@ -157,8 +159,8 @@ PackResult<std::optional<PackedPlace>> find_offset(const Shelf& shelf, std::stri
   return PackedPlace{.position = event.position, .entry_offset = event.entry_offset};
 }
 
-PackResult<Skim> skim_packs(const Shelf& shelf, std::string_view topic, Offset from, std::int64_t time_ms) {
-  auto packs = packs_with_topic(shelf, topic);
+PackResult<Skim> skim_packs(const Shelf& shelf, PackedTopic topic, Offset from, std::int64_t time_ms) {
+  auto packs = packs_with_topic(shelf, topic.name);
   if (!packs) { return std::unexpected(std::move(packs.error())); }
   const auto first = first_pack_reaching(shelf, *packs, topic, from);
   if (!first) { return std::unexpected(first.error()); }
@@ -203,7 +205,7 @@ PackResult<Position> find_time(const Shelf& shelf, std::uint64_t time_ms) {
 PackResult<PackedFloor> find_floor(const Shelf& shelf, const PackedLimits& limits) {
   Offset first_kept = limits.first_kept;
   if (first_kept > limits.from) {
-    const auto kept = find_offset(shelf, limits.topic, first_kept);
+    const auto kept = find_offset(shelf, {limits.topic, limits.created_after}, first_kept);
     if (!kept) { return std::unexpected(kept.error()); }
     if (*kept) { first_kept = (*kept)->entry_offset; }
   }

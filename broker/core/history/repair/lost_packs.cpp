@@ -75,7 +75,7 @@ void LostPacks::tick() {
 /// The sizes of the events are lost with them, so each counts the topic's average.
 std::optional<wire::Floor> LostPacks::floor_behind(const End& end) const {
   const auto id = state_.topics().find(end.topic);
-  if (!id || state_.topics()[*id].first_offset > end.offset) { return std::nullopt; }
+  if (!id || !state_.topics().retains(end.topic, end.offset, end.position)) { return std::nullopt; }
   const Topic& topic = state_.topics()[*id];
   const std::uint64_t average = topic.bytes / (state_.events().next_offset(*id) - topic.first_offset);
   return wire::Floor{.topic = end.topic,

@@ -7,25 +7,49 @@ namespace weir::broker {
 
 bool RuleCopy::go_on(const LocalState& state, std::size_t looks) {
   const Topics& topics = state.topics();
-  for (; looks > 0 && next_ < topics.size(); --looks, ++next_) {
-    const TopicId topic{next_};
-    const TopicRule rule = entry_ ? topics.rule_as_of(*entry_, topic) : topics[topic].rule();
-    const bool is_compacted = topics[topic].settings.compact == true;
-    if (rule != TopicRule{} || is_compacted) {
-      rules_.push_back({.topic = topic, .name = topics[topic].name, .rule = rule, .is_compacted = is_compacted});
-    }
+  if (!std::exchange(has_begun_, true)) {
+    known_to_ = state.last_position();
+    known_at_ = state.applied_index();
+    rows_from_ = topics.rows_from();
+    if (topics.forgotten().count() > 0) { of_others_ = {.created_at = known_at_.next(), .created_after = known_to_}; }
   }
-  return next_ == topics.size();
+  for (auto topic = topics.first_from(next_); topic; topic = topics.first_from(next_)) {
+    if (looks-- == 0) { return false; }
+    add(topics, *topic, topics[*topic].name);
+    next_ = topic->next();
+  }
+  // One that is forgotten during the copy may come twice, with the same rule.
+  const RuleHistory& history = topics.rule_history();
+  for (auto each = history.forgotten().lower_bound(next_forgotten_); entry_ && each != history.forgotten().end();
+       ++each) {
+    if (looks-- == 0) { return false; }
+    if (history.as_of(*entry_, each->first) != nullptr) { add(topics, each->first, each->second); }
+    next_forgotten_ = each->first.next();
+  }
+  return true;
+}
+
+void RuleCopy::add(const Topics& topics, TopicId topic, std::string_view name) {
+  const TopicRule rule = entry_ ? topics.rule_as_of(*entry_, topic) : topics[topic].rule();
+  if (rule.created_at.value > entry_.value_or(known_at_.value)) { return; }
+  const bool is_compacted = topics[topic].settings.compact == true;
+  const TopicRule keeps_all{.created_at = rule.created_at, .created_after = rule.created_after};
+  if (rule != keeps_all || is_compacted || of_others_ != TopicRule{}) {
+    rules_.push_back({.topic = topic, .name = std::string(name), .rule = rule, .is_compacted = is_compacted});
+  }
 }
 
 PackRules::PackRules(RuleCopy copy) : copy_(std::move(copy)) {
+  if (!std::ranges::is_sorted(copy_.rules_, {}, &RuleCopy::Named::topic)) {
+    std::ranges::sort(copy_.rules_, {}, &RuleCopy::Named::topic);
+  }
   by_name_.reserve(copy_.rules_.size());
   for (const RuleCopy::Named& named : copy_.rules_) { by_name_.emplace(named.name, &named); }
 }
 
-TopicRule PackRules::rule(std::string_view topic) const {
+const TopicRule& PackRules::rule(std::string_view topic) const {
   const auto found = by_name_.find(topic);
-  return found == by_name_.end() ? TopicRule{} : found->second->rule;
+  return found == by_name_.end() ? copy_.of_others_ : found->second->rule;
 }
 
 bool PackRules::is_compacted(std::string_view topic) const {
@@ -35,20 +59,41 @@ bool PackRules::is_compacted(std::string_view topic) const {
 
 Offset PackRules::first_offset(TopicId topic) const {
   const auto found = std::ranges::lower_bound(copy_.rules_, topic, {}, &RuleCopy::Named::topic);
-  return found == copy_.rules_.end() || found->topic != topic ? Offset{} : found->rule.first_offset;
+  if (found != copy_.rules_.end() && found->topic == topic) { return found->rule.first_offset; }
+  return Offset{has_forgotten() ? kNumberLimit : 0};
+}
+
+Offset PackRules::first_offset(std::string_view topic, Position position) const {
+  if (position > copy_.known_to_) { return {}; }
+  const TopicRule& own = rule(topic);
+  return position <= own.created_after ? Offset{kNumberLimit} : own.first_offset;
 }
 
 bool PackRules::keeps(const storage::packs::Id& id) const {
+  if (id.log_index > copy_.known_at_) { return true; }
   if (id.kind == storage::packs::IdKind::batch_key) {
     const auto results = decode_batch_results(id.detail);
-    const auto is_retained = [this](const auto& last) { return last.second >= first_offset(last.first); };
+    const auto is_retained = [this, &id](const auto& last) {
+      const TopicRule& own = rule(last.first);
+      return id.log_index >= own.created_at && last.second >= own.first_offset;
+    };
     return results && (results->last_offsets.empty() || std::ranges::any_of(results->last_offsets, is_retained));
   }
+  const TopicRule& own = rule(id.topic);
+  if (id.kind != storage::packs::IdKind::event) { return keeps_claim(id, own); }
+  return id.log_index >= own.created_at && id.offset >= own.first_offset &&
+         id.time_ms >= own.ids_from(copy_.horizon_.time_ms);
+}
+
+bool PackRules::keeps_claim(const storage::packs::Id& id, const TopicRule& own) const {
   const Horizon& horizon = copy_.horizon_;
-  const TopicRule own = rule(id.topic);
-  if (id.time_ms < own.ids_from(horizon.time_ms)) { return false; }
-  if (id.kind == storage::packs::IdKind::event) { return id.offset >= own.first_offset; }
-  return id.log_index >= std::max(horizon.claims_before, own.claims_before) && id.time_ms >= horizon.claims_before_ms;
+  if (id.log_index < horizon.claims_before || id.time_ms < horizon.claims_before_ms) { return false; }
+  if (id.log_index < own.created_at) {
+    if (id.log_index >= copy_.rows_from_) { return false; }
+    // It was made when its name needed no row, and counts again if that row is forgotten.
+    if (!own.pinned) { return true; }
+  }
+  return id.log_index >= own.claims_before && id.time_ms >= own.ids_from(horizon.time_ms);
 }
 
 }  // namespace weir::broker

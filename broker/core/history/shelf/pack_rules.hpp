@@ -37,12 +37,21 @@ class RuleCopy {
 
  private:
   friend class PackRules;
+  void add(const Topics& topics, TopicId topic, std::string_view name);
+
   std::optional<std::uint64_t> entry_;
+  TopicRule of_others_;  ///< of a name that is not in the copy
+  bool has_begun_ = false;
+  /// A name may get another topic while the copy is made, so it says nothing of what is stored behind these.
+  Position known_to_;
+  raft::Index known_at_;
+  raft::Index rows_from_;  ///< Topics::rows_from
   Horizon horizon_;
   std::shared_ptr<const wire::PositionSet> compacted_ = std::make_shared<const wire::PositionSet>();
   bool has_holes_ = false;
-  std::size_t next_ = 0;
-  std::deque<Named> rules_;  ///< ascending by topic; none of a topic that keeps everything
+  TopicId next_;
+  TopicId next_forgotten_;
+  std::deque<Named> rules_;  ///< until a topic is forgotten, none of one that keeps everything
 };
 
 /// Any thread.
@@ -55,7 +64,12 @@ class PackRules {
   ~PackRules() = default;
 
   [[nodiscard]] Offset first_offset(TopicId topic) const;
-  [[nodiscard]] Offset first_offset(std::string_view topic) const { return rule(topic).first_offset; }
+  /// For the topic that had this name at that position. A pack never has two topics of one name.
+  [[nodiscard]] Offset first_offset(std::string_view topic, Position position) const;
+  [[nodiscard]] Offset first_offset(const storage::packs::Slice& slice) const {
+    return first_offset(slice.topic, slice.first_position);
+  }
+  [[nodiscard]] const TopicRule& rule(std::string_view topic) const;
   /// Ids of this topic from before this log time are forgotten.
   [[nodiscard]] std::uint64_t ids_from(std::string_view topic) const {
     return rule(topic).ids_from(copy_.horizon_.time_ms);
@@ -67,10 +81,11 @@ class PackRules {
   /// The events that the job leaves out.
   [[nodiscard]] const wire::PositionSet& compacted() const { return *copy_.compacted_; }
   /// Whether all topics keep everything. Claims may still have ended.
-  [[nodiscard]] bool is_empty() const { return by_name_.empty(); }
+  [[nodiscard]] bool is_empty() const { return by_name_.empty() && !has_forgotten(); }
 
  private:
-  [[nodiscard]] TopicRule rule(std::string_view topic) const;
+  [[nodiscard]] bool has_forgotten() const { return copy_.of_others_ != TopicRule{}; }
+  [[nodiscard]] bool keeps_claim(const storage::packs::Id& id, const TopicRule& own) const;
 
   RuleCopy copy_;
   std::unordered_map<std::string_view, const RuleCopy::Named*> by_name_;  ///< points into copy_

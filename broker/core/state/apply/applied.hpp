@@ -19,6 +19,8 @@ struct Applied {
   std::uint64_t duplicates = 0;             ///< events
   std::optional<wire::ConfigEntry> config;  ///< of a CONFIG entry
   std::vector<Schedule::Ended> ended_delays = {};
+  std::vector<TopicId> removed = {};  ///< deleted or expired
+  std::vector<TopicId> touched = {};  ///< Topics::take_touched
 };
 
 }  // namespace weir::broker

@@ -87,6 +87,7 @@ wire::Outcome StateMachine::claim_again(const wire::IdClaim& asked, storage::IdH
     if (found.lease != nullptr) {
       tables_.leased_ids.remove(hash, asked);
     } else {
+      if (level() >= wire::Level::expiry) { tables_.topics.note_claim(asked.topic, place.log_index); }
       tables_.ids.add_claim(hash, place, delta_);
     }
   } else if (found.lease != nullptr && asked.lease_ms == 0) {
@@ -114,8 +115,7 @@ std::optional<wire::Refused> StateMachine::claim_for_good(const wire::IdClaim& a
   if (dedup.kind == wire::Setting::Kind::forever && !tables_.ids.forever().has_room(ForeverIds::bytes_of(id))) {
     return tables_.ids.no_room_forever(asked.topic);
   }
-  // A default for ids holds only for a topic that exists.
-  if (dedup != wire::Setting{}) { tables_.topics.find_or_create(asked.topic, place.log_index); }
+  tables_.topics.note_claim(asked.topic, place.log_index);
   if (const auto topic = tables_.topics.find_forever(asked.topic)) {
     tables_.ids.add_forever(*topic, hash, id,
                             {.log_index = place.log_index,

@@ -19,13 +19,13 @@ PublishPass::PublishPass(const StateView& state, Tables& tables, DeltaWriter& de
       search_(state),
       tables_(tables),
       topics_(tables.topics),
-      ids_(tables.ids),
       schedule_(tables.schedule),
       delta_(delta),
       entry_(entry),
       events_(*entry->publish()),
       envelopes_(
           static_cast<std::size_t>(std::ranges::find(events_.topics(), kScheduleTopic) - events_.topics().begin())),
+      has_marks_(state.level() >= wire::Level::marks && events_.has_marks()),
       past_(past),
       parts_(events_.topics().size()),
       hashes_(hashes),
@@ -44,7 +44,7 @@ bool PublishPass::go_on(std::size_t looks) {
     applied_.outcomes.push_back(*std::move(outcome));
     stage_ = Stage::begin;
   }
-  ids_.update_index(delta_);
+  tables_.ids.update_index(delta_);
   return applied_.outcomes.size() == events_.request_count() && finish();
 }
 
@@ -93,6 +93,7 @@ void PublishPass::begin_request() {
   current_.next_repeat = 0;
   current_.forever_bytes = 0;
   current_.scheduled = {};
+  current_.marks = {};
   current_.without_room.reset();
   stage_ = current_.batch ? Stage::recall : Stage::check;
   if (current_.request.producer || current_.may_be_partitioned) { stage_ = Stage::place; }
@@ -158,14 +159,14 @@ std::optional<wire::Refused> PublishPass::check_rest() const {
   if (auto refused = check_commits(is_repeat ? Groups::With::nothing_new : Groups::With::new_events)) {
     return refused;
   }
-  if (current_.without_room) { return ids_.no_room_forever(*current_.without_room); }
+  if (current_.without_room) { return tables_.ids.no_room_forever(*current_.without_room); }
   return current_.scheduled.memory == 0 ? std::nullopt : schedule_.refuse(current_.scheduled);
 }
 
 std::optional<IdMatch> PublishPass::find_id(std::uint32_t ordinal) {
   const std::string_view topic = destination(events_, ordinal);
   if (!may_be_in_log_[ordinal]) { return search_.match_in_memory(hashes_[ordinal], topic, id_of(ordinal)); }
-  ids_.update_index(delta_);
+  tables_.ids.update_index(delta_);
   return search_.match(hashes_[ordinal], topic, id_of(ordinal), past_);
 }
 
@@ -271,6 +272,9 @@ EventId PublishPass::id_of(std::uint32_t ordinal) const {
 }
 
 std::optional<wire::Refused> PublishPass::count_new(std::uint32_t ordinal) {
+  if (has_marks_ || topics_.has_closed()) {
+    if (auto refused = check_marks(ordinal)) { return refused; }
+  }
   count_forever(ordinal);
   return is_envelope(ordinal) ? count_envelope(ordinal) : std::nullopt;
 }
@@ -280,7 +284,7 @@ void PublishPass::count_forever(std::uint32_t ordinal) {
   const std::string_view topic = destination(events_, ordinal);
   if (topics_.dedup_of_new(topic).kind != wire::Setting::Kind::forever) { return; }
   current_.forever_bytes += ForeverIds::bytes_of(id_of(ordinal));
-  if (!ids_.forever().has_room(current_.forever_bytes)) { current_.without_room = topic; }
+  if (!tables_.ids.forever().has_room(current_.forever_bytes)) { current_.without_room = topic; }
 }
 
 Offset PublishPass::next_offset(std::string_view topic) const {
@@ -332,6 +336,7 @@ void PublishPass::store_event(std::uint32_t ordinal) {
     part.partition = values::split_partition(events_.topics()[number]).number;
     part.remembers_ids = topics_.remembers_ids(events_.topics()[number]);
     part.remembers_forever = topics_[part.topic].settings.dedup_ms.kind == wire::Setting::Kind::forever;
+    part.has_timers = !tables_.key_timers.empty() && tables_.key_timers.has_any_of(whole_topic_of(ordinal));
   }
   results_[ordinal] = {.offset = part.first_offset + part.count,
                        .position = state_.last_position() + 1 + stored_,
@@ -342,9 +347,10 @@ void PublishPass::store_event(std::uint32_t ordinal) {
   part.bytes += static_cast<std::uint32_t>(events_.body_size(ordinal));
   part.last = stored_++;
   if (is_envelope(ordinal)) { return schedule_event(ordinal); }
+  if (has_marks_ || part.has_timers) { follow_marks(ordinal); }
   if (current_.may_be_partitioned && events_.body_size(ordinal) == 0) { note_delete(ordinal); }
   if (!part.remembers_ids || events_.id(ordinal).empty()) { return; }
-  ids_.add(hashes_[ordinal], {.log_index = entry_->index, .ordinal = ordinal});
+  tables_.ids.add(hashes_[ordinal], {.log_index = entry_->index, .ordinal = ordinal});
   if (part.remembers_forever) { remember_forever(ordinal); }
 }
 
@@ -357,20 +363,20 @@ void PublishPass::note_delete(std::uint32_t ordinal) {
 
 void PublishPass::remember_forever(std::uint32_t ordinal) {
   const Part& part = parts_[events_.topic_number(ordinal)];
-  const TopicId topic = part.partition == 0 ? part.topic : *topics_.find(destination(events_, ordinal));
+  const TopicId topic = whole_topic_of(ordinal);
   // A delayed event is delivered even if the room for its id has gone since, or its topic ignored ids for a while.
-  if (!accepted_.takes.empty() && (!ids_.forever().has_room(ForeverIds::bytes_of(id_of(ordinal))) ||
-                                   ids_.forever().find(topic, hashes_[ordinal], id_of(ordinal)))) {
+  if (!accepted_.takes.empty() && (!tables_.ids.forever().has_room(ForeverIds::bytes_of(id_of(ordinal))) ||
+                                   tables_.ids.forever().find(topic, hashes_[ordinal], id_of(ordinal)))) {
     return;
   }
-  ids_.add_forever(topic, hashes_[ordinal], id_of(ordinal),
-                   {.log_index = entry_->index,
-                    .offset = results_[ordinal].offset,
-                    .position = results_[ordinal].position,
-                    .time_ms = results_[ordinal].time_ms,
-                    .content = remembered_content(events_.event(ordinal), state_.level()),
-                    .partition = part.partition},
-                   delta_);
+  tables_.ids.add_forever(topic, hashes_[ordinal], id_of(ordinal),
+                          {.log_index = entry_->index,
+                           .offset = results_[ordinal].offset,
+                           .position = results_[ordinal].position,
+                           .time_ms = results_[ordinal].time_ms,
+                           .content = remembered_content(events_.event(ordinal), state_.level()),
+                           .partition = part.partition},
+                          delta_);
 }
 
 void PublishPass::skip_request() {
@@ -396,7 +402,7 @@ bool PublishPass::finish() {
     std::ranges::sort(row_.topics, {}, &TopicPart::topic);
     stage_ = Stage::add;
   }
-  if (!may_look(looks)) { return false; }
+  if (!tables_.key_timers.drop_cancelled(looks_.all) || !may_look(looks)) { return false; }
   commit();
   if (stored_ > 0) { topics_.add(row_); }
   return true;

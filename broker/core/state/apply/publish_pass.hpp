@@ -13,6 +13,7 @@
 
 #include "broker/core/state/apply/applied.hpp"
 #include "broker/core/state/query/id_search.hpp"
+#include "broker/core/state/query/mark_check.hpp"
 #include "broker/core/state/query/sibling_ids.hpp"
 #include "broker/core/state/query/state_view.hpp"
 #include "broker/core/state/query/stored_entry.hpp"
@@ -60,6 +61,7 @@ class PublishPass {
     std::uint16_t partition = 0;
     bool remembers_ids = false;
     bool remembers_forever = false;
+    bool has_timers = false;            ///< its topic had keys with a time to live at its first event
     std::uint32_t partition_count = 0;  ///< of its whole topic, if that was looked up; also without events
   };
 
@@ -72,6 +74,7 @@ class PublishPass {
   struct Accepted {
     std::vector<wire::GroupPosition> commits;
     std::vector<wire::Take> takes;
+    std::vector<TopicId> closed;
   };
 
   /// The request that is being decided.
@@ -88,6 +91,7 @@ class PublishPass {
     std::size_t next_repeat = 0;      ///< the first of them that store() has not passed
     bool may_be_partitioned = false;  ///< the same for all requests of the entry
     std::size_t forever_bytes = 0;
+    MarkCheck marks;
     ScheduleBytes scheduled;  ///< of its new delayed events
     /// The first topic for whose ids there is no room.
     std::optional<std::string_view> without_room;
@@ -115,7 +119,7 @@ class PublishPass {
   /// The place of the event that has this id, in this entry or before.
   [[nodiscard]] wire::EventResult original(const IdMatch& match);
   [[nodiscard]] const StoredEntry& earlier_entry(const DecodedEntryPtr& entry);
-  /// Counts what a new event needs room for. Returns the refusal if it is a malformed envelope.
+  /// Counts what a new event needs room for. Returns the refusal if it cannot be stored.
   [[nodiscard]] std::optional<wire::Refused> count_new(std::uint32_t ordinal);
   /// Counts the id of a new event if it is to be remembered forever, and notices when there is no more room.
   void count_forever(std::uint32_t ordinal);
@@ -175,16 +179,25 @@ class PublishPass {
   void schedule_event(std::uint32_t ordinal);
   void carry_out_takes();
 
+  // --- marks (publish_pass_schedule.cpp)
+  [[nodiscard]] std::optional<wire::Refused> check_marks(std::uint32_t ordinal);
+  /// For an event that was just stored.
+  void follow_marks(std::uint32_t ordinal);
+  /// Whether the event is the tombstone of a key whose time to live is over.
+  [[nodiscard]] bool ends_timer(const wire::Take& take) const;
+  void close_topics();
+  [[nodiscard]] TopicId whole_topic_of(std::uint32_t ordinal) const;
+
   const StateView& state_;
   const IdSearch search_;
   Tables& tables_;
   Topics& topics_;
-  KnownIds& ids_;
   Schedule& schedule_;
   DeltaWriter& delta_;
   DecodedEntryPtr entry_;
   const wire::PublishView& events_;
   const std::size_t envelopes_;  ///< the number of their topic in the entry; that of no topic if there are none
+  const bool has_marks_;
   const Past& past_;
   Applied applied_;
   Stage stage_ = Stage::begin;

@@ -113,8 +113,8 @@ std::optional<wire::Refused> PublishPass::check_commits(Groups::With with) const
 void PublishPass::remember_key() {
   if (!is_batch() || current_.request.request_id.empty()) { return; }
   const auto number = static_cast<std::uint32_t>(applied_.outcomes.size());
-  ids_.add(hash_of_batch(current_.request.request_id), {.log_index = entry_->index, .ordinal = number});
-  ids_.update_index(delta_);  // the next request may have the same key
+  tables_.ids.add(hash_of_batch(current_.request.request_id), {.log_index = entry_->index, .ordinal = number});
+  tables_.ids.update_index(delta_);  // the next request may have the same key
 }
 
 void PublishPass::commit() {
@@ -122,6 +122,7 @@ void PublishPass::commit() {
     static_cast<void>(tables_.groups.commit(commit, state_.now()));
   }
   carry_out_takes();
+  close_topics();
 }
 
 // --- record batches

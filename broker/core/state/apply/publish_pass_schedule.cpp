@@ -1,4 +1,5 @@
-// What an entry does to delayed events: an envelope schedules one, and a take delivers one or moves its envelope.
+// What an entry does to delayed events and times to live: an envelope schedules an event, and a take delivers it, moves
+// its envelope, or ends a key.
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -6,6 +7,7 @@
 #include "broker/core/state/apply/publish_pass.hpp"
 #include "broker/core/state/query/same_content.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
+#include "values/event_marks.hpp"
 
 namespace weir::broker {
 
@@ -15,8 +17,8 @@ std::optional<wire::Refused> PublishPass::check_takes() const {
   std::set<Position> seen;
   const auto may_take = [&](const wire::Take& take) {
     const Schedule::Row* const row = schedule_.find(take.position);
-    return row != nullptr && seen.insert(take.position).second &&
-           (is_envelope(take.ordinal) || row->second.due_ms <= state_.time_ms());
+    if (row == nullptr) { return ends_timer(take) && seen.insert(take.position).second; }
+    return seen.insert(take.position).second && (is_envelope(take.ordinal) || row->second.due_ms <= state_.time_ms());
   };
   if (takes.size() == current_.request.event_count && std::ranges::all_of(takes, may_take)) { return std::nullopt; }
   return wire::refusal(wire::RefusalKind::moved_on, "an event is not due, or no longer scheduled");
@@ -27,6 +29,9 @@ std::optional<wire::Refused> PublishPass::count_envelope(std::uint32_t ordinal) 
     return wire::refusal(wire::RefusalKind::malformed, "a delayed event lacks its topic or its time");
   }
   current_.scheduled.memory += Schedule::memory_of(id_of(ordinal));
+  if (state_.level() >= wire::Level::marks && !events_.key(ordinal).empty()) {
+    current_.scheduled.memory += Schedule::kKeyBytes;
+  }
   current_.scheduled.payload += events_.body_size(ordinal);
   return std::nullopt;
 }
@@ -45,12 +50,19 @@ void PublishPass::schedule_event(std::uint32_t ordinal) {
       .topic = static_cast<std::uint32_t>(topics_.find_or_create(delayed.event.topic, entry_->index).value),
       .payload_bytes = static_cast<std::uint32_t>(delayed.event.body.size()),
       .name = has_id ? Schedule::name_of(id_of(ordinal)) : std::string()};
+  if (state_.level() >= wire::Level::marks) { event.key = Schedule::key_of(delayed.event); }
+  const bool replaces = has_marks_ && events_.mark(ordinal, values::kReplaceMark);
+  if (const Schedule::Row* const earlier = replaces ? schedule_.find(event.key) : nullptr) {
+    schedule_.take(earlier->first);
+    tables_.packs.note_removal(entry_->index, stored.time_ms);
+  }
   results_[ordinal] = event.result(wire::Storing::scheduled);
   schedule_.add(stored.position, std::move(event));
 }
 
 void PublishPass::carry_out_takes() {
   for (const wire::Take& take : std::exchange(accepted_.takes, {})) {
+    if (schedule_.find(take.position) == nullptr) { continue; }  // it has ended a timer
     if (!is_envelope(take.ordinal)) {
       schedule_.take(take.position);
       continue;
@@ -60,6 +72,55 @@ void PublishPass::carry_out_takes() {
     event.offset = moved.offset;
     event.stored_ms = moved.time_ms;
     schedule_.add(moved.position, std::move(event));
+  }
+}
+
+// --- marks: they give a key a time to live, or close a topic and so end all that waits (docs/design/expiry.md)
+
+std::optional<wire::Refused> PublishPass::check_marks(std::uint32_t ordinal) {
+  auto refused = current_.marks.check(tables_, events_, ordinal);
+  if (refused) { refused->event = ordinal - current_.request.first_event; }
+  return refused;
+}
+
+TopicId PublishPass::whole_topic_of(std::uint32_t ordinal) const {
+  const Part& part = parts_[events_.topic_number(ordinal)];
+  return part.partition == 0 ? part.topic : topics_.find(destination(events_, ordinal)).value();
+}
+
+/// A delayed event gets its timer even if the table has filled up since.
+void PublishPass::follow_marks(std::uint32_t ordinal) {
+  const TopicId topic = whole_topic_of(ordinal);
+  // One that was scheduled below Level::marks was not checked.
+  if (current_.request.takes.empty() && events_.mark(ordinal, values::kLastMark)) {
+    accepted_.closed.push_back(topic);
+    tables_.key_timers.cancel(topic);
+  }
+  const std::string_view key = events_.key(ordinal);
+  if (key.empty() || key.size() > kTimedKeyBytesMax) { return; }
+  const wire::EventResult& stored = results_[ordinal];
+  if (const auto ttl_ms = events_.mark(ordinal, values::kTtlMark).and_then(values::ttl_ms_of)) {
+    tables_.key_timers.put({topic, std::string(key)},
+                           {.position = stored.position, .stored_ms = stored.time_ms, .ttl_ms = *ttl_ms});
+  } else {
+    tables_.key_timers.erase({topic, std::string(key)});
+  }
+}
+
+bool PublishPass::ends_timer(const wire::Take& take) const {
+  const auto topic = is_envelope(take.ordinal) ? std::nullopt : topics_.find(destination(events_, take.ordinal));
+  if (!topic || topics_[*topic].closed) { return false; }
+  const KeyTimers::Timer* const timer = tables_.key_timers.find(*topic, events_.key(take.ordinal));
+  return timer != nullptr && timer->position == take.position && timer->due_ms() <= state_.time_ms();
+}
+
+/// Not before the last step, so that no reader finds a topic closed without its last event.
+void PublishPass::close_topics() {
+  for (const TopicId topic : std::exchange(accepted_.closed, {})) {
+    topics_.close(topic);
+    if (schedule_.count_of(topic) == 0) { continue; }
+    schedule_.cancel(topic, state_.last_position() + stored_);
+    tables_.packs.note_removal(entry_->index, state_.time_ms());
   }
 }
 

@@ -31,6 +31,7 @@ bool ReasonErasure::go_on(const StateView& state, Groups& groups, std::size_t lo
       job.lost_to = std::max({job.lost_to, topic.removed_to, compacted_to});
     };
     if (job.topics && !job.walk.go_on(state, *job.topics, looks, note_losses)) { return false; }
+    if (job.topics) { job.lost_to = std::max(job.lost_to, state.topics().forgotten().to(*job.topics)); }
     job.topics.reset();
     if (job.lost_to != Position{} && !groups.erase_reasons(job.group, job.lost_to, job.next_range, looks)) {
       return false;

@@ -10,6 +10,7 @@
 #include "broker/core/state/apply/expired_tokens.hpp"
 #include "broker/core/state/apply/publish_pass.hpp"
 #include "broker/core/state/apply/reason_erasure.hpp"
+#include "broker/core/state/apply/topic_ends.hpp"
 #include "broker/core/state/query/group_start.hpp"
 #include "raft/check.hpp"
 #include "values/partition_name.hpp"
@@ -72,6 +73,7 @@ std::optional<Applied> StateMachine::go_on(std::size_t looks) {
   const DecodedEntry& entry = *applying_->entry;
   const raft::Index index_before = std::exchange(applied_index_, entry.index);
   const std::uint64_t time_before = std::exchange(time_ms_, std::max(time_ms_, entry.time_ms()));
+  tables_.topics.set_time(time_ms_);
   if (!applying_->events && !applying_->done) { applying_->done = apply_at_once(entry, applying_->past); }
   if (applying_->events ? !applying_->events->go_on(looks) : !follow_up(looks)) {
     applied_index_ = index_before;
@@ -83,6 +85,8 @@ std::optional<Applied> StateMachine::go_on(std::size_t looks) {
   is_applying_ = false;
   trim();
   applied.ended_delays = tables_.schedule.take_ended();
+  applied.removed = std::exchange(removed_, {});
+  applied.touched = tables_.topics.take_touched();
   return applied;
 }
 
@@ -91,7 +95,7 @@ bool StateMachine::follow_up(std::size_t looks) {
   return tables_.topics.follow_defaults(
              {.index = applied_index_, .time_ms = time_ms_, .packed_to = tables_.packs.last_position()}, looks,
              forget_forever) &&
-         applying_->reasons.go_on(*this, tables_.groups, looks);
+         tables_.key_timers.drop_cancelled(looks) && applying_->reasons.go_on(*this, tables_.groups, looks);
 }
 
 Applied StateMachine::apply(const DecodedEntryPtr& entry, const IdHashes& hashes, EntrySource earlier,
@@ -149,14 +153,7 @@ wire::Outcome StateMachine::change(const wire::TopicChange& asked) {
     const TopicId topic = *tables_.topics.find(asked.topic);
     if (tables_.topics[topic].forever_from == raft::Index{}) { tables_.ids.forget_forever(topic); }
     if (changed->what == wire::TopicWhat::removed) {
-      tables_.leased_ids.forget(asked.topic);
-      tables_.kafka.notes.forget(asked.topic);
-      tables_.key_deletes.erase(asked.topic);
-      if (level() >= wire::Level::kafka_commits) { tables_.kafka.groups.forget_topic(asked.topic); }
-      tables_.schedule.cancel(topic, last_position());
-      for (const auto& [name, group] : tables_.groups.all()) {
-        if (group.dead_letters.topic == asked.topic) { remove_replays(name); }
-      }
+      follow_removal(topic);
       note_removal();
       follow_floors();
     }
@@ -213,6 +210,10 @@ wire::Outcome StateMachine::change(const wire::GroupChange& asked) {
       return give_back(asked);
     case wire::GroupAction::queue:
       return tables_.groups.queue(asked, now());
+    case wire::GroupAction::retry:
+    case wire::GroupAction::dead_letter:
+    case wire::GroupAction::skip:
+      return tables_.groups.resolve(asked, now());
     case wire::GroupAction::want:
       return wire::refusal(wire::RefusalKind::malformed, "a want has no place in the log");
     case wire::GroupAction::remove:
@@ -231,7 +232,7 @@ wire::Outcome StateMachine::put_group(const wire::GroupChange& asked) {
                              std::ranges::any_of(known->patterns, [&asked](const std::string& pattern) {
                                return std::ranges::find(asked.patterns, pattern) == asked.patterns.end();
                              });
-  wire::Outcome outcome = tables_.groups.put(asked, *start);
+  wire::Outcome outcome = tables_.groups.put(asked, *start, level());
   if (drops_pattern && level() >= wire::Level::erased_reasons && !std::holds_alternative<wire::Refused>(outcome)) {
     applying_->reasons.add_whole(asked.group);
   }
@@ -282,6 +283,19 @@ wire::Outcome StateMachine::open_topic(const wire::KafkaChange& asked) {
   return wire::KafkaChanged{.number = tables_.topics.partition_count(topic)};
 }
 
+void StateMachine::follow_removal(TopicId topic) {
+  const std::string name(tables_.topics[topic].name);
+  removed_.push_back(topic);
+  for (const TopicId each : tables_.topics.later_partitions(name)) { removed_.push_back(each); }
+  tables_.leased_ids.forget(name);
+  tables_.kafka.notes.forget(name);
+  tables_.key_deletes.erase(name);
+  if (level() >= wire::Level::kafka_commits) { tables_.kafka.groups.forget_topic(name); }
+  tables_.schedule.cancel(topic, last_position());
+  tables_.key_timers.cancel(topic);
+  for (const std::string& group : tables_.groups.with_dead_letters_in(name)) { remove_replays(group); }
+}
+
 void StateMachine::remove_replays(std::string_view group) {
   const wire::TopicChange removal{.topic = replay_topic(group), .action = wire::TopicAction::remove, .settings = {}};
   if (!tables_.topics.find_live(removal.topic)) { return; }
@@ -298,6 +312,7 @@ void StateMachine::raise_level(wire::Level level) {
   }
   tables_.levels.raise(level, applied_index_);
   tables_.groups.raise(level);
+  if (level_since(wire::Level::expiry) == applied_index_) { tables_.topics.allow_expiry(applied_index_); }
   if (level_since(wire::Level::dated_losses) == applied_index_) {
     tables_.topics.date_earlier_losses(applied_index_, tables_.packs.last_position());
   }
@@ -323,6 +338,9 @@ void StateMachine::retain(const wire::RetainEntry& entry) {
       // After a cut, only some members would have the rows that say what goes.
       tables_.topics.raise_floor(*topic, std::min(floor.first_offset, events().next_offset(*topic)), applied_index_);
     }
+  }
+  if (level() >= wire::Level::expiry) {
+    for (const TopicId topic : end_topics(tables_, entry, applied_index_, time_ms_)) { follow_removal(topic); }
   }
   tables_.ids.forget_claims_before(std::min(entry.claims_before, applied_index_));
   if (has_packs) { tables_.ids.forget_claims_before_ms(std::min(entry.claims_before_ms, time_ms_)); }
@@ -413,6 +431,7 @@ void StateMachine::compact(const wire::Compaction& compaction) {
   for (const wire::LostTombstone& lost : compaction.tombstones) {
     const auto topic = tables_.topics.find(lost.topic);
     if (!topic || !tables_.topics[*topic].has_holes || lost.position > tables_.packs.last_position()) { continue; }
+    if (lost.position <= tables_.topics[*topic].created_after) { continue; }
     // A floor may have passed it since the survey. Readers were told of that.
     if (level() < wire::Level::dated_losses || lost.position > tables_.topics[*topic].removed_to) {
       tables_.topics.lose_tombstone(*topic, lost.position, applied_index_);

@@ -110,6 +110,8 @@ class StateMachine : public StateView {
   wire::Outcome give_back(const wire::GroupChange& asked);
   wire::Outcome change(const wire::KafkaChange& asked, raft::Term term);
   wire::Outcome open_topic(const wire::KafkaChange& asked);
+  /// Takes a topic that was just removed out of the other tables.
+  void follow_removal(TopicId topic);
   /// Removes the dead letters that were replayed to this group, if there are any.
   void remove_replays(std::string_view group);
   void retain(const wire::RetainEntry& entry);
@@ -131,6 +133,7 @@ class StateMachine : public StateView {
   void restore_forever_id(TopicId topic, const EventId& id, const ForeverRow& row);
 
   DeltaWriter delta_;
+  std::vector<TopicId> removed_;  ///< by the entry that is being applied
   std::optional<Saving> saving_;  ///< in steps; one at a time
   std::unique_ptr<Applying> applying_;
 };

@@ -70,6 +70,7 @@ std::expected<void, std::string> StateMachine::restore(std::string_view state) {
     return unusable_state("its tables do not fit together");
   }
   tables_.topics.date_earlier_losses(level_since(wire::Level::dated_losses).value_or(applied_index_), {});
+  if (const auto since = level_since(wire::Level::expiry)) { tables_.topics.allow_expiry(*since); }
   if (has_packs) {
     tables_.senders.take(tables_.topics.defaults());
     tables_.ids.pack_claims(tables_.packs.packed_to());
@@ -97,7 +98,6 @@ std::expected<void, std::string> StateMachine::add_delta(std::string_view delta)
 /// A topic may have forgotten the id since: it went with the topic, or the topic did not remember ids forever for a
 /// while.
 void StateMachine::restore_forever_id(TopicId topic, const EventId& id, const ForeverRow& row) {
-  if (topic.value >= tables_.topics.size()) { return; }
   const Topic& known = tables_.topics[topic];
   if (known.forever_from == raft::Index{} || row.log_index < known.forever_from) { return; }
   tables_.ids.restore_forever(topic, hash_of(known.name, id), id, row);

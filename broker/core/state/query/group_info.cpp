@@ -11,10 +11,6 @@ namespace {
 /// Enough to see what the events that fail have in common.
 constexpr std::size_t kOldestWaitingMax = 10;
 
-[[nodiscard]] bool is_waiting(const Group& group, const GroupRange& range, std::uint64_t now_ms) {
-  return range.state == GroupRange::State::held ? !group.is_with_worker(range, now_ms) : range.was_given_back();
-}
-
 [[nodiscard]] std::uint64_t queued_behind(const Group& group, const GroupRange& head) {
   std::uint64_t events = 0;
   for (const GroupRange* range = group.ranges.next(head.lane, head.to); range != nullptr;
@@ -47,7 +43,7 @@ void add_leases(GroupInfo& info, const Group& group, std::uint64_t now_ms) {
 }
 
 void add_waiting(GroupInfo& info, const Group& group, const GroupRange& range, std::uint64_t now_ms) {
-  if (!is_waiting(group, range, now_ms)) { return; }
+  if (!group.is_waiting(range, now_ms)) { return; }
   const std::uint64_t blocked = group.is_ordered() ? queued_behind(group, range) : 0;
   info.blocked += blocked;
   if (info.oldest_waiting.size() == kOldestWaitingMax) { return; }

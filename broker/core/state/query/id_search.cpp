@@ -318,8 +318,8 @@ bool IdSearch::is_kept(const IdMatch& match) const {
     return is_claim_kept(match.entry->dedup()->claims[match.place.ordinal].topic, match.place.log_index,
                          match.entry->time_ms());
   }
-  const auto topic = state_.topics().find(topic_of(*events, match.place.ordinal));
-  WEIR_CHECK(topic.has_value());
+  const auto topic = state_.topics().find_as_of(match.place.log_index, topic_of(*events, match.place.ordinal));
+  if (!topic) { return false; }
   // The entry that is being applied has no row yet, and no floor can be above its events.
   if (match.entry->index == state_.applied_index()) { return true; }
   const auto stored_ms = state_.events().time_of(match.place.log_index);
@@ -329,8 +329,8 @@ bool IdSearch::is_kept(const IdMatch& match) const {
 
 bool IdSearch::is_kept(const PackedId& packed) const {
   const Topics& topics = state_.topics();
-  const auto is_retained = [&topics](std::string_view name, Offset offset) {
-    const auto topic = topics.find(name);
+  const auto is_retained = [&](std::string_view name, Offset offset) {
+    const auto topic = topics.find_as_of(packed.row.log_index, name);
     return topic && offset >= topics[*topic].first_offset;
   };
   if (packed.row.log_index < state_.first_index()) { return false; }
@@ -356,6 +356,7 @@ bool IdSearch::is_claim_kept(std::string_view topic, raft::Index index, std::uin
   if (index < state_.ids().claims_before() || (!is_being_applied && time_ms < state_.ids().claims_before_ms())) {
     return false;
   }
+  if (index >= state_.topics().rows_from() && !state_.topics().find_as_of(index, topic)) { return false; }
   const auto known = state_.topics().find(topic);
   return !known ||
          (index >= state_.topics()[*known].claims_before && (is_being_applied || is_in_window(time_ms, *known)));
@@ -390,8 +391,8 @@ bool IdSearch::is_batch_kept(const IdMatch& match) const {
     const auto given = stored.find(i);
     if (!given) { continue; }
     stored_any = true;
-    const auto topic = state_.topics().find(topic_of(events, i));
-    if (given->offset >= state_.topics()[*topic].first_offset) { return true; }
+    const auto topic = state_.topics().find_as_of(match.entry->index, topic_of(events, i));
+    if (topic && given->offset >= state_.topics()[*topic].first_offset) { return true; }
   }
   return !stored_any;
 }

@@ -28,7 +28,10 @@ std::optional<Position> LossSearch::go_on(std::size_t& looks) {
     return walk_.go_on(state_, selector_, some, [this](TopicId topic) { look_at(topic); });
   };
   is_done_ = is_done_ || ways_.go_on(looks, along_losses, along_topics);
-  return is_done_ ? std::optional(highest_.first) : std::nullopt;
+  if (!is_done_) { return std::nullopt; }
+  // These come last, as a topic may be forgotten between two steps.
+  for (const Pattern& pattern : selector_.patterns) { look_at_forgotten(pattern); }
+  return std::max(highest_.first, forgotten_to_);
 }
 
 // --- the rule
@@ -59,6 +62,22 @@ Position LossSearch::untold(TopicId topic) const {
 
 void LossSearch::look_at(TopicId topic) {
   if (const Position to = untold(topic); to > highest_.first) { highest_ = {to, topic}; }
+}
+
+/// A reader that knows the losses as of an entry was told of the topics that had expired by then, while they had rows.
+/// If its topic has a row, only earlier ones of that name can be forgotten.
+void LossSearch::look_at_forgotten(const Pattern& pattern) {
+  const Topics& topics = state_.topics();
+  if (topics.forgotten().to() <= after_) { return; }
+  const auto named = pattern.is_topic() ? topics.find(pattern.text()) : std::nullopt;
+  for (const auto& [text, row] : topics.forgotten().rows()) {
+    const Position to = named ? std::min(row.to, topics[*named].created_after) : row.to;
+    const raft::Index at = named ? std::min(row.at, topics[*named].created_at) : row.at;
+    if (to > std::max(after_, forgotten_to_) && at > known_.as_of && row.pattern.overlaps(pattern)) {
+      forgotten_to_ = to;
+      pattern_ = text;
+    }
+  }
 }
 
 // --- the way along the losses

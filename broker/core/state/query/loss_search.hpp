@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <string>
 
 #include "broker/core/ports/reading.hpp"
 #include "broker/core/state/query/topic_search.hpp"
@@ -18,8 +19,12 @@ class LossSearch {
 
   /// The highest position of such an event; 0 = there is none. nullopt = not known yet.
   [[nodiscard]] std::optional<Position> go_on(std::size_t& looks);
-  /// The topic of that event. Requires that there is one.
+  /// The topic of that event. Requires that there is one, and that it is not forgotten.
   [[nodiscard]] TopicId topic() const { return highest_.second; }
+  /// That position only says how far forgotten topics may have had matching events.
+  [[nodiscard]] bool is_forgotten() const { return forgotten_to_ > highest_.first; }
+  /// Their pattern; empty if the reader can have missed none.
+  [[nodiscard]] const std::string& pattern() const { return pattern_; }
 
  private:
   /// The highest loss of this topic that the reader must be told of; 0 = there is none.
@@ -27,6 +32,7 @@ class LossSearch {
   [[nodiscard]] bool is_untold(Position to, raft::Index at) const;
   [[nodiscard]] bool is_within_baseline(TopicId topic) const;
   void look_at(TopicId topic);
+  void look_at_forgotten(const Pattern& pattern);
 
   bool walk_losses(std::size_t& looks);
   bool walk_down(std::size_t& looks);
@@ -45,6 +51,8 @@ class LossSearch {
   TopicWalk walk_;
   TwoWays ways_;
   Topics::Removal highest_;
+  Position forgotten_to_;
+  std::string pattern_;
   bool is_done_ = false;
 };
 

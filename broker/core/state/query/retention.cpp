@@ -35,9 +35,14 @@ constexpr std::uint64_t kLeapLooksPerAge = 16;
 }  // namespace
 
 void RetentionWatch::begin_anew() {
-  next_of_all_ = 0;
-  all_ = state_.topics().size();
-  is_behind_ = all_ > 0;
+  next_of_all_ = state_.topics().first_from({});
+  is_behind_ = next_of_all_.has_value();
+}
+
+void RetentionWatch::clear() {
+  queue_.clear();
+  known_ = {};
+  by_age_.clear();
 }
 
 void RetentionWatch::changed(TopicId topic) {
@@ -96,10 +101,8 @@ Position RetentionWatch::too_old(std::uint64_t age_ms) const {
 }
 
 RetentionWatch::Known& RetentionWatch::known(TopicId topic) {
-  const std::size_t page = topic.value / kKnownPerPage;
-  if (page >= known_.size()) { known_.resize(page + 1); }
-  known_[page].resize(kKnownPerPage);
-  return known_[page][topic.value % kKnownPerPage];
+  if (!known_[topic]) { known_.set(topic, std::make_unique<Known>()); }
+  return *known_[topic];
 }
 
 void RetentionWatch::queue_old(std::uint64_t now_ms, std::size_t topics_max) {
@@ -112,7 +115,7 @@ void RetentionWatch::queue_old(std::uint64_t now_ms, std::size_t topics_max) {
 }
 
 std::optional<TopicId> RetentionWatch::next() {
-  if (next_of_all_ < all_) { return TopicId{next_of_all_++}; }
+  if (next_of_all_) { return std::exchange(next_of_all_, state_.topics().first_from(next_of_all_->next())); }
   if (queue_.empty()) { return std::nullopt; }
   const TopicId topic = queue_.front();
   queue_.pop_front();
@@ -132,13 +135,14 @@ std::optional<wire::RetainEntry> RetentionWatch::due(std::uint64_t now_ms, std::
     if (!topic) { break; }
     --topics_max;
     if (const Offset floor = look(*topic, old); floor > state_.topics()[*topic].first_offset) {
-      due.floors.push_back(state_.level() >= wire::Level::packs
-                               ? state_.topics().floor_at(*topic, floor)
-                               : wire::Floor{.topic = state_.topics()[*topic].name, .first_offset = floor});
+      due.floors.push_back(
+          state_.level() >= wire::Level::packs
+              ? state_.topics().floor_at(*topic, floor)
+              : wire::Floor{.topic = std::string(state_.topics()[*topic].name), .first_offset = floor});
       again.push_back(*topic);
     }
   }
-  is_behind_ = next_of_all_ < all_ || !queue_.empty() || (!by_age_.empty() && by_age_.begin()->first <= now_ms);
+  is_behind_ = next_of_all_ || !queue_.empty() || (!by_age_.empty() && by_age_.begin()->first <= now_ms);
   // The next look shows whether the proposal was committed, and whether there is more to remove.
   for (const TopicId topic : again) { changed(topic); }
   const bool anything = !due.floors.empty() || due.claims_before != raft::Index{} || due.claims_before_ms != 0;
@@ -147,6 +151,10 @@ std::optional<wire::RetainEntry> RetentionWatch::due(std::uint64_t now_ms, std::
 
 Offset RetentionWatch::look(TopicId topic, Position old) {
   ++looks_;
+  if (state_.topics()[topic].removed) {
+    if (const auto known = known_.erase(topic)) { by_age_.erase({known->old_at_ms, topic}); }
+    return {};
+  }
   if (state_.topics()[topic].name == kScheduleTopic) { return look_at_envelopes(topic); }
   const RetentionLimits own = limits_for(topic);
   const Offset first = state_.topics()[topic].first_offset;
@@ -187,7 +195,7 @@ Offset RetentionWatch::look_at_envelopes(TopicId topic) {
   const Topic& envelopes = state_.topics()[topic];
   if (envelopes_from_ <= envelopes.first_offset) { return {}; }
   if (state_.events().part_at(topic, envelopes.first_offset)) { return whole_entry(state_, topic, envelopes_from_); }
-  packed_.push_back({.topic = envelopes.name,
+  packed_.push_back({.topic = std::string(envelopes.name),
                      .from = envelopes.first_offset,
                      .removed_to = envelopes.removed_to,
                      .first_kept = envelopes_from_});
@@ -207,14 +215,15 @@ void RetentionWatch::watch_age(TopicId topic, std::uint64_t time_ms, std::uint64
 void RetentionWatch::look_at_packed(TopicId topic, const RetentionLimits& own) {
   const Topic& packed = state_.topics()[topic];
   const Offset next = state_.events().next_offset(topic);
-  PackedLimits limits{.topic = packed.name,
+  PackedLimits limits{.topic = std::string(packed.name),
                       .from = packed.first_offset,
                       .removed_to = packed.removed_to,
                       .first_kept = Offset{own.count > 0 && next.value > own.count ? next.value - own.count : 0},
                       .before_ms = aged_before_ms(own.age_ms),
                       .excess_bytes = own.bytes > 0 && packed.bytes > own.bytes ? packed.bytes - own.bytes : 0,
                       .hole_bytes = packed.bytes / (next - packed.first_offset),
-                      .cleared_to = cleared_to(topic)};
+                      .cleared_to = cleared_to(topic),
+                      .created_after = packed.created_after};
   limits.first_kept = std::max(limits.first_kept, state_.kafka().notes.deleted_before(packed.name));
   const std::uint64_t oldest_ms = known(topic).oldest == packed.first_offset ? known(topic).oldest_ms : 0;
   const bool may_be_old = own.age_ms > 0 && (oldest_ms == 0 || oldest_ms < limits.before_ms);
@@ -226,7 +235,9 @@ void RetentionWatch::look_at_packed(TopicId topic, const RetentionLimits& own) {
 }
 
 bool RetentionWatch::found(const PackedFloor& packed) {
-  const TopicId topic = *state_.topics().find(packed.floor.topic);
+  const auto live = state_.topics().find_live(packed.floor.topic);
+  if (!live) { return false; }
+  const TopicId topic = *live;
   known(topic).oldest = packed.floor.first_offset;
   known(topic).oldest_ms = packed.oldest_ms;
   const bool has_risen = packed.floor.first_offset > packed.floor.from;

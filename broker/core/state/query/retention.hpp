@@ -8,6 +8,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -32,6 +33,7 @@ struct PackedLimits {
   std::uint64_t excess_bytes = 0;     ///< bodies of at least this size go
   std::uint64_t hole_bytes = 0;       ///< what each event that compaction has removed counts: the topic's average
   Position cleared_to{kNumberLimit};  ///< later events go only for their age (RetentionWatch::cleared)
+  Position created_after = {};        ///< Topic::created_after
 };
 
 struct PackedFloor {
@@ -51,7 +53,9 @@ class RetentionWatch {
 
   /// This node has become the leader. All topics must be looked at once.
   void begin_anew();
-  /// This topic got events, or its settings have changed.
+  /// Frees what it knows of single topics. A follower does not learn of their removal.
+  void clear();
+  /// This topic got events, was removed, or has other settings.
   void changed(TopicId topic);
   /// The envelopes of delayed events below this offset may go.
   void keep_envelopes_from(Offset offset);
@@ -90,8 +94,6 @@ class RetentionWatch {
     std::uint64_t oldest_ms = 0;
   };
   static constexpr std::uint64_t kNever = ~std::uint64_t{0};
-  /// Pages are filled when they are first used, so that one event of the millionth topic costs no long turn.
-  static constexpr std::size_t kKnownPerPage = 1024;
 
   [[nodiscard]] RetentionLimits limits_for(TopicId topic) const;
   /// What has an earlier log time is older than `age_ms`; 0 = nothing is.
@@ -117,10 +119,9 @@ class RetentionWatch {
   RetentionLimits limits_;
   const StateView& state_;
   std::deque<TopicId> queue_;                           ///< those that must be looked at
-  std::vector<std::vector<Known>> known_;               ///< by TopicId, in pages
+  TopicMap<std::unique_ptr<Known>> known_;              ///< none of a removed topic, once that was looked at
   std::set<std::pair<std::uint64_t, TopicId>> by_age_;  ///< when the oldest event of each will be too old
-  std::size_t next_of_all_ = 0;  ///< after begin_anew(): topics from here up to all_ must be looked at too
-  std::size_t all_ = 0;
+  std::optional<TopicId> next_of_all_;  ///< after begin_anew(): topics from here on must be looked at too
   std::vector<PackedLimits> packed_;
   TopicPositions held_;
   TopicPositions cleared_;

@@ -9,18 +9,25 @@
 namespace weir::broker {
 
 StoredEntry::StoredEntry(DecodedEntryPtr entry, const Topics& topics)
-    : entry_(std::move(entry)), topics_(topics), row_(topics.events().find(entry_->index)) {
+    : entry_(std::move(entry)), row_(topics.events().find(entry_->index)) {
   if (!row_ || row_->topics.size() == 1) { return; }
   const wire::PublishView& events = *entry_->publish();
-  std::vector<std::uint32_t> counts(events.topics().size());
-  ranks_.resize(events.event_count());
-  auto skip = row_->skipped.begin();
-  for (std::uint32_t i = 0; i < events.event_count(); ++i) {
-    if (skip != row_->skipped.end() && *skip == i) {
+  // A topic may be forgotten, so its name does not lead to its part. Both know where its last event is.
+  std::vector<const TopicPart*> by_last(row_->stored_count);
+  for (const TopicPart& part : row_->topics) { by_last[part.last] = &part; }
+  std::vector<Offset> ends(events.topics().size());
+  offsets_.resize(events.event_count());
+  auto skip = row_->skipped.rbegin();
+  auto ending = by_last.rbegin();
+  for (std::uint32_t i = events.event_count(); i-- > 0;) {
+    if (skip != row_->skipped.rend() && *skip == i) {
       ++skip;
-    } else {
-      ranks_[i] = counts[events.topic_number(i)]++;
+      continue;
     }
+    Offset& end = ends[events.topic_number(i)];
+    if (const TopicPart* const part = *ending++) { end = part->first_offset + part->count; }
+    end = end.prev();
+    offsets_[i] = end;
   }
 }
 
@@ -35,16 +42,12 @@ wire::EventResult StoredEntry::at(std::uint32_t ordinal) const {
   const auto skipped_before =
       static_cast<std::uint32_t>(std::ranges::lower_bound(row_->skipped, ordinal) - row_->skipped.begin());
   const std::string_view name = events.topics()[events.topic_number(ordinal)];
-  const auto topic = topics_.find(name);
-  WEIR_CHECK(topic.has_value());
-  const TopicPart* part = row_->part_of(*topic);
-  WEIR_CHECK(part != nullptr);
-  const std::uint32_t rank = ranks_.empty() ? ordinal - skipped_before : ranks_[ordinal];
-  return {.offset = part->first_offset + rank,
-          .position = row_->first_position + (ordinal - skipped_before),
-          .time_ms = row_->time_ms,
-          .storing = wire::Storing::duplicate,
-          .partition = values::split_partition(name).number};
+  return {
+      .offset = offsets_.empty() ? row_->topics.front().first_offset + (ordinal - skipped_before) : offsets_[ordinal],
+      .position = row_->first_position + (ordinal - skipped_before),
+      .time_ms = row_->time_ms,
+      .storing = wire::Storing::duplicate,
+      .partition = values::split_partition(name).number};
 }
 
 std::optional<std::uint32_t> StoredEntry::ordinal_at(Position position) const {

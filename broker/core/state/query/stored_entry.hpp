@@ -1,5 +1,5 @@
 // Which places in their topics and in the log the events of an earlier entry got.
-// Runs on the core strand. Outlived by the topics.
+// Runs on the core strand.
 #pragma once
 
 #include <cstdint>
@@ -28,11 +28,10 @@ class StoredEntry {
 
  private:
   DecodedEntryPtr entry_;
-  const Topics& topics_;
+
   std::optional<EntryRow> row_;  ///< empty if the entry stored nothing, or its row was dropped
-  /// By ordinal, how many events of the same topic the entry stored before. Empty if it stored events of one topic
-  /// only.
-  std::vector<std::uint32_t> ranks_;
+                                 /// By ordinal. Empty if the entry stored events of one topic only.
+  std::vector<Offset> offsets_;
 };
 
 }  // namespace weir::broker

@@ -81,8 +81,19 @@
 //     behind the UploadBound, count of groups with a dated `gap told` u32, then so many {size u16, name; index u64}
 //     in each topic, behind those dates, u8: 1 copied ids are ignored, 2 they are kept, 32 that comes from defaults
 //     in the defaults of a pattern, four times that setting is added to `compact`
-//     at the end, count of topics with KeyDeletes u32, then so many {size u16, name; count u32, then so many
+//     then, count of topics with KeyDeletes u32, then so many {size u16, name; count u32, then so many
 //        {partitions u16; the last delete u64, and the last without compaction u64 (positions)}}
+//     then, count of KeyTimers u32, then so many {topic u32; size u16, key; position, stored, ttl: a u64 each}
+//     before the count of topics: numbers used u64, u8 whether any has had holes, topics forgotten u64; count of their
+//        patterns u32, then so many {size u16, pattern; last position u64, log index u64}
+//     before each topic, its number u32. At its end, u8: 1 closed, 2 expired, 4 pinned, 8 it has `expire`, 64 from
+//        defaults; created at u64 (a log index), created after u64 (a position), since u64 (log time); expire u64
+//     behind each earlier rule: created at u64, created after u64, pinned u8. Behind those of a topic: size u16, and
+//        its name if it is forgotten
+//     in the defaults of a pattern, + 16 in `compact`: expire u64 follows; + 32768 in the size of the pattern: at the
+//        end, its quota {bytes u64, topics u64, tenant level u8}
+//     behind a delayed event whose payload bytes have + 2^31, the hash of its topic, source and key: 2 u64
+//     behind a token whose size of the name has + 16384: events per second u64, bytes per second u64
 //
 // A reader refuses later versions and left-over bytes.
 #pragma once

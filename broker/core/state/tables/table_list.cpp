@@ -72,7 +72,9 @@ template <auto kTable>
                 if constexpr (requires { (to.tables.*kTable).restore(image); }) {
                   return (to.tables.*kTable).restore(image);
                 } else {
-                  return (to.tables.*kTable).restore(image, to.tables.topics.size());  // its rows name topics by number
+                  // Its rows name topics by number.
+                  const Topics& topics = to.tables.topics;
+                  return (to.tables.*kTable).restore(image, topics.size() + topics.forgotten().count());
                 }
               },
           .tag = tag,
@@ -101,6 +103,8 @@ constexpr Section kTopicsSection{
     .digest =
         [](const Tables& tables, std::uint64_t /*tag*/, std::string& out) {
           if (tables.topics.settings_digest() != 0) { put_numbers(out, {tables.topics.settings_digest()}); }
+          const ForgottenTopics& forgotten = tables.topics.forgotten();
+          if (forgotten.count() != 0) { put_numbers(out, {forgotten.count(), forgotten.to().value}); }
         }};
 
 /// Only the count and digest of the ids that outlive their events. The ids themselves are in the deltas.
@@ -181,7 +185,8 @@ constexpr Section kBuiltSection{
 /// The topics' earlier rules, and the defaults of patterns.
 constexpr Section kRulesSection{
     .since = kVersionWithPacks,
-    .save = [](const Tables& tables, const BuiltHistory&, ImageWriter& image) { tables.topics.save_rules(image); },
+    .save = [](const Tables& tables, const BuiltHistory&,
+               ImageWriter& image) { tables.topics.save_rules(image, version_for(tables)); },
     .restore = [](ImageReader& image, const RestoreTarget& to) { return to.tables.topics.restore_rules(image); }};
 
 constexpr Section kUploadBoundSection{.since = kVersionOfLevel6,

@@ -25,12 +25,14 @@ constexpr std::size_t kGrantBytesMin = 1 + 2;
       tokens, [except](const auto& entry) { return entry.first != except && is_lasting_admin(entry.second); });
 }
 
-/// Members compare digests of this (RowTotals).
-/// A bit in the size of the name.
+/// Bits in the size of the name.
 constexpr unsigned kTokenIsInUrl = 0x8000;
+constexpr unsigned kTokenHasRate = 0x4000;
 
+/// Members compare digests of this (RowTotals).
 void save_token(ImageWriter& image, const std::string& name, const Token& token) {
-  image.number(static_cast<std::uint16_t>(name.size() | (token.in_url ? kTokenIsInUrl : 0)));
+  const unsigned flags = (token.in_url ? kTokenIsInUrl : 0) | (token.rate.is_limited() ? kTokenHasRate : 0);
+  image.number(static_cast<std::uint16_t>(name.size() | flags));
   image.text(name);
   for (const std::uint8_t byte : token.digest) { image.number(byte); }
   image.number(token.created_ms);
@@ -40,6 +42,10 @@ void save_token(ImageWriter& image, const std::string& name, const Token& token)
     image.number(static_cast<std::uint8_t>(grant.verb));
     image.number(static_cast<std::uint16_t>(grant.pattern.size()));
     image.text(grant.pattern);
+  }
+  if (token.rate.is_limited()) {
+    image.number(token.rate.events_per_s);
+    image.number(token.rate.bytes_per_s);
   }
 }
 
@@ -80,7 +86,7 @@ wire::Outcome Tokens::create(const wire::TokenChange& asked, std::uint64_t time_
   if (const auto known = tokens_.find(asked.name); known != tokens_.end()) {
     // The expiry is not compared: a client that repeats "in 90 days" names a later moment.
     if (known->second.digest == asked.digest && known->second.grants == asked.grants &&
-        known->second.in_url == asked.in_url) {
+        known->second.in_url == asked.in_url && known->second.rate == asked.rate) {
       return wire::TokenChanged{.what = wire::TokenWhat::unchanged};
     }
     return refused_token(wire::RefusalKind::conflict, "token '" + asked.name +
@@ -91,7 +97,8 @@ wire::Outcome Tokens::create(const wire::TokenChange& asked, std::uint64_t time_
               .grants = asked.grants,
               .created_ms = time_ms,
               .expires_ms = asked.expires_ms,
-              .in_url = asked.in_url};
+              .in_url = asked.in_url,
+              .rate = asked.rate};
   if (tokens_.empty() && !is_lasting_admin(token)) {
     return refused_token(wire::RefusalKind::conflict, "the first token must be an admin that never expires, and '" +
                                                           asked.name + "' is not: create an admin first");
@@ -141,10 +148,11 @@ bool Tokens::go_on_saving(std::size_t& looks, ImageWriter& image) {
 bool Tokens::restore(ImageReader& image) {
   for (std::uint32_t left = image.count(kTokenBytesMin); left > 0 && !image.at_end(); --left) {
     const unsigned size = image.u16();
-    std::string name(image.text(size & ~kTokenIsInUrl));
+    std::string name(image.text(size & ~(kTokenIsInUrl | kTokenHasRate)));
     const auto [place, is_new] = tokens_.emplace(std::move(name), restore_token(image));
     if (!is_new) { return false; }
     place->second.in_url = (size & kTokenIsInUrl) != 0;
+    if ((size & kTokenHasRate) != 0) { place->second.rate = {.events_per_s = image.u64(), .bytes_per_s = image.u64()}; }
     totals_.add(saved_token(place->first, place->second).content());
   }
   return tokens_.size() <= wire::kTokensMax && (tokens_.empty() || has_lasting_admin(tokens_));

@@ -24,6 +24,7 @@ struct Token {
   std::uint64_t created_ms = 0;
   std::uint64_t expires_ms = 0;  ///< 0 = never
   bool in_url = false;
+  wire::PublishRate rate{};
   friend bool operator==(const Token&, const Token&) = default;
 };
 

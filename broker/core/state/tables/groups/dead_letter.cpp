@@ -5,12 +5,17 @@
 #include <utility>
 
 #include "broker/core/names/internal_topics.hpp"
+#include "values/event_marks.hpp"
 
 namespace weir::broker {
 
 std::string_view header_of(const wire::EventView& event, std::string_view name) {
   const auto header = std::ranges::find(event.headers, name, &wire::Header::name);
   return header == event.headers.end() ? std::string_view{} : header->value;
+}
+
+void drop_marks(wire::EventView& copy) {
+  std::erase_if(copy.headers, [](const wire::Header& header) { return values::is_mark(header.name); });
 }
 
 std::optional<PublishedEvent> original_of(wire::EventView letter) {

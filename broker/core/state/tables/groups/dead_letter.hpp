@@ -36,4 +36,7 @@ struct PublishedEvent {
 /// An event that a group has read at this offset, as its workers see it. A replayed dead letter becomes its original.
 [[nodiscard]] PublishedEvent as_published(wire::EventView event, Offset offset);
 
+/// A copy must not close its new topic, expire a key there, or pass for a part of a batch.
+void drop_marks(wire::EventView& copy);
+
 }  // namespace weir::broker

@@ -27,6 +27,19 @@ namespace {
   return one + std::min(other, UINT32_MAX - one);
 }
 
+/// A waiting range without its delay. It loses an expired lease, or the leader's, whose dead letter is then refused.
+[[nodiscard]] GroupRange due_at_once(GroupRange range, std::uint64_t now_ms) {
+  if (range.not_before_ms == 0) { range.reason = range.why_waiting(); }
+  range.not_before_ms = now_ms;
+  if (range.state == GroupRange::State::held) {
+    range.state = GroupRange::State::failed;
+    range.lease = 0;
+    range.expires_ms = 0;
+    range.claim_id = 0;
+  }
+  return range;
+}
+
 }  // namespace
 
 bool RecentCommits::covers(std::uint64_t lease, Position to) const {
@@ -108,6 +121,29 @@ void Group::take_back(GroupRange range, const wire::GroupChange& nack, std::uint
   range.not_before_ms = now_ms + nack.delay_ms;
   range.reason = nack.reason;
   ranges.put(std::move(range));
+}
+
+void Group::retry(GroupRange range, std::uint64_t now_ms) {
+  GroupRange due = due_at_once(std::move(range), now_ms);
+  due.is_given_up = false;
+  if (ranges.is_last_delivery(due)) { due.deliveries = dead_letters.max_deliveries - 1; }
+  ranges.put(std::move(due));
+}
+
+void Group::skip(GroupRange range, Position to) {
+  if (range.count > 1) { --range.count; }
+  finish(std::move(range), to);
+}
+
+void Group::give_up(GroupRange range, Position event, Position to, std::uint64_t now_ms) {
+  GroupRange dead = due_at_once(range, now_ms);
+  dead.to = event;
+  dead.count = 1;
+  dead.state = GroupRange::State::failed;
+  dead.deliveries = event == range.to ? range.deliveries : 0;
+  dead.is_given_up = true;
+  skip(std::move(range), to);
+  ranges.put(std::move(dead));
 }
 
 Selector group_selector(std::string_view group, const std::vector<std::string>& patterns,

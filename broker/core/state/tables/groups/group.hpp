@@ -80,6 +80,10 @@ struct Group {
     const bool is_leaders = range.not_before_ms != 0 || (range.count != 0 && range.claim_id == 0);
     return range.is_held(now_ms) && !(is_leaders && ranges.is_last_delivery(range));
   }
+  /// Whether it waits for a redelivery, or for its dead letter.
+  [[nodiscard]] bool is_waiting(const GroupRange& range, std::uint64_t now_ms) const {
+    return range.state == GroupRange::State::held ? !is_with_worker(range, now_ms) : range.was_given_back();
+  }
   /// Events that were lost or failed come one at a time. Otherwise nobody could tell which one is at fault.
   [[nodiscard]] static bool comes_singly(const GroupRange& range, wire::Level level) {
     return level >= wire::Level::deliveries && range.state != GroupRange::State::queued;
@@ -100,6 +104,12 @@ struct Group {
   void finish_all(Position to);
   /// Ends the lease of a range by a nack. Without the count, the range becomes what it was before the claim.
   void take_back(GroupRange range, const wire::GroupChange& nack, std::uint64_t now_ms);
+  /// Makes a waiting range due. A dead event gets one more delivery.
+  void retry(GroupRange range, std::uint64_t now_ms);
+  /// Finishes the first event of a waiting range, which is the only one up to `to`.
+  void skip(GroupRange range, Position to);
+  /// Makes that event dead instead. It is at the position `event`.
+  void give_up(GroupRange range, Position event, Position to, std::uint64_t now_ms);
 };
 
 /// The topics that a group reads: what matches its patterns except its dead letters, and what is replayed to it.

@@ -1,6 +1,7 @@
 #include "broker/core/state/tables/groups/groups.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace weir::broker {
@@ -65,15 +66,38 @@ const Group* Groups::find(std::string_view name) const {
   return place == groups_.end() ? nullptr : &place->second;
 }
 
-wire::Outcome Groups::put(const wire::GroupChange& asked, std::optional<Start> start) {
+std::vector<std::string> Groups::with_dead_letters_in(std::string_view topic) const {
+  std::vector<std::string> names;
+  auto row = by_dead_letters_.lower_bound(std::pair(std::string(topic), std::string()));
+  for (; row != by_dead_letters_.end() && row->first == topic; ++row) { names.push_back(row->second); }
+  return names;
+}
+
+void Groups::index_dead_letters(const std::string& name, const Group& group) {
+  if (!group.dead_letters.topic.empty()) { by_dead_letters_.emplace(group.dead_letters.topic, name); }
+}
+
+std::optional<wire::Refused> Groups::check_count(const std::string& name, wire::Level level) const {
+  const auto refuse = [](std::size_t count, const std::string& which) {
+    return wire::refusal(wire::RefusalKind::quota,
+                         "there are " + std::to_string(count) + " groups" + which +
+                             ", and none is deleted automatically; remove those that nobody uses");
+  };
+  const std::size_t count_max = level < wire::Level::many_groups ? kTenantGroupsMax : kGroupsMax;
+  if (groups_.size() >= count_max) { return refuse(count_max, ""); }
+  if (!name.contains('.')) { return std::nullopt; }
+  const std::string tenant = name.substr(0, name.find('.'));
+  // The slash follows the dot in ASCII.
+  const auto of_tenant = std::distance(groups_.lower_bound(tenant + '.'), groups_.lower_bound(tenant + '/'));
+  if (std::cmp_less(of_tenant, kTenantGroupsMax)) { return std::nullopt; }
+  return refuse(kTenantGroupsMax, " whose names begin with '" + tenant + ".'");
+}
+
+wire::Outcome Groups::put(const wire::GroupChange& asked, std::optional<Start> start, wire::Level level) {
   auto place = groups_.find(asked.group);
   if (place == groups_.end()) {
     if (asked.patterns.empty()) { return no_such_group(asked.group); }
-    if (groups_.size() >= kGroupsMax) {
-      return wire::refusal(wire::RefusalKind::quota,
-                           "there are " + std::to_string(kGroupsMax) +
-                               " groups, and none is deleted automatically; remove those that nobody uses");
-    }
+    if (auto refusal = check_count(asked.group, level)) { return *std::move(refusal); }
     if (auto refusal = check_put(asked, Group{})) { return *std::move(refusal); }
     saving_.before_adding(asked.group);
     saving_deliveries_.before_adding(asked.group);
@@ -96,6 +120,7 @@ wire::GroupChanged Groups::amend(Place place, const wire::GroupChange& asked, st
   const wire::GroupOrder order = order_after(asked, before);
   const bool same = !start && (asked.patterns.empty() || asked.patterns == before.patterns) &&
                     asked.dead_letters.value_or(before.dead_letters) == before.dead_letters && order == before.order;
+  by_dead_letters_.erase(std::pair(before.dead_letters.topic, asked.group));
   alter(place, [&](Group& group) {
     if (!asked.patterns.empty()) { group.patterns = asked.patterns; }
     if (asked.dead_letters) { group.dead_letters = *asked.dead_letters; }
@@ -106,6 +131,7 @@ wire::GroupChanged Groups::amend(Place place, const wire::GroupChange& asked, st
     }
     group.follow_settings();
   });
+  index_dead_letters(place->first, place->second);
   return group_changed(same ? wire::GroupWhat::unchanged : wire::GroupWhat::changed, place->second);
 }
 
@@ -117,8 +143,49 @@ wire::Outcome Groups::remove(std::string_view name) {
   saving_.removed(place->first);
   saving_deliveries_.removed(place->first);
   at_limit_.erase(place->first);
+  by_dead_letters_.erase(std::pair(place->second.dead_letters.topic, place->first));
   groups_.erase(place);
   return removed;
+}
+
+/// The node that was asked has read the event. Its part still fits only if nobody has got or finished it since.
+wire::Outcome Groups::resolve(const wire::GroupChange& asked, Now now) {
+  if (now.level < asked.level()) {
+    return wire::refusal(wire::RefusalKind::level_too_low, "the change needs level " + to_string(asked.level()));
+  }
+  const auto place = groups_.find(asked.group);
+  if (place == groups_.end()) { return no_such_group(asked.group); }
+  const Group& before = place->second;
+  const wire::GroupPart& part = asked.parts.front();
+  const GroupRange* const range = before.ranges.next(part.lane, before.is_ordered() ? Position{} : part.from);
+  if (asked.order != before.order || range == nullptr || range->from != part.from || range->to < part.to ||
+      !before.is_waiting(*range, now.time_ms)) {
+    return group_conflict(asked, "has leased or finished that event meanwhile; nothing was changed");
+  }
+  if (asked.action == wire::GroupAction::dead_letter) {
+    if (before.dead_letters.topic.empty()) {
+      return group_conflict(asked, "has no dead-letter topic; set max_deliveries and dead_letter, or skip the event");
+    }
+    if (asked.to == range->to && before.ranges.is_last_delivery(*range)) {
+      return group_changed(wire::GroupWhat::unchanged, before);
+    }
+    if (part.to < range->to && !has_room(before, Growth::split, now.level)) {
+      return wire::refusal(
+          wire::RefusalKind::quota,
+          "group '" + asked.group + "' has too many waiting ranges to split one; retry or skip the event");
+    }
+  }
+  alter(place, [&](Group& group) {
+    if (asked.action == wire::GroupAction::retry) {
+      group.retry(*range, now.time_ms);
+    } else if (asked.action == wire::GroupAction::dead_letter) {
+      group.give_up(*range, asked.to, part.to, now.time_ms);
+    } else {
+      group.skip(*range, part.to);
+      group.last_commit_ms = now.time_ms;
+    }
+  });
+  return group_changed(wire::GroupWhat::changed, place->second);
 }
 
 bool Groups::erase_reasons(std::string_view name, Position lost_to, std::size_t& next, std::size_t& looks) {

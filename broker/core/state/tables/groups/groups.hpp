@@ -21,8 +21,11 @@
 
 namespace weir::broker {
 
-/// A group stands for a service, not for a client.
-inline constexpr std::size_t kGroupsMax = 1024;
+/// A group stands for a service of a tenant, not for a client.
+inline constexpr std::size_t kGroupsMax = 10'000;
+/// Of groups whose names are the same up to the first dot, so that no holder of `group:{tenant}.*` takes them all.
+/// Below Level::many_groups it limits all groups, so no cluster is beyond it after an upgrade.
+inline constexpr std::size_t kTenantGroupsMax = 1024;
 /// This many workers can share a group without an order. Below Level::dispatch, it limits all ranges of a group.
 inline constexpr std::size_t kGroupLeasesMax = 512;
 /// With this many ranges, in one group or in all, no new events are handed out. Each takes about 300 bytes and its
@@ -51,12 +54,14 @@ class Groups {
   [[nodiscard]] const std::map<std::string, Group, std::less<>>& all() const { return groups_; }
   /// The names of those with an event that is handed out for the last time, or is dead.
   [[nodiscard]] const std::set<std::string, std::less<>>& at_limit() const { return at_limit_; }
+  /// The names of those with this dead-letter topic, in order.
+  [[nodiscard]] std::vector<std::string> with_dead_letters_in(std::string_view topic) const;
   /// Covers all groups; 0 while there are none.
   [[nodiscard]] std::uint64_t digest() const { return totals_.digest; }
   [[nodiscard]] bool has_room(const Group& group, Growth growth, wire::Level level) const;
 
   /// Handles put and create. Without `start`, a group stays where it is.
-  wire::Outcome put(const wire::GroupChange& asked, std::optional<Start> start);
+  wire::Outcome put(const wire::GroupChange& asked, std::optional<Start> start, wire::Level level);
   wire::Outcome remove(std::string_view name);
   /// Call this when the feature level has risen.
   void raise(wire::Level level);
@@ -78,6 +83,10 @@ class Groups {
   enum class With : std::uint8_t { nothing_new = 1, new_events = 2 };
   /// Why commit() would refuse, or why the batch around it must be refused.
   [[nodiscard]] std::optional<wire::Refused> check(const wire::GroupPosition& asked, Now now, With with) const;
+
+  // --- what operators do with a waiting event
+  /// Handles retry, dead_letter and skip.
+  wire::Outcome resolve(const wire::GroupChange& asked, Now now);
 
   // --- checkpoints (groups_saving.cpp)
   void save(ImageWriter& image) const;
@@ -112,6 +121,7 @@ class Groups {
     std::size_t bytes = 0;  ///< in the saved state
     std::size_t with_deliveries = 0;
     std::size_t ranges = 0;
+    std::size_t commits = 0;  ///< from Level::dispatch on
   };
   /// How groups are saved and compared.
   enum class Form : std::uint8_t {
@@ -140,6 +150,8 @@ class Groups {
   static void save_group(ImageWriter& image, const std::string& name, const Group& group, Form form);
   [[nodiscard]] RangeSaving range_saving() const;
 
+  [[nodiscard]] std::optional<wire::Refused> check_count(const std::string& name, wire::Level level) const;
+  void index_dead_letters(const std::string& name, const Group& group);
   wire::GroupChanged amend(Place place, const wire::GroupChange& asked, std::optional<Start> start);
   [[nodiscard]] std::optional<wire::Refused> check_room(const Group& group, const wire::GroupChange& asked,
                                                         const wire::GroupPart& part, Now now) const;
@@ -150,7 +162,8 @@ class Groups {
   Form form_ = Form::whole;
   Totals totals_;
   std::set<std::string, std::less<>> at_limit_;
-  Form saving_form_ = Form::whole;  ///< as it was when the saving began
+  std::set<std::pair<std::string, std::string>> by_dead_letters_;  ///< topics and their groups
+  Form saving_form_ = Form::whole;                                 ///< as it was when the saving began
   TableSaving<std::string> saving_;
   TableSaving<std::string> saving_deliveries_;
   std::optional<RangeSaving> saving_ranges_;

@@ -15,6 +15,9 @@ using wire::RefusalKind;
 /// A range that has failed is split for its redeliveries. If a full table could not grow by this many, nobody could
 /// ever finish it.
 constexpr std::size_t kSplitsBeyondLimit = kGroupLeasesMax;
+/// With this many remembered commits, 64 MiB, a group's list grows no longer than at the first level. Only the groups
+/// of Level::many_groups can have more.
+constexpr std::size_t kAllCommitsMax = kTenantGroupsMax * commits_remembered(wire::Level::dispatch);
 
 /// Somebody else was first, or a lease that seemed to have expired has not, by log time.
 [[nodiscard]] wire::Refused moved_on() {
@@ -123,11 +126,11 @@ constexpr std::size_t kSplitsBeyondLimit = kGroupLeasesMax;
                      "' has active leases: commit with the lease, or wait until they have ended");
 }
 
-void commit_lease(Group& group, const wire::GroupPosition& asked, wire::Level level) {
+void commit_lease(Group& group, const wire::GroupPosition& asked, std::size_t remembered) {
   std::vector<GroupRange> held = group.ranges.held_by(asked.lease);
   bool is_whole = !held.empty();
   for (GroupRange& range : held) { is_whole = group.finish(std::move(range), asked.position) && is_whole; }
-  if (is_whole) { group.commits.add({.lease = asked.lease, .to = asked.position}, commits_remembered(level)); }
+  if (is_whole) { group.commits.add({.lease = asked.lease, .to = asked.position}, remembered); }
 }
 
 }  // namespace
@@ -233,8 +236,9 @@ std::optional<wire::Refused> Groups::check(const wire::GroupPosition& asked, Now
 wire::Outcome Groups::commit(const wire::GroupPosition& asked, Now now) {
   if (auto refused = check(asked, now, With::nothing_new)) { return *std::move(refused); }
   const auto place = groups_.find(asked.group);
+  const std::size_t remembered = commits_remembered(totals_.commits > kAllCommitsMax ? wire::Level::first : now.level);
   alter(place, [&](Group& group) {
-    asked.lease == 0 ? group.finish_all(asked.position) : commit_lease(group, asked, now.level);
+    asked.lease == 0 ? group.finish_all(asked.position) : commit_lease(group, asked, remembered);
     if (now.level >= wire::Level::dispatch) { group.last_commit_ms = now.time_ms; }
   });
   return group_changed(wire::GroupWhat::committed, place->second, asked.lease);

@@ -131,6 +131,7 @@ bool Groups::restore(ImageReader& image) {
     const auto [place, is_new] = groups_.emplace(image.text(image.u16()), Group{});
     if (!is_new || !restore_group(image, place->second)) { return false; }
     add(place->first, place->second);
+    index_dead_letters(place->first, place->second);
   }
   return groups_.size() <= kGroupsMax;
 }
@@ -197,6 +198,7 @@ bool Groups::restore_deliveries(ImageReader& image) {
     alter(place, [&](Group& group) {
       fits = form_ == Form::rows ? restore_ranges(image, group) : restore_deliveries_of(image, group);
     });
+    index_dead_letters(place->first, place->second);
   }
   return fits;
 }
@@ -232,6 +234,7 @@ void Groups::take_out(const std::string& name, const Group& group) {
   totals_.bytes -= share.bytes;
   totals_.with_deliveries -= share.with_deliveries;
   totals_.ranges -= share.ranges;
+  totals_.commits -= share.commits;
 }
 
 void Groups::add(const std::string& name, const Group& group) {
@@ -240,6 +243,7 @@ void Groups::add(const std::string& name, const Group& group) {
   totals_.bytes += share.bytes;
   totals_.with_deliveries += share.with_deliveries;
   totals_.ranges += share.ranges;
+  totals_.commits += share.commits;
   if (group.ranges.dying().empty()) {
     at_limit_.erase(name);
   } else {
@@ -256,7 +260,10 @@ Groups::Totals Groups::totals_of(const std::string& name, const Group& group) co
     // Below Level::dated_losses there is no date, and the digest is that of the earlier release.
     if (group.known_losses.as_of != raft::Index{}) { image.number(group.known_losses.as_of.value); }
     const std::size_t rest = name.size() + group.ranges.totals().bytes() + (group.commits.all().size() * kCommitBytes);
-    return {.digest = xxh3(image.content()), .bytes = image.content().size() + rest, .ranges = group.ranges.size()};
+    return {.digest = xxh3(image.content()),
+            .bytes = image.content().size() + rest,
+            .ranges = group.ranges.size(),
+            .commits = group.commits.all().size()};
   }
   save_group(image, name, group, form_);
   const std::size_t group_bytes = image.content().size();

@@ -8,6 +8,8 @@ namespace {
 
 /// The lane takes the upper bits of a key. Positions are numbers in JSON, so they stay below 2^53.
 constexpr unsigned kLaneShift = 64 - std::bit_width(wire::kLanesMax);
+/// In the saved byte of a range's state.
+constexpr unsigned kGivenUpBit = 0x80;
 
 [[nodiscard]] std::uint64_t range_key(std::uint32_t lane, Position to) {
   return (std::uint64_t{lane} << kLaneShift) | to.value;
@@ -30,7 +32,7 @@ std::string GroupRange::why_waiting() const {
 
 void GroupRange::save(ImageWriter& image) const {
   image.number(static_cast<std::uint16_t>(lane));
-  image.number(static_cast<std::uint8_t>(state));
+  image.number(static_cast<std::uint8_t>(static_cast<unsigned>(state) | (is_given_up ? kGivenUpBit : 0U)));
   image.number(count);
   image.number(deliveries);
   for (const std::uint64_t each : {from.value, to.value, lease, expires_ms, claim_id, not_before_ms}) {
@@ -43,7 +45,9 @@ void GroupRange::save(ImageWriter& image) const {
 GroupRange GroupRange::restore(ImageReader& image) {
   GroupRange range;
   range.lane = image.u16();
-  range.state = static_cast<State>(image.u8());
+  const unsigned saved_state = image.u8();
+  range.state = static_cast<State>(saved_state & ~kGivenUpBit);
+  range.is_given_up = (saved_state & kGivenUpBit) != 0;
   range.count = image.u32();
   range.deliveries = image.u32();
   for (std::uint64_t* const each :

@@ -40,6 +40,8 @@ struct GroupRange {
   std::uint32_t deliveries = 0;     ///< how often it was handed out alone, which is all that counts
   std::uint64_t not_before_ms = 0;  ///< when it may be handed out again; 0 = it was not given back
   std::string reason = {};          ///< why it was given back
+  /// From Level::many_groups on: an operator has sent it to the dead-letter topic.
+  bool is_given_up = false;
 
   [[nodiscard]] bool is_held(std::uint64_t now_ms) const { return state == State::held && now_ms <= expires_ms; }
   [[nodiscard]] bool was_given_back() const { return state == State::failed || (state == State::queued && lease != 0); }
@@ -91,7 +93,7 @@ class RangeTable {
   /// A range that the claim with this id holds; null if it holds none.
   [[nodiscard]] const GroupRange* claimed(std::uint64_t claim_id, std::uint64_t now_ms) const;
   [[nodiscard]] bool is_last_delivery(const GroupRange& range) const {
-    return rules_.max_deliveries != 0 && range.deliveries >= rules_.max_deliveries;
+    return rules_.max_deliveries != 0 && (range.is_given_up || range.deliveries >= rules_.max_deliveries);
   }
 
   /// The sums of GroupRange::events().

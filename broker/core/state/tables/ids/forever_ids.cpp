@@ -134,14 +134,13 @@ ForeverIds::ForeverIds(ForeverIds&&) noexcept = default;
 ForeverIds& ForeverIds::operator=(ForeverIds&&) noexcept = default;
 
 std::optional<ForeverRow> ForeverIds::find(TopicId topic, storage::IdHash hash, const EventId& id) const {
-  if (topic.value >= tables_.size() || tables_[topic.value] == nullptr) { return std::nullopt; }
-  const ForeverRow* row = tables_[topic.value]->find(hash.low, id);
+  const auto table = tables_.find(topic);
+  const ForeverRow* row = table == tables_.end() ? nullptr : table->second->find(hash.low, id);
   return row == nullptr ? std::nullopt : std::optional(*row);
 }
 
 void ForeverIds::add(TopicId topic, storage::IdHash hash, const EventId& id, const ForeverRow& row) {
-  if (topic.value >= tables_.size()) { tables_.resize(topic.value + 1); }
-  auto& table = tables_[topic.value];
+  auto& table = tables_[topic];
   if (table == nullptr) { table = std::make_unique<Table>(); }
   const std::uint64_t digest = digest_of(topic, id, row);
   table->add(hash.low, id, row);
@@ -152,8 +151,8 @@ void ForeverIds::add(TopicId topic, storage::IdHash hash, const EventId& id, con
 }
 
 void ForeverIds::clear(TopicId topic) {
-  if (topic.value >= tables_.size() || tables_[topic.value] == nullptr) { return; }
-  const auto table = std::exchange(tables_[topic.value], nullptr);
+  if (!tables_.contains(topic)) { return; }
+  const auto table = std::move(tables_.extract(topic).mapped());
   digest_ ^= table->digest();
   bytes_ -= table->bytes();
   size_ -= table->size();
@@ -161,12 +160,12 @@ void ForeverIds::clear(TopicId topic) {
 
 bool ForeverIds::visit(Walk& walk, std::size_t bytes, const Visit& found) const {
   std::size_t met = 0;
-  for (; walk.topic < tables_.size(); ++walk.topic, walk.row = 0) {
-    const Table* table = tables_[walk.topic].get();
-    for (; table != nullptr && walk.row < table->size(); ++walk.row) {
+  for (auto each = tables_.lower_bound(TopicId{walk.topic}); each != tables_.end(); ++each) {
+    if (each->first.value != walk.topic) { walk = {.topic = each->first.value}; }
+    for (const auto& table = each->second; walk.row < table->size(); ++walk.row) {
       if (met >= bytes) { return false; }
       const EventId id = table->id(walk.row);
-      found(TopicId{walk.topic}, id, table->row(walk.row));
+      found(each->first, id, table->row(walk.row));
       met += bytes_of(id);
     }
   }

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -77,7 +78,7 @@ class ForeverIds {
   class Table;
 
   std::size_t bytes_max_;
-  std::vector<std::unique_ptr<Table>> tables_;  ///< by TopicId; null = no rows
+  std::map<TopicId, std::unique_ptr<Table>> tables_;  ///< of the topics that have rows
   std::uint64_t size_ = 0;
   std::size_t bytes_ = 0;
   std::uint64_t digest_ = 0;

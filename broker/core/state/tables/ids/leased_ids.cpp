@@ -22,6 +22,12 @@ const IdLease* LeasedIds::find(storage::IdHash hash, std::string_view topic, con
   return row == rows.end() ? nullptr : &row->second.lease;
 }
 
+bool LeasedIds::has_running(std::string_view topic, std::uint64_t now_ms) const {
+  const auto known = topics_.find(topic);
+  const auto is_running = [now_ms](const auto& row) { return row.second.lease.expires_ms >= now_ms; };
+  return known != topics_.end() && std::ranges::any_of(known->second.rows, is_running);
+}
+
 bool LeasedIds::make_room(const wire::IdClaim& claim, std::uint64_t now_ms) {
   while (bytes_ + bytes_of(claim) > bytes_max_) {
     const auto ended = first_ended(now_ms);

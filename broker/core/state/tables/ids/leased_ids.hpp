@@ -48,6 +48,8 @@ class LeasedIds {
 
   /// Null if there is none. One that has ended may still be there. `hash` is that of topic, source and id.
   [[nodiscard]] const IdLease* find(storage::IdHash hash, std::string_view topic, const EventId& id) const;
+  /// Whether the topic has a lease that has not ended.
+  [[nodiscard]] bool has_running(std::string_view topic, std::uint64_t now_ms) const;
   /// Whether there is room for this claim, once leases that have ended by `now_ms` are dropped as need be.
   [[nodiscard]] bool make_room(const wire::IdClaim& claim, std::uint64_t now_ms);
   /// Takes the place of a lease on the same id.

@@ -74,6 +74,7 @@ void Producers::stored(const wire::ProducerBatch& producer, Partition partition,
   row.batches.push_back(batch);
   table_.put(key, std::move(row));
   by_use_.emplace(time_ms, key);
+  by_topic_.emplace(key.second, key.first);
 }
 
 void Producers::expire(std::uint64_t time_ms) {
@@ -84,7 +85,18 @@ void Producers::expire(std::uint64_t time_ms) {
 }
 
 void Producers::forget_oldest() {
-  const Key key = by_use_.extract(by_use_.begin()).value().second;
+  forget(by_use_.begin()->second);
+}
+
+void Producers::forget(TopicId topic) {
+  for (auto each = by_topic_.lower_bound({topic, 0}); each != by_topic_.end() && each->first == topic;) {
+    forget(Key{(each++)->second, topic});
+  }
+}
+
+void Producers::forget(Key key) {
+  by_use_.erase({table_.find(key)->used_ms, key});
+  by_topic_.erase({key.second, key.first});
   forgotten_to_ = std::max(forgotten_to_, key.first);
   table_.erase(key);
 }
@@ -148,6 +160,7 @@ bool Producers::restore(ImageReader& image) {
   for (const auto& [key, row] : table_.rows()) {
     if (row.batches.empty()) { return false; }
     by_use_.emplace(row.used_ms, key);
+    by_topic_.emplace(key.second, key.first);
   }
   return true;
 }

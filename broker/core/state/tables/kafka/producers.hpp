@@ -63,6 +63,8 @@ class Producers {
   void stored(const wire::ProducerBatch& producer, Partition partition, const Batch& batch, std::uint64_t time_ms);
   /// Forgets a few of the rows whose time is over.
   void expire(std::uint64_t time_ms);
+  /// The topic is forgotten. Its producers may continue in a new one of that name.
+  void forget(TopicId topic);
 
   [[nodiscard]] const SavedTable<Key, Row>::Rows& rows() const { return table_.rows(); }
   /// 0 until there has been a producer.
@@ -77,10 +79,12 @@ class Producers {
 
  private:
   void forget_oldest();
+  void forget(Key key);
   void save_ids(ImageWriter& image) const;
 
   SavedTable<Key, Row> table_;
   std::set<std::pair<std::uint64_t, Key>> by_use_;
+  std::set<std::pair<TopicId, std::uint64_t>> by_topic_;
   std::uint64_t last_id_ = 0;
   std::uint64_t forgotten_to_ = 0;  ///< the highest id that has lost a row
   std::string unsaved_ids_;         ///< while saving in steps: those two, as they were

@@ -11,6 +11,8 @@ namespace {
 
 constexpr std::size_t kSavedRowBytesMin = 7 * 8 + 4 + 4 + 2;
 constexpr std::size_t kCancellationBytes = 4 + 8;
+/// A bit in the saved size of the payload.
+constexpr std::uint32_t kKeyFollows = 1U << 31U;
 
 void save_scheduled(ImageWriter& image, const Schedule::Row& row) {
   const auto& [position, event] = row;
@@ -19,8 +21,12 @@ void save_scheduled(ImageWriter& image, const Schedule::Row& row) {
     image.number(each);
   }
   image.number(event.topic);
-  image.number(event.payload_bytes);
+  const bool has_key = event.key != wire::Hash128{};
+  image.number(event.payload_bytes | (has_key ? kKeyFollows : 0));
   image.sized_text(event.name);
+  if (!has_key) { return; }
+  image.number(event.key.high);
+  image.number(event.key.low);
 }
 
 [[nodiscard]] std::string mebibytes(std::uint64_t bytes) {
@@ -39,7 +45,8 @@ std::string Schedule::name_of(const EventId& id) {
 
 ScheduleBytes Schedule::bytes_of(const ScheduledEvent& event) {
   const std::size_t id_bytes = event.name.empty() ? 0 : event.name.size() - sizeof(std::uint16_t);
-  return {.memory = kRowBytes + id_bytes, .payload = event.payload_bytes};
+  return {.memory = kRowBytes + id_bytes + (event.key == wire::Hash128{} ? 0 : kKeyBytes),
+          .payload = event.payload_bytes};
 }
 
 bool Schedule::is_cancelled(const Row& row) const {
@@ -62,6 +69,22 @@ const Schedule::Row* Schedule::find(TopicId topic, const EventId& id) const {
   return nullptr;
 }
 
+const Schedule::Row* Schedule::find(wire::Hash128 key) const {
+  auto place = keys_.upper_bound({key, Position{kNumberLimit}});
+  if (place == keys_.begin() || (--place)->first.first != key) { return nullptr; }
+  return is_cancelled(*place->second) ? nullptr : place->second;
+}
+
+std::size_t Schedule::count_of(TopicId topic) const {
+  const auto share = shares_.find(static_cast<std::uint32_t>(topic.value));
+  return share == shares_.end() ? 0 : share->second.rows - share->second.cancelled;
+}
+
+std::uint64_t Schedule::payload_of(TopicId topic) const {
+  const auto share = shares_.find(static_cast<std::uint32_t>(topic.value));
+  return share == shares_.end() ? 0 : share->second.payload;
+}
+
 std::optional<wire::Refused> Schedule::refuse(ScheduleBytes more) const {
   const bool lacks_memory = bytes_.memory + more.memory > bytes_max_.memory;
   if (!lacks_memory && bytes_.payload + more.payload <= bytes_max_.payload) { return std::nullopt; }
@@ -81,7 +104,10 @@ void Schedule::add(Position position, ScheduledEvent event) {
   const ScheduledEvent& added = row.second;
   queue_.emplace(std::pair(added.due_ms, added.number), &row);
   if (!added.name.empty()) { ids_.emplace(xxh3(added.name, added.topic), position); }
-  ++shares_[added.topic].rows;
+  if (added.key != wire::Hash128{}) { keys_.emplace(std::pair(added.key, added.number), &row); }
+  Share& share = shares_[added.topic];
+  ++share.rows;
+  share.payload += position > share.cancelled_to ? added.payload_bytes : 0;
   bytes_.memory += bytes_of(added).memory;
   bytes_.payload += added.payload_bytes;
   ImageWriter saved;
@@ -110,9 +136,12 @@ ScheduledEvent Schedule::take_to_move(Position position) {
   if (is_cancelled(*row)) {
     --cancelled_;
     --share.cancelled;
+  } else {
+    share.payload -= event.payload_bytes;
   }
   if (--share.rows == 0) { shares_.erase(event.topic); }
   if (!event.name.empty()) { ids_.erase({xxh3(event.name, event.topic), position}); }
+  keys_.erase({event.key, event.number});
   queue_.erase({event.due_ms, event.number});
   return std::move(rows_.extract(row).mapped());
 }
@@ -123,6 +152,7 @@ void Schedule::cancel(TopicId topic, Position last) {
   Share& share = found->second;
   cancelled_ += share.rows - std::exchange(share.cancelled, share.rows);
   share.cancelled_to = last;
+  share.payload = 0;
 }
 
 void Schedule::drop_cancelled(std::size_t looks) {
@@ -187,6 +217,8 @@ bool Schedule::restore(ImageReader& image, std::size_t topic_count) {
     event.topic = image.u32();
     event.payload_bytes = image.u32();
     event.name = image.text(image.u16());
+    if ((event.payload_bytes & kKeyFollows) != 0) { event.key = {.high = image.u64(), .low = image.u64()}; }
+    event.payload_bytes &= ~kKeyFollows;
     const bool is_next = rows_.empty() || rows_.rbegin()->first < position;
     if (!is_next || event.topic >= topic_count || event.name.size() == 1) { return false; }
     if (Share& share = shares_[event.topic]; position <= share.cancelled_to) {

@@ -37,7 +37,8 @@ struct ScheduledEvent {
   wire::Hash128 content;
   std::uint32_t topic = 0;  ///< a TopicId
   std::uint32_t payload_bytes = 0;
-  std::string name;  ///< Schedule::name_of its id; empty if it has none, or its topic ignores ids
+  std::string name;        ///< Schedule::name_of its id; empty if it has none, or its topic ignores ids
+  wire::Hash128 key = {};  ///< Schedule::key_of; 0 if it has no key, or is from before Level::marks
 
   /// For a publish with its id.
   [[nodiscard]] wire::EventResult result(wire::Storing storing) const {
@@ -64,6 +65,12 @@ class Schedule {
 
   /// Source and id in one text.
   [[nodiscard]] static std::string name_of(const EventId& id);
+  /// What `replace` goes by; 0 for an event without a key.
+  [[nodiscard]] static wire::Hash128 key_of(const wire::EventView& event) {
+    return event.key.empty() ? wire::Hash128{} : wire::id_hash(event.topic, event.source, event.key);
+  }
+  /// What such a key adds to memory_of().
+  static constexpr std::uint64_t kKeyBytes = 64;
   /// What an event counts towards the limit of memory, which is about what it costs.
   [[nodiscard]] static std::uint64_t memory_of(const EventId& id) {
     return kRowBytes + id.source.size() + id.id.size();
@@ -77,6 +84,11 @@ class Schedule {
   /// Null if no event is scheduled there, or with this id.
   [[nodiscard]] const Row* find(Position position) const;
   [[nodiscard]] const Row* find(TopicId topic, const EventId& id) const;
+  /// The one that was scheduled last with this key.
+  [[nodiscard]] const Row* find(wire::Hash128 key) const;
+  /// How many events of a topic wait, and the size of their payloads.
+  [[nodiscard]] std::size_t count_of(TopicId topic) const;
+  [[nodiscard]] std::uint64_t payload_of(TopicId topic) const;
 
   [[nodiscard]] std::size_t size() const { return rows_.size() - cancelled_; }
   [[nodiscard]] bool has_ids() const { return !ids_.empty(); }
@@ -117,6 +129,7 @@ class Schedule {
     std::size_t rows = 0;
     std::size_t cancelled = 0;  ///< those up to `cancelled_to`
     Position cancelled_to;
+    std::uint64_t payload = 0;  ///< of the others
   };
 
   [[nodiscard]] static ScheduleBytes bytes_of(const ScheduledEvent& event);
@@ -126,8 +139,9 @@ class Schedule {
   ScheduleBytes bytes_max_;
   Rows rows_;
   Queue queue_;
-  std::set<std::pair<std::uint64_t, Position>> ids_;  ///< by the hash of topic and name
-  std::map<std::uint32_t, Share> shares_;             ///< of topics that have rows
+  std::set<std::pair<std::uint64_t, Position>> ids_;               ///< by the hash of topic and name
+  std::map<std::uint32_t, Share> shares_;                          ///< of topics that have rows
+  std::map<std::pair<wire::Hash128, Position>, const Row*> keys_;  ///< by key and number
   std::size_t cancelled_ = 0;
   Position next_to_drop_;  ///< where drop_cancelled() continues
   std::vector<Ended> ended_;

@@ -29,7 +29,28 @@ namespace {
   wire::TopicSettings settings = wire::TopicSettings::from(all);
   settings.compact = own.compact ? own.compact : defaults.compact;
   settings.keeps_copied_ids = own.keeps_copied_ids ? own.keeps_copied_ids : defaults.keeps_copied_ids;
+  settings.expire_ms = own.expire_ms ? own.expire_ms : defaults.expire_ms;
   return settings;
+}
+
+/// A bit in the saved size of a pattern.
+constexpr unsigned kPatternHasQuota = 0x8000;
+
+[[nodiscard]] std::optional<wire::Refused> check_defaults(const Pattern& pattern, const wire::TopicSettings& settings,
+                                                          const wire::Quota& quota) {
+  const std::size_t level = quota.tenant_level;
+  if (level > pattern.levels().size() || (level > 0 && !Pattern::is_any(pattern.levels()[level - 1]))) {
+    return wire::refusal(
+        wire::RefusalKind::malformed,
+        "the tenant must be a * level, and level " + std::to_string(level) + " of '" + pattern.text() + "' is none");
+  }
+  if (level > 0 && !quota.is_set()) {
+    return wire::refusal(wire::RefusalKind::malformed, "a quota needs bytes or topics");
+  }
+  if (settings.expire_ms > 0U && settings.dedup_ms.kind == wire::Setting::Kind::forever) {
+    return wire::refusal(wire::RefusalKind::conflict, "topics that expire lose their ids, so dedup cannot be forever");
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -80,19 +101,24 @@ wire::Outcome Defaults::change(const wire::TopicChange& asked) {
       .first_offset = {},
       .next_offset = {},
       .senders = asked.senders.applied_to(asked.action == Action::change ? known->senders : wire::SenderSettings{})};
+  const wire::Quota quota = asked.quota.value_or(known == nullptr ? wire::Quota{} : known->quota);
+  if (auto refused = check_defaults(*pattern, changed.settings, quota)) { return *std::move(refused); }
   if (asked.action == Action::remove) {
     changed.what = wire::TopicWhat::removed;
-  } else if (known != nullptr && known->settings == changed.settings && known->senders == changed.senders) {
+  } else if (known != nullptr && known->settings == changed.settings && known->senders == changed.senders &&
+             known->quota == quota) {
     changed.what = wire::TopicWhat::unchanged;
     return changed;
   } else if (known != nullptr && asked.action == Action::create &&
-             (!known->settings.are_like(changed.settings) || known->senders != changed.senders)) {
+             (!known->settings.are_like(changed.settings) || known->senders != changed.senders ||
+              known->quota != quota)) {
     return wire::refusal(wire::RefusalKind::conflict, "the pattern '" + asked.topic + "' has other defaults");
   }
   std::vector<Row> rows = *rows_;
   std::erase_if(rows, [&asked](const Row& row) { return row.pattern.text() == asked.topic; });
   if (asked.action != Action::remove) {
-    rows.push_back({.pattern = *std::move(pattern), .settings = changed.settings, .senders = changed.senders});
+    rows.push_back(
+        {.pattern = *std::move(pattern), .settings = changed.settings, .senders = changed.senders, .quota = quota});
   }
   replace(std::move(rows));
   return changed;
@@ -100,6 +126,7 @@ wire::Outcome Defaults::change(const wire::TopicChange& asked) {
 
 void Defaults::replace(std::vector<Row> rows) {
   std::ranges::sort(rows, {}, generality);
+  has_quotas_ = std::ranges::any_of(rows, &wire::Quota::is_set, &Row::quota);
   rows_ = std::make_shared<const std::vector<Row>>(std::move(rows));
   ImageWriter image;
   save(image);
@@ -109,9 +136,14 @@ void Defaults::replace(std::vector<Row> rows) {
 void Defaults::save(ImageWriter& image) const {
   image.number(static_cast<std::uint32_t>(rows_->size()));
   for (const Row& row : *rows_) {
-    image.sized_text(row.pattern.text());
+    image.number(static_cast<std::uint16_t>(row.pattern.text().size() | (row.quota.is_set() ? kPatternHasQuota : 0)));
+    image.text(row.pattern.text());
     save_settings(image, row.settings);
     save_settings(image, row.senders);
+    if (!row.quota.is_set()) { continue; }
+    image.number(row.quota.bytes);
+    image.number(row.quota.topics);
+    image.number(row.quota.tenant_level);
   }
 }
 
@@ -120,11 +152,17 @@ bool Defaults::restore(ImageReader& image) {
   if (count > kDefaultsMax) { return false; }
   std::vector<Row> rows;
   while (rows.size() < count) {
-    auto pattern = Pattern::parse_stored(image.text(image.u16()));
+    const unsigned size = image.u16();
+    auto pattern = Pattern::parse_stored(image.text(size & ~kPatternHasQuota));
     const auto settings = restore_topic_settings(image);
     auto senders = restore_sender_settings(image);
-    if (!pattern || !settings || !senders) { return false; }
-    rows.push_back({.pattern = *std::move(pattern), .settings = *settings, .senders = *std::move(senders)});
+    wire::Quota quota;
+    if ((size & kPatternHasQuota) != 0) {
+      quota = {.bytes = image.u64(), .topics = image.u64(), .tenant_level = image.u8()};
+    }
+    if (!pattern || !settings || !senders || check_defaults(*pattern, *settings, quota)) { return false; }
+    rows.push_back(
+        {.pattern = *std::move(pattern), .settings = *settings, .senders = *std::move(senders), .quota = quota});
   }
   replace(std::move(rows));
   return true;

@@ -27,6 +27,7 @@ class Defaults {
     Pattern pattern;
     wire::TopicSettings settings;
     wire::SenderSettings senders;
+    wire::Quota quota = {};
   };
 
   /// The most specific pattern comes first.
@@ -35,6 +36,7 @@ class Defaults {
   [[nodiscard]] const Row* find(std::string_view pattern) const;
   /// 0 while there are none.
   [[nodiscard]] std::uint64_t digest() const { return digest_; }
+  [[nodiscard]] bool has_quotas() const { return has_quotas_; }
 
   // --- A topic's settings in force: each that it does not set itself comes from the first pattern that does.
   [[nodiscard]] wire::TopicSettings in_force(std::string_view topic, const wire::TopicSettings& own) const;
@@ -52,6 +54,7 @@ class Defaults {
 
   std::shared_ptr<const std::vector<Row>> rows_ = std::make_shared<const std::vector<Row>>();
   std::uint64_t digest_ = 0;
+  bool has_quotas_ = false;
 };
 
 }  // namespace weir::broker

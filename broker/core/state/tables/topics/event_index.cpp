@@ -7,8 +7,7 @@
 namespace weir::broker {
 namespace {
 
-// Numbers of rows and topics have 32 bits. A topic beyond the limit would stop every member, so memory must be used up
-// long before.
+// Numbers of rows and topics have 32 bits.
 constexpr std::size_t kRowsMax = ~std::uint32_t{0};
 constexpr std::uint64_t kTopicsMax = ~std::uint32_t{0};
 // As many parts as one entry may have. Copying them takes a millisecond at most.
@@ -43,9 +42,9 @@ std::string_view EventIndex::defect_of(const EntryRow& row) const {
 bool EventIndex::goes_on(const TopicPart& part) const {
   const Topic* known = topic(part.topic);
   const std::uint64_t offset = part.first_offset.value;
-  if (known == nullptr) { return offset == 0; }
-  if (!known->parts.empty()) { return offset == known->added_to; }
-  return offset == known->next_offset || offset + part.count <= known->next_offset;
+  if (known != nullptr && !known->parts.empty()) { return offset == known->added_to; }
+  const std::uint64_t next = next_offset(part.topic).value;
+  return offset == next || offset + part.count <= next;
 }
 
 void EventIndex::add(const EntryRow& row) {
@@ -78,17 +77,29 @@ void EventIndex::add(const EntryRow& row) {
   last_position_ = std::max(last_position_, added_to_);
 }
 
-void EventIndex::resume(Position last_position, std::span<const Offset> next_offsets) {
+void EventIndex::resume(Position last_position) {
   WEIR_CHECK(rows_.empty() && last_position_ == 0);
   last_position_ = last_position.value;
-  topics_.resize(next_offsets.size());
-  for (std::size_t i = 0; i < next_offsets.size(); ++i) { topics_[i].next_offset = next_offsets[i].value; }
+}
+
+void EventIndex::resume_forgotten(const TopicPart& part) {
+  if (topic(part.topic) != nullptr) { return; }
+  with_parts(part.topic).next_offset = part.first_offset.value;
+  forget(part.topic);
 }
 
 bool EventIndex::is_whole() const {
-  return (rows_.empty() || added_to_ == last_position_) && std::ranges::all_of(topics_, [](const Topic& topic) {
-           return topic.parts.empty() || topic.added_to == topic.next_offset;
-         });
+  for (auto id = topics_.first_from({}); id; id = topics_.first_from(id->next())) {
+    if (const Topic& each = *topics_[*id]; !each.parts.empty() && each.added_to != each.next_offset) { return false; }
+  }
+  return rows_.empty() || added_to_ == last_position_;
+}
+
+void EventIndex::forget(TopicId id) {
+  idle_.erase(id);
+  if (topic(id) == nullptr) { return; }
+  topics_[id]->is_forgotten = true;
+  ++forgotten_count_;
 }
 
 void EventIndex::drop_before(raft::Index index, std::size_t rows_max, std::size_t parts_max) {
@@ -109,13 +120,18 @@ void EventIndex::drop_before(raft::Index index, std::size_t rows_max, std::size_
 
 void EventIndex::drop_parts(const Row& row) {
   const auto drop = [this](PartRef ref) {
-    Topic& topic = topics_[ref.topic];
+    const TopicId id{ref.topic};
+    Topic& topic = *topics_[id];
     const std::size_t behind = widen(ref.part, topic.parts.first()) + 1;
     if (topic.kept_from < behind) {
       topic.kept_bytes -= topic.parts[behind - 1].bytes;
       keep_from(topic, behind);
     }
     topic.parts.drop_before(behind);
+    if (!topic.parts.empty()) { return; }
+    forgotten_count_ -= topic.is_forgotten ? 1 : 0;
+    if (!topic.is_forgotten) { idle_.set(id, topic.next_offset); }
+    topics_.erase(id);
   };
   if (row.topic != kSeveralTopics) {
     drop({row.topic, row.part, 0});
@@ -145,14 +161,18 @@ void EventIndex::keep_from(Topic& topic, std::size_t part) {
   if (part < topic.parts.size()) { ++kept_rows_[row_of(topic.parts[part])]; }
 }
 
+EventIndex::Topic& EventIndex::with_parts(TopicId id) {
+  if (const auto& known = topics_[id]) { return *known; }
+  topics_.set(id, std::make_unique<Topic>(Topic{.parts = {}, .next_offset = idle_.erase(id)}));
+  return *topics_[id];
+}
+
 void EventIndex::make_room(TopicId id) {
-  if (id.value >= topics_.size()) { topics_.resize(id.value + 1); }
-  topics_[id.value].parts.make_room();
+  with_parts(id).parts.make_room();
 }
 
 std::uint32_t EventIndex::add_part(const TopicPart& part) {
-  if (part.topic.value >= topics_.size()) { topics_.resize(part.topic.value + 1); }
-  Topic& topic = topics_[part.topic.value];
+  Topic& topic = with_parts(part.topic);
   const std::uint64_t offset = part.first_offset.value;
   topic.parts.push_back({static_cast<std::uint32_t>(offset >> 32U), static_cast<std::uint32_t>(offset),
                          static_cast<std::uint32_t>(rows_.size()), part.bytes});
@@ -172,12 +192,12 @@ std::size_t EventIndex::row_count() const {
 }
 
 const EventIndex::Topic* EventIndex::topic(TopicId id) const {
-  return id.value < topics_.size() ? &topics_[id.value] : nullptr;
+  return topics_[id].get();
 }
 
 Offset EventIndex::next_offset(TopicId id) const {
   const Topic* found = topic(id);
-  return Offset{found == nullptr ? 0 : found->next_offset};
+  return Offset{found == nullptr ? idle_[id] : found->next_offset};
 }
 
 std::uint64_t EventIndex::part_end(const Topic& topic, std::size_t part) {
@@ -192,7 +212,7 @@ std::uint64_t EventIndex::kept_bytes(TopicId id) const {
 Offset EventIndex::first_offset_within(TopicId id, std::uint64_t bytes) const {
   constexpr std::size_t kPartsPassed = 4096;
   const Topic* found = topic(id);
-  if (found == nullptr) { return {}; }
+  if (found == nullptr) { return next_offset(id); }
   std::uint64_t left = found->kept_bytes;
   std::size_t part = std::max(found->kept_from, found->parts.first());
   const std::size_t end = std::min(found->parts.size(), part + kPartsPassed);
@@ -222,8 +242,8 @@ std::uint64_t EventIndex::bytes_from(TopicId id, Offset first_offset) const {
 }
 
 void EventIndex::raise_floor(TopicId id, Offset first_offset) {
-  if (id.value >= topics_.size()) { return; }
-  Topic& topic = topics_[id.value];
+  if (!topics_[id]) { return; }
+  Topic& topic = *topics_[id];
   const std::size_t kept = part_from(topic, first_offset);
   if (kept <= topic.kept_from) { return; }
   topic.kept_bytes = bytes_from(id, first_offset);
@@ -249,7 +269,7 @@ std::optional<PlacedPart> EventIndex::next_part(TopicId id, Position after) cons
 }
 
 PlacedPart EventIndex::placed(TopicId id, std::size_t part) const {
-  const std::size_t number = row_of(topics_[id.value].parts[part]);
+  const std::size_t number = row_of(topics_[id]->parts[part]);
   const Row& row = rows_[number];
   const auto topic = static_cast<std::uint32_t>(id.value);
   return {raft::Index{row.log_index}, Position{row.first_position}, row.time_ms,
@@ -279,7 +299,7 @@ std::optional<PlacedPart> EventIndex::part_in(raft::Index log_index, TopicId id)
   const PartRef ref =
       row.topic != kSeveralTopics ? PartRef{row.topic, row.part, 0} : ref_in(row, static_cast<std::uint32_t>(id.value));
   if (ref.topic != id.value) { return std::nullopt; }
-  return placed(id, widen(ref.part, topics_[ref.topic].parts.first()));
+  return placed(id, widen(ref.part, topics_[id]->parts.first()));
 }
 
 Position EventIndex::first_position(std::size_t row) const {
@@ -302,7 +322,7 @@ TopicPart EventIndex::part_of(std::size_t row, std::size_t part) const {
 }
 
 TopicPart EventIndex::topic_part(PartRef ref) const {
-  const Topic& topic = topics_[ref.topic];
+  const Topic& topic = *topics_[TopicId{ref.topic}];
   const std::size_t part = widen(ref.part, topic.parts.first());
   const std::uint64_t first = topic.parts[part].first_offset();
   return {TopicId{ref.topic}, Offset{first}, static_cast<std::uint32_t>(part_end(topic, part) - first),

@@ -4,14 +4,15 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
 
 #include "broker/core/state/tables/topics/grow_vector.hpp"
+#include "broker/core/state/tables/topics/topic_map.hpp"
 #include "raft/types.hpp"
 
 namespace weir::broker {
@@ -63,8 +64,16 @@ class EventIndex {
 
   /// For an empty index: everything up to these places has been assigned. The rows added next are old ones that are
   /// still needed, without gaps and up to these places; is_whole() says whether all have been added.
-  void resume(Position last_position, std::span<const Offset> next_offsets);
+  void resume(Position last_position);
+  void resume(TopicId topic, Offset next_offset) { idle_.set(topic, next_offset.value); }
+  /// Call this before a row is added that has a part of a forgotten topic.
+  void resume_forgotten(const TopicPart& part);
   [[nodiscard]] bool is_whole() const;
+  /// Nothing is left of the topic once its rows are dropped. Requires a floor above all its events.
+  void forget(TopicId topic);
+  /// How many forgotten topics still have rows.
+  [[nodiscard]] std::size_t forgotten_count() const { return forgotten_count_; }
+
   /// Drops the oldest rows of entries before `index`: at most `rows_max`, and none after those that had `parts_max`
   /// topics together. The remaining ones begin at first_index().
   void drop_before(raft::Index index, std::size_t rows_max, std::size_t parts_max);
@@ -151,6 +160,7 @@ class EventIndex {
     std::uint64_t added_to = 0;  ///< end of the last part: next_offset, except while old rows are added
     std::size_t kept_from = 0;   ///< parts before this one lie below the floor; parts.size(): all of them
     std::uint64_t kept_bytes = 0;
+    bool is_forgotten = false;
   };
   /// One topic's part in a row of several topics.
   struct PartRef {
@@ -179,6 +189,7 @@ class EventIndex {
   void drop_parts(const Row& row);
   void keep_from(Topic& topic, std::size_t part);
   [[nodiscard]] const Topic* topic(TopicId id) const;
+  [[nodiscard]] Topic& with_parts(TopicId id);
   [[nodiscard]] std::size_t row_of(const Part& part) const { return widen(part.row, rows_.first()); }
   [[nodiscard]] std::size_t list_of(const Row& row) const { return widen(row.part, several_.first()); }
   /// The number of this entry's row; rows_.size() if it has none.
@@ -191,13 +202,15 @@ class EventIndex {
   [[nodiscard]] std::optional<EntryRow> row(std::size_t number) const;
   [[nodiscard]] EntryRow head(std::size_t number) const;
 
-  GrowVector<Row> rows_;                 ///< ascending in every field except the last two
-  std::deque<Topic> topics_;             ///< by topic id
-  GrowVector<PartRef> several_;          ///< lists of parts: {number of parts, 0, 0}, then that many, by topic
-  GrowVector<SkippedRun> skipped_runs_;  ///< for rows with skipped events, ascending
+  GrowVector<Row> rows_;                     ///< ascending in every field except the last two
+  TopicMap<std::unique_ptr<Topic>> topics_;  ///< those that have parts
+  TopicMap<std::uint64_t> idle_;             ///< the next offsets of the others
+  GrowVector<PartRef> several_;              ///< lists of parts: {number of parts, 0, 0}, then that many, by topic
+  GrowVector<SkippedRun> skipped_runs_;      ///< for rows with skipped events, ascending
   GrowVector<std::uint32_t> skipped_;
   /// By row: how many topics have their oldest kept part there.
   std::map<std::size_t, std::size_t> kept_rows_;
+  std::size_t forgotten_count_ = 0;
   std::uint64_t last_position_ = 0;
   std::uint64_t added_to_ = 0;  ///< the last position of the last row: last_position_, except while old rows are added
 };

@@ -11,6 +11,8 @@ namespace {
 constexpr unsigned kSenderFlagsShift = 4;
 /// `keeps_copied_ids` shares one with `compact`. It is never set below its level, so older versions are unchanged.
 constexpr unsigned kCopiedIdsShift = 2;
+/// So does this bit: `expire_ms` follows.
+constexpr unsigned kExpireFollows = 16;
 
 }  // namespace
 
@@ -28,7 +30,9 @@ void save_settings(ImageWriter& image, const wire::TopicSettings& settings) {
     image.number(setting.value);
   }
   image.number(static_cast<std::uint8_t>(compact_number(settings.compact) |
-                                         (unsigned{compact_number(settings.keeps_copied_ids)} << kCopiedIdsShift)));
+                                         (unsigned{compact_number(settings.keeps_copied_ids)} << kCopiedIdsShift) |
+                                         (settings.expire_ms ? kExpireFollows : 0)));
+  if (settings.expire_ms) { image.number(*settings.expire_ms); }
 }
 
 void save_settings(ImageWriter& image, const wire::SenderSettings& settings) {
@@ -51,7 +55,8 @@ std::optional<wire::TopicSettings> restore_topic_settings(ImageReader& image) {
   wire::TopicSettings settings = wire::TopicSettings::from(all);
   const unsigned switches = image.u8();
   settings.compact = compact_of(switches % (1U << kCopiedIdsShift));
-  settings.keeps_copied_ids = compact_of(switches >> kCopiedIdsShift);
+  settings.keeps_copied_ids = compact_of((switches & ~kExpireFollows) >> kCopiedIdsShift);
+  if ((switches & kExpireFollows) != 0) { settings.expire_ms = image.u64(); }
   return settings;
 }
 

@@ -1,6 +1,7 @@
 #include "broker/core/state/tables/topics/topic_rules.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace weir::broker {
 namespace {
@@ -15,13 +16,20 @@ std::uint64_t TopicRule::ids_from(std::uint64_t now_ms) const {
 }
 
 void RuleHistory::keep(std::uint64_t oldest, std::uint64_t newest) {
-  oldest_ = oldest;
+  const bool has_moved = std::exchange(oldest_, oldest) != oldest;
   newest_ = newest == 0 ? 0 : std::max(newest_, newest);
-  if (newest_ == 0) { records_.clear(); }
+  if (newest_ == 0) {
+    records_.clear();
+    forgotten_.clear();
+  } else if (has_moved) {
+    std::erase_if(forgotten_, [this](const auto& named) {
+      return as_of(oldest_, named.first) == nullptr && records_.erase(named.first) > 0;
+    });
+  }
 }
 
 void RuleHistory::before_change(TopicId topic, const TopicRule& rule) {
-  if (newest_ == 0) { return; }
+  if (newest_ == 0 || rule.created_at.value > newest_) { return; }
   std::vector<Record>& records = records_[topic];
   if (!records.empty() && records.back().entry >= newest_) { return; }
   std::erase_if(records, [this](const Record& record) { return record.entry < oldest_; });
@@ -35,7 +43,11 @@ const TopicRule* RuleHistory::as_of(std::uint64_t entry, TopicId topic) const {
   return record == changed->second.end() ? nullptr : &record->rule;
 }
 
-void RuleHistory::save(ImageWriter& image) const {
+void RuleHistory::forget(TopicId topic, std::string_view name) {
+  if (records_.contains(topic)) { forgotten_.emplace(topic, name); }
+}
+
+void RuleHistory::save(ImageWriter& image, std::uint16_t version) const {
   image.number(static_cast<std::uint32_t>(records_.size()));
   for (const auto& [topic, records] : records_) {
     image.number(static_cast<std::uint32_t>(topic.value));
@@ -46,13 +58,19 @@ void RuleHistory::save(ImageWriter& image) const {
         image.number(each);
       }
       image.number(static_cast<std::uint8_t>(rule.dedup.kind));
+      if (version < kVersionOfLevel6) { continue; }
+      image.number(rule.created_at.value);
+      image.number(rule.created_after.value);
+      image.number(static_cast<std::uint8_t>(rule.pinned));
     }
+    if (version >= kVersionOfLevel6) { image.sized_text(forgotten_.contains(topic) ? forgotten_.at(topic) : ""); }
   }
 }
 
 void RuleHistory::restore(ImageReader& image) {
   for (std::uint32_t topics = image.count(kRuleRecordBytes); topics > 0; --topics) {
-    std::vector<Record>& records = records_[TopicId{image.u32()}];
+    const TopicId topic{image.u32()};
+    std::vector<Record>& records = records_[topic];
     for (std::uint32_t left = image.count(kRuleRecordBytes); left > 0; --left) {
       Record& record = records.emplace_back();
       record.entry = image.u64();
@@ -61,7 +79,13 @@ void RuleHistory::restore(ImageReader& image) {
       record.rule.ids_from_ms = image.u64();
       record.rule.dedup.value = image.u64();
       record.rule.dedup.kind = static_cast<wire::Setting::Kind>(image.u8());
+      if (image.version() < kVersionOfLevel6) { continue; }
+      record.rule.created_at = raft::Index{image.u64()};
+      record.rule.created_after = Position{image.u64()};
+      record.rule.pinned = image.u8() != 0;
     }
+    const std::string_view name = image.text(image.version() < kVersionOfLevel6 ? 0 : image.u16());
+    if (!name.empty()) { forgotten_.emplace(topic, name); }
   }
 }
 

@@ -5,6 +5,8 @@
 
 #include <cstdint>
 #include <map>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "broker/core/state/saving/state_image.hpp"
@@ -16,10 +18,13 @@ namespace weir::broker {
 
 /// What it has let go never comes back, whatever changes later.
 struct TopicRule {
-  Offset first_offset;
-  raft::Index claims_before;
+  Offset first_offset = {};
+  raft::Index claims_before = {};
   std::uint64_t ids_from_ms = 0;
-  wire::Setting dedup;
+  wire::Setting dedup = {};
+  raft::Index created_at = {};
+  Position created_after = {};
+  bool pinned = false;
   friend bool operator==(const TopicRule&, const TopicRule&) = default;
 
   /// At log time `now_ms`, ids from before this time are forgotten.
@@ -36,7 +41,12 @@ class RuleHistory {
   /// Requires an entry that was `newest` once, and is still kept. Null if the rule has not changed since.
   [[nodiscard]] const TopicRule* as_of(std::uint64_t entry, TopicId topic) const;
 
-  void save(ImageWriter& image) const;
+  /// Call this behind before_change() if the topic loses its row.
+  void forget(TopicId topic, std::string_view name);
+  /// The names of the forgotten topics that have earlier rules.
+  [[nodiscard]] const std::map<TopicId, std::string>& forgotten() const { return forgotten_; }
+
+  void save(ImageWriter& image, std::uint16_t version) const;
   void restore(ImageReader& image);
 
  private:
@@ -47,6 +57,7 @@ class RuleHistory {
   };
 
   std::map<TopicId, std::vector<Record>> records_;  ///< ascending
+  std::map<TopicId, std::string> forgotten_;
   std::uint64_t oldest_ = 0;
   std::uint64_t newest_ = 0;
 };

@@ -21,6 +21,7 @@ constexpr unsigned kCompactIsInherited = 16;
 [[nodiscard]] std::uint8_t inherited_of(const wire::TopicSettings& own, const wire::TopicSettings& in_force) {
   unsigned bits = own.compact == in_force.compact ? 0 : kCompactIsInherited;
   bits |= own.keeps_copied_ids == in_force.keeps_copied_ids ? 0 : kCopiedIdsAreInherited;
+  bits |= own.expire_ms == in_force.expire_ms ? 0 : kExpireIsInherited;
   for (std::size_t i = 0; i < own.in_order().size(); ++i) {
     bits |= own.in_order()[i] == in_force.in_order()[i] ? 0 : 1U << i;
   }
@@ -41,51 +42,53 @@ wire::TopicSettings Topic::own_settings() const {
   wire::TopicSettings own = wire::TopicSettings::from(all);
   if ((inherited & kCompactIsInherited) == 0) { own.compact = settings.compact; }
   if ((inherited & kCopiedIdsAreInherited) == 0) { own.keeps_copied_ids = settings.keeps_copied_ids; }
+  if ((inherited & kExpireIsInherited) == 0) { own.expire_ms = settings.expire_ms; }
   return own;
 }
 
 std::optional<TopicId> Topics::find(std::string_view name) const {
-  const auto place = by_name_.find(name);
-  return place == by_name_.end() ? std::nullopt : std::optional(place->second);
+  const auto place = by_name().find(name);
+  return place == by_name().end() ? std::nullopt : std::optional(place->second);
 }
 
 std::optional<TopicId> Topics::find_live(std::string_view name) const {
   const auto known = find(name);
-  return known && !topics_[known->value].removed ? known : std::nullopt;
+  return known && !rows_[*known].removed ? known : std::nullopt;
 }
 
 std::size_t Topics::live_count() const {
-  const auto is_live = [this](const auto& named) { return !topics_[named.second.value].removed; };
-  const auto internal = std::count_if(by_name_.lower_bound("$"), by_name_.lower_bound(kBehindInternal), is_live);
-  return topics_.size() - removed_count_ - later_partition_count_ - static_cast<std::size_t>(internal);
+  const auto is_live = [this](const auto& named) { return !rows_[named.second].removed; };
+  const auto internal =
+      std::count_if(by_name().lower_bound(std::string_view("$")), by_name().lower_bound(kBehindInternal), is_live);
+  return size() - counts_.removed - counts_.later_partition - static_cast<std::size_t>(internal);
 }
 
 /// The first bits are 01, so it is not 0, and its base64 does not begin with `-`, which Kafka's tools take for a flag.
 TopicUuid Topics::uuid(TopicId topic) const {
-  const Topic& known = topics_[topic.value];
+  const Topic known = rows_[topic];
   return {.high = (xxh3(known.name, known.claims_before.value) >> 2U) | (std::uint64_t{1} << 62U), .low = topic.value};
 }
 
 std::optional<TopicId> Topics::find_live(TopicUuid id) const {
-  if (id.low >= topics_.size()) { return std::nullopt; }
-  const TopicId topic{static_cast<std::uint32_t>(id.low)};
-  return !topics_[topic.value].removed && uuid(topic) == id ? std::optional(topic) : std::nullopt;
+  const TopicId topic{id.low};
+  return !rows_[topic].removed && uuid(topic) == id ? std::optional(topic) : std::nullopt;
 }
 
 TopicInfo Topics::info(TopicId topic) const {
-  const Topic& known = topics_[topic.value];
-  TopicInfo info{.name = known.name,
+  const Topic known = rows_[topic];
+  TopicInfo info{.name = std::string(known.name),
                  .first_offset = known.first_offset,
                  .next_offset = events_.next_offset(topic),
                  .last_time_ms = known.last_time_ms,
                  .settings = known.own_settings(),
                  .bytes = known.bytes,
-                 .uuid = uuid(topic)};
+                 .uuid = uuid(topic),
+                 .is_closed = known.closed};
   if (known.partitions == 1) { return info; }
   info.partitions.resize(known.partitions);
   info.partitions.front() = {known.first_offset, info.next_offset, known.bytes};
   for (const TopicId each : later_partitions(known.name)) {
-    const Topic& later = topics_[each.value];
+    const Topic later = rows_[each];
     const std::size_t number = values::split_partition(later.name).number;
     if (number >= known.partitions) { continue; }
     info.partitions[number] = {later.first_offset, events_.next_offset(each), later.bytes};
@@ -97,7 +100,7 @@ TopicInfo Topics::info(TopicId topic) const {
 
 std::uint32_t Topics::partition_count(std::string_view topic) const {
   const auto known = find_live(topic);
-  return known ? topics_[known->value].partitions : 0;
+  return known ? rows_[*known].partitions : 0;
 }
 
 bool Topics::has_partition(std::string_view name) const {
@@ -108,12 +111,12 @@ bool Topics::has_partition(std::string_view name) const {
 PartitionInfo Topics::partition(std::string_view name) const {
   const auto known = find(name);
   if (!known) { return {}; }
-  return {topics_[known->value].first_offset, events_.next_offset(*known), topics_[known->value].bytes};
+  return {rows_[*known].first_offset, events_.next_offset(*known), rows_[*known].bytes};
 }
 
 std::vector<TopicId> Topics::later_partitions(std::string_view topic) const {
   std::vector<TopicId> found;
-  for (auto each = by_name_.upper_bound(topic); each != by_name_.end() && values::whole_topic(each->first) == topic;
+  for (auto each = by_name().upper_bound(topic); each != by_name().end() && values::whole_topic(each->first) == topic;
        ++each) {
     found.push_back(each->second);
   }
@@ -128,7 +131,7 @@ bool Topics::names_partitions(const Selector& selector) const {
 
 wire::Setting Topics::dedup(std::string_view name) const {
   const auto known = has_dedup_settings() ? find(name) : std::nullopt;
-  return known ? topics_[known->value].settings.dedup_ms : wire::Setting{};
+  return known ? rows_[*known].settings.dedup_ms : wire::Setting{};
 }
 
 wire::Setting Topics::dedup_of_new(std::string_view name) const {
@@ -138,12 +141,12 @@ wire::Setting Topics::dedup_of_new(std::string_view name) const {
 
 std::optional<TopicId> Topics::find_forever(std::string_view name) const {
   const auto known = has_dedup_settings() ? find(name) : std::nullopt;
-  return known && topics_[known->value].settings.dedup_ms.kind == SettingKind::forever ? known : std::nullopt;
+  return known && rows_[*known].settings.dedup_ms.kind == SettingKind::forever ? known : std::nullopt;
 }
 
 bool Topics::keeps(const EntryRow& row) const {
   return std::ranges::any_of(row.topics, [this](const TopicPart& part) {
-    return part.first_offset + part.count > topics_[part.topic.value].first_offset;
+    return part.first_offset + part.count > rows_[part.topic].first_offset;
   });
 }
 
@@ -153,7 +156,7 @@ std::uint64_t Topics::removal_count() const {
 
 TopicRule Topics::rule_as_of(std::uint64_t entry, TopicId topic) const {
   const TopicRule* const earlier = history_.as_of(entry, topic);
-  return earlier == nullptr ? topics_[topic.value].rule() : *earlier;
+  return earlier == nullptr ? rows_[topic].rule() : *earlier;
 }
 
 // --- changes
@@ -162,27 +165,17 @@ TopicId Topics::find_or_create(std::string_view name, raft::Index index) {
   // A later partition has the settings of its topic.
   const auto settings = [this, name] {
     const auto whole = values::is_later_partition(name) ? find(values::whole_topic(name)) : std::nullopt;
-    return whole ? topics_[whole->value].own_settings() : wire::TopicSettings{};
+    return whole ? rows_[*whole].own_settings() : wire::TopicSettings{};
   };
   if (const auto known = find(name)) {
-    if (Topic& topic = topics_[known->value]; topic.removed) {
+    if (Topic& topic = rows_.change(*known); topic.removed) {
       topic.deleted_to = topic.removed_to;
       amend(*known, settings(), Presence::live, {.index = index});
     }
+    if (defaults_.has_quotas()) { touched_.push_back(*known); }
     return *known;
   }
-  const TopicId created{topics_.size()};
-  topics_.push_back({.name = std::string(name),
-                     .last_time_ms = 0,
-                     .first_offset = {},
-                     .removed_to = {},
-                     .settings = {},
-                     .removed = false,
-                     .claims_before = {},
-                     .forever_from = {}});
-  by_name_.emplace(name, created);
-  name_bytes_ += name.size();
-  count_settings(topics_.back(), 1);
+  const TopicId created = create(name, index);
   if (!defaults_.rows().empty() || values::is_later_partition(name)) {
     amend(created, settings(), Presence::live, {.index = index});
   }
@@ -191,6 +184,7 @@ TopicId Topics::find_or_create(std::string_view name, raft::Index index) {
 
 wire::Outcome Topics::change(const wire::TopicChange& asked, When when) {
   if (auto refused = check_partitions(asked)) { return *std::move(refused); }
+  if (auto refused = check_ends(asked)) { return *std::move(refused); }
   if (asked.is_of_pattern()) {
     const std::string prefix = asked.topic.substr(0, asked.topic.find('*'));
     const std::uint64_t before = defaults_.digest();
@@ -204,22 +198,22 @@ wire::Outcome Topics::change(const wire::TopicChange& asked, When when) {
   }
   if (asked.action == wire::TopicAction::remove) {
     for (const TopicId each : later_partitions(asked.topic)) {
-      if (!topics_[each.value].removed) { static_cast<void>(remove(each, when)); }
+      if (!rows_[each].removed) { static_cast<void>(remove(each, Presence::removed, when)); }
     }
     set_partitions(*known, 1);
-    return remove(*known, when);
+    return remove(*known, Presence::removed, when);
   }
   if (!known) {
     return set(find_or_create(asked.topic, when.index), asked.settings, asked.partitions, wire::TopicWhat::created,
                when);
   }
-  const wire::TopicSettings before = topics_[known->value].own_settings();
+  const wire::TopicSettings before = rows_[*known].own_settings();
   const wire::TopicSettings after = asked.applied_to(before);
-  if (before == after && asked.partitions <= topics_[known->value].partitions) {
+  if (before == after && asked.partitions <= rows_[*known].partitions) {
     return set(*known, after, 0, wire::TopicWhat::unchanged, when);
   }
   if (asked.action == wire::TopicAction::create &&
-      (!before.are_like(after) || asked.partitions > topics_[known->value].partitions)) {
+      (!before.are_like(after) || asked.partitions > rows_[*known].partitions)) {
     return refused_change(wire::RefusalKind::conflict, "topic '" + asked.topic + "' exists with other settings");
   }
   return set(*known, after, asked.partitions, wire::TopicWhat::changed, when);
@@ -241,16 +235,20 @@ std::optional<wire::Refused> Topics::check_partitions(const wire::TopicChange& a
 
 void Topics::set_partitions(TopicId topic, std::uint16_t partitions) {
   before_change(topic);
-  count_settings(topics_[topic.value], ~std::uint64_t{0});
-  topics_[topic.value].partitions = partitions;
-  count_settings(topics_[topic.value], 1);
+  Topic& changed = rows_.change(topic);
+  unlist_end(topic, changed);
+  count_settings(changed, ~std::uint64_t{0});
+  changed.partitions = partitions;
+  count_settings(changed, 1);
+  list_end(topic, changed);
 }
 
 /// No rule changes, and a state that is being saved meanwhile has a version without this setting.
 bool Topics::go_on_keeping_copied_ids(std::size_t& looks) {
   for (; without_copied_ids_ > 0 && looks > 0; --looks) {
-    Topic& topic = topics_[--without_copied_ids_];
-    if (topic.removed || is_internal(topic.name)) { continue; }
+    const TopicId id{--without_copied_ids_};
+    if (rows_[id].removed || is_internal(rows_[id].name)) { continue; }
+    Topic& topic = rows_.change(id);
     count_settings(topic, ~std::uint64_t{0});
     topic.settings.keeps_copied_ids = true;
     count_settings(topic, 1);
@@ -262,17 +260,17 @@ bool Topics::follow_defaults(When when, std::size_t looks, const std::function<v
   if (!go_on_keeping_copied_ids(looks)) { return false; }
   for (; !unfollowed_.empty(); unfollowed_.pop_back()) {
     auto& [prefix, next] = unfollowed_.back();
-    for (auto each = by_name_.lower_bound(next); each != by_name_.end() && each->first.starts_with(prefix); ++each) {
+    for (auto each = by_name().lower_bound(next); each != by_name().end() && each->first.starts_with(prefix); ++each) {
       if (looks-- == 0) {
         next = each->first;
         return false;
       }
-      const Topic& topic = topics_[each->second.value];
+      const Topic topic = rows_[each->second];
       const wire::TopicSettings own = topic.own_settings();
       if (!topic.removed && defaults_.in_force(topic.name, own) != topic.settings) {
         const bool was_forever = topic.forever_from != raft::Index{};
         amend(each->second, own, Presence::live, when);
-        if (was_forever && topic.forever_from == raft::Index{}) { forever_ended(each->second); }
+        if (was_forever && rows_[each->second].forever_from == raft::Index{}) { forever_ended(each->second); }
       }
     }
   }
@@ -282,8 +280,8 @@ bool Topics::follow_defaults(When when, std::size_t looks, const std::function<v
 wire::TopicChanged Topics::set(TopicId topic, const wire::TopicSettings& settings, std::uint16_t partitions,
                                wire::TopicWhat what, When when) {
   amend(topic, settings, Presence::live, when);
-  for (const TopicId each : later_partitions(topics_[topic.value].name)) {
-    if (!topics_[each.value].removed) { amend(each, settings, Presence::live, when); }
+  for (const TopicId each : later_partitions(rows_[topic].name)) {
+    if (!rows_[each].removed) { amend(each, settings, Presence::live, when); }
   }
   if (partitions != 0) { set_partitions(topic, partitions); }
   const TopicInfo now = info(topic);
@@ -293,12 +291,13 @@ wire::TopicChanged Topics::set(TopicId topic, const wire::TopicSettings& setting
           .next_offset = now.next_offset,
           .bytes = now.bytes,
           .last_time_ms = now.last_time_ms,
-          .partitions = topics_[topic.value].partitions};
+          .partitions = rows_[topic].partitions,
+          .is_closed = now.is_closed};
 }
 
-wire::TopicChanged Topics::remove(TopicId topic, When when) {
+wire::TopicChanged Topics::remove(TopicId topic, Presence presence, When when) {
   before_new_rule(topic);
-  const Topic& known = topics_[topic.value];
+  const Topic known = rows_[topic];
   const Offset end = events_.next_offset(topic);
   raise_floor(topic,
               {.topic = {},
@@ -307,9 +306,9 @@ wire::TopicChanged Topics::remove(TopicId topic, When when) {
                .removed_to = known.last_position,
                .bytes = known.bytes},
               when.index);
-  topics_[topic.value].claims_before = when.index;
-  topics_[topic.value].last_time_ms = 0;
-  amend(topic, {}, Presence::removed, when);
+  rows_.change(topic).claims_before = when.index;
+  amend(topic, {}, presence, when);
+  rows_.shrink(topic);
   return {.what = wire::TopicWhat::removed,
           .settings = {},
           .first_offset = end,
@@ -320,13 +319,14 @@ wire::TopicChanged Topics::remove(TopicId topic, When when) {
 
 void Topics::amend(TopicId topic, const wire::TopicSettings& own, Presence presence, When when) {
   before_new_rule(topic);
-  Topic& amended = topics_[topic.value];
+  Topic& amended = rows_.change(topic);
   const wire::TopicSettings settings = presence == Presence::live ? defaults_.in_force(amended.name, own) : own;
   if (settings.dedup_ms.kind != SettingKind::forever) {
     amended.forever_from = {};
   } else if (amended.forever_from == raft::Index{}) {
     amended.forever_from = when.index;
   }
+  unlist_end(topic, amended);
   count_settings(amended, ~std::uint64_t{0});
   if (settings.dedup_ms != amended.settings.dedup_ms) { amended.ids_from_ms = amended.rule().ids_from(when.time_ms); }
   // A round that was surveyed before may still be on its way into the log, unless no topic was ever compacted.
@@ -336,17 +336,29 @@ void Topics::amend(TopicId topic, const wire::TopicSettings& own, Presence prese
   amended.settings = settings;
   amended.inherited = inherited_of(own, settings);
   amended.has_holes = amended.has_holes || settings.compact == true;
-  amended.removed = presence == Presence::removed;
+  const bool is_dated = when.index >= rows_from_;
+  if (presence != Presence::live) {
+    amended.last_time_ms = 0;
+    amended.closed = false;
+    amended.expired = presence == Presence::expired;
+    amended.pinned = amended.pinned || (is_dated && !amended.expired);
+    amended.since_ms = amended.expired ? time_ms_ : 0;
+  } else if (is_dated && (amended.removed || amended.since_ms == 0)) {
+    amended.since_ms = time_ms_;
+  }
+  amended.removed = presence != Presence::live;
   count_settings(amended, 1);
+  list_end(topic, amended);
 }
 
 /// `more` is 1, or -1 for what the topic was until now.
 void Topics::count_settings(const Topic& topic, std::uint64_t more) {
-  removed_count_ += topic.removed ? more : 0;
-  dedup_set_count_ += topic.settings.dedup_ms.kind != SettingKind::unset ? more : 0;
-  compacted_count_ += topic.settings.compact == true ? more : 0;
-  partitioned_count_ += topic.partitions > 1 ? more : 0;
-  later_partition_count_ += !topic.removed && values::is_later_partition(topic.name) ? more : 0;
+  counts_.removed += topic.removed ? more : 0;
+  counts_.closed += topic.closed ? more : 0;
+  counts_.dedup_set += topic.settings.dedup_ms.kind != SettingKind::unset ? more : 0;
+  counts_.compacted += topic.settings.compact == true ? more : 0;
+  counts_.partitioned += topic.partitions > 1 ? more : 0;
+  counts_.later_partition += !topic.removed && values::is_later_partition(topic.name) ? more : 0;
   has_holes_ = has_holes_ || topic.has_holes;
   std::array<std::uint64_t, 9> numbers{(topic.removed ? 1U : 0U) | (unsigned{topic.inherited} << 1U) |
                                        (unsigned{compact_number(topic.settings.compact)} << 8U) |
@@ -364,13 +376,18 @@ void Topics::count_settings(const Topic& topic, std::uint64_t more) {
     settings_digest_ ^= xxh3(parts);
   }
   if (topic.ids_from_ms != 0) { settings_digest_ ^= xxh3(topic.name, topic.ids_from_ms); }
+  if (topic.settings.expire_ms || topic.closed || topic.expired) {
+    settings_digest_ ^= xxh3(topic.name, ~((topic.settings.expire_ms.value_or(0) << 3U) | topic.end_flags()));
+  }
 }
 
 void Topics::add(const EntryRow& row) {
   for (const TopicPart& part : row.topics) {
     before_change(part.topic);
-    Topic& topic = topics_[part.topic.value];
+    Topic& topic = rows_.change(part.topic);
+    unlist_end(part.topic, topic);
     topic.last_time_ms = row.time_ms;
+    list_end(part.topic, topic);
     topic.last_position = row.first_position + part.last;
     topic.bytes += part.bytes;
   }
@@ -379,17 +396,17 @@ void Topics::add(const EntryRow& row) {
 }
 
 void Topics::raise_floor(TopicId topic, Offset first_offset, raft::Index index) {
-  if (first_offset > topics_[topic.value].first_offset) { raise_floor(topic, floor_at(topic, first_offset), index); }
+  if (first_offset > rows_[topic].first_offset) { raise_floor(topic, floor_at(topic, first_offset), index); }
 }
 
 wire::Floor Topics::floor_at(TopicId topic, Offset first_offset) const {
-  const Topic& known = topics_[topic.value];
+  const Topic known = rows_[topic];
   const Offset last = first_offset.prev();
   const auto stored = events_.part_at(topic, last);
   WEIR_CHECK(stored.has_value(), topic, last);
   // Only the entry itself knows how its topics alternate, but the index has the place of the last event of each.
   const std::uint64_t in_row = stored->is_alone ? last - stored->part.first_offset : stored->part.last;
-  return {.topic = known.name,
+  return {.topic = std::string(known.name),
           .first_offset = first_offset,
           .from = known.first_offset,
           .removed_to = stored->first_position + in_row,
@@ -397,10 +414,13 @@ wire::Floor Topics::floor_at(TopicId topic, Offset first_offset) const {
 }
 
 void Topics::raise_floor(TopicId topic, const wire::Floor& floor, raft::Index index) {
-  Topic& raised = topics_[topic.value];
+  const Topic before = rows_[topic];
   const Offset next = events_.next_offset(topic);
-  if (floor.from != raised.first_offset || floor.first_offset <= floor.from || floor.first_offset > next) { return; }
+  if (floor.from != before.first_offset || floor.first_offset <= floor.from || floor.first_offset > next) { return; }
+  // It was found for a topic of this name that has been forgotten since.
+  if (before.created_after != Position{} && floor.removed_to <= before.created_after) { return; }
   before_new_rule(topic);
+  Topic& raised = rows_.change(topic);
   kept_event_count_ -= floor.first_offset - floor.from;
   raised.first_offset = floor.first_offset;
   raised.bytes -= floor.first_offset == next ? raised.bytes : std::min(raised.bytes, floor.bytes);
@@ -413,7 +433,7 @@ void Topics::raise_floor(TopicId topic, const wire::Floor& floor, raft::Index in
 
 void Topics::before_new_rule(TopicId topic) {
   before_change(topic);
-  history_.before_change(topic, topics_[topic.value].rule());
+  history_.before_change(topic, rows_[topic].rule());
 }
 
 }  // namespace weir::broker

@@ -5,14 +5,11 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -20,6 +17,8 @@
 #include "broker/core/state/saving/state_image.hpp"
 #include "broker/core/state/tables/topics/defaults.hpp"
 #include "broker/core/state/tables/topics/event_index.hpp"
+#include "broker/core/state/tables/topics/forgotten_topics.hpp"
+#include "broker/core/state/tables/topics/topic_rows.hpp"
 #include "broker/core/state/tables/topics/topic_rules.hpp"
 #include "wire/entry.hpp"
 #include "wire/outcome.hpp"
@@ -27,54 +26,22 @@
 
 namespace weir::broker {
 
-inline constexpr unsigned kCopiedIdsAreInherited = 32;
-
-struct Topic {
-  std::string name;
-  std::uint64_t last_time_ms = 0;  ///< of the last event; 0 = none since the topic was created
-  /// The floor, which never falls. Events below it are not found, whatever is still in memory or on disk.
-  Offset first_offset;
-  /// Events of this topic up to here are gone; 0 = none is. Where the entry with the first retained event has several
-  /// topics, events of this one may still be retained there.
-  Position removed_to;
-  wire::TopicSettings settings;  ///< in force: its own, and those from defaults
-  bool removed = false;
-  /// Which of the settings are not its own: a bit for each of in_order(), then one for `compact`, and
-  /// kCopiedIdsAreInherited.
-  std::uint8_t inherited = 0;
-  bool has_holes = false;        ///< it is or was compacted, so offsets may be missing
-  std::uint16_t partitions = 1;  ///< a later partition is a Topic of its own from its first event on, and says 1
-  raft::Index claims_before;     ///< ids that were claimed by entries before this one went with the topic
-  raft::Index forever_from;      ///< ids that entries from this one on stored are remembered forever; 0 = none are
-  /// removed_to when the topic last came back after a deletion. It only explains gaps, and is neither saved nor
-  /// compared.
-  std::optional<Position> deleted_to = {};
-  Position last_position = {};    ///< of the last event, retained or not
-  std::uint64_t bytes = 0;        ///< of the bodies that are retained, in packs and in the log
-  std::uint64_t ids_from_ms = 0;  ///< ids from before this log time had left a window that the topic once had
-  Position tombstones_to = {};    ///< the last tombstone of a deleted key that compaction has removed
-  /// Read these three through the functions of Topics that have their names.
-  raft::Index removed_at = {};
-  raft::Index tombstones_at = {};
-  Position compacted_after = {};
-
-  [[nodiscard]] wire::TopicSettings own_settings() const;
-  [[nodiscard]] TopicRule rule() const {
-    return {.first_offset = first_offset,
-            .claims_before = claims_before,
-            .ids_from_ms = ids_from_ms,
-            .dedup = settings.dedup_ms};
-  }
-};
-
-/// A removed topic keeps its number, so that its offsets continue if it comes back.
+/// A removed topic keeps its number, so that its offsets continue if it comes back. One that has expired is
+/// forgotten after a while.
 class Topics {
  public:
   // --- one topic
   /// Finds removed topics too.
   [[nodiscard]] std::optional<TopicId> find(std::string_view name) const;
   [[nodiscard]] std::optional<TopicId> find_live(std::string_view name) const;
-  [[nodiscard]] const Topic& operator[](TopicId topic) const { return topics_[topic.value]; }
+  /// TopicRows::operator[].
+  [[nodiscard]] Topic operator[](TopicId topic) const { return rows_[topic]; }
+  /// The topic in which this entry has stored events under that name; nothing if it is forgotten.
+  [[nodiscard]] std::optional<TopicId> find_as_of(raft::Index index, std::string_view name) const;
+  /// Whether an event that was stored there is not removed.
+  [[nodiscard]] bool retains(std::string_view name, Offset offset, Position position) const;
+  /// Topic::created_after; the last position for a name without a row.
+  [[nodiscard]] Position created_after(std::string_view name) const;
   [[nodiscard]] TopicInfo info(TopicId topic) const;
   /// The same on all members. A topic that is removed and comes back has another.
   [[nodiscard]] TopicUuid uuid(TopicId topic) const;
@@ -89,19 +56,22 @@ class Topics {
   /// Those that have had an event, without the first.
   [[nodiscard]] std::vector<TopicId> later_partitions(std::string_view topic) const;
   /// Whether any topic has several.
-  [[nodiscard]] bool has_partitioned() const { return partitioned_count_ != 0; }
+  [[nodiscard]] bool has_partitioned() const { return counts_.partitioned != 0; }
   /// Whether each pattern matches nothing but the one name that is its text.
   [[nodiscard]] bool names_partitions(const Selector& selector) const;
 
   // --- all topics, with those that were removed
-  [[nodiscard]] std::size_t size() const { return topics_.size(); }
-  [[nodiscard]] const std::map<std::string, TopicId, std::less<>>& by_name() const { return by_name_; }
+  [[nodiscard]] std::size_t size() const { return by_name().size(); }
+  [[nodiscard]] const TopicRows::Names& by_name() const { return rows_.by_name(); }
+  /// The lowest number in use from this one on.
+  [[nodiscard]] std::optional<TopicId> first_from(TopicId from) const { return rows_.first_from(from); }
   /// Without those that were removed, later partitions, and those of the broker itself.
   [[nodiscard]] std::size_t live_count() const;
+  [[nodiscard]] std::size_t removed_count() const { return counts_.removed; }
   /// Covers all settings and removals; 0 while there are none.
   [[nodiscard]] std::uint64_t settings_digest() const { return settings_digest_ ^ defaults_.digest(); }
   [[nodiscard]] const Defaults& defaults() const { return defaults_; }
-  [[nodiscard]] bool has_compacted() const { return compacted_count_ != 0; }
+  [[nodiscard]] bool has_compacted() const { return counts_.compacted != 0; }
   /// Whether any topic has Topic::has_holes.
   [[nodiscard]] bool has_holes() const { return has_holes_; }
 
@@ -116,7 +86,7 @@ class Topics {
   /// The topic, if it remembers ids forever.
   [[nodiscard]] std::optional<TopicId> find_forever(std::string_view name) const;
   /// False = all topics remember an id as long as its event.
-  [[nodiscard]] bool has_dedup_settings() const { return dedup_set_count_ != 0 || !defaults_.rows().empty(); }
+  [[nodiscard]] bool has_dedup_settings() const { return counts_.dedup_set != 0 || !defaults_.rows().empty(); }
 
   // --- their events
   [[nodiscard]] const EventIndex& events() const { return events_; }
@@ -125,12 +95,14 @@ class Topics {
   /// Whether an event of this row is not below its topic's floor.
   [[nodiscard]] bool keeps(const EntryRow& row) const;
 
-  // --- what they have lost (topics_losses.cpp)
+  // --- what they have lost (topics_ends.cpp)
   using Removal = std::pair<Position, TopicId>;
   /// Topic::removed_to and Topic::tombstones_to of each topic, unless they are 0; ascending.
-  [[nodiscard]] const std::set<Removal>& removals() const { return removals_; }
-  /// The highest of them; 0 = there is none.
-  [[nodiscard]] Position some_removed_to() const { return removals_.empty() ? Position{} : removals_.rbegin()->first; }
+  [[nodiscard]] const BlockSet<Removal>& removals() const { return removals_; }
+  /// The highest of them, or of forgotten topics; 0 = there is none.
+  [[nodiscard]] Position some_removed_to() const {
+    return std::max(forgotten_.to(), removals_.empty() ? Position{} : removals_.back().first);
+  }
   /// What a reader misses that knows of the removals up to `known`.
   [[nodiscard]] TopicLoss loss(TopicId topic, Position known) const;
   /// How many events have been removed. What was found out about removals holds while this stays the same, even if a
@@ -151,12 +123,27 @@ class Topics {
   }
   using DatedLoss = std::pair<raft::Index, TopicId>;
   /// The entry of each topic's latest loss; ascending. Undated ones may be missing.
-  [[nodiscard]] const std::set<DatedLoss>& latest_losses() const { return latest_losses_; }
+  [[nodiscard]] const BlockSet<DatedLoss>& latest_losses() const { return latest_losses_; }
+
+  // --- how they end (topics_ends.cpp)
+  using Timed = std::pair<std::uint64_t, TopicId>;
+  /// By the log time at which each expires unless it gets an event.
+  [[nodiscard]] const BlockSet<Timed>& expiring() const { return expiring_; }
+  /// Those that may be forgotten, by the log time of their expiry.
+  [[nodiscard]] const BlockSet<Timed>& expired() const { return expired_; }
+  [[nodiscard]] const ForgottenTopics& forgotten() const { return forgotten_; }
+  [[nodiscard]] bool is_closed(std::string_view name) const;
+  [[nodiscard]] bool has_closed() const { return counts_.closed != 0; }
+  /// From this entry on, a claim of an id gives its name a row, and is gone if that is forgotten.
+  [[nodiscard]] raft::Index rows_from() const { return rows_from_; }
+  /// Whether such a claim creates the topic, as a default holds only for one that exists.
+  [[nodiscard]] bool is_created_by_claim(std::string_view name) const;
 
   // --- rules as of earlier entries
   /// RuleHistory::keep.
   void keep_rules(std::uint64_t oldest, std::uint64_t newest) { history_.keep(oldest, newest); }
   [[nodiscard]] TopicRule rule_as_of(std::uint64_t entry, TopicId topic) const;
+  [[nodiscard]] const RuleHistory& rule_history() const { return history_; }
 
   // --- changes, made by apply
   /// The entry that changes a topic.
@@ -165,12 +152,25 @@ class Topics {
     std::uint64_t time_ms = 0;  ///< 0 below Level::packs, where a longer window brings ids back
     Position packed_to = {};    ///< PackTable::last_position
   };
+  /// The log time of the entry that is being applied.
+  void set_time(std::uint64_t time_ms) { time_ms_ = time_ms; }
+  /// This entry has raised the level to Level::expiry.
+  void allow_expiry(raft::Index index) { rows_from_ = index; }
+  void close(TopicId topic);
+  /// Requires a live topic.
+  void expire(TopicId topic, When when) { static_cast<void>(remove(topic, Presence::expired, when)); }
+  /// Requires Topic::may_be_forgotten.
+  void forget(TopicId topic);
+  /// This entry claims an id of that name without a lease.
+  void note_claim(std::string_view name, raft::Index index);
+  /// The topics whose size or presence may have changed since the last call, while a pattern has a quota.
+  [[nodiscard]] std::vector<TopicId> take_touched() { return std::exchange(touched_, {}); }
   /// The topic that events for this name go to. Creates it, or brings it back, if need be.
   TopicId find_or_create(std::string_view name, raft::Index index);
   /// Does what a TOPIC entry asks.
   wire::Outcome change(const wire::TopicChange& asked, When when);
   /// All topics that exist now are to keep copied ids. follow_defaults() carries that out.
-  void keep_copied_ids() { without_copied_ids_ = topics_.size(); }
+  void keep_copied_ids() { without_copied_ids_ = size(); }
   /// Gives topics the defaults that change() has set for their patterns. Calls `forever_ended` for each that no longer
   /// remembers ids forever. False: `looks` did not suffice.
   [[nodiscard]] bool follow_defaults(When when, std::size_t looks, const std::function<void(TopicId)>& forever_ended);
@@ -211,17 +211,26 @@ class Topics {
   /// Requires that the rows are whole (EventIndex::is_whole).
   void finish_restore();
   /// The defaults, and the rules as of earlier entries. They are saved behind the packs.
-  void save_rules(ImageWriter& image) const;
+  void save_rules(ImageWriter& image, std::uint16_t version) const;
   [[nodiscard]] bool restore_rules(ImageReader& image);
 
  private:
-  enum class Presence : std::uint8_t { live = 1, removed = 2 };
+  enum class Presence : std::uint8_t { live = 1, removed = 2, expired = 3 };
+  /// How many topics have each property.
+  struct Counts {
+    std::size_t removed = 0;
+    std::size_t closed = 0;
+    std::size_t dedup_set = 0;
+    std::size_t compacted = 0;
+    std::size_t partitioned = 0;
+    std::size_t later_partition = 0;  ///< without those that were removed
+  };
   struct Saving {
-    std::size_t count = 0;  ///< of topics when saving began
-    std::size_t next = 0;   ///< the topics before this one have been written
+    TopicId end;        ///< no topic had this number or a higher one when saving began
+    TopicId next = {};  ///< the topics before this one have been written
     std::uint16_t version = 0;
-    /// By TopicId: the records of those that changed before they were written.
-    std::unordered_map<std::size_t, std::string> kept{};
+    /// The records of those that changed before they were written; empty = there was none.
+    std::map<TopicId, std::string> kept{};
   };
 
   [[nodiscard]] std::optional<wire::Refused> check_partitions(const wire::TopicChange& asked) const;
@@ -229,7 +238,18 @@ class Topics {
   wire::TopicChanged set(TopicId topic, const wire::TopicSettings& settings, std::uint16_t partitions,
                          wire::TopicWhat what, When when);
   void set_partitions(TopicId topic, std::uint16_t partitions);
-  wire::TopicChanged remove(TopicId topic, When when);
+  wire::TopicChanged remove(TopicId topic, Presence presence, When when);
+  [[nodiscard]] std::optional<wire::Refused> check_ends(const wire::TopicChange& asked) const;
+  /// Adds a live row without settings.
+  TopicId create(std::string_view name, raft::Index index);
+  /// Call these before and after a change of when a topic expires or may be forgotten.
+  void unlist_end(TopicId id, const Topic& topic);
+  void list_end(TopicId id, const Topic& topic);
+  /// Changes flags that count in the digest.
+  void set_flag(TopicId id, bool Topic::* flag);
+  /// What stands before the records.
+  void save_head(ImageWriter& image, std::uint16_t version) const;
+  [[nodiscard]] bool restore_record(TopicId id, ImageReader& image);
   /// False: `looks` did not suffice.
   [[nodiscard]] bool go_on_keeping_copied_ids(std::size_t& looks);
   /// Besides that, the only function that changes settings or presence, and with them what is counted over all topics.
@@ -244,21 +264,23 @@ class Topics {
   void before_new_rule(TopicId topic);
   void save(TopicId topic, ImageWriter& image, std::uint16_t version) const;
 
-  std::deque<Topic> topics_;  ///< by TopicId; a vector of 100,000 would take too long to grow
-  std::map<std::string, TopicId, std::less<>> by_name_;
+  TopicRows rows_;
+  std::uint64_t numbers_used_ = 0;  ///< how many were given out or passed over
+  ForgottenTopics forgotten_;
+  BlockSet<Timed> expiring_;
+  BlockSet<Timed> expired_;
+  raft::Index rows_from_{kNumberLimit};
+  std::uint64_t time_ms_ = 0;
+  std::vector<TopicId> touched_;
   EventIndex events_;
-  std::set<Removal> removals_;
-  std::set<DatedLoss> latest_losses_;
+  BlockSet<Removal> removals_;
+  BlockSet<DatedLoss> latest_losses_;
   raft::Index last_loss_;
   raft::Index undated_to_;
   Position undated_position_;
   std::uint64_t kept_event_count_ = 0;
   std::uint64_t settings_digest_ = 0;
-  std::size_t removed_count_ = 0;
-  std::size_t dedup_set_count_ = 0;
-  std::size_t compacted_count_ = 0;
-  std::size_t partitioned_count_ = 0;
-  std::size_t later_partition_count_ = 0;  ///< without those that were removed
+  Counts counts_;
   bool has_holes_ = false;
   Defaults defaults_;
   /// While an entry is applied: topics whose names begin with `prefix` may lack their defaults from `next` on.
@@ -268,7 +290,6 @@ class Topics {
   };
   std::vector<Unfollowed> unfollowed_;
   std::size_t without_copied_ids_ = 0;  ///< likewise: the topics before this one have yet to get that setting
-  std::size_t name_bytes_ = 0;          ///< of all topics
   RuleHistory history_;
   bool has_totals_ = true;  ///< false while a state is restored that has no Topic::bytes and last_position
   std::optional<Saving> saving_;

@@ -1,5 +1,6 @@
 // Topics as bytes, in the saved state (state_image.hpp).
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "broker/core/state/tables/topics/settings_saving.hpp"
@@ -10,7 +11,7 @@ namespace {
 
 /// What the record of a topic takes without its name.
 constexpr std::size_t kTopicRecordMin = 2 + 4 * 8;
-constexpr std::size_t kTopicRecordMax = 160;
+constexpr std::size_t kTopicRecordMax = 200;
 
 /// Bits of the byte that says what follows a topic. The lowest four stand for its settings.
 constexpr unsigned kHasClaimsBefore = 16;
@@ -60,7 +61,7 @@ void restore_compaction(Topic& topic, ImageReader& image) {
 }
 
 void save_loss_dates(const Topics& topics, TopicId id, ImageWriter& image) {
-  const Topic& topic = topics[id];
+  const Topic topic = topics[id];
   if (topic.removed_to != Position{}) { image.number(topics.removed_at(id).value); }
   if (topic.tombstones_to != Position{}) { image.number(topics.tombstones_at(id).value); }
   if (topic.has_holes) { image.number(topics.compacted_after(id).value); }
@@ -84,10 +85,32 @@ void restore_copied_ids(Topic& topic, ImageReader& image) {
   topic.inherited = static_cast<std::uint8_t>(topic.inherited | (bits & kCopiedIdsAreInherited));
 }
 
+/// With Topic::end_flags and kExpireIsInherited in one byte.
+constexpr unsigned kHasExpire = 8;
+
+void save_ends(const Topic& topic, ImageWriter& image) {
+  image.number(static_cast<std::uint8_t>(topic.end_flags() | (topic.settings.expire_ms ? kHasExpire : 0) |
+                                         (topic.inherited & kExpireIsInherited)));
+  for (const std::uint64_t each : {topic.created_at.value, topic.created_after.value, topic.since_ms}) {
+    image.number(each);
+  }
+  if (topic.settings.expire_ms) { image.number(*topic.settings.expire_ms); }
+}
+
+void restore_ends(Topic& topic, ImageReader& image) {
+  const unsigned bits = image.u8();
+  topic.set_end_flags(bits);
+  topic.inherited = static_cast<std::uint8_t>(topic.inherited | (bits & kExpireIsInherited));
+  topic.created_at = raft::Index{image.u64()};
+  topic.created_after = Position{image.u64()};
+  topic.since_ms = image.u64();
+  if ((bits & kHasExpire) != 0) { topic.settings.expire_ms = image.u64(); }
+}
+
 }  // namespace
 
-void Topics::save_rules(ImageWriter& image) const {
-  history_.save(image);
+void Topics::save_rules(ImageWriter& image, std::uint16_t version) const {
+  history_.save(image, version);
   defaults_.save(image);
 }
 
@@ -96,44 +119,50 @@ bool Topics::restore_rules(ImageReader& image) {
   return defaults_.restore(image);
 }
 
+void Topics::save_head(ImageWriter& image, std::uint16_t version) const {
+  if (version >= kVersionOfLevel6) {
+    image.number(numbers_used_);
+    image.number(static_cast<std::uint8_t>(has_holes_));
+    forgotten_.save(image);
+  }
+  image.number(static_cast<std::uint32_t>(size()));
+}
+
 void Topics::save(ImageWriter& image, std::uint16_t version) const {
-  image.number(static_cast<std::uint32_t>(topics_.size()));
-  for (std::size_t i = 0; i < topics_.size(); ++i) { save(TopicId{i}, image, version); }
+  save_head(image, version);
+  for (auto id = first_from({}); id; id = first_from(id->next())) { save(*id, image, version); }
 }
 
 void Topics::begin_saving(ImageWriter& image, std::uint16_t version) {
-  image.number(static_cast<std::uint32_t>(topics_.size()));
-  saving_ = Saving{.count = topics_.size(), .version = version};
+  save_head(image, version);
+  saving_ = Saving{.end = TopicId{numbers_used_}, .version = version};
 }
 
 bool Topics::go_on_saving(std::size_t& looks, ImageWriter& image) {
-  if (!saving_) { return true; }
-  Saving& saving = *saving_;
-  for (; looks > 0 && saving.next < saving.count; --looks, ++saving.next) {
-    const auto kept = saving.kept.empty() ? saving.kept.end() : saving.kept.find(saving.next);
-    if (kept == saving.kept.end()) {
-      save(TopicId{saving.next}, image, saving.version);
-    } else {
-      image.text(kept->second);
-      saving.kept.erase(kept);
-    }
+  for (; saving_; --looks) {
+    Saving& saving = *saving_;
+    const TopicId kept = saving.kept.empty() ? saving.end : saving.kept.begin()->first;
+    const TopicId id = std::min(kept, first_from(saving.next).value_or(saving.end));
+    if (id == saving.end) { break; }
+    if (looks == 0) { return false; }
+    id == kept ? image.text(saving.kept.extract(id).mapped()) : save(id, image, saving.version);
+    saving.next = id.next();
   }
-  if (saving.next < saving.count) { return false; }
   saving_.reset();
   return true;
 }
 
 void Topics::before_change(TopicId topic) {
-  if (!saving_ || topic.value < saving_->next || topic.value >= saving_->count || saving_->kept.contains(topic.value)) {
-    return;
-  }
+  if (defaults_.has_quotas()) { touched_.push_back(topic); }
+  if (!saving_ || topic < saving_->next || topic >= saving_->end || saving_->kept.contains(topic)) { return; }
   ImageWriter record;
-  save(topic, record, saving_->version);
-  saving_->kept.emplace(topic.value, record.content());
+  if (rows_.contains(topic)) { save(topic, record, saving_->version); }
+  saving_->kept.emplace(topic, record.content());
 }
 
 void Topics::save(TopicId id, ImageWriter& image, std::uint16_t version) const {
-  const Topic& topic = topics_[id.value];
+  const Topic topic = rows_[id];
+  if (version >= kVersionOfLevel6) { image.number(static_cast<std::uint32_t>(id.value)); }
   image.number(static_cast<std::uint16_t>(topic.name.size()));
   image.text(topic.name);
   image.number(topic.last_time_ms);
@@ -166,60 +195,87 @@ void Topics::save(TopicId id, ImageWriter& image, std::uint16_t version) const {
     image.number(topic.partitions);
     save_compaction(topic, image);
   }
-  if (version >= kVersionOfLevel6) { save_loss_dates(*this, id, image); }
-  if (version >= kVersionOfLevel6) { save_copied_ids(topic, image); }
+  if (version >= kVersionOfLevel6) {
+    save_loss_dates(*this, id, image);
+    save_copied_ids(topic, image);
+    save_ends(topic, image);
+  }
 }
 
 std::size_t Topics::saved_bytes_max() const {
-  return name_bytes_ + topics_.size() * kTopicRecordMax;
+  return rows_.name_bytes() + (size() * kTopicRecordMax);
 }
 
 bool Topics::restore(ImageReader& image, Position last_position) {
   has_totals_ = image.version() >= kVersionWithPacks;
-  std::vector<Offset> next_offsets;
-  for (std::uint32_t left = image.count(kTopicRecordMin); left > 0 && !image.at_end(); --left) {
-    Topic topic;
-    topic.name = image.text(image.u16());
-    topic.last_time_ms = image.u64();
-    topic.first_offset = Offset{image.u64()};
-    topic.removed_to = Position{image.u64()};
-    next_offsets.emplace_back(image.u64());
-    kept_event_count_ += next_offsets.back() - topic.first_offset;
-    if (image.version() >= 2) { restore_settings(topic, image); }
-    if (has_totals_) {
-      topic.last_position = Position{image.u64()};
-      topic.bytes = image.u64();
-      topic.partitions = std::max<std::uint16_t>(1, image.u16());
-      restore_compaction(topic, image);
-    }
-    if (image.version() >= kVersionOfLevel6) { restore_loss_dates(topic, image); }
-    if (image.version() >= kVersionOfLevel6) { restore_copied_ids(topic, image); }
-    count_settings(topic, 1);
-    by_name_.emplace(topic.name, TopicId{topics_.size()});
-    name_bytes_ += topic.name.size();
-    topics_.push_back(std::move(topic));
-    list_losses(TopicId{topics_.size() - 1});
+  const bool has_numbers = image.version() >= kVersionOfLevel6;
+  if (has_numbers) {
+    numbers_used_ = image.u64();
+    has_holes_ = image.u8() != 0;
+    if (!forgotten_.restore(image)) { return false; }
+    for (const auto& [pattern, row] : forgotten_.rows()) { last_loss_ = std::max(last_loss_, row.at); }
   }
-  events_.resume(last_position, next_offsets);
-  return by_name_.size() == topics_.size();
+  events_.resume(last_position);
+  for (std::uint32_t left = image.count(kTopicRecordMin); left > 0 && !image.at_end(); --left) {
+    if (!restore_record(TopicId{has_numbers ? image.u32() : numbers_used_++}, image)) { return false; }
+  }
+  return true;
+}
+
+bool Topics::restore_record(TopicId id, ImageReader& image) {
+  Topic topic;
+  topic.name = image.text(image.u16());
+  topic.last_time_ms = image.u64();
+  topic.first_offset = Offset{image.u64()};
+  topic.removed_to = Position{image.u64()};
+  const Offset next_offset{image.u64()};
+  kept_event_count_ += next_offset - topic.first_offset;
+  if (image.version() >= 2) { restore_settings(topic, image); }
+  if (has_totals_) {
+    topic.last_position = Position{image.u64()};
+    topic.bytes = image.u64();
+    topic.partitions = std::max<std::uint16_t>(1, image.u16());
+    restore_compaction(topic, image);
+  }
+  if (image.version() >= kVersionOfLevel6) {
+    restore_loss_dates(topic, image);
+    restore_copied_ids(topic, image);
+    restore_ends(topic, image);
+  }
+  if (id.value >= numbers_used_ || rows_.contains(id) || find(topic.name)) { return false; }
+  count_settings(topic, 1);
+  rows_.add(id, topic);
+  if (topic.removed) { rows_.shrink(id); }
+  events_.resume(id, next_offset);
+  list_losses(id);
+  list_end(id, topic);
+  return true;
 }
 
 bool Topics::restore(const EntryRow& row) {
+  const auto is_forgotten = [this](const TopicPart& part) {
+    return forgotten_.count() > 0 && !rows_.contains(part.topic);
+  };
+  for (const TopicPart& part : row.topics | std::views::filter(is_forgotten)) { events_.resume_forgotten(part); }
   if (!events_.defect_of(row).empty()) { return false; }
   events_.add(row);
+  for (const TopicPart& part : row.topics | std::views::filter(is_forgotten)) {
+    events_.raise_floor(part.topic, Offset{kNumberLimit});
+  }
   return true;
 }
 
 void Topics::finish_restore() {
-  for (std::size_t i = 0; i < topics_.size(); ++i) {
-    const TopicId id{i};
-    Topic& topic = topics_[i];
-    events_.raise_floor(id, topic.first_offset);
+  for (auto each = first_from({}); each; each = first_from(each->next())) {
+    const TopicId id = *each;
+    events_.raise_floor(id, rows_[id].first_offset);
     if (has_totals_) { continue; }
+    Topic& topic = rows_.change(id);
     const Offset next = events_.next_offset(id);
     const auto last = topic.first_offset < next ? events_.part_at(id, next.prev()) : std::nullopt;
     topic.last_position = last ? last->first_position + last->part.last : topic.removed_to;
     topic.bytes = events_.kept_bytes(id);
+    if (topic.removed) { rows_.shrink(id); }
   }
   has_totals_ = true;
 }

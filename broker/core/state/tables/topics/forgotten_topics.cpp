@@ -1,0 +1,67 @@
+#include "broker/core/state/tables/topics/forgotten_topics.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::broker {
+namespace {
+
+/// The pattern whose default lets it expire, or else all topics that share its first level.
+[[nodiscard]] std::string remembering_pattern(std::string_view topic, const Defaults& defaults) {
+  for (const Defaults::Row& row : defaults.rows()) {
+    if (row.settings.expire_ms > 0U && row.pattern.matches(topic)) { return row.pattern.text(); }
+  }
+  const std::size_t slash = topic.find('/');
+  return slash == std::string_view::npos ? "*" : std::string(topic.substr(0, slash)) + "/**";
+}
+
+}  // namespace
+
+Position ForgottenTopics::to(const Selector& selector) const {
+  Position highest;
+  for (const auto& [text, row] : rows_) {
+    for (const Pattern& pattern : selector.patterns) {
+      if (row.to > highest && row.pattern.overlaps(pattern)) { highest = row.to; }
+    }
+  }
+  return highest;
+}
+
+void ForgottenTopics::add(std::string_view topic, const Defaults& defaults, Position to, raft::Index at) {
+  ++count_;
+  if (to == Position{}) { return; }
+  const std::string text = remembering_pattern(topic, defaults);
+  auto row = rows_.find(text);
+  if (row == rows_.end()) {
+    auto pattern = Pattern::parse_stored(text);
+    if (!pattern || rows_.size() >= kRowsMax) { pattern = Pattern::parse_stored("**"); }
+    row = rows_.try_emplace(pattern->text(), Row{.pattern = *pattern}).first;
+  }
+  row->second.to = std::max(row->second.to, to);
+  row->second.at = std::max(row->second.at, at);
+  to_ = std::max(to_, to);
+}
+
+void ForgottenTopics::save(ImageWriter& image) const {
+  image.number(count_);
+  image.number(static_cast<std::uint32_t>(rows_.size()));
+  for (const auto& [text, row] : rows_) {
+    image.sized_text(text);
+    image.number(row.to.value);
+    image.number(row.at.value);
+  }
+}
+
+bool ForgottenTopics::restore(ImageReader& image) {
+  count_ = image.u64();
+  for (std::uint32_t left = image.count(2 * sizeof(std::uint64_t)); left > 0; --left) {
+    const auto pattern = Pattern::parse_stored(image.text(image.u16()));
+    if (!pattern) { return false; }
+    Row row{.pattern = *pattern, .to = Position{image.u64()}, .at = raft::Index{image.u64()}};
+    to_ = std::max(to_, row.to);
+    rows_.emplace(pattern->text(), std::move(row));
+  }
+  return true;
+}
+
+}  // namespace weir::broker

@@ -1,0 +1,101 @@
+#include "broker/core/state/tables/topics/topic_rows.hpp"
+
+#include <algorithm>
+#include <array>
+#include <string>
+
+namespace weir::broker {
+namespace {
+
+constexpr unsigned kVarintBits = 7;
+constexpr unsigned kVarintGoesOn = 1U << kVarintBits;
+constexpr unsigned kShrunkHasHoles = 8;
+
+void append_varint(std::string& out, std::uint64_t number) {
+  for (; number >= kVarintGoesOn; number >>= kVarintBits) { out += static_cast<char>(number | kVarintGoesOn); }
+  out += static_cast<char>(number);
+}
+
+[[nodiscard]] std::uint64_t take_varint(const char*& next) {
+  std::uint64_t number = 0;
+  for (unsigned shift = 0;; shift += kVarintBits) {
+    const auto byte = static_cast<unsigned char>(*next++);
+    number |= std::uint64_t{byte % kVarintGoesOn} << shift;
+    if (byte < kVarintGoesOn) { return number; }
+  }
+}
+
+/// All that a removal does not reset, besides flags.
+[[nodiscard]] auto lasting_numbers(Topic& topic) {
+  return std::array{&topic.first_offset.value,
+                    &topic.removed_to.value,
+                    &topic.claims_before.value,
+                    &topic.last_position.value,
+                    &topic.bytes,
+                    &topic.ids_from_ms,
+                    &topic.tombstones_to.value,
+                    &topic.removed_at.value,
+                    &topic.tombstones_at.value,
+                    &topic.compacted_after.value,
+                    &topic.created_at.value,
+                    &topic.created_after.value,
+                    &topic.since_ms};
+}
+
+}  // namespace
+
+void TopicRows::add(TopicId topic, const Topic& row) {
+  auto whole = std::make_unique<Topic>(row);
+  whole->name = store(topic, row.name, {});
+  name_bytes_ += row.name.size();
+  whole_.set(topic, std::move(whole));
+}
+
+Topic& TopicRows::change(TopicId topic) {
+  if (!whole_[topic]) { whole_.set(topic, std::make_unique<Topic>(unpack(topic))); }
+  return *whole_[topic];
+}
+
+void TopicRows::shrink(TopicId topic) {
+  Topic row = (*this)[topic];
+  std::string numbers;
+  append_varint(numbers, row.end_flags() | (row.has_holes ? kShrunkHasHoles : 0));
+  for (const std::uint64_t* const number : lasting_numbers(row)) { append_varint(numbers, *number); }
+  store(topic, row.name, numbers);
+  whole_.erase(topic);
+}
+
+void TopicRows::erase(TopicId topic) {
+  const std::string_view name = (*this)[topic].name;
+  name_bytes_ -= name.size();
+  by_name_.erase({name, topic});
+  whole_.erase(topic);
+  texts_.erase(topic);
+}
+
+Topic TopicRows::unpack(TopicId topic) const {
+  const char* next = texts_[topic].get();
+  if (next == nullptr) { return {.first_offset = Offset{kNumberLimit}, .removed = true}; }
+  const std::uint64_t name_size = take_varint(next);
+  Topic row{.name = {next, name_size}, .removed = true};
+  next += name_size;
+  const std::uint64_t flags = take_varint(next);
+  row.set_end_flags(flags);
+  row.has_holes = (flags & kShrunkHasHoles) != 0;
+  for (std::uint64_t* const number : lasting_numbers(row)) { *number = take_varint(next); }
+  return row;
+}
+
+std::string_view TopicRows::store(TopicId topic, std::string_view name, std::string_view numbers) {
+  std::string size;
+  append_varint(size, name.size());
+  auto text = std::make_unique_for_overwrite<Bytes>(size.size() + name.size() + numbers.size());
+  char* const begin = std::ranges::copy(size, text.get()).out;
+  std::ranges::copy(numbers, std::ranges::copy(name, begin).out);
+  const std::string_view copy(begin, name.size());
+  by_name_.put({copy, topic});
+  texts_.set(topic, std::move(text));
+  return copy;
+}
+
+}  // namespace weir::broker

@@ -1,0 +1,126 @@
+// The row of each topic, by number and by name. The row of a removed topic is kept in a few bytes.
+// Runs on the core strand. Deterministic.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "broker/core/state/tables/topics/block_set.hpp"
+#include "broker/core/state/tables/topics/topic_map.hpp"
+#include "broker/core/state/tables/topics/topic_rules.hpp"
+#include "wire/topic.hpp"
+
+namespace weir::broker {
+
+inline constexpr unsigned kCopiedIdsAreInherited = 32;
+inline constexpr unsigned kExpireIsInherited = 64;
+
+struct Topic {
+  std::string_view name = {};      ///< valid until the topic is removed or forgotten
+  std::uint64_t last_time_ms = 0;  ///< of the last event; 0 = none since the topic was created
+  /// The floor, which never falls. Events below it are not found, whatever is still in memory or on disk.
+  Offset first_offset = {};
+  /// Events of this topic up to here are gone; 0 = none is. Where the entry with the first retained event has several
+  /// topics, events of this one may still be retained there.
+  Position removed_to = {};
+  wire::TopicSettings settings = {};  ///< in force: its own, and those from defaults
+  bool removed = false;
+  /// Which of the settings are not its own: a bit for each of in_order(), then one for `compact`, and
+  /// the two named above.
+  std::uint8_t inherited = 0;
+  bool has_holes = false;          ///< it is or was compacted, so offsets may be missing
+  std::uint16_t partitions = 1;    ///< a later partition is a Topic of its own from its first event on, and says 1
+  raft::Index claims_before = {};  ///< ids that were claimed by entries before this one went with the topic
+  raft::Index forever_from = {};   ///< ids that entries from this one on stored are remembered forever; 0 = none are
+  /// removed_to when the topic last came back after a deletion. It only explains gaps, and is neither saved nor
+  /// compared.
+  std::optional<Position> deleted_to = {};
+  Position last_position = {};    ///< of the last event, retained or not
+  std::uint64_t bytes = 0;        ///< of the bodies that are retained, in packs and in the log
+  std::uint64_t ids_from_ms = 0;  ///< ids from before this log time had left a window that the topic once had
+  Position tombstones_to = {};    ///< the last tombstone of a deleted key that compaction has removed
+  /// Read these three through the functions of Topics that have their names.
+  raft::Index removed_at = {};
+  raft::Index tombstones_at = {};
+  Position compacted_after = {};
+
+  // --- from Level::expiry on (docs/design/expiry.md)
+  /// Ids from before this entry, and events up to this position, are those of a forgotten topic of the same name.
+  /// Both are 0 if it was created at an earlier level.
+  raft::Index created_at = {};
+  Position created_after = {};
+  std::uint64_t since_ms = 0;  ///< when it was created, came back, or expired
+  bool closed = false;
+  bool expired = false;  ///< its last removal was an expiry
+  bool pinned = false;   ///< it is never forgotten
+
+  /// The last three as bits.
+  [[nodiscard]] unsigned end_flags() const { return (closed ? 1U : 0U) | (expired ? 2U : 0U) | (pinned ? 4U : 0U); }
+  void set_end_flags(std::uint64_t flags) {
+    closed = (flags & 1U) != 0;
+    expired = (flags & 2U) != 0;
+    pinned = (flags & 4U) != 0;
+  }
+  /// After how long without an event it is removed; 0 = never, also if its other settings rule that out.
+  [[nodiscard]] std::uint64_t expire_ms() const;
+  [[nodiscard]] std::uint64_t idle_since_ms() const { return last_time_ms == 0 ? since_ms : last_time_ms; }
+  [[nodiscard]] bool may_be_forgotten() const { return removed && expired && !pinned && created_at != raft::Index{}; }
+
+  [[nodiscard]] wire::TopicSettings own_settings() const;
+  [[nodiscard]] TopicRule rule() const {
+    return {.first_offset = first_offset,
+            .claims_before = claims_before,
+            .ids_from_ms = ids_from_ms,
+            .dedup = settings.dedup_ms,
+            .created_at = created_at,
+            .created_after = created_after,
+            .pinned = pinned};
+  }
+};
+
+class TopicRows {
+ public:
+  using Named = std::pair<std::string_view, TopicId>;
+  struct NameOf {
+    std::string_view operator()(const Named& named) const { return named.first; }
+  };
+  using Names = BlockSet<Named, NameOf>;
+
+  /// A number without a row gives a removed topic without a name, whose floor is above all events.
+  [[nodiscard]] Topic operator[](TopicId topic) const {
+    const auto& whole = whole_[topic];
+    return whole ? *whole : unpack(topic);
+  }
+  [[nodiscard]] bool contains(TopicId topic) const { return texts_[topic] != nullptr; }
+  [[nodiscard]] std::optional<TopicId> first_from(TopicId from) const { return texts_.first_from(from); }
+  [[nodiscard]] const Names& by_name() const { return by_name_; }
+  [[nodiscard]] std::size_t name_bytes() const { return name_bytes_; }
+
+  /// Copies the name. Requires that neither it nor the number has a row.
+  void add(TopicId topic, const Topic& row);
+  /// Requires a row. Valid until shrink() or erase().
+  [[nodiscard]] Topic& change(TopicId topic);
+  /// Requires a removed topic. Earlier views of its name become invalid.
+  void shrink(TopicId topic);
+  void erase(TopicId topic);
+
+ private:
+  // NOLINTNEXTLINE(*-avoid-c-arrays): a std::string would take 32 bytes more
+  using Bytes = char[];
+
+  [[nodiscard]] Topic unpack(TopicId topic) const;
+  /// Returns the copy of the name.
+  std::string_view store(TopicId topic, std::string_view name, std::string_view numbers);
+
+  /// Of each topic: the size of its name, the name and, unless it is in `whole_`, its numbers. All as varints.
+  TopicMap<std::unique_ptr<Bytes>> texts_;
+  TopicMap<std::unique_ptr<Topic>> whole_;
+  Names by_name_;  ///< points into texts_
+  std::size_t name_bytes_ = 0;
+};
+
+}  // namespace weir::broker

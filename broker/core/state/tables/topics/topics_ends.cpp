@@ -1,0 +1,176 @@
+// Topics: how they begin, close, expire and are forgotten (docs/design/expiry.md), and what they lose.
+#include <algorithm>
+
+#include "broker/core/state/tables/topics/topics.hpp"
+#include "values/partition_name.hpp"
+
+namespace weir::broker {
+namespace {
+
+/// The index and the deltas have 32 bits for a number. The numbers go round, so one is used again only after four
+/// billion other topics. No log holds the rows of so many, and no read lasts so long.
+constexpr std::uint64_t kTopicNumbers = ~std::uint32_t{0};
+
+}  // namespace
+
+std::uint64_t Topic::expire_ms() const {
+  if (!settings.expire_ms) { return 0; }
+  const bool has_partitions = partitions > 1 || values::is_later_partition(name);
+  return has_partitions || settings.dedup_ms.kind == wire::Setting::Kind::forever ? 0 : *settings.expire_ms;
+}
+
+std::optional<TopicId> Topics::find_as_of(raft::Index index, std::string_view name) const {
+  const auto topic = find(name);
+  return topic && rows_[*topic].created_at <= index ? topic : std::nullopt;
+}
+
+bool Topics::retains(std::string_view name, Offset offset, Position position) const {
+  const auto topic = find(name);
+  return topic && position > rows_[*topic].created_after && offset >= rows_[*topic].first_offset;
+}
+
+Position Topics::created_after(std::string_view name) const {
+  const auto topic = find(name);
+  return topic ? rows_[*topic].created_after : events_.last_position();
+}
+
+bool Topics::is_closed(std::string_view name) const {
+  const auto topic = has_closed() ? find(name) : std::nullopt;
+  return topic && rows_[*topic].closed;
+}
+
+bool Topics::is_created_by_claim(std::string_view name) const {
+  const wire::TopicSettings settings = defaults_.in_force(name, wire::TopicSettings{});
+  return settings.dedup_ms != wire::Setting{} || settings.expire_ms > 0U;
+}
+
+/// A topic that had partitions or kept its ids before a pattern got `expire` does not expire, and can still be changed.
+std::optional<wire::Refused> Topics::check_ends(const wire::TopicChange& asked) const {
+  using wire::RefusalKind;
+  if (asked.is_of_pattern() || asked.action == wire::TopicAction::remove) { return std::nullopt; }
+  if (asked.quota) { return wire::refusal(RefusalKind::malformed, "a quota is set for a pattern, not for a topic"); }
+  const auto known = find_live(asked.topic);
+  const Topic before = known ? rows_[*known] : Topic{};
+  const Topic after{.settings = defaults_.in_force(asked.topic, asked.applied_to(before.own_settings())),
+                    .partitions = std::max(before.partitions, asked.partitions)};
+  if (before.closed && after.partitions > 1) {
+    return wire::refusal(RefusalKind::conflict, "topic '" + asked.topic + "' is closed, and cannot get partitions");
+  }
+  const auto is_at_odds = [](const Topic& topic) { return topic.settings.expire_ms.value_or(0) != topic.expire_ms(); };
+  if (!is_at_odds(after) || (is_at_odds(before) && !asked.settings.expire_ms)) { return std::nullopt; }
+  return wire::refusal(
+      RefusalKind::conflict,
+      "topic '" + asked.topic + "' cannot both expire and have partitions or dedup forever; set its expire to off");
+}
+
+TopicId Topics::create(std::string_view name, raft::Index index) {
+  while (rows_.contains(TopicId{numbers_used_ % kTopicNumbers})) { ++numbers_used_; }
+  const TopicId id{numbers_used_++ % kTopicNumbers};
+  Topic topic{.name = name};
+  if (index >= rows_from_) {
+    topic.created_at = index;
+    topic.created_after = events_.last_position();
+    topic.since_ms = time_ms_;
+  }
+  before_change(id);
+  rows_.add(id, topic);
+  count_settings(topic, 1);
+  return id;
+}
+
+void Topics::close(TopicId topic) {
+  set_flag(topic, &Topic::closed);
+}
+
+void Topics::set_flag(TopicId id, bool Topic::* flag) {
+  before_new_rule(id);
+  Topic& topic = rows_.change(id);
+  unlist_end(id, topic);
+  count_settings(topic, ~std::uint64_t{0});
+  topic.*flag = true;
+  count_settings(topic, 1);
+  list_end(id, topic);
+  if (topic.removed) { rows_.shrink(id); }
+}
+
+void Topics::note_claim(std::string_view name, raft::Index index) {
+  const auto known = find(name);
+  if (is_created_by_claim(name)) {
+    find_or_create(name, index);
+  } else if (!known && index >= rows_from_) {
+    set_flag(create(name, index), &Topic::removed);
+  } else if (known && rows_[*known].may_be_forgotten()) {
+    set_flag(*known, &Topic::pinned);
+  }
+}
+
+void Topics::forget(TopicId id) {
+  before_new_rule(id);
+  const Topic topic = rows_[id];
+  history_.forget(id, topic.name);
+  forgotten_.add(topic.name, defaults_, topic.removed_to, std::max(topic.removed_at, topic.tombstones_at));
+  unlist_end(id, topic);
+  unlist_losses(id);
+  count_settings(topic, ~std::uint64_t{0});
+  events_.forget(id);
+  rows_.erase(id);
+}
+
+void Topics::unlist_end(TopicId id, const Topic& topic) {
+  if (const std::uint64_t ms = topic.expire_ms()) { expiring_.erase({topic.idle_since_ms() + ms, id}); }
+  if (topic.may_be_forgotten()) { expired_.erase({topic.since_ms, id}); }
+}
+
+void Topics::list_end(TopicId id, const Topic& topic) {
+  if (const std::uint64_t ms = topic.expire_ms()) { expiring_.put({topic.idle_since_ms() + ms, id}); }
+  if (topic.may_be_forgotten()) { expired_.put({topic.since_ms, id}); }
+}
+
+// --- what each has lost, and by which entry (docs/design/gaps.md)
+
+TopicLoss Topics::loss(TopicId topic, Position known) const {
+  const Topic lost = rows_[topic];
+  const bool was_ever_deleted = lost.claims_before != raft::Index{};
+  LossCause cause = LossCause::unknown;
+  if (lost.removed || lost.deleted_to == lost.removed_to) {
+    cause = lost.expired ? LossCause::expired : LossCause::deleted;
+  } else if (!was_ever_deleted || (lost.deleted_to && *lost.deleted_to <= known)) {
+    cause = LossCause::retention;
+  }
+  return {.topic = std::string(lost.name), .cause = cause, .first_offset = lost.first_offset, .to = lost.removed_to};
+}
+
+void Topics::lose_tombstone(TopicId topic, Position position, raft::Index index) {
+  before_change(topic);
+  unlist_losses(topic);
+  Topic& lost = rows_.change(topic);
+  // A tombstone may go after a later one. A reader that knows of that one must still be told.
+  lost.tombstones_to = std::max(lost.tombstones_to, position);
+  lost.tombstones_at = index;
+  list_losses(topic);
+}
+
+void Topics::date_earlier_losses(raft::Index index, Position packed_to) {
+  undated_to_ = index;
+  undated_position_ = packed_to;
+  last_loss_ = std::max(last_loss_, index);
+}
+
+void Topics::unlist_losses(TopicId topic) {
+  const Topic lost = rows_[topic];
+  removals_.erase({lost.removed_to, topic});
+  removals_.erase({lost.tombstones_to, topic});
+  latest_losses_.erase({std::max(lost.removed_at, lost.tombstones_at), topic});
+}
+
+void Topics::list_losses(TopicId topic) {
+  const Topic lost = rows_[topic];
+  for (const Position position : {lost.removed_to, lost.tombstones_to}) {
+    if (position != Position{}) { removals_.put({position, topic}); }
+  }
+  const raft::Index latest = std::max(lost.removed_at, lost.tombstones_at);
+  if (latest != raft::Index{}) { latest_losses_.put({latest, topic}); }
+  last_loss_ = std::max(last_loss_, latest);
+}
+
+}  // namespace weir::broker

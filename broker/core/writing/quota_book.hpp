@@ -1,0 +1,53 @@
+// How much each tenant uses of the quotas of patterns (docs/design/expiry.md#quotas). Every node counts for itself, and
+// apply never looks here. Runs on the core strand. The state outlives it.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "broker/core/ports/quota_usage.hpp"
+#include "broker/core/state/apply/applied.hpp"
+#include "broker/core/state/query/state_view.hpp"
+#include "broker/core/tasks/task.hpp"
+
+namespace weir::broker {
+
+class QuotaBook : public Task {
+ public:
+  /// A pattern, and a tenant of it.
+  using Account = std::pair<std::string, std::string>;
+  /// Requires a topic that the row matches.
+  [[nodiscard]] static Account account_of(const Defaults::Row& row, std::string_view topic);
+
+  QuotaBook(const StateView& state, std::size_t looks) : state_(state), looks_(looks) {}
+
+  /// Too little while the topics are being counted, after a start or a new quota.
+  [[nodiscard]] QuotaUsage used(const Account& account) const;
+  [[nodiscard]] std::expected<UsagePage, wire::Refused> usage(const UsageQuery& query) const;
+
+  void applied(const Applied& applied);
+  void tick() override;
+  void reset() override;
+
+ private:
+  /// Begins to count again if the quotas have other patterns or tenants.
+  void follow_defaults();
+  void count(TopicId id);
+
+  const StateView& state_;
+  std::size_t looks_;
+  std::uint64_t defaults_digest_ = 0;
+  std::vector<Defaults::Row> rows_;  ///< those with a quota
+  std::map<Account, QuotaUsage> used_;
+  TopicMap<std::uint64_t> counted_;  ///< of each live topic that has a quota: its bytes + 1
+  std::optional<TopicId> uncounted_;
+};
+
+}  // namespace weir::broker

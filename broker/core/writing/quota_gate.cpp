@@ -1,0 +1,154 @@
+#include "broker/core/writing/quota_gate.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "broker/core/state/query/id_search.hpp"
+#include "broker/core/state/tables/schedule/envelope.hpp"
+#include "wire/publish_columns.hpp"
+
+namespace weir::broker {
+namespace {
+
+/// Empty if the request cannot create a topic.
+[[nodiscard]] std::string_view topic_created_by(const WriteRequest& request, const Topics& topics) {
+  if (const auto* const change = std::get_if<wire::TopicChange>(&request)) {
+    const bool creates = change->action == wire::TopicAction::put || change->action == wire::TopicAction::create;
+    if (creates && !change->is_of_pattern()) { return change->topic; }
+  } else if (const auto* const kafka = std::get_if<wire::KafkaChange>(&request)) {
+    if (kafka->action == wire::KafkaAction::open_topic) { return values::whole_topic(kafka->name); }
+  } else if (const auto* const claim = std::get_if<wire::IdClaim>(&request)) {
+    const bool lasts = claim->action == wire::ClaimAction::claim && claim->lease_ms == 0;
+    if (lasts && topics.is_created_by_claim(claim->topic)) { return claim->topic; }
+  }
+  return {};
+}
+
+[[nodiscard]] wire::Refused over_quota(const QuotaBook::Account& account, const char* name, std::uint64_t limit) {
+  const std::string tenant = account.second.empty() ? "" : " for '" + account.second + "'";
+  return wire::refusal(wire::RefusalKind::quota_exceeded,
+                       std::string(name) + " of '" + account.first + "' allows " + std::to_string(limit) + tenant +
+                           "; nothing was stored: remove topics or events, or raise the quota");
+}
+
+/// False only if the request was not stored before.
+[[nodiscard]] bool may_be_stored(const StateView& state, const wire::PublishView& events) {
+  if (events.is_batch() || events.has_producers()) { return true; }
+  if (!events.every_event_has_id()) { return false; }
+  const wire::IdClaim first{.topic = std::string(destination(events, 0)),
+                            .source = std::string(events.source(0)),
+                            .id = std::string(events.id(0))};
+  const EventId id{.source = first.source, .id = first.id};
+  const IdSearch search(state);
+  const Lookups lookups = search.lookups_for(first, {});
+  return !lookups.keys.empty() || !lookups.entries.empty() || !lookups.packed.empty() ||
+         search.match_in_memory(hash_of(first.topic, id), first.topic, id);
+}
+
+/// Apply recognises a retry before it checks expectations. So one that never holds lets only a retry pass.
+[[nodiscard]] wire::PublishView only_as_retry(const wire::PublishView& request) {
+  const std::array<std::uint32_t, 1> of_request{};
+  const std::array<std::uint64_t, 1> next{kNumberLimit - 1};
+  wire::PublishColumns columns = request.columns();
+  columns.expectation_request = of_request;
+  columns.expectation_topics = {kScheduleTopic};
+  columns.expectation_next = next;
+  const wire::PublishColumns* const only = &columns;
+  return wire::PublishView::verify(wire::write_publish({&only, 1}, 0)).value();
+}
+
+}  // namespace
+
+std::optional<wire::Refused> QuotaGate::admit(WriteJob& job) {
+  if (!state_.topics().defaults().has_quotas()) { return std::nullopt; }
+  Growths growths;
+  auto refused = add(job.request, growths);
+  if (refused) {
+    // Its first attempt may be among the writes in flight.
+    release(growths);
+    const bool has_pending =
+        std::ranges::any_of(growths, [this](const auto& each) { return pending_.contains(each.first); });
+    growths.clear();
+    auto* const events = std::get_if<wire::PublishView>(&job.request);
+    if (events == nullptr || !(has_pending || job.is_tried_again() || may_be_stored(state_, *events))) {
+      return refused;
+    }
+    *events = only_as_retry(*events);
+  }
+  job.done = [this, token = scope_.token(), growths = std::move(growths), refused = std::move(refused),
+              done = std::move(job.done)](wire::Outcome outcome) mutable {
+    if (!token.is_cancelled()) { release(growths); }
+    auto* const failed = std::get_if<wire::Refused>(&outcome);
+    if (refused && failed != nullptr && failed->kind == wire::RefusalKind::expectation_failed) { *failed = *refused; }
+    done(std::move(outcome));
+  };
+  return std::nullopt;
+}
+
+std::optional<wire::Refused> QuotaGate::add(const WriteRequest& request, Growths& growths) {
+  const auto* const events = std::get_if<wire::PublishView>(&request);
+  if (events == nullptr) {
+    const std::string_view topic = topic_created_by(request, state_.topics());
+    return topic.empty() ? std::nullopt : add(topic, 0, growths);
+  }
+  // A delayed event has counted since it was scheduled.
+  if (events->has_takes()) { return std::nullopt; }
+  std::optional<wire::Refused> refused;
+  for (std::uint32_t next = 0; !refused && next < events->event_count();) {
+    const std::string_view topic = destination(*events, next);
+    std::uint64_t bytes = 0;
+    for (; next < events->event_count() && destination(*events, next) == topic; ++next) {
+      bytes += events->body_size(next);
+    }
+    refused = add(topic, bytes, growths);
+  }
+  if (!refused) { return std::nullopt; }
+  // Counting them one by one is slower, but finds the event to blame.
+  release(std::exchange(growths, {}));
+  for (std::uint32_t event = 0; event < events->event_count(); ++event) {
+    refused = add(destination(*events, event), events->body_size(event), growths);
+    if (!refused) { continue; }
+    refused->event = event;
+    break;
+  }
+  return refused;
+}
+
+std::optional<wire::Refused> QuotaGate::add(std::string_view topic, std::uint64_t bytes, Growths& growths) {
+  for (const Defaults::Row& row : state_.topics().defaults().rows()) {
+    if (!row.quota.is_set() || !row.pattern.matches(topic)) { continue; }
+    const QuotaBook::Account account = QuotaBook::account_of(row, topic);
+    const QuotaUsage used = book_.used(account);
+    Growth& own = growths[account];
+    Growth& all = pending_[account];
+    own.bytes += bytes;
+    all.bytes += bytes;
+    if (row.quota.bytes != 0 && bytes > 0 && used.bytes + all.bytes > row.quota.bytes) {
+      return over_quota(account, "quota.bytes", row.quota.bytes);
+    }
+    if (row.quota.topics == 0 || state_.topics().find_live(topic)) { continue; }
+    ++own.topics[std::string(topic)];
+    if (++all.topics[std::string(topic)] == 1 && used.topics + all.topics.size() > row.quota.topics) {
+      return over_quota(account, "quota.topics", row.quota.topics);
+    }
+  }
+  return std::nullopt;
+}
+
+void QuotaGate::release(const Growths& growths) {
+  for (const auto& [account, own] : growths) {
+    Growth& all = pending_[account];
+    all.bytes -= own.bytes;
+    for (const auto& [topic, count] : own.topics) {
+      // Once it exists, the book has it.
+      const auto known = all.topics.find(topic);
+      if (known == all.topics.end()) { continue; }
+      known->second -= std::min(known->second, count);
+      if (known->second == 0 || state_.topics().find_live(topic)) { all.topics.erase(known); }
+    }
+    if (all.bytes == 0 && all.topics.empty()) { pending_.erase(account); }
+  }
+}
+
+}  // namespace weir::broker

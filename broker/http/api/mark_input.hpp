@@ -1,0 +1,34 @@
+// Reads and checks `last`, `ttl` and `replace` of an event (values/event_marks.hpp). Each error is the detail of a 400
+// response. Pure: no thread rule.
+#pragma once
+
+#include <expected>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/http/message/query.hpp"
+#include "broker/http/text/json_text.hpp"
+#include "wire/event.hpp"
+
+namespace weir::broker::http {
+
+struct MarkInput {
+  std::string ttl_ms;  ///< as it is stored; empty = none
+  bool is_last = false;
+  bool replaces = false;
+
+  [[nodiscard]] bool any() const { return is_last || replaces || !ttl_ms.empty(); }
+  /// The headers point into this object.
+  void append_to(std::vector<wire::Header>& headers) const;
+};
+
+[[nodiscard]] bool is_mark_member(std::string_view name);
+/// Requires is_mark_member(). Null changes nothing.
+[[nodiscard]] std::expected<void, std::string> take_mark(MarkInput& marks, const JsonMember& member);
+[[nodiscard]] std::expected<void, std::string> take_marks(MarkInput& marks, const Query& query);
+
+/// Checks that the marks of an event or envelope are well-formed, and fit the event and each other.
+[[nodiscard]] std::expected<void, std::string> check_marks(const wire::EventView& event);
+
+}  // namespace weir::broker::http

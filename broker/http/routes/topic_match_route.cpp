@@ -1,0 +1,143 @@
+#include "broker/http/routes/topic_match_route.hpp"
+
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "broker/core/names/topic.hpp"
+#include "broker/http/api/answers.hpp"
+#include "broker/http/api/publish_request.hpp"
+#include "broker/http/routes/route_parts.hpp"
+#include "broker/http/text/json_text.hpp"
+#include "broker/runtime/hop.hpp"
+#include "broker/service/access/authorize.hpp"
+#include "broker/service/session/barrier.hpp"
+
+namespace weir::broker::http {
+
+namespace {
+
+/// So many removals share a few log entries, and delay other writes by milliseconds.
+constexpr std::size_t kStepRemovalsMax = 1000;
+
+struct RemovalStep {
+  Pattern pattern;
+  std::string after;
+  std::uint32_t timeout_ms = 0;
+};
+
+struct MatchingTopics {
+  std::vector<std::string> names;
+  std::string next;  ///< empty = no name follows
+};
+
+struct RemovalTally {
+  std::uint64_t removed = 0;
+  std::optional<Failure> failure;
+
+  void add(const Written& written) {
+    if (!written) {
+      failure = written.error();
+    } else if (const auto* const refused = std::get_if<wire::Refused>(&*written)) {
+      // It may have expired since it was listed.
+      if (refused->kind != wire::RefusalKind::no_topic) { failure = failure_of(*refused, Retry::safe); }
+    } else {
+      ++removed;
+    }
+  }
+};
+
+std::expected<RemovalStep, Failure> parse_removal(const Request& request, const HttpLimits& limits) {
+  if (!request.body.empty()) { return refuse("this route takes no body"); }
+  const auto query = Query::parse(request.query, {"match", "after", "timeout"});
+  if (!query) { return refuse(query.error()); }
+  const auto match = query->get("match");
+  if (!match) { return refuse("name the topics to remove with a pattern: ?match=jobs/**"); }
+  auto pattern = Pattern::parse(*match);
+  if (!pattern) { return refuse("match: " + pattern.error()); }
+  const auto timeout = parse_timeout(query->get("timeout"), limits.publish_timeout_ms);
+  if (!timeout) { return std::unexpected(timeout.error()); }
+  return RemovalStep{
+      .pattern = *std::move(pattern), .after = std::string(query->get("after").value_or("")), .timeout_ms = *timeout};
+}
+
+/// Reads a page in each turn of the core. It stops only at a match, as the caller may have no right to see other names.
+boost::asio::awaitable<MatchingTopics> find_matching(std::shared_ptr<NetThread> thread, RemovalStep step) {
+  MatchingTopics found{.names = {}, .next = step.after};
+  do {
+    TopicQuery query{.prefix = std::string(step.pattern.prefix()), .after = found.next};
+    TopicPage page = co_await thread->gateway().topics(std::move(query));
+    for (TopicInfo& topic : page.topics) {
+      if (!step.pattern.matches(topic.name)) { continue; }
+      if (found.names.size() == kStepRemovalsMax) {
+        found.next = found.names.back();
+        co_return found;
+      }
+      found.names.push_back(std::move(topic.name));
+    }
+    found.next = std::move(page.next_after);
+  } while (!found.next.empty());
+  co_return found;
+}
+
+/// Writes all removals at once. Requires a name.
+boost::asio::awaitable<RemovalTally> remove_together(ClientSession& session, const std::vector<std::string>& names,
+                                                     std::uint32_t timeout_ms) {
+  return call_and_wait<RemovalTally>([&session, &names, timeout_ms](auto done) {
+    struct InFlight {
+      std::size_t count;
+      RemovalTally tally;
+      decltype(done) finish;
+    };
+    const auto shared = std::make_shared<InFlight>(InFlight{names.size(), RemovalTally(), std::move(done)});
+    const WriteOptions options{.timeout_ms = timeout_ms};
+    for (const std::string& name : names) {
+      WriteRequest removal(wire::TopicChange{.topic = name, .action = wire::TopicAction::remove, .settings = {}});
+      session.write(std::move(removal), options, [shared](const Written& written) {
+        shared->tally.add(written);
+        if (--shared->count == 0) { shared->finish(std::move(shared->tally)); }
+      });
+    }
+  });
+}
+
+Answer topics_remove_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
+  const auto& thread = connection->thread_ptr();
+  const auto step = parse_removal(*request, thread->limits());
+  if (!step) { co_return to_response(step.error()); }
+  const auto allowed = authorize(request->caller, wire::Verb::topic, step->pattern.text());
+  if (!allowed) { co_return to_response(allowed.error()); }
+  const auto passed = co_await pass_barrier(thread, step->timeout_ms);
+  if (!passed) { co_return to_response(passed.error()); }
+  const MatchingTopics found = co_await find_matching(thread, *step);
+  RemovalTally tally;
+  if (!found.names.empty()) { tally = co_await remove_together(*connection->session(), found.names, step->timeout_ms); }
+  if (tally.failure) { co_return to_response(std::move(*tally.failure).with("removed", tally.removed)); }
+  // The next request to this node then sees the removals, which are committed even if the barrier times out.
+  static_cast<void>(co_await pass_barrier(thread, step->timeout_ms));
+  const auto status = co_await thread->status();
+  Response response = json_response({});
+  JsonObject object(response.body);
+  object.number("removed", tally.removed);
+  if (!found.next.empty()) { object.text("next", found.next); }
+  object.end();
+  response.body += '\n';
+  response.add_header("Weir-Durability", "quorum-disk").add_header("Weir-Node", node_header(*status));
+  co_return response;
+}
+
+}  // namespace
+
+constexpr Operation kTopicsRemoveOperation{
+    .handle = topics_remove_route,
+    .description = R"json({
+  "summary": "Remove up to 1,000 topics that match a pattern",
+  "description": "Repeat it with `after` while the response has `next`. The pattern's defaults stay.",
+  "parameters": ["match", "match_after", "timeout"],
+  "headers": ["Weir-Durability"],
+  "responses": {"200": {"description": "One step is done.", "content": {"application/json": {"schema": {"type": "object", "required": ["removed"], "properties": {"removed": {"type": "integer"}, "next": {"type": "string"}}}}}}},
+  "problems": [504, 507]
+})json",
+};
+
+}  // namespace weir::broker::http

@@ -1,0 +1,36 @@
+#include "clients/cli/base/print_events.hpp"
+
+#include <algorithm>
+
+#include "values/quantity.hpp"
+
+namespace weir::cli {
+
+std::string event_text(const client::ReceivedEvent& event, Format format, Label label) {
+  if (format == Format::table) { return event_line(event, label); }
+  return (format == Format::raw ? event.data : event.json) + "\n";
+}
+
+client::Payload payload_for(Format format) {
+  return format == Format::raw ? client::Payload::exact : client::Payload::shown;
+}
+
+PrintedPages print_pages(client::Client& broker, std::string_view pattern, client::PageOptions wanted, Format format) {
+  wanted.payload = payload_for(format);
+  // A cursor does not say that the read began with an offset, and so in one partition.
+  if (!wanted.partition && values::parse_count(wanted.from, 0, UINT64_MAX)) { wanted.partition = 0; }
+  for (std::uint64_t left = wanted.limit; left > 0;) {
+    wanted.limit = std::min(client::PageOptions{}.limit, left);
+    const auto page = client::read(broker, pattern, wanted);
+    if (!page) { return {.code = report(page.error())}; }
+    for (const client::ReceivedEvent& event : page->events) { print_data(event_text(event, format)); }
+    if (flush_data(ExitCode::ok) != ExitCode::ok) { return {.code = ExitCode::refused}; }
+    if (page->is_last) { return {}; }
+    left -= page->events.size();
+    wanted.from = page->next;
+  }
+  return {.resume = "--from " + escape(wanted.from) +
+                    (wanted.partition ? " --partition " + std::to_string(*wanted.partition) : "")};
+}
+
+}  // namespace weir::cli
