@@ -26,6 +26,8 @@ export function eventRow(event, line) {
       "td",
       {class: "mono value"},
       event.tombstone ? html("i", {class: "soft"}, kTombstone) : data,
+      event.last && html("div", {class: "soft"}, "last event: it closed the topic"),
+      event.ttl && html("div", {class: "soft"}, `time to live: ${event.ttl}`),
       reason && html("div", {class: "bad"}, "dead letter: ", html("bdi", {}, reason)),
       headers && shown(JSON.stringify(headers), "headers"),
     ),

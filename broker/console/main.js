@@ -11,6 +11,8 @@ import {Weir, consoleOf} from "./weir.js";
 /** @typedef {import("./rights.js").Rights} Rights */
 
 let hasPlayground = false;
+/** The view for an address that names none; null until it is known whether this is `weir dev`. */
+let home = /** @type {string | null} */ (null);
 /** @type {{name: string, title: string, isFor: (rights: Rights) => boolean}[]} */
 const kViews = [
   {name: "topics", title: "Topics", isFor: (rights) => rights.sees("**")},
@@ -40,8 +42,8 @@ function showLinks() {
 }
 
 async function show() {
-  const wanted = location.hash.slice(1).split("/")[0];
-  const views = offered();
+  const wanted = location.hash.slice(1).split("/")[0] || home;
+  const views = wanted === null ? [] : offered();
   const name =
     weir.access === "login" ? "login" : ((views.find((view) => view.name === wanted) ?? views[0])?.name ?? "");
   for (const link of nav.children) {
@@ -134,16 +136,13 @@ function otherConsoles(cluster) {
   return ["; go on at", ...links];
 }
 
-async function lookForPlayground() {
-  try {
-    const playground = await weir.get("/ui/playground.json");
-    if (!playground.address) return;
-    hasPlayground = true;
-    showLinks();
-    show();
-  } catch (error) {
-    // Only `weir dev` has one.
-  }
+/** `weir dev` opens on Raft, and may have a playground. */
+async function lookForDev() {
+  const found = weir.rights?.isAdmin ? await weir.get("/ui/playground.json").catch(() => ({})) : {};
+  hasPlayground = Boolean(found.address);
+  home = hasPlayground || found.dev ? "live" : "topics";
+  if (hasPlayground) showLinks();
+  show();
 }
 
 addEventListener("hashchange", show);
@@ -153,7 +152,7 @@ weir.listen(() => {
   if (weir.rights !== shownFor) {
     shownFor = weir.rights;
     showLinks();
-    if (weir.rights?.isAdmin) lookForPlayground();
+    if (weir.rights) lookForDev();
   } else if ((weir.access === "login") === (shown === "login")) return;
   show();
 });

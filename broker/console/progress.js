@@ -6,7 +6,7 @@ import {age, count, things} from "./text.js";
  * A range of events that wait for redelivery. Only the response for one group describes the first of them.
  * @typedef {{cursor: string, events: number, deliveries: number, reason: string, due: string | null,
  *   lane: number | null, blocked: number, topic?: string, offset?: number, id?: string | null, key?: string | null,
- *   time?: string, partition?: number}} Waiting
+ *   time?: string, partition?: number, first_cursor?: string}} Waiting
  */
 /**
  * @typedef {{group: string, patterns: string[], order: "key" | "topic" | null, lanes: number | null,

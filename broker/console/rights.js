@@ -19,11 +19,17 @@ export class Rights {
   }
 
   /**
-   * The patterns that the rights of this kind name.
+   * The patterns that the rights of this kind name. "pub" includes "pub-self".
    * @param {"pub" | "sub" | "topic" | "group"} verb
+   * @returns {string[]}
    */
   patterns(verb) {
     if (this.isAdmin) return ["**"];
+    return verb === "pub" ? [...this.#named("pub"), ...this.#named("pub-self")] : this.#named(verb);
+  }
+
+  /** @param {string} verb */
+  #named(verb) {
     return this.#allow.filter((right) => right.startsWith(verb + ":")).map((right) => right.slice(verb.length + 1));
   }
 
@@ -42,7 +48,8 @@ export class Rights {
    * @param {string} topic
    */
   sees(topic) {
-    return kTopicVerbs.some((verb) => this.within(verb, topic).length > 0);
+    const granted = kTopicVerbs.flatMap((verb) => this.#named(verb));
+    return this.isAdmin || granted.some((pattern) => intersection(topic, pattern) !== null);
   }
 }
 

@@ -32,6 +32,10 @@ export class Search {
     this.lastPath = "";
   }
 
+  get isOneTopic() {
+    return this.#patterns.length === 1 && !isPattern(this.#patterns[0]);
+  }
+
   /** @param {{[name: string]: string}} parameters */
   path(parameters) {
     const isOne = this.#patterns.length === 1;
@@ -76,7 +80,7 @@ export class Search {
 
   /** @param {string} what */
   #topic(what) {
-    if (this.#patterns.length === 1 && !isPattern(this.#patterns[0])) return this.#patterns[0];
+    if (this.isOneTopic) return this.#patterns[0];
     throw new Error(`${what} belongs to one topic: choose it first.`);
   }
 

@@ -147,8 +147,8 @@ export class Tail {
     let last = "";
     const place = () => (last === "" ? from : "after:" + (JSON.parse(last).resume ?? JSON.parse(last).cursor));
     this.#stream = new Stream({
-      path: () => this.#search.path({follow: "1", from: place()}),
-      headers: {...this.#weir.credentials, Prefer: "full-cursors"},
+      path: () => this.#search.path({follow: "1", from: place(), until: this.#search.isOneTopic ? "last" : ""}),
+      headers: {...this.#weir.credentials, Prefer: "full-cursors, finished"},
       take: (line) => {
         if (line.includes('"cursor":"') || line.includes('"resume":"')) last = line;
         this.#lines.push(line);
@@ -177,6 +177,10 @@ export class Tail {
    */
   #follow(line) {
     if (line.startsWith('{"topic":')) this.#count++;
+    if (line.startsWith('{"control":"finished"')) {
+      this.#stream?.stop();
+      this.#hold.disabled = true;
+    }
     if (!line.startsWith('{"control":"gap"')) return;
     const gap = JSON.parse(line);
     if (gap.cause === "compaction") this.#missedDeletions = true;
@@ -218,14 +222,21 @@ export class Tail {
   #control(message) {
     if (message.control === "caught-up") this.#tell("", false);
     if (message.control === "problem") this.#tell(message.detail ?? message.title, true);
+    if (message.control === "finished") this.#tell("The topic is closed: no more events follow.", false);
+    if (message.control === "removed") {
+      return noticeRow(`${message.topic} ${message.cause === "expired" ? "has expired" : "was deleted"}.`);
+    }
     if (message.control !== "gap") return null;
     const text =
       message.cause === "compaction"
         ? "Compaction has removed tombstones that were not read here. Read from “state” to see which keys exist."
         : (message.detail ?? `${gone(message).what} are gone.`);
-    return html("tr", {class: "missing"}, html("td", {colspan: 6}, text));
+    return noticeRow(text);
   }
 }
+
+/** @param {string} text */
+const noticeRow = (text) => html("tr", {class: "missing"}, html("td", {colspan: 6}, text));
 
 /**
  * What a gap leaves out.

@@ -90,7 +90,7 @@ class Groups(unittest.TestCase):
         self.browser.wait_for_text("table.groups", f"shop retrying 1 event waiting .*, 2 blocked; .* no {MARKUP} ")
         self.browser.wait_for_text(".scheduled", ": 1 event.$")
         self.browser.press("table.groups a", "shop")
-        row = rf"^orders, offset 0 {MARKUP}0 {MARKUP} .* no {MARKUP} 0 in 1 h 5\d min \d+ 2 events$"
+        row = rf"^orders, offset 0 {MARKUP}0 {MARKUP} .* no {MARKUP} 0 in 1 h 5\d min \d+ 2 events Retry now Skip…$"
         self.browser.wait_for_text(".waiting tbody", row)
         self.assertEqual(self.browser.run("return document.images.length"), 0)
         self.browser.fill("[name=to]", "3")
@@ -99,6 +99,34 @@ class Groups(unittest.TestCase):
         self.assertEqual(self.send("GET", "/v1/groups/shop")["unfinished"], 3)
         self.browser.press("dialog button", "Move shop")
         self.browser.wait_for_text("table.groups", "shop caught up ")
+
+    def test_waiting_events_are_skipped_dead_lettered_and_retried(self) -> None:
+        self.cluster.wait_for_level()
+        self.send("POST", "/v1/batch", {"publish": [{"topic": "post", "data": number} for number in range(3)]})
+        self.send("PUT", "/v1/groups/mailman", {"pattern": "post", "max_deliveries": 9, "dead_letter": "returned"})
+        lease = self.send("POST", "/v1/groups/mailman/claim")["lease"]
+        self.send("POST", "/v1/groups/mailman/nack", {"lease": lease, "delay": "1h"})
+        self.enter(self.worker, "groups/mailman")
+        for offset, verb, button in [(0, "Skip", "Cancel"), (0, "Skip", "Skip"), (1, "Dead-letter", "Dead-letter")]:
+            self.browser.wait_for_text(".waiting tbody", f"^post, offset {offset} ")
+            self.browser.press(".waiting button", verb)
+            self.browser.wait_for_text("dialog", rf"^{verb} post, offset {offset}\?")
+            self.browser.press("dialog button", button)
+            self.browser.wait_for_text("dialog", "^$")
+        self.browser.wait_for_text(".waiting tbody", "^post, offset 2 ")
+        self.browser.press(".waiting button", "Retry now")
+        self.browser.wait_for_text(".resolved", "^post, offset 2 is due now")
+        self.assertEqual([event["data"] for event in self.send("POST", "/v1/groups/mailman/claim")["events"]], [2])
+        self.assertEqual([event["data"] for event in self.broker.client.events("returned")], [1])
+
+    def test_one_of_many_groups_is_found_by_name(self) -> None:
+        for number in range(101):
+            self.send("PUT", f"/v1/groups/tenant.{number}", {"pattern": "nothing"})
+            self.addCleanup(self.send, "DELETE", f"/v1/groups/tenant.{number}")
+        self.enter(self.admin, "groups")
+        self.browser.wait_for_text("[aria-label=Groups]", r" 100 of 10\d groups")
+        self.browser.fill("[aria-label='Find by name']", ".99")
+        self.browser.wait_for_text("table.groups tbody", "^tenant.99 caught up")
 
     def test_a_worker_replays_the_dead_letters_that_it_has_counted(self) -> None:
         self.send("PUT", "/v1/groups/mailer", {"pattern": "mails/*", "max_deliveries": 1, "dead_letter": "bounced"})

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """An operator finds and publishes an event in the console, in Chromium."""
 
+import re
 import subprocess
 import sys
 import tempfile
@@ -9,7 +10,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
 from browser import Browser  # noqa: E402  (the path comes first)
-from cluster import wait_until  # noqa: E402
+from cluster import binary, spawn, wait_until  # noqa: E402
 from command_case import CommandCase  # noqa: E402
 
 SHOWN = "return [...document.querySelectorAll('#events .value')].map((cell) => Number(cell.textContent))"
@@ -36,6 +37,28 @@ class Finding(CommandCase):
     def shows(self, newest, oldest, step=1):
         expected = list(range(newest, oldest - 1, -step))
         wait_until(lambda: self.browser.run(SHOWN) == expected, 30, lambda: str(self.browser.run(SHOWN)), every_s=0.05)
+
+    def test_a_topic_is_followed_through_its_removal_to_its_end(self):
+        self.ask(201, "PUT", f"/v1/topics/{self.topic}", {"expire": "2h"})
+        self.store([{"data": 1, "key": "k", "ttl": "1h"}, {"data": 2, "delay": "1h"}])
+        self.open(f"topics/{self.topic}")
+        self.browser.wait_for_text("[aria-label=Events]", "for later: 1 event.* expires after 2h .* time to live: 1h")
+        self.ask(200, "DELETE", f"/v1/topics/{self.topic}")
+        self.browser.wait_for_text("#events", f"^{self.topic} was deleted")
+        self.store([{"data": 3, "last": True}])
+        self.browser.wait_for_text("[aria-label=Events]", "Closed: .* no more events follow.* 3 last event")
+
+    def test_only_weir_dev_opens_on_raft(self):
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="weir-test-")))
+        places = {"XDG_RUNTIME_DIR": str(folder), "TMPDIR": str(folder)}
+        dev = spawn([binary(), "dev", "--nodes", "1", "--port", "0"], folder / "log", places)
+        self.addCleanup(dev.wait)
+        self.addCleanup(dev.terminate)
+        printed = (folder / "log").read_text
+        self.browser.open(wait_until(lambda: re.search(r"^console (\S+/ui/)$", printed(), re.M), 30, printed, 0.05)[1])
+        self.browser.wait_for_text("nav [aria-current]", "^Raft$")
+        self.open("")
+        self.browser.wait_for_text("nav [aria-current]", "^Topics$")
 
     def test_pages_turn_both_ways_from_an_offset(self):
         self.publish(range(3000))

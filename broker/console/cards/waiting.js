@@ -1,17 +1,56 @@
 // The oldest events that one group has failed to process: which they are, why, and what is queued behind them.
-import {card, html, put, say} from "../draw.js";
+// Each can be retried, dead-lettered or skipped.
+import {ask, card, html, put, say} from "../draw.js";
 import {age, clock, count, offsetOf, things} from "../text.js";
 
 /** @typedef {import("../progress.js").Group} Group */
 /** @typedef {import("../progress.js").Waiting} Waiting */
 
-/** @param {string} name  of the group */
-export function waitingCard(name) {
+/** Those with an `effect` cannot be undone, and ask first. */
+const kActions = [
+  {action: "retry", verb: "Retry now", outcome: "is due now", effect: ""},
+  {
+    action: "dead-letter",
+    verb: "Dead-letter",
+    outcome: "goes to the dead-letter topic",
+    effect: "The group moves past this one event. You can replay its dead letter later.",
+  },
+  {
+    action: "skip",
+    verb: "Skip",
+    outcome: "was skipped",
+    effect: "The group moves past this one event, without a dead letter. It stays in its topic.",
+  },
+];
+
+/** @param {import("../weir.js").Weir} weir @param {string} name  of the group */
+export function waitingCard(weir, name) {
   const table = html("table", {class: "waiting cards"});
   const said = html("p", {class: "note"});
-  const element = card(`Waiting events of ${name}`, null, said, table);
+  const result = html("p", {class: "answer resolved", role: "status"});
+  const element = card(`Waiting events of ${name}`, null, said, table, result);
   element.classList.add("wide");
-  let shown = "";
+
+  /** @param {Waiting} range @param {(typeof kActions)[number]} what */
+  async function resolve(range, {action, verb, outcome, effect}) {
+    if (effect && !(await ask(`${verb} ${nameOf(range)}?`, effect, verb))) return;
+    try {
+      await weir.send("POST", `/v1/groups/${name}/waiting`, {cursor: cursorOf(range), action});
+      put(result, `${nameOf(range)} ${outcome}.`);
+    } catch (error) {
+      put(result, html("span", {class: "bad"}, `${verb} failed: ${/** @type {Error} */ (error).message}.`));
+    }
+  }
+
+  /** @param {Waiting} range @param {Group} group */
+  function buttons(range, group) {
+    const mayDie = group.dead_letter && range.due !== null && range.first_cursor;
+    const offered = kActions.filter(({action}) => action !== "dead-letter" || mayDie);
+    const button = (/** @type {(typeof kActions)[number]} */ what) =>
+      html("button", {class: "plain small", onclick: () => resolve(range, what)}, what.verb + (what.effect && "…"));
+    // With the cursor, the buttons of another event never pass for these.
+    return html("div", {class: "buttons", "data-cursor": cursorOf(range)}, ...offered.map(button));
+  }
 
   /** @param {Group} group  from the response for this group alone */
   function draw(group) {
@@ -21,15 +60,26 @@ export function waitingCard(name) {
     const cut = listed < all ? `The oldest ${count(listed)} of ${count(all)}. ` : "";
     say(said, ranges.length === 0 ? "No event waits for redelivery." : cut + adviceFor(group));
     table.hidden = ranges.length === 0;
-    const rows = ranges.map((range) => cellsOf(range, group));
+    const rows = ranges.map((range) => ({...cellsOf(range, group), Actions: buttons(range, group)}));
     const heads = Object.keys(rows[0] ?? {}).map((head) => html("th", {scope: "col"}, head));
     const cell = (/** @type {[string, Node | string]} */ [head, part]) => html("td", {"data-name": head}, part);
     const body = html("tbody", {}, ...rows.map((cells) => html("tr", {}, ...Object.entries(cells).map(cell))));
-    // Drawing it again would drop a selection, and people copy ids from here.
-    if (body.innerHTML !== shown) put(table, html("thead", {}, html("tr", {}, ...heads)), body);
-    shown = body.innerHTML;
+    // Only the cells that differ are replaced: people copy ids from here, and a button must keep the focus.
+    const [before, after] = [table, body].map((part) => [...part.querySelectorAll("td")]);
+    const hasSameShape = before.length === after.length && table.querySelectorAll("th").length === heads.length;
+    if (!hasSameShape) return put(table, html("thead", {}, html("tr", {}, ...heads)), body);
+    before.forEach((old, i) => old.isEqualNode(after[i]) || old.replaceWith(after[i]));
   }
   return {element, draw};
+}
+
+/** @param {Waiting} range */
+const cursorOf = (range) => range.first_cursor ?? range.cursor;
+
+/** @param {Waiting} range */
+function nameOf({topic, partition, offset, cursor}) {
+  if (topic === undefined) return `up to ${cursor}`;
+  return `${topic}, ${partition ? `partition ${partition}, ` : ""}offset ${offset}`;
 }
 
 /** @param {Group} group */
@@ -47,9 +97,8 @@ function adviceFor({dead, dead_letter, order}) {
  * @returns {{[head: string]: Node | string}}
  */
 function cellsOf(range, {order, max_deliveries}) {
-  const place = `${range.partition ? `partition ${range.partition}, ` : ""}offset ${range.offset}`;
   const href = `#topics/${encodeURIComponent(range.topic ?? "")}?from=${offsetOf(range)}`;
-  const first = range.topic === undefined ? `up to ${range.cursor}` : html("a", {href}, `${range.topic}, ${place}`);
+  const first = range.topic === undefined ? nameOf(range) : html("a", {href}, nameOf(range));
   const more = range.events > 1 ? ` (${things(range.events, "event")})` : "";
   const own = (/** @type {string | null | undefined} */ text) => (text ? html("bdi", {class: "mono"}, text) : "–");
   return {

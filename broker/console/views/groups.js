@@ -19,6 +19,10 @@ const kEveryMs = 1000;
 const kMetricsEveryMs = 10_000;
 /** Two minutes of unfinished events are drawn. */
 const kPointsMax = 120;
+/** Each row costs a chart, and may cost a request for its dead letters. */
+const kRowsMax = 100;
+/** The node counts the lag of every group in a list, so a long list is fetched less often. */
+const kFreshMsPerGroup = 1;
 const kChart = {width: 130, height: 26};
 const kHeads = ["Group", "State", "Reads", "Unfinished", "Last two minutes", "Held by workers", "Given up"];
 
@@ -94,7 +98,8 @@ function groupList(weir) {
   const heads = kHeads.map((name) => html("th", {scope: "col"}, name));
   const table = html("table", {class: "groups cards"}, html("thead", {}, html("tr", {}, ...heads)), body);
   const note = "The workers of a group share its events. Choose a group to see what holds it up, to seek or to replay.";
-  const element = card("Groups", note, table, said);
+  const filter = html("input", {"aria-label": "Find by name", placeholder: "name", hidden: true, spellcheck: "false"});
+  const element = card("Groups", note, filter, table, said);
   element.classList.add("wide");
 
   /** @param {(Group | KafkaGroup)[]} groups @param {Map<string, number>} letters  how many events each dead-letter topic has */
@@ -121,16 +126,23 @@ function groupList(weir) {
 
   /** @type {(Group | KafkaGroup)[]} */
   let groups = [];
+  let freshUntil = 0;
 
   /** Returns the groups in the list. */
   async function load() {
     try {
-      ({groups} = await weir.get("/v1/groups"));
+      if (groups.length <= kRowsMax || performance.now() >= freshUntil) {
+        ({groups} = await weir.get("/v1/groups"));
+        freshUntil = performance.now() + groups.length * kFreshMsPerGroup;
+      }
+      filter.hidden = groups.length <= kRowsMax && filter.value === "";
+      const listed = groups.filter((group) => group.group.includes(filter.value)).slice(0, kRowsMax);
       const letters = new Map();
-      for (const topic of new Set(groups.map((group) => !group.kind && group.dead_letter))) {
+      for (const topic of new Set(listed.map((group) => !group.kind && group.dead_letter))) {
         if (topic && weir.rights?.sees(topic)) letters.set(topic, await countOf(weir, topic));
       }
-      draw(groups, letters);
+      draw(listed, letters);
+      if (!filter.hidden) say(said, `${count(listed.length)} of ${things(groups.length, "group")}. Find others by name.`);
     } catch (error) {
       say(said, `The groups cannot be listed: ${/** @type {Error} */ (error).message}.`);
     }
@@ -158,7 +170,7 @@ function chosenGroup(weir) {
     if (isNew) {
       shown = name;
       if (listed?.kind) cards = [kafkaCard(listed.group)];
-      else cards = name ? [waitingCard(name), replayCard(weir, name), seekCard(weir, name)] : [];
+      else cards = name ? [waitingCard(weir, name), replayCard(weir, name), seekCard(weir, name)] : [];
       put(element, said, ...cards.map((one) => one.element));
     }
     element.hidden = name === "";

@@ -6,7 +6,10 @@ import {clock, count} from "../text.js";
 export const title = "Tokens";
 
 /** @typedef {import("../weir.js").Weir} Weir */
-/** @typedef {{name: string, allow: string[], created: string, expires: string | null, in_url?: boolean}} Token */
+/**
+ * @typedef {{name: string, allow: string[], created: string, expires: string | null, in_url?: boolean, rate?: string,
+ *   byte_rate?: string}} Token
+ */
 
 /** A cluster may have 10,000 tokens. The others are found by searching. */
 const kRowsMax = 200;
@@ -74,7 +77,8 @@ function tokenList(weir) {
 }
 
 /** @param {Token} token @param {boolean} isOwn @param {(name: string) => void} remove */
-function row({name, allow, created, expires, in_url}, isOwn, remove) {
+function row({name, allow, created, expires, in_url, rate, byte_rate}, isOwn, remove) {
+  const notes = [rate && `(rate ${rate})`, byte_rate && `(byte rate ${byte_rate})`, in_url && "(also in URLs)"];
   const hasExpired = expires !== null && new Date(expires).getTime() <= Date.now();
   const end = expires === null ? "never" : (hasExpired ? "expired " : "") + clock(expires, "s");
   const button = {type: "button", class: "plain small", "aria-label": `Remove ${name}`, onclick: () => remove(name)};
@@ -82,7 +86,7 @@ function row({name, allow, created, expires, in_url}, isOwn, remove) {
     "tr",
     {},
     html("th", {scope: "row"}, html("b", {}, name), isOwn && html("span", {class: "soft"}, " (this login)")),
-    html("td", {"data-name": "Rights", class: "mono rights"}, allow.join(" ") + (in_url ? " (also in URLs)" : "")),
+    html("td", {"data-name": "Rights", class: "mono rights"}, [...allow, ...notes.filter(Boolean)].join(" ")),
     html("td", {"data-name": "Created"}, clock(created, "s")),
     html("td", {"data-name": "Expires", class: hasExpired ? "bad" : null}, end),
     html("td", {class: "actions"}, html("button", button, "Remove…")),
@@ -92,14 +96,18 @@ function row({name, allow, created, expires, in_url}, isOwn, remove) {
 /** @param {Weir} weir @param {() => void} created */
 function creation(weir, created) {
   const input = (/** @type {string} */ name, /** @type {string} */ placeholder) =>
-    html("input", {name, placeholder, required: name !== "expires", spellcheck: "false", autocomplete: "off"});
+    html("input", {name, placeholder, spellcheck: "false", autocomplete: "off"});
   const name = input("name", "billing");
   const allow = input("allow", "sub:orders/** group:billing");
+  name.required = allow.required = true;
   const expires = input("expires", "never, or such as 90d");
+  const rate = input("rate", "no limit, or such as 20/s");
+  const byteRate = input("byte_rate", "no limit, or such as 1MiB/s");
   const said = html("div", {class: "answer", role: "status"});
   const create = async (/** @type {Event} */ event) => {
     event.preventDefault();
-    const wanted = {allow: rightsIn(allow.value), expires: expires.value.trim() || null};
+    const optional = [expires, rate, byteRate].map((field) => [field.name, field.value.trim() || null]);
+    const wanted = {allow: rightsIn(allow.value), ...Object.fromEntries(optional)};
     try {
       const {token} = await weir.send("PUT", pathOf(name.value.trim()), wanted);
       const copy = copyButton("Copy", () => token);
@@ -116,8 +124,10 @@ function creation(weir, created) {
     html("label", {}, "Name", name),
     html("label", {}, "Rights", allow),
     html("label", {}, "Expires", expires),
+    html("label", {}, "Event rate", rate),
+    html("label", {}, "Byte rate", byteRate),
     html("button", {}, "Create"),
   );
-  const note = "Rights are pub:PATTERN, sub:PATTERN, topic:PATTERN, group:NAME, metrics and admin.";
+  const note = "Rights are pub:PATTERN, pub-self:PATTERN, sub:PATTERN, topic:PATTERN, group:NAME, metrics and admin.";
   return card("New token", note, form, said);
 }

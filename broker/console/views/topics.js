@@ -11,7 +11,7 @@ export const title = "Topics";
 /**
  * @typedef {{topic: string, first_offset: number, next_offset: number, events: number, last_time: string | null,
  *   bytes: number, in_force: {retention: {age: string, bytes: string, count: string | number}, dedup: string,
- *   compact?: boolean, partitions?: number}}} Topic
+ *   compact?: boolean, partitions?: number, expire?: string}, closed?: boolean, delayed?: number}} Topic
  */
 
 const kEveryMs = 2000;
@@ -81,7 +81,7 @@ const patternOf = (hash) => (hash.startsWith("#topics/") && decodeURIComponent(h
 
 /** @param {Topic} topic */
 function describe(topic) {
-  const {retention, dedup, compact, partitions} = topic.in_force;
+  const {retention, dedup, compact, partitions, expire} = topic.in_force;
   const limits = [retention.age, retention.bytes, retention.count].filter((limit) => limit !== "off");
   const ids =
     dedup === "retained"
@@ -97,7 +97,10 @@ function describe(topic) {
   const within = partitions ? ` in ${things(partitions, "partition")}` : "";
   const held = partitions ? things(topic.events, "event") + within : `Offsets ${first} to ${last}`;
   const range = topic.events === 0 ? `Empty${within}.` : `${held}, the last at ${clock(topic.last_time)}.`;
-  return `${range} ${kept}. ${ids}.`;
+  const closed = topic.closed ? " Closed: it takes no new events." : "";
+  const delayed = topic.delayed ? ` Scheduled for later: ${things(topic.delayed, "event")}.` : "";
+  const expiry = expire && expire !== "off" ? ` The whole topic expires after ${expire} without an event.` : "";
+  return `${range}${closed}${delayed} ${kept}. ${ids}.${expiry}`;
 }
 
 /**
