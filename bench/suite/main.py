@@ -17,7 +17,8 @@ from pathlib import Path
 from broker_client import Unreachable
 
 from . import chart, clients, compare, console, curves, delays, groups, history, memory, neighbours, overload, programs
-from . import backlog, bucket, kafka, keys, rates, scale, speed, start, sustained, tables, users
+from . import backlog, backwards, bucket, expiry, kafka, keys, presence, rates, scale, speed, start, sustained, tables
+from . import tenants, users
 from .packages import ROOT
 from .plan import Benchmark, Failed, Run, Step, Table, Trial, in_turn
 
@@ -46,6 +47,10 @@ BENCHMARKS = (
     bucket.BUCKET,
     keys.KEYS,
     scale.SCALE,
+    expiry.EXPIRY,
+    backwards.BACKWARDS,
+    presence.PRESENCE,
+    tenants.TENANTS,
     programs.STORAGE,
 )
 # The cluster's harness asserts what it waits for.

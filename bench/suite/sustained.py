@@ -2,6 +2,7 @@
 
 import re
 import subprocess
+import sys
 import time
 from argparse import ArgumentParser, Namespace
 from collections.abc import Callable, Iterator, Mapping
@@ -15,6 +16,7 @@ from cluster import die_with_parent, wait_until
 
 from . import catch_up
 from .kafka import KCAT, open_kafka_ports, orders
+from .pauses import Pauses
 from .plan import Benchmark, Failed, Figures, Table, Trial, single
 from .testbed import CPU, FILL_BOUND_S, MIB, RATE, Testbed, ask, client_environment, meanwhile, quantile
 from .timeline import MODEST_P99, Timeline, cpu_per_million, is_steady, rate, sample
@@ -83,6 +85,8 @@ def observe(
                         raise Failed(f"the publisher has ended: {errors.read_text()}")
         finally:
             trial.runs.append({"row": trial.rows[0], "weir": str(trial.weir), "timeline": timeline.curves()})
+        if timeline.samples[-1].term > timeline.samples[0].term:
+            print("There was an election:", *(broker.log_text() for broker in bed), sep="\n", file=sys.stderr)
         said = errors.read_text().splitlines()
     return timeline, sum(bool(CLIENT_ERROR.search(line)) for line in said)
 
@@ -124,7 +128,9 @@ def to_steady_state(load: str | None, trial: Trial) -> Figures:
 
 def flood(load: str | None, seconds: float, trial: Trial) -> Figures:
     options = trial.options
-    timeline, client_errors = observe(trial, load, {}, lambda so_far: so_far.samples[-1].at_s >= seconds)
+    with Pauses() as pauses:
+        timeline, client_errors = observe(trial, load, {}, lambda so_far: so_far.samples[-1].at_s >= seconds)
+        host = pauses.figure(since=0)
     last_third = timeline.between(seconds * 2 / 3)
     return {
         f"last third, {RATE}": rate(last_third),
@@ -134,6 +140,7 @@ def flood(load: str | None, seconds: float, trial: Trial) -> Figures:
         MODEST_P99: quantile(timeline.modest_ms(), 0.99),
         "modest max ms": max(timeline.modest_ms()),
         "memory / limits.memory": max(one.memory_share for one in timeline.samples),
+        **host,
     } | incidents(timeline, client_errors)
 
 

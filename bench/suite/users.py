@@ -93,7 +93,7 @@ class User:
 
     async def receive(self, wanted: str) -> None:
         """Reads up to this event. Fails at a duplicate of another of the three, or at another user's event."""
-        while not (found := re.search(rb'\{[^{}]*"(while-\w+|when-\w+)"[^{}]*\}', self.unread)):
+        while not (found := re.search(rb'\{(?:[^{}]|\{[^{}]*\})*"(while-\w+|when-\w+)"[^{}]*\}', self.unread)):
             self.unread += await read_some(self.reader)
         event, self.unread = json.loads(found[0]), self.unread[found.end() :]
         if (event["topic"], event["data"]) != (self.topic, wanted):
