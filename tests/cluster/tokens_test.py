@@ -259,9 +259,10 @@ class Timing(unittest.TestCase):
 
     TRIES = int(100_000 / TIME_FACTOR)
     BOUND_S = 25  # for each comparison; a machine that is busy gets fewer tries done
+    DRAWS = 6
 
     def setUp(self):
-        cluster = self.enterContext(Cluster(1))
+        cluster = self.cluster = self.enterContext(Cluster(1))
         self.broker = cluster.brokers[0]
         cluster.show_token(cluster.create_token("admin", "admin"))
         self.token = cluster.create_token("reader", "sub:elsewhere")
@@ -281,10 +282,9 @@ class Timing(unittest.TestCase):
         self.assertEqual(status_of(answer), status, answer)
         return took
 
-    def differs(self, status, one, other, pairs):
-        """Whether `other` takes longer than `one`, or less, more often than chance would have it: once in a million
-        runs, it does. Which of the two comes first is drawn for each pair, so that nothing else can make a
-        difference."""
+    def slower(self, status, one, other, pairs):
+        """1 if `other` takes longer than `one` more often than chance would have it, -1 if it takes less, else 0. Which
+        of the two comes first is drawn for each pair."""
         longer = tried = 0
         end = time.monotonic() + self.BOUND_S
         while tried < pairs and time.monotonic() < end:
@@ -293,22 +293,43 @@ class Timing(unittest.TestCase):
             for request in random.sample((one, other), 2):
                 times[request] = self.time_of(request, status)
             longer += (times[other] > times[one]) + (times[other] == times[one]) / 2
-        return abs(longer / tried - 0.5) > 5 * 0.5 / math.sqrt(tried)
+        excess = longer / tried - 0.5
+        return math.copysign(1, excess) if abs(excess) > 5 * 0.5 / math.sqrt(tried) else 0
+
+    def differs(self, status, draw, pairs):
+        """Any two texts may differ by nanoseconds, through their own letters and addresses. What the broker knows shows
+        in each pair of requests that `draw` makes, and always in the same direction."""
+        first = self.slower(status, *draw(), pairs)
+        return first != 0 and all(self.slower(status, *draw(), pairs) == first for _ in range(self.DRAWS - 1))
+
+    def with_and_without_topic(self):
+        there, ghost = (f"orders/{secrets.token_hex(4)}" for _ in range(2))
+        self.assertEqual(self.broker.client.publish(there, "x").status, 201)
+        return self.ask(self.token, there), self.ask(self.token, ghost)
+
+    def with_and_without_name(self):
+        known, unknown = (secrets.token_hex(4) for _ in range(2))
+        self.cluster.create_token(known, "sub:elsewhere")
+        wrong = secrets.token_urlsafe(32)
+        return self.ask(f"weir_{known}_{wrong}"), self.ask(f"weir_{unknown}_{wrong}")
+
+    def wrong_at_either_end(self):
+        token = self.cluster.create_token(secrets.token_hex(4), "sub:elsewhere")
+        for at in (len(token) - 43, len(token) - 1):
+            letter = next(each for each in secrets.token_urlsafe(32) if each != token[at])
+            yield self.ask(token[:at] + letter + token[at + 1 :])
 
     def test_refusals_take_as_long_whatever_the_reason(self):  # FAULTS 118
-        name, secret = self.token.removeprefix("weir_").split("_", 1)
-        wrong = secrets.token_urlsafe(32)
-        first, last = (secret[:at] + ("A" if secret[at] != "A" else "B") + secret[at + 1 :] for at in (0, 42))
         compared = {
-            "a topic that exists": (403, self.ask(self.token), self.ask(self.token, "orders/ghost")),
-            "the name of a token": (401, self.ask(f"weir_{name}_{wrong}"), self.ask(f"weir_nobody_{wrong}")),
-            "the beginning of a token": (401, self.ask(f"weir_{name}_{first}"), self.ask(f"weir_{name}_{last}")),
+            "a topic that exists": (403, self.with_and_without_topic),
+            "the name of a token": (401, self.with_and_without_name),
+            "the beginning of a token": (401, self.wrong_at_either_end),
         }
-        for what, (status, one, other) in compared.items():
-            self.assertEqual(len(one), len(other), what)
-            self.assertFalse(self.differs(status, one, other, self.TRIES // (2 * len(compared))), what)
-        longer = self.ask(self.token, more="x" * 12_000)
-        self.assertTrue(self.differs(403, self.ask(self.token), longer, 2_000), "what takes longer is noticed")
+        for what, (status, draw) in compared.items():
+            self.assertEqual(*map(len, draw()), what)
+            self.assertFalse(self.differs(status, draw, self.TRIES // (2 * len(compared))), what)
+        unequal = self.ask(self.token), self.ask(self.token, more="x" * 12_000)
+        self.assertTrue(self.differs(403, lambda: unequal, 2_000), "what takes longer is noticed")
 
 
 if __name__ == "__main__":
