@@ -20,6 +20,8 @@ inline constexpr std::size_t kKafkaNoteBytesMax = 4096;
 inline constexpr std::size_t kTopicConfigsMax = 64;
 /// Leaves room for an entry's own tables below kEntryBytesMax.
 inline constexpr std::size_t kKafkaChangeBytesMax = std::size_t{10} << 20U;
+/// Epochs are an int16 in Kafka's protocol.
+inline constexpr std::uint64_t kEpochLimit = std::uint64_t{1} << 15U;
 /// Sequence numbers wrap here.
 inline constexpr std::uint64_t kSequenceLimit = std::uint64_t{1} << 31U;
 
@@ -86,6 +88,32 @@ enum class KafkaAction : std::uint8_t {
   configure = 6,       ///< replaces the configs of a topic
   truncate = 7,        ///< the events before the only offset may go
   open_topic = 8,      ///< creates the topic as a first event would, unless it exists
+  // --- from Level::transactions on
+  init_transactions = 9,    ///< gives the transactional id its next epoch, and aborts what is open
+  extend_transaction = 10,  ///< opens one if need be, and adds the partitions of `offsets`
+  stage_offsets = 11,       ///< as `commit`, once the transaction is published
+  commit_transaction = 12,
+  abort_transaction = 13,
+  cancel_transaction = 14,  ///< a timeout or an operator aborts it, and fences its producer
+};
+
+/// The place of a KafkaChange in the log. Later ones have higher stamps; 0 lies before all.
+using Stamp = std::uint64_t;
+
+/// An entry has a few thousand changes at most.
+[[nodiscard]] constexpr Stamp stamp_of(raft::Index index, std::size_t ordinal = 0) {
+  return (index.value << 16U) + ordinal;
+}
+
+/// Who asks for a change of a transaction.
+struct Transactor {
+  std::string id = {};            ///< the transactional id
+  std::uint64_t producer_id = 0;  ///< 0 for cancel_transaction, and in the first init_transactions of a client
+  std::uint16_t epoch = 0;
+  std::uint32_t timeout_ms = 0;  ///< for init_transactions
+  /// The request was sent after this change. For cancel_transaction: the transaction's number; 0 = whichever is open.
+  Stamp observed = 0;
+  friend bool operator==(const Transactor&, const Transactor&) = default;
 };
 
 struct KafkaCommitter {
@@ -105,11 +133,13 @@ struct KafkaChange {
   std::vector<KafkaOffset> offsets = {};
   std::vector<NamedBytes> configs = {};
   std::uint16_t partitions = 0;  ///< from Level::topic_configs on: of a topic that open_topic creates; 0 = one
+  Transactor transactor = {};
   friend bool operator==(const KafkaChange&, const KafkaChange&) = default;
 
   [[nodiscard]] bool is_of_group() const {
     return action >= KafkaAction::rebalance && action <= KafkaAction::remove_group;
   }
+  [[nodiscard]] bool is_of_transaction() const { return action >= KafkaAction::init_transactions; }
   /// At least what it takes in an entry.
   [[nodiscard]] std::size_t bytes() const;
   /// The first rule of the format that it breaks, or nullptr. An entry with such a change could not be decoded.
@@ -130,8 +160,9 @@ enum class KafkaResult : std::uint8_t {
 struct KafkaChanged {
   KafkaResult result = KafkaResult::done;
   /// The new producer's id, the first offset of the truncated partition, or, if open_topic names partitions, how many
-  /// the topic has.
+  /// the topic has. In a transaction, the Stamp of the change; of cancel_transaction, the transaction's number.
   std::uint64_t number = 0;
+  std::uint16_t epoch = 0;  ///< of init_transactions
   friend bool operator==(const KafkaChanged&, const KafkaChanged&) = default;
 };
 

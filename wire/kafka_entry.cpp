@@ -35,6 +35,11 @@ bool is_valid(const KafkaOffset& offset) {
   return !offset.partition.empty() && is_kafka_name(offset.partition) && offset.metadata.size() <= kKafkaNoteBytesMax;
 }
 
+bool is_valid(const Transactor& by) {
+  return !by.id.empty() && is_kafka_name(by.id) && by.producer_id < kNumberLimit && by.epoch < kEpochLimit &&
+         by.observed < kNumberLimit;
+}
+
 bool is_valid(const NamedBytes& config) {
   return !config.name.empty() && is_kafka_name(config.name) && config.bytes.size() <= kKafkaNoteBytesMax;
 }
@@ -95,10 +100,12 @@ flatbuffers::Offset<fbs::KafkaChange> KafkaEncoder::table(const KafkaChange& cha
   const auto member_id = text(change.committer.member_id);
   const auto instance_id = text(change.committer.instance_id);
   const auto offsets = list(change.offsets);
-  return fbs::CreateKafkaChange(builder_, static_cast<fbs::KafkaAction>(change.action), name, change.term.value,
-                                generation.number, protocol_type, protocol, leader, members,
-                                change.committer.generation, member_id, instance_id, offsets, list(change.configs),
-                                change.partitions);
+  const Transactor& by = change.transactor;
+  const auto transactional_id = text(by.id);
+  return fbs::CreateKafkaChange(
+      builder_, static_cast<fbs::KafkaAction>(change.action), name, change.term.value, generation.number, protocol_type,
+      protocol, leader, members, change.committer.generation, member_id, instance_id, offsets, list(change.configs),
+      change.partitions, transactional_id, by.producer_id, by.epoch, by.timeout_ms, by.observed);
 }
 
 /// Copies no more text than the entry has, whatever its tables share.
@@ -121,7 +128,12 @@ class KafkaDecoder {
                           .instance_id = text(table.instance_id())},
             .offsets = list<KafkaOffset>(table.offsets()),
             .configs = list<NamedBytes>(table.configs()),
-            .partitions = table.partitions()};
+            .partitions = table.partitions(),
+            .transactor = {.id = text(table.transactional_id()),
+                           .producer_id = table.producer_id(),
+                           .epoch = table.producer_epoch(),
+                           .timeout_ms = table.timeout_ms(),
+                           .observed = table.observed()}};
   }
 
  private:
@@ -170,6 +182,7 @@ std::size_t KafkaChange::bytes() const {
   std::size_t bytes = kLargeKafkaTableBytes + name.size() + generation.protocol_type.size() +
                       generation.protocol.size() + generation.leader.size() + committer.member_id.size() +
                       committer.instance_id.size() + bytes_of_named(configs);
+  if (is_of_transaction()) { bytes += kSmallKafkaTableBytes + transactor.id.size(); }
   for (const KafkaMember& member : generation.members) { bytes += member.bytes(); }
   for (const KafkaOffset& each : offsets) {
     bytes += kSmallKafkaTableBytes + each.partition.size() + each.metadata.size();
@@ -181,8 +194,16 @@ const char* KafkaChange::broken_rule() const {
   const auto all_valid = [](const auto& rows) {
     return std::ranges::all_of(rows, [](const auto& row) { return is_valid(row); });
   };
-  if (action < KafkaAction::new_producer || action > KafkaAction::open_topic) { return "the action is a known one"; }
-  if (name.empty() != (action == KafkaAction::new_producer)) { return "a group or a topic has a name"; }
+  if (action < KafkaAction::new_producer || action > KafkaAction::cancel_transaction) {
+    return "the action is a known one";
+  }
+  const bool has_name =
+      is_of_transaction() ? action == KafkaAction::stage_offsets : action != KafkaAction::new_producer;
+  if (name.empty() == has_name) { return "a group or a topic has a name"; }
+  if (is_of_transaction() ? !is_valid(transactor) : transactor != Transactor{}) {
+    return "a transactional id has 1 to 255 bytes and no zero byte, and its producer is in range";
+  }
+  if (action == KafkaAction::init_transactions && transactor.timeout_ms == 0) { return "transactions have a timeout"; }
   for (const std::string* text : {&name, &generation.protocol_type, &generation.protocol, &generation.leader,
                                   &committer.member_id, &committer.instance_id}) {
     if (!is_kafka_name(*text)) { return "a name has at most 255 bytes, and no zero byte"; }
@@ -192,7 +213,8 @@ const char* KafkaChange::broken_rule() const {
     return "a group has at most 1,000 members, with names of at most 255 bytes";
   }
   if (!all_valid(offsets)) { return "an offset has a partition, and at most 4,096 bytes with it"; }
-  if (action != KafkaAction::commit && !std::ranges::all_of(offsets, &KafkaOffset::is_in_range)) {
+  if (action != KafkaAction::commit && action != KafkaAction::stage_offsets &&
+      !std::ranges::all_of(offsets, &KafkaOffset::is_in_range)) {
     return "an offset is below 2^62";
   }
   if (action == KafkaAction::truncate && offsets.size() != 1) { return "one partition is truncated at a time"; }

@@ -52,6 +52,7 @@ enum class Level : std::uint16_t {
   quotas = 6,           ///< TopicChange::quota
   self_publish = 6,     ///< Verb::publish_self, and the rates of stored tokens
   many_groups = 6,      ///< up to 10,000 groups; an operator retries, dead-letters or skips a waiting event
+  transactions = 6,     ///< Kafka's transactions, and Verb::transaction
 };
 
 /// The highest level that this build knows.

@@ -103,6 +103,11 @@ enum class RefusalKind : std::uint8_t {
   // --- from Level::marks on
   topic_closed = 25,    ///< 409; `event` = ordinal in the request
   quota_exceeded = 26,  ///< 429: a quota of a pattern, which `detail` names; `event` = ordinal in the request
+  // --- from Level::transactions on. A fenced producer gets old_epoch.
+  no_transactional_id = 27,  ///< it is unknown, or belongs to another producer id
+  no_transaction = 28,       ///< none is open, it lacks that partition, or it has ended the other way
+  transaction_busy = 29,     ///< the last one is still being published
+  maybe_late = 30,           ///< it may belong to an earlier transaction; `offset` = the Stamp for its retry
 };
 
 struct Refused {

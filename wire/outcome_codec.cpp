@@ -88,7 +88,8 @@ struct OutcomeEncoder {
   }
   Encoded operator()(const KafkaChanged& changed) const {
     return {fbs::Outcome::KafkaChanged,
-            fbs::CreateKafkaChanged(builder, static_cast<std::uint8_t>(changed.result), changed.number).Union()};
+            fbs::CreateKafkaChanged(builder, static_cast<std::uint8_t>(changed.result), changed.number, changed.epoch)
+                .Union()};
   }
 };
 
@@ -128,7 +129,7 @@ Claimed decode_outcome(const fbs::Claimed& table, Rules& rules) {
 
 Refused decode_outcome(const fbs::Refused& table, Rules& rules) {
   const auto detail = text_of(table.detail());
-  rules.that(table.kind() >= fbs::RefusalKind::id_reuse && table.kind() <= fbs::RefusalKind::quota_exceeded,
+  rules.that(table.kind() >= fbs::RefusalKind::id_reuse && table.kind() <= fbs::RefusalKind::maybe_late,
              "kind: a known one");
   rules.number(table.offset(), "offset: below 2^62");
   rules.that(detail.size() <= kDetailBytesMax, "detail: at most 4096 bytes");
@@ -221,7 +222,7 @@ KafkaChanged decode_outcome(const fbs::KafkaChanged& table, Rules& rules) {
   const auto result = static_cast<KafkaResult>(table.result());
   rules.that(result >= KafkaResult::done && result <= KafkaResult::has_members, "result: a known one");
   rules.number(table.number(), "number: below 2^62");
-  return {.result = result, .number = table.number()};
+  return {.result = result, .number = table.number(), .epoch = table.epoch()};
 }
 
 }  // namespace

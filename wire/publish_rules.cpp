@@ -108,7 +108,6 @@ bool takes_hold(const PublishColumns& columns) {
 }
 
 bool producers_hold(const PublishColumns& columns) {
-  constexpr std::uint64_t kEpochLimit = std::uint64_t{1} << 15U;
   const Numbers requests = columns.producer_request;
   const Numbers following = columns.following_request;
   return columns.producer_id.size() == requests.size() && columns.producer_sequence.size() == requests.size() &&

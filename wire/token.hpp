@@ -24,11 +24,12 @@ enum class Verb : std::uint8_t {
   metrics = 5,
   admin = 6,         ///< everything
   publish_self = 7,  ///< `pub-self:PATTERN`, from Level::self_publish on
+  transaction = 8,   ///< `txn:ID` or `txn:BEGIN*`, from Level::transactions on
 };
 
 struct Grant {
   Verb verb = Verb::subscribe;
-  std::string pattern;  ///< of topics or of group names; empty for metrics and admin
+  std::string pattern;  ///< of topics, group names or transactional ids; empty for metrics and admin
   friend bool operator==(const Grant&, const Grant&) = default;
 };
 
@@ -65,6 +66,7 @@ struct TokenChange {
 
   /// The level from which on all members understand the change.
   [[nodiscard]] Level level() const {
+    if (std::ranges::count(grants, Verb::transaction, &Grant::verb) > 0) { return Level::transactions; }
     if (rate.is_limited() || std::ranges::count(grants, Verb::publish_self, &Grant::verb) > 0) {
       return Level::self_publish;
     }

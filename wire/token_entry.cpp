@@ -19,7 +19,7 @@ Grant decode_grant(const fbs::Grant& table, std::string_view pattern, Rules& rul
   const auto verb = static_cast<Verb>(table.verb());
   const bool has_pattern = verb != Verb::metrics && verb != Verb::admin;
   const std::size_t size_max = verb == Verb::group ? kGroupPatternBytesMax : kTopicBytesMax;
-  rules.that(verb >= Verb::publish && verb <= Verb::publish_self, "verb: a known one");
+  rules.that(verb >= Verb::publish && verb <= Verb::transaction, "verb: a known one");
   rules.that(has_pattern != pattern.empty(), "pattern: of publish, subscribe, group and topic alone");
   rules.that(pattern.size() <= size_max, "pattern: at most 255 bytes, or 65 of a group");
   if (!rules.hold()) { return {}; }

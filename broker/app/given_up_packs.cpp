@@ -98,6 +98,11 @@ BucketResult<std::vector<wire::Floor>> floors_behind_empty_packs(const LocalStat
       return std::unexpected(storage::Error{storage::Errc::bad_object,
                                             "a lost pack may have delayed events that wait, and cannot be given up"});
     }
+    const auto& staged = state.tables().staged_batches.rows();
+    if (topic.name == kStagingTopic && !staged.empty() && staged.begin()->second.offset < trail.first_offset) {
+      return std::unexpected(storage::Error{
+          storage::Errc::bad_object, "a lost pack has records of an unfinished transaction, and cannot be given up"});
+    }
     floors.push_back(floor_of_trail(topic, state.events().next_offset(id), trail));
   }
   return floors;

@@ -129,6 +129,11 @@ constexpr std::array kTimeouts =
                      row::ms<[](auto& c) -> auto& { return c.limits.ping_timeout_ms; }>(
                          "limits.ping_timeout_ms", "limit-ping-timeout-ms",
                          {.help = "A WebSocket whose client does not respond to a ping within this time is closed"}),
+                     row::ms<[](auto& c) -> auto& { return c.limits.transaction_timeout_max_ms; }>(
+                         "kafka.transaction_timeout_max_ms", "kafka-transaction-timeout-max-ms",
+                         {.help = "Longest `transaction.timeout.ms` of a Kafka producer. A longer one gets "
+                                  "`INVALID_TRANSACTION_TIMEOUT`",
+                          .advice = "This is Kafka's `transaction.max.timeout.ms`. Use the same time on all members."}),
                  });
 
 constexpr std::array kElections = row::section(

@@ -5,7 +5,9 @@
 
 #include "broker/core/consensus/configuration.hpp"
 #include "broker/core/kafka/kafka_listings.hpp"
+#include "broker/core/kafka/transaction_listings.hpp"
 #include "broker/core/node_parts.hpp"
+#include "broker/core/state/tables/transactions/staging.hpp"
 
 namespace weir::broker {
 
@@ -128,12 +130,16 @@ void Node::receive(raft::NodeId peer, const PeerLife& life, raft::Message messag
 // --- writing
 
 void Node::write(WriteRequest request, std::uint32_t timeout_ms, OutcomeDone done, TraceId trace) {
+  const auto* const change = std::get_if<wire::KafkaChange>(&request);
+  if (change != nullptr && change->action == wire::KafkaAction::commit_transaction) {
+    done = parts_->fetching.transactions.when_published(change->transactor.id, timeout_ms, std::move(done));
+  }
   if (parts_->writes.write(std::move(request), timeout_ms, std::move(done), trace)) { settle_soon(); }
 }
 
 void Node::produce(SharedPipeline pipeline, wire::PublishView batch, std::uint32_t timeout_ms, OutcomeDone done) {
   auto answer = [this, batch, done = std::move(done)](wire::Outcome outcome) mutable {
-    add_first_offset(parts_->state, batch.topics().front(), outcome);
+    add_first_offset(parts_->state, partition_of_batch(batch), outcome);
     done(std::move(outcome));
   };
   if (parts_->writes.write(std::move(pipeline), std::move(batch), timeout_ms, std::move(answer))) { settle_soon(); }
@@ -193,6 +199,20 @@ std::optional<KafkaGroupInfo> Node::kafka_group(std::string_view name) const {
 }
 KafkaGroupPage Node::kafka_groups(std::string_view from) const {
   return list_kafka_groups(parts_->state, parts_->chores.coordinator, from, parts_->turns.looks());
+}
+
+std::optional<TransactionInfo> Node::transaction(std::string_view id) const {
+  return describe_transaction(parts_->state.tables(), id, parts_->log_time.now(parts_->state.time_ms(), clock_));
+}
+
+TransactionPage Node::transactions(const TransactionQuery& query) const {
+  return list_transactions(parts_->state.tables(), query, parts_->log_time.now(parts_->state.time_ms(), clock_),
+                           parts_->turns.looks());
+}
+
+void Node::await_transactions(std::span<const std::string> partitions, std::uint32_t timeout_ms,
+                              std::move_only_function<void(std::vector<std::string>)> done) {
+  parts_->fetching.transactions.await(partitions, timeout_ms, std::move(done));
 }
 
 // --- copying

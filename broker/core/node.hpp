@@ -94,7 +94,8 @@ class Node {
   /// or commits them. Answered within timeout_ms. `trace`: if the observer follows this write.
   void write(WriteRequest request, std::uint32_t timeout_ms, OutcomeDone done, TraceId trace = 0);
   /// The same for a record batch, which never overtakes an earlier one of its pipeline. A Published, and the refusal
-  /// of an unknown producer, get the first offset of the partition.
+  /// of an unknown producer, get the first offset of the partition. A staged batch (staging_request) has one result,
+  /// with the offset that its first record is expected to get.
   void produce(SharedPipeline pipeline, wire::PublishView batch, std::uint32_t timeout_ms, OutcomeDone done);
   /// How fast the shell should hand over its clients' events. write() itself refuses them only at the bound.
   [[nodiscard]] Backpressure backpressure() const;
@@ -140,6 +141,13 @@ class Node {
   [[nodiscard]] std::optional<KafkaGroupInfo> kafka_group(std::string_view name) const;
   /// In order of name, from `from` on, and as many as one turn allows.
   [[nodiscard]] KafkaGroupPage kafka_groups(std::string_view from) const;
+  [[nodiscard]] std::optional<TransactionInfo> transaction(std::string_view id) const;
+  [[nodiscard]] TransactionPage transactions(const TransactionQuery& query) const;
+  /// Waits for the transactions that have records staged in these partitions now, and are decided or have sent offsets.
+  /// `done` gets the partitions, sorted, in which one has not ended after timeout_ms. Call after barrier(), with a few
+  /// thousand names at most.
+  void await_transactions(std::span<const std::string> partitions, std::uint32_t timeout_ms,
+                          std::move_only_function<void(std::vector<std::string>)> done);
 
   // --- backup. Read the first piece of the snapshot before the head, so that the head's index covers the snapshot.
   /// Keeps the entries behind the newest snapshot while the result lives, which may end on any thread. An erasure waits

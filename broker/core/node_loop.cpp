@@ -152,6 +152,10 @@ void Node::applied(const DecodedEntry& entry, Applied& applied) {
   ++counters_.entries_applied;
   counters_.events_stored += applied.stored;
   counters_.events_duplicate += applied.duplicates;
+  TransactionEnds& ends = counters_.tables.transactions.ends;
+  ends.committed += applied.transactions.committed;
+  ends.aborted += applied.transactions.aborted;
+  ends.dropped_records += applied.transactions.dropped_records;
   parts_->fetching.pace.applied(applied.outcomes.size(), entry.data_bytes);
   parts_->log_time.at_least(parts_->state.time_ms(), clock_.steady_us());
   if (entry.level() != nullptr) {
@@ -188,6 +192,8 @@ void Node::run_applied() {
     observer->applied(parts_->state.applied_index(), parts_->state.last_position());
   }
   parts_->reads.settled();
+  parts_->fetching.transactions.tick();
+  parts_->chores.transactions.poll();
   parts_->changes.answer();
   settle_all();
   if (parts_->applier.is_cut_short()) { settle_soon(); }

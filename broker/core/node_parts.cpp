@@ -86,12 +86,26 @@ Node::Parts::Fetching::Fetching(Parts& parts, Disk& disk, const Clock& clock)
       seeks(parts.state, timestamps, packs, log, parts.turns),
       outlines(parts.state, parts.replica, disk),
       listings(parts.state, parts.log_time, clock, parts.turns, packs),
-      standby({.state = parts.state, .log = log, .packs = packs, .pace = pace, .turns = parts.turns}) {}
+      standby(for_envelopes(parts)),
+      transactions(parts.state, clock) {}
+
+EnvelopeCache::Uses Node::Parts::Fetching::for_envelopes(Parts& parts) {
+  return {.state = parts.state, .log = log, .packs = packs, .pace = pace, .turns = parts.turns};
+}
 
 Node::Parts::Chores::Chores(Parts& parts, const Clock& clock, const OwnWrite& write)
     : retention(parts.self, parts.state, parts.replica, parts.fetching.packs, parts.packing.proposals(),
-                parts.packing.sweep(), parts.log_time, clock),
-      coordinator(parts.state, parts.replica, clock, parts.self.config().random.boot_nonce, write) {}
+                parts.packing.sweeps(), parts.log_time, clock),
+      coordinator(parts.state, parts.replica, clock, parts.self.config().random.boot_nonce, write),
+      transactions({.reading = parts.fetching.for_envelopes(parts),
+                    .limits = parts.self.config().pending,
+                    .replica = parts.replica,
+                    .sweep = parts.packing.staging_sweep(),
+                    .backlog = parts.writes.cluster_backlog(),
+                    .log_time = parts.log_time,
+                    .clock = clock,
+                    .life = parts.life,
+                    .write = write}) {}
 
 OwnWrite Node::Parts::own_write(Node& node) {
   return [&node](WriteRequest request, std::uint32_t timeout_ms, OutcomeDone done) {

@@ -21,6 +21,8 @@
 #include "broker/core/history/shelf/local_state.hpp"
 #include "broker/core/history/tiering.hpp"
 #include "broker/core/kafka/coordinator.hpp"
+#include "broker/core/kafka/transaction_waits.hpp"
+#include "broker/core/kafka/transaction_writer.hpp"
 #include "broker/core/members/formation.hpp"
 #include "broker/core/members/levels.hpp"
 #include "broker/core/members/member_changes.hpp"
@@ -48,6 +50,8 @@ struct Node::Parts {
   /// What gets events and listings from memory and from the disk.
   struct Fetching {
     Fetching(Parts& parts, Disk& disk, const Clock& clock);
+    [[nodiscard]] EnvelopeCache::Uses for_envelopes(Parts& parts);
+
     ReadPace pace;
     PackReads packs;
     LogReader log;
@@ -57,6 +61,7 @@ struct Node::Parts {
     LogOutlines outlines;
     Listings listings;
     StandbyFeed standby;
+    TransactionWaits transactions;
   };
 
   /// The tasks of a leader that others call. The list of tasks owns those that only have their row.
@@ -64,6 +69,7 @@ struct Node::Parts {
     Chores(Parts& parts, const Clock& clock, const OwnWrite& write);
     RetentionProposals retention;
     Coordinator coordinator;
+    TransactionWriter transactions;
   };
 
   // --- used by all others

@@ -1,6 +1,7 @@
 // The status and the counters of a node.
 #include <algorithm>
 
+#include "broker/core/kafka/transaction_listings.hpp"
 #include "broker/core/node_parts.hpp"
 
 namespace weir::broker {
@@ -161,8 +162,9 @@ Counters Node::counters() const {
   counters.tables.removed_topics = parts_->state.topics().removed_count();
   counters.tables.forgotten_topics = parts_->state.topics().forgotten().count();
   counters.tables.timed_keys = parts_->state.tables().key_timers.queue().size();
-  counters.schedule =
-      schedule_counters(parts_->state.schedule(), parts_->log_time.now(parts_->state.time_ms(), clock_));
+  const std::uint64_t now_ms = parts_->log_time.now(parts_->state.time_ms(), clock_);
+  counters.schedule = schedule_counters(parts_->state.schedule(), now_ms);
+  count_transactions(parts_->state.tables(), now_ms, counters.tables.transactions);
   counters.tables.groups = parts_->state.groups().all().size();
   counters.group_checks = parts_->dispatcher.checks();
   counters.ids.in_memory = parts_->state.ids().index().size();

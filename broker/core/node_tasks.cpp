@@ -70,7 +70,7 @@ void Node::Parts::list_tasks(Node& node, Disk& disk, const Clock& clock) {
   tasks.add(packing.resync(), kEverySecond, DependsOn::state);
   tasks.add(packing.reports(), kEvery200Ms, DependsOn::state);
   tasks.add(packing.proposals(), kEvery200Ms, DependsOn::role);
-  tasks.add(packing.sweep(), kNever, DependsOn::role);
+  for (EnvelopeSweep& sweep : packing.sweeps()) { tasks.add(sweep, kNever, DependsOn::role); }
   tasks.add(fetching.timestamps, kEvery200Ms, DependsOn::state);
   tasks.add(writes.quotas(), kEveryTick, DependsOn::state);
 
@@ -82,11 +82,10 @@ void Node::Parts::list_tasks(Node& node, Disk& disk, const Clock& clock) {
   tasks.add(std::make_unique<DeadLetterWriter>(state, replica, fetching.log, log_time, clock, life, own_write(node)),
             kEveryTick, DependsOn::state);
   tasks.add([this] { dispatcher.wake_due(); }, kEveryTick, DependsOn::nothing);
-  const EnvelopeCache::Uses envelopes{
-      .state = state, .log = fetching.log, .packs = fetching.packs, .pace = fetching.pace, .turns = turns};
-  tasks.add(
-      std::make_unique<ScheduleWriter>(envelopes, replica, packing.sweep(), log_time, clock, life, own_write(node)),
-      kEveryTick, DependsOn::state);
+  tasks.add(chores.transactions, kEveryTick, DependsOn::role);
+  tasks.add(std::make_unique<ScheduleWriter>(fetching.for_envelopes(*this), replica, packing.schedule_sweep(), log_time,
+                                             clock, life, own_write(node)),
+            kEveryTick, DependsOn::state);
 
   list_deadline_tasks();
 }
@@ -97,6 +96,7 @@ void Node::Parts::list_deadline_tasks() {
   tasks.add(dispatcher, kEvery50Ms, DependsOn::nothing);
   tasks.add(chores.coordinator, kEvery50Ms, DependsOn::role);
   tasks.add(reads, kEvery50Ms, DependsOn::nothing);
+  tasks.add(fetching.transactions, kEvery50Ms, DependsOn::nothing);
   tasks.add([this] { changes.answer(); }, kEvery50Ms, DependsOn::log);
   tasks.add([this] { agreement.answer(); }, kEvery50Ms, DependsOn::log);
 }

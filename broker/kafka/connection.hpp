@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 
+#include "broker/core/kafka/observed_stamps.hpp"
 #include "broker/core/writing/unconfirmed_batches.hpp"
 #include "broker/runtime/signal.hpp"
 #include "broker/service/session/client_session.hpp"
@@ -35,6 +36,7 @@ struct ClientState {
   bool expects_bare_token = false;  ///< after SaslHandshake 0, the next frame is no request
   std::map<std::string, FetchCursor, std::less<>> cursors;
   UnconfirmedBatches unconfirmed;
+  ObservedStamps stamps;
   bool has_logged_refusal = false;  ///< of invalid records: one line for a connection is enough
 };
 

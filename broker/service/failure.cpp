@@ -23,6 +23,15 @@ Failure unknown_outcome(std::string detail, Retry retry) {
   return {FailureKind::outcome_unknown, std::move(detail), retry, kAfterElectionMs};
 }
 
+Failure reused_id_failure(const wire::Refused& refused) {
+  const std::uint64_t offset = refused.offset.value;
+  Failure failure{FailureKind::id_reuse, refused.detail};
+  if (failure.detail.empty()) {
+    failure.detail = "the id belongs to the event at offset " + std::to_string(offset) + ", with other content";
+  }
+  return refused.names_no_event ? failure : std::move(failure).with("offset", offset);
+}
+
 }  // namespace
 
 Failure bad_request(std::string detail) {
@@ -116,11 +125,8 @@ Failure failure_of(const wire::Refused& refused, Retry retry) {
   const std::uint64_t offset = refused.offset.value;
   const auto detail_or = [&](const std::string& text) { return refused.detail.empty() ? text : refused.detail; };
   switch (refused.kind) {
-    case Kind::id_reuse: {
-      Failure failure{FailureKind::id_reuse, detail_or("the id belongs to the event at offset " +
-                                                       std::to_string(offset) + ", with other content")};
-      return refused.names_no_event ? failure : std::move(failure).with("offset", offset);
-    }
+    case Kind::id_reuse:
+      return reused_id_failure(refused);
     case Kind::expectation_failed:
       return Failure{FailureKind::expectation_failed, detail_or("the topic's next offset is " + std::to_string(offset))}
           .with("next", offset);
@@ -133,6 +139,8 @@ Failure failure_of(const wire::Refused& refused, Retry retry) {
       return {FailureKind::no_group, detail_or("there is no such group")};
     case Kind::no_token:
       return not_found(detail_or("there is no such token"));
+    case Kind::no_transactional_id:
+      return not_found(detail_or("there is no such transactional id"));
     case Kind::not_leader:
     case Kind::no_leader:
       return no_leader(
@@ -157,6 +165,10 @@ Failure failure_of(const wire::Refused& refused, Retry retry) {
     case Kind::unknown_producer:
     case Kind::conflict:
       return {FailureKind::conflict, detail_or("the settings of the topic or group do not allow this")};
+    case Kind::no_transaction:
+    case Kind::transaction_busy:
+    case Kind::maybe_late:
+      return {FailureKind::conflict, detail_or("the state of the transaction does not allow this")};
     case Kind::lease_lost:
       return {FailureKind::lease_lost, detail_or("the lease has expired; nothing was stored; claim again")};
     case Kind::quota:

@@ -238,6 +238,34 @@ asio::awaitable<std::vector<KafkaGroupInfo>> Gateway::kafka_groups() {
   co_return all;
 }
 
+asio::awaitable<std::optional<TransactionInfo>> Gateway::transaction(std::string id) {
+  return hop<std::optional<TransactionInfo>>(core_,
+                                             [&node = node_, id = std::move(id)] { return node.transaction(id); });
+}
+
+asio::awaitable<TransactionPage> Gateway::transactions(TransactionQuery query) {
+  return hop<TransactionPage>(core_, [&node = node_, query = std::move(query)] { return node.transactions(query); });
+}
+
+asio::awaitable<std::vector<std::string>> Gateway::await_transactions(std::vector<std::string> partitions,
+                                                                      std::uint32_t timeout_ms) {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(timeout_ms);
+  std::ranges::sort(partitions);
+  const auto shared = std::make_shared<const std::vector<std::string>>(std::move(partitions));
+  std::vector<std::string> unsettled;
+  for (std::size_t from = 0; from < shared->size(); from += kNamesPerTurn) {
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
+    const auto left_ms = static_cast<std::uint32_t>(std::max<std::int64_t>(left.count(), 1));
+    auto wait = [&node = node_, shared, from, left_ms](auto done) {
+      node.await_transactions(std::span(*shared).subspan(from, std::min(kNamesPerTurn, shared->size() - from)), left_ms,
+                              std::move(done));
+    };
+    const std::vector<std::string> some = co_await hop_and_wait<std::vector<std::string>>(core_, std::move(wait));
+    unsettled.insert(unsettled.end(), some.begin(), some.end());
+  }
+  co_return unsettled;
+}
+
 asio::awaitable<std::expected<SeekStep, ReadError>> Gateway::seek_step(TimeSeek seek) {
   return hop_and_wait<std::expected<SeekStep, ReadError>>(
       core_, [&node = node_, seek = std::move(seek)](auto done) { node.seek_step(seek, std::move(done)); });

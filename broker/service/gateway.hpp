@@ -101,6 +101,11 @@ class Gateway {
   boost::asio::awaitable<std::optional<KafkaGroupInfo>> kafka_group(std::string name);
   /// All of them, in order of name.
   boost::asio::awaitable<std::vector<KafkaGroupInfo>> kafka_groups();
+  boost::asio::awaitable<std::optional<TransactionInfo>> transaction(std::string id);
+  boost::asio::awaitable<TransactionPage> transactions(TransactionQuery query);
+  /// Like Node::await_transactions, for any number of partitions.
+  boost::asio::awaitable<std::vector<std::string>> await_transactions(std::vector<std::string> partitions,
+                                                                      std::uint32_t timeout_ms);
   boost::asio::awaitable<std::expected<SeekStep, ReadError>> seek_step(TimeSeek seek);
   /// Like Node::coordinate. `done` runs on `reply_on`.
   void coordinate(ConsumerCall call, boost::asio::any_io_executor reply_on, ConsumerDone done);

@@ -43,6 +43,8 @@ struct HttpLimits {
   RetentionLimits retention;                    ///< shown where a topic has no limits of its own
   std::uint64_t tombstones_ms = 0;              ///< likewise: PackLimits::tombstones_ms
   std::size_t kafka_partitions = 1;             ///< of a topic whose Kafka client names no number
+  /// Kafka's INVALID_TRANSACTION_TIMEOUT. Flink asks for an hour.
+  std::uint32_t transaction_timeout_max_ms = 7'200'000;
 };
 
 }  // namespace weir::broker

@@ -9,6 +9,7 @@
 #include "broker/http/message/bearer.hpp"
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/access/authorize.hpp"
+#include "broker/service/access/right_template.hpp"
 #include "broker/service/access/rights.hpp"
 #include "broker/service/access/visible_topics.hpp"
 #include "broker/service/access/visitor.hpp"
@@ -111,6 +112,32 @@ TEST(Judge, AGroupNeedsTheRightToReadWhatItNames) {
   EXPECT_FALSE(authorize(worker, dead)) << "it may not publish there";
   EXPECT_TRUE(authorize(caller_with({"group:g", "pub:dead"}), dead));
   EXPECT_TRUE(authorize(worker, wire::GroupChange{.group = "g", .dead_letters = wire::DeadLetters{}}));
+}
+
+TEST(Rights, CoverTransactionalIdsWholeOrByTheirBeginning) {
+  const auto grants = grants_of({"txn:Sink: a/b", "txn:app-*", "group:g"});
+  for (const char* id : {"Sink: a/b", "app-", "app-1/2"}) { EXPECT_TRUE(allows(grants, Verb::transaction, id)) << id; }
+  for (const char* id : {"Sink: a/bc", "app", "g"}) { EXPECT_FALSE(allows(grants, Verb::transaction, id)) << id; }
+  for (const char* text : {"txn", "txn:", "txn:a*b", "txn:**", "txn:a\n"}) { EXPECT_FALSE(parse_grant(text)) << text; }
+  EXPECT_TRUE(parse_grant("txn:" + std::string(255, 'a')));
+  EXPECT_FALSE(parse_grant("txn:" + std::string(256, 'a')));
+}
+
+TEST(Rights, NoClaimNamesTheTransactionsOfAnotherTenant) {
+  const auto claims = [](std::string_view /*name*/) { return std::vector<std::string>{"acme", "acme.eu", "a*"}; };
+  EXPECT_EQ(RightTemplate::parse("txn:{tenant}.*").value().fill(claims, 8).grants, grants_of({"txn:acme.*"}));
+  EXPECT_EQ(RightTemplate::parse("txn:{sub}").value().fill(claims, 8).grants, grants_of({"txn:acme"}));
+  EXPECT_FALSE(RightTemplate::parse("txn:{tenant}*"));
+}
+
+TEST(Rights, EachChangeOfATransactionNeedsItsId) {
+  using enum wire::KafkaAction;
+  for (const auto action : {init_transactions, extend_transaction, stage_offsets, commit_transaction, abort_transaction,
+                            cancel_transaction}) {
+    const wire::KafkaChange change{.action = action, .name = "g", .transactor = {.id = "app"}};
+    EXPECT_TRUE(authorize(caller_with({"txn:app", "group:g"}), change));
+    EXPECT_FALSE(authorize(caller_with({"txn:other", "group:*", "pub:**", "topic:**"}), change));
+  }
 }
 
 TEST(Judge, ABatchNeedsEachOfItsRights) {

@@ -220,6 +220,14 @@ namespace {
       return "topic_closed";
     case wire::RefusalKind::quota_exceeded:
       return "quota_exceeded";
+    case wire::RefusalKind::no_transactional_id:
+      return "no_transactional_id";
+    case wire::RefusalKind::no_transaction:
+      return "no_transaction";
+    case wire::RefusalKind::transaction_busy:
+      return "transaction_busy";
+    case wire::RefusalKind::maybe_late:
+      return "maybe_late";
   }
   return "?";
 }

@@ -131,7 +131,8 @@ void run_right(std::string_view bytes) {
 }
 
 std::vector<std::string> right_seeds() {
-  return {"pub:sensors/**", "sub:orders/*/x/+", "topic:a/#", "group:billing", "group:ci-*", "metrics", "admin"};
+  return {"pub:sensors/**", "sub:orders/*/x/+", "topic:a/#", "group:billing",
+          "group:ci-*",     "txn:app-*",        "metrics",   "admin"};
 }
 
 void run_member_secret(std::string_view bytes) {

@@ -2,11 +2,13 @@
 #include <array>
 #include <optional>
 
+#include "broker/core/state/tables/transactions/staging.hpp"
 #include "broker/kafka/api_table.hpp"
 #include "broker/kafka/protocol/admin_messages.hpp"
 #include "broker/kafka/protocol/connection_messages.hpp"
 #include "broker/kafka/protocol/group_messages.hpp"
 #include "broker/kafka/protocol/record_messages.hpp"
+#include "broker/kafka/protocol/transaction_messages.hpp"
 #include "broker/kafka/records/batch_format.hpp"
 #include "broker/kafka/records/batch_reader.hpp"
 #include "broker/kafka/records/batch_writer.hpp"
@@ -57,7 +59,9 @@ constexpr auto kRequestCodecs =
               kafka::DeleteTopicsRequest, kafka::CreatePartitionsRequest, kafka::DeleteRecordsRequest,
               kafka::DescribeConfigsRequest, kafka::AlterConfigsRequest, kafka::IncrementalAlterConfigsRequest,
               kafka::DescribeClusterRequest, kafka::DescribeLogDirsRequest, kafka::DescribeAclsRequest,
-              kafka::ConsumerGroupHeartbeatRequest>;
+              kafka::ConsumerGroupHeartbeatRequest, kafka::AddPartitionsToTxnRequest, kafka::AddOffsetsToTxnRequest,
+              kafka::TxnOffsetCommitRequest, kafka::EndTxnRequest, kafka::DescribeTransactionsRequest,
+              kafka::ListTransactionsRequest>;
 
 std::optional<std::string> rewritten_as(const kafka::Api& api, std::int16_t version, std::string_view body) {
   const auto* const codec = std::ranges::find(kRequestCodecs, api.key, &RequestCodec::key);
@@ -133,6 +137,13 @@ std::vector<std::string> wrapped_batches(const std::string& batch) {
   return batches;
 }
 
+/// The request that stages the batch, as if it were a transaction's.
+std::expected<wire::PublishView, kafka::Refusal> staged_from(std::string batch) {
+  batch.at(kafka::kBatchAttributesAt + 1) |= '\x10';
+  return kafka::read_batch(sealed_batch(batch), "orders$1", broker::HttpLimits{}, {},
+                           {.transactional_id = "app", .observed = 9});
+}
+
 }  // namespace
 
 void run_kafka_request(std::string_view bytes) {
@@ -168,6 +179,10 @@ void run_kafka_batch(std::string_view bytes) {
   const auto events = kafka::read_batch(exact.view(), "orders$1", small, {});
   if (!events) { return; }
   const std::vector<kafka::Record> records = records_of(*events);
+  if (const auto staging = staged_from(std::string(bytes))) {
+    const auto staged = broker::open_staged(staging->event(0));
+    promise(staged && records_of(staged->records) == records, "a transaction stages the same records");
+  }
   const auto again = kafka::read_batch(batch_of(records), "orders$1", broker::HttpLimits{}, {});
   promise(again.has_value(), "what a fetch returns can be produced again");
   promise(records_of(*again) == records, "and gives the same records");
@@ -206,6 +221,7 @@ void run_kafka_entry(std::string_view bytes) {
 std::vector<std::string> kafka_entry_seeds() {
   using wire::KafkaAction;
   const wire::KafkaMember member{"m1", "static", "client", "/127.0.0.1", 6000, 9000, {{"range", "meta"}}, "all"};
+  const wire::Transactor by{.id = "app", .producer_id = 7, .epoch = 2, .observed = 9};
   const std::vector<wire::KafkaChange> changes{
       {.action = KafkaAction::new_producer},
       {.action = KafkaAction::rebalance,
@@ -217,12 +233,39 @@ std::vector<std::string> kafka_entry_seeds() {
        .committer = {2, "m1", "static"},
        .offsets = {{"orders$1", Offset{9}, "note"}}},
       {.action = KafkaAction::configure, .name = "orders", .configs = {{"segment.ms", "1"}}},
-      {.action = KafkaAction::truncate, .name = "orders", .offsets = {{"orders", Offset{4}}}}};
+      {.action = KafkaAction::truncate, .name = "orders", .offsets = {{"orders", Offset{4}}}},
+      {.action = KafkaAction::init_transactions, .transactor = {.id = "app", .timeout_ms = 60'000}},
+      {.action = KafkaAction::extend_transaction, .offsets = {{.partition = "orders$1"}}, .transactor = by},
+      {.action = KafkaAction::stage_offsets, .name = "billing", .offsets = {{"orders", Offset{4}}}, .transactor = by},
+      {.action = KafkaAction::commit_transaction, .transactor = by},
+      {.action = KafkaAction::abort_transaction, .transactor = by},
+      {.action = KafkaAction::cancel_transaction, .transactor = {.id = "app", .observed = 9}}};
   std::vector<std::string> seeds{std::string(wire::encode(wire::KafkaEntry{7, changes}).view())};
   for (const wire::KafkaChange& change : changes) {
     seeds.emplace_back(wire::encode(wire::KafkaEntry{7, {change}}).view());
   }
   return seeds;
+}
+
+void run_kafka_staged(std::string_view bytes) {
+  const auto request = wire::PublishView::verify(wire::test::tight(bytes));
+  if (!request || request->event_count() == 0) { return; }
+  const auto staged = broker::open_staged(request->event(0));
+  if (!staged) { return; }
+  const broker::TakenBatch taken{.position = Position{5}, .records = staged->records};
+  const wire::PublishView published = broker::publishing_request({&taken, 1});
+  promise(published.event_count() == staged->records.event_count(), "each staged record is published");
+  for (std::uint32_t i = 0; i < published.event_count(); ++i) {
+    const wire::EventView before = staged->records.event(i);
+    const wire::EventView after = published.event(i);
+    promise(
+        before.topic == after.topic && before.id == after.id && before.key == after.key && before.body == after.body,
+        "with the same topic, id, key and body");
+  }
+}
+
+std::vector<std::string> kafka_staged_seeds() {
+  return {std::string(staged_from(kafka_batch_seeds().back()).value().bytes().view())};
 }
 
 }  // namespace weir::fuzz

@@ -33,6 +33,7 @@ constexpr std::array kTargets{
     Target{"kafka_request", run_kafka_request, kafka_request_seeds, 500},
     Target{"kafka_batch", run_kafka_batch, kafka_batch_seeds},
     Target{"kafka_entry", run_kafka_entry, kafka_entry_seeds},
+    Target{"kafka_staged", run_kafka_staged, kafka_staged_seeds},
 };
 
 }  // namespace

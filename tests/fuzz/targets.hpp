@@ -105,6 +105,9 @@ std::vector<std::string> kafka_batch_seeds();
 // KAFKA entries.
 void run_kafka_entry(std::string_view bytes);
 std::vector<std::string> kafka_entry_seeds();
+// The envelope of a transaction's batch: what can be opened can be published, with the same records.
+void run_kafka_staged(std::string_view bytes);
+std::vector<std::string> kafka_staged_seeds();
 
 /// Aborts with the text, in every build.
 inline void promise(bool holds, const char* text) {

@@ -40,7 +40,7 @@ public class JavaClient {
       case "write" -> write(args[2]);
       case "rounds" -> rounds(args[2], Integer.parseInt(args[3]), Integer.parseInt(args[4]));
       case "read" -> read(args[2], args[3], Integer.parseInt(args[4]));
-      case "transact" -> transact();
+      case "transact" -> transact(args[2], args[3], args[4]);
       case "manage" -> manage(args[2], args[3]);
       default -> throw new IllegalArgumentException(args[1]);
     }
@@ -105,11 +105,24 @@ public class JavaClient {
     }
   }
 
-  private static void transact() {
-    settings.put("transactional.id", "t");
+  private static void transact(String topic, String aborted, String committed) {
+    settings.put("transactional.id", topic);
     try (var producer = producer()) {
       producer.initTransactions();
+      stage(producer, topic, aborted);
+      producer.abortTransaction();
+      stage(producer, topic, committed);
+      producer.commitTransaction();
     }
+  }
+
+  private static void stage(KafkaProducer<String, String> producer, String topic, String lines) {
+    producer.beginTransaction();
+    for (var line : lines.split("\n")) {
+      var pair = line.split(":", 2);
+      producer.send(new ProducerRecord<>(topic, pair[0], pair[1]));
+    }
+    producer.flush();
   }
 
   // Changes and deletes a topic of one partition and a group that has read it, and prints what it sees on the way.

@@ -15,10 +15,6 @@ import skips
 from kafka_clients import Client, ClientFailed, KafkaJs, KafkaPython, Kcat, Librdkafka, take
 from secrets_in_output import new_secret, new_token
 
-WHY_NO_TRANSACTIONS = "weir has no transactions"
-# Some clients drop the text of a response, and show only the name of its error.
-WITHOUT_THE_TEXT = "(?i)authorization ?failed"
-
 
 def signed_token(secret: str, **claims: str) -> str:
     def encoded(data: bytes) -> bytes:
@@ -54,9 +50,14 @@ class WithDefaults(ClientCase):
     def setUpClass(cls) -> None:
         cls.cluster = cls.enterClassContext(KafkaCluster(3))
 
-    def check_no_transactions(self, client: Client, text: str) -> None:
-        with self.assertRaisesRegex(ClientFailed, text):
-            client.transact()
+    def check_transactions(self, client: Client, name: str) -> None:
+        topic = f"ledger-{name}"
+        aborted, committed = ([(f"key-{n % 7}", f"{word}-{n}") for n in range(30)] for word in ("aborted", "committed"))
+        client.create(topic, 3)
+        client.transact(topic, aborted, committed)
+        self.assertEqual(by_key(client.read(topic, topic, len(committed))), by_key(committed))
+        events = self.cluster.wait_for_leader().client.pull(topic).lines()
+        self.assertEqual(by_key([(event["key"], event["data"]) for event in events]), by_key(committed))
 
 
 class WithTlsAndSasl(ClientCase):
@@ -88,11 +89,11 @@ class Defaults(WithDefaults):
     def test_kafkajs(self):
         self.check_application(KafkaJs(self.cluster), "js")
 
-    def test_kcat_says_why_there_are_no_transactions(self):
-        self.check_no_transactions(Kcat(self.cluster), WHY_NO_TRANSACTIONS)
+    def test_transactions_of_kcat(self):
+        self.check_transactions(Kcat(self.cluster), "kcat")
 
-    def test_librdkafka_says_why_there_are_no_transactions(self):
-        self.check_no_transactions(Librdkafka(self.cluster), WHY_NO_TRANSACTIONS)
+    def test_transactions_of_librdkafka(self):
+        self.check_transactions(Librdkafka(self.cluster), "librdkafka")
 
     @skips.unless(confluent_kafka.libversion()[1] >= 0x020C0000, "this librdkafka lacks KIP-848 (make kafka)")
     def test_librdkafka_fails_at_once_with_the_new_group_protocol(self):
@@ -101,11 +102,11 @@ class Defaults(WithDefaults):
             with self.assertRaisesRegex(ClientFailed, "ConsumerGroupHeartbeat fatal error"):
                 take(consumer, 1)
 
-    def test_kafka_python_gives_up_on_transactions(self):
-        self.check_no_transactions(KafkaPython(self.cluster), WITHOUT_THE_TEXT)
+    def test_transactions_of_kafka_python(self):
+        self.check_transactions(KafkaPython(self.cluster), "python")
 
-    def test_kafkajs_gives_up_on_transactions(self):
-        self.check_no_transactions(KafkaJs(self.cluster), WITHOUT_THE_TEXT)
+    def test_transactions_of_kafkajs(self):
+        self.check_transactions(KafkaJs(self.cluster), "js")
 
 
 class TlsAndSasl(WithTlsAndSasl):

@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 """Does what docs/guides/kafka.md says, as written but on free ports."""
 
+import sys
 import unittest
 
 from kafka_cluster import KafkaCluster
 
+from cluster import wait_until
 from kafka_clients import run
 from manual import blocks
 from readme_test import matches
@@ -21,6 +23,14 @@ class Guide(unittest.TestCase):
             command, *expected = step.splitlines()
             output = run(["bash", "-ec", command])
             self.assertTrue(matches(expected, output), f"$ {command}\n{output}")
+
+    def test_the_transaction(self):
+        cluster = self.enterContext(KafkaCluster(1))
+        (example,) = blocks(PAGE, "Transactions", "python")
+        run([sys.executable, "-c", example.replace("localhost:9092", cluster.bootstrap)])
+        events = cluster["n1"].client.events
+        wait_until(lambda: events("invoices"), 30, "the records are published")
+        self.assertEqual([event["data"] for event in events("orders/paid") + events("invoices")], ["o-1", "i-1"])
 
     def test_the_settings_for_tls_and_sasl(self):
         cluster = self.enterContext(KafkaCluster(1, tls=True, tokens=True))

@@ -33,8 +33,8 @@ class Java(Client):
     def read(self, topic: str, group: str, count: int) -> Pairs:
         return from_lines(self.java("read", topic, group, str(count)))
 
-    def transact(self) -> None:
-        self.java("transact")
+    def transact(self, topic: str, aborted: Pairs, committed: Pairs) -> None:
+        self.java("transact", topic, as_lines(aborted), as_lines(committed))
 
     def manage(self, name: str) -> dict[str, str]:
         self.write(name, PAIRS)
@@ -46,8 +46,8 @@ class Defaults(clients_test.WithDefaults):
     def test_an_application(self):
         self.check_application(Java(self.cluster), "java")
 
-    def test_it_says_why_there_are_no_transactions(self):
-        self.check_no_transactions(Java(self.cluster), clients_test.WHY_NO_TRANSACTIONS)
+    def test_transactions(self):
+        self.check_transactions(Java(self.cluster), "java")
 
     def test_a_long_key_fails_at_once(self):
         with self.assertRaisesRegex(ClientFailed, "record 1 failed: .*a key has at most 1024 bytes, not 2000"):

@@ -123,12 +123,16 @@ class Librdkafka(Client):
             assert message.error().code() == confluent_kafka.KafkaError._PARTITION_EOF, message.error()
             return messages
 
-    def transact(self) -> None:
-        try:
-            confluent_kafka.Producer(self.settings(transactional_id="t")).init_transactions(PATIENCE_S)
-        except confluent_kafka.KafkaException as error:
-            assert error.args[0].fatal(), error
-            raise ClientFailed(error.args[0].str()) from error
+    def transact(self, topic: str, aborted: Pairs, committed: Pairs) -> None:
+        """Aborts one transaction whose records the broker has, and commits the next."""
+        producer = confluent_kafka.Producer(self.settings(transactional_id=topic))
+        producer.init_transactions(PATIENCE_S)
+        for pairs, end in (aborted, producer.abort_transaction), (committed, producer.commit_transaction):
+            producer.begin_transaction()
+            for key, value in pairs:
+                producer.produce(topic, value, key)
+            assert producer.flush(PATIENCE_S) == 0, "records were not delivered"
+            end(PATIENCE_S)
 
 
 def take(consumer: confluent_kafka.Consumer, count: int) -> list[confluent_kafka.Message]:
@@ -162,8 +166,9 @@ class Kcat(Client):
     def read(self, topic: str, group: str, count: int) -> Pairs:
         return from_lines(self.kcat("-G", group, "-X", "auto.offset.reset=earliest", f"-c{count}", "-K", ":", topic))
 
-    def transact(self) -> None:
-        self.kcat("-P", "-t", "never", "-X", "transactional.id=t", text="never\n")
+    def transact(self, topic: str, aborted: Pairs, committed: Pairs) -> None:
+        """kcat has no command to abort, so it only commits."""
+        self.kcat("-P", "-t", topic, "-K", ":", "-X", f"transactional.id={topic}", text=as_lines(committed))
 
 
 class FixedToken(AbstractTokenProvider):
@@ -210,14 +215,17 @@ class KafkaPython(Client):
         with self.consumer(topic, group_id=group) as consumer:
             return [(each.key.decode(), each.value.decode()) for _, each in zip(range(count), consumer)]
 
-    def transact(self) -> None:
+    def transact(self, topic: str, aborted: Pairs, committed: Pairs) -> None:
         if "transactional_id" not in kafka.KafkaProducer.DEFAULT_CONFIG:
             skips.skip(f"kafka-python {kafka.__version__} has no transactions (make kafka)")
-        with closing(kafka.KafkaProducer(**self.settings(), transactional_id="t")) as producer:
-            try:
-                producer.init_transactions()
-            except kafka.errors.KafkaError as error:
-                raise ClientFailed(repr(error)) from error
+        with closing(kafka.KafkaProducer(**self.settings(), transactional_id=topic)) as producer:
+            producer.init_transactions()
+            for pairs, end in (aborted, producer.abort_transaction), (committed, producer.commit_transaction):
+                producer.begin_transaction()
+                for key, value in pairs:
+                    producer.send(topic, value.encode(), key.encode())
+                producer.flush(PATIENCE_S)
+                end()
 
 
 @cache
@@ -248,5 +256,5 @@ class KafkaJs(Client):
     def read(self, topic: str, group: str, count: int) -> Pairs:
         return list(map(tuple, self.call("read", topic, group, count)))
 
-    def transact(self) -> None:
-        self.call("transact")
+    def transact(self, topic: str, aborted: Pairs, committed: Pairs) -> None:
+        self.call("transact", topic, aborted, committed)

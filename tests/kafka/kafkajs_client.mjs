@@ -43,8 +43,14 @@ const actions = {
       producer.send({ topic, messages: pairs.map(([key, value]) => ({ key, value })) }),
     ),
   read: (topic, groupId, count) => using(kafka.consumer({ groupId }), (consumer) => consume(consumer, topic, count)),
-  transact: () =>
-    using(kafka.producer({ transactionalId: "t", idempotent: true }), (producer) => producer.transaction()),
+  transact: (topic, aborted, committed) =>
+    using(kafka.producer({ transactionalId: topic, idempotent: true }), async (producer) => {
+      for (const [end, pairs] of Object.entries({ abort: aborted, commit: committed })) {
+        const transaction = await producer.transaction();
+        await transaction.send({ topic, messages: pairs.map(([key, value]) => ({ key, value })) });
+        await transaction[end]();
+      }
+    }),
 };
 
 console.log(JSON.stringify((await actions[action](...args)) ?? null));

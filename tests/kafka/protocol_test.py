@@ -108,7 +108,7 @@ class Versions(OneNode):
 
     def test_no_request_is_offered_in_a_version_that_is_not_tested(self):
         offered = self.client.offered()
-        self.assertEqual(set(offered), {*self.outcomes(), *self.OF_MEMBERS, *self.OF_SASL})
+        self.assertEqual(set(offered), {*self.outcomes(), *self.OF_MEMBERS, *self.OF_SASL, *wire.OF_TRANSACTIONS})
         self.assertEqual(
             {name: versions[-1] for name, versions in offered.items()}, {n: a.newest for n, a in wire.APIS.items()}
         )
@@ -214,7 +214,7 @@ class Batches(WithTopic):
             "more records than it says": (wire.sealed(one + one, 1), wire.INVALID_RECORD),
             "not gzip": (wire.sealed(one, 1, wire.GZIP), wire.INVALID_RECORD),
             "an unknown codec": (wire.sealed(one, 1, 7), wire.UNSUPPORTED_CODEC),
-            "of a transaction": (wire.sealed(one, 1, 0x10), wire.NO_TRANSACTIONS),
+            "of no transaction": (wire.sealed(one, 1, wire.TRANSACTIONAL), wire.INVALID_RECORD),
         }
         for name, (data, error) in bad.items():
             with self.subTest(name):

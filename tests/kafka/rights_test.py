@@ -104,7 +104,7 @@ class Rights(unittest.TestCase):
         ]
 
     def test_the_matrix_has_every_request(self):
-        self.assertEqual(set(MATRIX), set(self.admin.offered()))
+        self.assertEqual(set(MATRIX) | wire.OF_TRANSACTIONS, set(self.admin.offered()))
 
     def test_each_principal_may_do_what_the_matrix_says(self):
         for name, refusals in MATRIX.items():

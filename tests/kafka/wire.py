@@ -17,8 +17,11 @@ MESSAGE_TOO_LARGE, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, NOT_ENOUGH_REPLIC
 INVALID_REQUIRED_ACKS, ILLEGAL_GENERATION, UNKNOWN_MEMBER, REBALANCE_IN_PROGRESS = 21, 22, 25, 27
 TOPIC_DENIED, GROUP_DENIED, CLUSTER_DENIED, UNSUPPORTED_MECHANISM, ILLEGAL_SASL_STATE = 29, 30, 31, 33, 34
 UNSUPPORTED_VERSION, NOT_CONTROLLER, UNSUPPORTED_FORMAT, OUT_OF_ORDER, OLD_EPOCH = 35, 41, 43, 45, 47
-NO_TRANSACTIONS, SECURITY_DISABLED, SASL_FAILED, UNKNOWN_PRODUCER, UNSUPPORTED_CODEC = 53, 54, 58, 59, 76
+TRANSACTION_DENIED, SECURITY_DISABLED, SASL_FAILED, UNKNOWN_PRODUCER, UNSUPPORTED_CODEC = 53, 54, 58, 59, 76
 MEMBER_ID_REQUIRED, FENCED_INSTANCE, INVALID_RECORD, UNKNOWN_TOPIC_ID = 79, 82, 87, 100
+LOADING, INVALID_GROUP, INVALID_REQUEST, POLICY_VIOLATION, INVALID_TXN_STATE, WRONG_PRODUCER = 14, 24, 42, 44, 48, 49
+INVALID_TXN_TIMEOUT, CONCURRENT, NOT_ATTEMPTED, OFFSET_NOT_AVAILABLE, UNSTABLE, NO_SUCH_TXN = 50, 51, 55, 78, 88, 105
+TRANSACTIONAL, CONTROL = 0x10, 0x20
 GZIP, SNAPPY, LZ4, ZSTD = 1, 2, 3, 4
 NEVER = 99
 # From this version on, a fetch names topics by their ids.
@@ -132,6 +135,19 @@ GUIDE = {
         "transaction:str? timeout:i32 producer:i64=-1@3- epoch:i16=-1@3-",
         "throttle:i32 error:i16 producer:i64 epoch:i16",
     ),
+    "AddPartitionsToTxn": (
+        (24, 3, 3),
+        "transaction:str producer:i64 epoch:i16 topics:[name:str partitions:[i32]]",
+        "throttle:i32 topics:[name:str partitions:[index:i32 error:i16]]",
+    ),
+    "AddOffsetsToTxn": ((25, 3, 3), "transaction:str producer:i64 epoch:i16 group:str", "throttle:i32 error:i16"),
+    "EndTxn": ((26, 3, 3), "transaction:str producer:i64 epoch:i16 commit:bool", "throttle:i32 error:i16"),
+    "TxnOffsetCommit": (
+        (28, 3, 3),
+        """transaction:str group:str producer:i64 epoch:i16 generation:i32=-1@3- member:str@3- instance:str?@3-
+           topics:[name:str partitions:[index:i32 offset:i64 epoch:i32=-1@2- metadata:str?]]""",
+        "throttle:i32 topics:[name:str partitions:[index:i32 error:i16]]",
+    ),
     "DescribeAcls": (
         (29, 2, 3),
         "kind:i8=1 name:str? pattern:i8=1 principal:str? host:str? operation:i8=1 permission:i8=1",
@@ -179,6 +195,17 @@ GUIDE = {
         """throttle:i32 error:i16 text:str? cluster:str controller:i32 brokers:[id:i32 host:str port:i32 rack:str?]
            operations:i32""",
     ),
+    "DescribeTransactions": (
+        (65, 0, 0),
+        "ids:[str]",
+        """throttle:i32 transactions:[error:i16 id:str state:str timeout:i32 began:i64 producer:i64 epoch:i16
+           topics:[name:str partitions:[i32]]]""",
+    ),
+    "ListTransactions": (
+        (66, 0, 1),
+        "states:[str] producers:[i64] older:i64=-1@1-",
+        "throttle:i32 error:i16 unknown:[str] transactions:[id:str producer:i64 state:str]",
+    ),
     "ConsumerGroupHeartbeat": (
         (68, 0, 1),
         """group:str member:str epoch:i32 instance:str? rack:str? rebalance:i32=-1 topics:[str]? regex:str?@1-
@@ -186,6 +213,8 @@ GUIDE = {
         "throttle:i32 error:i16 text:str? member:str? epoch:i32 interval:i32 assignment:i8",
     ),
 }
+# transactions_test.py has their versions and their rights.
+OF_TRANSACTIONS = {name for name in GUIDE if "Txn" in name or "Transactions" in name}
 
 NUMBERS = {"bool": ">?", "i8": ">b", "i16": ">h", "i32": ">i", "i64": ">q", "uuid": "16s"}
 EMPTY = {"str": "", "bytes": b"", "uuid": bytes(16), "array": ()}
@@ -431,6 +460,12 @@ def example(name, topic, group):
         "DeleteTopics": {"names": [topic], "topics": [{"name": topic}]},
         "DeleteRecords": {"topics": one_partition(topic, offset=1)},
         "InitProducerId": {},
+        "AddPartitionsToTxn": {"transaction": group, "topics": numbers},
+        "AddOffsetsToTxn": {"transaction": group, "group": group},
+        "EndTxn": {"transaction": group},
+        "TxnOffsetCommit": {"transaction": group, "group": group, "topics": one_partition(topic, offset=2)},
+        "DescribeTransactions": {"ids": [group]},
+        "ListTransactions": {},
         "DescribeAcls": {},
         "DescribeConfigs": {"resources": [{"name": topic}]},
         "AlterConfigs": configured,

@@ -375,7 +375,7 @@ TEST(PeerMessage, Fault088LiesOfAForwardReplyAreRefused) {
       {"a claim's long owner", Claimed{ClaimState::claimed_now, honest, std::string(kOwnerBytesMax + 1, 'w')}},
       {"a claim's end 2^62", Claimed{ClaimState::claimed_now, honest, "w", kTooHigh}},
       {"refusal 0", Refused{RefusalKind{0}, 0, {}, ""}},
-      {"refusal 27", Refused{RefusalKind{27}, 0, {}, ""}},
+      {"refusal 31", Refused{RefusalKind{31}, 0, {}, ""}},
       {"refusal's offset 2^62", Refused{RefusalKind::id_reuse, 0, Offset{kTooHigh}, ""}},
       {"a topic's what 0", changed([](auto& c) { c.what = TopicWhat{0}; })},
       {"a topic's what 5", changed([](auto& c) { c.what = TopicWhat{5}; })},

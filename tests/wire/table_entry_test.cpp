@@ -384,7 +384,7 @@ TEST(TokenEntry, Fault088LiesAreRefused) {
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants = {}; })) << "a token that allows nothing";
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants.resize(kGrantsMax + 1, {Verb::metrics, ""}); }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants[0].verb = Verb{0}; }));
-  EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants[0].verb = Verb{8}; }));
+  EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants[0].verb = Verb{9}; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants[0].pattern = "**"; })) << "an admin may do everything";
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants[1].pattern = "**"; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[1].grants[0].pattern = ""; }));

@@ -128,6 +128,7 @@ function creation(weir, created) {
     html("label", {}, "Byte rate", byteRate),
     html("button", {}, "Create"),
   );
-  const note = "Rights are pub:PATTERN, pub-self:PATTERN, sub:PATTERN, topic:PATTERN, group:NAME, metrics and admin.";
+  const note =
+    "Rights are pub:PATTERN, pub-self:PATTERN, sub:PATTERN, topic:PATTERN, group:NAME, txn:ID, metrics and admin.";
   return card("New token", note, form, said);
 }

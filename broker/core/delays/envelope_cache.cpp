@@ -4,8 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "broker/core/names/internal_topics.hpp"
-
 namespace weir::broker {
 namespace {
 
@@ -26,8 +24,8 @@ constexpr std::size_t kStaleLooks = 64;
 
 }  // namespace
 
-EnvelopeCache::EnvelopeCache(const Uses& uses, const Scope& scope)
-    : node_(uses), scope_(scope), selector_{.patterns = {Pattern::internal(std::string(kScheduleTopic))}} {}
+EnvelopeCache::EnvelopeCache(const Uses& uses, const Scope& scope, std::string_view topic)
+    : node_(uses), scope_(scope), selector_{.patterns = {Pattern::internal(std::string(topic))}} {}
 
 std::size_t EnvelopeCache::bytes_of(const ScheduledEvent& event) {
   return kCopyOverheadBytes + kUsualTextBytes + event.name.size() + event.payload_bytes;
@@ -63,7 +61,7 @@ void EnvelopeCache::read_pack(const FetchPtr& fetch) {
     if (position > end || positions.size() == kEnvelopesPerRead) { break; }
     positions.push_back(position);
   }
-  node_.packs.pick(std::string(kScheduleTopic), std::move(positions),
+  node_.packs.pick(selector_.patterns.front().text(), std::move(positions),
                    scope_.guard([this, fetch, end](std::expected<PickedEvents, ReadError> picked) {
                      if (picked) {
                        node_.pace.unpacked(picked->fetched_bytes);

@@ -11,6 +11,7 @@
 
 #include "broker/core/history/read/event_copy.hpp"
 #include "broker/core/history/read/pack_reads.hpp"
+#include "broker/core/names/internal_topics.hpp"
 #include "broker/core/reading/log_reader.hpp"
 #include "broker/core/reading/read_pace.hpp"
 #include "broker/core/state/tables/schedule/schedule.hpp"
@@ -34,7 +35,7 @@ class EnvelopeCache {
   using Done = std::function<void(std::size_t bytes)>;
 
   /// Fetches end without a call of `done` when `scope`, which is its owner's, is cancelled.
-  EnvelopeCache(const Uses& uses, const Scope& scope);
+  EnvelopeCache(const Uses& uses, const Scope& scope, std::string_view topic = kScheduleTopic);
 
   /// What the copy of an envelope takes, unless it has a long key or long headers.
   [[nodiscard]] static std::size_t bytes_of(const ScheduledEvent& event);
@@ -45,7 +46,7 @@ class EnvelopeCache {
   /// Reads these envelopes, until their copies take `bytes_max`. Some may be missing because they could not be read.
   void fetch(Places places, std::size_t bytes_max, Done done);
   void erase(Position position);
-  /// Looks at the next few copies, and forgets those whose events are no longer scheduled there.
+  /// For kScheduleTopic. Looks at the next few copies, and forgets those whose events are no longer scheduled there.
   void drop_stale();
   void clear();
 

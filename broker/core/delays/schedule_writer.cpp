@@ -48,7 +48,7 @@ template <class Range, class RowOf, class IsEnd, class IsWanted>
 
 }  // namespace
 
-ScheduleWriter::ScheduleWriter(const EnvelopeCache::Uses& reading, Replica& replica, const ScheduleSweep& sweep,
+ScheduleWriter::ScheduleWriter(const EnvelopeCache::Uses& reading, Replica& replica, const EnvelopeSweep& sweep,
                                LogTime& log_time, const Clock& clock, const Life& life, OwnWrite write)
     : state_(reading.state),
       turns_(reading.turns),
@@ -97,7 +97,7 @@ ScheduleWriter::Rows ScheduleWriter::due(std::uint64_t time_ms) const {
 
 ScheduleWriter::Rows ScheduleWriter::to_move() const {
   const std::uint64_t now = now_ms();
-  const ScheduleSweep::Moves moves = sweep_.moves(now);
+  const EnvelopeSweep::Moves moves = sweep_.moves(now);
   const std::uint64_t soon_ms = now + kTooSoonToMoveMs;
   return first_rows(
       state_.schedule(), state_.schedule().rows(), std::identity{},

@@ -1,4 +1,4 @@
-// On the leader, publishes delayed events when they are due, and moves the envelopes that ScheduleSweep names
+// On the leader, publishes delayed events when they are due, and moves the envelopes that EnvelopeSweep names
 // (docs/design/schedule.md). Apply takes each only while it is still scheduled, so any write here may be lost or
 // doubled. Runs on the core strand. Everything that it is given outlives it.
 #pragma once
@@ -10,7 +10,7 @@
 #include "broker/core/consensus/life.hpp"
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/delays/envelope_cache.hpp"
-#include "broker/core/history/erase/schedule_sweep.hpp"
+#include "broker/core/history/erase/envelope_sweep.hpp"
 #include "broker/core/ports/write_job.hpp"
 #include "broker/core/state/entries/log_time.hpp"
 #include "broker/core/tasks/task.hpp"
@@ -19,7 +19,7 @@ namespace weir::broker {
 
 class ScheduleWriter : public Task {
  public:
-  ScheduleWriter(const EnvelopeCache::Uses& reading, Replica& replica, const ScheduleSweep& sweep, LogTime& log_time,
+  ScheduleWriter(const EnvelopeCache::Uses& reading, Replica& replica, const EnvelopeSweep& sweep, LogTime& log_time,
                  const Clock& clock, const Life& life, OwnWrite write);
 
   void tick() override;
@@ -61,7 +61,7 @@ class ScheduleWriter : public Task {
   const StateView& state_;
   Turns& turns_;
   Replica& replica_;
-  const ScheduleSweep& sweep_;
+  const EnvelopeSweep& sweep_;
   LogTime& log_time_;
   const Clock& clock_;
   const Life& life_;

@@ -19,9 +19,10 @@ Packing::Packing(const Uses& uses)
       serving_(uses.state, uses.disk, uses.network, uses.self.config().snapshot_piece_bytes, trouble()),
       resync_(uses.state, uses.replica, healing_, bucket_, uses.disk, uses.network, uses.clock, uses.life),
       erasure_(uses.self.config().packs, uses.state, uses.checkpoints, uses.trimming, uses.disk, uses.clock, uses.life),
-      sweep_(uses.self.config().packs, uses.state, uses.clock),
-      purges_(uses.self, uses.members, uses.roster, uses.levels, uses.replica, uses.state, erasure_, proposals_, sweep_,
-              uses.network, uses.clock) {}
+      sweeps_{{{kScheduleTopic, uses.self.config().packs, uses.state, uses.clock},
+               {kStagingTopic, uses.self.config().packs, uses.state, uses.clock}}},
+      purges_(uses.self, uses.members, uses.roster, uses.levels, uses.replica, uses.state, erasure_, proposals_,
+              sweeps_, uses.network, uses.clock) {}
 
 Packer::Hooks Packing::packer_hooks() {
   return {.waits_for_room =

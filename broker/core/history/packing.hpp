@@ -59,7 +59,9 @@ class Packing {
   [[nodiscard]] PackHealing& healing() { return healing_; }
   [[nodiscard]] Resync& resync() { return resync_; }
   [[nodiscard]] Erasure& erasure() { return erasure_; }
-  [[nodiscard]] ScheduleSweep& sweep() { return sweep_; }
+  [[nodiscard]] EnvelopeSweeps& sweeps() { return sweeps_; }
+  [[nodiscard]] EnvelopeSweep& schedule_sweep() { return sweeps_.front(); }
+  [[nodiscard]] EnvelopeSweep& staging_sweep() { return sweeps_.back(); }
   [[nodiscard]] Purges& purges() { return purges_; }
 
  private:
@@ -78,7 +80,7 @@ class Packing {
   PackServing serving_;
   Resync resync_;
   Erasure erasure_;
-  ScheduleSweep sweep_;
+  EnvelopeSweeps sweeps_;
   Purges purges_;
 };
 

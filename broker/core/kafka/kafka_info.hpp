@@ -84,6 +84,8 @@ struct KafkaGroupInfo {
   std::vector<UncommittedPartition> uncommitted = {};  ///< none in a list of groups
   /// Since this log time, some partition has had a lag and no commit that moved; 0 = none has, or that is not known.
   std::uint64_t waiting_since_ms = 0;
+  /// The partitions for which a transaction has sent offsets, and has not ended. Sorted; none in a list of groups.
+  std::vector<std::string> unstable = {};
 };
 
 /// One page. Ask again from `next` unless that is empty.

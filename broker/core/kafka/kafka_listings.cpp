@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "broker/core/kafka/assignment.hpp"
+#include "broker/core/kafka/transaction_listings.hpp"
 #include "values/partition_name.hpp"
 
 namespace weir::broker {
@@ -114,6 +115,7 @@ std::optional<KafkaGroupInfo> describe_kafka_group(const StateView& state, const
   }
   KafkaGroupInfo group = outline_group(state, coordinator, std::string(name), stored->generation);
   group.generation.members = stored->generation.members;
+  group.unstable = unstable_partitions(state.tables(), group.name);
   return group;
 }
 

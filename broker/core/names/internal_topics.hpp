@@ -2,6 +2,7 @@
 // cannot name them, as no valid name begins with `$`, and no wildcard matches them. Values only: no thread rule.
 #pragma once
 
+#include <array>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -10,6 +11,9 @@ namespace weir::broker {
 
 /// Delayed events wait here, each in an envelope (docs/design/schedule.md).
 inline constexpr std::string_view kScheduleTopic = "$scheduled";
+/// So do the record batches of Kafka's transactions (docs/design/transactions.md).
+inline constexpr std::string_view kStagingTopic = "$staged";
+inline constexpr std::array kEnvelopeTopics{kScheduleTopic, kStagingTopic};
 /// With a group's name behind it: the dead letters that were replayed to it (docs/design/groups.md#replay).
 inline constexpr std::string_view kReplayPrefix = "$replay/";
 
@@ -18,6 +22,10 @@ inline constexpr std::string_view kBehindInternal = "%";
 
 [[nodiscard]] inline bool is_internal(std::string_view topic) {
   return topic.starts_with('$');
+}
+
+[[nodiscard]] inline bool has_envelopes(std::string_view topic) {
+  return topic == kScheduleTopic || topic == kStagingTopic;
 }
 
 [[nodiscard]] inline std::string replay_topic(std::string_view group) {

@@ -91,6 +91,8 @@ struct PackLimits {
 struct PendingLimits {
   std::size_t bytes_max = std::size_t{64} << 20U;
   std::size_t requests_max = 65'536;
+  /// A transaction up to this size, or half of bytes_max, is published as one request. Tests set it low.
+  std::size_t transaction_bytes = std::size_t{8} << 20U;
 };
 
 /// Drawn anew for each start.

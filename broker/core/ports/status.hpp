@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/core/ports/backpressure.hpp"
+#include "broker/core/ports/transaction_info.hpp"
 #include "raft/output.hpp"
 #include "raft/types.hpp"
 #include "wire/entry.hpp"
@@ -200,6 +201,7 @@ struct TableCounters {
   std::uint64_t forgotten_topics = 0;
   std::uint64_t timed_keys = 0;
   std::uint64_t groups = 0;
+  TransactionCounters transactions;
 };
 
 struct Counters {

@@ -19,7 +19,8 @@ constexpr std::uint64_t kGrowthSteps = 2;
   }
   if (const auto* kafka = std::get_if<wire::KafkaChange>(&request)) {
     using enum wire::KafkaAction;
-    return kafka->action == truncate || kafka->action == remove_group || kafka->action == configure;
+    return kafka->action == truncate || kafka->action == remove_group || kafka->action == configure ||
+           kafka->action == abort_transaction || kafka->action == cancel_transaction;
   }
   const auto* topic = std::get_if<wire::TopicChange>(&request);
   return topic != nullptr && topic->action != wire::TopicAction::create;
@@ -48,8 +49,12 @@ bool FullDiskGrowth::admits(const WriteRequest& request, std::uint64_t pending_b
 }
 
 FullDiskGrowth::Sizes FullDiskGrowth::sizes() const {
+  const Tables& tables = state_.tables();
+  const std::size_t transactions = tables.transactional_ids.saved_bytes() +
+                                   tables.transaction_partitions.saved_bytes() + tables.staged_offsets.saved_bytes();
   return {.log = disk_.log_bytes(),
-          .state = state_.topics().saved_bytes_max() + state_.groups().saved_bytes() + state_.kafka().saved_bytes()};
+          .state = state_.topics().saved_bytes_max() + state_.groups().saved_bytes() + state_.kafka().saved_bytes() +
+                   transactions};
 }
 
 }  // namespace weir::broker

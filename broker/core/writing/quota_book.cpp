@@ -83,7 +83,9 @@ void QuotaBook::follow_defaults() {
 void QuotaBook::count(TopicId id) {
   const Topic topic = state_.topics()[id];
   const std::uint64_t before = counted_[id];
-  const std::uint64_t now = topic.removed ? 0 : topic.bytes + state_.schedule().payload_of(id) + 1;
+  const std::uint64_t waiting =
+      state_.schedule().payload_of(id) + state_.tables().staged_batches.index().size_of(id).bytes;
+  const std::uint64_t now = topic.removed ? 0 : topic.bytes + waiting + 1;
   if (now == before) { return; }
   const std::uint64_t more_live = std::min<std::uint64_t>(now, 1) - std::min<std::uint64_t>(before, 1);  // may wrap
   for (const Defaults::Row& row : rows_) {

@@ -92,7 +92,7 @@ std::optional<wire::Refused> QuotaGate::add(const WriteRequest& request, Growths
     const std::string_view topic = topic_created_by(request, state_.topics());
     return topic.empty() ? std::nullopt : add(topic, 0, growths);
   }
-  // A delayed event has counted since it was scheduled.
+  // A delayed event has counted since it was scheduled, and a transaction's since it was staged.
   if (events->has_takes()) { return std::nullopt; }
   std::optional<wire::Refused> refused;
   for (std::uint32_t next = 0; !refused && next < events->event_count();) {

@@ -27,11 +27,15 @@ struct LevelOfRequest {
                                           (change.dead_letters && is_wide(change.dead_letters->topic)));
   }
   Level operator()(const wire::KafkaChange& change) const {
+    if (change.is_of_transaction()) { return Level::transactions; }
     if (!std::ranges::all_of(change.offsets, &wire::KafkaOffset::is_in_range)) { return Level::kafka_commits; }
     return change.partitions == 0 ? Level::kafka : Level::topic_configs;
   }
   Level operator()(const wire::PublishView& events) const {
     if (events.has_marks() && !events.has_takes()) { return Level::marks; }
+    if (events.has_producers() && (events.has_takes() || events.topics().front() == kStagingTopic)) {
+      return Level::transactions;
+    }
     if (events.has_placed()) { return Level::standby; }
     if (events.has_producers() && events.event_count() > wire::kBatchEventsMax) { return Level::large_batches; }
     if (events.has_producers() || std::ranges::any_of(events.topics(), values::is_later_partition)) {

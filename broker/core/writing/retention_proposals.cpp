@@ -31,7 +31,7 @@ void RetentionProposals::applied(const DecodedEntry& entry, const Applied& appli
 
 void RetentionProposals::tick() {
   if (!replica_.leads() || state_.applied_index() < proposed_ || is_asking_packs_) { return; }
-  watch_.keep_envelopes_from(sweep_.keep_from());
+  for (EnvelopeSweep& sweep : sweeps_) { watch_.keep_envelopes_from(sweep.topic(), sweep.keep_from()); }
   watch_.allow_for(log_time_.leaps());
   for (const auto& [topic, position] : packing_.take_cleared()) { watch_.cleared(topic, position); }
   // Only an entry binds log time. A clock that is corrected before the first one leaves no trace.

@@ -5,7 +5,7 @@
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/consensus/self.hpp"
 #include "broker/core/history/build/pack_proposals.hpp"
-#include "broker/core/history/erase/schedule_sweep.hpp"
+#include "broker/core/history/erase/envelope_sweep.hpp"
 #include "broker/core/history/read/pack_reads.hpp"
 #include "broker/core/history/shelf/local_state.hpp"
 #include "broker/core/ports/ports.hpp"
@@ -19,13 +19,13 @@ namespace weir::broker {
 class RetentionProposals : public Task {
  public:
   RetentionProposals(const Self& self, const LocalState& state, Replica& replica, PackReads& packs,
-                     PackProposals& packing, ScheduleSweep& sweep, LogTime& log_time, const Clock& clock)
+                     PackProposals& packing, EnvelopeSweeps& sweeps, LogTime& log_time, const Clock& clock)
       : self_(self),
         state_(state),
         replica_(replica),
         packs_(packs),
         packing_(packing),
-        sweep_(sweep),
+        sweeps_(sweeps),
         log_time_(log_time),
         clock_(clock),
         watch_(self.config().retention, state) {}
@@ -52,7 +52,7 @@ class RetentionProposals : public Task {
   Replica& replica_;
   PackReads& packs_;
   PackProposals& packing_;
-  ScheduleSweep& sweep_;
+  EnvelopeSweeps& sweeps_;
   LogTime& log_time_;
   const Clock& clock_;
   RetentionWatch watch_;  ///< learns of changes while this node leads

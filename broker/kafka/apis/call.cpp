@@ -81,7 +81,7 @@ namespace {
   }
 }
 
-[[nodiscard]] std::optional<Error> sequence_error(wire::RefusalKind kind) {
+[[nodiscard]] std::optional<Error> producer_error(wire::RefusalKind kind) {
   switch (kind) {
     case wire::RefusalKind::out_of_sequence:
       return Error::out_of_order_sequence_number;
@@ -89,6 +89,13 @@ namespace {
       return Error::invalid_producer_epoch;
     case wire::RefusalKind::unknown_producer:
       return Error::unknown_producer_id;
+    case wire::RefusalKind::no_transactional_id:
+      return Error::invalid_producer_id_mapping;
+    case wire::RefusalKind::no_transaction:
+      return Error::invalid_txn_state;
+    case wire::RefusalKind::transaction_busy:
+    case wire::RefusalKind::maybe_late:
+      return Error::not_enough_replicas;
     default:
       return std::nullopt;
   }
@@ -138,15 +145,19 @@ Refusal refusal_of(const Written& refused, Asked asked) {
   Error error = asked == Asked::group ? group_error(failure.kind) : admin_error(failure);
   if (asked == Asked::produce) {
     error =
-        (by_cluster == nullptr ? std::nullopt : sequence_error(by_cluster->kind)).value_or(produce_error(failure.kind));
+        (by_cluster == nullptr ? std::nullopt : producer_error(by_cluster->kind)).value_or(produce_error(failure.kind));
   }
   return {.error = error, .text = std::move(failure.detail)};
 }
 
-asio::awaitable<Changed> write_change(Call call, WriteRequest request, Asked asked) {
+asio::awaitable<Written> write_request(Call call, WriteRequest request) {
   const WriteOptions options{.timeout_ms = call.thread().limits().publish_timeout_ms};
   WriteContent content(std::move(request));
-  Written written = co_await result_of(call.connection->session(), &ClientSession::write, std::move(content), options);
+  co_return co_await result_of(call.connection->session(), &ClientSession::write, std::move(content), options);
+}
+
+asio::awaitable<Changed> write_change(Call call, WriteRequest request, Asked asked) {
+  Written written = co_await write_request(call, std::move(request));
   if (written && !std::holds_alternative<wire::Refused>(*written)) { co_return *std::move(written); }
   co_return std::unexpected(refusal_of(written, asked));
 }
@@ -197,6 +208,20 @@ asio::awaitable<Places> look_up(Call call, std::vector<Place> places) {
   }
   Places all{.all = std::move(places), .applied = found.applied, .level = found.level};
   co_return all;
+}
+
+asio::awaitable<std::vector<Place>> look_up_as_coordinator(Call call, std::vector<Place> places) {
+  Places found = co_await look_up(call, std::move(places));
+  for (Place& place : found.all) {
+    if (place.error == Error::not_leader_or_follower) { place.error = Error::coordinator_not_available; }
+  }
+  co_return std::move(found.all);
+}
+
+void fail_remaining(std::vector<Place>& places, Error error) {
+  for (Place& place : places) {
+    if (place.error == Error::none) { place.error = error; }
+  }
 }
 
 asio::awaitable<void> visit_topics(Call call, TopicVisit visit) {

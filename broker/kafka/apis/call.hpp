@@ -53,8 +53,10 @@ struct Call {
 enum class Asked : std::uint8_t { produce = 1, group = 2, admin = 3 };
 [[nodiscard]] Refusal refusal_of(const Written& refused, Asked asked);
 
+/// Writes through the client's session.
+boost::asio::awaitable<Written> write_request(Call call, WriteRequest request);
 using Changed = std::expected<wire::Outcome, Refusal>;
-/// Writes through the client's session. The value is never a wire::Refused.
+/// The same, with Kafka's errors. The value is never a wire::Refused.
 boost::asio::awaitable<Changed> write_change(Call call, WriteRequest request, Asked asked);
 /// Logs what an operator has changed.
 void log_change(const Call& call, std::string_view request, std::string_view what);
@@ -85,6 +87,10 @@ struct Places {
 /// Fills in the places, or their errors. A node may be behind, so it catches up before it says that there is no such
 /// partition. If it cannot, the error is NOT_LEADER_OR_FOLLOWER.
 boost::asio::awaitable<Places> look_up(Call call, std::vector<Place> places);
+/// The same with COORDINATOR_NOT_AVAILABLE, on which the clients of groups and transactions retry.
+boost::asio::awaitable<std::vector<Place>> look_up_as_coordinator(Call call, std::vector<Place> places);
+/// Gives `error` to the places that have none.
+void fail_remaining(std::vector<Place>& places, Error error);
 
 [[nodiscard]] inline std::int32_t index_of(std::int32_t partition) {
   return partition;

@@ -1,9 +1,11 @@
 // The committed offsets of groups, and what operators do with groups.
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "broker/kafka/apis/handlers.hpp"
 #include "broker/kafka/apis/operations.hpp"
+#include "broker/kafka/apis/transactions.hpp"
 #include "broker/service/read/kafka_name.hpp"
 #include "values/partition_name.hpp"
 
@@ -45,16 +47,32 @@ asio::awaitable<Error> change_group(Call call, wire::KafkaChange change) {
   co_return error_of(changed);
 }
 
-/// A node that cannot catch up says so in the words that a group's client retries on.
-asio::awaitable<std::vector<Place>> look_up_for_group(Call call, std::string group, std::vector<Place> places) {
+asio::awaitable<std::vector<Place>> look_up_for_group(const Call& call, std::string_view group,
+                                                      std::vector<Place> places) {
   if (!call.allows(wire::Verb::group, group)) {
     for (Place& place : places) { place.error = Error::group_authorization_failed; }
   }
-  Places found = co_await look_up(call, std::move(places));
-  for (Place& place : found.all) {
-    if (place.error == Error::not_leader_or_follower) { place.error = Error::coordinator_not_available; }
+  return look_up_as_coordinator(call, std::move(places));
+}
+
+/// The offsets of the places that have no error. `request`: OffsetCommit or TxnOffsetCommit.
+[[nodiscard]] wire::KafkaChange commit_of(wire::KafkaAction action, auto& request, std::vector<Place>& places) {
+  wire::KafkaChange commit{.action = action, .name = request.group};
+  commit.committer = {request.generation, request.member_id, request.instance_id.value_or("")};
+  auto place = places.begin();
+  for (auto* partition : in_a_row(request.topics)) {
+    if (place->error == Error::none && partition->metadata.size() > wire::kKafkaNoteBytesMax) {
+      place->error = Error::offset_metadata_too_large;
+    }
+    if (place->error == Error::none) {
+      commit.offsets.push_back({.partition = place->name,
+                                .offset = Offset{static_cast<std::uint64_t>(partition->offset)},
+                                .metadata = std::move(partition->metadata),
+                                .leader_epoch = partition->leader_epoch});
+    }
+    ++place;
   }
-  co_return std::move(found.all);
+  return commit;
 }
 
 /// As in Kafka, a commit counts as a heartbeat: the member's own may wait behind many commits on the same connection.
@@ -72,6 +90,7 @@ void extend_session(const Call& call, const OffsetCommitRequest& commit) {
   for (const CommittedOffset& each : group.offsets) {
     bytes += kFetchedOffsetBytes + (2 * (each.commit.partition.size() + each.commit.metadata.size()));
   }
+  for (const std::string& partition : group.unstable) { bytes += kFetchedOffsetBytes + (2 * partition.size()); }
   return bytes;
 }
 
@@ -91,37 +110,40 @@ void fill_in(OffsetFetchResponse::Partition& result, const wire::KafkaOffset& co
   result.metadata = commit.metadata;
 }
 
-[[nodiscard]] Topics<OffsetFetchResponse::Partition> all_offsets(const Call& call,
-                                                                 const std::vector<CommittedOffset>& offsets) {
-  Topics<OffsetFetchResponse::Partition> topics;
-  for (const CommittedOffset& each : offsets) {
-    const auto [topic, number] = values::split_partition(each.commit.partition);
+/// Those with an offset, whether it is committed or unstable.
+[[nodiscard]] Topics<std::int32_t> partitions_with_offsets(const Call& call, const KafkaGroupInfo& group) {
+  std::set<std::string_view> partitions(group.unstable.begin(), group.unstable.end());
+  for (const CommittedOffset& each : group.offsets) { partitions.insert(each.commit.partition); }
+  Topics<std::int32_t> topics;
+  for (const std::string_view partition : partitions) {
+    const auto [topic, number] = values::split_partition(partition);
     auto name = call.may_see(topic) ? kafka_name(topic) : std::nullopt;
     if (!name) { continue; }
     if (topics.empty() || topics.back().name != *name) { topics.push_back({.name = *std::move(name)}); }
-    fill_in(topics.back().partitions.emplace_back(number), each.commit);
+    topics.back().partitions.push_back(number);
   }
   return topics;
 }
 
 [[nodiscard]] OffsetFetchResponse::Group offsets_of(const Call& call, const OffsetFetchRequest::Group& asked,
                                                     const FoundGroup& group) {
-  const std::vector<CommittedOffset> none;
-  const std::vector<CommittedOffset>& offsets = group && *group ? (*group)->offsets : none;
-  OffsetFetchResponse::Group result{.name = asked.name, .topics = {}, .error = group ? Error::none : group.error()};
-  if (!asked.topics) {
-    result.topics = all_offsets(call, offsets);
-    return result;
-  }
-  const std::vector<Place> places = places_of(call, *asked.topics, std::nullopt);
-  result.topics = results_for<OffsetFetchResponse::Partition>(*asked.topics, places);
+  const KafkaGroupInfo none{};
+  const KafkaGroupInfo& known = group && *group ? **group : none;
+  const Topics<std::int32_t> topics = asked.topics ? *asked.topics : partitions_with_offsets(call, known);
+  const std::vector<Place> places = places_of(call, topics, std::nullopt);
+  OffsetFetchResponse::Group result{.name = asked.name,
+                                    .topics = results_for<OffsetFetchResponse::Partition>(topics, places),
+                                    .error = group ? Error::none : group.error()};
   const auto name_of = [](const CommittedOffset& each) -> const std::string& { return each.commit.partition; };
   auto place = places.begin();
   for (OffsetFetchResponse::Partition* partition : in_a_row(result.topics)) {
-    const auto found = std::ranges::equal_range(offsets, (place++)->name, {}, name_of);
+    const std::string& name = (place++)->name;
+    const auto found = std::ranges::equal_range(known.offsets, name, {}, name_of);
     // Versions 0 and 1 have no error for the whole group.
     if (!group) { partition->error = group.error(); }
-    if (!found.empty() && call.reserve(2 * found.front().commit.metadata.size())) {
+    if (std::ranges::binary_search(known.unstable, name)) {
+      partition->error = Error::unstable_offset_commit;
+    } else if (!found.empty() && call.reserve(2 * found.front().commit.metadata.size())) {
       fill_in(*partition, found.front().commit);
     }
   }
@@ -153,29 +175,32 @@ void fill_in(OffsetFetchResponse::Partition& result, const wire::KafkaOffset& co
 Served serve(Call call, OffsetCommitRequest request) {
   std::vector<Place> places =
       co_await look_up_for_group(call, request.group, places_of(call, request.topics, wire::Verb::subscribe));
-  wire::KafkaChange commit{.action = wire::KafkaAction::commit, .name = request.group};
-  commit.committer = {request.generation, request.member_id, request.instance_id.value_or("")};
+  wire::KafkaChange commit = commit_of(wire::KafkaAction::commit, request, places);
   const auto status = co_await call.thread().status();
-  const bool keeps_epochs = status->level.in_force >= wire::Level::kafka_commits;
-  auto place = places.begin();
-  for (OffsetCommitRequest::Partition* partition : in_a_row(request.topics)) {
-    if (place->error == Error::none && partition->metadata.size() > wire::kKafkaNoteBytesMax) {
-      place->error = Error::offset_metadata_too_large;
-    }
-    if (place->error == Error::none) {
-      commit.offsets.push_back({.partition = place->name,
-                                .offset = Offset{static_cast<std::uint64_t>(partition->offset)},
-                                .metadata = std::move(partition->metadata),
-                                .leader_epoch = keeps_epochs ? partition->leader_epoch : -1});
-    }
-    ++place;
+  if (status->level.in_force < wire::Level::kafka_commits) {
+    for (wire::KafkaOffset& each : commit.offsets) { each.leader_epoch = -1; }
   }
   Error error = Error::none;
   const bool is_of_member = !commit.offsets.empty() && !request.member_id.empty();
   if (!commit.offsets.empty()) { error = co_await change_group(call, std::move(commit)); }
   if (is_of_member && error == Error::none) { extend_session(call, request); }
-  for (Place& each : places) { each.error = each.error == Error::none ? error : each.error; }
+  fail_remaining(places, error);
   OffsetCommitResponse response;
+  response.topics = results_for<PartitionError>(request.topics, places);
+  call.respond(response);
+}
+
+Served serve(Call call, TxnOffsetCommitRequest request) {
+  std::vector<Place> places =
+      co_await look_up_for_group(call, request.group, places_of(call, request.topics, wire::Verb::subscribe));
+  wire::KafkaChange commit = commit_of(wire::KafkaAction::stage_offsets, request, places);
+  if (!commit.offsets.empty()) {
+    const Changed changed = co_await change_transaction(call, request.producer, std::move(commit));
+    const Error error = error_of(changed);
+    // Java's producer aborts at ILLEGAL_GENERATION, and takes the other code for fatal.
+    fail_remaining(places, error == Error::rebalance_in_progress ? Error::illegal_generation : error);
+  }
+  TxnPartitionsResponse response;
   response.topics = results_for<PartitionError>(request.topics, places);
   call.respond(response);
 }
@@ -186,7 +211,8 @@ Served serve(Call call, OffsetFetchRequest request) {
   if (call.version() < kOffsetFetchInBatches) { request.all.push_back(request.one); }
   OffsetFetchResponse response;
   for (const OffsetFetchRequest::Group& asked : request.all) {
-    const FoundGroup group = co_await find_group(call, asked.name, is_current);
+    FoundGroup group = co_await find_group(call, asked.name, is_current);
+    if (!request.wants_stable && group && *group) { (*group)->unstable.clear(); }
     response.all.push_back(offsets_of(call, asked, group));
   }
   // Without memory, some offsets may be missing.

@@ -9,6 +9,7 @@
 #include "broker/kafka/protocol/connection_messages.hpp"
 #include "broker/kafka/protocol/group_messages.hpp"
 #include "broker/kafka/protocol/record_messages.hpp"
+#include "broker/kafka/protocol/transaction_messages.hpp"
 
 namespace weir::broker::kafka {
 
@@ -45,11 +46,23 @@ Served serve(Call call, ConsumerGroupHeartbeatRequest request);
 
 // --- groups.cpp
 Served serve(Call call, OffsetCommitRequest request);
+Served serve(Call call, TxnOffsetCommitRequest request);
 Served serve(Call call, OffsetFetchRequest request);
 Served serve(Call call, OffsetDeleteRequest request);
 Served serve(Call call, DescribeGroupsRequest request);
 Served serve(Call call, ListGroupsRequest request);
 Served serve(Call call, DeleteGroupsRequest request);
+
+// --- transactions.cpp
+/// InitProducerId with a transactional id.
+Served init_transactions(Call call, InitProducerIdRequest request);
+Served serve(Call call, AddPartitionsToTxnRequest request);
+Served serve(Call call, AddOffsetsToTxnRequest request);
+Served serve(Call call, EndTxnRequest request);
+
+// --- transaction_list.cpp
+Served serve(Call call, DescribeTransactionsRequest request);
+Served serve(Call call, ListTransactionsRequest request);
 
 // --- topics.cpp
 Served serve(Call call, CreateTopicsRequest request);

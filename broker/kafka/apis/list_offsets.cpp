@@ -1,4 +1,5 @@
 // Where partitions begin and end, and seeks by time (docs/design/kafka.md#seeking-by-time).
+#include <algorithm>
 #include <chrono>
 #include <expected>
 #include <optional>
@@ -18,6 +19,10 @@ namespace {
 constexpr std::chrono::seconds kSeeksWithin{5};
 /// The first version that may ask for ListOffsetsRequest::kLargestTimestamp.
 constexpr int kListWithLargestTimestamp = 7;
+/// The first version whose clients know OFFSET_NOT_AVAILABLE.
+constexpr int kListWithOffsetNotAvailable = 5;
+/// A live producer ends its transaction much sooner. Meanwhile the connection serves nothing else.
+constexpr std::uint32_t kAwaitTransactionsMs = 3000;
 
 using SoughtRecord = std::expected<std::optional<TimedOffset>, Error>;
 
@@ -47,18 +52,42 @@ asio::awaitable<SoughtRecord> listed_offset(Call call, Place place, std::int64_t
   co_return co_await seek_record(call, seek, deadline);
 }
 
+/// A `read_uncommitted` end covers the transactions that may still commit (docs/design/transactions.md#publishing).
+/// Partitions in which one has not ended in time get an error that clients retry.
+asio::awaitable<std::vector<Place>> await_ends(Call call, std::vector<ListOffsetsRequest::Partition*> asked,
+                                               std::vector<Place> places) {
+  std::vector<Place*> ends;
+  std::vector<std::string> names;
+  for (std::size_t i = 0; i < places.size(); ++i) {
+    if (places[i].error != Error::none || asked[i]->time_ms != ListOffsetsRequest::kLatest) { continue; }
+    ends.push_back(&places[i]);
+    names.push_back(places[i].name);
+  }
+  const std::vector<std::string> unsettled =
+      co_await call.gateway().await_transactions(std::move(names), kAwaitTransactionsMs);
+  const Error not_yet =
+      call.version() >= kListWithOffsetNotAvailable ? Error::offset_not_available : Error::leader_not_available;
+  for (Place* place : ends) {
+    if (std::ranges::binary_search(unsettled, place->name)) { place->error = not_yet; }
+  }
+  co_return places;
+}
+
 }  // namespace
 
 Served serve(Call call, ListOffsetsRequest request) {
   std::vector<Place> places = places_of(call, request.topics, std::nullopt);
   const bool is_current = co_await catch_up(call);
+  const auto asked = in_a_row(request.topics);
+  if (is_current && request.isolation == ListOffsetsRequest::kReadUncommitted) {
+    places = co_await await_ends(call, asked, std::move(places));
+  }
   if (is_current) {
     Places found = co_await look_up(call, std::move(places));
     places = std::move(found.all);
   }
   ListOffsetsResponse response;
   response.topics = results_for<ListOffsetsResponse::Partition>(request.topics, places);
-  const auto asked = in_a_row(request.topics);
   const auto results = in_a_row(response.topics);
   const auto deadline = SteadyClock::now() + kSeeksWithin;
   for (std::size_t i = 0; i < places.size(); ++i) {

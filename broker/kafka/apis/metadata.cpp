@@ -5,6 +5,7 @@
 #include "broker/kafka/apis/handlers.hpp"
 #include "broker/kafka/apis/operations.hpp"
 #include "broker/kafka/apis/topic_ids.hpp"
+#include "broker/kafka/apis/transactions.hpp"
 #include "broker/runtime/endpoint.hpp"
 #include "broker/service/read/kafka_name.hpp"
 #include "broker/service/session/offload.hpp"
@@ -184,13 +185,27 @@ asio::awaitable<Listed> list_all(Call call) {
   return encode_response(header, response);
 }
 
-[[nodiscard]] FindCoordinatorResponse::Found coordinator_for(const Call& call, const Cluster& cluster, std::int8_t kind,
-                                                             const std::string& key) {
-  if (kind != FindCoordinatorRequest::kOfGroup) {
-    // With the usual code, Java's client shows a text of its own.
-    return {.key = key, .error = Error::cluster_authorization_failed, .text = no_transactions().text};
+[[nodiscard]] Refusal check_coordinator_key(const Call& call, const LevelStatus& level, std::int8_t kind,
+                                            const std::string& key) {
+  if (kind == FindCoordinatorRequest::kOfGroup) {
+    return {.error = call.allows(wire::Verb::group, key) ? Error::none : Error::group_authorization_failed};
   }
-  if (!call.allows(wire::Verb::group, key)) { return {.key = key, .error = Error::group_authorization_failed}; }
+  if (kind != FindCoordinatorRequest::kOfTransaction) {
+    return {.error = Error::invalid_request, .text = "only groups and transactions have coordinators"};
+  }
+  // Unless a member holds it back, the level is about to rise.
+  if ((level.held_back.empty() ? level.known : level.in_force) < wire::Level::transactions) {
+    return no_transactions_yet();
+  }
+  Refusal refusal = check_transactional_id(call, key);
+  // librdkafka retries all but failed authorizations, and Java's client shows the text only with this one.
+  if (refusal.error == Error::invalid_request) { refusal.error = Error::cluster_authorization_failed; }
+  return refusal;
+}
+
+[[nodiscard]] FindCoordinatorResponse::Found coordinator_for(const Cluster& cluster, const std::string& key,
+                                                             Refusal refusal) {
+  if (refusal.error != Error::none) { return {.key = key, .error = refusal.error, .text = std::move(refusal.text)}; }
   if (cluster.coordinator.id >= 0) { return {.key = key, .broker = cluster.coordinator}; }
   return {
       .key = key,
@@ -232,13 +247,15 @@ Served serve(Call call, MetadataRequest request) {
 Served serve(Call call, FindCoordinatorRequest request) {
   const bool is_current = co_await catch_up(call);
   if (!is_current) { co_return call.connection->leave(); }
-  const auto status = co_await call.thread().status();
-  const Cluster cluster = cluster_of(*status);
+  // The thread's copy may be older than the level, and clients do not retry that refusal.
+  const NodeStatus status = co_await call.gateway().status();
+  const Cluster cluster = cluster_of(status);
+  const auto find = [&](const std::string& key) {
+    return coordinator_for(cluster, key, check_coordinator_key(call, status.level, request.kind, key));
+  };
   FindCoordinatorResponse response;
-  response.one = coordinator_for(call, cluster, request.kind, request.key);
-  for (const std::string& key : request.keys) {
-    response.all.push_back(coordinator_for(call, cluster, request.kind, key));
-  }
+  response.one = find(request.key);
+  for (const std::string& key : request.keys) { response.all.push_back(find(key)); }
   call.respond(response);
 }
 

@@ -5,6 +5,7 @@
 
 #include "broker/kafka/apis/handlers.hpp"
 #include "broker/kafka/apis/producing.hpp"
+#include "broker/kafka/apis/transactions.hpp"
 #include "broker/kafka/records/batch_reader.hpp"
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/session/offload.hpp"
@@ -19,27 +20,31 @@ namespace {
 constexpr std::size_t kUnpackedBytesMax = 4 * wire::kBatchBytesMax;
 /// What an event takes in a request besides its bytes: its timestamp, and its rows in the columns.
 constexpr std::size_t kColumnBytesPerRecord = 40;
+/// What staging adds to a batch at most: the names of its partition and its transactional id, and some tables.
+constexpr std::size_t kStagingEnvelopeBytes = 1024;
 /// Some clients ask for no time at all.
 constexpr std::uint32_t kProduceTimeoutMsMin = 1000;
 
 using ReadBatches = std::vector<std::expected<wire::PublishView, Refusal>>;
 
-[[nodiscard]] Refusal check_produce(const ProduceRequest& request, const Place& place) {
-  if (request.transactional_id) { return no_transactions(); }
+/// What fails all batches of the request.
+[[nodiscard]] Refusal check_produce(const Call& call, const ProduceRequest& request) {
   if (request.acks < -1 || request.acks > 1) { return {.error = Error::invalid_required_acks}; }
-  return {.error = place.error};
+  return request.transactional_id ? check_transactional_id(call, *request.transactional_id) : Refusal{};
 }
 
 /// Also of batches that will turn out to be invalid: later ones must not pass those either.
-[[nodiscard]] Tickets note_arrival(ProduceRequest& request, const std::vector<Place>& places,
-                                   UnconfirmedBatches& unconfirmed) {
+[[nodiscard]] Tickets note_arrival(ProduceRequest& request, const std::vector<Place>& places, ClientState& client) {
   Tickets tickets;
   tickets.reserve(places.size());
   for (const ProduceRequest::Partition* partition : in_a_row(request.topics)) {
     const Place& place = places[tickets.size()];
     const wire::ProducerBatch producer = claims_of(partition->records.bytes).producer;
     tickets.emplace_back();
-    if (place.error == Error::none && producer.id != 0) { tickets.back() = unconfirmed.arrived(producer, place.name); }
+    if (place.error != Error::none || producer.id == 0) { continue; }
+    BatchTicket ticket{.order = client.unconfirmed.arrived(producer, place.name)};
+    if (request.transactional_id) { ticket.stamp = client.stamps.arrived(producer, place.name); }
+    tickets.back() = ticket;
   }
   return tickets;
 }
@@ -52,12 +57,21 @@ struct Incoming {
   std::vector<Place> places = {};
   Tickets tickets = {};
   bool is_looked_up = false;  ///< the places have the settings of their topics
+  Refusal of_all = {};        ///< see check_produce()
+
+  [[nodiscard]] Refusal check(const Place& place) const {
+    return of_all.error == Error::none ? Refusal{.error = place.error} : of_all;
+  }
 
   [[nodiscard]] BatchContext context(std::size_t number) const {
     const CopiedIds of_topic = places[number].keeps_copied_ids ? CopiedIds::keep : CopiedIds::ignore;
-    return {.follows = tickets[number] && tickets[number]->follows,
-            .copied_ids = is_looked_up ? of_topic : CopiedIds::unknown,
-            .configs = {.topic = configs->of(places[number].name), .now_ms = now_ms}};
+    const std::optional<BatchTicket>& ticket = tickets[number];
+    return {
+        .follows = ticket && ticket->order.follows,
+        .copied_ids = is_looked_up ? of_topic : CopiedIds::unknown,
+        .configs = {.topic = configs->of(places[number].name), .now_ms = now_ms},
+        .transactional_id = request.transactional_id ? std::string_view(*request.transactional_id) : std::string_view(),
+        .observed = ticket && ticket->stamp ? ticket->stamp->observed : 0};
   }
 };
 
@@ -65,6 +79,7 @@ struct Incoming {
 [[nodiscard]] ReadBatches read_batches(Incoming& incoming, const HttpLimits& limits, Connection& connection) {
   ReadBatches batches;
   std::size_t unpacked = 0;  // by all batches, including those that were refused after all
+  const std::size_t envelope_bytes = incoming.request.transactional_id ? kStagingEnvelopeBytes : 0;
   std::size_t record_errors_left = kRecordErrorsMax;
   for (const ProduceRequest::Partition* partition : in_a_row(incoming.request.topics)) {
     const Place& place = incoming.places[batches.size()];
@@ -74,9 +89,9 @@ struct Incoming {
       const std::size_t more = before + bytes - std::exchange(unpacked, before + bytes);
       return unpacked <= kUnpackedBytesMax && connection.reserve(2 * more);
     };
-    if (Refusal refusal = check_produce(incoming.request, place); refusal.error != Error::none) {
+    if (Refusal refusal = incoming.check(place); refusal.error != Error::none) {
       batches.emplace_back(std::unexpected(std::move(refusal)));
-    } else if (!connection.reserve(batch.size() + (claims_of(batch).count * kColumnBytesPerRecord))) {
+    } else if (!connection.reserve(batch.size() + envelope_bytes + (claims_of(batch).count * kColumnBytesPerRecord))) {
       batches.emplace_back(refused(Error::not_enough_replicas, "this node has no memory for the batch now"));
     } else {
       batches.push_back(read_batch(batch, place.name, limits, reserve, incoming.context(batches.size())));
@@ -133,12 +148,13 @@ Served serve(Call call, ProduceRequest request) {
   Connection& connection = *call.connection;
   Incoming incoming{.request = std::move(request), .configs = call.thread().kafka_configs()};
   incoming.places = places_of(call, incoming.request.topics, wire::Verb::publish);
-  incoming.tickets = note_arrival(incoming.request, incoming.places, connection.state().unconfirmed);
+  incoming.tickets = note_arrival(incoming.request, incoming.places, connection.state());
+  incoming.of_all = check_produce(call, incoming.request);
   ReadBatches batches;
   if (const Decision admitted = announce_batches(incoming.request, connection.session()); !admitted) {
     const Refusal throttled = refusal_of(std::unexpected(admitted.error()), Asked::produce);
     for (const Place& place : incoming.places) {
-      const Refusal own = check_produce(incoming.request, place);
+      const Refusal own = incoming.check(place);
       batches.emplace_back(std::unexpected(own.error == Error::none ? throttled : own));
     }
   } else {
@@ -160,13 +176,10 @@ Served serve(Call call, ProduceRequest request) {
   }
 }
 
-/// A producer that has an id already gets a new one, as in Kafka.
+/// An idempotent producer that has an id already gets a new one, as in Kafka.
 Served serve(Call call, InitProducerIdRequest request) {
+  if (request.transactional_id) { co_return co_await init_transactions(call, std::move(request)); }
   InitProducerIdResponse response;
-  if (request.transactional_id) {
-    response.error = no_transactions().error;
-    co_return call.respond(response);
-  }
   WriteRequest change(wire::KafkaChange{.action = wire::KafkaAction::new_producer});
   const Changed given = co_await write_change(call, std::move(change), Asked::group);
   if (given) {

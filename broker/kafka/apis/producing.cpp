@@ -5,7 +5,9 @@
 #include <utility>
 #include <variant>
 
+#include "broker/core/names/internal_topics.hpp"
 #include "broker/core/state/tables/kafka/producers.hpp"
+#include "broker/kafka/apis/transactions.hpp"
 #include "broker/kafka/records/batch_reader.hpp"
 
 namespace weir::broker::kafka {
@@ -35,6 +37,8 @@ constexpr int kProduceWithTexts = 8;
   } else if (by_cluster.kind == wire::RefusalKind::malformed) {
     // Of the batches that this port has read, apply calls only those malformed that a compacted topic cannot take.
     refusal.records = records_without_key(batch);
+  } else if (by_cluster.kind == wire::RefusalKind::level_too_low && batch.topics().front() == kStagingTopic) {
+    refusal = no_transactions_yet();
   } else if (by_cluster.kind == wire::RefusalKind::level_too_low && batch.event_count() > wire::kBatchEventsMax) {
     refusal.error = Error::message_too_large;
   }
@@ -55,14 +59,16 @@ Producing::Producing(Call call, const ProduceRequest& request, const std::vector
 }
 
 void Producing::refuse(std::size_t number, Refusal refusal) {
-  if (const auto& ticket = tickets_[number]) { call_.connection->state().unconfirmed.refused(*ticket); }
+  if (const auto& ticket = tickets_[number]) { call_.connection->state().unconfirmed.refused(ticket->order); }
   report(number, std::move(refusal));
 }
 
 void Producing::written(std::size_t number, const wire::PublishView& batch, const Written& written) {
   if (!written) { return refuse(number, refusal_of(written, Asked::produce)); }
   const auto& ticket = tickets_[number];
-  if (ticket && call_.connection->state().unconfirmed.answered(*ticket, *written)) {
+  const bool is_staged = ticket && ticket->stamp;
+  if (is_staged) { call_.connection->state().stamps.answered(*ticket->stamp, *written); }
+  if (ticket && call_.connection->state().unconfirmed.answered(ticket->order, *written)) {
     return report(number, {.error = Error::not_enough_replicas,
                            .text = "an earlier batch of this producer and partition is not stored; retry in order"});
   }
@@ -78,7 +84,10 @@ void Producing::written(std::size_t number, const wire::PublishView& batch, cons
   const auto base = base_offset(published.results, static_cast<std::uint16_t>(result.index));
   if (base) { result.base_offset = static_cast<std::int64_t>(base->value); }
   result.log_start_offset = static_cast<std::int64_t>(published.first_offset.value);
-  result.log_append_ms = append_time(call_.thread().kafka_configs()->of(batch.topics().front()), published.results);
+  // Staged records get their time when they are published.
+  if (!is_staged) {
+    result.log_append_ms = append_time(call_.thread().kafka_configs()->of(batch.topics().front()), published.results);
+  }
   one_is_done();
 }
 

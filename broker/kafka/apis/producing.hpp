@@ -10,8 +10,12 @@
 
 namespace weir::broker::kafka {
 
+struct BatchTicket {
+  UnconfirmedBatches::Ticket order;
+  std::optional<ObservedStamps::Ticket> stamp = {};  ///< in a transaction
+};
 /// One for each batch of a request. Empty unless its producer is idempotent.
-using Tickets = std::vector<std::optional<UnconfirmedBatches::Ticket>>;
+using Tickets = std::vector<std::optional<BatchTicket>>;
 
 /// Batches are numbered like their places. Each gets one call of refuse() or written(); the last one responds.
 class Producing {

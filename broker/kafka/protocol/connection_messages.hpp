@@ -149,6 +149,7 @@ struct MetadataResponse {
 struct FindCoordinatorRequest {
   static constexpr Api kApi{.key = 10, .name = "FindCoordinator", .oldest = 0, .newest = 4, .flexible = 3};
   static constexpr std::int8_t kOfGroup = 0;
+  static constexpr std::int8_t kOfTransaction = 1;
   std::string key;
   std::int8_t kind = kOfGroup;
   std::vector<std::string> keys;

@@ -45,8 +45,13 @@ enum class Error : std::int16_t {
   policy_violation = 44,
   out_of_order_sequence_number = 45,
   invalid_producer_epoch = 47,
+  invalid_txn_state = 48,
+  invalid_producer_id_mapping = 49,
+  invalid_transaction_timeout = 50,
+  concurrent_transactions = 51,
   transactional_id_authorization_failed = 53,
   security_disabled = 54,
+  operation_not_attempted = 55,
   kafka_storage_error = 56,
   sasl_authentication_failed = 58,
   unknown_producer_id = 59,
@@ -54,11 +59,14 @@ enum class Error : std::int16_t {
   group_id_not_found = 69,
   fetch_session_id_not_found = 70,
   unsupported_compression_type = 76,
+  offset_not_available = 78,
   member_id_required = 79,
   group_max_size_reached = 81,
   fenced_instance_id = 82,
   invalid_record = 87,
+  unstable_offset_commit = 88,
   unknown_topic_id = 100,
+  transactional_id_not_found = 105,
 };
 
 }  // namespace weir::broker::kafka

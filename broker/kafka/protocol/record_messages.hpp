@@ -124,7 +124,7 @@ struct FetchResponse {
   struct Partition {
     std::int32_t index = 0;
     Error error = Error::none;
-    std::int64_t high_watermark = -1;  ///< also the last stable offset, as there are no transactions
+    std::int64_t high_watermark = -1;  ///< also the last stable offset, as topics have only committed records
     std::int64_t log_start_offset = -1;
     EmptyArray aborted = {};
     std::int32_t preferred_replica = -1;
@@ -153,6 +153,7 @@ struct ListOffsetsRequest {
   static constexpr std::int64_t kLatest = -1;
   static constexpr std::int64_t kEarliest = -2;
   static constexpr std::int64_t kLargestTimestamp = -3;
+  static constexpr std::int8_t kReadUncommitted = 0;
   struct Partition {
     std::int32_t index = 0;
     std::int32_t leader_epoch = -1;

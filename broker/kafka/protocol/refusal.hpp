@@ -41,10 +41,4 @@ inline void keep_record_errors(Refusal& refusal, std::size_t& left) {
   return std::unexpected(Refusal{.error = error, .text = std::move(text)});
 }
 
-/// Clients give up at once with this code, and show the text.
-[[nodiscard]] inline Refusal no_transactions() {
-  return {.error = Error::transactional_id_authorization_failed,
-          .text = "weir has no transactions; remove transactional.id, and keep enable.idempotence"};
-}
-
 }  // namespace weir::broker::kafka

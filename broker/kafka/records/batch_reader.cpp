@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "broker/core/names/internal_topics.hpp"
+#include "broker/core/state/tables/transactions/staging.hpp"
 #include "broker/kafka/records/batch_format.hpp"
 #include "values/compression/crc32c.hpp"
 
@@ -12,8 +14,9 @@ namespace weir::broker::kafka {
 namespace {
 
 constexpr unsigned kCodecBits = 0x07;
-/// The batch belongs to a transaction, or ends one.
-constexpr unsigned kTransactionBits = 0x30;
+constexpr unsigned kTransactionalBit = 0x10;
+/// The marker with which Kafka's brokers end a transaction.
+constexpr unsigned kControlBit = 0x20;
 /// By their numbers, from 1 on.
 constexpr std::array kCodecs{values::Compression::gzip, values::Compression::java_snappy, values::Compression::lz4,
                              values::Compression::zstd};
@@ -23,6 +26,7 @@ struct BatchHead {
   std::int64_t base_time_ms = 0;
   wire::ProducerBatch producer;
   std::int32_t count = 0;
+  bool is_transactional = false;
 };
 
 /// Requires a whole head, like the next.
@@ -56,8 +60,11 @@ struct BatchHead {
     return refused(Error::corrupt_message, "the checksum of the record batch is wrong");
   }
   const unsigned attributes = in.number<std::uint16_t>();
-  if ((attributes & kTransactionBits) != 0) { return std::unexpected(no_transactions()); }
+  if ((attributes & kControlBit) != 0) {
+    return refused(Error::invalid_record, "clients cannot write control batches");
+  }
   BatchHead head;
+  head.is_transactional = (attributes & kTransactionalBit) != 0;
   head.codec = attributes & kCodecBits;
   if (head.codec > kCodecs.size()) { return refused(Error::unsupported_compression_type, "the codec is not known"); }
   const auto last_delta = in.number<std::int32_t>();
@@ -69,6 +76,9 @@ struct BatchHead {
   const auto producer = producer_in(batch);
   if (!producer) {
     return refused(Error::invalid_record, "the producer's id, epoch or sequence number is out of range");
+  }
+  if (head.is_transactional && producer->id == 0) {
+    return refused(Error::invalid_record, "a transactional batch needs a producer id");
   }
   head.producer = *producer;
   return head;
@@ -117,7 +127,7 @@ struct BatchHead {
 /// Goes on behind an invalid record, to name the others as well.
 [[nodiscard]] std::expected<wire::PublishView, Refusal> read_records(std::string_view records, const BatchHead& head,
                                                                      RecordEvent& event, const HttpLimits& limits,
-                                                                     const RecordConfigs& configs) {
+                                                                     const BatchContext& context) {
   wire::PublishBuilder builder;
   builder.set_producer(head.producer);
   ByteReader in(records);
@@ -127,7 +137,7 @@ struct BatchHead {
     if (!take_record(in, head.base_time_ms, record)) {
       return refused(Error::invalid_record, "record " + std::to_string(i) + " is malformed");
     }
-    auto taken = configs.settle_time(record.time_ms);
+    auto taken = context.configs.settle_time(record.time_ms);
     if (taken) { taken = event.take(record); }
     if (taken) {
       builder.add(event.view());
@@ -146,7 +156,11 @@ struct BatchHead {
   if (!in.rest().empty()) { return refused(Error::invalid_record, "the batch has more records than it says"); }
   auto request = builder.finish();
   if (!request) { return batch_too_large(limits); }
-  return *wire::PublishView::verify(*std::move(request));
+  wire::PublishView events = *wire::PublishView::verify(*std::move(request));
+  if (!head.is_transactional) { return events; }
+  auto staging = staging_request(events, context.transactional_id, context.observed);
+  if (!staging) { return batch_too_large(limits); }
+  return *std::move(staging);
 }
 
 }  // namespace
@@ -168,6 +182,9 @@ std::expected<wire::PublishView, Refusal> read_batch(std::string_view batch, std
                                                      const BatchContext& context) {
   auto head = read_head(batch);
   if (!head) { return std::unexpected(head.error()); }
+  if (head->is_transactional == context.transactional_id.empty()) {
+    return refused(Error::invalid_record, "a batch is transactional if and only if its request has a transactional id");
+  }
   if (auto fits = context.configs.check_batch(batch.size()); !fits) { return std::unexpected(std::move(fits.error())); }
   head->producer.follows = context.follows;
   const std::string_view records = batch.substr(kBatchHeadBytes);
@@ -175,17 +192,19 @@ std::expected<wire::PublishView, Refusal> read_batch(std::string_view batch, std
     return batch_too_large(limits);
   }
   RecordEvent event(partition, limits, context.copied_ids);
-  if (head->codec == 0) { return read_records(records, *head, event, limits, context.configs); }
+  if (head->codec == 0) { return read_records(records, *head, event, limits, context); }
   const values::Compression codec = kCodecs.at(head->codec - 1);
   const auto plain = values::decompress(codec, records, limits.batch_bytes_max, reserve);
-  if (plain) { return read_records(*plain, *head, event, limits, context.configs); }
+  if (plain) { return read_records(*plain, *head, event, limits, context); }
   if (plain.error() == values::DecompressError::too_long) { return batch_too_large(limits); }
   return refused(
       plain.error() == values::DecompressError::no_memory ? Error::not_enough_replicas : Error::invalid_record,
       "the " + std::string(values::name_of(codec)) + " data " + std::string(values::describe(plain.error())));
 }
 
-std::vector<RecordError> records_without_key(const wire::PublishView& batch) {
+std::vector<RecordError> records_without_key(const wire::PublishView& request) {
+  const auto staged = request.topics().front() == kStagingTopic ? open_staged(request.event(0)) : std::nullopt;
+  const wire::PublishView& batch = staged ? staged->records : request;
   std::vector<RecordError> errors;
   for (std::uint32_t i = 0; i < batch.event_count() && errors.size() < kRecordErrorsMax; ++i) {
     if (!batch.key(i).empty() || batch.has_empty_key(i)) { continue; }

@@ -30,15 +30,18 @@ struct BatchContext {
   bool follows = false;  ///< wire::ProducerBatch::follows
   CopiedIds copied_ids = CopiedIds::unknown;
   RecordConfigs configs = {};
+  std::string_view transactional_id = {};  ///< of its request; empty = none
+  wire::Stamp observed = 0;                ///< for staging_request()
 };
 
 /// `partition`: values::partition_name. `reserve` is told the total size as decompressed records grow.
+/// The result for a transaction's batch is the request that stages it.
 [[nodiscard]] std::expected<wire::PublishView, Refusal> read_batch(std::string_view batch, std::string_view partition,
                                                                    const HttpLimits& limits,
                                                                    const values::ReserveOutput& reserve,
                                                                    const BatchContext& context = {});
 
-/// The errors for a compacted topic: the records whose key is null.
-[[nodiscard]] std::vector<RecordError> records_without_key(const wire::PublishView& batch);
+/// The errors for a compacted topic: the records whose key is null. `request`: a result of read_batch().
+[[nodiscard]] std::vector<RecordError> records_without_key(const wire::PublishView& request);
 
 }  // namespace weir::broker::kafka

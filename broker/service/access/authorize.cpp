@@ -26,6 +26,24 @@ std::unexpected<Failure> not_allowed(const Caller& caller, const std::string& ri
   return std::unexpected(forbidden(std::move(detail)).with(kTokenErrorFact, "insufficient_scope"));
 }
 
+Decision authorize_partitions(const Caller& caller, Verb verb, const wire::KafkaChange& change) {
+  for (const wire::KafkaOffset& each : change.offsets) {
+    if (auto decision = authorize(caller, verb, each.partition); !decision) { return decision; }
+  }
+  return {};
+}
+
+Decision authorize_offsets(const Caller& caller, const wire::KafkaChange& change) {
+  if (auto decision = authorize_partitions(caller, Verb::subscribe, change); !decision) { return decision; }
+  return authorize(caller, Verb::group, change.name);
+}
+
+Decision authorize_transaction(const Caller& caller, const wire::KafkaChange& change) {
+  if (auto decision = authorize(caller, Verb::transaction, change.transactor.id); !decision) { return decision; }
+  return change.action == wire::KafkaAction::stage_offsets ? authorize_offsets(caller, change)
+                                                           : authorize_partitions(caller, Verb::publish, change);
+}
+
 /// A kind of write without a line here does not compile.
 struct WriteRights {
   const Caller& caller;
@@ -115,11 +133,8 @@ Decision authorize(const Caller& caller, const wire::KafkaChange& change) {
     return publishes ? Decision{} : not_allowed(caller, "pub: for any topic");
   }
   if (change.action == wire::KafkaAction::open_topic) { return authorize(caller, Verb::publish, change.name); }
-  if (!change.is_of_group()) { return authorize(caller, Verb::topic, change.name); }
-  for (const wire::KafkaOffset& each : change.offsets) {
-    if (auto decision = authorize(caller, Verb::subscribe, each.partition); !decision) { return decision; }
-  }
-  return authorize(caller, Verb::group, change.name);
+  if (change.is_of_transaction()) { return authorize_transaction(caller, change); }
+  return change.is_of_group() ? authorize_offsets(caller, change) : authorize(caller, Verb::topic, change.name);
 }
 
 Decision authorize_write(const Caller& caller, const WriteRequest& request) {

@@ -28,7 +28,8 @@ namespace weir::broker {
 [[nodiscard]] Decision authorize(const Caller& caller, const wire::PublishView& request);
 /// The events that are not allowed, by ordinal.
 [[nodiscard]] std::map<std::uint32_t, Failure> forbidden_events(const Caller& caller, const wire::PublishView& events);
-/// A commit needs `group:`, and `sub:` for each topic. A producer's id needs some `pub:`.
+/// A commit needs `group:`, and `sub:` for each topic. A producer's id needs some `pub:`, and each change of a
+/// transaction `txn:`.
 [[nodiscard]] Decision authorize(const Caller& caller, const wire::KafkaChange& change);
 [[nodiscard]] Decision authorize_write(const Caller& caller, const WriteRequest& request);
 

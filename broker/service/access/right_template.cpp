@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::string_view kEncodedSuffix = "|base64url";
 constexpr std::string_view kGroupRightPrefix = "group:";
+constexpr std::string_view kTransactionRightPrefix = "txn:";
 
 std::string encoded_level(std::string_view value) {
   std::string text;
@@ -44,7 +45,7 @@ std::vector<std::string> continued_rights(const std::vector<std::string>& beginn
 std::expected<RightTemplate, std::string> RightTemplate::parse(std::string_view text) {
   RightTemplate right{std::string(text)};
   std::string sample;
-  const char separator = text.starts_with(kGroupRightPrefix) ? '.' : '/';
+  const char separator = text.starts_with(kGroupRightPrefix) || text.starts_with(kTransactionRightPrefix) ? '.' : '/';
   for (auto open = text.find('{'); open != std::string_view::npos; open = text.find('{')) {
     const std::size_t close = text.find('}', open);
     sample += text.substr(0, open);
@@ -54,7 +55,7 @@ std::expected<RightTemplate, std::string> RightTemplate::parse(std::string_view 
     if (!begins_level || close == std::string_view::npos || (close + 1 < text.size() && text[close + 1] != separator)) {
       return std::unexpected(
           "a placeholder must be a whole level, as in sub:users/{sub}/**, or a whole part of a group's name, as in "
-          "group:{tenant}.*");
+          "group:{tenant}.*, or of a transactional id");
     }
     std::string_view claim = text.substr(open + 1, close - open - 1);
     const bool is_encoded = claim.ends_with(kEncodedSuffix);
@@ -78,7 +79,9 @@ bool RightTemplate::divides_groups() const {
 }
 
 RightTemplate::Filled RightTemplate::fill(const Claims& claims, std::size_t count_max, GroupDots dots) const {
-  const bool refuses_dots = divides_groups() || (dots == GroupDots::separate && text_.starts_with(kGroupRightPrefix));
+  const bool is_of_transactions = text_.starts_with(kTransactionRightPrefix);
+  const bool refuses_dots =
+      is_of_transactions || divides_groups() || (dots == GroupDots::separate && text_.starts_with(kGroupRightPrefix));
   const auto spans_parts = [refuses_dots](const std::string& value) { return refuses_dots && value.contains('.'); };
   Filled filled;
   std::vector<std::string> rights(1);
@@ -91,8 +94,8 @@ RightTemplate::Filled RightTemplate::fill(const Claims& claims, std::size_t coun
       std::erase_if(levels, std::not_fn(is_one_level));
     }
     if (const auto dotted = std::ranges::find_if(levels, spans_parts); dotted != levels.end()) {
-      filled.shortfall =
-          values::quoted(*dotted) + " in " + placeholder.claim + " has a dot, so it could name the groups of others";
+      filled.shortfall = values::quoted(*dotted) + " in " + placeholder.claim + " has a dot, so it could name the " +
+                         (is_of_transactions ? "transactions" : "groups") + " of others";
       std::erase_if(levels, spans_parts);
     }
     // One more than may be given shows that there are too many.

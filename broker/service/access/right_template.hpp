@@ -27,8 +27,8 @@ class RightTemplate {
     std::string shortfall;  ///< why a right is missing; empty if none is
   };
 
-  /// A placeholder, `{NAME}` or `{NAME|base64url}`, must be a whole level or, in a group's name, a whole part between
-  /// dots. `admin` is refused.
+  /// A placeholder, `{NAME}` or `{NAME|base64url}`, must be a whole level or, in a group's name or a transactional id,
+  /// a whole part between dots. `admin` is refused.
   [[nodiscard]] static std::expected<RightTemplate, std::string> parse(std::string_view text);
 
   /// A right for each combination of values, up to `count_max`. A value that is not valid as one level gives none: it

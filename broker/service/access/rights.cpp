@@ -7,6 +7,7 @@
 #include "broker/core/names/topic.hpp"
 #include "values/partition_name.hpp"
 #include "wire/group.hpp"
+#include "wire/kafka.hpp"
 
 namespace weir::broker {
 namespace {
@@ -14,18 +15,19 @@ namespace {
 using wire::Grant;
 using wire::Verb;
 
-constexpr std::array<std::pair<Verb, std::string_view>, 7> kVerbs = {{{Verb::publish, "pub"},
+constexpr std::array<std::pair<Verb, std::string_view>, 8> kVerbs = {{{Verb::publish, "pub"},
                                                                       {Verb::publish_self, "pub-self"},
                                                                       {Verb::subscribe, "sub"},
                                                                       {Verb::group, "group"},
+                                                                      {Verb::transaction, "txn"},
                                                                       {Verb::topic, "topic"},
                                                                       {Verb::metrics, "metrics"},
                                                                       {Verb::admin, "admin"}}};
 constexpr std::string_view kForms =
-    "; a right is pub:PATTERN, pub-self:PATTERN, sub:PATTERN, topic:PATTERN, group:NAME, group:BEGIN*, metrics or "
-    "admin";
+    "; a right is pub:PATTERN, pub-self:PATTERN, sub:PATTERN, topic:PATTERN, group:NAME, group:BEGIN*, txn:ID, "
+    "txn:BEGIN*, metrics or admin";
 
-bool covers_group(std::string_view granted, std::string_view name) {
+bool covers_name(std::string_view granted, std::string_view name) {
   if (granted.ends_with('*')) { return name.starts_with(granted.substr(0, granted.size() - 1)); }
   return granted == name;
 }
@@ -52,8 +54,8 @@ bool is_about(Verb verb, const Grant& grant, std::string_view what) {
   if (grant.verb == Verb::admin) { return true; }
   if (grant.verb != verb && (grant.verb != Verb::publish || verb != Verb::publish_self)) { return false; }
   if (verb == Verb::metrics) { return true; }
-  return verb == Verb::group ? covers_group(grant.pattern, what)
-                             : covers_topics(grant.pattern, values::whole_topic(what));
+  return verb == Verb::group || verb == Verb::transaction ? covers_name(grant.pattern, what)
+                                                          : covers_topics(grant.pattern, values::whole_topic(what));
 }
 
 bool is_group_character(char c) {
@@ -61,7 +63,17 @@ bool is_group_character(char c) {
          c == '~' || c == '-';
 }
 
+std::expected<void, std::string> check_transaction_pattern(std::string_view pattern) {
+  const auto is_printable = [](char c) { return c >= ' ' && c <= '~'; };
+  if (pattern.empty() || pattern.size() > wire::kKafkaNameBytesMax || pattern.find('*') < pattern.size() - 1 ||
+      !std::ranges::all_of(pattern, is_printable)) {
+    return std::unexpected("a transactional id has 1 to 255 printable ASCII characters here, and '*' only at the end");
+  }
+  return {};
+}
+
 std::expected<void, std::string> check_pattern(Verb verb, std::string_view pattern) {
+  if (verb == Verb::transaction) { return check_transaction_pattern(pattern); }
   if (verb != Verb::group) {
     const auto parsed = Pattern::parse(pattern);
     if (!parsed) { return std::unexpected(parsed.error()); }

@@ -34,7 +34,7 @@ struct Identity {
 using Caller = std::shared_ptr<const Identity>;
 
 /// `what` is a topic or one of its partitions, a pattern of topics (which is allowed if everything that matches it is)
-/// or a group's name; empty for metrics and admin. `pub:` includes `pub-self:`.
+/// or a group's name, or a transactional id; empty for metrics and admin. `pub:` includes `pub-self:`.
 [[nodiscard]] bool allows(const std::vector<wire::Grant>& grants, wire::Verb verb, std::string_view what);
 /// The same; true for a null caller.
 [[nodiscard]] bool allows(const Caller& caller, wire::Verb verb, std::string_view what);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/core/state/tables/schedule/envelope.hpp"
+#include "broker/core/state/tables/transactions/staging.hpp"
 #include "broker/service/access/authorize.hpp"
 #include "broker/service/access/self_publish.hpp"
 #include "broker/service/session/authentication.hpp"
@@ -46,6 +47,12 @@ RateLimiter::Cost rate_cost(const wire::PublishView& events) {
     cost.bytes += unencoded_bytes(event);
   }
   return cost;
+}
+
+/// A transaction's batch costs what its records do, not what their envelope does.
+RateLimiter::Cost record_batch_cost(const wire::PublishView& batch) {
+  const auto staged = batch.topics().front() == kStagingTopic ? open_staged(batch.event(0)) : std::nullopt;
+  return rate_cost(staged ? staged->records : batch);
 }
 
 Failure above_rate(const Identity& principal, SteadyClock::duration wait) {
@@ -141,7 +148,7 @@ Decision ClientSession::pay_rate(const wire::PublishView& events) {
   if (!events.has_producers()) { return pay_rate(rate_cost(events)); }
   // announce() has admitted the Produce request. If a record batch were refused for its size, the smaller ones behind
   // it would use up the allowance at each retry, only to be refused as out of sequence.
-  thread_->server().rates.charge(*caller(), rate_cost(events), SteadyClock::now());
+  thread_->server().rates.charge(*caller(), record_batch_cost(events), SteadyClock::now());
   is_paced_ = true;
   if (rate_wait() > SteadyClock::duration::zero()) { pause_reading(); }
   return {};

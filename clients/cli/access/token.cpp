@@ -151,7 +151,7 @@ void add_tokens(CLI::App& parent, Invocation& invocation, TokenOptions& options)
   create
       ->add_option("--allow", options.allow,
                    "A right: pub:PATTERN, pub-self:PATTERN (only as itself), sub:PATTERN, topic:PATTERN (settings and "
-                   "removal), group:NAME, group:BEGIN*, metrics or admin; may be repeated")
+                   "removal), group:NAME, group:BEGIN*, txn:ID, txn:BEGIN*, metrics or admin; may be repeated")
       ->required()
       ->allow_extra_args(false)
       ->check(check_not_empty, "", "");

@@ -12,8 +12,8 @@
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/consensus/self.hpp"
 #include "broker/core/history/build/pack_proposals.hpp"
+#include "broker/core/history/erase/envelope_sweep.hpp"
 #include "broker/core/history/erase/erasure.hpp"
-#include "broker/core/history/erase/schedule_sweep.hpp"
 #include "broker/core/members/levels.hpp"
 #include "broker/core/members/membership.hpp"
 #include "broker/core/members/roster.hpp"
@@ -24,7 +24,7 @@ namespace weir::broker {
 class Purges : public Task {
  public:
   Purges(const Self& self, const Members& members, const Roster& roster, const Levels& levels, const Replica& replica,
-         const LocalState& state, const Erasure& erasure, PackProposals& proposals, ScheduleSweep& sweep,
+         const LocalState& state, const Erasure& erasure, PackProposals& proposals, EnvelopeSweeps& sweeps,
          PeerNetwork& network, const Clock& clock)
       : self_(self),
         members_(members),
@@ -34,7 +34,7 @@ class Purges : public Task {
         state_(state),
         erasure_(erasure),
         proposals_(proposals),
-        sweep_(sweep),
+        sweeps_(sweeps),
         network_(network),
         clock_(clock) {}
 
@@ -51,7 +51,7 @@ class Purges : public Task {
     std::uint64_t since_us = 0;
     std::uint64_t deadline_us = 0;
     PurgeDone done;
-    std::optional<raft::Index> erase_to = {};  ///< ScheduleSweep::erase_to; empty = not known yet
+    std::optional<raft::Index> erase_to = {};  ///< EnvelopeSweep::erase_to; empty = not known yet
   };
   struct Heard {
     raft::Index erased_to;
@@ -70,7 +70,7 @@ class Purges : public Task {
   const LocalState& state_;
   const Erasure& erasure_;
   PackProposals& proposals_;
-  ScheduleSweep& sweep_;
+  EnvelopeSweeps& sweeps_;
   PeerNetwork& network_;
   const Clock& clock_;
   std::vector<Waiter> waiters_;

@@ -94,6 +94,11 @@ void LostPacks::count() {
     if (floor->topic == kScheduleTopic) {
       return refuse(ChangeRefusalKind::conflict, "the pack has delayed events; cancel those that are overdue first");
     }
+    if (floor->topic == kStagingTopic) {
+      return refuse(ChangeRefusalKind::conflict,
+                    "the pack has records of transactions; first abort those that are open, and remove the topics of "
+                    "those that cannot be published");
+    }
     ++request.result.topics;
     request.result.events += floor->first_offset - floor->from;
     if (request.result.some_topics.size() < kLostTopicsNamed) { request.result.some_topics.push_back(floor->topic); }

@@ -33,6 +33,7 @@ EvictionPass::Rules Eviction::rules() const {
   const std::uint64_t now_ms = node_.log_time.now(node_.state.time_ms(), node_.clock);
   const BucketLimits& limits = node_.link.limits();
   const auto envelopes = is_last_resort_ ? std::nullopt : node_.state.topics().find(kScheduleTopic);
+  const auto& staged = node_.state.tables().staged_batches.rows();
   return {.keys = node_.link.keys(),
           .stored = node_.state.packs().stored(),
           .may_evict = !node_.link.is_read_only(),
@@ -40,6 +41,7 @@ EvictionPass::Rules Eviction::rules() const {
           .listed = census_.listed(),
           .before_ms = now_ms + 1 - std::min(now_ms, limits.keep_local_ms),
           .envelopes_from = envelopes ? std::optional(node_.state.topics()[*envelopes].first_offset) : std::nullopt,
+          .staged_from = is_last_resort_ || staged.empty() ? std::nullopt : std::optional(staged.begin()->first),
           .damaged = node_.healing.without_copy(),
           .suspected = node_.link.bad_objects().suspected()};
 }

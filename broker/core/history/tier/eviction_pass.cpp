@@ -23,11 +23,14 @@ constexpr std::uint64_t kFreedPerPass = std::uint64_t{64} << 20U;
   const auto open = OpenPack::open(pack);
   const auto envelopes = open ? open->slices_of(kScheduleTopic) : std::unexpected(open.error());
   if (!envelopes) { return std::nullopt; }
+  const auto staged = open->slices_of(kStagingTopic);
+  if (!staged) { return std::nullopt; }
   const auto& note = open->eviction();
   return SeenPack{.file = pack.file,
                   .evicted_to = note ? note->key : std::string(),
                   .body_bytes = note ? note->body_bytes : 0,
-                  .envelopes_end = envelopes->rows.empty() ? Offset{} : envelopes->rows.back().last_offset.next()};
+                  .envelopes_end = envelopes->rows.empty() ? Offset{} : envelopes->rows.back().last_offset.next(),
+                  .staged_to = staged->rows.empty() ? Position{} : staged->rows.back().last_position};
 }
 
 }  // namespace
@@ -71,7 +74,8 @@ const SeenPack* EvictionPass::see(const BuiltPack& pack) {
 }
 
 bool EvictionPass::should_evict(const BuiltPack& pack, const SeenPack& seen) const {
-  const bool has_envelopes = rules_.envelopes_from && seen.envelopes_end > *rules_.envelopes_from;
+  const bool has_envelopes = (rules_.envelopes_from && seen.envelopes_end > *rules_.envelopes_from) ||
+                             (rules_.staged_from && seen.staged_to >= *rules_.staged_from);
   if (!rules_.may_evict || has_envelopes || rules_.suspected.contains(pack.row.number)) { return false; }
   return (result_.is_filling_up && freed_bytes_ < kFreedPerPass) ||
          (pack.row.last_time_ms < rules_.before_ms && !rules_.is_bucket_down);

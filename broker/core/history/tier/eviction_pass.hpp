@@ -23,7 +23,8 @@ struct SeenPack {
   std::weak_ptr<const storage::PackFile> file;
   std::string evicted_to;  ///< empty = it is whole
   std::uint64_t body_bytes = 0;
-  Offset envelopes_end;  ///< behind its last envelope of a delayed event
+  Offset envelopes_end;     ///< behind its last envelope of a delayed event
+  Position staged_to = {};  ///< of its last envelope of a transaction
 };
 using SeenPacks = std::map<std::uint64_t, SeenPack>;
 
@@ -46,8 +47,9 @@ class EvictionPass {
     std::uint64_t before_ms = 0;  ///< packs that end before this log time are old enough
     /// Packs with envelopes from here on stay, so that delayed events do not depend on the bucket.
     std::optional<Offset> envelopes_from;
-    std::set<std::uint64_t> damaged;    ///< files that are made anew from the bucket
-    std::set<std::uint64_t> suspected;  ///< objects that may be bad
+    std::optional<Position> staged_from;  ///< likewise for transactions
+    std::set<std::uint64_t> damaged;      ///< files that are made anew from the bucket
+    std::set<std::uint64_t> suspected;    ///< objects that may be bad
   };
   struct NewFile {
     std::uint64_t number = 0;

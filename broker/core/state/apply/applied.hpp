@@ -5,6 +5,7 @@
 #include <optional>
 #include <vector>
 
+#include "broker/core/ports/transaction_info.hpp"
 #include "broker/core/state/tables/schedule/schedule.hpp"
 #include "broker/core/state/tables/topics/event_index.hpp"
 #include "wire/entry.hpp"
@@ -20,7 +21,8 @@ struct Applied {
   std::optional<wire::ConfigEntry> config;  ///< of a CONFIG entry
   std::vector<Schedule::Ended> ended_delays = {};
   std::vector<TopicId> removed = {};  ///< deleted or expired
-  std::vector<TopicId> touched = {};  ///< Topics::take_touched
+  std::vector<TopicId> touched = {};  ///< Topics::take_touched, and those with fewer staged bytes
+  TransactionEnds transactions = {};
 };
 
 }  // namespace weir::broker

@@ -13,13 +13,13 @@
 
 namespace weir::broker {
 
-PublishPass::PublishPass(const StateView& state, Tables& tables, DeltaWriter& delta, const DecodedEntryPtr& entry,
-                         const IdHashes& hashes, const Past& past)
+PublishPass::PublishPass(const StateView& state, Tables& tables, TransactionRules& transactions, DeltaWriter& delta,
+                         const DecodedEntryPtr& entry, const IdHashes& hashes, const Past& past)
     : state_(state),
       search_(state),
       tables_(tables),
+      transactions_(transactions),
       topics_(tables.topics),
-      schedule_(tables.schedule),
       delta_(delta),
       entry_(entry),
       events_(*entry->publish()),
@@ -66,6 +66,11 @@ std::optional<wire::Outcome> PublishPass::decide() {
     stage_ = current_.batch ? Stage::recall : Stage::check;
   }
   if (stage_ == Stage::recall) { return recall(); }
+  if (stage_ == Stage::check && takes_staged(current_.request)) {
+    if (!check_committed()) { return std::nullopt; }
+    accepted_.staged = current_.request.takes;
+    stage_ = Stage::store;
+  }
   if (stage_ == Stage::check && !current_.request.takes.empty()) {
     if (auto refused = check_takes()) { return refuse(*std::move(refused)); }
     accepted_.takes = current_.request.takes;
@@ -94,6 +99,7 @@ void PublishPass::begin_request() {
   current_.forever_bytes = 0;
   current_.scheduled = {};
   current_.marks = {};
+  current_.staging.reset();
   current_.without_room.reset();
   stage_ = current_.batch ? Stage::recall : Stage::check;
   if (current_.request.producer || current_.may_be_partitioned) { stage_ = Stage::place; }
@@ -160,7 +166,7 @@ std::optional<wire::Refused> PublishPass::check_rest() const {
     return refused;
   }
   if (current_.without_room) { return tables_.ids.no_room_forever(*current_.without_room); }
-  return current_.scheduled.memory == 0 ? std::nullopt : schedule_.refuse(current_.scheduled);
+  return current_.scheduled.memory == 0 ? std::nullopt : tables_.schedule.refuse(current_.scheduled);
 }
 
 std::optional<IdMatch> PublishPass::find_id(std::uint32_t ordinal) {
@@ -308,15 +314,16 @@ std::optional<wire::Outcome> PublishPass::store() {
     const auto repeats = std::span(current_.repeats).subspan(current_.next_repeat);
     if (repeats.empty() || repeats.front().ordinal != ordinal) {
       store_event(ordinal);
-      applied_.stored += is_envelope(ordinal) ? 0 : 1;
+      applied_.stored += parts_[events_.topic_number(ordinal)].has_envelopes ? 0 : 1;
       continue;
     }
     const Finding& finding = repeats.front().finding;
     ++current_.next_repeat;
     skipped_.push_back(ordinal);
-    ++applied_.duplicates;
+    applied_.duplicates += finding.kind == Finding::Kind::dropped ? 0 : 1;
     results_[ordinal] =
-        (finding.kind == Finding::Kind::duplicate ? finding.original : results_[finding.sibling]).as_duplicate();
+        (finding.kind == Finding::Kind::duplicate_of_sibling ? results_[finding.sibling] : finding.original)
+            .as_duplicate();
   }
   // All results are copied together at the end. Reading each one right after it was written, in pieces, stalls the
   // processor.
@@ -336,6 +343,7 @@ void PublishPass::store_event(std::uint32_t ordinal) {
     part.partition = values::split_partition(events_.topics()[number]).number;
     part.remembers_ids = topics_.remembers_ids(events_.topics()[number]);
     part.remembers_forever = topics_[part.topic].settings.dedup_ms.kind == wire::Setting::Kind::forever;
+    part.has_envelopes = has_envelopes(events_.topics()[number]);
     part.has_timers = !tables_.key_timers.empty() && tables_.key_timers.has_any_of(whole_topic_of(ordinal));
   }
   results_[ordinal] = {.offset = part.first_offset + part.count,
@@ -347,6 +355,7 @@ void PublishPass::store_event(std::uint32_t ordinal) {
   part.bytes += static_cast<std::uint32_t>(events_.body_size(ordinal));
   part.last = stored_++;
   if (is_envelope(ordinal)) { return schedule_event(ordinal); }
+  if (part.has_envelopes) { return; }
   if (has_marks_ || part.has_timers) { follow_marks(ordinal); }
   if (current_.may_be_partitioned && events_.body_size(ordinal) == 0) { note_delete(ordinal); }
   if (!part.remembers_ids || events_.id(ordinal).empty()) { return; }
@@ -364,9 +373,9 @@ void PublishPass::note_delete(std::uint32_t ordinal) {
 void PublishPass::remember_forever(std::uint32_t ordinal) {
   const Part& part = parts_[events_.topic_number(ordinal)];
   const TopicId topic = whole_topic_of(ordinal);
-  // A delayed event is delivered even if the room for its id has gone since, or its topic ignored ids for a while.
-  if (!accepted_.takes.empty() && (!tables_.ids.forever().has_room(ForeverIds::bytes_of(id_of(ordinal))) ||
-                                   tables_.ids.forever().find(topic, hashes_[ordinal], id_of(ordinal)))) {
+  // A delayed or staged event is stored even if there is no room for its id, or its topic ignored ids for a while.
+  if (!current_.request.takes.empty() && (!tables_.ids.forever().has_room(ForeverIds::bytes_of(id_of(ordinal))) ||
+                                          tables_.ids.forever().find(topic, hashes_[ordinal], id_of(ordinal)))) {
     return;
   }
   tables_.ids.add_forever(topic, hashes_[ordinal], id_of(ordinal),

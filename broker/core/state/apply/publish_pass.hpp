@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/core/state/apply/applied.hpp"
+#include "broker/core/state/apply/transaction_rules.hpp"
 #include "broker/core/state/query/id_search.hpp"
 #include "broker/core/state/query/mark_check.hpp"
 #include "broker/core/state/query/sibling_ids.hpp"
@@ -30,8 +31,8 @@ namespace weir::broker {
 /// Requests that were merged are small (Coalescer), so their entry takes one step.
 class PublishPass {
  public:
-  PublishPass(const StateView& state, Tables& tables, DeltaWriter& delta, const DecodedEntryPtr& entry,
-              const IdHashes& hashes, const Past& past);
+  PublishPass(const StateView& state, Tables& tables, TransactionRules& transactions, DeltaWriter& delta,
+              const DecodedEntryPtr& entry, const IdHashes& hashes, const Past& past);
   /// Goes on until it has looked at `looks` events or topics. True: the entry is applied.
   bool go_on(std::size_t looks);
   /// What the entry did. Call once, at the end.
@@ -42,7 +43,7 @@ class PublishPass {
   enum class Stage : std::uint8_t { begin, place, recall, check, store, write_down, add };
   /// What a request's ids say about one of its events.
   struct Finding {
-    enum class Kind : std::uint8_t { fresh, duplicate, duplicate_of_sibling } kind = Kind::fresh;
+    enum class Kind : std::uint8_t { fresh, duplicate, duplicate_of_sibling, dropped } kind = Kind::fresh;
     wire::EventResult original;  ///< the stored event, if this is a duplicate
     std::uint32_t sibling = 0;   ///< ordinal of an earlier event of the same request
   };
@@ -61,6 +62,7 @@ class PublishPass {
     std::uint16_t partition = 0;
     bool remembers_ids = false;
     bool remembers_forever = false;
+    bool has_envelopes = false;
     bool has_timers = false;            ///< its topic had keys with a time to live at its first event
     std::uint32_t partition_count = 0;  ///< of its whole topic, if that was looked up; also without events
   };
@@ -74,6 +76,7 @@ class PublishPass {
   struct Accepted {
     std::vector<wire::GroupPosition> commits;
     std::vector<wire::Take> takes;
+    std::vector<wire::Take> staged;  ///< takes of batches that transactions have staged
     std::vector<TopicId> closed;
   };
 
@@ -92,7 +95,8 @@ class PublishPass {
     bool may_be_partitioned = false;  ///< the same for all requests of the entry
     std::size_t forever_bytes = 0;
     MarkCheck marks;
-    ScheduleBytes scheduled;  ///< of its new delayed events
+    std::optional<Staging> staging;  ///< what it has, if it is a batch of a transaction
+    ScheduleBytes scheduled;         ///< of its new delayed events
     /// The first topic for whose ids there is no room.
     std::optional<std::string_view> without_room;
   };
@@ -167,7 +171,11 @@ class PublishPass {
   /// Its outcome, unless it is to be stored.
   std::optional<wire::Outcome> check_batch();
   wire::Outcome repeat_batch(const Producers::Batch& batch, std::uint16_t partition);
-  void remember_batch(const wire::Published& published);
+  /// The result of a staged batch becomes what its first record is expected to get.
+  void remember_batch(wire::Published& published);
+  /// For the records of a committed transaction, which nothing refuses. False: it takes another step.
+  bool check_committed();
+  void take_staged();
 
   // --- delayed events (publish_pass_schedule.cpp)
   [[nodiscard]] bool is_envelope(std::uint32_t ordinal) const { return events_.topic_number(ordinal) == envelopes_; }
@@ -191,8 +199,8 @@ class PublishPass {
   const StateView& state_;
   const IdSearch search_;
   Tables& tables_;
+  TransactionRules& transactions_;
   Topics& topics_;
-  Schedule& schedule_;
   DeltaWriter& delta_;
   DecodedEntryPtr entry_;
   const wire::PublishView& events_;

@@ -1,5 +1,6 @@
 // What a BATCH entry has besides its events: a key by which a repeated request is recognised, and commits of groups.
-// Kafka's record batches are recognised too, by their producers' sequence numbers.
+// Kafka's record batches are recognised too, by their producers' sequence numbers. Those of transactions are staged
+// first.
 #include <utility>
 
 #include "broker/core/state/apply/publish_pass.hpp"
@@ -12,6 +13,25 @@ namespace {
 
 [[nodiscard]] Producers::Partition producers_partition(const Topics& topics, TopicId id) {
   return {.id = id, .removed_at = topics[id].claims_before};
+}
+
+/// Null if the topic of a record batch, which exists, can take it.
+[[nodiscard]] const char* misfit_records(const StateView& state, const wire::PublishView& events,
+                                         const wire::RequestView& batch) {
+  const Topics& topics = state.topics();
+  const std::string_view topic = values::whole_topic(events.topics()[events.topic_number(batch.first_event)]);
+  const bool is_compacted = topics[*topics.find(topic)].settings.compact == true;
+  for (std::uint32_t i = batch.first_event; i < batch.first_event + batch.event_count; ++i) {
+    if (events.topic_number(i) != events.topic_number(batch.first_event)) {
+      return "a record batch is for one partition";
+    }
+    if (!is_compacted || !events.key(i).empty()) { continue; }
+    if (!events.has_empty_key(i)) { return "the records of a compacted topic need keys"; }
+    if (state.level() < wire::Level::empty_keys) {
+      return "a compacted topic takes an empty key only once all members are upgraded";
+    }
+  }
+  return nullptr;
 }
 
 }  // namespace
@@ -122,6 +142,7 @@ void PublishPass::commit() {
     static_cast<void>(tables_.groups.commit(commit, state_.now()));
   }
   carry_out_takes();
+  take_staged();
   close_topics();
 }
 
@@ -129,32 +150,33 @@ void PublishPass::commit() {
 
 std::optional<wire::Outcome> PublishPass::check_batch() {
   const wire::RequestView& request = current_.request;
-  const std::string_view name = topic_of(request.first_event);
+  if (takes_staged(request)) {
+    if (may_take_staged(tables_, events_, request)) { return std::nullopt; }
+    return refuse(wire::refusal(wire::RefusalKind::moved_on, "a batch is no longer staged, or it is not its turn"));
+  }
+  std::optional<Staging>& staging = current_.staging;
+  if (topic_of(request.first_event) == kStagingTopic) {
+    auto content = request.event_count == 1 ? open_staged(events_.event(request.first_event)) : std::nullopt;
+    if (!content) { return refuse(wire::refusal(wire::RefusalKind::malformed, "not the batch of a transaction")); }
+    staging = Staging{.producer = *request.producer, .content = *std::move(content)};
+  }
+  const std::string_view name = staging ? staging->partition() : topic_of(request.first_event);
   if (!topics_.has_partition(name)) {
     return refuse(wire::refusal(wire::RefusalKind::no_topic, "topic '" + std::string(name) + "' not found"));
   }
-  if (request.producer->id != 0) {
+  if (request.producer->id != 0 || staging) {
     const auto id = topics_.find(name);
     const auto partition = id ? std::optional(producers_partition(topics_, *id)) : std::nullopt;
     const auto earlier =
-        tables_.kafka.producers.check(*request.producer, request.event_count, partition, state_.level());
+        staging ? check_staging(tables_, *staging, partition, entry_->index)
+                : tables_.kafka.producers.check(*request.producer, request.event_count, partition, state_.level());
     if (!earlier) { return refuse(earlier.error()); }
     if (*earlier != nullptr) { return repeat_batch(**earlier, values::split_partition(name).number); }
   }
-  const bool is_compacted = topics_[*topics_.find(values::whole_topic(name))].settings.compact == true;
-  for (std::uint32_t i = request.first_event; i < request.first_event + request.event_count; ++i) {
-    if (events_.topic_number(i) != events_.topic_number(request.first_event)) {
-      return refuse(wire::refusal(wire::RefusalKind::malformed, "a record batch is for one partition"));
-    }
-    if (!is_compacted || !events_.key(i).empty()) { continue; }
-    if (!events_.has_empty_key(i)) {
-      return refuse(wire::refusal(wire::RefusalKind::malformed, "the records of a compacted topic need keys"));
-    }
-    if (state_.level() < wire::Level::empty_keys) {
-      return refuse(wire::refusal(wire::RefusalKind::malformed,
-                                  "a compacted topic takes an empty key only once all members are upgraded"));
-    }
-  }
+  const char* const misfit = staging
+                                 ? misfit_records(state_, staging->content.records, staging->content.records.request(0))
+                                 : misfit_records(state_, events_, request);
+  if (misfit != nullptr) { return refuse(wire::refusal(wire::RefusalKind::malformed, misfit)); }
   return std::nullopt;
 }
 
@@ -164,22 +186,56 @@ wire::Outcome PublishPass::repeat_batch(const Producers::Batch& batch, std::uint
   skip_request();
   applied_.duplicates += batch.count;
   wire::Published repeated;
-  for (std::uint32_t i = 0; batch.offset && i < batch.count; ++i) {
+  for (std::uint32_t i = 0; batch.offset && i < current_.request.event_count; ++i) {
     repeated.results.push_back({*batch.offset + i, {}, 0, wire::Storing::duplicate, partition});
   }
   return repeated;
 }
 
-void PublishPass::remember_batch(const wire::Published& published) {
+void PublishPass::remember_batch(wire::Published& published) {
   const wire::RequestView& request = current_.request;
   if (!request.producer || request.producer->id == 0) { return; }
-  const std::string_view name = topic_of(request.first_event);
-  tables_.kafka.producers.stored(*request.producer,
-                                 producers_partition(topics_, topics_.find_or_create(name, entry_->index)),
+  const std::optional<Staging>& staging = current_.staging;
+  const std::string_view name = staging ? staging->partition() : topic_of(request.first_event);
+  const std::uint16_t number = values::split_partition(name).number;
+  const TopicId partition = topics_.find_or_create(name, entry_->index);
+  if (staging) {
+    const std::uint64_t records_before = transactions_.stage(*staging, partition, published.results.front());
+    published.results = {{next_offset(name) + records_before, {}, 0, wire::Storing::stored, number}};
+  }
+  tables_.kafka.producers.stored(*request.producer, producers_partition(topics_, partition),
                                  {.sequence = request.producer->sequence,
-                                  .count = request.event_count,
-                                  .offset = base_offset(published.results, values::split_partition(name).number)},
+                                  .count = staging ? staging->content.records.event_count() : request.event_count,
+                                  .offset = base_offset(published.results, number)},
                                  state_.time_ms());
+}
+
+bool PublishPass::check_committed() {
+  const bool has_ids_in_memory = search_.has_ids_in_memory();
+  for (; current_.next < current_.request.event_count; ++current_.next) {
+    if (!may_look()) { return false; }
+    const std::uint32_t ordinal = current_.request.first_event + current_.next;
+    Finding finding;
+    if (topics_.has_closed() && topics_.is_closed(topic_of(ordinal))) {
+      finding.kind = Finding::Kind::dropped;
+      transactions_.count_dropped(1);
+    } else if (may_be_in_log_[ordinal] || has_ids_in_memory) {
+      finding = check_id(ordinal).value_or(Finding{.kind = Finding::Kind::duplicate, .original = {}});
+    }
+    if (finding.kind != Finding::Kind::fresh) { current_.repeats.push_back({.ordinal = ordinal, .finding = finding}); }
+  }
+  current_.next = 0;
+  return true;
+}
+
+void PublishPass::take_staged() {
+  for (const wire::Take& take : std::exchange(accepted_.staged, {})) {
+    if (topic_of(take.ordinal) == kStagingTopic) {
+      transactions_.moved(take.position, results_[take.ordinal]);
+    } else {
+      transactions_.take(take.position);
+    }
+  }
 }
 
 }  // namespace weir::broker

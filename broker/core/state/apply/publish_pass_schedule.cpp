@@ -16,7 +16,7 @@ std::optional<wire::Refused> PublishPass::check_takes() const {
   const std::vector<wire::Take>& takes = current_.request.takes;
   std::set<Position> seen;
   const auto may_take = [&](const wire::Take& take) {
-    const Schedule::Row* const row = schedule_.find(take.position);
+    const Schedule::Row* const row = tables_.schedule.find(take.position);
     if (row == nullptr) { return ends_timer(take) && seen.insert(take.position).second; }
     return seen.insert(take.position).second && (is_envelope(take.ordinal) || row->second.due_ms <= state_.time_ms());
   };
@@ -52,26 +52,26 @@ void PublishPass::schedule_event(std::uint32_t ordinal) {
       .name = has_id ? Schedule::name_of(id_of(ordinal)) : std::string()};
   if (state_.level() >= wire::Level::marks) { event.key = Schedule::key_of(delayed.event); }
   const bool replaces = has_marks_ && events_.mark(ordinal, values::kReplaceMark);
-  if (const Schedule::Row* const earlier = replaces ? schedule_.find(event.key) : nullptr) {
-    schedule_.take(earlier->first);
+  if (const Schedule::Row* const earlier = replaces ? tables_.schedule.find(event.key) : nullptr) {
+    tables_.schedule.take(earlier->first);
     tables_.packs.note_removal(entry_->index, stored.time_ms);
   }
   results_[ordinal] = event.result(wire::Storing::scheduled);
-  schedule_.add(stored.position, std::move(event));
+  tables_.schedule.add(stored.position, std::move(event));
 }
 
 void PublishPass::carry_out_takes() {
   for (const wire::Take& take : std::exchange(accepted_.takes, {})) {
-    if (schedule_.find(take.position) == nullptr) { continue; }  // it has ended a timer
+    if (tables_.schedule.find(take.position) == nullptr) { continue; }  // it has ended a timer
     if (!is_envelope(take.ordinal)) {
-      schedule_.take(take.position);
+      tables_.schedule.take(take.position);
       continue;
     }
-    ScheduledEvent event = schedule_.take_to_move(take.position);
+    ScheduledEvent event = tables_.schedule.take_to_move(take.position);
     const wire::EventResult& moved = results_[take.ordinal];
     event.offset = moved.offset;
     event.stored_ms = moved.time_ms;
-    schedule_.add(moved.position, std::move(event));
+    tables_.schedule.add(moved.position, std::move(event));
   }
 }
 
@@ -118,8 +118,8 @@ bool PublishPass::ends_timer(const wire::Take& take) const {
 void PublishPass::close_topics() {
   for (const TopicId topic : std::exchange(accepted_.closed, {})) {
     topics_.close(topic);
-    if (schedule_.count_of(topic) == 0) { continue; }
-    schedule_.cancel(topic, state_.last_position() + stored_);
+    if (tables_.schedule.count_of(topic) == 0) { continue; }
+    tables_.schedule.cancel(topic, state_.last_position() + stored_);
     tables_.packs.note_removal(entry_->index, state_.time_ms());
   }
 }

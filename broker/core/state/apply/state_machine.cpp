@@ -37,12 +37,15 @@ constexpr int kTrimsAtOnce = 8;
 
 /// The entry that is being applied. Its parts refer to each other, so it stays where it is.
 struct StateMachine::Applying {
-  Applying(DecodedEntryPtr subject, EntrySource before, const RunPlaces& places, const PackedIds& packed)
-      : entry(std::move(subject)),
+  Applying(TransactionRules rules, DecodedEntryPtr subject, EntrySource before, const RunPlaces& places,
+           const PackedIds& packed)
+      : transactions(std::move(rules)),
+        entry(std::move(subject)),
         earlier(std::move(before)),
         with_this([this](raft::Index index) { return index == entry->index ? entry : earlier(index); }),
         past{.entries = with_this, .places = places, .packed = packed} {}
 
+  TransactionRules transactions;
   DecodedEntryPtr entry;
   EntrySource earlier;
   EntrySource with_this;  ///< ids of this very entry are found like those of earlier ones
@@ -62,9 +65,9 @@ void StateMachine::begin(const DecodedEntryPtr& entry, const IdHashes& hashes, E
   WEIR_CHECK(!is_applying() && entry->index == applied_index_.next());
   WEIR_CHECK(entry->command != raft::Command::hollow, entry->index);
   is_applying_ = true;
-  applying_ = std::make_unique<Applying>(entry, std::move(earlier), places, packed);
+  applying_ = std::make_unique<Applying>(TransactionRules(*this, tables_), entry, std::move(earlier), places, packed);
   if (entry->publish() != nullptr) {
-    applying_->events.emplace(*this, tables_, delta_, entry, hashes, applying_->past);
+    applying_->events.emplace(*this, tables_, applying_->transactions, delta_, entry, hashes, applying_->past);
   }
 }
 
@@ -81,12 +84,13 @@ std::optional<Applied> StateMachine::go_on(std::size_t looks) {
     return std::nullopt;
   }
   Applied applied = applying_->events ? applying_->events->take() : *std::move(applying_->done);
+  applied.touched = tables_.topics.take_touched();
+  applying_->transactions.finish(applied);
   applying_.reset();
   is_applying_ = false;
   trim();
   applied.ended_delays = tables_.schedule.take_ended();
   applied.removed = std::exchange(removed_, {});
-  applied.touched = tables_.topics.take_touched();
   return applied;
 }
 
@@ -95,7 +99,8 @@ bool StateMachine::follow_up(std::size_t looks) {
   return tables_.topics.follow_defaults(
              {.index = applied_index_, .time_ms = time_ms_, .packed_to = tables_.packs.last_position()}, looks,
              forget_forever) &&
-         tables_.key_timers.drop_cancelled(looks) && applying_->reasons.go_on(*this, tables_.groups, looks);
+         tables_.key_timers.drop_cancelled(looks) && applying_->transactions.go_on(looks) &&
+         applying_->reasons.go_on(*this, tables_.groups, looks);
 }
 
 Applied StateMachine::apply(const DecodedEntryPtr& entry, const IdHashes& hashes, EntrySource earlier,
@@ -119,7 +124,9 @@ Applied StateMachine::apply_at_once(const DecodedEntry& entry, const Past& past)
       applied.outcomes.push_back(change_making_room(tables_.tokens, asked, time_ms_, level()));
     }
   } else if (const auto* kafka_entry = entry.kafka()) {
-    for (const auto& asked : kafka_entry->changes) { applied.outcomes.push_back(change(asked, entry.term)); }
+    for (const auto& asked : kafka_entry->changes) {
+      applied.outcomes.push_back(change(asked, entry.term, wire::stamp_of(entry.index, applied.outcomes.size())));
+    }
   } else if (const auto* config = std::get_if<wire::ConfigEntry>(&entry.content)) {
     applied.config = *config;
   } else if (const auto* floors = entry.retain()) {
@@ -251,13 +258,22 @@ wire::Outcome StateMachine::give_back(const wire::GroupChange& asked) {
   return outcome;
 }
 
-wire::Outcome StateMachine::change(const wire::KafkaChange& asked, raft::Term term) {
+wire::Outcome StateMachine::change(const wire::KafkaChange& asked, raft::Term term, wire::Stamp stamp) {
   if (asked.action == wire::KafkaAction::new_producer) {
     return wire::KafkaChanged{.number = tables_.kafka.producers.new_id(time_ms_)};
   }
   if (asked.action == wire::KafkaAction::open_topic) { return open_topic(asked); }
-  if (!asked.is_of_group()) { return tables_.kafka.notes.change(asked, tables_.topics); }
+  if (!asked.is_of_group() && !asked.is_of_transaction()) { return tables_.kafka.notes.change(asked, tables_.topics); }
   if (tables_.groups.find(asked.name) != nullptr) { return name_is_taken(asked.name, "one of weir's own groups"); }
+  if (asked.is_of_transaction()) { return applying_->transactions.change(asked, stamp); }
+  wire::Outcome outcome = change_kafka_group(asked, term);
+  if (!tables_.staged_offsets.rows().empty() && outcome == wire::Outcome(wire::KafkaChanged{})) {
+    for (const auto& each : asked.offsets) { applying_->transactions.supersede({asked.name, each.partition}, stamp); }
+  }
+  return outcome;
+}
+
+wire::Outcome StateMachine::change_kafka_group(const wire::KafkaChange& asked, raft::Term term) {
   const KafkaGroups::When when{.term = term, .time_ms = time_ms_, .level = level()};
   const auto is_gone = [this](const wire::KafkaOffset& each) { return !tables_.topics.has_partition(each.partition); };
   if (level() < wire::Level::kafka_commits || std::ranges::none_of(asked.offsets, is_gone)) {
@@ -285,8 +301,12 @@ wire::Outcome StateMachine::open_topic(const wire::KafkaChange& asked) {
 
 void StateMachine::follow_removal(TopicId topic) {
   const std::string name(tables_.topics[topic].name);
-  removed_.push_back(topic);
-  for (const TopicId each : tables_.topics.later_partitions(name)) { removed_.push_back(each); }
+  std::vector<TopicId> partitions = tables_.topics.later_partitions(name);
+  partitions.insert(partitions.begin(), topic);
+  for (const TopicId each : partitions) {
+    removed_.push_back(each);
+    applying_->transactions.follow_removal(each);
+  }
   tables_.leased_ids.forget(name);
   tables_.kafka.notes.forget(name);
   tables_.key_deletes.erase(name);

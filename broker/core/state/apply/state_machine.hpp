@@ -108,7 +108,8 @@ class StateMachine : public StateView {
   wire::Outcome change(const wire::GroupChange& asked);
   wire::Outcome put_group(const wire::GroupChange& asked);
   wire::Outcome give_back(const wire::GroupChange& asked);
-  wire::Outcome change(const wire::KafkaChange& asked, raft::Term term);
+  wire::Outcome change(const wire::KafkaChange& asked, raft::Term term, wire::Stamp stamp);
+  wire::Outcome change_kafka_group(const wire::KafkaChange& asked, raft::Term term);
   wire::Outcome open_topic(const wire::KafkaChange& asked);
   /// Takes a topic that was just removed out of the other tables.
   void follow_removal(TopicId topic);

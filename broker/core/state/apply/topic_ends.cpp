@@ -5,7 +5,8 @@
 namespace weir::broker {
 
 bool is_kept_alive(const Tables& tables, TopicId topic, std::uint64_t now_ms) {
-  return tables.schedule.count_of(topic) > 0 || tables.leased_ids.has_running(tables.topics[topic].name, now_ms);
+  return tables.schedule.count_of(topic) > 0 || tables.staged_batches.index().size_of(topic).batches > 0 ||
+         tables.leased_ids.has_running(tables.topics[topic].name, now_ms);
 }
 
 std::vector<TopicId> end_topics(Tables& tables, const wire::RetainEntry& entry, raft::Index index,

@@ -75,9 +75,9 @@ void RetentionWatch::hold(TopicId topic, Position packed_to) {
   needed = std::max(needed, packed_to);
 }
 
-void RetentionWatch::keep_envelopes_from(Offset offset) {
-  if (std::exchange(envelopes_from_, offset) == offset) { return; }
-  if (const auto topic = state_.topics().find(kScheduleTopic)) { changed(*topic); }
+void RetentionWatch::keep_envelopes_from(std::string_view topic, Offset offset) {
+  if (std::exchange(envelopes_from_[std::string(topic)], offset) == offset) { return; }
+  if (const auto id = state_.topics().find(topic)) { changed(*id); }
 }
 
 /// The copy of a replayed dead letter is what keeps it from being replayed again, so it must outlive the letter.
@@ -155,7 +155,7 @@ Offset RetentionWatch::look(TopicId topic, Position old) {
     if (const auto known = known_.erase(topic)) { by_age_.erase({known->old_at_ms, topic}); }
     return {};
   }
-  if (state_.topics()[topic].name == kScheduleTopic) { return look_at_envelopes(topic); }
+  if (has_envelopes(state_.topics()[topic].name)) { return look_at_envelopes(topic); }
   const RetentionLimits own = limits_for(topic);
   const Offset first = state_.topics()[topic].first_offset;
   const Offset deleted_before = state_.kafka().notes.deleted_before(state_.topics()[topic].name);
@@ -193,12 +193,13 @@ Offset RetentionWatch::floor_for_size(TopicId topic, const RetentionLimits& own)
 
 Offset RetentionWatch::look_at_envelopes(TopicId topic) {
   const Topic& envelopes = state_.topics()[topic];
-  if (envelopes_from_ <= envelopes.first_offset) { return {}; }
-  if (state_.events().part_at(topic, envelopes.first_offset)) { return whole_entry(state_, topic, envelopes_from_); }
+  const Offset first_kept = envelopes_from_[std::string(envelopes.name)];
+  if (first_kept <= envelopes.first_offset) { return {}; }
+  if (state_.events().part_at(topic, envelopes.first_offset)) { return whole_entry(state_, topic, first_kept); }
   packed_.push_back({.topic = std::string(envelopes.name),
                      .from = envelopes.first_offset,
                      .removed_to = envelopes.removed_to,
-                     .first_kept = envelopes_from_});
+                     .first_kept = first_kept});
   return {};
 }
 

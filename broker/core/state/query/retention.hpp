@@ -57,8 +57,8 @@ class RetentionWatch {
   void clear();
   /// This topic got events, was removed, or has other settings.
   void changed(TopicId topic);
-  /// The envelopes of delayed events below this offset may go.
-  void keep_envelopes_from(Offset offset);
+  /// The envelopes below this offset may go. `topic` is one of kEnvelopeTopics.
+  void keep_envelopes_from(std::string_view topic, Offset offset);
   /// Events may be younger than log time says, by these.
   void allow_for(std::vector<TimeLeap> leaps) { leaps_ = std::move(leaps); }
 
@@ -125,7 +125,7 @@ class RetentionWatch {
   std::vector<PackedLimits> packed_;
   TopicPositions held_;
   TopicPositions cleared_;
-  Offset envelopes_from_;
+  std::map<std::string, Offset> envelopes_from_;
   std::vector<TimeLeap> leaps_;
   bool is_behind_ = false;
   std::uint64_t looks_ = 0;

@@ -84,6 +84,11 @@
 //     then, count of topics with KeyDeletes u32, then so many {size u16, name; count u32, then so many
 //        {partitions u16; the last delete u64, and the last without compaction u64 (positions)}}
 //     then, count of KeyTimers u32, then so many {topic u32; size u16, key; position, stored, ttl: a u64 each}
+//     then four tables of transactions, each a count u32 and so many rows:
+//        ids {text; twice {producer id u64, epoch u16}; timeout u32, state u8, parts u32, since u64; four stamps u64}
+//        partitions {transaction u64, text, first sequence u32, records u64, decided u64}
+//        offsets {transaction u64; group, partition, metadata; offset u64, leader epoch u32, sent u64}
+//        batches {position, transaction, order, offset, stored: a u64 each; partition, records, bytes: a u32 each}
 //     before the count of topics: numbers used u64, u8 whether any has had holes, topics forgotten u64; count of their
 //        patterns u32, then so many {size u16, pattern; last position u64, log index u64}
 //     before each topic, its number u32. At its end, u8: 1 closed, 2 expired, 4 pinned, 8 it has `expire`, 64 from

@@ -14,6 +14,7 @@
 #include "broker/core/state/tables/topics/key_deletes.hpp"
 #include "broker/core/state/tables/topics/senders.hpp"
 #include "broker/core/state/tables/topics/topics.hpp"
+#include "broker/core/state/tables/transactions/transaction_tables.hpp"
 #include "broker/core/state/tables/upload_bound.hpp"
 
 namespace weir::broker {

@@ -93,10 +93,18 @@ wire::Outcome KafkaGroups::rebalance(const wire::KafkaChange& asked, std::uint64
 }
 
 wire::Outcome KafkaGroups::commit(const wire::KafkaChange& asked, When when) {
+  if (auto refused = prepare_commit(asked, when)) { return *std::move(refused); }
+  for (const wire::KafkaOffset& each : asked.offsets) { store_offset(asked.name, each, when); }
+  return wire::KafkaChanged{};
+}
+
+std::optional<wire::Outcome> KafkaGroups::prepare_commit(const wire::KafkaChange& asked, When when) {
   const bool has_details = when.level >= wire::Level::kafka_commits;
   const Group none;
   const Group& group = find(asked.name) == nullptr ? none : *find(asked.name);
-  if (const KafkaResult result = fence(group.generation, asked.committer); result != KafkaResult::done) {
+  // Below TxnOffsetCommit 3, a transaction names no member. Its epoch alone fences it.
+  const bool is_exempt = asked.is_of_transaction() && asked.committer == wire::KafkaCommitter{};
+  if (const KafkaResult result = fence(group.generation, asked.committer); result != KafkaResult::done && !is_exempt) {
     return wire::KafkaChanged{.result = result};
   }
   const auto counted = offset_counts_.find(asked.name);
@@ -118,18 +126,19 @@ wire::Outcome KafkaGroups::commit(const wire::KafkaChange& asked, When when) {
   if (group.generation.members.empty()) {
     put(asked.name, {.generation = group.generation, .idle_since_ms = when.time_ms});
   }
-  for (const wire::KafkaOffset& each : asked.offsets) {
-    const std::string key = commit_key(asked.name, each.partition);
-    const Commit* const known = commits_.find(key);
-    if (known == nullptr) { count_offset(asked.name, each.partition); }
-    Commit row{.offset = each.offset, .metadata = each.metadata};
-    if (has_details) {
-      row.leader_epoch = each.leader_epoch;
-      row.moved_ms = known != nullptr && known->offset == each.offset ? known->moved_ms : when.time_ms;
-    }
-    commits_.put(key, std::move(row));
+  return std::nullopt;
+}
+
+void KafkaGroups::store_offset(const std::string& group, const wire::KafkaOffset& offset, When when) {
+  const std::string key = commit_key(group, offset.partition);
+  const Commit* const known = commits_.find(key);
+  if (known == nullptr) { count_offset(group, offset.partition); }
+  Commit row{.offset = offset.offset, .metadata = offset.metadata};
+  if (when.level >= wire::Level::kafka_commits) {
+    row.leader_epoch = offset.leader_epoch;
+    row.moved_ms = known != nullptr && known->offset == offset.offset ? known->moved_ms : when.time_ms;
   }
-  return wire::KafkaChanged{};
+  commits_.put(key, std::move(row));
 }
 
 std::optional<wire::Refused> KafkaGroups::check_room(const std::string& name, std::size_t more_bytes) const {

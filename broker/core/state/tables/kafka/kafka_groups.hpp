@@ -67,6 +67,10 @@ class KafkaGroups {
   };
   /// Requires a change that is of a group.
   wire::Outcome change(const wire::KafkaChange& asked, When when);
+  /// The two halves of a commit, which a transaction does at different times. The first checks it and creates the
+  /// group, or returns its outcome. The second requires that the group exists.
+  [[nodiscard]] std::optional<wire::Outcome> prepare_commit(const wire::KafkaChange& asked, When when);
+  void store_offset(const std::string& group, const wire::KafkaOffset& offset, When when);
   /// Forgets what all groups have committed in the partitions of a topic.
   void forget_topic(std::string_view topic);
   /// Removes one group whose time is over.

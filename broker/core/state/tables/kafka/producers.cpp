@@ -60,6 +60,11 @@ std::expected<const Producers::Batch*, wire::Refused> Producers::check(const wir
   return nullptr;
 }
 
+bool Producers::remembers(std::uint64_t id, std::optional<Partition> partition) const {
+  const Row* const row = partition ? table_.find(Key{id, partition->id}) : nullptr;
+  return row == nullptr ? id > forgotten_to_ : row->removed_at == partition->removed_at;
+}
+
 void Producers::stored(const wire::ProducerBatch& producer, Partition partition, const Batch& batch,
                        std::uint64_t time_ms) {
   const Key key{producer.id, partition.id};

@@ -59,6 +59,8 @@ class Producers {
   [[nodiscard]] std::expected<const Batch*, wire::Refused> check(const wire::ProducerBatch& batch, std::uint32_t count,
                                                                  std::optional<Partition> partition,
                                                                  wire::Level level) const;
+  /// False: check() may take an old batch of this producer for a new one.
+  [[nodiscard]] bool remembers(std::uint64_t id, std::optional<Partition> partition) const;
   /// Requires that check() returned null.
   void stored(const wire::ProducerBatch& producer, Partition partition, const Batch& batch, std::uint64_t time_ms);
   /// Forgets a few of the rows whose time is over.

@@ -50,6 +50,7 @@ std::optional<DelayedEvent> open_envelope(wire::EventView envelope, std::uint64_
 }
 
 std::string_view destination(const wire::EventView& event) {
+  if (event.topic == kStagingTopic) { return values::whole_topic(event.key); }
   return is_envelope(event) ? event.headers[0].value : values::whole_topic(event.topic);
 }
 

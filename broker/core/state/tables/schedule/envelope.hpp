@@ -27,22 +27,22 @@ struct DelayedEvent {
 /// What is in an envelope that was stored at this log time; nothing if it is malformed.
 [[nodiscard]] std::optional<DelayedEvent> open_envelope(wire::EventView envelope, std::uint64_t stored_ms);
 
-/// The topic that an event is meant for, whether it is delayed or not, and whatever its partition.
+/// The topic that an event is meant for, whether it is delayed, staged or neither, and whatever its partition.
 [[nodiscard]] std::string_view destination(const wire::EventView& event);
 [[nodiscard]] inline std::string_view destination(const wire::PublishView& events, std::uint32_t ordinal) {
   const std::string_view topic = events.topics()[events.topic_number(ordinal)];
-  return topic == kScheduleTopic ? destination(events.event(ordinal)) : values::whole_topic(topic);
+  return has_envelopes(topic) ? destination(events.event(ordinal)) : values::whole_topic(topic);
 }
 
 /// Whether `holds` is true for all topics that the events are meant for.
 template <class Predicate>
 [[nodiscard]] bool all_destinations(const wire::PublishView& events, Predicate holds) {
-  bool has_envelopes = false;
+  bool any_envelopes = false;
   for (const std::string_view topic : events.topics()) {
-    has_envelopes = has_envelopes || topic == kScheduleTopic;
-    if (topic != kScheduleTopic && !holds(values::whole_topic(topic))) { return false; }
+    any_envelopes = any_envelopes || has_envelopes(topic);
+    if (!has_envelopes(topic) && !holds(values::whole_topic(topic))) { return false; }
   }
-  for (std::uint32_t ordinal = 0; has_envelopes && ordinal < events.event_count(); ++ordinal) {
+  for (std::uint32_t ordinal = 0; any_envelopes && ordinal < events.event_count(); ++ordinal) {
     if (!holds(destination(events, ordinal))) { return false; }
   }
   return true;

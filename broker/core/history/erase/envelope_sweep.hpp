@@ -1,23 +1,29 @@
-// Decides when the envelopes of delivered and cancelled events leave the disks (docs/design/schedule.md#space). A topic
-// loses events only at its beginning, so the envelopes of events that still wait must sometimes move to its end.
-// Runs on the core strand, and matters only on the leader. Everything that it is given outlives it.
+// Decides when the unused envelopes of delayed events, or of transactions, leave the disks
+// (docs/design/schedule.md#space). A topic loses events only at its beginning, so the envelopes of events that still
+// wait must sometimes move to its end. Runs on the core strand, and matters only on the leader. Everything that it is
+// given outlives it.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
+#include <string_view>
 
 #include "broker/core/history/shelf/local_state.hpp"
+#include "broker/core/names/internal_topics.hpp"
 #include "broker/core/ports/node_config.hpp"
 #include "broker/core/ports/ports.hpp"
 #include "broker/core/tasks/task.hpp"
 
 namespace weir::broker {
 
-class ScheduleSweep : public Task {
+class EnvelopeSweep : public Task {
  public:
-  ScheduleSweep(const PackLimits& limits, const LocalState& state, const Clock& clock);
+  /// `topic` is one of kEnvelopeTopics.
+  EnvelopeSweep(std::string_view topic, const PackLimits& limits, const LocalState& state, const Clock& clock);
 
   void reset() override;
+  [[nodiscard]] std::string_view topic() const { return topic_; }
   /// Where the topic of envelopes is to begin. Call this about once a second.
   [[nodiscard]] Offset keep_from();
   /// Envelopes are to move if they lie before this offset, or were stored before this log time.
@@ -42,12 +48,15 @@ class ScheduleSweep : public Task {
     Offset first;
     Offset first_waiting;
     Offset next;
+    std::uint64_t waiting = 0;
     bool has_unused = false;
+    bool is_mostly_unused = false;  ///< so that moving the others costs less than it frees
   };
 
-  /// Nothing if no event was ever delayed.
+  /// Nothing if there has never been one.
   [[nodiscard]] std::optional<Envelopes> envelopes() const;
 
+  std::string_view topic_;
   const LocalState& state_;
   const Clock& clock_;
   std::uint64_t move_after_ms_;
@@ -58,5 +67,8 @@ class ScheduleSweep : public Task {
   std::optional<Sweep> current_;
   std::optional<Sweep> last_;
 };
+
+/// In the order of kEnvelopeTopics.
+using EnvelopeSweeps = std::array<EnvelopeSweep, kEnvelopeTopics.size()>;
 
 }  // namespace weir::broker

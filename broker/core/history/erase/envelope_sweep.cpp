@@ -1,9 +1,7 @@
-#include "broker/core/history/erase/schedule_sweep.hpp"
+#include "broker/core/history/erase/envelope_sweep.hpp"
 
 #include <algorithm>
 #include <utility>
-
-#include "broker/core/names/internal_topics.hpp"
 
 namespace weir::broker {
 namespace {
@@ -15,35 +13,48 @@ constexpr std::uint64_t kMovesPerErasure = 4;
 /// An unused envelope stays for one or two of these shares of that time, 5 to 10 minutes by default: the key of a batch
 /// is remembered only as long as one of its events, and a retry may come after a short delay has passed.
 constexpr std::uint64_t kRisesPerMove = 72;
+/// Every record of a transaction leaves an unused envelope. So one that stays open moves sooner if it keeps this much.
+constexpr std::uint64_t kUnusedStagedBytes = std::uint64_t{64} << 20U;
+/// Most transactions have ended by then.
+constexpr std::uint64_t kMoveStagedAfterMs = 10'000;
 
 }  // namespace
 
-ScheduleSweep::ScheduleSweep(const PackLimits& limits, const LocalState& state, const Clock& clock)
-    : state_(state),
+EnvelopeSweep::EnvelopeSweep(std::string_view topic, const PackLimits& limits, const LocalState& state,
+                             const Clock& clock)
+    : topic_(topic),
+      state_(state),
       clock_(clock),
       move_after_ms_(std::min(limits.erase_within_ms / kMovesPerErasure, kMoveAfterMsMax)) {}
 
-void ScheduleSweep::reset() {
+void EnvelopeSweep::reset() {
   current_.reset();
   last_.reset();
 }
 
-std::optional<ScheduleSweep::Envelopes> ScheduleSweep::envelopes() const {
-  const auto topic = state_.topics().find(kScheduleTopic);
+std::optional<EnvelopeSweep::Envelopes> EnvelopeSweep::envelopes() const {
+  const auto topic = state_.topics().find(topic_);
   if (!topic) { return std::nullopt; }
-  const Schedule& schedule = state_.schedule();
-  const Offset first = state_.topics()[*topic].first_offset;
   const Offset next = state_.events().next_offset(*topic);
-  return Envelopes{.first = first,
-                   .first_waiting = schedule.rows().empty() ? next : schedule.rows().begin()->second.offset,
-                   .next = next,
-                   .has_unused = next - first > schedule.size()};
+  Envelopes all{.first = state_.topics()[*topic].first_offset, .first_waiting = next, .next = next};
+  if (topic_ == kScheduleTopic) {
+    const Schedule& schedule = state_.schedule();
+    if (!schedule.rows().empty()) { all.first_waiting = schedule.rows().begin()->second.offset; }
+    all.waiting = schedule.size();
+  } else if (const StagedBatches& staged = state_.tables().staged_batches; !staged.rows().empty()) {
+    const std::uint64_t used = staged.index().bytes;
+    all.first_waiting = staged.rows().begin()->second.offset;
+    all.waiting = staged.rows().size();
+    all.is_mostly_unused = state_.topics()[*topic].bytes > used + std::max(used, kUnusedStagedBytes);
+  }
+  all.has_unused = next - all.first > all.waiting;
+  return all;
 }
 
-Offset ScheduleSweep::keep_from() {
+Offset EnvelopeSweep::keep_from() {
   const auto all = state_.is_applying() ? std::nullopt : envelopes();
   if (all && clock_.steady_us() >= next_rise_us_) {
-    next_rise_us_ = clock_.steady_us() + (move_after_ms_ * 1000 / kRisesPerMove);
+    next_rise_us_ = clock_.steady_us() + (topic_ == kScheduleTopic ? move_after_ms_ * 1000 / kRisesPerMove : 0);
     is_floor_held_ = all->first < keep_from_;
     keep_from_ = std::max(keep_from_, std::exchange(next_keep_from_, all->first_waiting));
   }
@@ -51,16 +62,17 @@ Offset ScheduleSweep::keep_from() {
   return keep_from_;
 }
 
-ScheduleSweep::Moves ScheduleSweep::moves(std::uint64_t now_ms) const {
+EnvelopeSweep::Moves EnvelopeSweep::moves(std::uint64_t now_ms) const {
   const auto all = envelopes();
   if (!all || !all->has_unused) { return {}; }
   // The floor usually removes those before the first that waits. If they counted, each move would call for the next.
-  const bool holds_unused = is_floor_held_ || all->next - all->first_waiting > state_.schedule().size();
+  const bool holds_unused = is_floor_held_ || all->next - all->first_waiting > all->waiting;
+  const std::uint64_t after_ms = all->is_mostly_unused ? std::min(move_after_ms_, kMoveStagedAfterMs) : move_after_ms_;
   return {.before = current_ ? current_->to : Offset{},
-          .before_ms = holds_unused ? now_ms - std::min(now_ms, move_after_ms_) : 0};
+          .before_ms = holds_unused ? now_ms - std::min(now_ms, after_ms) : 0};
 }
 
-std::optional<raft::Index> ScheduleSweep::erase_to(raft::Index index) {
+std::optional<raft::Index> EnvelopeSweep::erase_to(raft::Index index) {
   if (state_.applied_index() < index || state_.is_applying()) { return std::nullopt; }
   const auto all = envelopes();
   if (!all) { return index; }

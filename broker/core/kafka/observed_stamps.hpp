@@ -1,0 +1,39 @@
+// What one connection's client is known to have observed of its transactions, so that apply can refuse a late request
+// of an earlier one (docs/design/transactions.md#late-requests). The connection owns it. An object belongs to one
+// thread at a time. Deterministic.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string_view>
+
+#include "wire/kafka.hpp"
+#include "wire/outcome.hpp"
+
+namespace weir::broker {
+
+class ObservedStamps {
+ public:
+  struct Ticket {
+    std::uint64_t producer = 0;  ///< a hash of its id and epoch
+    std::uint64_t request = 0;   ///< a hash that its retries share
+    wire::Stamp observed = 0;    ///< what the request carries into the log
+  };
+
+  /// Call one of them for each request in the order of arrival, but not for init_transactions and cancel_transaction.
+  [[nodiscard]] Ticket arrived(const wire::KafkaChange& change);
+  [[nodiscard]] Ticket arrived(const wire::ProducerBatch& batch, std::string_view partition);
+  /// Call it before the client gets its response.
+  void answered(const Ticket& ticket, const wire::Outcome& outcome);
+
+ private:
+  using Stamps = std::map<std::uint64_t, wire::Stamp>;
+
+  [[nodiscard]] Ticket ticket_for(std::uint64_t producer, std::uint64_t request);
+  static void raise(Stamps& stamps, std::uint64_t key, wire::Stamp stamp);
+
+  Stamps observed_;  ///< by Ticket::producer
+  Stamps refused_;   ///< by Ticket::request: what a retry proves
+};
+
+}  // namespace weir::broker
