@@ -16,7 +16,11 @@ let home = /** @type {string | null} */ (null);
 /** @type {{name: string, title: string, isFor: (rights: Rights) => boolean}[]} */
 const kViews = [
   {name: "topics", title: "Topics", isFor: (rights) => rights.sees("**")},
-  {name: "groups", title: "Groups", isFor: (rights) => rights.patterns("group").length > 0},
+  {
+    name: "groups",
+    title: "Groups",
+    isFor: (rights) => rights.patterns("group").length > 0 || rights.patterns("txn").length > 0,
+  },
   {name: "cluster", title: "Cluster", isFor: () => true},
   {name: "live", title: "Raft", isFor: (rights) => rights.isAdmin},
   {name: "timeline", title: "Timeline", isFor: (rights) => rights.isAdmin},

@@ -20,7 +20,7 @@ export class Rights {
 
   /**
    * The patterns that the rights of this kind name. "pub" includes "pub-self".
-   * @param {"pub" | "sub" | "topic" | "group"} verb
+   * @param {"pub" | "sub" | "topic" | "group" | "txn"} verb
    * @returns {string[]}
    */
   patterns(verb) {

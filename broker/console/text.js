@@ -99,5 +99,15 @@ export const inText = (topic) => (/[\u0590-\uffff]/.test(topic) ? topic + "\u200
 export const list = (names) =>
   names.length < 2 ? names.join() : names.slice(0, -1).join(", ") + " and " + names.at(-1);
 
+/**
+ * A name of Kafka's clients as it stands in a URL.
+ * @param {string | undefined} text
+ * @param {string | undefined} base64  its bytes, if they are not UTF-8
+ */
+export function urlName(text, base64) {
+  if (!base64) return encodeURIComponent(text ?? "");
+  return [...atob(base64)].map((byte) => "%" + byte.charCodeAt(0).toString(16).padStart(2, "0")).join("");
+}
+
 /** @param {string} name  of a topic, or a pattern */
 export const isPattern = (name) => /[*+#]/.test(name);

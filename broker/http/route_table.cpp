@@ -21,6 +21,7 @@
 #include "broker/http/routes/topic_match_route.hpp"
 #include "broker/http/routes/topic_routes.hpp"
 #include "broker/http/routes/topic_usage_route.hpp"
+#include "broker/http/routes/transaction_routes.hpp"
 #include "broker/http/websocket/upgrade_route.hpp"
 
 namespace weir::broker::http {
@@ -60,6 +61,9 @@ std::span<const Route> route_table() {
       {"usage", get, "/v1/usage/{pattern}", Needs::token, &kUsageOperation},
       {"delayed", get, "/v1/delayed/{topic}", Needs::subscribe, &kDelayedOperation},
       {"standby", get, "/v1/standby/{topic}", Needs::token, &kStandbyOperation},
+      {"transactions", get, "/v1/transactions", Needs::token, &kTransactionsOperation},
+      {"transaction", get, "/v1/transaction", Needs::token, &kTransactionOperation},
+      {"transaction_abort", delete_, "/v1/transaction", Needs::token, &kTransactionAbortOperation, kByLeader},
       {"cluster", get, "/v1/cluster", Needs::token, &kClusterOperation, kWithHead},
       {"member_add", post, "/v1/cluster/members", Needs::admin, &kMemberAddOperation, kByLeader},
       {"member_remove", delete_, "/v1/cluster/members/{node}", Needs::admin, &kMemberRemoveOperation, kByLeader},

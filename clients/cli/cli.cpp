@@ -23,6 +23,7 @@
 #include "clients/cli/events/pub.hpp"
 #include "clients/cli/events/sub.hpp"
 #include "clients/cli/groups/group.hpp"
+#include "clients/cli/groups/transaction.hpp"
 #include "clients/cli/help.hpp"
 #include "clients/cli/mirror/mirror.hpp"
 #include "clients/cli/push/push.hpp"
@@ -53,6 +54,7 @@ struct Command {
   KeyOptions keys;
   TopicOptions topics;
   GroupOptions groups;
+  TransactionOptions transactions;
   TokenOptions tokens;
   RaftLogOptions raft_log;
   RaftWatchOptions raft_watch;
@@ -75,6 +77,8 @@ void add_verbs(CLI::App& root, Command& command, const ServerCommands& server) {
   add_keys(add_parent(root, "key", "The latest event of each key"), command.invocation, command.keys);
   add_topics(parents, command.invocation, command.topics);
   add_groups(parents, command.invocation, command.groups);
+  add_transactions(add_parent(root, "txn", "Transactions of Kafka's clients"), command.invocation,
+                   command.transactions);
   add_cluster(parents, command.invocation, command.raft_log);
   add_raft_watch(parents, command.invocation, command.raft_watch);
   add_members(parents, command.invocation, command.members);

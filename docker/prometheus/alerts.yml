@@ -90,6 +90,11 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations: { summary: "Delayed events are {{ $value | humanizeDuration }} overdue" }
+      - alert: WeirTransactionOld
+        expr: max(weir_transactions_oldest_age_seconds and weir_ready == 1) > 900
+        for: 5m
+        labels: { severity: ticket }
+        annotations: { summary: "A Kafka transaction has not ended for {{ $value | humanizeDuration }}" }
       - alert: WeirMemberBehind
         expr: min_over_time(weir_member_lag_entries[5m]) > 1000
         labels: { severity: ticket }

@@ -72,6 +72,9 @@ DELETE /v1/topics/orders/there                 401     401    401      403      
 DELETE /v1/topics?match=orders/there           401     401    401      403        403     403     200    403
 GET    /v1/delayed/orders/there                401     401    401      403        200     403     200    403
 GET    /v1/usage/orders/there                  401     401    401      403        404     403     404    403
+GET    /v1/transactions                        401     401    401      200        200     200     200    200
+GET    /v1/transaction?id=billing-there        401     401    401      403        403     403     404    403
+DELETE /v1/transaction?id=billing-there        401     401    401      403        403     403     404    403
 GET    /v1/groups                              401     401    401      200        200     200     200    200
 HEAD   /v1/groups                              401     401    401      200        200     200     200    200
 GET    /v1/groups/billing-there                401     401    401      403        403     200     200    403
@@ -198,6 +201,9 @@ group retry billing-there CURSOR                  401     401    401      403   
 group dead-letter billing-there CURSOR            401     401    401      403        403     1       1      403
 group skip billing-there CURSOR                   401     401    401      403        403     1       1      403
 group rm billing-there                            401     401    401      403        403     0       0      403
+txn ls                                            401     401    401      0          0       0       0      0
+txn show billing-there                            401     401    401      403        403     403     1      403
+txn abort billing-there                           401     401    401      403        403     403     1      403
 cluster status                                    401     401    401      0          0       0       0      0
 cluster add there --timeout 0.1                   401     401    401      403        403     403     1      403
 cluster promote there                             401     401    401      403        403     403     1      403

@@ -36,6 +36,7 @@ STATES = {
     "WeirBucketArchiveBehind": ("weir_bucket_safe_age_seconds", lambda: 3600),
     "WeirErasureLate": ("weir_erasure_waiting_seconds", lambda: 10**9),
     "WeirScheduledOverdue": ("weir_scheduled_overdue_seconds", lambda: 600),
+    "WeirTransactionOld": ("weir_transactions_oldest_age_seconds", lambda: 3600),
     "WeirMemoryShort": ("weir_memory_bytes", lambda: 10**15),
     "WeirCertificateEnds": ("weir_tls_certificate_expires_seconds", lambda: int(time.time()) + 86_400),
     "WeirMemberCertificateEnds": ("weir_tls_member_certificate_expires_seconds", lambda: int(time.time()) + 86_400),

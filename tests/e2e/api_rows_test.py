@@ -20,6 +20,7 @@ from bucket_case import NO_CACHES, BucketCase  # noqa: E402
 from cluster import TIME_FACTOR, Cluster, wait_until  # noqa: E402
 from manual import api_pages  # noqa: E402
 from s3_stand_in import StandIn  # noqa: E402
+from transacting import open_transaction, with_kafka  # noqa: E402
 from websocket_client import BINARY, CLOSE, PING, PONG, TEXT, Closed, WebSocket, frame  # noqa: E402
 
 PAGE = "\n".join(api_pages())
@@ -225,6 +226,10 @@ class Conversation:
         broker.kill()
         self.cluster.brokers.remove(broker)
 
+    def do_transaction(self, name):
+        """A Kafka producer with this transactional id stages a record."""
+        open_transaction(self.cluster, name, "staging", ["1"])
+
     def do_see(self, text):
         """Another test shows it."""
         file, name = text.split(" ")
@@ -262,10 +267,7 @@ class Page(unittest.TestCase):
 
 class Open(Rows):
     def test_one_broker(self):
-        with Cluster(1, start=False) as cluster:
-            cluster.brokers[0].extra = ["--http-origins", "https://app.example"]
-            cluster.start_all()
-            cluster.wait_for_leader()
+        with with_kafka(1, "--http-origins", "https://app.example") as cluster:
             self.check_part("One broker", Conversation(cluster))
 
     def test_three_brokers(self):

@@ -11,6 +11,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
 from browser import Browser  # noqa: E402  (the path comes first)
 from cluster import LOOPBACK, Cluster, free_ports, wait_until  # noqa: E402
 from confluent_kafka import Consumer, TopicPartition  # noqa: E402
+from transacting import BOUND_S, open_transaction, stage  # noqa: E402
 
 MARKUP = "<img src=x>"
 NOW, RECENT, OLD = (f"2026-12-19T18:{time}Z" for time in ("10:00", "09:30", "05:00"))
@@ -170,6 +171,28 @@ class Groups(unittest.TestCase):
         self.browser.wait_for_text(".chosen-group", "1 member.* clicks 1 1 2 clicks 2 0 1 clicks 0 none 0$")
         self.browser.run("location.hash = 'topics/clicks'")
         self.browser.wait_for_text("[aria-label=Events]", "4 events in 3 partitions.* clicks 2:0 .* clicks 1:2 ")
+
+    def test_only_the_transaction_that_was_shown_is_aborted(self) -> None:
+        self.cluster.wait_for_level()
+        name = f"job/../{MARKUP} 100%&"
+        producer = open_transaction(self.cluster, name, "results", ["one"])
+        open_transaction(self.cluster, "other", "results", ["one"])
+        self.enter(self.cluster.create_token("jobs", "txn:job*"), "groups")
+        self.browser.wait_for_text(".transactions tbody", rf"^{name} open \d+ \w+ 15 min 1 record, \d+ bytes Abort…$")
+        self.browser.press(".transactions button", "Abort")
+        self.browser.wait_for_text("dialog", rf"^Abort the transaction of {name}\?")
+        producer.commit_transaction(BOUND_S)
+        producer.begin_transaction()
+        stage(producer, "results", ["two", "three"])
+        self.browser.wait_for_text(".transactions tbody", " 2 records")
+        self.browser.press("dialog button", "Abort")
+        self.browser.wait_for_text(".aborted", "^Abort failed")
+        self.assertEqual(["409" in one for one in self.browser.complaints()], [True])
+        self.browser.press(".transactions button", "Abort")
+        self.browser.press("dialog button", "Abort")
+        self.browser.wait_for_text("[aria-label=Transactions]", f"No transaction is open. .* {name} was aborted.$")
+        self.assertEqual(self.browser.run("return document.images.length"), 0)
+        self.assertEqual([one["id"] for one in self.send("GET", "/v1/transactions")["transactions"]], ["other"])
 
 
 if __name__ == "__main__":

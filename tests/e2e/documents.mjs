@@ -62,6 +62,8 @@ const REFUSED = {
   group_renew: 409,
   group_nack: 409,
   group_waiting: 409,
+  transaction: 404,
+  transaction_abort: 404,
   member_add: 503,
   member_remove: 404,
   give_up: 409,

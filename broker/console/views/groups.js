@@ -1,12 +1,13 @@
 // Consumer groups: whether each is moving, who holds events, and what was given up. `#groups/NAME` adds what holds
-// that group up, and the forms for seek and replay.
+// that group up, and the forms for seek and replay. Open transactions of Kafka's clients follow.
 import {kafkaCard} from "../cards/kafka.js";
 import {linkTo} from "../cards/level.js";
 import {replayCard, seekCard} from "../cards/redeliver.js";
+import {transactionsCard} from "../cards/transactions.js";
 import {waitingCard} from "../cards/waiting.js";
 import {card, html, put, say, svg} from "../draw.js";
 import {kafkaProgressOf, progressOf} from "../progress.js";
-import {age, clock, count, things} from "../text.js";
+import {age, clock, count, things, urlName} from "../text.js";
 
 export const title = "Groups";
 
@@ -32,10 +33,7 @@ const chosenName = () => location.hash.slice("#groups/".length);
  * The name as it stands in a path and in the address. That of a Kafka group may be any bytes.
  * @param {Group | KafkaGroup} group
  */
-function pathName(group) {
-  if (!group.kind || !group.group_base64) return encodeURIComponent(group.group);
-  return [...atob(group.group_base64)].map((byte) => "%" + byte.charCodeAt(0).toString(16).padStart(2, "0")).join("");
-}
+const pathName = (group) => urlName(group.group, group.kind && group.group_base64);
 
 /**
  * @param {HTMLElement} root
@@ -47,12 +45,14 @@ export function start(root, weir) {
   const chosen = chosenGroup(weir);
   const scheduled = html("p", {class: "note scheduled"});
   list.element.append(scheduled);
-  root.append(list.element, chosen.element);
+  const transactions = transactionsCard(weir);
+  root.append(list.element, chosen.element, transactions.element);
   const load = async () => chosen.load(await list.load());
   addEventListener("hashchange", load);
   const stops = [
     () => removeEventListener("hashchange", load),
     repeat(kEveryMs, load),
+    repeat(kEveryMs, transactions.load),
     repeat(kMetricsEveryMs, async () => say(scheduled, await describeScheduled(weir))),
   ];
   return () => stops.forEach((stop) => stop());

@@ -116,6 +116,10 @@ R"json({
   "match": {"name": "match", "in": "query", "required": true, "description": "The pattern of the topics to remove.", "schema": {"type": "string"}, "example": "jobs/**"},
   "match_after": {"name": "after", "in": "query", "description": "`next` of the step before.", "schema": {"type": "string"}, "example": "jobs/17"},
   "delayed_after": {"name": "after", "in": "query", "description": "`next` of the page before.", "schema": {"type": "string"}, "example": "4"},
+  "transactions_from": {"name": "from", "in": "query", "description": "`next` of the page before.", "schema": {"type": "string"}, "example": "YmlsbGluZy0x"},
+  "transactions_limit": {"name": "limit", "in": "query", "schema": {"type": "integer", "minimum": 1, "maximum": 1000}, "example": 100},
+  "transactional_id": {"name": "id", "in": "query", "required": true, "description": "The producer's `transactional.id`. The token needs `txn:` for it.", "schema": {"type": "string"}, "example": "billing-1"},
+  "transaction_number": {"name": "number", "in": "query", "description": "Only the transaction with this number. Without it, or with 0, whichever is open.", "schema": {"type": "string"}, "example": "0"},
   "topics_after": {"name": "after", "in": "query", "description": "`next_after` of the page before.", "schema": {"type": "string"}, "example": "invoices"},
   "if_none_match": {"name": "If-None-Match", "in": "header", "description": "Never change what exists.", "schema": {"enum": ["*"]}, "example": "*"},
   "claim_topic": {"name": "topic", "in": "query", "description": "Creates the group with these topics and patterns if it does not exist.", "schema": {"type": "array", "items": {"type": "string"}}, "example": ["orders/**"]},
@@ -273,6 +277,15 @@ R"json({
     "pattern": {"type": "string"}, "quota": {"$ref": "#/components/schemas/Quota"}, "next": {"type": "string"},
     "usage": {"type": "array", "items": {"type": "object", "required": ["tenant", "bytes", "topics"], "properties": {"tenant": {"type": ["string", "null"]}, "bytes": {"type": "integer"}, "topics": {"type": "integer"}}}}
   }},
+  "Transaction": {"type": "object", "required": ["state"], "properties": {
+    "id": {"type": "string"}, "id_base64": {"type": "string", "description": "Instead of an `id` that is not UTF-8."},
+    "state": {"enum": ["empty", "open", "publishing", "committed", "aborted"]}, "producer_id": {"type": "integer"}, "epoch": {"type": "integer"}, "timeout_ms": {"type": "integer"},
+    "number": {"type": "string", "description": "Like the next four, only while it is open or publishing."}, "begun": {"type": "string", "format": "date-time"}, "age_ms": {"type": "integer"},
+    "records": {"type": "integer", "description": "Staged, and not published yet."}, "bytes": {"type": "integer"},
+    "partitions": {"type": "array", "description": "Not in a list.", "items": {"type": "object", "required": ["topic", "partition"], "properties": {"topic": {"type": "string"}, "partition": {"type": "integer"}}}},
+    "groups": {"type": "array", "description": "Those for which it has offsets. Not in a list.", "items": {"type": "string"}}
+  }},
+  "TransactionPage": {"type": "object", "required": ["transactions"], "properties": {"transactions": {"type": "array", "items": {"$ref": "#/components/schemas/Transaction"}}, "next": {"type": "string"}}},
   "TopicSettings": {"type": "object", "properties": {
     "retention": {"type": ["object", "null"], "properties": {"age": {"type": ["string", "null"]}, "bytes": {"type": ["string", "integer", "null"]}, "count": {"type": ["string", "integer", "null"]}}},
     "dedup": {"type": ["string", "null"], "description": "`retained`, a duration, `forever` or `off`."},

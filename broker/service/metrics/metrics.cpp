@@ -111,6 +111,22 @@ void add_counters(MetricsText& out, const Counters& counters) {
                     counters.longest_turn_us);
 }
 
+void add_transactions(MetricsText& out, const TransactionCounters& all) {
+  out.gauge("weir_transactional_ids", "Transactional ids of Kafka's producers. The same on every node.", all.ids);
+  out.gauge("weir_transactions_open", "Open transactions. The same on every node.", all.open);
+  out.gauge("weir_transactions_publishing", "Committed transactions whose records are still being published.",
+            all.publishing);
+  out.gauge("weir_transactions_staged_bytes", "Size of the records that transactions have staged.", all.staged_bytes);
+  out.gauge_seconds("weir_transactions_oldest_age_seconds",
+                    "Age of the oldest transaction that is open or being published.", all.oldest_age_ms * 1000);
+  out.counter("weir_transactions_committed_total", "Transactions committed. Every node counts the same ones.",
+              all.ends.committed);
+  out.counter("weir_transactions_aborted_total", "Transactions aborted. Every node counts the same ones.",
+              all.ends.aborted);
+  out.counter("weir_transactions_dropped_records_total",
+              "Committed records whose topic was removed or closed while they were staged.", all.ends.dropped_records);
+}
+
 void add_packs(MetricsText& out, const PackCounters& packs) {
   out.gauge("weir_packs", "Pack files on this disk.", packs.files);
   out.gauge("weir_disk_pack_bytes", "Size of the pack files.", packs.bytes);
@@ -208,6 +224,7 @@ std::string ServiceMetrics::text(const Scrape& scrape) const {
   Counters counters = scrape.counters;
   counters.requests_refused += throttle_refusals;
   add_counters(out, counters);
+  add_transactions(out, counters.tables.transactions);
   add_packs(out, scrape.counters.packs);
   add_bucket(out, scrape.status.bucket);
   if (!scrape.shell.data.empty()) { add_disk_room(out, scrape.shell.data); }
