@@ -34,6 +34,7 @@ enum class Feature : std::uint8_t {
   tokens,
   chosen_partitions,
   quiet_days,  ///< Kafka's producers are forgotten
+  transactions,
 };
 
 class Features {

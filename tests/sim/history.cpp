@@ -149,7 +149,20 @@ constexpr std::array kFields{Field{"elections", &Coverage::elections},
                              Field{"rebalances", &Coverage::rebalances},
                              Field{"returns of static members", &Coverage::static_returns},
                              Field{"commits of offsets", &Coverage::offset_commits},
-                             Field{"fenced commits", &Coverage::fenced_commits}};
+                             Field{"fenced commits", &Coverage::fenced_commits},
+                             Field{"committed transactions", &Coverage::committed_transactions},
+                             Field{"aborted transactions", &Coverage::aborted_transactions},
+                             Field{"transactions that timed out", &Coverage::overdue_transactions},
+                             Field{"transactions that an operator aborted", &Coverage::cancelled_transactions},
+                             Field{"requests of zombies", &Coverage::fenced_transactions},
+                             Field{"pieces of transactions", &Coverage::transaction_pieces},
+                             Field{"late batches", &Coverage::late_batches},
+                             Field{"other late requests", &Coverage::late_changes},
+                             Field{"staged batches moved", &Coverage::moved_batches},
+                             Field{"staged batches from packs", &Coverage::packed_batches},
+                             Field{"staged batches of removed topics", &Coverage::dropped_batches},
+                             Field{"staged duplicates", &Coverage::staged_duplicates},
+                             Field{"staged offsets that a commit overtook", &Coverage::overtaken_offsets}};
 
 }  // namespace
 

@@ -154,6 +154,19 @@ struct Coverage {
   std::uint64_t static_returns = 0;
   std::uint64_t offset_commits = 0;
   std::uint64_t fenced_commits = 0;
+  std::uint64_t committed_transactions = 0;
+  std::uint64_t aborted_transactions = 0;
+  std::uint64_t overdue_transactions = 0;
+  std::uint64_t cancelled_transactions = 0;
+  std::uint64_t fenced_transactions = 0;
+  std::uint64_t transaction_pieces = 0;
+  std::uint64_t late_batches = 0;
+  std::uint64_t late_changes = 0;
+  std::uint64_t moved_batches = 0;
+  std::uint64_t packed_batches = 0;
+  std::uint64_t dropped_batches = 0;
+  std::uint64_t staged_duplicates = 0;
+  std::uint64_t overtaken_offsets = 0;
 
   Coverage& operator+=(const Coverage& other);
   /// "elections 12, truncations 3, ...".

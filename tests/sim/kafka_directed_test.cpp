@@ -143,8 +143,8 @@ class KafkaPipeline : public testing::Test {
     const auto number = static_cast<std::uint32_t>(results.size());
     results.emplace_back();
     const RequestEvent record{.topic = "t", .id = {}, .body = "batch " + std::to_string(number)};
-    produce_checked(script.world, connection, {.id = producer, .sequence = number}, "t", {&record, 1}, 30'000,
-                    [this, number](const wire::Outcome& outcome) {
+    produce_checked(script.world, connection, record_batch({.id = producer, .sequence = number}, "t", {&record, 1}),
+                    30'000, [this, number](const wire::Outcome& outcome) {
                       const auto* const published = std::get_if<wire::Published>(&outcome);
                       results[number] = published != nullptr  ? std::to_string(published->results.front().offset.value)
                                         : is_unknown(outcome) ? "unknown"

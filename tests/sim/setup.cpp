@@ -72,6 +72,10 @@ void draw_settings(World& world, Dice dice) {
   if (features.has(Feature::endings)) {
     world.retention.remember_ms = dice.between(1, dice.chance(1, 2) ? 300 : 3'000);
   }
+  if (features.has(Feature::transactions) && dice.chance(4, 5)) {
+    world.pending.transaction_bytes = dice.between(200, 2'000);
+  }
+  world.checkers->model.set_transaction_bytes(world.pending.transaction_bytes);
   world.checkers->model.set_default_limits(world.retention);
 }
 
@@ -98,6 +102,7 @@ std::string text_of_settings(const World& world) {
   add("bucket.tail_every_ms", world.packs.bucket, &broker::BucketLimits::tail_every_ms);
   add("bucket.delete_after_ms", world.packs.bucket, &broker::BucketLimits::delete_after_ms);
   add("bucket.object_bytes", world.packs.bucket, &broker::BucketLimits::object_bytes);
+  add("transaction_bytes", world.pending, &broker::PendingLimits::transaction_bytes);
   return text;
 }
 

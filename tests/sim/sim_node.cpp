@@ -32,6 +32,7 @@ broker::NodeConfig SimNode::config() {
   config.readmission = world_.readmission;
   config.retention = world_.retention;
   config.packs = world_.packs;
+  config.pending = world_.pending;
   config.level_known = level_;
   const bool has_small_limits = world_.features.has(Feature::small_limits);
   if (has_small_limits && dice_.chance(1, 3)) { config.packs.cache_bytes = dice_.between(1, 50'000); }

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/core/members/level_gate.hpp"
+#include "broker/core/names/internal_topics.hpp"
 #include "broker/core/state/tables/ids/known_ids.hpp"
 #include "raft/check.hpp"
 #include "tests/sim/checkers/checkers.hpp"
@@ -80,6 +81,7 @@ Simulation::Simulation(const Settings& settings)
   if (has(Feature::bucket)) { world_.bucket = std::make_unique<SimBucket>(world_, bucket_dice_.split()); }
   if (has(Feature::small_disks)) { small_disks_.emplace(world_, dice_.split()); }
   if (has(Feature::endings)) { draw_ending_clients(); }
+  if (has(Feature::transactions)) { transactions_.emplace(world_, dice_.split()); }
 }
 
 std::string Simulation::setup() const {
@@ -145,6 +147,7 @@ Result Simulation::run() {
   for (const auto& reader : table_readers_) { reader->start(); }
   if (key_writer_) { key_writer_->start(); }
   if (kafka_) { kafka_->start(); }
+  if (transactions_) { transactions_->start(); }
   if (ending_writer_) { ending_writer_->start(); }
   if (ending_seeker_) { ending_seeker_->start(); }
   look_ups_.start();
@@ -312,6 +315,7 @@ void Simulation::finish_events() {
 }
 
 std::string Simulation::event_left() const {
+  if (auto left = transactions_ ? transactions_->work_left() : std::string(); !left.empty()) { return left; }
   const Model& model = world_.checkers->model;
   if (const ModelDelayed* const overdue = model.schedule().overdue(model.time_ms())) {
     return "the delayed event '" + overdue->body + "' is not delivered";
@@ -434,7 +438,7 @@ void Simulation::purge() {
       verdict.fail("a purge does not end after the healing");
     }
   }
-  purged_to_ = purged ? std::max(purged->index, cancelled_gone_at(begun_at)) : raft::Index{};
+  purged_to_ = purged ? std::max({purged->index, cancelled_gone_at(begun_at), staged_gone_at()}) : raft::Index{};
   for (const auto& node : world_.nodes) {
     if (purged && is_member(*node)) { world_.checkers->packs.erased(node->name(), node->image(), purged_to_); }
   }
@@ -451,6 +455,15 @@ raft::Index Simulation::cancelled_gone_at(raft::Index cancelled_to) const {
     last = std::max(last, removed_by.value_or(last));
   }
   return last;
+}
+
+raft::Index Simulation::staged_gone_at() const {
+  const Model& model = world_.checkers->model;
+  const std::string topic(broker::kStagingTopic);
+  if (model.next_offset(topic) == 0) { return {}; }
+  const auto& removed_by = model.event_at(topic, Offset{model.next_offset(topic) - 1})->removed_by;
+  if (!removed_by) { world_.checkers->verdict.fail("a purge leaves staged records"); }
+  return removed_by.value_or(raft::Index{});
 }
 
 /// Reads the whole log from every member.

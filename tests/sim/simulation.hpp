@@ -23,6 +23,7 @@
 #include "tests/sim/workload/seeker.hpp"
 #include "tests/sim/workload/subscriber.hpp"
 #include "tests/sim/workload/topic_admin.hpp"
+#include "tests/sim/workload/transaction_clients.hpp"
 #include "tests/sim/workload/worker.hpp"
 #include "tests/sim/world.hpp"
 
@@ -69,7 +70,8 @@ class Simulation {
   void empty_bucket();
   /// Runs until `left` returns an empty text. If that takes too long, its text completes the `violation`.
   void wait_until_none(const std::string& violation, const std::function<std::string()>& left);
-  /// Waits until the workers have finished every event, no delayed event is overdue, and all that expires is gone.
+  /// Waits until all transactions have ended, the workers have finished every event, no delayed event is overdue, and
+  /// all that expires is gone.
   void finish_events();
   [[nodiscard]] std::string event_left() const;
   void come_together();
@@ -87,6 +89,8 @@ class Simulation {
   void purge();
   /// The entry that removed the last envelope of the events cancelled up to this one. After a purge, none may be left.
   [[nodiscard]] raft::Index cancelled_gone_at(raft::Index cancelled_to) const;
+  /// Likewise for the envelopes of transactions, which have all ended.
+  [[nodiscard]] raft::Index staged_gone_at() const;
   void read_everything();
   void read_on(SimNode& node, broker::ReadState from);
   void check_end();
@@ -109,6 +113,7 @@ class Simulation {
   std::optional<KeyWriter> key_writer_;
   std::vector<std::unique_ptr<TableReader>> table_readers_;
   std::optional<KafkaClients> kafka_;
+  std::optional<TransactionClients> transactions_;
   std::optional<EndingWriter> ending_writer_;
   std::optional<Seeker> ending_seeker_;
   std::optional<SmallDisks> small_disks_;

@@ -47,6 +47,8 @@ struct World {
   broker::RetentionLimits retention;
   /// When old events move into packs.
   broker::PackLimits packs;
+  /// Among others, the size from which transactions are published in pieces.
+  broker::PendingLimits pending;
   /// Topics get partitions, and Kafka's clients take part.
   bool has_kafka = false;
   /// No disk faults happen by themselves.

@@ -22,7 +22,8 @@ class Checkers {
  public:
   explicit Checkers(World& world)
       : groups(verdict, world.history.coverage),
-        model(verdict, groups, world.history.coverage),
+        intents(verdict),
+        model(verdict, groups, intents, world.history.coverage),
         raft(world, verdict,
              [this, &world](const raft::Entry& entry) {
                world.history.coverage.digests_compared += entry.command == raft::Command::digest ? 1 : 0;
@@ -79,6 +80,7 @@ class Checkers {
 
   Verdict verdict;
   GroupModel groups;
+  IntentChecker intents;
   Model model;
   RaftChecker raft;
   MessageChecker messages;

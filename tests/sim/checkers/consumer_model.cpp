@@ -79,6 +79,12 @@ wire::KafkaResult ConsumerModel::commit(const wire::KafkaChange& change, std::ui
   return result;
 }
 
+bool ConsumerModel::store_offset(const std::string& group, const wire::KafkaOffset& offset) {
+  if (!groups_.contains(group)) { return false; }
+  groups_.at(group).offsets.insert_or_assign(offset.partition, offset);
+  return true;
+}
+
 void ConsumerModel::forget_topic(const std::string& topic) {
   for (auto& [name, group] : groups_) {
     std::erase_if(group.offsets,

@@ -24,6 +24,8 @@ class ConsumerModel {
   /// Removes the group that has been empty for longest, if its time is over.
   void end_entry(std::uint64_t time_ms);
   void forget_topic(const std::string& topic);
+  /// Of a transaction that has ended. False if the group is gone.
+  [[nodiscard]] bool store_offset(const std::string& group, const wire::KafkaOffset& offset);
 
   /// The latest one. It has no members if there is no such group.
   [[nodiscard]] wire::KafkaGeneration generation(const std::string& group) const;

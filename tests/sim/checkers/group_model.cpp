@@ -11,7 +11,7 @@ namespace {
 
 [[nodiscard]] bool is_for_workers(const ModelEvent& event) {
   return !event.removed_by && event.topic != kDeadTopic && event.topic != kResultsTopic &&
-         !event.topic.starts_with("bulk/") && !broker::is_internal(event.topic);
+         !event.topic.starts_with("bulk/") && !event.topic.starts_with("x/") && !broker::is_internal(event.topic);
 }
 
 }  // namespace

@@ -12,7 +12,8 @@ void Model::apply(const raft::Entry& entry) {
   applied_index_ = entry.index;
   apply_content(entry);
   schedule_.end_entry();
-  producers_.end_entry(time_ms_);
+  producers_.end_entry(time_ms_, names_);
+  transactions_.end_entry();
   consumers_.end_entry(time_ms_);
   if (events_.empty() && claim_entries_.empty() && packs_.empty()) { first_index_ = entry.index.next(); }
   first_indexes_.push_back(first_index_);
@@ -63,6 +64,7 @@ void Model::apply_content(const raft::Entry& entry) {
 void Model::pass(std::uint64_t time_ms) {
   time_ms_ = std::max(time_ms_, time_ms);
   ids_.begin(applied_index_, time_ms_);
+  transactions_.pass(time_ms_);
 }
 
 void Model::apply(const wire::DedupEntry& entry) {

@@ -25,6 +25,7 @@
 #include "tests/sim/checkers/predictions.hpp"
 #include "tests/sim/checkers/producer_model.hpp"
 #include "tests/sim/checkers/schedule_model.hpp"
+#include "tests/sim/checkers/transaction_model.hpp"
 #include "tests/sim/checkers/verdict.hpp"
 #include "tests/sim/history.hpp"
 #include "wire/entry.hpp"
@@ -48,18 +49,20 @@ inline constexpr const char* kLastingTopic = "lasting";
 
 class Model {
  public:
-  /// `groups` gets the entries about the workers' group.
-  Model(Verdict& verdict, GroupModel& groups, Coverage& coverage)
+  /// `groups` gets the entries about the workers' group, and `intents` the effects of transactions.
+  Model(Verdict& verdict, GroupModel& groups, IntentChecker& intents, Coverage& coverage)
       : verdict_(verdict),
         groups_(groups),
         coverage_(coverage),
         schedule_(verdict, coverage),
         producers_(verdict, coverage),
         consumers_(verdict, coverage),
+        transactions_(verdict, coverage, intents, producers_, consumers_),
         predictions_(verdict) {}
 
   /// The limits of retention for topics without settings.
   void set_default_limits(const broker::RetentionLimits& limits) { default_limits_ = limits; }
+  void set_transaction_bytes(std::size_t bytes) { transactions_.set_whole_bytes(bytes); }
   void apply(const raft::Entry& entry);
   /// Compares a node's tables with the model's, if it has applied as much. Call it after each of the node's steps.
   void check(const std::string& name, const broker::LocalState& state);
@@ -107,6 +110,7 @@ class Model {
   [[nodiscard]] raft::Index misplaced_at() const { return misplaced_at_; }
   [[nodiscard]] const ProducerModel& producers() const { return producers_; }
   [[nodiscard]] const ConsumerModel& consumers() const { return consumers_; }
+  [[nodiscard]] const TransactionModel& transactions() const { return transactions_; }
   [[nodiscard]] const Predictions& predictions() const { return predictions_; }
 
   // --- topics and keys that end
@@ -231,6 +235,9 @@ class Model {
   void check_endings(const std::string& node, const broker::LocalState& state);
 
   // --- Kafka (model_kafka.cpp)
+  [[nodiscard]] bool has_partition(std::string_view name) const {
+    return partition_in(name) < partition_count(topic_in(name));
+  }
   void check_kafka(const std::string& name, const broker::LocalState& state);
   /// Whether each event stands in a partition that exists, and in that of its key if it has one and its client has
   /// not chosen.
@@ -238,6 +245,12 @@ class Model {
   [[nodiscard]] wire::Outcome apply_record_batch(const wire::PublishView& entry, const wire::RequestView& request);
   void apply(const wire::KafkaEntry& entry, raft::Term term);
   [[nodiscard]] wire::Outcome truncate(const wire::KafkaOffset& before);
+  [[nodiscard]] wire::Outcome change_group_or_transaction(wire::KafkaChange change, raft::Term term, wire::Stamp now);
+
+  // --- transactions (model_transactions.cpp)
+  [[nodiscard]] wire::Outcome stage_batch(const wire::EventView& envelope, const wire::ProducerBatch& batch);
+  void take_staged(const wire::PublishView& entry, const wire::RequestView& request);
+  void move_staged(const wire::PublishView& entry, const wire::RequestView& request);
 
   // --- retention and packs (model_retention.cpp)
   void apply(const wire::RetainEntry& entry);
@@ -269,6 +282,7 @@ class Model {
   ScheduleModel schedule_;
   ProducerModel producers_;
   ConsumerModel consumers_;
+  TransactionModel transactions_;
   Predictions predictions_;
   raft::Index misplaced_at_;
   std::map<std::string, raft::Index> compared_at_;  ///< by node

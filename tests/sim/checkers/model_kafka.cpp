@@ -45,9 +45,7 @@ bool Model::is_placed(const wire::PublishView& entry, const wire::RequestView& r
 
 wire::Outcome Model::apply_record_batch(const wire::PublishView& entry, const wire::RequestView& request) {
   const std::string partition(entry.event(request.first_event).topic);
-  if (partition_in(partition) >= partition_count(topic_in(partition))) {
-    return wire::refusal(wire::RefusalKind::no_topic, {});
-  }
+  if (!has_partition(partition)) { return wire::refusal(wire::RefusalKind::no_topic, {}); }
   const bool is_idempotent = request.producer->id != 0;
   if (auto outcome =
           is_idempotent ? producers_.decide(*request.producer, partition, request.event_count, level_) : std::nullopt) {
@@ -72,6 +70,7 @@ wire::Outcome Model::apply_record_batch(const wire::PublishView& entry, const wi
 void Model::apply(const wire::KafkaEntry& entry, raft::Term term) {
   pass(entry.time_ms);
   if (level_ < wire::Level::kafka) { return verdict_.fail("a KAFKA entry is committed below its feature level"); }
+  wire::Stamp now = wire::stamp_of(applied_index_);
   for (const wire::KafkaChange& change : entry.changes) {
     wire::Outcome outcome;
     if (change.action == wire::KafkaAction::new_producer) {
@@ -79,21 +78,26 @@ void Model::apply(const wire::KafkaEntry& entry, raft::Term term) {
     } else if (change.action == wire::KafkaAction::truncate) {
       outcome = truncate(change.offsets.front());
     } else {
-      wire::KafkaChange in_force = change;
-      std::erase_if(in_force.offsets, [this](const wire::KafkaOffset& each) {
-        return level_ >= wire::Level::kafka_commits &&
-               partition_in(each.partition) >= partition_count(topic_in(each.partition));
-      });
-      outcome = consumers_.apply(in_force, term, time_ms_);
+      outcome = change_group_or_transaction(change, term, now);
     }
     predictions_.add(applied_index_, text_of_request(change), outcome);
+    ++now;
   }
 }
 
-wire::Outcome Model::truncate(const wire::KafkaOffset& before) {
-  if (partition_in(before.partition) >= partition_count(topic_in(before.partition))) {
-    return wire::refusal(wire::RefusalKind::no_topic, {});
+wire::Outcome Model::change_group_or_transaction(wire::KafkaChange change, raft::Term term, wire::Stamp now) {
+  if (level_ >= wire::Level::kafka_commits && change.action != wire::KafkaAction::extend_transaction) {
+    std::erase_if(change.offsets, [this](const wire::KafkaOffset& each) { return !has_partition(each.partition); });
   }
+  if (change.is_of_transaction()) { return transactions_.apply(change, now); }
+  if (change.name == kTransactionsGroup) {
+    for (const wire::KafkaOffset& each : change.offsets) { transactions_.offset_stored(each.partition, now); }
+  }
+  return consumers_.apply(change, term, time_ms_);
+}
+
+wire::Outcome Model::truncate(const wire::KafkaOffset& before) {
+  if (!has_partition(before.partition)) { return wire::refusal(wire::RefusalKind::no_topic, {}); }
   if (before.offset.value > next_offset(before.partition)) {
     return wire::refusal(wire::RefusalKind::expectation_failed, {});
   }
@@ -104,10 +108,13 @@ wire::Outcome Model::truncate(const wire::KafkaOffset& before) {
 }
 
 void Model::check_kafka(const std::string& name, const broker::LocalState& state) {
-  const bool has_producers = producers_.has_rows_of(state);
-  if (has_producers && consumers_.has_groups_of(state)) { return; }
-  verdict_.fail("after entry " + std::to_string(applied_index_.value) + ", " + name + " has other " +
-                (has_producers ? "Kafka groups or offsets" : "rows of producers") + " than the model");
+  const auto fail = [&](const char* what) {
+    verdict_.fail("after entry " + std::to_string(applied_index_.value) + ", " + name + " has other " + what +
+                  " than the model");
+  };
+  if (!transactions_.has_rows_of(state)) { fail("transactions or staged batches"); }
+  if (!producers_.has_rows_of(state)) { fail("rows of producers"); }
+  if (!consumers_.has_groups_of(state)) { fail("Kafka groups or offsets"); }
 }
 
 }  // namespace weir::sim

@@ -22,7 +22,13 @@ void Model::apply(const wire::PublishView& entry) {
   }
   for (std::uint32_t number = 0; number < entry.request_count(); ++number) {
     const wire::RequestView request = entry.request(number);
-    if (request.producer) {
+    if (broker::takes_staged(request)) {
+      take_staged(entry, request);
+    } else if (request.producer && entry.event(request.first_event).topic == broker::kStagingTopic) {
+      const wire::EventView envelope = entry.event(request.first_event);
+      predictions_.add(applied_index_, text_of_request(*request.producer, std::string(envelope.key)),
+                       stage_batch(envelope, *request.producer));
+    } else if (request.producer) {
       const std::string partition(entry.event(request.first_event).topic);
       predictions_.add(applied_index_, text_of_request(*request.producer, partition),
                        apply_record_batch(entry, request));

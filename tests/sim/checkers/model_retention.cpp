@@ -44,8 +44,10 @@ void Model::check_floor(const Topic& topic, const wire::Floor& floor) {
     return verdict_.fail(what + " lies within an entry");
   }
   const auto removes_it = [&](const wire::TopicSettings& settings) { return is_beyond(topic, last.offset, settings); };
-  if (floor.topic == broker::kScheduleTopic
-          ? schedule_.waits_up_to(last.position)
+  const bool one_waits = floor.topic == broker::kStagingTopic ? transactions_.waits_up_to(last.position)
+                                                              : schedule_.waits_up_to(last.position);
+  if (broker::has_envelopes(floor.topic)
+          ? one_waits
           : first > topic.deleted_before && std::ranges::none_of(settings_of(floor.topic), removes_it)) {
     return verdict_.fail(what + " removes an event that is to be kept");
   }
@@ -136,6 +138,7 @@ void Model::remove_topic(const std::string& name, Topic& topic) {
   producers_.remove_topic(name);
   if (level_ >= wire::Level::kafka_commits) { consumers_.forget_topic(name); }
   schedule_.cancel_topic(name, applied_index_);
+  transactions_.remove_topic(name, wire::stamp_of(applied_index_));
 }
 
 // --- packs

@@ -10,7 +10,8 @@ namespace {
     return "refusal " + std::to_string(static_cast<int>(refused->kind));
   }
   if (const auto* const changed = std::get_if<wire::KafkaChanged>(&outcome)) {
-    return "result " + std::to_string(static_cast<int>(changed->result)) + " with " + std::to_string(changed->number);
+    return "result " + std::to_string(static_cast<int>(changed->result)) + " with " + std::to_string(changed->number) +
+           " in epoch " + std::to_string(changed->epoch);
   }
   std::string text = "offsets";
   for (const wire::EventResult& result : std::get<wire::Published>(outcome).results) {
@@ -32,6 +33,9 @@ namespace {
 
 std::string text_of_request(const wire::KafkaChange& change) {
   std::string text = "action " + std::to_string(static_cast<int>(change.action)) + " on '" + change.name + "'";
+  if (const wire::Transactor& by = change.transactor; change.is_of_transaction()) {
+    text += " by '" + by.id + "' in epoch " + std::to_string(by.epoch) + " after " + std::to_string(by.observed);
+  }
   for (const wire::KafkaOffset& each : change.offsets) {
     text += ", " + each.partition + " at " + std::to_string(each.offset.value) + " " + each.metadata;
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <ranges>
 #include <span>
+#include <tuple>
 
 #include "tests/sim/checkers/model_event.hpp"
 #include "tests/sim/checkers/predictions.hpp"
@@ -13,6 +14,7 @@ namespace {
 constexpr std::uint64_t kDayMs = 86'400'000;
 constexpr std::uint64_t kProducerIdsPerMs = 65'536;
 constexpr std::size_t kBatchesRecognised = 5;
+constexpr std::ptrdiff_t kRowsForgottenAtOnce = 16;
 
 }  // namespace
 
@@ -96,14 +98,27 @@ void ProducerModel::remove_topic(const std::string& topic) {
   for (auto& [key, row] : rows_) { row.is_of_removed_topic = row.is_of_removed_topic || topic_in(key.second) == topic; }
 }
 
-void ProducerModel::end_entry(std::uint64_t time_ms) {
-  coverage_.forgotten_producers += std::erase_if(rows_, [this, time_ms](const auto& row) {
-    if (row.second.used_ms + kDayMs >= time_ms) { return false; }
-    const Batch& last = row.second.batches.back();
-    forgotten_at_[row.first] = {row.second.epoch, last.sequence + last.count};
-    expired_to_ = std::max(expired_to_, row.first.first);
-    return true;
-  });
+void ProducerModel::end_entry(std::uint64_t time_ms, const std::map<std::uint64_t, std::string>& partitions) {
+  std::set<std::tuple<std::uint64_t, std::uint64_t, std::ptrdiff_t, std::string>> overdue;
+  const auto names = partitions | std::views::values;
+  for (const auto& [key, row] : rows_) {
+    if (row.used_ms + kDayMs >= time_ms) { continue; }
+    overdue.emplace(row.used_ms, key.first, std::ranges::distance(names.begin(), std::ranges::find(names, key.second)),
+                    key.second);
+  }
+  for (const auto& [used_ms, id, rank, partition] : overdue | std::views::take(kRowsForgottenAtOnce)) {
+    const Key key{id, partition};
+    const Row& row = rows_.at(key);
+    forgotten_at_[key] = {row.epoch, row.batches.back().sequence + row.batches.back().count};
+    expired_to_ = std::max(expired_to_, id);
+    rows_.erase(key);
+    ++coverage_.forgotten_producers;
+  }
+}
+
+bool ProducerModel::remembers(std::uint64_t id, const std::string& partition) const {
+  const auto known = rows_.find({id, partition});
+  return known == rows_.end() ? id > expired_to_ : !known->second.is_of_removed_topic;
 }
 
 bool ProducerModel::has_rows_of(const broker::LocalState& state) const {

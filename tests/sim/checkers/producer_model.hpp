@@ -28,14 +28,16 @@ class ProducerModel {
   void stored(const wire::ProducerBatch& batch, const std::string& partition, const wire::Published& published,
               std::uint64_t time_ms);
   void remove_topic(const std::string& topic);
-  /// Forgets all rows whose time is over. Members forget 16 with each entry, so a run must not have more.
-  void end_entry(std::uint64_t time_ms);
+  /// Forgets up to 16 rows whose time is over, oldest first. The members' numbers of `partitions` break ties.
+  void end_entry(std::uint64_t time_ms, const std::map<std::uint64_t, std::string>& partitions);
 
   /// True once a retry has come after the row of its first try was forgotten, or a row has outlived its topic. From
   /// then on, a batch may be stored twice, or be refused in its turn. Being forgotten alone does no harm.
   [[nodiscard]] bool has_lost_track(std::uint64_t id) const { return lost_track_.contains(id); }
   /// Whether a row that has expired had got past this batch.
   [[nodiscard]] bool is_forgotten(const wire::ProducerBatch& batch, const std::string& partition) const;
+  /// Whether members can tell an old batch by its sequence number.
+  [[nodiscard]] bool remembers(std::uint64_t id, const std::string& partition) const;
   [[nodiscard]] bool has_rows_of(const broker::LocalState& state) const;
 
  private:

@@ -13,6 +13,10 @@ namespace {
   auto check = [&world, begun_at = world.checkers->model.applied_index(), text = std::move(text),
                 done = std::move(done)](const wire::Outcome& outcome) {
     world.history.note(text, outcome.index());
+    world.history.say([&] {
+      const auto* const refused = std::get_if<wire::Refused>(&outcome);
+      return text + ": " + (refused == nullptr ? "done" : refused->detail);
+    });
     world.checkers->model.predictions().check(begun_at, text, outcome);
     if (done) { done(outcome); }
   };
@@ -57,18 +61,22 @@ std::optional<KafkaConnection> draw_connection(World& world, Dice& dice) {
   return node == nullptr ? std::nullopt : std::optional(KafkaConnection(*node));
 }
 
-void produce_checked(World& world, const KafkaConnection& connection, const wire::ProducerBatch& producer,
-                     const std::string& partition, std::span<const RequestEvent> records, std::uint32_t timeout_ms,
-                     OutcomeHandler done) {
+wire::PublishView record_batch(const wire::ProducerBatch& producer, const std::string& partition,
+                               std::span<const RequestEvent> records) {
   wire::PublishBuilder builder;
   builder.set_producer(producer);
   for (const RequestEvent& record : records) {
     builder.add({.topic = partition, .id = record.id, .key = key_for(record.body), .body = record.body});
   }
+  return wire::PublishView::verify(builder.finish().value()).value();
+}
+
+void produce_checked(World& world, const KafkaConnection& connection, wire::PublishView batch, std::uint32_t timeout_ms,
+                     OutcomeHandler done) {
+  std::string text = text_of_request(batch.request(0).producer.value(), std::string(broker::partition_of_batch(batch)));
   SimNode& node = *connection.node;
-  node.later(0, [&node, pipeline = connection.pipeline, timeout_ms,
-                 batch = wire::PublishView::verify(builder.finish().value()).value(),
-                 check = with_prediction(world, text_of_request(producer, partition), std::move(done))] {
+  node.later(0, [&node, pipeline = connection.pipeline, timeout_ms, batch = std::move(batch),
+                 check = with_prediction(world, std::move(text), std::move(done))] {
     node.node().produce(pipeline, batch, timeout_ms, check);
   });
 }

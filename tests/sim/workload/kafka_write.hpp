@@ -41,9 +41,10 @@ struct KafkaConnection {
 /// Mostly to the leader, as Metadata says. Empty if the node that was drawn is not ready.
 [[nodiscard]] std::optional<KafkaConnection> draw_connection(World& world, Dice& dice);
 
-/// Like write_checked(), for a record batch. Requires that the connection is up.
-void produce_checked(World& world, const KafkaConnection& connection, const wire::ProducerBatch& producer,
-                     const std::string& partition, std::span<const RequestEvent> records, std::uint32_t timeout_ms,
+[[nodiscard]] wire::PublishView record_batch(const wire::ProducerBatch& producer, const std::string& partition,
+                                             std::span<const RequestEvent> records);
+/// Like write_checked(), for a record batch, staged or not. Requires that the connection is up.
+void produce_checked(World& world, const KafkaConnection& connection, wire::PublishView batch, std::uint32_t timeout_ms,
                      OutcomeHandler done);
 
 }  // namespace weir::sim

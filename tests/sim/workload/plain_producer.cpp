@@ -39,7 +39,8 @@ void PlainProducer::send() {
   const std::string partition = partition_name(topic_, dice_.below(count));
   const RequestEvent record{.topic = topic_, .id = {}, .body = "plain " + std::to_string(number)};
   ++link_->in_flight;
-  produce_checked(world_, link_->connection, {.sequence = number}, partition, {&record, 1}, kPlainTimeoutMs,
+  produce_checked(world_, link_->connection, record_batch({.sequence = number}, partition, {&record, 1}),
+                  kPlainTimeoutMs,
                   [this, link = link_, number](const wire::Outcome& outcome) { answered(*link, number, outcome); });
 }
 

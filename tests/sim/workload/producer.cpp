@@ -11,7 +11,7 @@ namespace weir::sim {
 namespace {
 
 constexpr std::size_t kBatchesInFlightMax = 5;
-/// With two producers and four partitions, this keeps the rows within what ProducerModel::end_entry allows.
+/// Few, so that each lasts long enough to be forgotten.
 constexpr std::size_t kProducerIdsUsedMax = 2;
 
 }  // namespace
@@ -113,8 +113,8 @@ bool Producer::send(Batch& batch) {
   batch.is_in_flight = true;
   wire::ProducerBatch producer = batch.producer;
   producer.follows = ticket.follows;
-  produce_checked(world_, link_->connection, producer, batch.partition, batch.records, kKafkaWriteTimeoutMs,
-                  [this, &batch, link = link_, ticket](const wire::Outcome& outcome) {
+  produce_checked(world_, link_->connection, record_batch(producer, batch.partition, batch.records),
+                  kKafkaWriteTimeoutMs, [this, &batch, link = link_, ticket](const wire::Outcome& outcome) {
                     link->connection.note(outcome);
                     const bool is_early = link->unconfirmed.answered(ticket, outcome);
                     if (link == link_) { answered(batch, outcome, is_early); }
@@ -126,7 +126,8 @@ void Producer::send_again(const Batch& batch) {
   if (!batch.is_acked || world_.checkers->model.producers().is_forgotten(batch.producer, batch.partition)) { return; }
   const auto connection = draw_connection(world_, dice_);
   if (!connection) { return; }
-  produce_checked(world_, *connection, batch.producer, batch.partition, batch.records, kKafkaWriteTimeoutMs, nullptr);
+  produce_checked(world_, *connection, record_batch(batch.producer, batch.partition, batch.records),
+                  kKafkaWriteTimeoutMs, nullptr);
 }
 
 void Producer::answered(Batch& batch, const wire::Outcome& outcome, bool is_early) {
