@@ -1,0 +1,15 @@
+#!/usr/bin/env python3
+"""transaction_faults_test.py with Java's client. `make kafka` runs this like java_client.py. An argument is the number
+of leaders to kill."""
+
+import os
+
+import transaction_faults_test as faults
+
+
+class JavaTransactions(faults.TransactionFaults):
+    program = [os.environ["WEIR_JAVA"], "-XX:TieredStopAtLevel=1", "JavaWorker"]
+
+
+if __name__ == "__main__":
+    faults.main(JavaTransactions)
