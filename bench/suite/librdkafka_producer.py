@@ -4,6 +4,7 @@ Usage: librdkafka_producer.py TOPIC EVENTS PAYLOAD SETTING=VALUE..."""
 
 import ctypes
 import sys
+from collections.abc import Sequence
 from ctypes import c_char_p, c_int, c_int32, c_int64, c_size_t, c_void_p
 
 AT_ONCE = 1000
@@ -22,34 +23,61 @@ class Message(ctypes.Structure):
         ("partition", c_int32),
         ("payload", c_char_p),
         ("size", c_size_t),
-        ("key", c_void_p),
+        ("key", c_char_p),
         ("key_size", c_size_t),
         ("offset", c_int64),
         ("opaque", c_void_p),
     ]
 
 
-def produce(topic_name: bytes, events: int, payload: bytes, settings: list[bytes]) -> None:
-    library = ctypes.CDLL("librdkafka.so.1")
-    for constructor in (library.rd_kafka_conf_new, library.rd_kafka_new, library.rd_kafka_topic_new):
-        constructor.restype = c_void_p
-    problem = ctypes.create_string_buffer(512)
-    config = c_void_p(library.rd_kafka_conf_new())
-    for setting in settings:
-        if library.rd_kafka_conf_set(config, *setting.split(b"=", 1), problem, c_size_t(len(problem))):
+def messages_of(payloads: Sequence[bytes], keys: Sequence[bytes] = ()) -> "ctypes.Array[Message]":
+    messages = (Message * len(payloads))(*(Message(payload=payload, size=len(payload)) for payload in payloads))
+    for message, key in zip(messages, keys):
+        message.key, message.key_size = key, len(key)
+    return messages
+
+
+class Producer:
+    """For one topic. An error ends the process."""
+
+    def __init__(self, topic: str, settings: Sequence[str]) -> None:
+        library = self.library = ctypes.CDLL("librdkafka.so.1")
+        for constructor in (library.rd_kafka_conf_new, library.rd_kafka_new, library.rd_kafka_topic_new):
+            constructor.restype = c_void_p
+        library.rd_kafka_error_string.restype = c_char_p
+        problem = ctypes.create_string_buffer(512)
+        config = c_void_p(library.rd_kafka_conf_new())
+        for setting in settings:
+            if library.rd_kafka_conf_set(config, *setting.encode().split(b"=", 1), problem, c_size_t(len(problem))):
+                sys.exit(problem.value.decode())
+        self.handle = c_void_p(library.rd_kafka_new(0, config, problem, c_size_t(len(problem))))
+        if not self.handle:
             sys.exit(problem.value.decode())
-    producer = c_void_p(library.rd_kafka_new(0, config, problem, c_size_t(len(problem))))
-    if not producer:
-        sys.exit(problem.value.decode())
-    topic = c_void_p(library.rd_kafka_topic_new(producer, topic_name, None))
-    messages = (Message * AT_ONCE)(*[Message(payload=payload, size=len(payload))] * AT_ONCE)
-    for first in range(0, events, AT_ONCE):
-        count = min(AT_ONCE, events - first)
-        if library.rd_kafka_produce_batch(topic, ANY_PARTITION, COPY_AND_BLOCK, messages, count) != count:
+        self.topic = c_void_p(library.rd_kafka_topic_new(self.handle, topic.encode(), None))
+
+    def send(self, messages: "ctypes.Array[Message]") -> None:
+        count = len(messages)
+        if self.library.rd_kafka_produce_batch(self.topic, ANY_PARTITION, COPY_AND_BLOCK, messages, count) != count:
             sys.exit(f"librdkafka has refused an event: error {messages[count - 1].error}")
-    if library.rd_kafka_flush(producer, FLUSH_BOUND_MS):
-        sys.exit("not all events were acknowledged in time")
+
+    def flush(self) -> None:
+        if self.library.rd_kafka_flush(self.handle, FLUSH_BOUND_MS):
+            sys.exit("not all events were acknowledged in time")
+
+    def transact(self, step: str, *arguments: int) -> None:
+        """Calls rd_kafka_STEP of the transactional API."""
+        function = self.library[f"rd_kafka_{step}"]
+        function.restype = c_void_p
+        if error := function(self.handle, *arguments):
+            sys.exit(f"{step}: {self.library.rd_kafka_error_string(c_void_p(error)).decode()}")
+
+
+def produce(producer: Producer, events: int, payload: bytes) -> None:
+    messages = messages_of([payload] * AT_ONCE)
+    for left in range(events, 0, -AT_ONCE):
+        producer.send(messages if left >= AT_ONCE else messages_of([payload] * left))
+    producer.flush()
 
 
 if __name__ == "__main__":
-    produce(sys.argv[1].encode(), int(sys.argv[2]), sys.argv[3].encode(), [word.encode() for word in sys.argv[4:]])
+    produce(Producer(sys.argv[1], sys.argv[4:]), int(sys.argv[2]), sys.argv[3].encode())

@@ -18,7 +18,7 @@ from broker_client import Unreachable
 
 from . import chart, clients, compare, console, curves, delays, groups, history, memory, neighbours, overload, programs
 from . import backlog, backwards, bucket, expiry, kafka, keys, presence, rates, scale, speed, start, sustained, tables
-from . import tenants, users
+from . import tenants, transactions, users
 from .packages import ROOT
 from .plan import Benchmark, Failed, Run, Step, Table, Trial, in_turn
 
@@ -33,6 +33,7 @@ BENCHMARKS = (
     compare.COMPARE,
     clients.CLIENTS,
     kafka.KAFKA,
+    transactions.TRANSACTIONS,
     groups.GROUPS,
     delays.DELAYS,
     memory.MEMORY,

@@ -124,6 +124,13 @@ class Figures(unittest.TestCase):
         rows = self.take("tenants", "--seconds", str(TIME_FACTOR))[1]["tenants"]
         self.assertEqual([one.get("its refused/s", 0) > 0 for (one,) in rows.values()], [False, True, True])
 
+    @skips.needs("kcat")
+    def test_transactions(self):
+        sizes = ["--size", "20", "--alone", "0.1", "--longest", "0", "--seconds", str(3 * TIME_FACTOR)]
+        tables = self.take("transactions", *sizes)[1]
+        self.assertEqual([one["events/s"] > 0 for (one,) in tables["rate"].values()], [True] * 2)
+        self.assertEqual([one["p99 ms"] > 0 for (one,) in tables["large"].values()], [True] * 5)
+
     def test_keys(self):
         rows = self.take("keys", "--keys", "100", "--writes", "3", "--only", "3 times")[1]["state"]
         self.assertLess(rows["3 times"][0]["events left"], 300)
