@@ -33,6 +33,10 @@ foreach(test ${tests})
   get_filename_component(name ${test} NAME_WE)
   weir_script_test(cluster_${name} ${test})
   math(EXPR timeout "360 * ${time_factor}")
+  # It runs every benchmark, each with a bound of its own.
+  if(name STREQUAL "figures_test")
+    math(EXPR timeout "4 * ${timeout}")
+  endif()
   set_tests_properties(
     cluster_${name}
     PROPERTIES TIMEOUT ${timeout}

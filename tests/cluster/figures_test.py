@@ -127,7 +127,7 @@ class Figures(unittest.TestCase):
     @skips.needs("kcat")
     def test_transactions(self):
         sizes = ["--size", "20", "--alone", "0.1", "--longest", "0", "--seconds", str(3 * TIME_FACTOR)]
-        tables = self.take("transactions", *sizes)[1]
+        tables = self.take("transactions", "--in-flight", "2000", *sizes)[1]
         self.assertEqual([one["events/s"] > 0 for (one,) in tables["rate"].values()], [True] * 2)
         self.assertEqual([one["p99 ms"] > 0 for (one,) in tables["large"].values()], [True] * 5)
 

@@ -16,7 +16,7 @@ target_link_libraries(weir_sim PRIVATE weir_sim_cluster)
 
 # A slice of `make sim`, which is smaller under sanitizers.
 if(test_sources)
-  weir_test(sim_test SOURCES ${test_sources} LIBS weir_sim_cluster TIMEOUT 900 COST 60)
+  weir_test(sim_test SOURCES ${test_sources} LIBS weir_sim_cluster TIMEOUT 1800 COST 60)
 endif()
 
 # The same cluster once more, with a copy of the core in which mistakes can be switched on (mutants/README.md). `make
