@@ -95,6 +95,7 @@ enum class KafkaAction : std::uint8_t {
   commit_transaction = 12,
   abort_transaction = 13,
   cancel_transaction = 14,  ///< a timeout or an operator aborts it, and fences its producer
+  revoke_producer = 15,     ///< a restore aborts what is open, and fences every epoch of the producer id
 };
 
 /// The place of a KafkaChange in the log. Later ones have higher stamps; 0 lies before all.
@@ -108,7 +109,7 @@ using Stamp = std::uint64_t;
 /// Who asks for a change of a transaction.
 struct Transactor {
   std::string id = {};            ///< the transactional id
-  std::uint64_t producer_id = 0;  ///< 0 for cancel_transaction, and in the first init_transactions of a client
+  std::uint64_t producer_id = 0;  ///< 0 if no client asks, and in the first init_transactions of a client
   std::uint16_t epoch = 0;
   std::uint32_t timeout_ms = 0;  ///< for init_transactions
   /// The request was sent after this change. For cancel_transaction: the transaction's number; 0 = whichever is open.

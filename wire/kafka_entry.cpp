@@ -194,7 +194,7 @@ const char* KafkaChange::broken_rule() const {
   const auto all_valid = [](const auto& rows) {
     return std::ranges::all_of(rows, [](const auto& row) { return is_valid(row); });
   };
-  if (action < KafkaAction::new_producer || action > KafkaAction::cancel_transaction) {
+  if (action < KafkaAction::new_producer || action > KafkaAction::revoke_producer) {
     return "the action is a known one";
   }
   const bool has_name =

@@ -51,7 +51,22 @@ std::string place_text(const LogContents& contents) {
          to_text(contents);
 }
 
+void warn_of_fencing(const RestoredProducers& fenced) {
+  if (fenced.ids.empty()) { return; }
+  say(stderr,
+      "warning: this fences Kafka's transactional producers (" + std::to_string(fenced.ids.size()) +
+          ") and aborts their open transactions (" + std::to_string(fenced.open) +
+          "), which may lack later records; if this log has all that they sent, --keep-transactions keeps them");
+}
+
+void add_keep_transactions(CLI::App& verb, Transactors& transactors) {
+  verb.add_flag_callback(
+      "--keep-transactions", [&transactors] { transactors = Transactors::keep; },
+      "Do not fence Kafka's transactional producers; safe only if the log has all that they sent");
+}
+
 void print_new_life(const NewCluster& life) {
+  warn_of_fencing(life.fenced);
   say(stdout, "before: cluster " + life.before.config.cluster_id + " epoch " + life.before.config.epoch + ", " +
                   place_text(life.before));
   say(stdout, "after:  cluster " + life.after.config.cluster_id + " epoch " + life.after.config.epoch + ", " +
@@ -83,6 +98,7 @@ struct RestoreCall {
   bool refers = false;
   bool verifies = false;
   bool gives_up_packs = false;
+  Transactors transactors = Transactors::fence;
   std::vector<const CLI::Option*> settings;
 };
 
@@ -108,6 +124,7 @@ RestoreOptions restore_options(const RestoreCall& call) {
   options.warn = [](const std::string& text) { say(stderr, "warning: " + text); };
   options.copies_objects = !call.refers;
   options.gives_up_packs = call.gives_up_packs;
+  options.transactors = call.transactors;
   if (config->bucket.url.empty()) { return options; }
   auto bucket = open_bucket(config->bucket);
   if (!bucket) { throw std::runtime_error(bucket.error()); }
@@ -178,6 +195,7 @@ void add_restore(CLI::App& root, const std::function<void(int exit_code)>& repor
   verb->add_flag("--give-up-packs", call->gives_up_packs, "Do without lost packs; a run without it says what would go")
       ->needs(from);
   verb->add_flag("--refer", call->refers, "For a drill: use the old cluster's objects in place of copying them");
+  add_keep_transactions(*verb, call->transactors);
   call->settings = {
       verb->add_option("--data", "Folder for the node's log: empty, or new; default: as for 'weir serve'"),
       verb->add_option("--node", "The node's name; default: as for 'weir serve'"),
@@ -194,8 +212,9 @@ void add_restore(CLI::App& root, const std::function<void(int exit_code)>& repor
   verb->callback([call, report] { restore(*call, report); });
 }
 
-void recover(const std::string& folder, Recover how, const std::function<void(int exit_code)>& report) {
-  const auto life = recover_folder(folder, how);
+void recover(const std::string& folder, Recover how, Transactors transactors,
+             const std::function<void(int exit_code)>& report) {
+  const auto life = recover_folder(folder, how, transactors);
   if (!life) { return fail(life.error(), report); }
   if (how == Recover::go) {
     print_new_life(*life);
@@ -206,6 +225,7 @@ void recover(const std::string& folder, Recover how, const std::function<void(in
   }
   say(stdout, "found: cluster " + life->before.config.cluster_id + " epoch " + life->before.config.epoch + ", " +
                   place_text(life->before));
+  warn_of_fencing(life->fenced);
   say(stderr,
       "This would make the folder a new cluster of one. Events that this node did not have are lost, even if they were "
       "acknowledged. Events that it had are kept, even if they were never committed. Recent cursors become invalid. If "
@@ -255,8 +275,11 @@ void add_copy_commands(CLI::App& root, const std::function<void(int exit_code)>&
   const CLI::Option* left = recovering->add_option("--data", "Folder of the node's log; default: as for 'weir serve'");
   auto yes = std::make_shared<bool>(false);
   recovering->add_flag("--yes", *yes, "Do it; without this flag, only show what was found");
-  recovering->callback(
-      [left, yes, report] { recover(offline_config({left}).data, *yes ? Recover::go : Recover::look, report); });
+  auto transactors = std::make_shared<Transactors>(Transactors::fence);
+  add_keep_transactions(*recovering, *transactors);
+  recovering->callback([left, yes, transactors, report] {
+    recover(offline_config({left}).data, *yes ? Recover::go : Recover::look, *transactors, report);
+  });
 }
 
 }  // namespace weir::broker

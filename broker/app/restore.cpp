@@ -67,6 +67,24 @@ Done begin_life(storage::LmdbLogStore& store, const wire::ConfigEntry& config, r
   return store.begin_life(config.cluster_id, entry);
 }
 
+RestoredProducers to_fence(const LocalState& state, Transactors transactors) {
+  return transactors == Transactors::keep ? RestoredProducers{}
+                                          : RestoredProducers::of(state.tables().transactional_ids);
+}
+
+/// Fences the producers behind the CONFIG entry: in the old term, those entries could meet others of the old cluster.
+std::expected<LogContents, storage::Error> begin_fenced_life(storage::LmdbLogStore& store,
+                                                             const wire::ConfigEntry& config, raft::Index last_index,
+                                                             raft::Term current_term,
+                                                             const RestoredProducers& producers) {
+  const std::vector<raft::Entry> entries = producers.fencing_entries(last_index.next(), current_term.next());
+  const storage::LogWrite write{.hard_state = std::nullopt, .truncate_from = std::nullopt, .entries = entries};
+  auto done = begin_life(store, config, last_index, current_term);
+  if (done && !entries.empty()) { done = store.append({&write, 1}); }
+  if (!done) { return std::unexpected(std::move(done.error())); }
+  return contents_of_log(store, last_index.next() + entries.size());
+}
+
 /// Writes the parts of a backup into a store, in their order.
 class Restore {
  public:
@@ -197,7 +215,9 @@ std::expected<NewCluster, storage::Error> Restore::finish(const RestoreOptions& 
   const auto end = complete ? complete(store_, head) : RestoreEnd{head.index, head.term, head.digest};
   if (!end) { return std::unexpected(end.error()); }
   BucketResult<std::vector<wire::Floor>> floors;
+  RestoredProducers fenced;
   auto before = contents_of_log(store_, end->index, [&](const LocalState& state) {
+    fenced = to_fence(state, options.transactors);
     if (!end->lost_packs.empty()) { floors = floors_behind_empty_packs(state); }
   });
   if (!before) { return std::unexpected(std::move(before.error())); }
@@ -216,11 +236,11 @@ std::expected<NewCluster, storage::Error> Restore::finish(const RestoreOptions& 
   const auto last = give_up(*floors, *end, before->time_ms, options);
   if (!last) { return std::unexpected(last.error()); }
   const wire::ConfigEntry config = successor_of(before->config, before->position, store_.identity());
-  auto begun = provide_objects(options, *before, config.cluster_id);
-  if (begun) { begun = begin_life(store_, config, *last, end->term); }
-  auto after = begun ? contents_of_log(store_, last->next()) : std::unexpected(std::move(begun.error()));
+  auto provided = provide_objects(options, *before, config.cluster_id);
+  if (!provided) { return std::unexpected(std::move(provided.error())); }
+  auto after = begin_fenced_life(store_, config, *last, end->term, fenced);
   if (!after) { return std::unexpected(std::move(after.error())); }
-  return NewCluster{.before = *std::move(before), .after = *std::move(after)};
+  return NewCluster{.before = *std::move(before), .after = *std::move(after), .fenced = std::move(fenced)};
 }
 
 Done expect_empty(const std::string& folder) {
@@ -315,7 +335,8 @@ std::expected<NewCluster, storage::Error> restore_backup(const BackupSource& sou
   return life;
 }
 
-std::expected<NewCluster, storage::Error> recover_folder(const std::string& folder, Recover how) {
+std::expected<NewCluster, storage::Error> recover_folder(const std::string& folder, Recover how,
+                                                         Transactors transactors) {
   const auto identity = storage::identity_of_folder(folder);
   if (!identity) { return std::unexpected(identity.error()); }
   if (identity->lost_data || identity->cluster_id.empty()) {
@@ -331,16 +352,15 @@ std::expected<NewCluster, storage::Error> recover_folder(const std::string& fold
   auto store = storage::LmdbLogStore::open({.folder = folder, .node_name = identity->node});
   if (!store) { return std::unexpected(std::move(store.error())); }
   const raft::Recovered& found = (*store)->recovered();
-  auto before = contents_of_log(**store, found.last_index);
+  RestoredProducers fenced;
+  auto before = contents_of_log(**store, found.last_index,
+                                [&](const LocalState& state) { fenced = to_fence(state, transactors); });
   if (!before) { return std::unexpected(std::move(before.error())); }
-  NewCluster life{.before = *before, .after = *std::move(before)};
+  NewCluster life{.before = *before, .after = *std::move(before), .fenced = std::move(fenced)};
   if (how == Recover::look) { return life; }
   const wire::ConfigEntry config =
       successor_of(life.before.config, committed_in(life.before, *identity), (*store)->identity());
-  if (auto begun = begin_life(**store, config, found.last_index, found.hard_state.current_term); !begun) {
-    return std::unexpected(std::move(begun.error()));
-  }
-  auto after = contents_of_log(**store, found.last_index.next());
+  auto after = begin_fenced_life(**store, config, found.last_index, found.hard_state.current_term, life.fenced);
   if (!after) { return std::unexpected(std::move(after.error())); }
   life.after = *std::move(after);
   return life;

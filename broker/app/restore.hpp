@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/app/restored_producers.hpp"
 #include "broker/core/history/checkpoints/log_contents.hpp"
 #include "storage/bucket/object_store.hpp"
 #include "storage/error.hpp"
@@ -21,7 +22,11 @@ namespace weir::broker {
 struct NewCluster {
   LogContents before;  ///< as it was found
   LogContents after;   ///< with the CONFIG entry of the new cluster
+  RestoredProducers fenced = {};
 };
+
+/// What becomes of transactional producers. Keeping them is safe only if the log has all that they have sent.
+enum class Transactors : std::uint8_t { fence, keep };
 
 /// Returns the next bytes of a backup, about `bytes_max` at most; empty at the end.
 using BackupSource = std::function<std::expected<std::string, storage::Error>(std::size_t bytes_max)>;
@@ -39,6 +44,7 @@ struct RestoreOptions {
   bool copies_objects = true;
   /// Whether packs whose objects are lost may be given up. Otherwise the error says what that would lose.
   bool gives_up_packs = false;
+  Transactors transactors = Transactors::fence;
 };
 
 /// The last entry of a restored log.
@@ -63,7 +69,8 @@ enum class Recover : std::uint8_t {
   go = 2,
 };
 /// Makes a stopped node the only member of a new cluster that continues its log. Verifies all of the log first.
-[[nodiscard]] std::expected<NewCluster, storage::Error> recover_folder(const std::string& folder, Recover how);
+[[nodiscard]] std::expected<NewCluster, storage::Error> recover_folder(const std::string& folder, Recover how,
+                                                                       Transactors transactors = Transactors::fence);
 
 struct GivenUpFiles {
   NewCluster life;

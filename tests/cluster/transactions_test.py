@@ -184,10 +184,11 @@ class Storage(ApiCase):
         self.start(1)
         self.purge()
         stage(self.producer, self.topic, bodies("second"))
-        weir("backup", self.cluster.folder / "backup", "--server", self.broker.http_address)
+        backup = self.cluster.folder / "backup"
+        weir("backup", backup, "--server", self.broker.http_address)
         self.broker.kill()
         self.broker.wipe()
-        weir("restore", self.cluster.folder / "backup", "--data", self.broker.data, "--node", "n1")
+        weir("restore", backup, "--data", self.broker.data, "--node", "n1", "--keep-transactions")
         self.broker.start()
         self.check_commit()
 

@@ -2,6 +2,8 @@
 // faults.
 #include <gtest/gtest.h>
 
+#include "broker/core/kafka/transaction_plan.hpp"
+#include "broker/core/state/apply/transaction_rules.hpp"
 #include "broker/core/state/query/staging_checks.hpp"
 #include "tests/core/kafka_samples.hpp"
 #include "tests/core/packed_node.hpp"
@@ -124,6 +126,30 @@ TEST_F(Transactions, AnEndOffsetWaitsOnlyForThoseThatHadSentOffsetsAtItsArrival)
   ask(first, commit_transaction);
   ASSERT_EQ(responses.size(), 2U);
   EXPECT_TRUE(responses[1].empty());
+}
+
+TEST_F(Transactions, ARevokedProducerIsFencedInEpochsThatTheLogDoesNotKnow) {
+  auto by = begin("a");
+  stage(by, 0, {""});
+  ask({.id = "a"}, revoke_producer);
+  EXPECT_TRUE(on.state().tables().staged_batches.rows().empty());
+  for (; by.epoch < 3; ++by.epoch) { EXPECT_EQ(ask(by, extend_transaction, {{"t"}}), "old_epoch(0)"); }
+  EXPECT_GT(begin("a").producer_id, by.producer_id);
+}
+
+TEST(RevokedProducer, KeepsItsDecidedTransaction) {
+  Applying log;
+  Tables tables;
+  log.apply(level_entry(wire::Level::transactions));
+  tables.transactional_ids.put(
+      "a", {.producer = {.id = 1}, .state = TransactionState::publishing, .opened = 1, .decided = 2});
+  tables.staged_batches.put(Position{1},
+                            {1, Position{1}, {}, 0, tables.topics.find_or_create("t", raft::Index{1}), 1, 100});
+  TransactionRules rules(log.state, tables);
+  rules.change({.action = revoke_producer, .transactor = {.id = "a"}}, 3);
+  ASSERT_TRUE(rules.go_on(SIZE_MAX));
+  EXPECT_FALSE(find_unfenced(tables, "a", {.id = 1}));
+  EXPECT_EQ(plan_staged_writes(tables, {}).size(), 1U);
 }
 
 TEST_F(Transactions, TooManyPartitionsChangeNothing) {

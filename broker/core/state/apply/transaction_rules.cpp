@@ -9,6 +9,9 @@
 namespace weir::broker {
 namespace {
 
+/// No producer gets it: clients take it for a sign that their id is used up.
+constexpr std::uint16_t kUsedUpEpoch = wire::kEpochLimit - 1;
+
 [[nodiscard]] wire::Refused still_publishing() {
   return wire::refusal(wire::RefusalKind::transaction_busy,
                        "the transaction is committed, and its records are being published");
@@ -36,6 +39,7 @@ wire::Outcome TransactionRules::change(const wire::KafkaChange& asked, wire::Sta
   }
   if (asked.action == wire::KafkaAction::init_transactions) { return init(by); }
   if (asked.action == wire::KafkaAction::cancel_transaction) { return cancel(by); }
+  if (asked.action == wire::KafkaAction::revoke_producer) { return revoke(by.id); }
   const auto row = find_unfenced(tables_, by.id, {.id = by.producer_id, .epoch = by.epoch});
   if (!row) { return row.error(); }
   if (asked.action == wire::KafkaAction::extend_transaction) { return extend(asked, *row, now); }
@@ -80,14 +84,23 @@ wire::Outcome TransactionRules::cancel(const wire::Transactor& by) {
   return cancelled;
 }
 
+/// The next epoch would not do: the cluster that was restored may have given it out.
+wire::Outcome TransactionRules::revoke(const std::string& id) {
+  const TransactionalId* const known = tables_.transactional_ids.find(id);
+  if (known == nullptr) { return find_unfenced(tables_, id, {}).error(); }
+  if (known->state == TransactionState::open) { cancel({.id = id}); }
+  TransactionalId row = *tables_.transactional_ids.find(id);
+  row.producer.epoch = kUsedUpEpoch;
+  row.previous = {};
+  tables_.transactional_ids.put(id, row);
+  return wire::KafkaChanged{};
+}
+
 TransactionalId TransactionRules::fence(const TransactionalId& row) {
   WEIR_CHECK(row.state != TransactionState::publishing);
   if (row.state == TransactionState::open) { discard(row.opened); }
   TransactionalId::Producer next{.id = row.producer.id, .epoch = static_cast<std::uint16_t>(row.producer.epoch + 1)};
-  // Clients take the highest epoch for a sign that the id is used up.
-  if (next.id == 0 || next.epoch == wire::kEpochLimit - 1) {
-    next = {.id = tables_.kafka.producers.new_id(state_.time_ms())};
-  }
+  if (next.id == 0 || next.epoch >= kUsedUpEpoch) { next = {.id = tables_.kafka.producers.new_id(state_.time_ms())}; }
   return {.producer = next, .timeout_ms = row.timeout_ms, .since_ms = state_.time_ms()};
 }
 

@@ -43,6 +43,7 @@ class TransactionRules {
  private:
   wire::Outcome init(const wire::Transactor& by);
   wire::Outcome cancel(const wire::Transactor& by);
+  wire::Outcome revoke(const std::string& id);
   wire::Outcome extend(const wire::KafkaChange& asked, TransactionalId row, wire::Stamp now);
   wire::Outcome stage_offsets(const wire::KafkaChange& asked, TransactionalId row, wire::Stamp now);
   wire::Outcome decide(const wire::KafkaChange& asked, TransactionalId row, wire::Stamp now);
