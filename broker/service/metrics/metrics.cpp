@@ -124,7 +124,7 @@ void add_transactions(MetricsText& out, const TransactionCounters& all) {
   out.counter("weir_transactions_aborted_total", "Transactions aborted. Every node counts the same ones.",
               all.ends.aborted);
   out.counter("weir_transactions_dropped_records_total",
-              "Committed records whose topic was removed or closed while they were staged.", all.ends.dropped_records);
+              "Records whose topic was removed or closed while they were staged.", all.ends.dropped_records);
 }
 
 void add_packs(MetricsText& out, const PackCounters& packs) {
