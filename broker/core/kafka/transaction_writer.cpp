@@ -58,7 +58,7 @@ void TransactionWriter::poll() {
   if (staged.rows().empty() || in_flight_ > 0 || node_.clock.steady_us() < next_round_us_ || !may_write()) { return; }
   std::vector<StagedWrite> writes = plan_staged_writes(
       state_.tables(), {.whole_bytes = std::min(node_.limits.transaction_bytes, node_.limits.bytes_max / 2),
-                        .allows_pieces = node_.clock.steady_us() >= next_piece_us_,
+                        .allows_pieces = pace_.allows(node_.clock.steady_us()),
                         .last_piece = last_piece_,
                         .moves = node_.sweep.moves(now_ms())});
   if (writes.empty()) { return; }
@@ -72,16 +72,14 @@ void TransactionWriter::poll() {
                    [this, writes = std::move(writes)](std::size_t /*bytes*/) { write_round(writes); });
 }
 
-/// A producer waits for its whole transaction, and is throttled itself. Nothing else would slow the others down.
+/// A producer waits for its whole transaction, and is throttled itself.
 void TransactionWriter::pace(const StagedWrite& write) {
   if (write.kind == StagedWrite::Kind::whole) { return; }
   if (write.kind == StagedWrite::Kind::piece) {
     const Tables& tables = state_.tables();
     last_piece_ = owner_of_transaction(tables, tables.staged_batches.find(write.batches.front())->transaction)->decided;
   }
-  if (const std::uint64_t rate = node_.backlog.backpressure().bytes_per_s; rate != 0) {
-    next_piece_us_ = node_.clock.steady_us() + std::min<std::uint64_t>(write.size.bytes * 1'000'000 / rate, 1'000'000);
-  }
+  pace_.begin(write.size, state_.last_position(), node_.backlog.backpressure().bytes_per_s, node_.clock.steady_us());
 }
 
 void TransactionWriter::write_round(const std::vector<StagedWrite>& writes) {
@@ -104,7 +102,7 @@ void TransactionWriter::write_round(const std::vector<StagedWrite>& writes) {
     }
     ++in_flight_;
     node_.write(*std::move(request), kStagedWriteTimeoutMs,
-                scope().guard([this](const wire::Outcome& outcome) { written(outcome); }));
+                scope().guard([this, kind = write.kind](const wire::Outcome& outcome) { written(kind, outcome); }));
   }
   envelopes_.clear();
   --in_flight_;
@@ -131,8 +129,9 @@ std::optional<wire::PublishView> TransactionWriter::request_for(const StagedWrit
   return publishing_request(batches);
 }
 
-void TransactionWriter::written(const wire::Outcome& outcome) {
+void TransactionWriter::written(StagedWrite::Kind kind, const wire::Outcome& outcome) {
   --in_flight_;
+  if (kind != StagedWrite::Kind::whole) { pace_.end(node_.clock.steady_us()); }
   const auto* const refused = std::get_if<wire::Refused>(&outcome);
   if (refused != nullptr && refused->kind != wire::RefusalKind::moved_on) { fail(refused->detail); }
 }

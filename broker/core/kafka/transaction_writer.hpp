@@ -11,6 +11,7 @@
 #include "broker/core/consensus/life.hpp"
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/delays/envelope_cache.hpp"
+#include "broker/core/kafka/piece_pace.hpp"
 #include "broker/core/kafka/transaction_plan.hpp"
 #include "broker/core/ports/write_job.hpp"
 #include "broker/core/state/entries/log_time.hpp"
@@ -50,16 +51,16 @@ class TransactionWriter : public Task {
   /// Nothing if an envelope could not be read.
   [[nodiscard]] std::optional<wire::PublishView> request_for(const StagedWrite& write) const;
   void pace(const StagedWrite& write);
-  void written(const wire::Outcome& outcome);
+  void written(StagedWrite::Kind kind, const wire::Outcome& outcome);
   void fail(const std::string& why);
 
   Uses node_;
   const StateView& state_;
   EnvelopeCache envelopes_;
+  PiecePace pace_;
   std::size_t in_flight_ = 0;  ///< the read of a round, or its writes
   std::size_t aborting_ = 0;
   std::uint64_t next_round_us_ = 0;
-  std::uint64_t next_piece_us_ = 0;
   std::uint64_t next_notice_us_ = 0;
   wire::Stamp last_piece_ = 0;
 };
