@@ -281,7 +281,8 @@ class Stopping(TwoClusters):
         self.publish("shop/short", numbered(0, 8))
         self.publish("shop/short", numbered(8, 2))
         self.set_topic(self.source, "shop/short", {"retention": {"count": 2}})
-        wait_until(lambda: len(stored(self.source, "shop/short")) == 2, 30, "retention runs", every_s=0.1)
+        get = client(self.source).get
+        wait_until(lambda: get("/v1/topics/shop/short").json()["events"] == 2, 30, "retention runs", every_s=0.1)
 
     def test_it_stops_at_a_gap_unless_told_to_skip_it(self):
         self.once("shop/**")
