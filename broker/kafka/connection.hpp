@@ -37,7 +37,8 @@ struct ClientState {
   std::map<std::string, FetchCursor, std::less<>> cursors;
   UnconfirmedBatches unconfirmed;
   ObservedStamps stamps;
-  bool has_logged_refusal = false;  ///< of invalid records: one line for a connection is enough
+  bool took_for_coordinator = false;  ///< this node was the leader when the client connected or committed
+  bool has_logged_refusal = false;    ///< of invalid records: one line for a connection is enough
 };
 
 class Connection : public Client, public std::enable_shared_from_this<Connection> {

@@ -44,6 +44,7 @@ Served serve_connection(std::shared_ptr<Connection> connection) {
   // they try another.
   NetThread& thread = connection->thread();
   const auto status = co_await thread.status();
+  connection->state().took_for_coordinator = status->role == raft::Role::leader;
   if (!status->leader || !thread.credentials().are_complete()) {
     const Decision learnt = co_await learn_tokens(session.thread(), kCatchUpMs);
     if (!learnt) { co_return connection->leave(); }

@@ -3,6 +3,7 @@
 
 #include "broker/core/kafka/kafka_listings.hpp"
 #include "tests/core/kafka_samples.hpp"
+#include "tests/core/packed_node.hpp"
 
 namespace weir::broker::test {
 namespace {
@@ -284,6 +285,21 @@ TEST_F(KafkaStateTest, TheSavedStateHasItAllWhateverChangesWhileItIsSaved) {
     in_steps = log.state.go_on_saving(2);
   }
   EXPECT_EQ(*in_steps, saved);
+}
+
+TEST(LateKafkaCommit, IsRefusedInALaterTerm) {
+  PackedNode on;
+  on.write(with_partitions("t", 1));
+  const auto commit = [&on](raft::Term term, std::uint64_t offset) {
+    return text_of(on.write(wire::KafkaChange{
+        .action = KafkaAction::commit, .name = "g", .term = term, .offsets = {{"t", Offset{offset}}}}));
+  };
+  const raft::Term before = on.node->status().term;
+  on.restart();
+  EXPECT_EQ(commit({}, 1), "done") << "from an older node";
+  EXPECT_EQ(commit(on.node->status().term, 3), "done");
+  EXPECT_EQ(commit(before, 2), "overloaded(0)");
+  EXPECT_EQ(on.state().kafka().groups.offsets("g").at(0).offset, Offset{3});
 }
 
 }  // namespace

@@ -80,6 +80,16 @@ template <class Entry, class Request>
   }
 }
 
+/// A Kafka commit that has waited through an election could replace a later one. Older nodes name no term.
+[[nodiscard]] std::optional<wire::Refused> refuse_late_commit(const WriteRequest& request, raft::Term term) {
+  const auto* kafka = std::get_if<wire::KafkaChange>(&request);
+  if (kafka == nullptr || kafka->action != wire::KafkaAction::commit || kafka->term == raft::Term{} ||
+      kafka->term >= term) {
+    return std::nullopt;
+  }
+  return refusal(wire::RefusalKind::overloaded, "the leader has changed since the commit arrived; try again");
+}
+
 }  // namespace
 
 Writes::Writes(const Self& self, const LocalState& state, Replica& replica, const Levels& levels,
@@ -305,6 +315,7 @@ void Writes::submit(WriteJob job) {
     dispatch_(std::move(job));
   } else if (replica_.leads()) {
     auto refused = refuse_unknown_topic(job);
+    if (!refused) { refused = refuse_late_commit(job.request, replica_.raft().current_term()); }
     if (!refused) { refused = place_events(job); }
     if (!refused) { refused = quota_gate_.admit(job); }
     if (refused) {

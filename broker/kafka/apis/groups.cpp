@@ -172,12 +172,19 @@ void fill_in(OffsetFetchResponse::Partition& result, const wire::KafkaOffset& co
 
 }  // namespace
 
+/// A former leader must not pass a commit on: its client may have committed a later offset at the new one.
 Served serve(Call call, OffsetCommitRequest request) {
+  const NodeStatus status = co_await call.gateway().status();
   std::vector<Place> places =
       co_await look_up_for_group(call, request.group, places_of(call, request.topics, wire::Verb::subscribe));
+  if (status.role == raft::Role::leader) {
+    call.connection->state().took_for_coordinator = true;
+  } else if (call.connection->state().took_for_coordinator) {
+    fail_remaining(places, Error::not_coordinator);
+  }
   wire::KafkaChange commit = commit_of(wire::KafkaAction::commit, request, places);
-  const auto status = co_await call.thread().status();
-  if (status->level.in_force < wire::Level::kafka_commits) {
+  commit.term = status.term;
+  if (status.level.in_force < wire::Level::kafka_commits) {
     for (wire::KafkaOffset& each : commit.offsets) { each.leader_epoch = -1; }
   }
   Error error = Error::none;
