@@ -3,6 +3,8 @@
 import subprocess
 import time
 from argparse import ArgumentParser, Namespace
+from collections.abc import Iterator
+from contextlib import contextmanager
 from statistics import median
 
 from cluster import Broker, wait_until
@@ -18,6 +20,8 @@ LASTING, LASTING_EVENTS = "lasting", 10_000
 EXPIRE_S = REMEMBER_S = 1
 PEAK, RESTING, PURGED = "peak memory, MiB", "memory at rest, MiB", "memory after a purge, MiB"
 CHECKPOINT, BACKUP, START = "checkpoints, KiB", "backup, KiB", "start, ms"
+NEWEST = "the newest checkpoint, KiB"
+HEARTBEAT_S = 0.05
 
 
 def name_of(number: int) -> str:
@@ -81,11 +85,9 @@ def what_is_left(bed: Testbed, restarted: Broker) -> Figures:
     purge(bed)
     time.sleep(options.seconds)
     figures[PURGED] = max(map(memory_bytes, others)) / MIB
-    files = [(path.name, path.stat()) for path in files_of(restarted.data)]
-    figures[CHECKPOINT] = sum(stat.st_size for name, stat in files if name.startswith("checkpoint-")) / 1024
-    figures[BACKUP] = backup_kib(bed, restarted)
-    figures[START] = median(timed_restart(bed, restarted, cold=False) for _ in range(options.starts)) * 1000
-    return figures | {"memory after a start, MiB": memory_bytes(restarted) / MIB}
+    sizes = [path.stat().st_size for path in sorted(files_of(restarted.data)) if path.name.startswith("checkpoint-")]
+    figures |= {CHECKPOINT: sum(sizes) / 1024, NEWEST: sizes[-1] / 1024}
+    return figures | {BACKUP: backup_kib(bed, restarted)}
 
 
 def check_end(node: Broker, topics: int) -> None:
@@ -102,23 +104,47 @@ def phases(topics: int) -> dict[str, range]:
     return {f"after {part.stop:,}": part for part in (range(topics // 10), range(topics // 10, topics))}
 
 
-def measure(trial: Trial) -> Rows:
-    options = trial.options
-    with Testbed(trial, env={"WEIR_LIMITS_MEMORY": options.memory, "WEIR_EXPIRE_REMEMBER": f"{REMEMBER_S}s"}) as bed:
+@contextmanager
+def expiring_cluster(trial: Trial) -> Iterator[tuple[Testbed, Broker]]:
+    """Also yields the follower that is restarted."""
+    settings = {"WEIR_LIMITS_MEMORY": trial.options.memory, "WEIR_EXPIRE_REMEMBER": f"{REMEMBER_S}s"}
+    with Testbed(trial, env=settings) as bed:
         bed.wait_for_level()
-        leader, restarted = bed.wait_for_leader(), bed.follower()
+        leader = bed.wait_for_leader()
         ask(leader.client, "PUT", "/v1/topics/answers/*", {"expire": f"{EXPIRE_S}s"})
         lines = "".join(f'{{"id":"{number}","data":"{name_of(number)}"}}\n' for number in range(LASTING_EVENTS))
         store(leader, f"/v1/events/{LASTING}", lines, "application/x-ndjson")
-        for row, numbers in phases(options.topics).items():
-            yield row, write_and_expire(bed, numbers) | what_is_left(bed, restarted)
-        check_end(restarted, options.topics)
+        yield bed, bed.follower()
+
+
+def starts_in_turns(followers: list[tuple[Testbed, Broker]], count: int) -> list[Figures]:
+    """A follower is ready at a heartbeat. Without pauses, all starts would just meet one, or all just miss it."""
+    seconds: dict[Broker, list[float]] = {node: [] for _, node in followers}
+    for number in range(count):
+        for bed, node in followers:
+            time.sleep(HEARTBEAT_S * number / count)
+            seconds[node].append(timed_restart(bed, node, cold=False))
+    return [
+        {START: median(own) * 1000, "memory after a start, MiB": memory_bytes(node) / MIB}
+        for node, own in seconds.items()
+    ]
+
+
+def measure(trial: Trial) -> Rows:
+    parts = phases(trial.options.topics)
+    with expiring_cluster(trial) as (young, twin), expiring_cluster(trial) as (bed, restarted):
+        write_and_expire(young, next(iter(parts.values())))
+        what_is_left(young, twin)
+        left = [write_and_expire(bed, numbers) | what_is_left(bed, restarted) for numbers in parts.values()]
+        starts = starts_in_turns([(young, twin), (bed, restarted)], trial.options.starts)
+        check_end(restarted, trial.options.topics)
+    return [(row, sizes | start) for row, sizes, start in zip(parts, left, starts)]
 
 
 def tables(options: Namespace) -> list[Table]:
     if options.topics < 10 or options.rate <= 0 or options.starts < 1:
         raise Failed("--topics must be at least 10, and --rate and --starts must be positive")
-    relative = [PEAK, RESTING, PURGED, CHECKPOINT, BACKUP, START]
+    relative = [PEAK, RESTING, PURGED, CHECKPOINT, NEWEST, BACKUP, START]
     return [Table("expiry", "topics", [Step(list(phases(options.topics)), measure)], relative, upright=True)]
 
 
@@ -126,7 +152,7 @@ def add_options(parser: ArgumentParser) -> None:
     parser.add_argument("--topics", type=int, default=5_000_000, help="measured after a tenth of them, and after all")
     parser.add_argument("--rate", type=float, default=30_000, help="new topics per second")
     parser.add_argument("--memory", default="256MiB", help="limits.memory of each broker")
-    parser.add_argument("--starts", type=int, default=9, help="restarts of a follower for each row")
+    parser.add_argument("--starts", type=int, default=50, help="restarts of a follower for each row")
 
 
 EXPIRY = Benchmark("expiry", "what millions of expired topics leave behind", tables, add_options, rounds=1)
