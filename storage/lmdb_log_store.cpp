@@ -136,8 +136,8 @@ std::expected<void, Error> LmdbLogStore::create_cluster(std::string_view cluster
   return {};
 }
 
-std::expected<void, Error> LmdbLogStore::begin_life(std::string_view cluster_id, const raft::Entry& config) {
-  if (auto begun = writer_.begin_life(cluster_id, config); !begun) { return begun; }
+std::expected<void, Error> LmdbLogStore::begin_life(std::string_view cluster_id, std::span<const raft::Entry> entries) {
+  if (auto begun = writer_.begin_life(cluster_id, entries); !begun) { return begun; }
   identity_.cluster_id = cluster_id;
   return {};
 }

@@ -108,11 +108,12 @@ class LmdbLogStore final : public LogStore {
   /// thread.
   [[nodiscard]] std::expected<void, Error> forget_damage();
 
-  /// Continues the log as that of another cluster, for `weir restore` and `weir recover`. `config` becomes the last
-  /// entry, in a higher term than all before it. Then the folder gets the cluster's id. If this is interrupted, no node
-  /// starts with the folder, and the call can be repeated. Errors as append(). Called by the writing thread while no
-  /// node uses the store.
-  [[nodiscard]] std::expected<void, Error> begin_life(std::string_view cluster_id, const raft::Entry& config);
+  /// Continues the log as that of another cluster, for `weir restore` and `weir recover`. `entries` begin with its
+  /// CONFIG, in a higher term than all before it. Then the folder gets the cluster's id. If this is interrupted, no
+  /// node starts with the folder, and the call can be repeated. Errors as append(). Called by the writing thread while
+  /// no node uses the store.
+  [[nodiscard]] std::expected<void, Error> begin_life(std::string_view cluster_id,
+                                                      std::span<const raft::Entry> entries);
 
   // --- what the files are; from any thread
   /// The files of the log, oldest first.

@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "broker/app/offline_entry.hpp"
 #include "broker/core/history/shelf/open_pack.hpp"
 #include "broker/core/names/internal_topics.hpp"
 #include "storage/packs/pack_writer.hpp"
@@ -116,11 +117,7 @@ std::vector<raft::Entry> floor_entries(std::span<const wire::Floor> floors, raft
     floors = floors.subspan(some.size());
     const raft::Bytes data =
         wire::encode(wire::RetainEntry{.time_ms = time_ms, .floors = {some.begin(), some.end()}, .claims_before = {}});
-    entries.push_back({.index = after.next() + entries.size(),
-                       .term = term,
-                       .command = raft::Command::retain,
-                       .checksum = wire::entry_checksum(raft::Command::retain, data.view()),
-                       .data = data});
+    entries.push_back(offline_entry(after.next() + entries.size(), term, raft::Command::retain, data));
   }
   return entries;
 }

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "broker/app/given_up_packs.hpp"
+#include "broker/app/offline_entry.hpp"
 #include "broker/app/restored_packs.hpp"
 #include "broker/app/stand_in_packs.hpp"
-#include "broker/core/consensus/configuration.hpp"
 #include "broker/core/history/objects/pack_objects.hpp"
 #include "broker/core/members/bootstrap.hpp"
 #include "broker/core/state/apply/digest.hpp"
@@ -54,35 +54,24 @@ Position committed_in(const LogContents& log, const storage::Identity& identity)
   return is_only_voter(log.config, identity) ? log.position : log.committed;
 }
 
-/// Appends the CONFIG entry of the new cluster after the last entry, in a new term.
-Done begin_life(storage::LmdbLogStore& store, const wire::ConfigEntry& config, raft::Index last_index,
-                raft::Term current_term) {
-  const storage::Identity& identity = store.identity();
-  raft::Proposal proposal = to_proposal(config, {.node = wire::node_id(identity.node), .incarnation = 0});
-  const raft::Entry entry{.index = last_index.next(),
-                          .term = current_term.next(),
-                          .command = proposal.command,
-                          .checksum = proposal.checksum,
-                          .data = std::move(proposal.data)};
-  return store.begin_life(config.cluster_id, entry);
+/// Appends the CONFIG entry of the new cluster after the last entry, in a new term. The producers are fenced behind it:
+/// in the old term, those entries could meet others of the old cluster. Returns the new last index.
+std::expected<raft::Index, storage::Error> begin_life(storage::LmdbLogStore& store, const wire::ConfigEntry& config,
+                                                      raft::Index last_index, raft::Term current_term,
+                                                      const RestoredProducers& producers = {}) {
+  const raft::Entry first =
+      offline_entry(last_index.next(), current_term.next(), raft::Command::config, wire::encode(config));
+  std::vector<raft::Entry> entries = producers.fencing_entries(first.index, first.term);
+  entries.insert(entries.begin(), first);
+  if (auto begun = store.begin_life(config.cluster_id, entries); !begun) {
+    return std::unexpected(std::move(begun.error()));
+  }
+  return entries.back().index;
 }
 
 RestoredProducers to_fence(const LocalState& state, Transactors transactors) {
   return transactors == Transactors::keep ? RestoredProducers{}
                                           : RestoredProducers::of(state.tables().transactional_ids);
-}
-
-/// Fences the producers behind the CONFIG entry: in the old term, those entries could meet others of the old cluster.
-std::expected<LogContents, storage::Error> begin_fenced_life(storage::LmdbLogStore& store,
-                                                             const wire::ConfigEntry& config, raft::Index last_index,
-                                                             raft::Term current_term,
-                                                             const RestoredProducers& producers) {
-  const std::vector<raft::Entry> entries = producers.fencing_entries(last_index.next(), current_term.next());
-  const storage::LogWrite write{.hard_state = std::nullopt, .truncate_from = std::nullopt, .entries = entries};
-  auto done = begin_life(store, config, last_index, current_term);
-  if (done && !entries.empty()) { done = store.append({&write, 1}); }
-  if (!done) { return std::unexpected(std::move(done.error())); }
-  return contents_of_log(store, last_index.next() + entries.size());
 }
 
 /// Writes the parts of a backup into a store, in their order.
@@ -238,7 +227,9 @@ std::expected<NewCluster, storage::Error> Restore::finish(const RestoreOptions& 
   const wire::ConfigEntry config = successor_of(before->config, before->position, store_.identity());
   auto provided = provide_objects(options, *before, config.cluster_id);
   if (!provided) { return std::unexpected(std::move(provided.error())); }
-  auto after = begin_fenced_life(store_, config, *last, end->term, fenced);
+  const auto begun = begin_life(store_, config, *last, end->term, fenced);
+  if (!begun) { return std::unexpected(begun.error()); }
+  auto after = contents_of_log(store_, *begun);
   if (!after) { return std::unexpected(std::move(after.error())); }
   return NewCluster{.before = *std::move(before), .after = *std::move(after), .fenced = std::move(fenced)};
 }
@@ -310,12 +301,14 @@ std::expected<LogContents, storage::Error> do_without(std::span<const PackRow> l
   const wire::ConfigEntry config =
       successor_of(before.config, loss.exact_to.value_or(before.position), store.identity());
   auto done = store.append({&write, 1});
-  if (done) { done = begin_life(store, config, last, store.recovered().hard_state.current_term); }
+  if (!done) { return std::unexpected(std::move(done.error())); }
+  const auto begun = begin_life(store, config, last, store.recovered().hard_state.current_term);
+  if (!begun) { return std::unexpected(begun.error()); }
   for (const PackRow& row : lost) {
     if (done) { done = put_empty_pack(row, *store.packs()); }
   }
   if (!done) { return std::unexpected(std::move(done.error())); }
-  return contents_of_log(store, last.next());
+  return contents_of_log(store, *begun);
 }
 
 }  // namespace
@@ -360,7 +353,9 @@ std::expected<NewCluster, storage::Error> recover_folder(const std::string& fold
   if (how == Recover::look) { return life; }
   const wire::ConfigEntry config =
       successor_of(life.before.config, committed_in(life.before, *identity), (*store)->identity());
-  auto after = begin_fenced_life(**store, config, found.last_index, found.hard_state.current_term, life.fenced);
+  const auto begun = begin_life(**store, config, found.last_index, found.hard_state.current_term, life.fenced);
+  if (!begun) { return std::unexpected(begun.error()); }
+  auto after = contents_of_log(**store, *begun);
   if (!after) { return std::unexpected(std::move(after.error())); }
   life.after = *std::move(after);
   return life;

@@ -2,6 +2,7 @@
 
 #include <ranges>
 
+#include "broker/app/offline_entry.hpp"
 #include "wire/entry.hpp"
 
 namespace weir::broker {
@@ -24,11 +25,7 @@ std::vector<raft::Entry> RestoredProducers::fencing_entries(raft::Index after, r
       some.changes.push_back({.action = wire::KafkaAction::revoke_producer, .transactor = {.id = *id}});
     }
     const raft::Bytes data = wire::encode(some);
-    entries.push_back({.index = after.next() + entries.size(),
-                       .term = term,
-                       .command = raft::Command::kafka,
-                       .checksum = wire::entry_checksum(raft::Command::kafka, data.view()),
-                       .data = data});
+    entries.push_back(offline_entry(after.next() + entries.size(), term, raft::Command::kafka, data));
   }
   return entries;
 }

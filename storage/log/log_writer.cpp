@@ -220,16 +220,17 @@ std::expected<void, Error> LogWriter::create_cluster(std::string_view cluster_id
   return {};
 }
 
-// The entry is written first. If the log's CONFIG names another cluster than the folder, a node knows that this was
+// The entries come first. If the log's CONFIG names another cluster than the folder, a node knows that this was
 // interrupted (Node::joined). The reverse order could leave a member of a cluster that its log does not mention.
-std::expected<void, Error> LogWriter::begin_life(std::string_view cluster_id, const raft::Entry& config) {
+std::expected<void, Error> LogWriter::begin_life(std::string_view cluster_id, std::span<const raft::Entry> entries) {
   const raft::Term current_term = state_.hard_state().current_term;
-  WEIR_CHECK(!cluster_id.empty());
+  WEIR_CHECK(!cluster_id.empty() && !entries.empty());
+  const raft::Entry& config = entries.front();
   WEIR_CHECK(config.index == tail_.last_index().next() && config.command == raft::Command::config, config.index,
              tail_.last_index());
   WEIR_CHECK(config.term > current_term, config.term, current_term);
   const raft::HardState hard_state{.current_term = config.term, .voted_for = raft::kNobody};
-  const LogWrite write{.hard_state = hard_state, .truncate_from = std::nullopt, .entries = {&config, 1}};
+  const LogWrite write{.hard_state = hard_state, .truncate_from = std::nullopt, .entries = entries};
   if (auto written = append({&write, 1}); !written) { return written; }
   if (auto named = state_.save_founding(cluster_id, hard_state); !named) { return fail(std::move(named.error())); }
   return {};

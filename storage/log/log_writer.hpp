@@ -56,7 +56,7 @@ class LogWriter {
   /// See LogStore::create_cluster.
   [[nodiscard]] Done create_cluster(std::string_view cluster_id, const raft::Entry& config);
   /// See LmdbLogStore::begin_life.
-  [[nodiscard]] Done begin_life(std::string_view cluster_id, const raft::Entry& config);
+  [[nodiscard]] Done begin_life(std::string_view cluster_id, std::span<const raft::Entry> entries);
 
   // --- what a start has found
   /// Removes the entry of a create_cluster() that was interrupted. `lost_chunks`: how many a scan found.

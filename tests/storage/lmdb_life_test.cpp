@@ -27,7 +27,9 @@ class LmdbLife : public testing::Test {
     EXPECT_TRUE(store_->create_cluster("c-1", founding()).has_value());
     EXPECT_TRUE(append_entries(*store_, entries(2, 9, 1, 3'000)).has_value());
   }
-  [[nodiscard]] static raft::Entry config() { return entry(10, 2, 200, raft::Command::config); }
+  [[nodiscard]] static std::vector<raft::Entry> first_entries() {
+    return {entry(10, 2, 200, raft::Command::config), entry(11, 2, 200, raft::Command::kafka)};
+  }
   [[nodiscard]] static std::vector<raft::Entry> old_log() {
     std::vector<raft::Entry> log{founding()};
     for (raft::Entry& each : entries(2, 9, 1, 3'000)) { log.push_back(std::move(each)); }
@@ -35,7 +37,7 @@ class LmdbLife : public testing::Test {
   }
   [[nodiscard]] static std::vector<raft::Entry> new_log() {
     std::vector<raft::Entry> log = old_log();
-    log.push_back(config());
+    for (raft::Entry& each : first_entries()) { log.push_back(std::move(each)); }
     return log;
   }
 
@@ -46,9 +48,9 @@ class LmdbLife : public testing::Test {
 
 TEST_F(LmdbLife, ItGoesOnAsAnotherClustersAndStaysTheFoldersOwn) {
   const std::uint64_t incarnation = store_->identity().incarnation;
-  ASSERT_TRUE(store_->begin_life("c-2", config()).has_value());
+  ASSERT_TRUE(store_->begin_life("c-2", first_entries()).has_value());
   EXPECT_EQ(store_->identity().cluster_id, "c-2");
-  ASSERT_TRUE(append_entries(*store_, entries(11, 12, 2)).has_value());
+  ASSERT_TRUE(append_entries(*store_, entries(12, 12, 2)).has_value());
   store_.reset();
   EXPECT_EQ(identity_of_folder(data_)->cluster_id, "c-2");
   EXPECT_EQ(identity_of_folder(data_)->node, "n1");
@@ -58,13 +60,13 @@ TEST_F(LmdbLife, ItGoesOnAsAnotherClustersAndStaysTheFoldersOwn) {
   EXPECT_THAT(store_->recovered().config_entries, testing::ElementsAre(Index{1}, Index{10}));
 }
 
-/// The cluster's id is never there without its CONFIG. The reverse is what a node refuses, and is done again.
+/// The cluster's id is never there without its entries. The reverse is what a node refuses, and is done again.
 TEST_F(LmdbLife, FAULTS27_APowerCutAtAnyMomentLeavesOneLifeOrTheOtherOrBothToBeDoneAgain) {
   std::mt19937_64 random(test_seed());
   store_->wait_for_background();
   DiskRecorder recorder(data_);
   PowerCuts cuts(recorder);
-  ASSERT_TRUE(store_->begin_life("c-2", config()).has_value());
+  ASSERT_TRUE(store_->begin_life("c-2", first_entries()).has_value());
   store_.reset();
   int lives_begun = 0;
   const auto ops = recorder.stop();
@@ -87,7 +89,7 @@ TEST_F(LmdbLife, FAULTS27_APowerCutAtAnyMomentLeavesOneLifeOrTheOtherOrBothToBeD
     EXPECT_TRUE(log == old_log() || log == new_log());
     const raft::Entry again =
         entry(log.size() + 1, (*store)->recovered().hard_state.current_term.value + 1, 200, raft::Command::config);
-    EXPECT_TRUE((*store)->begin_life("c-3", again).has_value());
+    EXPECT_TRUE((*store)->begin_life("c-3", {&again, 1}).has_value());
     EXPECT_EQ(read_all(**store).back(), again);
   }
   EXPECT_GT(lives_begun, 0);
