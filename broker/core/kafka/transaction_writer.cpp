@@ -79,7 +79,9 @@ void TransactionWriter::pace(const StagedWrite& write) {
     const Tables& tables = state_.tables();
     last_piece_ = owner_of_transaction(tables, tables.staged_batches.find(write.batches.front())->transaction)->decided;
   }
-  pace_.begin(write.size, state_.last_position(), node_.backlog.backpressure().bytes_per_s, node_.clock.steady_us());
+  StagedSize size = write.size;
+  if (write.kind == StagedWrite::Kind::move) { size.records = write.batches.size(); }  // an envelope is one event
+  pace_.begin(size, state_.last_position(), node_.backlog.backpressure().bytes_per_s, node_.clock.steady_us());
 }
 
 void TransactionWriter::write_round(const std::vector<StagedWrite>& writes) {
