@@ -1,5 +1,7 @@
 #include "broker/kafka/connection.hpp"
 
+#include <poll.h>
+
 #include <algorithm>
 #include <chrono>
 #include <utility>
@@ -54,6 +56,11 @@ Connection::~Connection() {
 std::string Connection::host() const {
   boost::system::error_code unknown;
   return '/' + stream_.socket().remote_endpoint(unknown).address().to_string();
+}
+
+bool Connection::has_hung_up() {
+  pollfd socket{.fd = stream_.socket().native_handle(), .events = POLLRDHUP, .revents = 0};
+  return ::poll(&socket, 1, 0) > 0;
 }
 
 void Connection::admit(const Caller& caller) {

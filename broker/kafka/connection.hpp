@@ -37,8 +37,8 @@ struct ClientState {
   std::map<std::string, FetchCursor, std::less<>> cursors;
   UnconfirmedBatches unconfirmed;
   ObservedStamps stamps;
-  bool took_for_coordinator = false;  ///< this node was the leader when the client connected or committed
-  bool has_logged_refusal = false;    ///< of invalid records: one line for a connection is enough
+  raft::Term coordinator_term;      ///< the first in which the client can have taken this node for its coordinator
+  bool has_logged_refusal = false;  ///< of invalid records: one line for a connection is enough
 };
 
 class Connection : public Client, public std::enable_shared_from_this<Connection> {
@@ -56,6 +56,8 @@ class Connection : public Client, public std::enable_shared_from_this<Connection
   [[nodiscard]] ClientState& state() { return state_; }
   /// The client's address, as Kafka shows it: "/127.0.0.1".
   [[nodiscard]] std::string host() const;
+  /// Whether the client has closed its side, even if requests are unread.
+  [[nodiscard]] bool has_hung_up();
   /// From now on, it is served, and counted, as this principal.
   void admit(const Caller& caller);
 

@@ -32,6 +32,14 @@ Served serve_frame(std::shared_ptr<Connection> connection, std::string_view fram
   co_await *std::move(handler);
 }
 
+/// None for a client that has given up already: the kernel accepts connections while the process is paused.
+Served note_coordinator_term(std::shared_ptr<Connection> connection) {
+  const NodeStatus status = co_await connection->thread().gateway().status();
+  if (connection->has_hung_up()) { co_return; }
+  const bool another_leads = status.leader && status.role != raft::Role::leader;
+  connection->state().coordinator_term = another_leads ? status.term.next() : status.term;
+}
+
 Served serve_connection(std::shared_ptr<Connection> connection) {
   ClientSession& session = connection->session();
   if (session.fair().seat() != Seat::normal) {
@@ -44,11 +52,11 @@ Served serve_connection(std::shared_ptr<Connection> connection) {
   // they try another.
   NetThread& thread = connection->thread();
   const auto status = co_await thread.status();
-  connection->state().took_for_coordinator = status->role == raft::Role::leader;
   if (!status->leader || !thread.credentials().are_complete()) {
     const Decision learnt = co_await learn_tokens(session.thread(), kCatchUpMs);
     if (!learnt) { co_return connection->leave(); }
   }
+  co_await note_coordinator_term(connection);
   static_cast<void>(authenticate(session.visitor(), thread.credentials(), {}, Purpose::writing));
   while (true) {
     const std::optional<std::string_view> frame = co_await connection->read_frame();

@@ -78,6 +78,23 @@ TEST_F(Forwarding, LeadsItselfWhenItIsTheLeader) {
   EXPECT_EQ(forwarder.pending(), 0U);
 }
 
+TEST_F(Forwarding, NeverKeepsAKafkaCommitForTheNextLeader) {
+  const auto commit = [this] {
+    WriteJob job = job_of(kWithoutId, clock.deadline_us(1'000),
+                          [this](const wire::Outcome& outcome) { outcomes.push_back(text_of(outcome)); });
+    job.request = wire::KafkaChange{.action = wire::KafkaAction::commit, .name = "g", .term = raft::Term{1}};
+    forwarder.submit(std::move(job));
+  };
+  commit();
+  forwarder.leader_is(kSecondNode);
+  commit();
+  EXPECT_THAT(receivers(), ElementsAre(kSecondNode));
+  reply(kSecondNode, last_number, refusal(wire::RefusalKind::not_leader));
+  forwarder.leader_is(kThirdNode);
+  EXPECT_THAT(receivers(), IsEmpty());
+  EXPECT_THAT(outcomes, ElementsAre("not_leader(0)", "not_leader(0)"));
+}
+
 TEST_F(Forwarding, NeverKeepsAWriteOfAPipelineForAnotherTry) {
   const auto attempt = [this] {
     WriteJob job = job_of(kWithoutId, clock.deadline_us(1'000),

@@ -26,6 +26,14 @@ constexpr std::uint64_t kLastWordsUs = 500'000;
   return wire::encode(wire::DedupEntry{.time_ms = 0, .claims = {std::get<wire::IdClaim>(job.request)}});
 }
 
+/// A pipeline retries by itself, in order. A Kafka commit that names a term is for that term's leader alone.
+[[nodiscard]] bool may_wait_for_leader(const WriteJob& job) {
+  const auto* kafka = std::get_if<wire::KafkaChange>(&job.request);
+  const bool is_for_one_term =
+      kafka != nullptr && kafka->action == wire::KafkaAction::commit && kafka->term != raft::Term{};
+  return job.origin != Origin::pipeline && !is_for_one_term;
+}
+
 }  // namespace
 
 bool is_not_taken(const wire::Refused& refused) {
@@ -45,7 +53,7 @@ void Forwarder::submit(WriteJob job) {
   const std::uint64_t number = job.number;
   const auto place = jobs_.emplace(number, Job{.write = std::move(job)}).first;
   if (leader_ != raft::kNobody && leader_ != self_) { hand_over(place->first, place->second); }
-  if (place->second.write.origin == Origin::pipeline && place->second.handed_to == raft::kNobody) {
+  if (!may_wait_for_leader(place->second.write) && place->second.handed_to == raft::kNobody) {
     WriteJob unsent = std::move(place->second.write);
     jobs_.erase(place);
     unsent.refuse(wire::RefusalKind::not_leader, "the leader cannot be reached");
@@ -141,7 +149,7 @@ void Forwarder::replied(raft::NodeId from, wire::ForwardReply reply) {
   }
   const bool again =
       refused != nullptr && (is_not_taken(*refused) || (unknown && job.write.repeatable == Repeatable::yes));
-  if (again && job.write.origin != Origin::pipeline) {
+  if (again && may_wait_for_leader(job.write)) {
     job.handed_to = raft::kNobody;
     job.not_before_us = clock_.steady_us() + kLeaderRetryUs;
     return;

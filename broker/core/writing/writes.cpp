@@ -81,10 +81,10 @@ template <class Entry, class Request>
 }
 
 /// A Kafka commit that has waited through an election could replace a later one. Older nodes name no term.
-[[nodiscard]] std::optional<wire::Refused> refuse_late_commit(const WriteRequest& request, raft::Term term) {
+[[nodiscard]] std::optional<wire::Refused> refuse_late_commit(const WriteRequest& request, const Replica& replica) {
   const auto* kafka = std::get_if<wire::KafkaChange>(&request);
   if (kafka == nullptr || kafka->action != wire::KafkaAction::commit || kafka->term == raft::Term{} ||
-      kafka->term >= term) {
+      !replica.has_begun() || kafka->term >= replica.raft().current_term()) {
     return std::nullopt;
   }
   return refusal(wire::RefusalKind::overloaded, "the leader has changed since the commit arrived; try again");
@@ -315,7 +315,7 @@ void Writes::submit(WriteJob job) {
     dispatch_(std::move(job));
   } else if (replica_.leads()) {
     auto refused = refuse_unknown_topic(job);
-    if (!refused) { refused = refuse_late_commit(job.request, replica_.raft().current_term()); }
+    if (!refused) { refused = refuse_late_commit(job.request, replica_); }
     if (!refused) { refused = place_events(job); }
     if (!refused) { refused = quota_gate_.admit(job); }
     if (refused) {
@@ -381,6 +381,8 @@ void Writes::give_back(WriteJob job) {
     job.answer(*std::move(too_low));
   } else if (replica_.leads()) {
     submit(std::move(job));
+  } else if (auto late = refuse_late_commit(job.request, replica_)) {
+    job.answer(*std::move(late));  // a leader of an older release would take it
   } else {
     if (Observer* observer = job.trace != 0 ? life_.close_observer() : nullptr) { observer->forwarded(job.trace); }
     forwarder_.submit(std::move(job));

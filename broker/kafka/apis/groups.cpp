@@ -172,16 +172,14 @@ void fill_in(OffsetFetchResponse::Partition& result, const wire::KafkaOffset& co
 
 }  // namespace
 
-/// A former leader must not pass a commit on: its client may have committed a later offset at the new one.
+/// A commit may have waited in its connection through an election, while its client has committed a later offset
+/// elsewhere. Nothing tells it from a fresh one, so the client needs a new connection.
 Served serve(Call call, OffsetCommitRequest request) {
   const NodeStatus status = co_await call.gateway().status();
   std::vector<Place> places =
       co_await look_up_for_group(call, request.group, places_of(call, request.topics, wire::Verb::subscribe));
-  if (status.role == raft::Role::leader) {
-    call.connection->state().took_for_coordinator = true;
-  } else if (call.connection->state().took_for_coordinator) {
-    fail_remaining(places, Error::not_coordinator);
-  }
+  const bool may_be_late = status.term > call.connection->state().coordinator_term;
+  if (may_be_late) { fail_remaining(places, Error::not_coordinator); }
   wire::KafkaChange commit = commit_of(wire::KafkaAction::commit, request, places);
   commit.term = status.term;
   if (status.level.in_force < wire::Level::kafka_commits) {
@@ -195,6 +193,8 @@ Served serve(Call call, OffsetCommitRequest request) {
   OffsetCommitResponse response;
   response.topics = results_for<PartitionError>(request.topics, places);
   call.respond(response);
+  // FindCoordinator would lead the client back to this connection.
+  if (may_be_late && status.role == raft::Role::leader) { call.connection->leave(); }
 }
 
 Served serve(Call call, TxnOffsetCommitRequest request) {
