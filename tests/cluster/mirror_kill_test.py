@@ -8,13 +8,15 @@ import threading
 import unittest
 
 from broker_client import BrokerClient, Unreachable
-from cluster import Cluster
+from cluster import TIME_FACTOR, Cluster
 from mirroring import Mirror, check_equal, stored
 
 KILLS = 20
 SEED = 1
 MIB = 1 << 20
 TOPICS = 3
+# Events by which the load may lead. Otherwise each round would be longer than the last on a slow machine.
+AHEAD_MAX = 5000 // TIME_FACTOR
 
 
 class Load(threading.Thread):
@@ -26,10 +28,15 @@ class Load(threading.Thread):
         self.clients = [BrokerClient(broker.http_port) for broker in cluster]
         self.ended = threading.Event()
         self.wants_large = threading.Event()
+        self.published = self.copied = 0
 
     def run(self):
         noise = random.Random(SEED)
         for request in itertools.count():
+            if self.ended.wait(0.01):
+                break
+            if self.published > self.copied + AHEAD_MAX:
+                continue
             events = [{"key": f"k{number}", "data": [request, number]} for number in range(10)]
             events[0]["id"] = str(request)
             is_large = self.wants_large.is_set()
@@ -37,12 +44,11 @@ class Load(threading.Thread):
                 events.insert(5, {"data_base64": base64.b64encode(noise.randbytes(MIB)).decode()})
             try:
                 response = noise.choice(self.clients).publish_lines(f"orders/{request % TOPICS}", events)
+                self.published += len(events) if response.status == 201 else 0
                 if is_large and response.status == 201:
                     self.wants_large.clear()
             except Unreachable:
                 pass
-            if self.ended.wait(0.01):
-                break
         for client in self.clients:
             client.close()
 
@@ -57,12 +63,10 @@ class Kills(unittest.TestCase):
         load = Load(source)
         load.start()
         self.addCleanup(load.end)
-        copied = 0
 
         def copies_more(mirror):
-            nonlocal copied
             load.wants_large.set()
-            copied = mirror.wait_until_copied(copied + 30)["copied"]
+            load.copied = mirror.wait_until_copied(load.copied + 30)["copied"]
 
         mirror = Mirror(self, source.folder, "orders/*", source, target)
         for _ in range(KILLS):
