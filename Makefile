@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help run test build install package machines check fmt bench sim mutants san soak disks upgrade s3 kafka sql fuzz tools tools-test tools-check
+.PHONY: help run test build install package machines check fmt bench sim mutants san asan tsan soak disks upgrade s3 kafka sql fuzz tools tools-test tools-check
 
 # Processors for tests. `make test` runs three times as many tests at a time, because those that start brokers mostly wait.
 TEST_JOBS ?= 2
@@ -90,16 +90,24 @@ mutants: ## classic mistakes, each built in: seeds until the simulator sees it
 	$(release)/weir_mutants --seeds $(SEEDS) --jobs $(TEST_JOBS) --hints tests/sim/mutants/hints.txt \
 	  $(if $(filter update,$(HINTS)),--update)
 
-san: tools-check ## build and test under asan+ubsan, then under tsan
+san: ## make asan, then make tsan
+	$(MAKE) asan
+	$(MAKE) tsan
+
+asan: tools-check ## build and test under ASan and UBSan
 	cmake --preset asan
 	cmake --build --preset asan
 	ASAN_SYMBOLIZER_PATH=/usr/lib/llvm-19/bin/llvm-symbolizer ASAN_OPTIONS=detect_stack_use_after_return=1 \
 	  UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 ctest --preset asan -j $$((2 * $(TEST_JOBS)))
+
+# Brokers under TSan do not wait, they compute: with more tests than processors, requests miss their deadlines.
+tsan: tools-check ## build and test under TSan
 	# Only what has threads: tests/tidy.py keeps them out of raft/ and broker/core/, wire/ and the simulator have none.
 	# tsan needs its address space where it expects it: no randomisation (tests are listed by running them).
 	setarch -R cmake --preset tsan
 	setarch -R cmake --build --preset tsan
-	TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1 setarch -R ctest --preset tsan -j $$((2 * $(TEST_JOBS)))
+	TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:suppressions='"$(CURDIR)/tests/tsan_suppressions.txt"' \
+	  setarch -R ctest --preset tsan -j $(TEST_JOBS)
 
 soak: tools-test build ## all features under faults, with Garage; needs micromamba: make soak SOAK_SECONDS=900 SOAK_KILLS=100
 	WEIR_BINARY=$(release)/weir .ci/s3 garage -- tests/cluster/soak.py --seconds $(SOAK_SECONDS) --kills $(SOAK_KILLS)
