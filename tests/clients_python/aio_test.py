@@ -18,6 +18,7 @@ from certificate import make_certificate
 from cluster import TIME_FACTOR, Cluster, wait_until
 from faulty_server import FaultyServer, one_after_the_other
 from weir.asynchronous import REQUESTS_MAX
+from weir.session import REDIRECTIONS_MAX
 
 TASKS = 20
 EVENTS = 30
@@ -71,6 +72,13 @@ class Transport(unittest.IsolatedAsyncioTestCase):
         await client.publish("orders/new", 1)
         self.assertEqual(stranger.calls, [])
         self.assertEqual(leader.asked()[0].headers["Authorization"], "Bearer weir_a_secret")
+
+    async def test_the_leader_is_asked_however_often_a_request_was_redirected(self):
+        leader = self.server(*[lose] * REDIRECTIONS_MAX, store)
+        follower = self.server(lambda call: call.answer(307, location=leader.url + call.path))
+        client = await self.client(follower, leader, timeout=20 * TIME_FACTOR)
+        await client.publish("orders/new", 1)
+        self.assertEqual(len(leader.asked()), REDIRECTIONS_MAX + 1)
 
     async def test_certificates_are_checked(self):
         certificate, authority = make_certificate(Path(self.enterContext(tempfile.TemporaryDirectory())))

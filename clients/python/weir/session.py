@@ -64,7 +64,7 @@ class Session:
                 if answer.status == 307:
                     tries.server = await self._redirected(tries, token, answer.headers.get("location", ""))
                     redirections += 1
-                    if redirections < REDIRECTIONS_MAX:
+                    if redirections % REDIRECTIONS_MAX:
                         continue
                 else:
                     tries.refused(answer)
