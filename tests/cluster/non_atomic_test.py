@@ -9,7 +9,7 @@ import threading
 import unittest
 
 from broker_client import BrokerClient
-from cluster import TIME_FACTOR, Cluster
+from cluster import TIME_FACTOR, Cluster, wait_until
 
 EVENT_BYTES = 2000
 BATCH_EVENTS = 3000
@@ -208,6 +208,30 @@ class NonAtomic(unittest.TestCase):
             response = self.client.request("POST", f"/v1/{path}", body, headers)
             self.assertEqual(response.status, status, f"{path} {body[:100]}: {response!r}")
         self.assertEqual(self.stored(), [])
+
+
+class RoomForOneRequest(unittest.TestCase):
+    def setUp(self):
+        cluster = Cluster(1, start=False)
+        (self.broker,) = cluster
+        self.broker.extra = ["--limit-pending-requests", "1"]
+        cluster.start_now = True
+        self.enterContext(cluster)
+        self.assertEqual(self.broker.client.publish("t", "first", "used").status, 201)
+
+    def refusals_for(self, expected):
+        """Publishes events that end as `expected`, and returns how many of its own requests the node refused."""
+        ids = [str(n) if kind == "stored" else "used" for n, kind in enumerate(expected)]
+        events = [{"topic": "t", "id": event_id, "data": 0} for event_id in ids]
+        self.assertEqual(kinds(batch(self.broker.client, events)), expected)
+        return wait_until(lambda: self.broker.metric("weir_requests_refused_total"), 10, "the refusals are counted")
+
+    def test_a_few_reused_ids_need_no_request_for_each_event(self):
+        self.assertLessEqual(self.refusals_for((["stored"] * 1300 + ["id-reuse"]) * 3), 3)
+
+    def test_a_dry_run_sends_little_more_than_the_node_takes(self):
+        expected = ["stored", "id-reuse"] * 30
+        self.assertLess(self.refusals_for(expected), 4 * len(expected))
 
 
 class Failures(unittest.TestCase):

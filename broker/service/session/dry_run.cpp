@@ -34,10 +34,10 @@ raft::Bytes probe_request(const wire::EventView& event) {
   return builder.finish().value_or(raft::Bytes{});
 }
 
-Probes take_probes(std::deque<std::size_t>& undecided, const DryRun& asked) {
+Probes take_probes(std::deque<std::size_t>& undecided, const DryRun& asked, std::size_t count_max) {
   Probes probes;
   std::size_t bytes = 0;
-  while (!undecided.empty() && probes.size() < kProbesInFlightMax && bytes < kProbeBytesInFlightMax) {
+  while (!undecided.empty() && probes.size() < count_max && bytes < kProbeBytesInFlightMax) {
     probes.push_back({.number = undecided.front()});
     bytes += asked.events.body_size(asked.ordinals[undecided.front()]);
     undecided.pop_front();
@@ -92,13 +92,14 @@ boost::asio::awaitable<std::expected<EventOutcomes, Failure>> dry_run(std::share
   EventOutcomes outcomes(asked.ordinals.size());
   std::deque<std::size_t> undecided(asked.ordinals.size());
   std::iota(undecided.begin(), undecided.end(), std::size_t{0});
+  std::size_t window = kProbesInFlightMax;
   while (!undecided.empty()) {
     if (SteadyClock::now() >= asked.deadline) {
       co_return std::unexpected(
           overloaded("the events could not be checked in time; nothing was stored: send fewer, or raise the timeout"));
     }
     const std::size_t before = undecided.size();
-    Probes probes = take_probes(undecided, asked);
+    Probes probes = take_probes(undecided, asked, window);
     probes = co_await send_probes(*session, asked, std::move(probes));
     // A busy node may take only some of them. The others are sent again, as long as there is progress.
     for (const Probe& probe : probes) {
@@ -110,6 +111,7 @@ boost::asio::awaitable<std::expected<EventOutcomes, Failure>> dry_run(std::share
       undecided.push_back(probe.number);
       if (undecided.size() == before) { co_return std::unexpected(std::move(outcome.error())); }
     }
+    window = std::min(2 * (before - undecided.size()), kProbesInFlightMax);
   }
   co_return outcomes;
 }

@@ -22,8 +22,17 @@ namespace weir::broker {
 
 namespace {
 
-/// The third write follows a dry run. It is refused only if another client took one of the ids in between.
-constexpr std::size_t kEachWritesMax = 5;
+/// So many taken ids are left out one by one. That is cheaper than a dry run, which makes a request of each event.
+constexpr std::size_t kTakenIdsMax = 3;
+/// A write that follows a dry run is refused only if another client took one of the ids in between.
+constexpr std::size_t kEachWritesMax = kTakenIdsMax + 4;
+
+/// Whether the event that the `count`th refusal names is likely to be the last one at fault.
+bool may_be_last_refusal(wire::RefusalKind kind, std::size_t count) {
+  using Kind = wire::RefusalKind;
+  if (kind == Kind::id_reuse || kind == Kind::id_claimed) { return count <= kTakenIdsMax; }
+  return kind == Kind::topic_closed && count == 1;
+}
 
 using DedupKind = wire::Setting::Kind;
 
@@ -126,9 +135,8 @@ boost::asio::awaitable<Decision> EachPublisher::publish() {
     if (++count == kEachWritesMax) {
       co_return std::unexpected(overloaded("other clients keep taking the ids of these events; nothing was stored"));
     }
-    // Most requests with a refused event have only that one, and need no dry run.
     auto failure = event_failure(*refused);
-    if (count == 1 && failure && failure->kind != FailureKind::no_topic && !is_over_quota) {
+    if (failure && topics_.empty() && may_be_last_refusal(refused->kind, count)) {
       outcomes_[ordinals.at(refused->event)] = std::unexpected(*std::move(failure));
       continue;
     }
