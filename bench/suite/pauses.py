@@ -1,9 +1,11 @@
 """Notices when the machine itself stands still: a host may stop its guests' processors for tens of milliseconds, often
 because they have used up their share. No program on the machine can do anything about it."""
 
+import contextlib
 import multiprocessing
 import os
 import sys
+import threading
 import time
 from multiprocessing.connection import Connection
 from types import TracebackType
@@ -48,6 +50,15 @@ class Pauses:
             self.why_not = ours.recv() or self.why_not
         if self.why_not:
             print(f"cannot tell when the machine stands still: {self.why_not}", file=sys.stderr)
+        self.collectors = [threading.Thread(target=self.collect, args=[ours], daemon=True) for _, ours in self.watchers]
+        for collector in self.collectors:
+            collector.start()
+
+    def collect(self, pipe: Connection) -> None:
+        """A watcher whose pipe is full would take its own wait for a pause."""
+        with pipe, contextlib.suppress(EOFError):
+            while True:
+                self.found.append(pipe.recv())
 
     def __enter__(self) -> "Pauses":
         return self
@@ -58,14 +69,13 @@ class Pauses:
         for watcher, _ in self.watchers:
             watcher.kill()
             watcher.join()
+        for collector in self.collectors:
+            collector.join()
 
     def longest_ms(self, since: float) -> float | None:
         """The longest pause since that moment of time.monotonic(); None if nobody watches."""
         if self.why_not:
             return None
-        for _, ours in self.watchers:
-            while ours.poll():
-                self.found.append(ours.recv())
         return max((took for when, took in self.found if when >= since), default=0.0) * 1000
 
     def figure(self, since: float, name: str = "longest host pause, ms") -> dict[str, float]:

@@ -10,11 +10,12 @@ import threading
 import unittest
 import xml.dom.minidom
 from pathlib import Path
+from unittest import mock
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 sys.path[:0] = [str(ROOT / "bench"), str(ROOT / "tests" / "cluster")]
 
-from suite import chart, curves, delays, main, overload, packages, peers, start, tables, timeline
+from suite import chart, curves, delays, main, overload, packages, pauses, peers, start, tables, timeline
 from suite.plan import Failed, Table, single
 from suite.testbed import CPU, P99, RATE, figures_of, meanwhile
 
@@ -219,6 +220,21 @@ class OverTime(unittest.TestCase):
         lines = xml.dom.minidom.parseString(chart.timelines(TABLE, runs, "new")).getElementsByTagName("polyline")
         self.assertEqual([line.getAttribute("stroke") for line in lines], [chart.TEXT, *chart.COLORS] * 3)
         self.assertTrue(lines[1].getAttribute("points").endswith(f"{chart.WIDTH - chart.PANEL_LEFT}.0,72.0"))
+
+
+def watch_a_noisy_host(_, found):
+    found.send(None)
+    for when in range(10_000):
+        found.send((when, when / 1000))
+
+
+class HostPauses(unittest.TestCase):
+    def test_watchers_do_not_wait_until_somebody_asks(self):
+        with mock.patch.object(pauses, "watch", watch_a_noisy_host), pauses.Pauses() as host:
+            for watcher, _ in host.watchers:
+                watcher.join(30)
+                self.assertEqual(watcher.exitcode, 0)
+        self.assertAlmostEqual(host.longest_ms(since=0), 9999)
 
 
 class Servers(unittest.TestCase):
