@@ -51,7 +51,7 @@ BELOW_PROTOCOLS = ("broker/service/", "broker/core/", "broker/runtime/", "broker
 LAYERS = {
     "broker/core/": "node groups/ kafka/ delays/ writing/ reading/ applying/ history/ members/ consensus/ state/ tasks/"
     " ports/ names/",
-    "broker/core/history/": "packing,tiering tier/ archive/ repair/ erase/ build/ checkpoints/ read/ objects/ shelf/",
+    "broker/core/history/": "packing,tiering tier/ archive/ repair/ erase/ packer/ checkpoints/ read/ objects/ shelf/",
     "broker/core/state/": "apply/ query/ tables/ saving/ entries/",
     "broker/service/": "service,listener groups/ read/ session/ thread/ metrics/ quota/ access/ gateway,certificates"
     " write/ failure,limits",

@@ -50,7 +50,7 @@ BAD = [
     ("protocols_stay_apart", "tests/broker/line_protocol.cpp", '#include "broker/http/api/problem.hpp"\n'),
     ("includes_go_down", "broker/core/state/apply/a.cpp", '#include "broker/core/history/shelf/shelf.hpp"\n'),
     ("includes_go_down", "broker/core/state/tables/a.cpp", '#include "broker/core/state/query/b.hpp"\n'),
-    ("includes_go_down", "broker/core/history/read/a.cpp", '#include "broker/core/history/build/b.hpp"\n'),
+    ("includes_go_down", "broker/core/history/read/a.cpp", '#include "broker/core/history/packer/b.hpp"\n'),
     ("includes_go_down", "broker/core/ports/a.cpp", '#include "broker/core/node.hpp"\n'),
     ("includes_go_down", "broker/http/api/answers.cpp", '#include "broker/http/routes/route.hpp"\n'),
     ("includes_go_down", "broker/service/quota/fair_pool.cpp", '#include "broker/service/service.hpp"\n'),

@@ -1,5 +1,5 @@
 // When publishers must wait for packing (docs/guides/disks.md#packs).
-#include "broker/core/history/build/pack_backlog.hpp"
+#include "broker/core/history/packer/pack_backlog.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -12,7 +12,7 @@
 #include <span>
 #include <vector>
 
-#include "broker/core/history/build/pack_backlog.hpp"
+#include "broker/core/history/packer/pack_backlog.hpp"
 
 namespace weir::broker {
 namespace {

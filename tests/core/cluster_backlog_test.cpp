@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "broker/core/history/build/pack_backlog.hpp"
+#include "broker/core/history/packer/pack_backlog.hpp"
 #include "tests/core/node_fixture.hpp"
 
 namespace weir::broker::test {

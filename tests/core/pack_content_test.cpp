@@ -1,5 +1,5 @@
 // The content of a pack is the same in every release: members compare its digest, and saved states have its facts.
-#include "broker/core/history/build/pack_content.hpp"
+#include "broker/core/history/packer/pack_content.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

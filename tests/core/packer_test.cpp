@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/core/history/build/pack_content.hpp"
+#include "broker/core/history/packer/pack_content.hpp"
 #include "tests/core/packed_node.hpp"
 
 namespace weir::broker::test {

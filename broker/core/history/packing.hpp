@@ -4,12 +4,12 @@
 
 #include <functional>
 
-#include "broker/core/history/build/pack_backlog.hpp"
-#include "broker/core/history/build/pack_proposals.hpp"
-#include "broker/core/history/build/pack_reports.hpp"
-#include "broker/core/history/build/packer.hpp"
 #include "broker/core/history/erase/erasure.hpp"
 #include "broker/core/history/erase/purges.hpp"
+#include "broker/core/history/packer/pack_backlog.hpp"
+#include "broker/core/history/packer/pack_proposals.hpp"
+#include "broker/core/history/packer/pack_reports.hpp"
+#include "broker/core/history/packer/packer.hpp"
 #include "broker/core/history/repair/pack_comparison.hpp"
 #include "broker/core/history/repair/pack_healing.hpp"
 #include "broker/core/history/repair/pack_serving.hpp"

@@ -8,7 +8,7 @@
 
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/consensus/self.hpp"
-#include "broker/core/history/build/pack_backlog.hpp"
+#include "broker/core/history/packer/pack_backlog.hpp"
 #include "broker/core/history/shelf/local_state.hpp"
 #include "broker/core/members/roster.hpp"
 #include "broker/core/ports/backpressure.hpp"

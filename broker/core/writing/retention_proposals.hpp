@@ -4,8 +4,8 @@
 
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/consensus/self.hpp"
-#include "broker/core/history/build/pack_proposals.hpp"
 #include "broker/core/history/erase/envelope_sweep.hpp"
+#include "broker/core/history/packer/pack_proposals.hpp"
 #include "broker/core/history/read/pack_reads.hpp"
 #include "broker/core/history/shelf/local_state.hpp"
 #include "broker/core/ports/ports.hpp"

@@ -6,8 +6,8 @@
 #include <deque>
 #include <functional>
 
-#include "broker/core/history/build/packer.hpp"
 #include "broker/core/history/objects/bucket_link.hpp"
+#include "broker/core/history/packer/packer.hpp"
 #include "broker/core/tasks/scope.hpp"
 
 namespace weir::broker {

@@ -1,4 +1,4 @@
-#include "broker/core/history/build/pack_backlog.hpp"
+#include "broker/core/history/packer/pack_backlog.hpp"
 
 #include <algorithm>
 

@@ -1,13 +1,13 @@
-#include "broker/core/history/build/pack_build.hpp"
+#include "broker/core/history/packer/pack_build.hpp"
 
 #include <algorithm>
 #include <span>
 #include <utility>
 #include <vector>
 
-#include "broker/core/history/build/log_stretch.hpp"
-#include "broker/core/history/build/pack_room.hpp"
 #include "broker/core/history/objects/pack_objects.hpp"
+#include "broker/core/history/packer/log_stretch.hpp"
+#include "broker/core/history/packer/pack_room.hpp"
 #include "broker/core/history/shelf/pack_keys.hpp"
 
 namespace weir::broker {

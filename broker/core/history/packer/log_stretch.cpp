@@ -1,4 +1,4 @@
-#include "broker/core/history/build/log_stretch.hpp"
+#include "broker/core/history/packer/log_stretch.hpp"
 
 #include <algorithm>
 #include <map>

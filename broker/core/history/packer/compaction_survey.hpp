@@ -14,8 +14,8 @@
 #include <utility>
 #include <vector>
 
-#include "broker/core/history/build/key_scan.hpp"
-#include "broker/core/history/build/pack_survey.hpp"
+#include "broker/core/history/packer/key_scan.hpp"
+#include "broker/core/history/packer/pack_survey.hpp"
 #include "broker/core/history/shelf/open_pack.hpp"
 #include "broker/core/state/query/retention.hpp"
 

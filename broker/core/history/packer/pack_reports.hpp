@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "broker/core/consensus/replica.hpp"
-#include "broker/core/history/build/pack_proposals.hpp"
+#include "broker/core/history/packer/pack_proposals.hpp"
 #include "broker/core/history/shelf/local_state.hpp"
 #include "broker/core/ports/ports.hpp"
 #include "broker/core/tasks/task.hpp"

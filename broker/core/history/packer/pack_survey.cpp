@@ -1,4 +1,4 @@
-#include "broker/core/history/build/pack_survey.hpp"
+#include "broker/core/history/packer/pack_survey.hpp"
 
 #include <algorithm>
 #include <utility>

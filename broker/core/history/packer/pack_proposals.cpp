@@ -1,4 +1,4 @@
-#include "broker/core/history/build/pack_proposals.hpp"
+#include "broker/core/history/packer/pack_proposals.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <expected>
 
-#include "broker/core/history/build/pack_content.hpp"
+#include "broker/core/history/packer/pack_content.hpp"
 #include "storage/log_store.hpp"
 
 namespace weir::broker {

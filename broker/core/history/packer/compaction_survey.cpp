@@ -1,4 +1,4 @@
-#include "broker/core/history/build/compaction_survey.hpp"
+#include "broker/core/history/packer/compaction_survey.hpp"
 
 #include <algorithm>
 #include <utility>

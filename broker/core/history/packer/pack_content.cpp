@@ -1,4 +1,4 @@
-#include "broker/core/history/build/pack_content.hpp"
+#include "broker/core/history/packer/pack_content.hpp"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,4 +1,4 @@
-#include "broker/core/history/build/lag_watch.hpp"
+#include "broker/core/history/packer/lag_watch.hpp"
 
 #include <algorithm>
 #include <vector>

@@ -1,4 +1,4 @@
-#include "broker/core/history/build/pack_reports.hpp"
+#include "broker/core/history/packer/pack_reports.hpp"
 
 namespace weir::broker {
 namespace {

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/core/history/build/arena.hpp"
+#include "broker/core/history/packer/arena.hpp"
 #include "broker/core/history/shelf/pack_rules.hpp"
 #include "broker/core/history/shelf/pack_work.hpp"
 #include "storage/packs/pack_writer.hpp"

@@ -1,4 +1,4 @@
-#include "broker/core/history/build/pack_room.hpp"
+#include "broker/core/history/packer/pack_room.hpp"
 
 #include <algorithm>
 

@@ -16,9 +16,9 @@
 #include <string>
 
 #include "broker/core/consensus/life.hpp"
-#include "broker/core/history/build/pack_build.hpp"
 #include "broker/core/history/checkpoints/checkpoints.hpp"
 #include "broker/core/history/objects/bucket_link.hpp"
+#include "broker/core/history/packer/pack_build.hpp"
 #include "broker/core/tasks/backoff.hpp"
 #include "broker/core/tasks/task.hpp"
 #include "broker/core/tasks/turns.hpp"

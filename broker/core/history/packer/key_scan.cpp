@@ -1,4 +1,4 @@
-#include "broker/core/history/build/key_scan.hpp"
+#include "broker/core/history/packer/key_scan.hpp"
 
 #include <algorithm>
 #include <utility>

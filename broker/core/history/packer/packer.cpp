@@ -1,4 +1,4 @@
-#include "broker/core/history/build/packer.hpp"
+#include "broker/core/history/packer/packer.hpp"
 
 #include <algorithm>
 #include <string>

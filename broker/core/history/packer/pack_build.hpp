@@ -9,7 +9,7 @@
 #include <optional>
 #include <vector>
 
-#include "broker/core/history/build/pack_content.hpp"
+#include "broker/core/history/packer/pack_content.hpp"
 #include "storage/packs/pack_check.hpp"
 
 namespace weir::broker {
