@@ -16,7 +16,7 @@
 #include "broker/s3/s3_client.hpp"
 #include "broker/service/certificates.hpp"
 #include "clients/cli/cli.hpp"
-#include "dev/dev.hpp"
+#include "clients/dev/dev.hpp"
 
 namespace {
 

@@ -46,3 +46,5 @@ file(CONFIGURE OUTPUT generated/clients/cli/completion_bash.inc CONTENT "R\"bash
 target_include_directories(weir_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
 target_link_libraries(weir_cli PUBLIC weir_options weir_client
                                PRIVATE weir_wire weir_tls weir_outgoing weir_version OpenSSL::Crypto)
+
+add_subdirectory(dev)

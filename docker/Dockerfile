@@ -15,7 +15,6 @@ COPY wire wire
 COPY storage storage
 COPY broker broker
 COPY clients clients
-COPY dev dev
 COPY bench bench
 # For `weir version`, as .git is not copied: --build-arg WEIR_COMMIT="$(git log -1 --format='%ct %H')"
 ARG WEIR_COMMIT

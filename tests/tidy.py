@@ -30,16 +30,15 @@ MAY_INCLUDE = {
     "storage": {"values", "raft"},
     "broker": {"values", "tls", "raft", "wire", "storage"},
     "clients": {"values", "tls"},
-    "dev": {"values", "tls", "clients"},
     "bench": {"values", "tls", "raft", "wire", "storage", "broker", "clients"},
-    "tests": {"values", "tls", "raft", "wire", "storage", "broker", "clients", "dev", "bench"},
+    "tests": {"values", "tls", "raft", "wire", "storage", "broker", "clients", "bench"},
 }
 # One binary holds server and client commands and the bench, so its main() knows them.
 # The codecs of the binary messages and of a backup exist once: clients share those files with the broker.
 INCLUDE_EXCEPTIONS = {
     ("broker/main.cpp", "clients/cli/cli.hpp"),
     ("broker/main.cpp", "bench/command.hpp"),
-    ("broker/main.cpp", "dev/dev.hpp"),
+    ("broker/main.cpp", "clients/dev/dev.hpp"),
     ("clients/cpp/batch_publisher.cpp", "wire/client_message.hpp"),
     ("clients/cli/cluster/backup.cpp", "wire/backup_stream.hpp"),
 }

@@ -1,5 +1,5 @@
 // The files of `weir dev --tls --tokens`: who can read them, and how long they are kept.
-#include "dev/credentials.hpp"
+#include "clients/dev/credentials.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

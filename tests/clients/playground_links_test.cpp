@@ -1,5 +1,5 @@
 // The links between the nodes of `weir dev --playground`: this test is n1, which calls, and the sockets of n2 and n3.
-#include "dev/playground/links.hpp"
+#include "clients/dev/playground/links.hpp"
 
 #include <arpa/inet.h>
 #include <gtest/gtest.h>

@@ -1,10 +1,10 @@
 // What the console's pages may ask of the playground, and how its checker counts.
-#include "dev/playground/orders.hpp"
+#include "clients/dev/playground/orders.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "dev/playground/checker.hpp"
+#include "clients/dev/playground/checker.hpp"
 
 namespace weir::cli {
 namespace {

@@ -1,5 +1,5 @@
 // Who may use the port of `weir dev --playground`, and what pages get there.
-#include "dev/playground/port.hpp"
+#include "clients/dev/playground/port.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -19,7 +19,7 @@
 
 #include "clients/cli/cli.hpp"
 #include "clients/cpp/endpoint.hpp"
-#include "dev/dev.hpp"
+#include "clients/dev/dev.hpp"
 
 namespace {
 

@@ -1,4 +1,4 @@
-#include "dev/playground/playground.hpp"
+#include "clients/dev/playground/playground.hpp"
 
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
@@ -22,14 +22,14 @@
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cli/base/token_file.hpp"
 #include "clients/cpp/text.hpp"
-#include "dev/leader.hpp"
-#include "dev/origins.hpp"
-#include "dev/playground/checker.hpp"
-#include "dev/playground/links.hpp"
-#include "dev/playground/nodes.hpp"
-#include "dev/playground/orders.hpp"
-#include "dev/playground/port.hpp"
-#include "dev/playground/watch.hpp"
+#include "clients/dev/leader.hpp"
+#include "clients/dev/origins.hpp"
+#include "clients/dev/playground/checker.hpp"
+#include "clients/dev/playground/links.hpp"
+#include "clients/dev/playground/nodes.hpp"
+#include "clients/dev/playground/orders.hpp"
+#include "clients/dev/playground/port.hpp"
+#include "clients/dev/playground/watch.hpp"
 #include "values/secret.hpp"
 
 namespace weir::cli {

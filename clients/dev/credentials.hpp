@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "clients/cli/base/discovery.hpp"
-#include "dev/dev.hpp"
+#include "clients/dev/dev.hpp"
 
 namespace weir::cli {
 

@@ -1,4 +1,4 @@
-#include "dev/playground/launch.hpp"
+#include "clients/dev/playground/launch.hpp"
 
 #include <signal.h>
 #include <stdlib.h>
@@ -8,10 +8,10 @@
 #include <system_error>
 #include <utility>
 
-#include "dev/playground/nodes.hpp"
-#include "dev/playground/playground.hpp"
-#include "dev/ports.hpp"
-#include "dev/process.hpp"
+#include "clients/dev/playground/nodes.hpp"
+#include "clients/dev/playground/playground.hpp"
+#include "clients/dev/ports.hpp"
+#include "clients/dev/process.hpp"
 #include "values/secret.hpp"
 
 namespace weir::cli {

@@ -1,4 +1,4 @@
-#include "dev/playground/orders.hpp"
+#include "clients/dev/playground/orders.hpp"
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-#include "dev/dev.hpp"
+#include "clients/dev/dev.hpp"
 
 #include <signal.h>
 
@@ -12,8 +12,8 @@
 #include "clients/cli/base/invocation.hpp"
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cli/base/token_file.hpp"
-#include "dev/leader.hpp"
-#include "dev/process.hpp"
+#include "clients/dev/leader.hpp"
+#include "clients/dev/process.hpp"
 
 namespace weir::cli {
 namespace {

@@ -1,4 +1,4 @@
-#include "dev/credentials.hpp"
+#include "clients/dev/credentials.hpp"
 
 #include <sys/stat.h>
 #include <unistd.h>

@@ -9,7 +9,7 @@
 #include <variant>
 #include <vector>
 
-#include "dev/playground/links.hpp"
+#include "clients/dev/playground/links.hpp"
 
 namespace weir::cli {
 

@@ -1,4 +1,4 @@
-#include "dev/playground/links.hpp"
+#include "clients/dev/playground/links.hpp"
 
 #include <netinet/tcp.h>
 #include <sys/socket.h>

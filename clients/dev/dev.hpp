@@ -5,7 +5,7 @@
 #include <string>
 
 #include "clients/cli/cli.hpp"
-#include "dev/playground/playground.hpp"
+#include "clients/dev/playground/playground.hpp"
 
 namespace weir::cli {
 

@@ -1,4 +1,4 @@
-#include "dev/ports.hpp"
+#include "clients/dev/ports.hpp"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

@@ -1,4 +1,4 @@
-#include "dev/process.hpp"
+#include "clients/dev/process.hpp"
 
 #include <fcntl.h>
 #include <poll.h>

@@ -1,4 +1,4 @@
-#include "dev/leader.hpp"
+#include "clients/dev/leader.hpp"
 
 #include "clients/cli/base/token_file.hpp"
 #include "clients/cpp/event_json.hpp"

@@ -1,4 +1,4 @@
-#include "dev/playground/watch.hpp"
+#include "clients/dev/playground/watch.hpp"
 
 #include <chrono>
 #include <thread>

@@ -1,4 +1,4 @@
-#include "dev/playground/checker.hpp"
+#include "clients/dev/playground/checker.hpp"
 
 #include <algorithm>
 #include <charconv>

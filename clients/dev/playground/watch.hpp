@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "clients/cli/base/discovery.hpp"
-#include "dev/leader.hpp"
+#include "clients/dev/leader.hpp"
 
 namespace weir::cli {
 

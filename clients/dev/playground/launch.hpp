@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "clients/cli/base/discovery.hpp"
-#include "dev/dev.hpp"
-#include "dev/process.hpp"
+#include "clients/dev/dev.hpp"
+#include "clients/dev/process.hpp"
 
 namespace weir::cli {
 

@@ -1,4 +1,4 @@
-#include "dev/playground/port.hpp"
+#include "clients/dev/playground/port.hpp"
 
 #include <algorithm>
 #include <boost/asio/buffer.hpp>

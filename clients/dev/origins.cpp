@@ -1,4 +1,4 @@
-#include "dev/origins.hpp"
+#include "clients/dev/origins.hpp"
 
 namespace weir::cli {
 

@@ -1,4 +1,4 @@
-#include "dev/playground/nodes.hpp"
+#include "clients/dev/playground/nodes.hpp"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -16,7 +16,7 @@
 #include <utility>
 
 #include "clients/cli/base/text_format.hpp"
-#include "dev/process.hpp"
+#include "clients/dev/process.hpp"
 
 namespace weir::cli {
 namespace {
