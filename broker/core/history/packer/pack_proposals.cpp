@@ -62,9 +62,9 @@ PackProposals::PackProposals(const PackLimits& limits, const LocalState& state, 
 void PackProposals::reset() {
   wanted_ = {};
   proposed_ = {};
-  is_cutting_ = false;
-  is_measuring_ = false;
-  measured_.reset();
+  cutting_.is_on = false;
+  cutting_.is_measuring = false;
+  cutting_.measured.reset();
   is_surveying_ = false;
   surveyed_ = {};
   rewritten_to_ = {};
@@ -82,18 +82,18 @@ void PackProposals::tick() {
       now_ms() >= unerased_ms + (limits_.erase_within_ms / 2)) {
     erase_to(state_.applied_index());
   }
-  if (std::exchange(wanted_.room, false) && clock_.steady_us() >= room_at_us_) { begin_to_make_room(); }
+  if (std::exchange(wanted_.room, false) && clock_.steady_us() >= made_room_.again_at_us) { begin_to_make_room(); }
   cut_for_compaction();
   if (const EventIndex& events = state_.events();
       events.forgotten_count() >= kForgottenPerCut && events.first_index() >= state_.first_uncut()) {
     cut_to(events.index_of(state_.topics().forgotten().to()).value_or(raft::Index{}));
   }
-  if (measured_) {
-    if (propose({.action = wire::PackAction::cut, .last = *measured_})) { measured_.reset(); }
+  if (cutting_.measured) {
+    if (propose({.action = wire::PackAction::cut, .last = *cutting_.measured})) { cutting_.measured.reset(); }
     return;
   }
-  if (const auto limits = is_measuring_ ? std::nullopt : cut_due()) { measure(*limits); }
-  is_cutting_ = is_measuring_;
+  if (const auto limits = cutting_.is_measuring ? std::nullopt : cut_due()) { measure(*limits); }
+  cutting_.is_on = cutting_.is_measuring;
   if (propose_change()) { return; }
   if (!is_surveying_ && are_merges_idle()) { begin_survey(); }
   if (replica_.raft().last_index() <= wanted_.beyond) { propose({.action = wire::PackAction::mark}); }
@@ -121,26 +121,26 @@ std::uint64_t PackProposals::now_ms() const {
 }
 
 void PackProposals::begin_to_make_room() {
-  room_at_us_ = clock_.steady_us() + kRoomPauseUs;
+  made_room_.again_at_us = clock_.steady_us() + kRoomPauseUs;
   survey_at_us_ = 0;
   if (oldest_unpacked_ms(state_.first_uncut())) { cut_to(state_.applied_index()); }
   // A pack for which there is no room may be smaller if it is ordered again, without what was removed since.
   const std::uint64_t removals = state_.topics().removal_count();
-  if (!changes_.empty() || is_surveying_ || removals_at_room_ == removals) { return; }
+  if (!changes_.empty() || is_surveying_ || made_room_.removals == removals) { return; }
   for (const PackJob& job : state_.local_packs().jobs()) {
     const PackRow& row = job.row;
     const PackRow* const in_table = state_.packs().rows().find(row.first_index.value);
     // A pack that is being built would begin again with each removal, and retention makes one every second.
     const bool waits = packer_.lacks_room() || packer_.lacks_input(row.number);
     if (!waits || in_table == nullptr || in_table->number != row.number) { continue; }
-    removals_at_room_ = removals;
+    made_room_.removals = removals;
     static_cast<void>(propose({.action = wire::PackAction::merge, .first = row.first_index, .last = row.last_index}));
   }
 }
 
 /// A member repeats its wish for as long as its disk is full.
 Rewrite PackProposals::usual_rewrite() const {
-  const bool is_room_wanted = room_at_us_ != 0 && clock_.steady_us() < room_at_us_ + kRoomPauseUs;
+  const bool is_room_wanted = made_room_.again_at_us != 0 && clock_.steady_us() < made_room_.again_at_us + kRoomPauseUs;
   return is_room_wanted ? Rewrite::eighth_gone : Rewrite::half_gone;
 }
 
@@ -184,7 +184,7 @@ std::optional<std::uint64_t> PackProposals::oldest_unpacked_ms(raft::Index first
 }
 
 void PackProposals::measure(const CutLimits& limits) {
-  is_measuring_ = true;
+  cutting_.is_measuring = true;
   in_lane(
       disk_, Lane::building,
       [limits](const storage::LogStore& store) -> PackResult<raft::Index> {
@@ -192,10 +192,10 @@ void PackProposals::measure(const CutLimits& limits) {
         return last ? PackResult<raft::Index>(*last) : failed_in(nullptr, std::move(last.error()));
       },
       scope().guard([this, first = limits.first](const PackResult<raft::Index>& last) {
-        is_measuring_ = false;
-        is_cutting_ = last && *last >= first;
-        if (is_cutting_) {
-          measured_ = *last;
+        cutting_.is_measuring = false;
+        cutting_.is_on = last && *last >= first;
+        if (cutting_.is_on) {
+          cutting_.measured = *last;
         } else if (!last && last.error().error.code != storage::Errc::gone) {
           life_.fail(last.error().error);
         }
@@ -238,7 +238,7 @@ void PackProposals::begin_survey() {
   if (!compacted_.left_out.empty() && compacted_.left_out != unreadable_packs()) { compacted_ = {}; }
   const bool compacts = state_.topics().has_compacted() && compacted_.erase_to < wanted_.erase_to;
   // While compaction waits for the bucket, other packs must still be dropped.
-  const bool waits = compacts ? has_compaction_failed_ && clock_.steady_us() < compact_at_us_
+  const bool waits = compacts ? next_compaction_.follows_failure && clock_.steady_us() < next_compaction_.at_us
                               : is_erasure_hindered() && rewritten_to_ == wanted_.erase_to;
   if (may_merge && is_erasure_due() && !waits) {
     compacts ? compact(Rewrite::any_gone) : survey(Rewrite::any_gone);
@@ -318,7 +318,8 @@ void PackProposals::surveyed(PackResult<SurveyResult> result, raft::Index erases
 // --- compaction
 
 bool PackProposals::is_compaction_due() const {
-  if (!state_.topics().has_compacted() || state_.shelf()->packs.empty() || clock_.steady_us() < compact_at_us_) {
+  if (!state_.topics().has_compacted() || state_.shelf()->packs.empty() ||
+      clock_.steady_us() < next_compaction_.at_us) {
     return false;
   }
   return compacted_.packed_to != state_.shelf()->last_index ||
@@ -367,8 +368,8 @@ void PackProposals::compact(Rewrite rewrite) {
 
 void PackProposals::compacted(PackResult<CompactionResult> result, Compacted looked_at) {
   is_surveying_ = false;
-  compact_at_us_ = clock_.steady_us() + pause_us(result ? result->survey.rows : 0);
-  has_compaction_failed_ = !result;
+  next_compaction_.at_us = clock_.steady_us() + pause_us(result ? result->survey.rows : 0);
+  next_compaction_.follows_failure = !result;
   if (!result) {
     trouble_(result.error());
     return;

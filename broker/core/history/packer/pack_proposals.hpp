@@ -35,7 +35,7 @@ class PackProposals : public Task {
   /// All wishes are forgotten.
   void reset() override;
   /// More cuts may be due. Meanwhile, call tick() with every tick: each cut takes two calls.
-  [[nodiscard]] bool is_cutting() const { return is_cutting_; }
+  [[nodiscard]] bool is_cutting() const { return cutting_.is_on; }
 
   // --- wishes of members. They are granted by later calls of tick(), and have no effect on a follower.
   /// Cuts the log up to this entry, whatever its age.
@@ -78,6 +78,19 @@ class PackProposals : public Task {
     raft::Index erase_to;  ///< the erasure that it has served
     /// If it has left out events: unreadable_packs() at the time.
     std::set<std::uint64_t> left_out = {};
+  };
+  struct Cutting {
+    bool is_on = false;
+    bool is_measuring = false;
+    std::optional<raft::Index> measured = {};  ///< where the next cut ends
+  };
+  struct NextCompaction {
+    std::uint64_t at_us = 0;
+    bool follows_failure = false;
+  };
+  struct MadeRoom {
+    std::uint64_t again_at_us = 0;
+    std::uint64_t removals = 0;  ///< Topics::removal_count() when packs were last ordered again
   };
 
   /// Each returns true if it has proposed something.
@@ -127,9 +140,7 @@ class PackProposals : public Task {
   PackTrouble trouble_;
   Wanted wanted_;
   raft::Index proposed_;  ///< the next entry is proposed once this one is applied
-  bool is_cutting_ = false;
-  bool is_measuring_ = false;
-  std::optional<raft::Index> measured_;  ///< where the next cut ends
+  Cutting cutting_;
   bool is_surveying_ = false;
   Surveyed surveyed_;
   std::uint64_t survey_at_us_ = 0;
@@ -138,10 +149,8 @@ class PackProposals : public Task {
   std::shared_ptr<const TombstoneWaits> tombstone_waits_ = std::make_shared<const TombstoneWaits>();
   LagWatch lags_;
   TopicPositions cleared_;
-  std::uint64_t compact_at_us_ = 0;
-  bool has_compaction_failed_ = false;
-  std::uint64_t room_at_us_ = 0;
-  std::uint64_t removals_at_room_ = 0;   ///< Topics::removal_count() when packs were last ordered again
+  NextCompaction next_compaction_;
+  MadeRoom made_room_;
   std::deque<wire::PackEntry> changes_;  ///< that the last survey has found, and that are not proposed yet
 };
 
