@@ -77,7 +77,7 @@ BAD = [
     ("deletions_are_listed", "broker/core/node.cpp", "void f() { bucket.remove(key); }\n"),
     ("lmdb_has_one_includer", "storage/log_store.cpp", "#include <lmdb.h>\n"),
     ("lmdb_has_one_includer", "broker/env.cpp", "#include <lmdb.h>\n"),
-    ("generated_headers_stay_in_wire", "wire/entry.hpp", HEADER + '#include "wire/entry_generated.h"\n'),
+    ("generated_headers_stay_in_wire", "wire/publish_entry.hpp", HEADER + '#include "wire/entry_generated.h"\n'),
     ("generated_headers_stay_in_wire", "broker/replica.cpp", '#include "wire/entry_generated.h"\n'),
     ("file_length", "raft/raft.cpp", "int x;\n" * 401),
     ("file_length", "broker/replica.cpp", "int x;\n" * 501),
@@ -129,7 +129,7 @@ BAD = [
 
 CLEAN = [
     ("broker/main.cpp", '#include "broker/app/app.hpp"\n#include "clients/cli/cli.hpp"\n'),
-    ("broker/replica.cpp", '#include "raft/raft.hpp"\n#include "storage/log_store.hpp"\n#include "wire/entry.hpp"\n'),
+    ("broker/replica.cpp", '#include "raft/raft.hpp"\n#include "storage/log_store.hpp"\n#include "wire/publish_entry.hpp"\n'),
     ("broker/core/node.cpp", "#include <boost/json/value.hpp>\n#include <functional>\n"),
     ("broker/core/node.cpp", "std::weak_ptr<const Shelf> seen;\n"),
     ("broker/core/tasks/scope.cpp", "auto life = std::make_shared<bool>();\nvoid f() { disk.work(lane, step); }\n"),

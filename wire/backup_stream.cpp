@@ -6,7 +6,8 @@
 #include "raft/check.hpp"
 #include "values/checksum.hpp"
 #include "values/little_endian.hpp"
-#include "wire/entry.hpp"
+#include "wire/entry_checksum.hpp"
+#include "wire/level.hpp"
 
 namespace weir::wire {
 namespace {

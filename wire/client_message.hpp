@@ -9,9 +9,10 @@
 #include <vector>
 
 #include "raft/types.hpp"
-#include "wire/entry.hpp"
+#include "wire/entry_limits.hpp"
 #include "wire/error.hpp"
 #include "wire/outcome.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::wire {
 

@@ -1,8 +1,10 @@
 #include <algorithm>
 
-#include "wire/entry.hpp"
+#include "wire/config_entry.hpp"
 #include "wire/entry_generated.h"
+#include "wire/entry_limits.hpp"
 #include "wire/flat.hpp"
+#include "wire/level.hpp"
 #include "wire/rules.hpp"
 
 namespace weir::wire {

@@ -1,5 +1,6 @@
-#include "wire/entry.hpp"
+#include "wire/dedup_entry.hpp"
 #include "wire/entry_generated.h"
+#include "wire/entry_limits.hpp"
 #include "wire/flat.hpp"
 #include "wire/rules.hpp"
 

@@ -2,9 +2,10 @@
 #include <optional>
 #include <string>
 
-#include "wire/entry.hpp"
 #include "wire/entry_generated.h"
+#include "wire/entry_limits.hpp"
 #include "wire/flat.hpp"
+#include "wire/group_entry.hpp"
 #include "wire/group_parts.hpp"
 #include "wire/rules.hpp"
 

@@ -1,4 +1,4 @@
-// The hashes that wire/entry.hpp and wire/event.hpp declare.
+// The hashes that the headers of entries and wire/event.hpp declare.
 
 // Compiled in: the library would keep its streaming state on the heap, and every event is hashed.
 #define XXH_INLINE_ALL
@@ -10,8 +10,10 @@
 
 #include "values/checksum.hpp"
 #include "values/little_endian.hpp"
-#include "wire/entry.hpp"
+#include "wire/config_entry.hpp"
+#include "wire/entry_checksum.hpp"
 #include "wire/event.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::wire {
 namespace {

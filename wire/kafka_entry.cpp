@@ -1,9 +1,11 @@
 #include <algorithm>
 
 #include "values/partition_name.hpp"
-#include "wire/entry.hpp"
 #include "wire/entry_generated.h"
+#include "wire/entry_limits.hpp"
 #include "wire/flat.hpp"
+#include "wire/kafka_entry.hpp"
+#include "wire/level.hpp"
 #include "wire/rules.hpp"
 
 namespace weir::wire {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "wire/dedup_entry.hpp"
+#include "wire/entry_limits.hpp"
 #include "wire/flat.hpp"
 #include "wire/group_parts.hpp"
 #include "wire/raft_generated.h"

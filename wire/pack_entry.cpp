@@ -1,9 +1,11 @@
 // The data of a PACK entry.
 #include <algorithm>
 
-#include "wire/entry.hpp"
 #include "wire/entry_generated.h"
+#include "wire/entry_limits.hpp"
 #include "wire/flat.hpp"
+#include "wire/pack_entry.hpp"
+#include "wire/publish_entry.hpp"
 #include "wire/rules.hpp"
 
 namespace weir::wire {

@@ -1,6 +1,7 @@
 // PeerMessage as frames: the handshake and forwarding here, the rest in raft_codec, outcome_codec and pack_codec.
 #include <algorithm>
 
+#include "wire/entry_limits.hpp"
 #include "wire/flat.hpp"
 #include "wire/outcome_codec.hpp"
 #include "wire/pack_codec.hpp"

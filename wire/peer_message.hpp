@@ -19,7 +19,6 @@
 #include <vector>
 
 #include "raft/message.hpp"
-#include "wire/entry.hpp"
 #include "wire/error.hpp"
 #include "wire/level.hpp"
 #include "wire/outcome.hpp"

@@ -2,6 +2,7 @@
 #include <list>
 
 #include "wire/dictionary.hpp"
+#include "wire/entry_limits.hpp"
 #include "wire/publish_columns.hpp"
 #include "wire/rules.hpp"
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "raft/types.hpp"
-#include "wire/entry.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::wire {
 

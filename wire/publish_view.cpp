@@ -3,6 +3,7 @@
 #include "values/event_marks.hpp"
 #include "values/stored_header.hpp"
 #include "wire/entry_generated.h"
+#include "wire/entry_limits.hpp"
 #include "wire/flat.hpp"
 #include "wire/publish_columns.hpp"
 #include "wire/rules.hpp"

@@ -1,5 +1,6 @@
 #include "wire/raft_codec.hpp"
 
+#include "wire/entry_checksum.hpp"
 #include "wire/flat.hpp"
 #include "wire/raft_generated.h"
 #include "wire/rules.hpp"

@@ -1,6 +1,8 @@
-#include "wire/entry.hpp"
+#include "wire/retain_entry.hpp"
 #include "wire/entry_generated.h"
+#include "wire/entry_limits.hpp"
 #include "wire/flat.hpp"
+#include "wire/level.hpp"
 #include "wire/rules.hpp"
 
 namespace weir::wire {

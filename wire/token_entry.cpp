@@ -1,9 +1,11 @@
 #include <algorithm>
 
-#include "wire/entry.hpp"
 #include "wire/entry_generated.h"
+#include "wire/entry_limits.hpp"
 #include "wire/flat.hpp"
+#include "wire/group.hpp"
 #include "wire/rules.hpp"
+#include "wire/token_entry.hpp"
 
 namespace weir::wire {
 namespace {

@@ -1,11 +1,12 @@
 #include <algorithm>
 
 #include "values/partition_name.hpp"
-#include "wire/entry.hpp"
 #include "wire/entry_generated.h"
+#include "wire/entry_limits.hpp"
 #include "wire/flat.hpp"
 #include "wire/rules.hpp"
 #include "wire/sender_texts.hpp"
+#include "wire/topic_entry.hpp"
 
 namespace weir::wire {
 namespace {

@@ -3,6 +3,8 @@
 #include <memory>
 #include <utility>
 
+#include "wire/entry_checksum.hpp"
+
 namespace weir::bench::micro {
 
 EventMaker maker_of(Ids ids) {

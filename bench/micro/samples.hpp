@@ -16,7 +16,7 @@
 #include "broker/core/state/entries/decoded_entry.hpp"
 #include "raft/check.hpp"
 #include "raft/entry.hpp"
-#include "wire/entry.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::bench::micro {
 

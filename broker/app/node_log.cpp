@@ -3,7 +3,7 @@
 #include <variant>
 
 #include "raft/describe.hpp"
-#include "wire/entry.hpp"
+#include "wire/config_entry.hpp"
 
 namespace weir::broker {
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "raft/entry.hpp"
-#include "wire/entry.hpp"
+#include "wire/entry_checksum.hpp"
 
 namespace weir::broker {
 

@@ -16,6 +16,7 @@
 #include "storage/error.hpp"
 #include "storage/log_store.hpp"
 #include "wire/backup_stream.hpp"
+#include "wire/retain_entry.hpp"
 
 namespace weir::broker {
 

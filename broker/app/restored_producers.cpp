@@ -3,7 +3,7 @@
 #include <ranges>
 
 #include "broker/app/offline_entry.hpp"
-#include "wire/entry.hpp"
+#include "wire/kafka_entry.hpp"
 
 namespace weir::broker {
 namespace {

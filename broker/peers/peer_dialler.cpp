@@ -10,6 +10,7 @@
 #include <variant>
 
 #include "broker/runtime/hop.hpp"
+#include "wire/config_entry.hpp"
 
 namespace weir::broker {
 namespace {

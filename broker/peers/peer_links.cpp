@@ -6,6 +6,7 @@
 #include "broker/peers/peer_dialler.hpp"
 #include "broker/peers/peer_listener.hpp"
 #include "broker/peers/peer_port.hpp"
+#include "wire/config_entry.hpp"
 
 namespace weir::broker {
 

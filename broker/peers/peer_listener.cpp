@@ -12,6 +12,7 @@
 
 #include "broker/peers/peer_dialler.hpp"
 #include "broker/runtime/hop.hpp"
+#include "wire/config_entry.hpp"
 
 namespace weir::broker {
 namespace {

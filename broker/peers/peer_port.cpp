@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "broker/peers/peer_dialler.hpp"
+#include "wire/config_entry.hpp"
 
 namespace weir::broker {
 namespace {

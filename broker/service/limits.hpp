@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "broker/core/ports/retention_limits.hpp"
-#include "wire/entry.hpp"
+#include "wire/entry_limits.hpp"
 
 namespace weir::broker {
 

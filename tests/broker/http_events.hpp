@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "broker/core/ports/reading.hpp"
-#include "wire/entry.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::broker::http {
 

@@ -6,7 +6,7 @@
 
 #include "broker/http/api/publish_request.hpp"
 #include "values/secret.hpp"
-#include "wire/entry.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::broker::http {
 namespace {

@@ -16,6 +16,7 @@
 
 #include "broker/peers/peer_links.hpp"
 #include "tests/reserved_port.hpp"
+#include "wire/config_entry.hpp"
 
 namespace weir::broker::peer_test {
 

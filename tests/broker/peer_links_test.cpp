@@ -10,6 +10,7 @@
 
 #include "tests/broker/peer_cluster.hpp"
 #include "values/little_endian.hpp"
+#include "wire/entry_checksum.hpp"
 
 namespace weir::broker {
 namespace {

@@ -11,7 +11,6 @@
 #include "tests/clients/fake_broker.hpp"
 #include "tests/clients/run_cli.hpp"
 #include "wire/backup_stream.hpp"
-#include "wire/entry.hpp"
 
 namespace weir::cli {
 namespace {

@@ -3,6 +3,7 @@
 
 #include "raft/describe.hpp"
 #include "tests/core/node_fixture.hpp"
+#include "wire/entry_checksum.hpp"
 
 namespace weir::broker::test {
 namespace {

@@ -5,6 +5,7 @@
 
 #include "tests/core/fakes.hpp"
 #include "tests/core/samples.hpp"
+#include "wire/entry_limits.hpp"
 
 namespace weir::broker::test {
 namespace {

@@ -2,6 +2,7 @@
 
 #include "broker/core/state/entries/decoded_entry.hpp"
 #include "tests/core/samples.hpp"
+#include "wire/entry_checksum.hpp"
 
 namespace weir::broker::test {
 namespace {

@@ -10,6 +10,7 @@
 #include "broker/core/state/query/loss_search.hpp"
 #include "raft/random.hpp"
 #include "tests/core/packed_node.hpp"
+#include "wire/entry_checksum.hpp"
 
 namespace weir::broker::test {
 namespace {

@@ -7,6 +7,7 @@
 #include "broker/core/state/query/group_start.hpp"
 #include "broker/core/state/tables/groups/whole_groups.hpp"
 #include "tests/core/samples.hpp"
+#include "wire/entry_checksum.hpp"
 
 namespace weir::broker::test {
 namespace {

@@ -7,6 +7,7 @@
 
 #include "tests/core/node_fixture.hpp"
 #include "tests/sim/memory_id_run.hpp"
+#include "wire/entry_checksum.hpp"
 
 namespace weir::broker::test {
 namespace {

@@ -9,6 +9,7 @@
 #include "broker/core/writing/unconfirmed_batches.hpp"
 #include "tests/core/fakes.hpp"
 #include "tests/core/kafka_samples.hpp"
+#include "wire/entry_limits.hpp"
 
 namespace weir::broker::test {
 namespace {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "tests/core/samples.hpp"
+#include "wire/entry_checksum.hpp"
 
 namespace weir::broker::test {
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "wire/entry_checksum.hpp"
+
 namespace weir::broker::test {
 
 raft::NodeId id_of(const std::string& name) {

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/core/node_fixture.hpp"
+#include "wire/entry_checksum.hpp"
 
 namespace weir::broker::test {
 namespace {

@@ -5,6 +5,7 @@
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "broker/core/writing/own_repeats.hpp"
 #include "tests/core/node_fixture.hpp"
+#include "wire/entry_checksum.hpp"
 
 namespace weir::broker::test {
 namespace {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "tests/core/node_fixture.hpp"
+#include "wire/entry_checksum.hpp"
 
 namespace weir::broker::test {
 

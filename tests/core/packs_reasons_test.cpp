@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "tests/core/samples.hpp"
+#include "wire/entry_checksum.hpp"
 
 namespace weir::broker::test {
 namespace {

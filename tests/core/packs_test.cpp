@@ -4,6 +4,7 @@
 
 #include "broker/core/history/checkpoints/log_trimming.hpp"
 #include "tests/core/packed_node.hpp"
+#include "wire/entry_checksum.hpp"
 
 namespace weir::broker::test {
 namespace {

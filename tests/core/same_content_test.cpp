@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/core/samples.hpp"
+#include "wire/entry_checksum.hpp"
 
 namespace weir::broker::test {
 namespace {

@@ -5,6 +5,7 @@
 #include <stdexcept>
 
 #include "broker/core/state/tables/schedule/envelope.hpp"
+#include "wire/entry_checksum.hpp"
 
 namespace weir::broker::test {
 

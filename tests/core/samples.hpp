@@ -16,8 +16,10 @@
 #include "broker/core/state/apply/digest.hpp"
 #include "broker/core/state/entries/decoded_entry.hpp"
 #include "broker/core/state/query/retention.hpp"
-#include "wire/entry.hpp"
+#include "wire/dedup_entry.hpp"
 #include "wire/outcome.hpp"
+#include "wire/publish_entry.hpp"
+#include "wire/retain_entry.hpp"
 
 namespace weir::broker::test {
 

@@ -13,7 +13,7 @@
 #include "tls/secret_proof.hpp"
 #include "values/base64.hpp"
 #include "values/secret.hpp"
-#include "wire/entry.hpp"
+#include "wire/token_entry.hpp"
 
 namespace weir::fuzz {
 namespace {

@@ -18,7 +18,8 @@
 #include "tests/fuzz/targets.hpp"
 #include "tests/wire/samples.hpp"
 #include "wire/client_message.hpp"
-#include "wire/entry.hpp"
+#include "wire/group_entry.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::fuzz {
 namespace {

@@ -15,6 +15,7 @@
 #include "tests/fuzz/targets.hpp"
 #include "tests/wire/samples.hpp"
 #include "values/compression/crc32c.hpp"
+#include "wire/kafka_entry.hpp"
 
 namespace weir::fuzz {
 namespace {

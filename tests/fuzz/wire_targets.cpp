@@ -2,8 +2,18 @@
 
 #include "tests/fuzz/targets.hpp"
 #include "tests/wire/samples.hpp"
-#include "wire/entry.hpp"
+#include "wire/config_entry.hpp"
+#include "wire/dedup_entry.hpp"
+#include "wire/digest_entry.hpp"
+#include "wire/entry_limits.hpp"
+#include "wire/group_entry.hpp"
+#include "wire/level_entry.hpp"
+#include "wire/pack_entry.hpp"
 #include "wire/peer_message.hpp"
+#include "wire/publish_entry.hpp"
+#include "wire/retain_entry.hpp"
+#include "wire/token_entry.hpp"
+#include "wire/topic_entry.hpp"
 
 namespace weir::fuzz {
 namespace {

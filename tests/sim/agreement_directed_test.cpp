@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "tests/sim/script.hpp"
+#include "wire/entry_checksum.hpp"
 
 namespace weir::sim {
 namespace {

@@ -4,7 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "values/checksum.hpp"
-#include "wire/entry.hpp"
+#include "wire/entry_checksum.hpp"
+#include "wire/level.hpp"
 
 namespace weir::wire {
 namespace {

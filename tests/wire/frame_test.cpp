@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "tests/wire/samples.hpp"
+#include "wire/entry_limits.hpp"
 
 namespace weir::wire::test {
 namespace {

@@ -8,6 +8,8 @@
 #include <functional>
 
 #include "tests/wire/samples.hpp"
+#include "wire/config_entry.hpp"
+#include "wire/dedup_entry.hpp"
 
 namespace weir::wire::test {
 namespace {

@@ -5,6 +5,8 @@
 #include <functional>
 
 #include "tests/wire/samples.hpp"
+#include "wire/dedup_entry.hpp"
+#include "wire/entry_limits.hpp"
 
 namespace weir::wire::test {
 namespace {

@@ -6,6 +6,7 @@
 #include <functional>
 
 #include "tests/wire/samples.hpp"
+#include "wire/entry_limits.hpp"
 
 namespace weir::wire::test {
 namespace {

@@ -13,6 +13,9 @@
 #define XXH_NO_INLINE_HINTS 1  // xxHash 0.8.3 forces inlining that g++ refuses at -Og
 #include <xxhash.h>
 
+#include "wire/config_entry.hpp"
+#include "wire/entry_checksum.hpp"
+
 namespace weir::wire::test {
 
 std::uint64_t seed() {

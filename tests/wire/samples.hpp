@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "wire/peer_message.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::wire::test {
 

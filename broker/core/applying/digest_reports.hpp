@@ -9,7 +9,8 @@
 #include <vector>
 
 #include "raft/message.hpp"
-#include "wire/entry.hpp"
+#include "wire/config_entry.hpp"
+#include "wire/digest_entry.hpp"
 
 namespace weir::broker {
 

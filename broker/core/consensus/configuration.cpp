@@ -4,6 +4,8 @@
 #include <memory>
 #include <utility>
 
+#include "wire/entry_checksum.hpp"
+
 namespace weir::broker {
 namespace {
 

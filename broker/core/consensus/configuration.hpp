@@ -9,7 +9,7 @@
 #include "raft/configuration.hpp"
 #include "raft/entry.hpp"
 #include "raft/message.hpp"
-#include "wire/entry.hpp"
+#include "wire/config_entry.hpp"
 
 namespace weir::broker {
 

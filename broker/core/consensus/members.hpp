@@ -11,7 +11,7 @@
 
 #include "broker/core/consensus/self.hpp"
 #include "raft/raft.hpp"
-#include "wire/entry.hpp"
+#include "wire/config_entry.hpp"
 
 namespace weir::broker {
 

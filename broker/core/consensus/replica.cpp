@@ -5,6 +5,7 @@
 
 #include "broker/core/state/entries/decoded_entry.hpp"
 #include "raft/check.hpp"
+#include "wire/entry_checksum.hpp"
 
 namespace weir::broker {
 namespace {

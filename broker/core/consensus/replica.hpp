@@ -17,7 +17,7 @@
 #include "broker/core/state/entries/log_time.hpp"
 #include "broker/core/tasks/task.hpp"
 #include "raft/raft.hpp"
-#include "wire/entry.hpp"
+#include "wire/pack_entry.hpp"
 
 namespace weir::broker {
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/core/state/query/staging_checks.hpp"
+#include "wire/entry_limits.hpp"
 
 namespace weir::broker {
 namespace {

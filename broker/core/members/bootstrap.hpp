@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "wire/config_entry.hpp"
 #include "wire/peer_message.hpp"
 
 namespace weir::broker {

@@ -9,7 +9,7 @@
 
 #include "broker/core/members/membership.hpp"
 #include "broker/core/ports/status.hpp"
-#include "wire/entry.hpp"
+#include "wire/config_entry.hpp"
 #include "wire/peer_message.hpp"
 
 namespace weir::broker {

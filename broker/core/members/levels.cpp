@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/core/members/level_gate.hpp"
+#include "wire/level_entry.hpp"
 
 namespace weir::broker {
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "raft/types.hpp"
-#include "wire/entry.hpp"
+#include "wire/config_entry.hpp"
 #include "wire/peer_message.hpp"
 
 namespace weir::broker {

@@ -4,6 +4,8 @@
 #include <utility>
 #include <variant>
 
+#include "wire/config_entry.hpp"
+
 namespace weir::broker {
 namespace {
 

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "broker/core/ports/retention_limits.hpp"
-#include "wire/entry.hpp"
 
 namespace weir::broker {
 

@@ -13,8 +13,9 @@
 #include "broker/core/names/topic.hpp"
 #include "broker/core/ports/direction.hpp"
 #include "raft/types.hpp"
-#include "wire/entry.hpp"
 #include "wire/known_losses.hpp"
+#include "wire/publish_entry.hpp"
+#include "wire/topic.hpp"
 
 namespace weir::broker {
 

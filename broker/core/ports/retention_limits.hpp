@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "wire/entry.hpp"
+#include "wire/topic.hpp"
 
 namespace weir::broker {
 

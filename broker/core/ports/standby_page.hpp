@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "raft/types.hpp"
-#include "wire/entry.hpp"
 #include "wire/outcome.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::broker {
 

@@ -12,7 +12,8 @@
 #include "broker/core/ports/transaction_info.hpp"
 #include "raft/output.hpp"
 #include "raft/types.hpp"
-#include "wire/entry.hpp"
+#include "wire/config_entry.hpp"
+#include "wire/level.hpp"
 
 namespace weir::broker {
 

@@ -10,8 +10,9 @@
 #include <utility>
 #include <variant>
 
-#include "wire/entry.hpp"
+#include "wire/dedup_entry.hpp"
 #include "wire/outcome.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::broker {
 

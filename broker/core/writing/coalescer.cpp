@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "raft/check.hpp"
+#include "wire/entry_checksum.hpp"
 
 namespace weir::broker {
 namespace {

@@ -2,6 +2,11 @@
 
 #include <utility>
 
+#include "wire/group_entry.hpp"
+#include "wire/kafka_entry.hpp"
+#include "wire/token_entry.hpp"
+#include "wire/topic_entry.hpp"
+
 namespace weir::broker {
 namespace {
 

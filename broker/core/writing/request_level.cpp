@@ -6,6 +6,7 @@
 #include "broker/core/names/internal_topics.hpp"
 #include "broker/core/names/topic.hpp"
 #include "values/partition_name.hpp"
+#include "wire/entry_limits.hpp"
 
 namespace weir::broker {
 namespace {

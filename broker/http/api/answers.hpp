@@ -13,7 +13,7 @@
 #include "broker/http/api/publish_request.hpp"
 #include "broker/http/message/response.hpp"
 #include "broker/http/text/json_text.hpp"
-#include "wire/entry.hpp"
+#include "wire/dedup_entry.hpp"
 #include "wire/outcome.hpp"
 
 namespace weir::broker::http {

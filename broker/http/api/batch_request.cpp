@@ -15,7 +15,7 @@
 #include "values/partition_name.hpp"
 #include "values/text_file.hpp"
 #include "values/utf8.hpp"
-#include "wire/entry.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::broker::http {
 

@@ -11,7 +11,7 @@
 #include "broker/http/message/query.hpp"
 #include "broker/http/message/request.hpp"
 #include "broker/service/limits.hpp"
-#include "wire/entry.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::broker::http {
 

@@ -12,7 +12,7 @@
 #include "values/partition_name.hpp"
 #include "values/quantity.hpp"
 #include "values/typed.hpp"
-#include "wire/entry.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::broker::http {
 

@@ -17,7 +17,6 @@
 #include "broker/runtime/time_text.hpp"
 #include "broker/service/read/cursor.hpp"
 #include "broker/service/write/json_check.hpp"
-#include "wire/entry.hpp"
 
 namespace weir::broker::http {
 

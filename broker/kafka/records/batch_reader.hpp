@@ -11,7 +11,7 @@
 #include "broker/kafka/records/record_event.hpp"
 #include "broker/service/limits.hpp"
 #include "values/compression/decompressor.hpp"
-#include "wire/entry.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::broker::kafka {
 

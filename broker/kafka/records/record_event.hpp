@@ -14,7 +14,7 @@
 
 #include "broker/kafka/protocol/refusal.hpp"
 #include "broker/service/limits.hpp"
-#include "wire/entry.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::broker::kafka {
 

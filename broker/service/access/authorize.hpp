@@ -10,8 +10,8 @@
 #include "broker/core/ports/write_job.hpp"
 #include "broker/service/access/rights.hpp"
 #include "broker/service/failure.hpp"
-#include "wire/entry.hpp"
 #include "wire/group.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::broker {
 

@@ -10,7 +10,8 @@
 
 #include "broker/service/access/rights.hpp"
 #include "broker/service/failure.hpp"
-#include "wire/entry.hpp"
+#include "wire/dedup_entry.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::broker {
 

@@ -9,7 +9,8 @@
 #include "broker/runtime/hop.hpp"
 #include "broker/runtime/wall_clock.hpp"
 #include "raft/check.hpp"
-#include "wire/entry.hpp"
+#include "wire/dedup_entry.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::broker {
 

@@ -7,7 +7,6 @@
 
 #include "broker/service/failure.hpp"
 #include "broker/service/thread/net_thread.hpp"
-#include "wire/entry.hpp"
 
 namespace weir::broker {
 

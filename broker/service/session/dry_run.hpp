@@ -11,7 +11,7 @@
 
 #include "broker/service/session/client_session.hpp"
 #include "broker/service/write/event_outcome.hpp"
-#include "wire/entry.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::broker {
 

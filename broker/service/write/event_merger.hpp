@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "broker/service/write/publish_lane.hpp"
-#include "wire/entry.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::broker {
 

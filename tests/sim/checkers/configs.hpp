@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "raft/entry.hpp"
-#include "wire/entry.hpp"
+#include "wire/config_entry.hpp"
 
 namespace weir::sim {
 

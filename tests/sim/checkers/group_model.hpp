@@ -19,7 +19,6 @@
 #include "tests/sim/checkers/model_event.hpp"
 #include "tests/sim/checkers/verdict.hpp"
 #include "tests/sim/history.hpp"
-#include "wire/entry.hpp"
 #include "wire/outcome.hpp"
 
 namespace weir::sim {

@@ -14,7 +14,8 @@
 #include <vector>
 
 #include "raft/entry.hpp"
-#include "wire/entry.hpp"
+#include "wire/dedup_entry.hpp"
+#include "wire/topic.hpp"
 
 namespace weir::sim {
 

@@ -28,7 +28,14 @@
 #include "tests/sim/checkers/transaction_model.hpp"
 #include "tests/sim/checkers/verdict.hpp"
 #include "tests/sim/history.hpp"
-#include "wire/entry.hpp"
+#include "wire/dedup_entry.hpp"
+#include "wire/group_entry.hpp"
+#include "wire/kafka_entry.hpp"
+#include "wire/pack_entry.hpp"
+#include "wire/publish_entry.hpp"
+#include "wire/retain_entry.hpp"
+#include "wire/token_entry.hpp"
+#include "wire/topic_entry.hpp"
 
 namespace weir::sim {
 

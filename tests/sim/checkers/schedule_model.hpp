@@ -14,7 +14,7 @@
 #include "broker/core/history/shelf/local_state.hpp"
 #include "tests/sim/checkers/verdict.hpp"
 #include "tests/sim/history.hpp"
-#include "wire/entry.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::sim {
 

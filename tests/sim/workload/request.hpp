@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "raft/types.hpp"
-#include "wire/entry.hpp"
+#include "wire/dedup_entry.hpp"
 #include "wire/outcome.hpp"
 
 namespace weir::sim {

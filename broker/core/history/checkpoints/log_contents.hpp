@@ -13,7 +13,7 @@
 
 #include "raft/types.hpp"
 #include "storage/log_store.hpp"
-#include "wire/entry.hpp"
+#include "wire/config_entry.hpp"
 
 namespace weir::broker {
 

@@ -13,7 +13,7 @@
 #include "broker/core/history/shelf/pack_rules.hpp"
 #include "broker/core/history/shelf/pack_work.hpp"
 #include "broker/core/ports/node_config.hpp"
-#include "wire/entry.hpp"
+#include "wire/pack_entry.hpp"
 
 namespace weir::broker {
 

@@ -8,7 +8,7 @@
 #include "broker/core/ports/transaction_info.hpp"
 #include "broker/core/state/tables/schedule/schedule.hpp"
 #include "broker/core/state/tables/topics/event_index.hpp"
-#include "wire/entry.hpp"
+#include "wire/config_entry.hpp"
 #include "wire/outcome.hpp"
 
 namespace weir::broker {

@@ -14,7 +14,17 @@
 
 #include "raft/entry.hpp"
 #include "storage/error.hpp"
-#include "wire/entry.hpp"
+#include "wire/config_entry.hpp"
+#include "wire/dedup_entry.hpp"
+#include "wire/digest_entry.hpp"
+#include "wire/group_entry.hpp"
+#include "wire/kafka_entry.hpp"
+#include "wire/level_entry.hpp"
+#include "wire/pack_entry.hpp"
+#include "wire/publish_entry.hpp"
+#include "wire/retain_entry.hpp"
+#include "wire/token_entry.hpp"
+#include "wire/topic_entry.hpp"
 
 namespace weir::broker {
 

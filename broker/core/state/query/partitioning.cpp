@@ -9,6 +9,7 @@
 
 #include "values/little_endian.hpp"
 #include "values/partition_name.hpp"
+#include "wire/entry_limits.hpp"
 
 namespace weir::broker {
 namespace {

@@ -9,8 +9,8 @@
 #include <string_view>
 
 #include "broker/core/state/tables/topics/topics.hpp"
-#include "wire/entry.hpp"
 #include "wire/outcome.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::broker {
 

@@ -19,7 +19,7 @@
 #include "broker/core/ports/retention_limits.hpp"
 #include "broker/core/state/entries/time_leaps.hpp"
 #include "broker/core/state/query/state_view.hpp"
-#include "wire/entry.hpp"
+#include "wire/retain_entry.hpp"
 
 namespace weir::broker {
 

@@ -17,7 +17,7 @@
 #include "broker/core/state/tables/ids/forever_ids.hpp"
 #include "raft/types.hpp"
 #include "storage/ids/id_run.hpp"
-#include "wire/entry.hpp"
+#include "wire/dedup_entry.hpp"
 
 namespace weir::broker {
 

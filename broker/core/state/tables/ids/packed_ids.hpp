@@ -14,7 +14,6 @@
 #include "broker/core/state/tables/ids/forever_ids.hpp"
 #include "storage/packs/rows.hpp"
 #include "values/partition_name.hpp"
-#include "wire/entry.hpp"
 #include "wire/outcome.hpp"
 
 namespace weir::broker {

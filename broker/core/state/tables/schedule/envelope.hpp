@@ -9,7 +9,7 @@
 
 #include "broker/core/names/internal_topics.hpp"
 #include "values/partition_name.hpp"
-#include "wire/entry.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::broker {
 

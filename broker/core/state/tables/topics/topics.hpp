@@ -20,8 +20,8 @@
 #include "broker/core/state/tables/topics/forgotten_topics.hpp"
 #include "broker/core/state/tables/topics/topic_rows.hpp"
 #include "broker/core/state/tables/topics/topic_rules.hpp"
-#include "wire/entry.hpp"
 #include "wire/outcome.hpp"
+#include "wire/retain_entry.hpp"
 #include "wire/topic.hpp"
 
 namespace weir::broker {

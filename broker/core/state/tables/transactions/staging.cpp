@@ -7,6 +7,7 @@
 
 #include "broker/core/names/internal_topics.hpp"
 #include "values/little_endian.hpp"
+#include "wire/entry_limits.hpp"
 #include "wire/publish_columns.hpp"
 
 namespace weir::broker {

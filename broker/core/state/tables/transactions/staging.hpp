@@ -7,7 +7,7 @@
 #include <span>
 #include <string_view>
 
-#include "wire/entry.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::broker {
 

@@ -1,0 +1,168 @@
+// PUBLISH and BATCH entries: FlatBuffers built once, sent, stored and read in place (wire/entry.fbs).
+// Values only; views are safe to read from any thread.
+//
+// A publish request and a PUBLISH entry have the same format: a request is an entry that holds one request. The node
+// that gets it from the client builds it, and it is forwarded unchanged. The leader stamps log time into it and, if
+// several requests wait, merges them.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "raft/entry.hpp"
+#include "wire/error.hpp"
+#include "wire/event.hpp"
+#include "wire/group.hpp"
+#include "wire/kafka.hpp"
+
+namespace weir::wire {
+
+/// "The topic's next offset is `next`", checked at apply before the request has any effect.
+struct Expectation {
+  std::string_view topic;
+  Offset next;
+};
+
+/// "This event replaces the delayed event that waits at `position`": it delivers that one, or keeps it anew.
+struct Take {
+  std::uint32_t ordinal = 0;
+  Position position;
+};
+
+/// Builds one publish request. Use it once: add events, then finish().
+class PublishBuilder {
+ public:
+  PublishBuilder();
+  ~PublishBuilder();
+  PublishBuilder(PublishBuilder&&) noexcept;
+  PublishBuilder& operator=(PublishBuilder&&) noexcept;
+
+  /// Copies the event's data.
+  void add(const EventView& event);
+  /// The event that was added last takes the delayed event at this position.
+  void take(Position position);
+  /// The event that was added last stays in the partition that its topic names. From Level::standby on.
+  void place();
+  void expect(std::string_view topic, Offset next);
+  void commit(const GroupPosition& commit);
+  /// The client's Idempotency-Key of the batch, at most 256 bytes.
+  void set_request_id(std::string_view request_id);
+  /// Before any event is added, if there may be more than kBatchEventsMax.
+  void set_producer(const ProducerBatch& batch);
+  [[nodiscard]] std::size_t event_count() const;
+  /// False once finish() can only return too_large. From then on, nothing more is stored.
+  [[nodiscard]] bool fits() const;
+  /// The finished FlatBuffer, time 0. too_large above kEntryBytesMax or kBatchEventsMax; malformed if it breaks a rule
+  /// of the format (no event, a topic not of 1 to 255 bytes, an id above 256 bytes, an offset of 2^62 or more).
+  [[nodiscard]] std::expected<raft::Bytes, Error> finish();
+
+ private:
+  struct Columns;
+  std::unique_ptr<Columns> columns_;
+};
+
+struct RequestView {
+  std::uint32_t first_event = 0;
+  std::uint32_t event_count = 0;
+  std::vector<Expectation> expectations;
+  std::string_view request_id;                 ///< empty = none
+  std::vector<GroupPosition> commits;          ///< only in a batch
+  std::vector<Take> takes = {};                ///< from Level::schedule on; only leaders write them
+  std::optional<ProducerBatch> producer = {};  ///< from Level::kafka on; only the Kafka port writes it
+};
+
+struct PublishColumns;
+
+/// A verified PUBLISH entry or request, read in place. Keeps its bytes alive; copies share them. Ordinals and request
+/// numbers must be in range.
+class PublishView {
+ public:
+  /// Runs the FlatBuffers verifier (depth and table limits) and every rule of the format: columns of equal length, ends
+  /// ascending and inside their blobs, topic and content type numbers in range, requests that add up to all events.
+  /// Nothing is read before that. Bytes that are not at an address divisible by 8 are copied first.
+  [[nodiscard]] static std::expected<PublishView, Error> verify(raft::Bytes data);
+
+  /// Log time, ms since 1970; 0 in a request that no leader has stamped.
+  [[nodiscard]] std::uint64_t time_ms() const;
+  [[nodiscard]] std::uint32_t request_count() const;
+  [[nodiscard]] RequestView request(std::uint32_t number) const;
+  /// The number that this request got from the node that the client asked (request_number()); 0 = none.
+  [[nodiscard]] std::uint64_t number_of(std::uint32_t request) const;
+  /// The request that this event belongs to.
+  [[nodiscard]] std::uint32_t request_of(std::uint32_t ordinal) const;
+  [[nodiscard]] std::uint32_t event_count() const;
+  /// The event with this ordinal. Headers are decoded; everything else is a view.
+  [[nodiscard]] EventView event(std::uint32_t ordinal) const;
+  /// The same over an earlier event, whose memory for headers is used again.
+  void read_event(std::uint32_t ordinal, EventView& event) const;
+  /// The topic's number within this entry, 0 <= n < topics().size(), without decoding the event.
+  [[nodiscard]] std::uint32_t topic_number(std::uint32_t ordinal) const;
+  /// Distinct names, in order of first appearance.
+  [[nodiscard]] const std::vector<std::string_view>& topics() const;
+  [[nodiscard]] std::string_view id(std::uint32_t ordinal) const;
+  [[nodiscard]] std::string_view source(std::uint32_t ordinal) const;
+  [[nodiscard]] std::string_view key(std::uint32_t ordinal) const;
+  /// Whether its key is empty and not null, as that of a Kafka record can be.
+  [[nodiscard]] bool has_empty_key(std::uint32_t ordinal) const;
+  /// The timestamp that Kafka's consumers get for it, if it was stored at this log time.
+  [[nodiscard]] std::int64_t timestamp(std::uint32_t ordinal, std::uint64_t log_time_ms) const;
+  /// False: the timestamp of each event is its log time.
+  [[nodiscard]] bool has_timestamps() const;
+  /// Whether an event has one of values/event_marks.hpp.
+  [[nodiscard]] bool has_marks() const;
+  /// The value of this mark; nothing if the event does not have it.
+  [[nodiscard]] std::optional<std::string_view> mark(std::uint32_t ordinal, std::string_view name) const;
+  [[nodiscard]] std::size_t body_size(std::uint32_t ordinal) const;
+  [[nodiscard]] bool every_event_has_id() const;
+  [[nodiscard]] bool has_takes() const;
+  [[nodiscard]] bool has_producers() const;
+  /// See PublishBuilder::place.
+  [[nodiscard]] bool has_placed() const;
+  [[nodiscard]] bool is_placed(std::uint32_t ordinal) const;
+  /// Whether an event has EventView::may_differ.
+  [[nodiscard]] bool has_differing() const;
+  /// Requests with an Idempotency-Key or with commits of groups form BATCH entries; all others form PUBLISH entries.
+  [[nodiscard]] bool is_batch() const;
+  [[nodiscard]] const raft::Bytes& bytes() const;
+  /// See wire/publish_columns.hpp. They break no rule.
+  [[nodiscard]] const PublishColumns& columns() const;
+  /// The most bytes that this request adds to a merged entry. Columns are all or nothing: one event with a key gives
+  /// every event in the entry a slot for one, so an entry can be larger than its requests together.
+  [[nodiscard]] std::size_t merged_bytes_max() const;
+
+ private:
+  friend raft::Bytes merge(std::span<const PublishView> requests, std::uint64_t time_ms,
+                           std::span<const std::uint64_t> numbers);
+  friend raft::Bytes excerpt(const PublishView& entry, std::uint32_t first, std::uint32_t count, std::uint64_t time_ms);
+  friend raft::Bytes with_topics(const PublishView& request, std::span<const std::string_view> topics);
+  PublishView() = default;
+  struct State;
+  std::shared_ptr<const State> state_;
+};
+
+/// Merges several requests into one entry, in order and with their boundaries, and stamps it with log time. A lone
+/// request keeps its bytes except for the time. Requires a non-empty span whose sizes add up to at most kEntryBytesMax.
+/// To keep the result within kEntryBytesMax too, let the requests' merged_bytes_max() add up to no more than that; a
+/// lone request always fits. `numbers`: the request numbers from Level::request_numbers on, one each, or none. Numbers
+/// that stand in the requests themselves are ignored.
+[[nodiscard]] raft::Bytes merge(std::span<const PublishView> requests, std::uint64_t time_ms,
+                                std::span<const std::uint64_t> numbers = {});
+
+/// An entry of one request with `count` consecutive events of another, and nothing else of it: the same bytes as if the
+/// events were added to a PublishBuilder one by one, without `may_differ`. Requires at least one event.
+[[nodiscard]] raft::Bytes excerpt(const PublishView& entry, std::uint32_t first, std::uint32_t count,
+                                  std::uint64_t time_ms);
+
+/// The same request with other topics, one for each event. Requires names of 1 to 255 bytes. It may be too large.
+[[nodiscard]] raft::Bytes with_topics(const PublishView& request, std::span<const std::string_view> topics);
+
+/// A number that differs for each request and each run of a node; never 0.
+[[nodiscard]] std::uint64_t request_number(std::uint64_t boot_nonce, std::uint64_t number);
+
+}  // namespace weir::wire

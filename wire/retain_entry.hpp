@@ -1,0 +1,40 @@
+// RETAIN entries of the log, and their codec (wire/entry.fbs). Values only; any thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <string>
+#include <vector>
+
+#include "raft/entry.hpp"
+#include "wire/error.hpp"
+
+namespace weir::wire {
+
+/// RETAIN: new retention floors.
+struct Floor {
+  std::string topic;
+  Offset first_offset;  ///< events below are gone
+  // --- from Level::packs on
+  Offset from = {};          ///< where the topic begins until then
+  Position removed_to = {};  ///< of the last event that goes; 0 = none of these three is given
+  std::uint64_t bytes = 0;   ///< of the bodies that go
+  friend bool operator==(const Floor&, const Floor&) = default;
+};
+struct RetainEntry {
+  std::uint64_t time_ms = 0;
+  std::vector<Floor> floors;           ///< at most kFloorsMax
+  raft::Index claims_before;           ///< claims made by earlier entries are forgotten
+  std::uint64_t claims_before_ms = 0;  ///< from Level::packs on: so are claims with an earlier log time
+  // --- from Level::expiry on: numbers of topics, at most kFloorsMax of each kind
+  std::vector<std::uint32_t> expired = {};    ///< each is removed if it is still idle
+  std::vector<std::uint32_t> forgotten = {};  ///< each loses its row if it is still expired
+  friend bool operator==(const RetainEntry&, const RetainEntry&) = default;
+};
+/// The most floors that one entry raises. Further ones follow in the next entry.
+inline constexpr std::size_t kFloorsMax = 1024;
+[[nodiscard]] raft::Bytes encode(const RetainEntry& entry);
+[[nodiscard]] std::expected<RetainEntry, Error> decode_retain(const raft::Bytes& data);
+
+}  // namespace weir::wire
