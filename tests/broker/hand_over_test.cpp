@@ -16,7 +16,7 @@
 
 #include "broker/service/gateway.hpp"
 #include "broker/service/thread/tail.hpp"
-#include "tests/core/node_fixture.hpp"
+#include "tests/support/core/node_fixture.hpp"
 
 namespace weir::broker {
 namespace {

@@ -16,7 +16,7 @@
 #include "broker/http/websocket/ws_frame.hpp"
 #include "broker/service/thread/delivery_rounds.hpp"
 #include "broker/service/thread/tail.hpp"
-#include "tests/core/samples.hpp"
+#include "tests/support/core/samples.hpp"
 
 namespace weir::broker::http {
 namespace {

@@ -7,7 +7,7 @@
 #include <memory>
 
 #include "broker/service/thread/net_thread.hpp"
-#include "tests/core/node_fixture.hpp"
+#include "tests/support/core/node_fixture.hpp"
 
 namespace weir::broker::test {
 

@@ -9,7 +9,7 @@
 #include "broker/watch/recorder.hpp"
 #include "broker/watch/ring.hpp"
 #include "broker/watch/traces.hpp"
-#include "tests/core/node_fixture.hpp"
+#include "tests/support/core/node_fixture.hpp"
 
 namespace weir::broker::watch {
 namespace {

@@ -1,0 +1,120 @@
+// How one node builds its packs: several at a time, and lightly compressed while it is behind.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstddef>
+#include <random>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/core/history/packer/pack_content.hpp"
+#include "tests/support/core/packed_node.hpp"
+
+namespace weir::broker::test {
+namespace {
+
+/// A node with six events, each of which becomes a pack. Their drafts wait for the test.
+class SideBySide : public PackedNode {
+ public:
+  explicit SideBySide(std::size_t builds_max)
+      : PackedNode([builds_max](NodeConfig& config) {
+          config.packs.pack_bytes = 1;
+          config.packs.merges = false;
+          config.packs.builds = builds_max;
+        }) {
+    holds_drafts = true;
+    for (int i = 0; i < 6; ++i) { publish(event_number(i)); }
+    pass_ms(3'000);
+  }
+
+  static Request event_number(int number) {
+    Request request;
+    request.events.push_back({.topic = "t", .id = std::to_string(number), .body = "body"});
+    return request;
+  }
+
+  void end_newest_draft() {
+    auto step = std::move(held_drafts.back());
+    held_drafts.pop_back();
+    step();
+    settle();
+    pass_ms(100);
+  }
+  /// Returns the facts of all packs.
+  std::vector<PackFacts> end_all() {
+    holds_drafts = false;
+    while (!held_drafts.empty()) { end_newest_draft(); }
+    pack_all();
+    std::vector<PackFacts> facts;
+    for (const BuiltPack& pack : shelf().packs) { facts.push_back(pack.facts); }
+    return facts;
+  }
+};
+
+TEST(Packer, DraftsCutsSideBySideAndWritesThemInOrder) {
+  SideBySide one(3);
+  const auto events = one.read({"t"});
+  ASSERT_EQ(one.held_drafts.size(), 3U);
+  one.end_newest_draft();
+  one.end_newest_draft();
+  EXPECT_TRUE(one.image.packs().files.empty()) << "they are ahead of their turn";
+  ASSERT_EQ(one.held_drafts.size(), 1U) << "a draft that waits keeps its share of the memory";
+
+  one.end_newest_draft();
+  EXPECT_EQ(one.shelf().packs.size(), 3U);
+  EXPECT_EQ(one.held_drafts.size(), 3U);
+
+  const std::vector<PackFacts> facts = one.end_all();
+  EXPECT_EQ(facts.size(), 6U);
+  EXPECT_EQ(facts, SideBySide(1).end_all());
+  EXPECT_EQ(one.read({"t"}), events);
+  for (int i = 0; i < 6; ++i) { EXPECT_THAT(one.publish(SideBySide::event_number(i)), testing::EndsWith("d")); }
+}
+
+TEST(Packer, AfterAFailureItDraftsNothingAheadUntilAPackIsWritten) {
+  SideBySide one(3);
+  ASSERT_EQ(one.held_drafts.size(), 3U);
+  one.image.packs().fail_next_put = storage::Errc::io;
+  for (int i = 0; i < 3; ++i) { one.end_newest_draft(); }
+  one.pass_ms(1'000);
+  EXPECT_THAT(one.notices, testing::Contains(testing::HasSubstr("was not built")));
+  EXPECT_TRUE(one.shelf().packs.empty());
+  ASSERT_EQ(one.held_drafts.size(), 1U);
+
+  one.end_newest_draft();
+  EXPECT_EQ(one.shelf().packs.size(), 1U);
+  EXPECT_EQ(one.held_drafts.size(), 3U);
+  EXPECT_EQ(one.end_all(), SideBySide(1).end_all());
+}
+
+TEST(Packer, CompressesLightlyOnlyWhileItIsBehind) {
+  Request request;
+  std::mt19937_64 random(1);
+  for (int i = 0; i < 100; ++i) {
+    std::string body;
+    for (int word = 0; word < 40; ++word) { body += "word" + std::to_string(random() % 200) + " "; }
+    request.events.push_back({.topic = "t", .id = std::to_string(i), .body = std::move(body)});
+  }
+  for (const bool is_behind : {false, true}) {
+    PackedNode one;
+    one.log_bytes = PackLimits{}.log_bytes + PackLimits{}.segment_bytes * (is_behind ? 2 : 0);
+    one.pass_ms(400);
+    one.publish(request);
+    one.pack_all();
+    ASSERT_EQ(one.shelf().packs.size(), 1U);
+    const BuiltPack pack = one.shelf().packs[0];
+    const auto has_level = [&](int level) {
+      const PackRules rules{RuleCopy(PackJob{})};
+      PackContent content(rules);
+      EXPECT_TRUE(content.add_pack(pack).has_value());
+      return content.encode(pack.row, level).value().bytes.view() ==
+             one.image.packs().files.at(pack.row.number)->bytes();
+    };
+    EXPECT_EQ(has_level(storage::packs::kLightZstdLevel), is_behind);
+    EXPECT_EQ(has_level(storage::packs::kZstdLevel), !is_behind);
+  }
+}
+
+}  // namespace
+}  // namespace weir::broker::test

@@ -1,0 +1,154 @@
+#include "broker/core/state/entries/log_time.hpp"
+
+#include <gtest/gtest.h>
+
+#include "tests/support/core/fakes.hpp"
+
+namespace weir::broker {
+namespace {
+
+constexpr raft::NodeId kSecondId{2};
+constexpr raft::NodeId kThirdId{3};
+constexpr std::uint64_t kNow = 1'700'000'000'000;
+constexpr std::uint64_t kTenYearsMs = 315'360'000'000;
+
+TEST(LogTime, OfANodeAloneIsItsWallClock) {
+  LogTime time;
+  EXPECT_EQ(time.next(kNow, 0), kNow);
+  EXPECT_EQ(time.next(kNow + 5, 5'000), kNow + 5);
+}
+
+TEST(LogTime, NeverFalls) {
+  LogTime time;
+  EXPECT_EQ(time.next(kNow, 0), kNow);
+  EXPECT_EQ(time.next(kNow - 1'000, 1'000), kNow);
+  time.at_least(kNow + 7, 2'000);
+  EXPECT_EQ(time.next(kNow + 1, 2'000), kNow + 7);
+}
+
+TEST(LogTime, ThatIsAheadRunsAtHalfSpeedHoweverOftenItIsAsked) {
+  LogTime time;
+  time.at_least(kNow + 1'000, 0);
+  for (std::uint64_t us = 0; us < 2'000'000; us += 700) {
+    const std::uint64_t time_ms = time.next(kNow + (us / 1'000), us);
+    ASSERT_EQ(time_ms, kNow + 1'000 + (us / 2'000));
+    time.at_least(time_ms, us + 300);  // the entry is applied
+  }
+  EXPECT_EQ(time.next(kNow + 3'000, 3'000'000), kNow + 3'000);
+}
+
+TEST(LogTime, FollowsAClockThatIsSteppedAgainAndAgain) {
+  test::FakeClock clock;
+  clock.wall = kNow + kTenYearsMs;
+  LogTime time(100'000);
+  for (int round = 0; round < 100; ++round) {
+    time.watch(clock);
+    ASSERT_LE(clock.wall - time.own_clock_ms(clock), 50'000U);
+    clock.pass_ms(60'000);
+    clock.wall += 10'000;
+  }
+}
+
+TEST(LogTime, FollowsAClockAtOnceThatReturnsFromAJumpBackOrIsSetForTheFirstTime) {
+  for (const std::uint64_t first_ms : {kNow + kTenYearsMs, std::uint64_t{1'000}}) {
+    test::FakeClock clock;
+    LogTime time;
+    for (const std::uint64_t wall_ms : {first_ms, first_ms - 1'000, first_ms / 100 * 99, kNow + kTenYearsMs}) {
+      clock.wall = wall_ms;
+      time.watch(clock);
+      EXPECT_EQ(time.own_clock_ms(clock), wall_ms);
+    }
+  }
+}
+
+TEST(LogTime, OfAFollowerIsNotReportedAsAheadBecauseOfItsLeadersClock) {
+  test::FakeClock clock;
+  LogTime time;
+  time.at_least(clock.wall, clock.steady);
+  time.observe(kSecondId, clock.wall - 60'000, clock.steady);
+  time.watch(clock);
+  EXPECT_EQ(time.status().log_ahead_ms, 0U);
+  clock.wall -= 30'000;
+  time.watch(clock);
+  EXPECT_EQ(time.status().log_ahead_ms, 30'000U);
+}
+
+TEST(TimeLeaps, CountOnlyForAgesThatReachBackBeforeThem) {
+  TimeLeaps leaps(0);
+  leaps.add({.uptime_ms = 0, .now_ms = kNow, .clocks_ms = kNow});
+  leaps.add({.uptime_ms = 1'000, .now_ms = kNow + 61'000, .clocks_ms = kNow + 61'000});
+  leaps.add({.uptime_ms = 3'000, .now_ms = kNow + 63'000, .clocks_ms = kNow + 63'000});
+  EXPECT_EQ(age_in_log_time(2'000, leaps.all()), 2'000U);
+  EXPECT_EQ(age_in_log_time(2'001, leaps.all()), 62'001U);
+  EXPECT_EQ(age_in_log_time(0, leaps.all()), 0U);
+}
+
+TEST(TimeLeaps, AreBoundedAndTheLargestStays) {
+  TimeLeaps leaps(0);
+  leaps.add({.now_ms = kNow, .clocks_ms = kNow});
+  for (std::uint64_t now_ms = kNow + kTenYearsMs; now_ms < kNow + kTenYearsMs + 10'000'000; now_ms += 10'000) {
+    leaps.add({.now_ms = now_ms, .clocks_ms = now_ms});
+  }
+  EXPECT_LT(leaps.all().size(), 100U);
+  EXPECT_EQ(leaps.all().at(0), TimeLeap{.ms = kTenYearsMs});
+}
+
+TEST(LogTime, IsTheMedianOfTheMembersClocks) {
+  LogTime time;
+  time.observe(kSecondId, kNow + 10, 0);
+  time.observe(kThirdId, kNow + 20, 0);
+  EXPECT_EQ(time.next(kNow, 0), kNow + 10);
+}
+
+TEST(LogTime, OfAPeerGoesOnByTheSteadyClockFromItsStamp) {
+  LogTime time;
+  time.observe(kSecondId, kNow, 0);
+  time.observe(kThirdId, kNow, 0);
+  EXPECT_EQ(time.next(kNow - 1'000'000, 250'000), kNow + 250);
+}
+
+TEST(LogTime, Fault122AClockThatJumpsYearsMovesNothing) {
+  for (const std::uint64_t wrong : {kNow + kTenYearsMs, kNow - kTenYearsMs}) {
+    LogTime own;  // the leader's own clock
+    own.observe(kSecondId, kNow, 0);
+    own.observe(kThirdId, kNow + 1, 0);
+    const std::uint64_t by_own = own.next(wrong, 0);
+    EXPECT_GE(by_own, kNow);
+    EXPECT_LE(by_own, kNow + 1);
+
+    LogTime other;  // a follower's
+    other.observe(kSecondId, wrong, 0);
+    other.observe(kThirdId, kNow + 1, 0);
+    const std::uint64_t by_other = other.next(kNow, 0);
+    EXPECT_GE(by_other, kNow);
+    EXPECT_LE(by_other, kNow + 1);
+  }
+}
+
+TEST(LogTime, Fault122OfTwoClocksTheOneAheadHasNoSay) {
+  LogTime time;
+  time.observe(kSecondId, kNow + kTenYearsMs, 0);
+  EXPECT_EQ(time.next(kNow, 0), kNow);
+  EXPECT_EQ(time.next(kNow + kTenYearsMs, 1'000), kNow + kTenYearsMs) << "both say so now";
+}
+
+TEST(LogTime, ForgetsAPeerThatWasNotHeardForTenMinutes) {
+  LogTime time;
+  time.observe(kSecondId, kNow + 50'000, 0);
+  time.observe(kThirdId, kNow + 60'000, 0);
+  EXPECT_EQ(time.next(kNow, 599'999'999), kNow + 50'000 + 599'999);
+  LogTime later;
+  later.observe(kSecondId, kNow + 50'000, 0);
+  later.observe(kThirdId, kNow + 60'000, 0);
+  EXPECT_EQ(later.next(kNow, 600'000'000), kNow);
+}
+
+TEST(LogTime, TakesNoStampThatIsNoTime) {
+  LogTime time;
+  time.observe(kSecondId, 0, 0);
+  time.observe(kThirdId, kNumberLimit, 0);
+  EXPECT_EQ(time.next(kNow, 0), kNow);
+}
+
+}  // namespace
+}  // namespace weir::broker

@@ -1,0 +1,296 @@
+// Topics that close, expire and are forgotten, keys with a time to live, and quotas, on one node.
+#include <gtest/gtest.h>
+
+#include <random>
+#include <set>
+
+#include "broker/core/state/tables/schedule/envelope.hpp"
+#include "tests/support/core/packed_node.hpp"
+#include "tests/support/core/samples.hpp"
+#include "values/event_marks.hpp"
+
+namespace weir::broker::test {
+namespace {
+
+constexpr wire::Header kCloses{values::kLastMark, ""};
+constexpr wire::Header kReplaces{values::kReplaceMark, ""};
+constexpr wire::Header kLivesTwoSeconds{values::kTtlMark, "2000"};
+
+class TopicEnds : public testing::Test {
+ protected:
+  static constexpr std::uint64_t kExpireMs = 10'000;
+
+  static wire::PublishView request_of(const std::vector<wire::EventView>& events) {
+    wire::PublishBuilder builder;
+    for (const wire::EventView& event : events) { builder.add(event); }
+    return wire::PublishView::verify(builder.finish().value()).value();
+  }
+  std::string send(const wire::EventView& event) { return text_of(on.write(request_of({event}))); }
+  std::string change(const wire::TopicChange& asked) { return text_of(on.write(asked)); }
+
+  static wire::TopicChange expiring(const std::string& name) {
+    wire::TopicChange asked{.topic = name, .settings = {}};
+    asked.settings.expire_ms = kExpireMs;
+    return asked;
+  }
+  void pass_until_forgotten(const std::string& name) {
+    for (int round = 0; round < 200 && topics().find(name); ++round) { on.pass_ms(100); }
+    ASSERT_FALSE(topics().find(name));
+  }
+  /// Keeps the pack from being rewritten when a few other events go.
+  void add_ballast() { on.publish({.events = std::vector<Event>(50, {.topic = "stays"})}); }
+
+  /// The bodies, "gap", and "-" for a tombstone.
+  std::string bodies(const std::string& pattern, const From& from = FromEarliest{}) {
+    std::string all;
+    for (std::string line : on.read({pattern}, from)) {
+      line = line.substr(0, line.find("|$"));
+      const std::string body = line.starts_with("gap") ? "gap" : line.substr(line.rfind('|') + 1);
+      all.append(all.empty() ? "" : " ").append(body.empty() ? "-" : body);
+    }
+    return all;
+  }
+  [[nodiscard]] FromCursor after(std::uint64_t position) const {
+    return {.epoch = on.node->status().epoch, .position = Position{position}};
+  }
+  [[nodiscard]] const Topics& topics() const { return on.state().topics(); }
+  [[nodiscard]] std::string usage() const {
+    std::string all;
+    const UsagePage page = on.node->usage({.pattern = "t/*/**"}).value();
+    for (const auto& [tenant, used] : page.rows) {
+      all += tenant + ":" + std::to_string(used.topics) + "," + std::to_string(used.bytes) + " ";
+    }
+    return all;
+  }
+
+  PackedNode on{[](NodeConfig& config) {
+    config.retention.remember_ms = 2'000;
+    config.packs.merges = false;
+  }};
+};
+
+TEST_F(TopicEnds, AClosedTopicTakesOnlyDuplicatesAlsoAfterARestart) {
+  const wire::EventView last{.topic = "a", .id = "2", .headers = {kCloses}, .body = "end"};
+  EXPECT_EQ(text_of(on.write(request_of({last, {.topic = "a"}}))), "topic_closed(1)");
+  EXPECT_EQ(send(last), "0@1");
+  on.pack_all();
+  on.restart();
+  EXPECT_EQ(send(last), "0@1d");
+  EXPECT_EQ(send({.topic = "a"}), "topic_closed(0)");
+  change({.topic = "a", .action = wire::TopicAction::remove, .settings = {}});
+  EXPECT_EQ(send({.topic = "a"}), "1@2");
+}
+
+TEST_F(TopicEnds, ClosingCancelsDelayedEventsAndTimesToLive) {
+  send({.topic = "a", .key = "k", .headers = {kLivesTwoSeconds}, .body = "v"});
+  send(in_envelope({.topic = "a", .body = "late"}, "+1000"));
+  send({.topic = "a", .headers = {kCloses}, .body = "end"});
+  EXPECT_TRUE(on.state().tables().key_timers.empty());
+  on.pass_ms(5'000);
+  EXPECT_EQ(bodies("a"), "v end");
+}
+
+TEST_F(TopicEnds, ATopicExpiresOnlyWhenItIsIdleAndNoEventWaits) {
+  change(expiring("a/*"));
+  for (const char* const topic : {"a/idle", "a/busy"}) { send({.topic = topic, .body = "x"}); }
+  send(in_envelope({.topic = "a/waits", .body = "x"}, "+60000"));
+  on.pass_ms(kExpireMs - 500);
+  EXPECT_EQ(topics().live_count(), 3U);
+  send({.topic = "a/busy", .body = "y"});
+  on.pass_ms(1'000);
+  EXPECT_FALSE(topics().find_live("a/idle"));
+  EXPECT_TRUE(topics().find_live("a/waits"));
+  EXPECT_EQ(bodies("a/*", after(0)), "gap x y");
+  EXPECT_EQ(send({.topic = "a/idle"}), "1@5") << "it is still remembered";
+}
+
+TEST_F(TopicEnds, ALeaseKeepsItsTopic) {
+  change(expiring("a"));
+  on.write(wire::IdClaim{.topic = "a", .source = "", .id = "1", .lease_ms = 2 * kExpireMs});
+  on.pass_ms((2 * kExpireMs) - 500);
+  EXPECT_TRUE(topics().find_live("a"));
+  on.pass_ms(1'000);
+  EXPECT_FALSE(topics().find_live("a"));
+}
+
+TEST_F(TopicEnds, ANewLeaderGivesWritersTimeToComeBack) {
+  change(expiring("a"));
+  on.pass_ms(kExpireMs / 2);
+  on.restart();
+  on.pass_ms(kExpireMs - 2'000);
+  EXPECT_TRUE(topics().find_live("a"));
+  on.pass_ms(3'000);
+  EXPECT_FALSE(topics().find_live("a"));
+}
+
+TEST_F(TopicEnds, AForgottenNameBeginsAgainWhileAPackHasItsEventsAndIds) {
+  change(expiring("a/*"));
+  on.publish({.events = {{.topic = "a/1", .id = "1", .body = "old"}, {.topic = "a/1", .id = "2", .body = "old"}}});
+  on.write(wire::IdClaim{.topic = "a/1", .source = "", .id = "claimed"});
+  add_ballast();
+  on.pack_all();
+  pass_until_forgotten("a/1");
+  EXPECT_EQ(bodies("a/*"), "");
+  EXPECT_EQ(on.find_id({.topic = "a/1", .source = "", .id = "claimed"}), "unknown");
+  EXPECT_EQ(send({.topic = "a/1", .id = "2", .body = "new"}), "0@53");
+  EXPECT_EQ(send({.topic = "a/1", .id = "claimed", .body = "newer"}), "1@54");
+  on.pack_all();
+  on.restart();
+  ASSERT_EQ(on.shelf().packs[0].facts.events, 52U);
+  EXPECT_EQ(bodies("a/1"), "new newer");
+  EXPECT_EQ(bodies("a/1", FromOffset{Offset{1}}), "newer");
+  EXPECT_EQ(bodies("a/*", FromLast{3}), "new newer");
+  EXPECT_EQ(bodies("a/1", after(1)), "gap new newer");
+  EXPECT_EQ(bodies("a/1", after(53)), "newer");
+  EXPECT_FALSE(bodies("stays", after(0)).contains("gap"));
+}
+
+TEST_F(TopicEnds, APackThatIsBuiltLateHoldsWhatWasThereAtItsCut) {
+  change(expiring("a/*"));
+  const Request batch{.events = {{.topic = "a/1"}, {.topic = "stays"}, {.topic = "a/1"}}, .key = "k"};
+  on.publish(batch);
+  add_ballast();
+  on.holds_drafts = true;
+  pass_until_forgotten("a/1");
+  ASSERT_FALSE(on.state().local_packs().jobs().empty());
+  EXPECT_EQ(on.publish(batch), "0@1d 0@2d 1@3d");
+  on.holds_drafts = false;
+  for (auto& step : std::exchange(on.held_drafts, {})) { step(); }
+  on.pack_all();
+  EXPECT_EQ(on.shelf().packs[0].facts.events, 53U);
+  EXPECT_EQ(on.publish(batch), "0@1d 0@2d 1@3d");
+  EXPECT_TRUE(topics().rule_history().forgotten().empty());
+}
+
+TEST_F(TopicEnds, ForgottenTopicsLeaveNothingInTheSavedState) {
+  change(expiring("a/**"));
+  std::vector<std::size_t> sizes;
+  for (const char* const prefix : {"a/1/", "a/2/", "a/3/"}) {
+    on.publish(to_topics_of_their_own(3'000, prefix));
+    on.pass_ms(2 * kExpireMs);
+    sizes.push_back(on.state().save().size());
+  }
+  EXPECT_EQ(topics().forgotten().count(), 9'000U);
+  EXPECT_EQ(topics().size() + topics().events().forgotten_count() + on.shelf().packs.size(), 0U);
+  EXPECT_EQ(sizes.back(), sizes.front());
+}
+
+TEST_F(TopicEnds, AClaimOfAnotherNameOutlivesForgetting) {
+  const wire::IdClaim claim{.topic = "a/other", .source = "", .id = "1"};
+  on.write(claim);
+  change(expiring("a/1"));
+  send({.topic = "a/1"});
+  pass_until_forgotten("a/1");
+  on.pass_ms(5'000);
+  EXPECT_NE(on.find_id(claim), "unknown");
+  EXPECT_EQ(topics().live_count(), 0U);
+}
+
+TEST_F(TopicEnds, ExpiryIsRefusedWithPartitionsAndSparesTopicsThatHadThem) {
+  change({.topic = "a/before", .settings = {}, .partitions = 2});
+  change(expiring("a/*"));
+  EXPECT_EQ(change({.topic = "a/after", .settings = {}, .partitions = 2}), "conflict(0)");
+  EXPECT_EQ(change(expiring("a/before")), "conflict(0)");
+  on.pass_ms(2 * kExpireMs);
+  EXPECT_TRUE(topics().find_live("a/before"));
+}
+
+TEST_F(TopicEnds, AKeyGetsATombstoneUnlessAnotherEventFollows) {
+  for (const char* const key : {"left", "beats", "stays"}) {
+    send({.topic = "a", .key = key, .headers = {kLivesTwoSeconds}, .body = key});
+  }
+  on.pass_ms(1'500);
+  send({.topic = "a", .key = "beats", .headers = {kLivesTwoSeconds}, .body = "again"});
+  send({.topic = "a", .key = "stays", .body = "forever"});
+  on.pass_ms(1'500);
+  EXPECT_EQ(bodies("a"), "left beats stays again forever -");
+  on.restart();
+  on.pass_ms(1'000);
+  EXPECT_EQ(on.state().last_position(), Position{6}) << "a new leader waits for one ttl";
+  on.pass_ms(5'000);
+  EXPECT_EQ(bodies("a"), "left beats stays again forever - -");
+}
+
+TEST_F(TopicEnds, ATombstoneThatAHeartbeatHasOvertakenIsRefused) {
+  for (int beat = 0; beat < 2; ++beat) { send({.topic = "a", .key = "k", .headers = {kLivesTwoSeconds}, .body = "v"}); }
+  for (const std::uint64_t position : {1U, 2U}) {
+    EXPECT_EQ(on.publish({.events = {{.topic = "a", .body = "", .key = "k", .takes = position}}}), "moved_on(0)");
+  }
+}
+
+TEST_F(TopicEnds, ReplaceTakesThePlaceOfTheEventWithItsKeyAndSource) {
+  send(in_envelope({.topic = "a", .key = "k", .body = "first"}, "+9000"));
+  send(in_envelope({.topic = "a", .source = "s", .key = "k", .body = "other"}, "+9000"));
+  on.pack_all();
+  on.restart();
+  send(in_envelope({.topic = "a", .key = "k", .headers = {kReplaces}, .body = "second"}, "+9000"));
+  EXPECT_EQ(on.node->topic("a").value().delayed, 2U);
+  on.pass_ms(10'000);
+  EXPECT_EQ(bodies("a"), "other second");
+}
+
+TEST_F(TopicEnds, EachTenantHasItsQuotaAndRetriesAndRemovalsPass) {
+  send({.topic = "t/x/1", .id = "1", .body = "1234"});
+  change({.topic = "t/*/**", .settings = {}, .quota = wire::Quota{.bytes = 10, .topics = 2, .tenant_level = 2}});
+  send(in_envelope({.topic = "t/x/2", .body = "12345"}, "+60000"));
+  EXPECT_EQ(send({.topic = "t/x/3", .body = "1"}), "quota_exceeded(0)");
+  EXPECT_EQ(change({.topic = "t/x/3", .settings = {}}), "quota_exceeded(0)");
+  EXPECT_EQ(send({.topic = "t/x/1", .id = "2", .body = "12"}), "quota_exceeded(0)");
+  EXPECT_EQ(send({.topic = "t/x/1", .id = "1", .body = "1234"}), "0@1d");
+  EXPECT_EQ(on.publish({.events = {{.topic = "t/x/1"}}, .key = "new"}), "quota_exceeded(0)");
+  EXPECT_EQ(send({.topic = "t/x/1", .key = "k", .content_type = wire::kTombstoneType}), "1@3");
+  EXPECT_EQ(send({.topic = "t/y/1", .body = "12"}), "0@4");
+  on.pack_all();
+  on.restart();
+  on.pass_ms(100);
+  EXPECT_EQ(usage(), "x:2,9 y:1,2 ");
+  change({.topic = "t/x/2", .action = wire::TopicAction::remove, .settings = {}});
+  EXPECT_EQ(usage(), "x:1,4 y:1,2 ");
+}
+
+TEST_F(TopicEnds, ARefusalNamesTheEventThatExceedsTheQuota) {
+  change({.topic = "t/*/**", .settings = {}, .quota = wire::Quota{.bytes = 10, .topics = 1, .tenant_level = 2}});
+  const wire::EventView half{.topic = "t/x/1", .body = "12345"};
+  EXPECT_EQ(text_of(on.write(request_of({half, half, {.topic = "t/x/1"}, half, half}))), "quota_exceeded(3)");
+  EXPECT_EQ(text_of(on.write(request_of({half, half}))), "0@1 1@2");
+}
+
+TEST_F(TopicEnds, WritesInFlightCountTowardsAQuota) {
+  change({.topic = "t/*/**", .settings = {}, .quota = wire::Quota{.bytes = 10, .topics = 1, .tenant_level = 2}});
+  for (int i = 0; i < 20; ++i) {
+    on.node->write(request_of({{.topic = "t/x/1", .body = "1"}}), 1'000, [](const wire::Outcome&) {});
+  }
+  on.settle();
+  EXPECT_EQ(usage(), "x:1,10 ");
+}
+
+TEST(KeyTimers, AFullTableRefusesFurtherKeys) {
+  KeyTimers timers(KeyTimers::bytes_of("k"));
+  timers.put({TopicId{}, "k"}, {.position = Position{1}});
+  EXPECT_TRUE(timers.refuse(1));
+  timers.erase({TopicId{}, "k"});
+  EXPECT_FALSE(timers.refuse(KeyTimers::bytes_of("k")));
+}
+
+TEST(TopicContainers, BehaveLikeAStandardSet) {
+  const std::uint64_t seed = seed_or(1);
+  SCOPED_TRACE(seed);
+  std::mt19937_64 random(seed);
+  std::set<std::uint64_t> model;
+  BlockSet<std::uint64_t> set;
+  TopicMap<std::uint64_t> map;
+  for (int step = 0; step < 60'000; ++step) {
+    const std::uint64_t number = random() % 2'000;
+    const bool adds = step % 20'000 < 5'000;
+    adds ? static_cast<void>(model.insert(number)) : static_cast<void>(model.erase(number));
+    adds ? set.put(number) : set.erase(number);
+    map.set(TopicId{number}, adds ? 1 : 0);
+    const auto next = model.upper_bound(number);
+    ASSERT_EQ(map.first_from(TopicId{number + 1}), next == model.end() ? std::nullopt : std::optional(TopicId{*next}));
+    ASSERT_TRUE(next == model.begin() || *std::prev(set.upper_bound(number)) == *std::prev(next));
+    ASSERT_TRUE(step % 100 != 0 || std::equal(model.begin(), model.end(), set.begin(), set.end()));
+  }
+}
+
+}  // namespace
+}  // namespace weir::broker::test
