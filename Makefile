@@ -110,11 +110,11 @@ tsan: tools-check ## build and test under TSan
 	  setarch -R ctest --preset tsan -j $(TEST_JOBS)
 
 soak: tools-test build ## all features under faults, with Garage; needs micromamba: make soak SOAK_SECONDS=900 SOAK_KILLS=100
-	WEIR_BINARY=$(release)/weir .ci/s3 garage -- tests/cluster/soak.py --seconds $(SOAK_SECONDS) --kills $(SOAK_KILLS)
+	WEIR_BINARY=$(release)/weir .ci/s3 garage -- tests/cluster/load/soak.py --seconds $(SOAK_SECONDS) --kills $(SOAK_KILLS)
 
 disks: tools build ## fill and empty small file systems in seeded sequences: make disks DISK_SEEDS=50
 	WEIR_BINARY=$(release)/weir PYTHONDONTWRITEBYTECODE=1 \
-	  python3 tests/cluster/disk_sequences.py --seeds $(DISK_SEEDS) --jobs $$((2 * $(TEST_JOBS)))
+	  python3 tests/cluster/disks/disk_sequences.py --seeds $(DISK_SEEDS) --jobs $$((2 * $(TEST_JOBS)))
 
 upgrade: tools-test build ## build the last release from git, and upgrade its clusters under load: make upgrade RELEASE=92a7117
 	@binary=$${WEIR_RELEASED_BINARY:-$$(.ci/released $(RELEASE))}; \

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Builds weir for arm64 on an amd64 machine, as root, in a Debian of its own, which the first run makes:
 #   packaging/arm64.sh               the packages, and the binary for an image
-#   packaging/arm64.sh TEST...       tests, such as storage_test or tests/cluster/ids_test.py, which qemu then runs
+#   packaging/arm64.sh TEST...       tests, such as storage_test or tests/cluster/publishing/ids_test.py, which qemu then runs
 #   packaging/arm64.sh --root        nothing: only makes that Debian
 #   packaging/arm64.sh --wanted      prints what is installed there, as apt's dependencies
 # $WEIR_ARM64_ROOT: the folder of that Debian, with 2 GB.

@@ -12,7 +12,7 @@ import unittest
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(Path(__file__).resolve().parent / "cluster"))
+sys.path.insert(0, str(Path(__file__).resolve().parent / "support"))
 import skips  # noqa: E402  (the path comes first)
 
 # SKIP_RETURN_CODE in tests/CMakeLists.txt.

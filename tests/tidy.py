@@ -111,7 +111,7 @@ SNAKE_CASE = re.compile(r"[a-z0-9_]+(\.[a-z0-9_]+)*")
 
 # The only places in tests/ that may pause: polls of a condition, with a bound.
 BOUNDED_POLLS = {
-    ("tests/cluster/cluster.py", "wait_until"),
+    ("tests/support/cluster.py", "wait_until"),
     ("tests/clients_js/cluster.js", "waitUntil"),
     ("tests/e2e/broken_cluster.mjs", "until"),
 }
@@ -440,7 +440,7 @@ def sleeping_tests(source):
 OWN_SKIPS = {
     ".py": (
         r"\b(skipTest|skipIf|skipUnless|unittest\.skip|expectedFailure)\b|\braise .*SkipTest",
-        "tests/cluster/skips.py",
+        "tests/support/skips.py",
     ),
     ".js": (
         r"\{ *(skip|todo) *[:,}]|, *(skip|todo) *:|\b(t|test|it|describe)\.(skip|todo)\(",
@@ -455,6 +455,12 @@ def silent_skips(source):
     if source.folder == "tests" and pattern and str(source.path) != way:
         for match in re.finditer(pattern, source.code):
             yield line_of(source.code, match.start()), f"ctest would not show this skip: use {way} (tests/README.md)"
+
+
+def tests_import_no_tests(source):
+    if source.folder == "tests" and source.suffix == ".py":
+        for match in re.finditer(r"^ *(?:from|import) (\w+_test)\b", source.text, re.M):
+            yield line_of(source.text, match.start()), f"move what is shared with {match[1]}.py to tests/support/"
 
 
 MACHINE_PATH = re.compile(r"(?<![\w.~$}/-])/(work|root|home|farm|Users)/")
@@ -515,6 +521,7 @@ RULES = [
     commented_out_code,
     sleeping_tests,
     silent_skips,
+    tests_import_no_tests,
     machine_paths,
     text_only,
     header_opens_with_a_sentence,

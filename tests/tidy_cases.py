@@ -104,12 +104,13 @@ BAD = [
     ("commented_out_code", "broker/replica.cpp", "  // send(message);\n"),
     ("sleeping_tests", "tests/broker/x_test.cpp", "std::this_thread::sleep_for(1s);\n"),
     ("sleeping_tests", "tests/cluster/x_test.py", "import time\ntime.sleep(1)\n"),
-    ("sleeping_tests", "tests/cluster/cluster.py", "import time\n\n\ndef start():\n    time.sleep(1)\n"),
+    ("sleeping_tests", "tests/support/cluster.py", "import time\n\n\ndef start():\n    time.sleep(1)\n"),
     ("sleeping_tests", "tests/clients_js/x_test.js", "setTimeout(() => control.abort(), 20);\n"),
     ("sleeping_tests", "tests/clients_js/cluster.js", "function waitUntil() {\n}\nsetInterval(beat, 100);\n"),
     ("sleeping_tests", "tests/e2e/x.mjs", "await page.waitForTimeout(500);\n"),
     ("sleeping_tests", "tests/e2e/x.mjs", 'import {setTimeout as rest} from "node:timers/promises";\n'),
     ("sleeping_tests", "tests/e2e/x.sh", "sleep 1\n"),
+    ("tests_import_no_tests", "tests/cluster/x_test.py", "from y_test import weir\n"),
     ("silent_skips", "tests/cluster/x_test.py", "self.skipTest('no root')\n"),
     ("silent_skips", "tests/cluster/x_test.py", "needs_root = unittest.skipUnless(is_root, 'no root')\n"),
     ("silent_skips", "tests/e2e/x.py", "raise unittest.SkipTest('no npm')\n"),
@@ -129,7 +130,10 @@ BAD = [
 
 CLEAN = [
     ("broker/main.cpp", '#include "broker/app/app.hpp"\n#include "clients/cli/cli.hpp"\n'),
-    ("broker/replica.cpp", '#include "raft/raft.hpp"\n#include "storage/log_store.hpp"\n#include "wire/publish_entry.hpp"\n'),
+    (
+        "broker/replica.cpp",
+        '#include "raft/raft.hpp"\n#include "storage/log_store.hpp"\n#include "wire/publish_entry.hpp"\n',
+    ),
     ("broker/core/node.cpp", "#include <boost/json/value.hpp>\n#include <functional>\n"),
     ("broker/core/node.cpp", "std::weak_ptr<const Shelf> seen;\n"),
     ("broker/core/tasks/scope.cpp", "auto life = std::make_shared<bool>();\nvoid f() { disk.work(lane, step); }\n"),
@@ -150,7 +154,7 @@ CLEAN = [
     ("broker/a.hpp", HEADER),
     ("broker/a.hpp", class_of(25)),
     ("tests/clients_js/cluster.js", "export async function waitUntil(holds) {\n  setTimeout(holds, 10);\n}\n"),
-    ("tests/cluster/cluster.py", "import time\n\n\ndef wait_until(condition):\n    time.sleep(0.01)\n"),
+    ("tests/support/cluster.py", "import time\n\n\ndef wait_until(condition):\n    time.sleep(0.01)\n"),
     ("tests/cluster/x_test.py", "skips.skip('no root')\n"),
     ("docs/design/one_copy.md", "# One copy\n\nSee `docs/work/` and $HOME/x.\n"),
 ]

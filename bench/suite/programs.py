@@ -23,7 +23,7 @@ def report(command: list[str], trial: Trial) -> Rows:
 
 
 def failover(options: Namespace) -> list[Table]:
-    command = [sys.executable, str(ROOT / "tests/cluster/leader_kill_test.py"), "--figures", str(options.kills)]
+    command = [sys.executable, str(ROOT / "tests/cluster/members/leader_kill_test.py"), "--figures", str(options.kills)]
     return [Table("failover", "failover", [Step(["kill -9 of the leader"], partial(report, command))])]
 
 

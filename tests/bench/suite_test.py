@@ -13,7 +13,7 @@ from pathlib import Path
 from unittest import mock
 
 ROOT = Path(__file__).resolve().parent.parent.parent
-sys.path[:0] = [str(ROOT / "bench"), str(ROOT / "tests" / "cluster")]
+sys.path[:0] = [str(ROOT / "bench"), str(ROOT / "tests" / "support")]
 
 from suite import chart, curves, delays, main, overload, packages, pauses, peers, start, tables, timeline
 from suite.plan import Failed, Table, single

@@ -1,4 +1,4 @@
-// What `weir push` reads: Retry-After and files with secrets. tests/cluster/push_test.py runs the command.
+// What `weir push` reads: Retry-After and files with secrets. tests/cluster/commands/push_test.py runs the command.
 #include <gtest/gtest.h>
 
 #include "clients/cli/push/push_endpoint.hpp"

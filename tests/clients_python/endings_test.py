@@ -11,7 +11,7 @@ import weir
 from cluster import Cluster, wait_until
 from faulty_server import one_after_the_other
 from publishers import BOUND_S, Gate, outcomes
-from table_test import row, streaming, values_of
+from table_rows import row, streaming, values_of
 
 
 class Endings:

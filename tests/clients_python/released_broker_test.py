@@ -10,8 +10,8 @@ import unittest
 
 import started  # noqa: F401  (it adds the folder of releases)
 import both_clients
-import order_test
-import shared_requests_test
+import order_cases
+import shared_requests_cases
 import weir
 from cluster import binary
 from releases import highest_level, released
@@ -26,15 +26,15 @@ def is_older():
     return highest_level(released()) < 5
 
 
-class Producer(shared_requests_test.Producer):
+class Producer(shared_requests_cases.Producer):
     pass
 
 
-class Asyncio(shared_requests_test.Asyncio):
+class Asyncio(shared_requests_cases.Asyncio):
     pass
 
 
-class MixedCluster(order_test.Order):
+class MixedCluster(order_cases.Order):
     pass
 
 

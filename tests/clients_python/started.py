@@ -6,7 +6,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 PACKAGE = ROOT / "clients/python"
-sys.path[:0] = [str(PACKAGE), str(ROOT / "tests/cluster")]
+sys.path[:0] = [str(PACKAGE), str(ROOT / "tests/support")]
 # A test names its servers itself.
 for name in ("WEIR_SERVER", "WEIR_TOKEN", "WEIR_TOKEN_FILE", "WEIR_CA"):
     os.environ.pop(name, None)

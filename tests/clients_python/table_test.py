@@ -17,6 +17,7 @@ from cluster import Broker, Cluster, wait_until
 from faulty_server import Call, FaultyServer, one_after_the_other
 from publishers import BOUND_S
 from weir.rows import Rows
+from table_rows import row, streaming, values_of
 
 CAUGHT_UP = {"control": "caught-up", "cursor": "eaaaaaaaa.9"}
 GAP = {"control": "gap", "missing": {"from_position": 2, "to_position": 2}, "cursor": "eaaaaaaaa.2"}
@@ -24,24 +25,6 @@ GAP = {"control": "gap", "missing": {"from_position": 2, "to_position": 2}, "cur
 
 def keyed(**values: Any) -> list[weir.OutgoingEvent]:
     return [weir.OutgoingEvent(data, key=key) for key, data in values.items()]
-
-
-def values_of(table: Rows) -> dict[str, Any]:
-    return {key: event.data for (_, key), event in table.items()}
-
-
-def row(position: int, key: str) -> dict[str, Any]:
-    place = {"topic": "a", "offset": position, "position": position, "cursor": f"eaaaaaaaa.{position}"}
-    return place | {"key": key, "id": None, "time": "2026-12-19T18:41:57.197Z", "data_base64": ""}
-
-
-def streaming(*lines: dict[str, Any]) -> Callable[[Call], None]:
-    def behave(call: Call) -> None:
-        call.begin_stream()
-        call.send_piece("".join(json.dumps(line) + "\n" for line in lines).encode())
-        call.hang(BOUND_S)
-
-    return behave
 
 
 class Link(FaultyServer):

@@ -6,27 +6,27 @@ find_package(Python3 COMPONENTS Interpreter REQUIRED)
 
 # client_behaviour_test.py uses the C++ client through it.
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
-add_executable(driver_in_cpp driver_in_cpp.cpp)
+add_executable(driver_in_cpp ../support/driver_in_cpp.cpp)
 target_compile_options(driver_in_cpp PRIVATE -O0 -g0)
 target_link_libraries(driver_in_cpp PRIVATE weir_options weir_client Boost::json)
 
 # cpp_publisher_test.py runs it.
-add_executable(numbered_publisher numbered_publisher.cpp)
+add_executable(numbered_publisher ../support/numbered_publisher.cpp)
 target_compile_options(numbered_publisher PRIVATE -O0 -g0)
 target_link_libraries(numbered_publisher PRIVATE weir_options weir_client)
 
 # s3_driven.py uses the broker's S3 client through it.
-add_executable(s3_driver s3_driver.cpp)
+add_executable(s3_driver ../support/s3_driver.cpp)
 target_compile_options(s3_driver PRIVATE -O0 -g0)
 target_link_libraries(s3_driver PRIVATE weir_options weir_broker)
 
-file(GLOB tests CONFIGURE_DEPENDS *_test.py)
+file(GLOB_RECURSE tests CONFIGURE_DEPENDS *_test.py)
 if(WEIR_SANITIZE)
-  list(REMOVE_ITEM tests ${CMAKE_CURRENT_SOURCE_DIR}/memory_test.py)
+  list(REMOVE_ITEM tests ${CMAKE_CURRENT_SOURCE_DIR}/load/memory_test.py)
   weir_skipped_test(cluster_memory_test "a sanitizer needs more memory than this test allows a broker")
 endif()
 if(WEIR_SANITIZE STREQUAL "thread")
-  list(REMOVE_ITEM tests ${CMAKE_CURRENT_SOURCE_DIR}/figures_test.py)
+  list(REMOVE_ITEM tests ${CMAKE_CURRENT_SOURCE_DIR}/commands/figures_test.py)
   weir_skipped_test(cluster_figures_test "the scripts that measure give up on brokers as slow as tsan makes them")
 endif()
 foreach(test ${tests})

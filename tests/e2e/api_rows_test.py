@@ -13,7 +13,7 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
-sys.path.insert(0, str(ROOT / "tests/cluster"))
+sys.path.insert(0, str(ROOT / "tests/support"))
 from api_contract import Contract  # noqa: E402  (the path comes first)
 from broker_client import Answer, BrokerClient, Stream, Unreachable, bearer, send_raw  # noqa: E402
 from bucket_case import NO_CACHES, BucketCase  # noqa: E402

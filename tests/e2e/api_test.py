@@ -8,26 +8,14 @@ import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 from cluster import Cluster  # noqa: E402  (the path comes first)
 from manual import api_pages, section  # noqa: E402
+from route_list import routes_of_the_broker
 
-ROOT = Path(__file__).resolve().parents[2]
 PAGE = "\n".join(api_pages())
 ADDRESS = "localhost:7400"
 EPOCH = re.search(r"\be[a-z2-7]{8}(?=\.\d)", PAGE).group()
-
-
-def routes_of_the_broker():
-    """{path: methods}; a name in a path is `{}`."""
-    code = (ROOT / "broker/http/route_table.cpp").read_text()
-    rows = re.findall(r'\{"\w+", (\w+), "([^"]+)", (Needs::[^}]*)\}', code)
-    assert len(rows) == code.count("Needs::"), "a route is written in another way"
-    routes = {}
-    for method, path, rest in rows[:-1]:  # the last one is for OPTIONS on any path
-        methods = routes.setdefault(re.sub(r"\{\w+\}", "{}", path), set())
-        methods |= {method.strip("_").upper(), *(["HEAD"] if "kWithHead" in rest else [])}
-    return routes
 
 
 def routes_of_the_page():

@@ -12,10 +12,10 @@ import unittest
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "cluster"))
+sys.path.insert(0, str(HERE.parent / "support"))
 import npm  # noqa: E402  (the path comes first)
 import skips  # noqa: E402
-from playground_test import Dev  # noqa: E402  (the path comes first)
+from dev_cluster import Dev  # noqa: E402  (the path comes first)
 
 PACKAGES = ["playwright-core@1.64.1", "axe-core@4"]
 PASSED_ON = ("WEIR_PICTURES", "WEIR_CONSOLE")

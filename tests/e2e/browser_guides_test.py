@@ -13,7 +13,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 import manual  # noqa: E402  (the path comes first)
 from broker_client import BrokerClient  # noqa: E402
 from browser import Browser  # noqa: E402

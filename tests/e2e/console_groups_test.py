@@ -7,7 +7,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 from browser import Browser  # noqa: E402  (the path comes first)
 from cluster import LOOPBACK, Cluster, free_ports, wait_until  # noqa: E402
 from confluent_kafka import Consumer, TopicPartition  # noqa: E402

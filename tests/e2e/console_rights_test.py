@@ -7,11 +7,11 @@ import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 from broker_client import BrokerClient  # noqa: E402  (the path comes first)
 from browser import Browser  # noqa: E402  (the path comes first)
 from cluster import LOOPBACK, Cluster, free_ports, wait_until  # noqa: E402
-from playground_test import Dev  # noqa: E402
+from dev_cluster import Dev  # noqa: E402
 
 ACCOUNTS = 1200
 # What a token has, what is wanted, and the parts of that which it may read.

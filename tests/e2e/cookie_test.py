@@ -8,7 +8,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 import secrets_in_output  # noqa: E402  (the path comes first)
 from browser import Browser, serving  # noqa: E402  (the path comes first)
 from cluster import LOOPBACK, Cluster, wait_until  # noqa: E402

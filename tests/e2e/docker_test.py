@@ -14,38 +14,17 @@ from functools import partial
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/cluster"))
+sys.path.insert(0, str(ROOT / "tests/support"))
 import skips  # noqa: E402
 from broker_client import BrokerClient  # noqa: E402  (the path comes first)
 from cluster import LOOPBACK, Cluster, free_ports, wait_until  # noqa: E402
 from prometheus import Prometheus  # noqa: E402
 from s3_servers import SeaweedFs, program, write_credentials  # noqa: E402
 from secrets_in_output import new_token  # noqa: E402
+from dockerfile import BINARY, COMPOSE, of_kind, run_script, script_of, variables_of_the_image
 
-DOCKERFILE = ROOT / "docker" / "Dockerfile"
-COMPOSE = ROOT / "docker" / "compose.yaml"
-BINARY = os.environ.get("WEIR_BINARY", str(ROOT / "build/release/weir"))
 # Variables of `weir` commands other than `serve`.
 OF_CLIENTS = {"WEIR_SERVER", "WEIR_CA", "WEIR_TOKEN_FILE"}
-
-
-def instructions():
-    """(stage, INSTRUCTION, arguments) of the Dockerfile, continued lines joined, comments dropped."""
-    stage = -1
-    text = "\n".join(line for line in DOCKERFILE.read_text().splitlines() if not line.lstrip().startswith("#"))
-    for line in re.sub(r"\\\n", " ", text).splitlines():
-        if line.strip():
-            word, _, rest = line.strip().partition(" ")
-            stage += word == "FROM"
-            yield stage, word, rest.strip()
-
-
-def of_kind(kind, stage=None):
-    return [rest for at, word, rest in instructions() if word == kind and stage in (None, at)]
-
-
-def variables_of_the_image():
-    return dict(word.split("=", 1) for line in of_kind("ENV", 1) for word in line.split())
 
 
 def variables_of_compose(bucket_secret=""):
@@ -53,30 +32,11 @@ def variables_of_compose(bucket_secret=""):
     return dict(re.findall(r"^    (WEIR_\w+): (.+)$", text, re.M))
 
 
-def script_of(service: str) -> str:
-    section = COMPOSE.read_text().split(f"\n  {service}:\n")[1]
-    return re.search(r"command:\n      - \|\n((?: {8}.*\n)+)", section)[1].replace("$$", "$")
-
-
 def own_variables_of_nodes():
     """What each broker of compose.yaml has of its own."""
     lines = re.findall(r"^    environment: \{ <<: \*settings, (.+) \}$", COMPOSE.read_text(), re.M)
     assert len(lines) == 3, lines
     return [dict(re.findall(r'(WEIR_\w+): "?([^",]+)', line)) for line in lines]
-
-
-def run_script(service, folder, *places, **variables):
-    """Runs what a service of compose.yaml does when it starts. `places` are folders of the container, and those in
-    `folder` that take their place."""
-    script = script_of(service)
-    for place, own in places:
-        script = script.replace(place, str(folder / own))
-    if not (folder / "weir").exists():
-        (folder / "weir").symlink_to(os.path.abspath(BINARY))
-    surroundings = {**os.environ, **variables, "PATH": f"{folder}:{os.environ['PATH']}"}
-    line = ["bash", "-euo", "pipefail", "-c", script]
-    ran = subprocess.run(line, env=surroundings, capture_output=True, text=True, timeout=60, check=False)
-    assert ran.returncode == 0, ran.stderr
 
 
 def weir(*words, variables):

@@ -9,7 +9,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 from api_case import ApiCase  # noqa: E402  (the path comes first)
 from cluster import Cluster  # noqa: E402
 from manual import blocks  # noqa: E402

@@ -9,7 +9,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 import npm  # noqa: E402  (the path comes first)
 from cluster import Cluster, wait_until  # noqa: E402  (the path comes first)
 

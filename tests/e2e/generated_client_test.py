@@ -9,7 +9,7 @@ import unittest
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "cluster"))
+sys.path.insert(0, str(HERE.parent / "support"))
 import npm  # noqa: E402  (the path comes first)
 import skips  # noqa: E402
 from cluster import Cluster  # noqa: E402  (the path comes first)

@@ -6,13 +6,13 @@ import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 from broker_client import Unreachable  # noqa: E402  (the path comes first)
 from cluster import Cluster, free_ports, wait_until  # noqa: E402
 from manual import DOCS  # noqa: E402
 from s3_stand_in import StandIn  # noqa: E402
 from secrets_in_output import new_token  # noqa: E402
-from tls_test import Authority, SecureClient  # noqa: E402
+from authority import Authority, SecureClient  # noqa: E402
 
 ROWS = re.findall(r"^\| `(\w+)(?:\{(.*?)\})?` \| (\w+) \|", (DOCS / "reference/metrics.md").read_text(), re.M)
 

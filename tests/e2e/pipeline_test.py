@@ -9,10 +9,10 @@ import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 from cluster import TIME_FACTOR, Cluster, wait_until  # noqa: E402  (the path comes first)
 from manual import DOCS, blocks  # noqa: E402
-from readme_test import matches  # noqa: E402
+from transcripts import matches  # noqa: E402
 
 PAGE = "guides/pipeline.md"
 STEPS = re.findall(r"^## (\d\. .*)", (DOCS / PAGE).read_text(), re.M)

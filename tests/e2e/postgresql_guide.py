@@ -12,7 +12,7 @@ from pathlib import Path
 
 import psycopg
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 from api_case import ApiCase  # noqa: E402  (the path comes first)
 from cluster import Cluster, wait_until  # noqa: E402
 from manual import DOCS, blocks  # noqa: E402

@@ -9,7 +9,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 import manual  # noqa: E402  (the path comes first)
 from broker_client import Unreachable  # noqa: E402  (the path comes first)
 from browser import Browser, serving  # noqa: E402  (the path comes first)

@@ -7,6 +7,7 @@ import re
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 import time
 import unittest
@@ -14,18 +15,13 @@ import urllib.error
 import urllib.request
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
+from transcripts import matches
+
 ROOT = Path(__file__).resolve().parents[2]
 README = (ROOT / "README.md", "## Install, run, test")
 TRY_A_CLUSTER = (ROOT / "docs/operating.md", "## Try a cluster")
 BINARY = Path(os.environ.get("WEIR_BINARY", ROOT / "build/release/weir")).resolve()
-# What differs from run to run, on both sides of the comparison.
-UNSTABLE = [
-    (r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z", "<time>"),
-    (r"\b\d\d:\d\d:\d\d\b", "<clock>"),
-    (r"\b\d+(\.\d+)? ms\b", "<ms>"),
-    (r"\be[a-z2-7]{8}\.\d+\b", "<cursor>"),
-    (r" +", " "),
-]
 
 
 def console_commands(page, heading):
@@ -35,23 +31,6 @@ def console_commands(page, heading):
         for part in re.split(r"^\$ ", block, flags=re.M)[1:]:
             command, *expected = part.rstrip("\n").split("\n")
             yield re.sub(r"\s+# .*", "", command), expected
-
-
-def stable(line):
-    for pattern, word in UNSTABLE:
-        line = re.sub(pattern, word, line)
-    return line.strip()
-
-
-def matches(expected, actual):
-    """Line by line; `…` in a line stands for anything, a line `…` for any lines."""
-    pattern = ""
-    for number, line in enumerate(expected):
-        if line.strip() == "…":
-            pattern += r"(?:\n[\s\S]*)?" if number else r"[\s\S]*"
-        else:
-            pattern += (r"\n" if number else "") + re.escape(stable(line)).replace("…", ".*")
-    return re.fullmatch(pattern, "\n".join(stable(line) for line in actual.strip().split("\n"))) is not None
 
 
 def ready():

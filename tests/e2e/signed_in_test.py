@@ -17,7 +17,7 @@ from urllib.parse import quote, unquote
 
 import jwt
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 from api_case import Json  # noqa: E402  (the path comes first)
 from broker_client import Answer, Unreachable  # noqa: E402
 from browser import Browser  # noqa: E402

@@ -11,7 +11,7 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/cluster"))
+sys.path.insert(0, str(ROOT / "tests/support"))
 import skips  # noqa: E402  (the path comes first)
 
 ABSENT = "no-such-program"
@@ -32,7 +32,7 @@ test("a", {options}, () => {{}});
 
 
 def in_python(of_class="", of_test="", a="pass", b="pass"):
-    return IN_PYTHON.format(folder=str(ROOT / "tests/cluster"), of_class=of_class, of_test=of_test, a=a, b=b)
+    return IN_PYTHON.format(folder=str(ROOT / "tests/support"), of_class=of_class, of_test=of_test, a=a, b=b)
 
 
 def in_javascript(options):

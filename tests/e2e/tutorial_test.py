@@ -10,11 +10,11 @@ import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 from browser import Browser  # noqa: E402  (the path comes first)
 from cluster import TIME_FACTOR, binary, free_ports, wait_until  # noqa: E402
 from manual import DOCS, blocks  # noqa: E402
-from readme_test import matches  # noqa: E402
+from transcripts import matches  # noqa: E402
 
 (PREAMBLE,) = blocks("tutorial.md", "Tutorial: a live order board")
 

@@ -9,7 +9,7 @@ import unittest
 import wire
 from cluster import LEADER_BOUND_S, TIME_FACTOR, wait_until
 from kafka_cluster import KafkaCluster
-from protocol_test import STEADY, OneNode
+from one_node import STEADY, OneNode
 from wire import Client, all_of, batch, errors, one_partition
 
 

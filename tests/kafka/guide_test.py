@@ -9,7 +9,7 @@ from kafka_cluster import KafkaCluster
 from cluster import wait_until
 from kafka_clients import run
 from manual import blocks
-from readme_test import matches
+from transcripts import matches
 
 PAGE = "guides/kafka.md"
 

@@ -6,7 +6,7 @@ import os
 import tempfile
 import unittest
 
-import clients_test
+import client_cases
 from kafka_clients import Client, ClientFailed, Pairs, as_lines, from_lines, run
 from manual import blocks
 from recorder import recorded_cluster
@@ -42,7 +42,7 @@ class Java(Client):
         return dict(from_lines(self.java("manage", name, name)))
 
 
-class Defaults(clients_test.WithDefaults):
+class Defaults(client_cases.WithDefaults):
     def test_an_application(self):
         self.check_application(Java(self.cluster), "java")
 
@@ -69,7 +69,7 @@ class Defaults(clients_test.WithDefaults):
         self.assertEqual(Java(self.cluster).manage("managed"), expected)
 
 
-class TlsAndSasl(clients_test.WithTlsAndSasl):
+class TlsAndSasl(client_cases.WithTlsAndSasl):
     def test_an_application(self):
         self.check_application(Java(self.cluster, self.token), "java")
 

@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 import threading
 
-import producer_faults_test as faults
+import producer_faults as faults
 
 
 class JavaProducers(faults.Producers):

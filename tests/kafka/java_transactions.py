@@ -4,7 +4,8 @@ of leaders to kill."""
 
 import os
 
-import transaction_faults_test as faults
+import transaction_faults as faults
+from producer_faults import main
 
 
 class JavaTransactions(faults.TransactionFaults):
@@ -12,4 +13,4 @@ class JavaTransactions(faults.TransactionFaults):
 
 
 if __name__ == "__main__":
-    faults.main(JavaTransactions)
+    main(JavaTransactions)

@@ -1,16 +1,16 @@
-"""A cluster whose nodes have the Kafka port open. Importing this module also makes those of tests/cluster and
-tests/e2e importable, so it comes first."""
+"""A cluster whose nodes have the Kafka port open. Importing this module also makes those of tests/support
+importable, so it comes first."""
 
 import json
 import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / "tests/cluster"), str(ROOT / "tests/e2e")]
+sys.path += [str(ROOT / "tests/support")]
 
+from authority import Authority, SecureClient  # noqa: E402
 from cluster import LEADER_BOUND_S, LOOPBACK, Broker, Cluster, free_ports, wait_until  # noqa: E402
 from secrets_in_output import new_token  # noqa: E402
-from tls_test import Authority, SecureClient  # noqa: E402
 
 KAFKA_LEVEL = 5
 

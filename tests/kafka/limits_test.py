@@ -14,7 +14,7 @@ import wire
 import skips
 from cluster import TIME_FACTOR, wait_until
 from kafka_cluster import KafkaCluster
-from memory_test import Watch, anonymous_mib
+from memory_watch import Watch, anonymous_mib
 from wire import Claimed, Client, all_of, batch, errors, example, one_partition, request, response
 
 MIB = 1 << 20

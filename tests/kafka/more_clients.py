@@ -10,7 +10,7 @@ import unittest
 from functools import cache
 from pathlib import Path
 
-import clients_test
+import client_cases
 import npm
 from kafka_clients import Client, Pairs, run
 
@@ -57,7 +57,7 @@ class Platformatic(Scripted):
         return [(key, value) for _, key, value in self.call("consume", [topic], group, count)]
 
 
-class Defaults(clients_test.WithDefaults):
+class Defaults(client_cases.WithDefaults):
     def test_aiokafka(self):
         self.check_application(AioKafka(self.cluster), "aiokafka")
 
@@ -74,7 +74,7 @@ class Defaults(clients_test.WithDefaults):
         self.assertCountEqual(client.call("consume", topics, "fruit", len(expected)), expected)
 
 
-class TlsAndSasl(clients_test.WithTlsAndSasl):
+class TlsAndSasl(client_cases.WithTlsAndSasl):
     def test_aiokafka(self):
         self.check_application(AioKafka(self.cluster, self.token), "aiokafka")
 

@@ -11,44 +11,10 @@ import wire
 from cluster import TIME_FACTOR, binary, wait_until
 from kafka_cluster import KafkaCluster
 from wire import Client, all_of, batch, errors, example, one_partition, request, response
+from one_node import OneNode, STEADY
 
-# No test here is about an election that it has not caused.
-STEADY = ["--election-timeout-min-ms", "1000", "--election-timeout-max-ms", "2000"]
-NUMBERS = itertools.count()
 # Two tagged fields that no version knows.
 UNKNOWN_TAGS = b"\x02\x63\x03abc\xc8\x01\x00"
-
-
-class OneNode(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(KafkaCluster(1))
-        cls.port = cls.cluster.kafka_port(cls.cluster["n1"])
-
-    def setUp(self):
-        self.client = self.connect()
-        self.rename()
-
-    def connect(self):
-        return self.enterContext(Client(self.port))
-
-    def rename(self):
-        number = next(NUMBERS)
-        self.topic, self.group = f"shop.t{number}", f"g{number}"
-
-    def join(self, client, version=None, **member):
-        """Returns the response that admits the member."""
-        fields = {**example("JoinGroup", self.topic, self.group), **member}
-        joined = client.ask("JoinGroup", version, **fields)
-        if joined["error"] == wire.MEMBER_ID_REQUIRED:
-            joined = client.ask("JoinGroup", version, **{**fields, "member": joined["member"]})
-        self.assertEqual(joined["error"], 0)
-        return joined
-
-    def sync(self, client, joined, version=None, **fields):
-        assignments = [{"member": each["member"], "assignment": b"yours"} for each in joined["members"]]
-        member = {"group": self.group, "generation": joined["generation"], "member": joined["member"]}
-        return client.ask("SyncGroup", version, assignments=assignments, **member, **fields)
 
 
 class Versions(OneNode):

@@ -9,7 +9,7 @@ import unittest
 import wire
 from cluster import wait_until
 from kafka_cluster import KafkaCluster
-from protocol_test import STEADY
+from one_node import STEADY
 from wire import CONCURRENT, INVALID_TXN_STATE, LOADING, NOT_ENOUGH_REPLICAS, OLD_EPOCH, TRANSACTION_DENIED
 from wire import Client, all_of, errors, one_partition
 

@@ -12,7 +12,7 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "tests/cluster"))
+sys.path.append(str(ROOT / "tests/support"))
 import skips  # noqa: E402  (the path comes first)
 
 SCRIPT = ROOT / "packaging/arm64.sh"
@@ -26,7 +26,7 @@ set(CPACK_GENERATOR DEB)
 include(CPack)
 """
 # Formats, files, encryption, and a cluster whose members are processes for arm64.
-EMULATED = ["wire_test", "storage_test", "tls_test", "tests/cluster/ids_test.py"]
+EMULATED = ["wire_test", "storage_test", "tls_test", "tests/cluster/publishing/ids_test.py"]
 BOUND_S = 3 * 3600
 
 

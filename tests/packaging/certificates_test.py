@@ -14,10 +14,10 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / "tests/cluster"), str(ROOT / "tests/e2e")]
+sys.path += [str(ROOT / "tests/support")]
 
 from cluster import binary, die_with_parent, wait_until  # noqa: E402
-from docker_test import run_script  # noqa: E402
+from dockerfile import run_script  # noqa: E402
 
 PAGES = [*ROOT.glob("*.md"), *(page for top in ("docs", "clients", "packaging") for page in (ROOT / top).rglob("*.md"))]
 PAGES = sorted(page for page in PAGES if "node_modules" not in page.parts)

@@ -9,7 +9,7 @@ import unittest
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path += [str(HERE.parent / "cluster"), str(HERE.parent / "e2e")]
+sys.path += [str(HERE.parent / "support")]
 import npm  # noqa: E402  (the path comes first)
 
 COMPOSE = HERE.parents[1] / "docker/compose.yaml"

@@ -15,7 +15,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from library_test import BUILD, PROGRAM, ROOT, make_repository, run
+from installed_library import BUILD, PROGRAM, ROOT, make_repository, run
 
 WEIR = os.environ.get("WEIR_BINARY", str(BUILD / "weir"))
 EXAMPLES = re.findall(r"```cpp\n(.*?)```", (ROOT / "clients/README.md").read_text(), re.S)

@@ -15,11 +15,11 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / "tests/cluster"), str(ROOT / "tests/e2e")]
+sys.path += [str(ROOT / "tests/support")]
 
 import skips  # noqa: E402
 from cluster import wait_until  # noqa: E402
-from docker_test import of_kind, instructions, variables_of_the_image  # noqa: E402
+from dockerfile import of_kind, instructions, variables_of_the_image  # noqa: E402
 
 DEBIAN = Path(os.environ.get("WEIR_BARE_DEBIAN", ROOT / "build/bare-debian")).resolve()
 # Names the folder of the stages. Only this test sees what is mounted there, so the folder can be removed in the end.

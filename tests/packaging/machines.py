@@ -10,7 +10,7 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "tests/cluster"))
+sys.path.append(str(ROOT / "tests/support"))
 
 from cluster import die_with_parent  # noqa: E402
 from network import ip  # noqa: E402

@@ -4,7 +4,6 @@ $WEIR_BUILD is a build folder in which everything is built."""
 
 import os
 import re
-import shlex
 import shutil
 import subprocess
 import sys
@@ -13,10 +12,10 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "tests/cluster"))
+sys.path.append(str(ROOT / "tests/support"))
 import skips  # noqa: E402  (the path comes first)
+from package_tools import BUILD, run
 
-BUILD = Path(os.environ.get("WEIR_BUILD", ROOT / "build/release")).resolve()
 PACKAGING = ROOT / "packaging"
 DATA = "/var/lib/weir"
 # Mounts a copy of this machine that forgets its changes, and runs a script in it.
@@ -30,14 +29,6 @@ mount -t proc proc "$1/machine/proc"
 cp "$2" "$1/machine/tmp/weir.deb"
 exec chroot "$1/machine" env -i PATH="$PATH" DEBIAN_FRONTEND=noninteractive sh -c "$3" 2>&1
 """
-
-
-def run(*words, **options):
-    words = [str(word) for word in words]
-    done = subprocess.run(words, capture_output=True, text=True, timeout=170, check=False, **options)
-    if done.returncode != 0:
-        raise AssertionError(f"{shlex.join(words)[:300]}\n{done.stdout[-2000:]}{done.stderr[-2000:]}")
-    return done.stdout
 
 
 def can_mount():

@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / "tests/cluster"), str(ROOT / "tests/e2e")]
+sys.path += [str(ROOT / "tests/support")]
 
 from cluster import die_with_parent  # noqa: E402
 

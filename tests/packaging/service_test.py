@@ -15,7 +15,7 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "tests/cluster"))
+sys.path.append(str(ROOT / "tests/support"))
 import skips  # noqa: E402  (the path comes first)
 
 BINARY = os.environ.get("WEIR_BINARY", str(ROOT / "build/release/weir"))

@@ -7,7 +7,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from package_test import ROOT, run
+from package_tools import ROOT, run
 
 # Stand-ins for the system's programs. $INSTALLED lists its packages.
 PROGRAMS = {

@@ -11,9 +11,9 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from package_test import BUILD, ROOT, run
+from package_tools import BUILD, ROOT, run
 
-sys.path.append(str(ROOT / "tests/cluster"))
+sys.path.append(str(ROOT / "tests/support"))
 
 from cluster import Cluster  # noqa: E402
 

@@ -1,0 +1,92 @@
+#!/usr/bin/env python3
+"""The clients in C++, JavaScript and Python, blocking and asyncio, follow every rule of client_behaviour.toml.
+
+    client_behaviour_test.py            all rules with all clients
+    client_behaviour_test.py -k Cpp     one client; -k tokens: one area
+
+A step is a method of Scene, or else a command for the client's driver (driver_in_python.py lists them). Its result
+must have what the step `gives`, and no error unless it gives one. Each rule has a topic and a group called $name.
+"""
+
+import re
+import sys
+import tomllib
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+from cluster import Cluster, free_ports
+from programs import FOLDER, ROOT, Driver, drivers
+
+import skips  # noqa: E402
+from scene import Scene
+
+RULES = tomllib.loads((FOLDER / "client_behaviour.toml").read_text())["rule"]
+LANGUAGES = {"cpp": "C++", "js": "JavaScript", "python": "Python"}
+
+
+class Rules:
+    """Has a subclass for each client, which gets a test for each rule that applies to it."""
+
+    client = language = ""
+
+    def __init_subclass__(cls):
+        super().__init_subclass__()
+        for number, rule in enumerate(RULES):
+            if cls.language not in rule.get("except", {}):
+                name = re.sub(r"\W+", "_", f"test {rule['area']} {rule['when']}")
+                setattr(cls, name, lambda self, number=number: self.follow(number))
+
+    @classmethod
+    def setUpClass(cls):
+        if cls.client == "js":
+            skips.node(cls.__name__)
+        cls.cluster = cls.enterClassContext(Cluster(1, start=False))
+        cls.cluster["n1"].extra += ["--expire-remember", "1s"]
+        cls.cluster.start_all()
+        cls.cluster.wait_for_leader()
+        cls.cluster.show_token(cls.cluster.create_token("ops", "admin"))
+        (cls.unused_port,) = free_ports(1)
+        cls.driver = Driver(drivers()[cls.client])
+        cls.addClassCleanup(cls.driver.kill)
+
+    def follow(self, number):
+        self.driver.restart_if_busy()
+        scene = Scene(self, f"rule{number}")
+        for step in RULES[number]["steps"]:
+            scene.run(step)
+
+
+class Cpp(Rules, unittest.TestCase):
+    client = language = "cpp"
+
+
+class JavaScript(Rules, unittest.TestCase):
+    client = language = "js"
+
+
+class Python(Rules, unittest.TestCase):
+    client = language = "python"
+
+
+class Asyncio(Rules, unittest.TestCase):
+    client, language = "asyncio", "python"
+
+
+def readme_rows():
+    for rule in RULES:
+        exceptions = [f". Not in {LANGUAGES[language]}: {why}." for language, why in rule.get("except", {}).items()]
+        yield f"| {rule['area']} | {rule['when']} | {rule['then']}{''.join(exceptions)} |"
+
+
+class Readme(unittest.TestCase):
+    maxDiff = None
+
+    def test_it_shows_the_rules(self):
+        areas = tuple(f"| {rule['area']} |" for rule in RULES)
+        rows = [line for line in (ROOT / "clients/README.md").read_text().splitlines() if line.startswith(areas)]
+        self.assertEqual(rows, list(readme_rows()))
+
+
+if __name__ == "__main__":
+    unittest.main()

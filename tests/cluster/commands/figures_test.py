@@ -1,0 +1,223 @@
+#!/usr/bin/env python3
+"""Runs bench/run at sizes that only show that it works: its output is complete, and the processes that it started have
+ended. The figures themselves are not tested."""
+
+import json
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import skips
+from cluster import TIME_FACTOR, binary, wait_until
+
+RUN = Path(__file__).resolve().parents[3] / "bench" / "run"
+BOUND_S = 120
+SHORT = ["--rounds", "1", "--seconds", "0.5", "--warm-up", "0"]
+
+
+def running_in(folder):
+    """Returns the processes whose command line names `folder`."""
+    found = []
+    for path in Path("/proc").glob("[0-9]*/cmdline"):
+        try:
+            found += [path.parent.name] if bytes(folder) in path.read_bytes() else []
+        except OSError:
+            continue  # gone
+    return found
+
+
+class Figures(unittest.TestCase):
+    def setUp(self):
+        # Next to the binary: the system's temporary folder may be in memory, where bench/run refuses to measure.
+        temporary = tempfile.TemporaryDirectory(prefix="weir-figures-", dir=os.path.dirname(binary()))
+        self.addCleanup(temporary.cleanup)
+        self.out = Path(temporary.name).resolve()
+        self.data = self.out / "data"
+        self.data.mkdir()
+
+    def command(self, name, *arguments):
+        weir = os.path.relpath(binary())  # as people type it
+        return [sys.executable, RUN, name, "--weir", weir, "--dir", self.data, "--out", self.out, *SHORT, *arguments]
+
+    def finish(self, name, *arguments):
+        command = self.command(name, *arguments)
+        done = subprocess.run(command, capture_output=True, text=True, timeout=BOUND_S * TIME_FACTOR, check=False)
+        self.check_nothing_is_left(done.stderr)
+        return done
+
+    def check_nothing_is_left(self, said):
+        self.assertEqual((running_in(self.data), list(self.data.iterdir())), ([], []), said)
+
+    def take(self, name, *arguments):
+        """Returns what it printed, and the samples of the first binary as {table: {row: [figures]}}."""
+        done = self.finish(name, *arguments)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.result = json.loads((self.out / f"{name}.json").read_text())
+        tables = self.result["samples"]["weir"].items()
+        return done.stdout, {table: {row: list(of.values()) for row, of in rows.items()} for table, rows in tables}
+
+    def test_what_cannot_be_measured_is_named(self):
+        for option, words in (("--dir", "is not a directory"), ("--against", "is missing"), ("--only", "matches none")):
+            done = self.finish("standard", option, self.out / "nowhere")
+            self.assertEqual(done.returncode, 1)
+            self.assertRegex(done.stderr, rf"\Abench/run: .* {words}")
+
+    def test_two_binaries_side_by_side(self):
+        printed, _ = self.take(
+            "standard", "--against", binary(), "--only", "one outstanding", "--only", "to 100 readers"
+        )
+        for row in ("WebSocket, one outstanding", "fan-out to 100 readers"):
+            for figure in ("events/s", "cpu s/M", "p50 ms"):
+                self.assertRegex(printed, rf"\| {row} +\| {figure} +(\| [\d,.]+ +){{3}}\|")
+        self.assertEqual(len(self.result["runs"]), 4)
+
+    def test_a_binary_that_fails_leaves_the_figures_of_the_other(self):
+        done = self.finish("standard", "--against", "/bin/false", "--only", "one outstanding")
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(done.stdout, r"\| events/s +\| [\d,.]+ +\| +\| +\|(?s:.*)Failed.*false.*ended by itself")
+
+    def test_sigterm_stops_the_brokers_and_removes_their_data(self):
+        with subprocess.Popen(self.command("memory", "--seconds", "600"), stderr=subprocess.DEVNULL) as process:
+            try:
+                wait_until(lambda: len(list(self.data.glob("*/n?/*"))) >= 3, BOUND_S, "brokers run")
+            finally:
+                process.terminate()
+        self.assertEqual(process.returncode, 128 + signal.SIGTERM)
+        self.check_nothing_is_left("")
+
+    def test_a_start(self):
+        _, tables = self.take("start", "--events", "20000", "--starts", "1", "--again", "5000")
+        for row in ("cold page cache", "warm page cache"):
+            (one,) = tables["start"][row]
+            self.assertGreater(one["until /readyz is 200, s"], 0)
+            self.assertGreater(one["disk, B per event"], 0)
+        self.assertEqual(tables["start"]["a tenth duplicates"][0]["duplicates"], 500)
+
+    def test_memory(self):
+        (one,) = self.take("memory")[1]["memory"]["idle"]
+        self.assertGreater(one["a broker, MiB"], 0.5)
+        self.assertGreater(one["a subscriber, KiB"], 0.1)
+
+    def test_users(self):
+        rows = self.take("users", "--users", "50", "--seconds", "0.1")[1]["users"]
+        self.assertEqual([one["subscribers"] for (one,) in rows.values()], [50, 50, 50])
+
+    def test_expiry(self):
+        rest = ["--seconds", str(TIME_FACTOR)]
+        first, last = self.take("expiry", "--topics", "100", "--starts", "1", *rest)[1]["expiry"].values()
+        for figure in ("peak memory, MiB", "checkpoints, KiB", "backup, KiB", "start, ms"):
+            self.assertGreater(min(first[0][figure], last[0][figure]), 0)
+
+    def test_backwards(self):
+        ((one,),) = self.take("backwards", "--only", "10,000 events", "--starts", "1")[1]["backwards"].values()
+        self.assertGreater(one["packs, again, µs"], 0)
+
+    def test_presence(self):
+        ((one,),) = self.take("presence", "--keys", "100", "--every", str(TIME_FACTOR))[1]["presence"].values()
+        self.assertGreater(one["in quarter 4"], 0)
+
+    def test_tenants(self):
+        rows = self.take("tenants", "--seconds", str(TIME_FACTOR))[1]["tenants"]
+        self.assertEqual([one.get("its refused/s", 0) > 0 for (one,) in rows.values()], [False, True, True])
+
+    @skips.needs("kcat")
+    def test_transactions(self):
+        sizes = ["--size", "20", "--alone", "0.1", "--longest", "0", "--seconds", str(3 * TIME_FACTOR)]
+        tables = self.take("transactions", "--in-flight", "2000", *sizes)[1]
+        self.assertEqual([one["events/s"] > 0 for (one,) in tables["rate"].values()], [True] * 2)
+        self.assertEqual([one["p99 ms"] > 0 for (one,) in tables["large"].values()], [True] * 5)
+
+    def test_keys(self):
+        rows = self.take("keys", "--keys", "100", "--writes", "3", "--only", "3 times")[1]["state"]
+        self.assertLess(rows["3 times"][0]["events left"], 300)
+
+    def test_a_rare_topic_fetches_only_its_own_blocks_from_the_bucket(self):
+        ((one,),) = self.take("bucket", "--only", "rare", "--read-mib", "16", "--latency", "0")[1]["rare"].values()
+        self.assertGreater(one["fetched"], 0)
+        self.assertLessEqual(one["fetched"], 1.1 * one["own blocks, KiB"] + 1)
+
+    def test_a_flood_is_drawn_over_time(self):
+        brief = ["--seconds", str(3 * TIME_FACTOR), "--every", "0.1", "--window", "0.5"]
+        (one,) = self.take("flood", "--only", "Kafka", *brief)[1]["protocols"]["Kafka"]
+        self.assertGreater(one["last third, events/s"], 0)
+        self.assertIn("Kafka: unpacked log, MiB", (self.out / "flood_protocols.svg").read_text())
+
+    def test_a_run_that_reaches_no_steady_state_has_no_figures(self):
+        done = self.finish("sustained", "--only", "binary batches", "--longest", "0.3", "--every", "0.1")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("no steady state within 0.3 s", done.stdout)
+
+    def test_catch_up_reads(self):
+        rows = self.take("sustained", "--only", "from the log", "--events", "20000")[1]["catch-up"]
+        self.assertEqual(list(rows), ["from the log, native", "from the log, Kafka, ids", "from the log, Kafka"])
+
+    def test_a_rare_topic_in_packs(self):
+        (rounds,) = self.take("sustained", "--only", "a rare topic", "--rare-events", "3")[1]["catch-up"].values()
+        self.assertGreater(min(rounds[0]["events/s"], rounds[0]["packs"]), 0)
+
+    def test_librdkafka_beside_the_native_protocol(self):
+        rows = self.take("kafka", "--only", "6 partitions", "--events", "50000")[1]["clients"]
+        self.assertEqual(list(rows), ["weir.bin.v1 with ids", "librdkafka, 6 partitions"])
+        for (one,) in rows.values():
+            self.assertGreater(min(one["written/s"], one["read/s"]), 0)
+
+    def test_catching_up(self):
+        (one,) = self.take("rates", "--only", "catch-up, ndjson")[1]["work"]["catch-up, ndjson"]
+        self.assertGreater(one["events/s"], 0)
+        self.assertEqual(self.result["runs"][0]["delivered"], 500_000)
+
+    def test_costs_of_tls_and_of_a_reader(self):
+        only = ["--only", "TLS, one outstanding", "--only", "open loop"]
+        _, tables = self.take("costs", *only, "--old-events", "20000", "--seconds", "1")
+        self.assertEqual(list(tables["TLS, one outstanding"]), ["plain", "TLS and a token"])
+        self.assertGreater(tables["old events, open loop"]["beside a reader of old events"][0]["old events read/s"], 0)
+
+    def test_speed_beside_another_binary_the_floor_and_an_empty_broker(self):
+        only = ["--only", "HTTP", "--only", "floor", "--only", "remembered"]
+        printed, tables = self.take("speed", *only, "--against", binary(), "--ids", "1000", "--seconds", "0.3")
+        self.assertRegex(printed, r"\| HTTP, 64 clients +\| events/s +(\| [\d,.]+ +){3}\|")
+        self.assertEqual([list(rows) for rows in self.result["samples"]["against"].values()][1:], [[], []])
+        self.assertGreater(tables["floor"]["only the flushes and hops"][0]["p50 ms"], 0)
+        self.assertEqual(list(tables["remembered"]), ["none", "1,000"])
+
+    def test_neighbours(self):
+        # Measured once, however often the machine stands still.
+        _, tables = self.take("neighbours", "--topics", "50", "--still", "1e9", "--rate", "50")
+        self.assertEqual(len(tables["neighbours"]), 7)
+
+    def test_console(self):
+        _, tables = self.take("console", "--rate", "200", "--seconds", "1")
+        self.assertGreater(tables["consoles"]["open"][0]["each reads, KiB/s"], 0)
+
+    @skips.needs_node
+    def test_groups(self):
+        _, tables = self.take("groups", "--only", "weir, 16", "--events", "2000", "--waiting", "300")
+        plain, ordered, waiting = tables["groups"].values()
+        for (one,) in (plain, ordered, waiting):
+            self.assertGreater(one["events/s"], 0)
+        self.assertEqual(waiting[0]["waiting events"], 300)
+
+    def test_delays(self):
+        small = ["--only", "faults", "--events", "2000", "--drain", "0.5", "--kills", "0"]
+        for lead in ("4", "16", "64"):  # a busy machine needs longer to prepare
+            done = self.finish("delays", *small, "--lead", lead)
+            if "raise --lead" not in done.stderr:
+                break
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(done.stdout, r"\| cancelled +\| 12 +\|(?s:.*)\| lateness, p99, ms +\| [\d,.]+ +\|")
+
+    def test_curves(self):
+        _, tables = self.take("curves", "--only", "replicas", "--only", "stored", "--stored", "50", "--seconds", "0.3")
+        self.assertEqual([len(run["nodes"]) for run in self.result["runs"][:3]], [1, 3, 5])
+        for row, (one,) in tables["stored"].items():
+            self.assertGreaterEqual(one["stored before"], int(row))
+        self.assertIn("</svg>", (self.out / "curves_stored.svg").read_text())
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,184 @@
+"""Plays a rule of client_behaviour.toml with one client."""
+
+import base64
+import itertools
+import json
+import re
+import string
+
+from cluster import LOOPBACK, TIME_FACTOR, wait_until
+from forgetting import wait_until_forgotten
+from stream_cutter import PLACES, WAYS, Cut, Cutter
+
+from faulty_server import FaultyServer  # noqa: E402  (the path comes first)
+
+BOUND_S = 20
+# The members of a result that a step describes with a regular expression.
+PATTERNS = ("error", "detail", "gap", "gaps", "dead-letter-reason")
+
+
+def has(result, wanted, name=""):
+    if isinstance(wanted, dict):
+        return isinstance(result, dict) and all(has(result.get(key), part, key) for key, part in wanted.items())
+    if isinstance(wanted, list):
+        is_as_long = isinstance(result, list) and len(result) == len(wanted)
+        return is_as_long and all(has(one, part, name) for one, part in zip(result, wanted))
+    if name in PATTERNS:
+        return isinstance(result, str) and re.fullmatch(wanted, result, re.S) is not None
+    return result == wanted
+
+
+class Proxy(FaultyServer):
+    """Passes requests on to the broker: the first ones with `faults`, the others with the fault `always`. Like an older
+    broker, it echoes no request id, and with `uncounted`, it refuses count=false with that error. It refuses the
+    parameter `unknown` as a broker does, but in other words."""
+
+    def __init__(self, broker, faults, always, uncounted, unknown):
+        super().__init__(self.serve)
+        self.status = broker.status()
+        self.status["members"][0]["http"] = self.address
+        self.port, self.faults, self.always, self.uncounted = broker.http_port, list(faults), always, uncounted
+        self.unknown = unknown
+        self.connections = []  # of each request
+        self.written = 0  # the latest position that a write has got
+
+    def cluster(self):
+        return self.status
+
+    def serve(self, call):
+        self.connections.append(call.client_address)
+        fault = self.faults.pop(0) if self.faults else self.always
+        if self.uncounted and re.search(rb'count[=": ]+false', call.path.encode() + call.body):
+            is_level = self.uncounted == "older-members"
+            call.problem(503 if is_level else 400, self.uncounted, is_level)
+        elif self.unknown and re.search(f"[?&]{self.unknown}=", call.path):
+            call.problem(400, "bad-request", False, reason="unknown-parameter", name=self.unknown)
+        elif fault == "lag" and call.command == "GET" and self.awaited_by(call) < self.written:
+            call.problem(404, "not-found", False)
+        elif fault in ("overloaded", "no-leader"):
+            call.problem(503, fault, True, retry_after_ms=1)
+        elif fault in ("quota", "rate-limited"):
+            problem = {"type": f"urn:weir:problem:{fault}", "status": 429, "safe_to_retry": True, "retry_after_ms": 1}
+            call.answer(429, problem, retry_after=0)
+        elif fault == "unauthenticated":
+            call.problem(401, fault, False)
+        elif fault == "lose":
+            call.forward(self.port, answer=False)
+        else:
+            self.pass_on(call, fault)
+
+    @staticmethod
+    def awaited_by(call):
+        return int(call.headers.get("Weir-Min-Cursor", "e.0").partition(".")[2])
+
+    def pass_on(self, call, fault):
+        if fault == "trace":
+            call.headers["traceparent"] = f"00-{'9' * 32}-{'9' * 16}-01"
+        with call.broker(self.port) as response:
+            text = response.read()
+        headers = {"weir_request_id": "another"} if fault == "other-request-id" else {}
+        if fault == "other-event":
+            text = re.sub(rb'"(topic|id)":"', rb"\g<0>other-", text)
+        body = json.loads(text or "null")
+        if fault == "reword" and response.status >= 400:
+            body["detail"] = "in other words"
+        if fault == "lag" and call.command == "POST":
+            self.written = max(self.written, int((body.get("cursor") or "e.0").partition(".")[2]))
+        call.answer(response.status, body, **headers)
+
+
+class Scene:
+    """The steps that are carried out beside the client."""
+
+    def __init__(self, test, name):
+        self.test, self.name = test, name
+        self.cluster, self.driver = test.cluster, test.driver
+        self.broker = self.cluster.brokers[0]
+        self.file = self.cluster.folder / f"{name}.token"
+        self.tokens = []
+        self.connect()
+
+    def run(self, step):
+        names = {"name": self.name, "file": self.file, "nobody": f"{LOOPBACK}:{self.test.unused_port}"}
+        step = json.loads(string.Template(json.dumps(step)).substitute(names))
+        verb, wanted = step.pop("do"), step.pop("gives", {})
+        if verb == "until":
+            wait_until(lambda: has(self.http(**step), wanted), BOUND_S, lambda: f"{wanted}: {self.http(**step)}", 0.02)
+            return
+        result = (getattr(self, verb)(**step) if hasattr(self, verb) else self.command(verb, **step)) or {}
+        self.test.assertTrue(has(result, wanted), f"{verb} {step} gives {str(result)[:500]}, not {wanted}")
+        self.test.assertEqual("error" in result, "error" in wanted, f"{verb} {step} gives {str(result)[:500]}")
+
+    def command(self, verb, in_background=False, **arguments):
+        self.driver.send({"do": verb, "topic": self.name, **arguments})
+        return None if in_background else self.result()
+
+    def result(self):
+        """Of the command that runs in the background."""
+        result = self.driver.receive(BOUND_S * TIME_FACTOR)
+        if "bytes" in result:
+            result["text"] = base64.b64decode(result["bytes"]).decode(errors="replace")
+        return result
+
+    def connect(self, server=None, timeout_ms=BOUND_S * 1000, **token):
+        """Replaces the client. Without other instructions, it talks to the broker as an admin."""
+        options = {"timeout_ms": int(timeout_ms * TIME_FACTOR), **(token or {"token": self.broker.client.token})}
+        return self.command("connect", server=server or self.broker.http_address, **options)
+
+    def proxy(self, faults=(), always=None, uncounted=None, unknown=None, **options):
+        """Replaces the client by one that talks to a Proxy."""
+        self.server = self.test.enterContext(Proxy(self.broker, faults, always, uncounted, unknown))
+        return self.connect(self.server.address, **options)
+
+    def requests(self):
+        """How many requests the proxy has got, and on which connections, numbered by their first use."""
+        distinct = list(dict.fromkeys(self.server.connections))
+        return {
+            "count": len(self.server.connections),
+            "connections": list(map(distinct.index, self.server.connections)),
+        }
+
+    def fewer_requests(self, than):
+        self.test.assertLess(len(self.server.connections), than)
+
+    def cut_everywhere(self, command, each_gives, end, ways=WAYS, older=False):
+        """Carries out the command once for each place and way in which its stream can be cut. `end` is in the message
+        that ends the read."""
+        with Cutter(self.broker.http_port, older) as cutter:
+            self.connect(cutter.address)
+            for place, way in itertools.product(PLACES, ways):
+                cutter.plan(cut := Cut(place, way, end.encode()))
+                with self.test.subTest(place=place, way=way, older=older):
+                    self.run({**command, "gives": each_gives})
+                    self.test.assertTrue(cut in cutter.done, "the stream was not cut")
+
+    def traces(self):
+        """The distinct `traceparent` headers of the topic's events."""
+        events = self.broker.client.get(f"/v1/events/{self.name}").lines()
+        return {"traces": sorted({event.get("headers", {}).get("traceparent", "none") for event in events})}
+
+    def http(self, path, method="GET", body=None):
+        response = self.broker.client.request(method, path, json.dumps(body) if isinstance(body, dict) else body)
+        members = json.loads(response.body or "{}")
+        return members if response.status < 300 else {"error": members}
+
+    def forgotten(self):
+        wait_until_forgotten(self.broker, self.name)
+
+    def stored(self, texts):
+        response = self.broker.client.get(f"/v1/events/{self.name}?data=base64")
+        events = [] if response.status == 404 else response.lines()
+        self.test.assertEqual([base64.b64decode(event["data_base64"]).decode() for event in events], texts)
+
+    def new_token(self, allow="admin"):
+        """Creates a token and puts it into $file."""
+        self.tokens.append(f"{self.name}-{len(self.tokens)}")
+        new = self.file.with_suffix(".new")
+        new.write_text(self.cluster.create_token(self.tokens[-1], allow) + "\n")
+        new.replace(self.file)
+
+    def empty_file(self):
+        self.file.write_text("")
+
+    def revoke(self, token):
+        return self.http(f"/v1/tokens/{self.tokens[token]}", "DELETE")
