@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help run test build install package machines check fmt bench sim mutants san asan tsan soak disks upgrade s3 kafka sql fuzz tools tools-test tools-check
+.PHONY: help run test build install package machines check fmt version bench sim mutants san asan tsan soak disks upgrade s3 kafka sql fuzz tools tools-test tools-check
 
 # Processors for tests. `make test` runs three times as many tests at a time, because those that start brokers mostly wait.
 TEST_JOBS ?= 2
@@ -15,7 +15,7 @@ DISK_SEEDS ?= 50
 # make s3: the real servers to test against.
 S3_SERVERS ?= garage seaweedfs
 # make upgrade: the release to upgrade from. WEIR_RELEASED_BINARY names a binary in its place, also for `make test`.
-RELEASE ?= 4afec5e
+RELEASE ?= abd742a
 ifdef WEIR_RELEASED_BINARY
 export override WEIR_RELEASED_BINARY := $(abspath $(WEIR_RELEASED_BINARY))
 endif
@@ -78,6 +78,10 @@ check: tools-check ## format, lint, types, tidy, a second compiler, benchmarks a
 
 fmt: tools-check ## format C++ and Python in place
 	.ci/style --fix
+
+version: ## give the JavaScript and Python clients the version of CMakeLists.txt
+	version=$$(sed -nE 's/^project\(weir VERSION ([0-9.]+).*/\1/p' CMakeLists.txt); \
+	  sed -i -E 's/^( *"?version"? ?[:=] )"[^"]*"/\1"'$$version'"/' clients/js/package.json clients/python/pyproject.toml
 
 sim: ## run the cluster simulator: make sim SEEDS=1000
 	$(configure) >/dev/null

@@ -2,14 +2,28 @@
 """values/version.cmake: versions name their commit and rise with it, however the sources have come."""
 
 import os
+import re
 import shutil
 import subprocess
+import sys
 import tempfile
 import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
+sys.path.append(str(ROOT / "tests/support"))
+import skips
+
 TIME_S = 1_795_215_001
+MANIFESTS = "clients/js/package.json", "clients/python/pyproject.toml"
+
+
+def numbers(version):
+    return tuple(map(int, version.split(".")))
+
+
+def version_in(manifest):
+    return numbers(re.search(r'(?m)^ *"?version"? ?[:=] "(.*)"', manifest)[1])
 
 
 def run(*words, **variables):
@@ -75,6 +89,25 @@ class Version(unittest.TestCase):
         shutil.copytree(self.source / "values", inside / "values")
         self.assertEqual(self.version(inside), "0.2.0")
         self.assertEqual(self.version(inside, WEIR_COMMIT=f"{TIME_S} abcdef0123"), "0.2.0+20261120225001.0.gabcdef0")
+
+
+class Clients(unittest.TestCase):
+    """Package managers keep what they have installed unless the version rises."""
+
+    def test_they_have_the_version_of_the_broker(self):
+        stated = re.search(r"project\(weir VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text())[1]
+        for manifest in MANIFESTS:
+            self.assertEqual(version_in((ROOT / manifest).read_text()), numbers(stated), "`make version` sets it")
+
+    def test_one_that_differs_from_the_last_release_has_a_higher_version(self):
+        release = re.search(r"(?m)^RELEASE \?= (\S+)", (ROOT / "Makefile").read_text())[1]
+        for manifest in MANIFESTS:
+            try:
+                released = run("git", "-C", ROOT, "show", f"{release}:{manifest}")
+            except subprocess.CalledProcessError:
+                skips.skip(f"this checkout lacks the history of {release}")
+            if run("git", "-C", ROOT, "diff", "--name-only", release, "--", Path(manifest).parent):
+                self.assertGreater(version_in((ROOT / manifest).read_text()), version_in(released), manifest)
 
 
 if __name__ == "__main__":
