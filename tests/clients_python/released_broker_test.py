@@ -48,7 +48,7 @@ class Groups:
 
     def test_a_commit_falls_back_only_if_it_must(self):
         def forget(claim, batch):
-            self.client._leases.older_until = 0
+            self.client._leases.claim_ids.refused_until = 0
             batch.publish(f"{self.name}/out", claim.events[0].data)
 
         self.direct.publish_all(self.name, range(2))

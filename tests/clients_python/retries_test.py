@@ -7,6 +7,7 @@ import tempfile
 import time
 import unittest
 from pathlib import Path
+from types import SimpleNamespace
 from unittest import mock
 
 import started  # noqa: F401  (it adds the folder of the next one)
@@ -151,6 +152,18 @@ class Retries(unittest.TestCase):
         client.publish("orders/new", 2)
         self.assertEqual((len(follower.asked()), len(leader.asked())), (1, 2), "it stays with the leader")
         self.assertEqual(leader.calls[0].headers["Authorization"], "Bearer weir_a_secret")
+
+    def test_a_path_is_kept_for_members_and_redirections_that_name_it_or_only_its_host(self):
+        for prefix in ("/b/v1", ""):
+            leader = self.server(store)
+            follower = self.server(lambda call: call.answer(307, location=f"{leader.url}{prefix}/v1/batch"))
+            follower.members = leader.members = [follower.url, leader.url + prefix]
+            given = [SimpleNamespace(address=f"{follower.url}/a"), SimpleNamespace(address=f"{leader.url}/b/v1/")]
+            client = self.client(*given[: 1 if prefix else 2])
+            client.publish("orders/new", 1)
+            paths = [call.path.partition("?")[0] for call in (*follower.calls, *leader.calls)]
+            self.assertEqual(paths, ["/a/v1/cluster", "/a/v1/batch", "/b/v1/v1/cluster", "/b/v1/v1/batch"])
+            self.assertEqual(len(client._session.members.all), 2)
 
     def test_nobody_but_members_is_asked(self):
         stranger = self.server(store)

@@ -35,6 +35,7 @@ class Where(unittest.TestCase):
             (["a:1", "b:2", "a:1"], ["a:1", "b:2"]),
             ("'a:1'", ["a:1"]),
             ("https://a HTTPS://[::1]/ http://b", ["https://a:443", "https://[::1]:443", "b:80"]),
+            ("https://a/weir/ http://a:1/x%20y/v1", ["https://a:443/weir", "a:1/x%20y/v1"]),
         ):
             self.assertEqual([str(server) for server in parse_addresses(text)], expected)
         for text in (
@@ -46,6 +47,9 @@ class Where(unittest.TestCase):
             "::1:7400",
             "ftp://a:1",
             "a:1/path",
+            "http://a/../b",
+            "http://a//b",
+            "http://a/b?c",
             "user@a:1",
             ",",
         ):

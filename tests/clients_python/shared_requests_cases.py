@@ -189,10 +189,10 @@ class Rules:
         publisher = self.enterContext(self.kind([server.address for server in servers], timeout=BOUND_S))
         self.assertEqual([outcomes([publisher.publish("a", number)]) for number in (1, 2)], [["outcome-unknown"], [0]])
 
-    def test_a_failing_token_callback_fails_its_calls_and_not_later_ones(self):
+    def test_a_token_callback_that_is_not_retried_fails_its_calls_and_not_later_ones(self):
         server = self.enterContext(FaultyServer(store))
         token = mock.Mock(side_effect=[OSError("no vault"), "weir_a_secret"])
-        publisher = self.enterContext(self.kind(server.address, token=lambda: token()))
+        publisher = self.enterContext(self.kind(server.address, token=lambda: token(), token_retry=0))
         self.assertRaisesRegex(OSError, "no vault", publisher.publish("a", 1).result, BOUND_S)
         self.assertEqual(outcomes([publisher.publish("a", 2)]), [0])
 

@@ -31,7 +31,7 @@ class Call(http.server.BaseHTTPRequestHandler):
             raise ConnectionAbortedError("the client has cancelled its request")
         server = self.server.owner
         server.calls.append(SimpleNamespace(path=self.path, headers=self.headers, body=self.body, at=time.monotonic()))
-        if self.path == "/v1/cluster":
+        if self.path.endswith("/v1/cluster"):
             self.answer(200, server.cluster())
         else:
             server.behaviour(self)
@@ -152,7 +152,7 @@ class FaultyServer:
 
     def asked(self):
         """The requests that are not for the list of members."""
-        return [call for call in self.calls if call.path != "/v1/cluster"]
+        return [call for call in self.calls if not call.path.endswith("/v1/cluster")]
 
 
 def one_after_the_other(*behaviours):

@@ -6,7 +6,10 @@ from dataclasses import dataclass
 
 # What comes along when text is pasted: blanks, no-break spaces, the zero-width space, the byte order mark.
 BLANKS = " \t\r\n\v\f\u00a0\u202f\u200b\ufeff"
-ADDRESS = re.compile(r"(?:(https?)://)?(?:\[([^][/@?#\s]+)]|([^][/@?#\s:]+))(?::(\d{1,5}))?/?", re.IGNORECASE)
+HOST = r"(?:\[([^][/@?#\s]+)]|([^][/@?#\s:]+))"
+# Its segments are escaped already, and none is "." or "..".
+PATH = r"((?:/(?!\.\.?(?:/|$))[-a-z0-9._~%!$&'()*+=:@]+)*)"
+ADDRESS = re.compile(rf"(?:(https?)://)?{HOST}(?::(\d{{1,5}}))?{PATH}/?", re.IGNORECASE)
 DEFAULT_PORTS = {"http": 80, "https": 443}
 
 
@@ -15,11 +18,16 @@ class Address:
     host: str
     port: int
     encrypted: bool = False
+    path: str = ""  #: under which a proxy serves the API, such as /weir
+
+    @property
+    def origin(self) -> "Address":
+        return Address(self.host, self.port, self.encrypted)
 
     @property
     def url(self) -> str:
         host = f"[{self.host}]" if ":" in self.host else self.host
-        return f"{'https' if self.encrypted else 'http'}://{host}:{self.port}"
+        return f"{'https' if self.encrypted else 'http'}://{host}:{self.port}{self.path}"
 
     def __str__(self) -> str:
         return self.url.removeprefix("http://")
@@ -34,13 +42,13 @@ def bare(text: str) -> str:
 
 
 def parse_address(text: str) -> Address:
-    """Parses HOST:PORT, http://HOST[:PORT] or https://HOST[:PORT]."""
+    """Parses HOST:PORT, http://HOST[:PORT][/PATH] or https://HOST[:PORT][/PATH]."""
     match = ADDRESS.fullmatch(bare(text))
     if match:
         scheme = (match[1] or "").lower()
         port = int(match[4]) if match[4] else DEFAULT_PORTS.get(scheme, 0)
-        if 0 < port < 65_536:
-            return Address(match[2] or match[3], port, scheme == "https")
+        if 0 < port < 65_536 and (scheme or not match[5]):
+            return Address(match[2] or match[3], port, scheme == "https", match[5])
     raise ValueError(f"{text!r} is not HOST:PORT or a URL, such as 127.0.0.1:7400 or https://weir.example")
 
 

@@ -18,7 +18,7 @@ class Publisher:
 
     def __init__(self, session: Session) -> None:
         self._session = session
-        self._queue: PublishQueue[Results] = PublishQueue(session.timeout_s)
+        self._queue: PublishQueue[Results] = PublishQueue(session.timeout_s, has_token=session.token.exists)
         self._sender: asyncio.Task[None] | None = None
 
     async def store(self, ticket: int, outgoing: Outgoing) -> list[Published]:

@@ -2,12 +2,11 @@
 
 import asyncio
 import contextlib
-import io
 import os
 import socket
 import time
 import weakref
-from collections.abc import AsyncIterator, Coroutine, Mapping
+from collections.abc import AsyncIterator, Callable, Coroutine, Mapping
 from typing import Any
 
 import aiohttp
@@ -18,13 +17,13 @@ from weir.addresses import Address
 from weir.errors import WeirError, closed
 from weir.process import PerProcess, this_process
 from weir.settings import Settings
-from weir.transport import CONNECT_S, NoAnswer, NotSent, Request
+from weir.transport import PIECE_BYTES, Failure, NoAnswer, NotSent, Patience, Request
 from weir.tries import WAY_BACK_S
 
 # Requests in flight, and so connections. Subscriptions and long polls come on top: they would keep their permits.
 REQUESTS_MAX = 32
-# aiohttp wants larger bodies as a file, which it sends in parts. The server is asked first whether it takes them,
-# because aiohttp cannot read the 413 of a server that has closed the connection.
+# The server is asked first whether it takes a larger body, because aiohttp cannot read the 413 of a server that has
+# closed the connection.
 BODY_BYTES_MAX = 1024 * 1024
 
 # The parent's pools, in a child. aiohttp would warn about them if they were collected.
@@ -36,6 +35,7 @@ class Pool:
 
     def __init__(self) -> None:
         self.permits = asyncio.Semaphore(REQUESTS_MAX)
+        self.closed = asyncio.Event()
         self.served_at = 0.0  #: when a request with a permit last got a response
         self.responses: weakref.WeakSet[AsyncResponse] = weakref.WeakSet()
         self.tasks: set[asyncio.Task[None]] = set()  #: the event loop keeps only weak references
@@ -48,12 +48,12 @@ class Pool:
             self._http = aiohttp.ClientSession(
                 connector=aiohttp.TCPConnector(limit=0),
                 cookie_jar=aiohttp.DummyCookieJar(),
-                timeout=aiohttp.ClientTimeout(total=None, connect=CONNECT_S),
                 response_class=response_class(self._connections),
             )
         return self._http
 
     async def close(self) -> None:
+        self.closed.set()
         for response in list(self.responses):
             response.close()
         if self._http:
@@ -116,41 +116,64 @@ class AsyncTransport:
             pool.served_at = time.monotonic()
 
     async def send(
-        self, server: Address, request: Request, headers: Mapping[str, str], timeout_s: float
+        self, server: Address, request: Request, headers: Mapping[str, str], patience: Patience
     ) -> "AsyncResponse":
         self._check_open()
         pool = self._pool.get()
-        is_large = len(request.body) > BODY_BYTES_MAX
+        has_pieces = len(request.body) > PIECE_BYTES
+        is_waiting = True
+
+        async def paced() -> AsyncIterator[bytes]:
+            """The wait begins anew after each piece that the socket has taken."""
+            for piece in request.pieces():
+                yield piece
+                if is_waiting and not silence.expired():
+                    silence.reschedule(asyncio.get_running_loop().time() + patience.silence_s)
+
         try:
-            async with asyncio.timeout(timeout_s):
+            async with asyncio.timeout(patience.silence_s) as silence:
                 response = await pool.http.request(
                     request.method,
                     yarl.URL(server.url + request.path, encoded=True),
-                    data=io.BytesIO(request.body) if is_large else request.body or None,
+                    data=paced() if has_pieces else request.body or None,
                     headers=headers,
                     allow_redirects=False,
-                    expect100=is_large,
+                    expect100=len(request.body) > BODY_BYTES_MAX,
+                    timeout=aiohttp.ClientTimeout(total=None, connect=patience.connect_s),
                     ssl=self._settings.tls if server.encrypted else None,
                 )
         except (aiohttp.ClientConnectorError, aiohttp.ServerTimeoutError) as error:
-            raise NotSent(describe(error)) from error
+            raise failure(NotSent, error) from error
         except (aiohttp.ClientError, OSError) as error:
-            raise NoAnswer(describe(error)) from error
-        arriving = AsyncResponse(response, is_reusable=not is_large or response.status < 300)
+            raise failure(NoAnswer, error) from error
+        finally:
+            is_waiting = False
+        arriving = AsyncResponse(response, is_reusable=not has_pieces or response.status < 300)
         pool.responses.add(arriving)
         return arriving
 
     async def pause(self, seconds: float) -> None:
         self._check_open()
-        await asyncio.sleep(seconds)
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(seconds):
+                await self._pool.get().closed.wait()
         self._check_open()
 
     async def shielded(self, work: Coroutine[Any, Any, None]) -> None:
+        await asyncio.shield(self._task(work, "weir-claims"))
+
+    def start(self, work: Coroutine[Any, Any, None], bound_s: float, ended: Callable[[], object]) -> None:
+        task = self._task(work, "weir-token")
+        bound = asyncio.get_running_loop().call_later(bound_s, task.cancel)
+        task.add_done_callback(lambda _: bound.cancel())
+        task.add_done_callback(lambda _: ended())
+
+    def _task(self, work: Coroutine[Any, Any, None], name: str) -> asyncio.Task[None]:
         tasks = self._pool.get().tasks
-        task = asyncio.create_task(work, name="weir-claims")
+        task = asyncio.create_task(work, name=name)
         tasks.add(task)
         task.add_done_callback(tasks.discard)
-        await asyncio.shield(task)
+        return task
 
     async def close(self) -> None:
         self._is_closed = True
@@ -182,7 +205,7 @@ class AsyncResponse:
                 return await self._response.content.readany()
         except (aiohttp.ClientError, OSError) as error:
             self._response.close()
-            raise NoAnswer(describe(error)) from error
+            raise failure(NoAnswer, error) from error
 
     def close(self) -> None:
         """After a whole answer, aiohttp has taken the connection back already."""
@@ -200,5 +223,7 @@ class AsyncResponse:
         self.close()
 
 
-def describe(error: Exception) -> str:
-    return "no answer in time" if isinstance(error, TimeoutError) else str(error) or type(error).__name__
+def failure(kind: type[Failure], error: Exception) -> Failure:
+    if isinstance(error, TimeoutError):
+        return kind("no answer in time", timed_out=True)
+    return kind(str(error) or type(error).__name__)

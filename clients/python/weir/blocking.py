@@ -11,14 +11,14 @@ import socket
 import threading
 import weakref
 from collections import deque
-from collections.abc import Callable, Coroutine, Mapping
+from collections.abc import Callable, Coroutine, Iterator, Mapping
 from typing import Any, TypeVar
 
 from weir.addresses import Address
 from weir.errors import closed
 from weir.process import PerProcess, this_process
 from weir.settings import Settings
-from weir.transport import CONNECT_S, NoAnswer, NotSent, Request
+from weir.transport import CONNECT_S, PIECE_BYTES, Failure, NoAnswer, NotSent, Patience, Request
 
 T = TypeVar("T")
 
@@ -141,16 +141,19 @@ class BlockingTransport:
         return contextlib.nullcontext(timeout_s)  # the number of threads is the bound
 
     async def send(
-        self, server: Address, request: Request, headers: Mapping[str, str], timeout_s: float
+        self, server: Address, request: Request, headers: Mapping[str, str], patience: Patience
     ) -> "BlockingResponse":
         self._check_open()
         pool = self._pool.get()
-        connection = pool.take(server) or self._connect(pool, server, min(timeout_s, CONNECT_S))
+        connection = pool.take(server) or self._connect(pool, server, patience.connect_s)
         sent = False
         try:
-            connection.sock.settimeout(at_least(timeout_s))
+            connection.sock.settimeout(at_least(patience.silence_s))
+            pieces = paced(request, connection.sock, patience) if len(request.body) > PIECE_BYTES else None
             try:
-                connection.request(request.method, request.path, request.body or None, dict(headers))
+                connection.request(
+                    request.method, server.path + request.path, pieces or request.body or None, dict(headers)
+                )
             except OSError as error:
                 if not isinstance(error, TimeoutError) and (refusal := early_refusal(pool, server, connection)):
                     return refusal
@@ -161,7 +164,7 @@ class BlockingTransport:
             connection.close()
             if not sent and not isinstance(error, (OSError, http.client.HTTPException)):
                 raise  # the caller gave a header that HTTP does not have
-            raise (NoAnswer if sent else NotSent)(describe(error)) from error
+            raise failure(NoAnswer if sent else NotSent, error) from error
         except BaseException:
             connection.close()
             raise
@@ -190,6 +193,12 @@ class BlockingTransport:
         if errors:
             raise errors.pop()
 
+    def start(self, work: Coroutine[Any, Any, None], bound_s: float, ended: Callable[[], object]) -> None:
+        try:
+            complete(work)
+        finally:
+            ended()
+
     async def close(self) -> None:
         """Ends all requests under way, those of other threads too."""
         self._is_closed = True
@@ -210,12 +219,19 @@ class BlockingTransport:
             connection.connect()
         except OSError as error:
             connection.close()
-            raise NotSent(describe(error)) from error
+            raise failure(NotSent, error) from error
         pool.add(connection.sock)
         if self._is_closed:  # close() may have missed this socket
             connection.close()
             raise closed()
         return connection
+
+
+def paced(request: Request, sock: socket.socket, patience: Patience) -> Iterator[bytes]:
+    """Yields the body. The wait begins anew after each piece that the socket has taken."""
+    for piece in request.pieces():
+        yield piece
+        sock.settimeout(at_least(patience.silence_s))
 
 
 def early_refusal(pool: Pool, server: Address, connection: http.client.HTTPConnection) -> "BlockingResponse | None":
@@ -250,7 +266,7 @@ class BlockingResponse:
         except BaseException as error:
             self.close()  # after KeyboardInterrupt too, which may have come in the middle of a chunk
             if isinstance(error, BROKEN):
-                raise NoAnswer(describe(error)) from error
+                raise failure(NoAnswer, error) from error
             raise
 
     def _read(self, timeout_s: float) -> bytes:
@@ -295,12 +311,12 @@ def at_least(timeout_s: float) -> float:
     return max(timeout_s, 0.001)
 
 
-def describe(error: Exception) -> str:
+def failure(kind: type[Failure], error: Exception) -> Failure:
     if isinstance(error, TimeoutError):
-        return "no answer in time"
+        return kind("no answer in time", timed_out=True)
     if isinstance(error, http.client.IncompleteRead):
-        return "the answer was cut"
-    return getattr(error, "strerror", None) or str(error) or type(error).__name__
+        return kind("the answer was cut")
+    return kind(getattr(error, "strerror", None) or str(error) or type(error).__name__)
 
 
 def is_alive(sock: socket.socket) -> bool:

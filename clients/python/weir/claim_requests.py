@@ -7,10 +7,11 @@ from dataclasses import dataclass
 from typing import Any
 from urllib.parse import quote, urlencode
 
-from weir.errors import WeirError, older_members, reason_of
+from weir.errors import WeirError
 from weir.events import Gap, Published
 from weir.leases import names_group
 from weir.named_group import NamedGroup, Order, order_members
+from weir.older_brokers import older_members, reason_of
 from weir.outgoing import Outgoing
 from weir.session import decoded
 from weir.transport import ANSWER_S, Answer, Request
@@ -20,8 +21,6 @@ from weir.values import Start, duration, start_text
 # How long one request waits for events, and so how long an idle worker takes to stop. A claim request is never cut
 # off: the broker may have leased events to it, which nobody could give back.
 WAIT_S = 1.0
-# How long requests leave out claim_id and next after a broker has refused them. It may have been upgraded by then.
-OLDER_FOR_S = 60.0
 # How long a worker that stops looks for the lease of a lost response. Enough for an election.
 RECOVER_S = 2.0
 
@@ -99,7 +98,7 @@ class ClaimRequests:
     async def recover(self) -> Granted | None:
         """For a worker that stops: returns the lease that a lost response may have had. Never waits for events."""
         is_in_doubt, self._is_in_doubt = self._is_in_doubt, False
-        if not is_in_doubt or self._is_older():
+        if not is_in_doubt or not self._leases.claim_ids.is_usable(time.monotonic()):
             return None
         query = [*self._claim_query(), ("claim_id", self._claim_id)]
         try:
@@ -110,12 +109,9 @@ class ClaimRequests:
     def _claim_query(self) -> Query:
         return [("max", self._options.count), ("lease", duration(self._options.lease_s)), ("data", "base64")]
 
-    def _is_older(self) -> bool:
-        return time.monotonic() < self._leases.older_until
-
     async def _with_id(self, query: Query, send: Callable[[Query], Awaitable[Answer]]) -> Answer:
         """Has `send` add the claim id and `query` to its request, unless the broker is too old for them."""
-        if not self._is_older():
+        if self._leases.claim_ids.is_usable(time.monotonic()):
             self._claim_id = self._claim_id or uuid.uuid4().hex
             added = [*query, ("claim_id", self._claim_id)]
             try:
@@ -123,7 +119,7 @@ class ClaimRequests:
             except WeirError as error:
                 if not any(reason_of(error) == ("unknown-parameter", name) for name, _ in added):
                     raise
-            self._leases.older_until = time.monotonic() + OLDER_FOR_S
+            self._leases.claim_ids.refused(time.monotonic())
         return await send([])
 
     async def _send_claim(self, query: Query, timeout_s: float, is_wanted: Callable[[], bool]) -> Answer:

@@ -18,6 +18,7 @@ from weir.leases import Leases
 from weir.outgoing import Outgoing
 from weir.pages import Page, PageOrder, PageQuery
 from weir.producer import QUEUE_BYTES, Producer
+from weir.renewal import RETRY_S
 from weir.rows import OnChange, OnLive
 from weir.scheduled import cancel_event, cancel_request
 from weir.session import Session, any_request, sessions
@@ -53,14 +54,16 @@ class Client:
     subscription, a claim or a batch belongs to one process, and to one thread at a time.
 
     Args:
-        server: One or more addresses, HOST:PORT or https://HOST[:PORT]. The client discovers the other members.
-            Default: WEIR_SERVER, else a running `weir dev`, else 127.0.0.1:7400.
-        token: The token, or a function that returns it, which is called before the first request and after a 401.
-            Default: WEIR_TOKEN.
+        server: One or more addresses, HOST:PORT or https://HOST[:PORT][/PATH]. The client discovers the other
+            members. Default: WEIR_SERVER, else a running `weir dev`, else 127.0.0.1:7400.
+        token: The token, or a function that returns it, which is called before the first request, when a JWT is about
+            to expire, and after a 401; never twice at once. Default: WEIR_TOKEN.
         token_file: A file with the token, reread when it changes and after a 401. Default: WEIR_TOKEN_FILE.
         ca_file: The certificates to trust, in PEM format. Default: WEIR_CA, else those of the system.
         timeout: The seconds that a call may take, including its retries.
         reconnect: The seconds that subscriptions and workers look for a server after theirs was lost.
+        token_retry: The seconds for which a token function that raises is retried, within `timeout` or
+            `reconnect`. Then its exception is raised.
     """
 
     def __init__(
@@ -72,10 +75,11 @@ class Client:
         ca_file: FilePath | None = None,
         timeout: float = 10.0,
         reconnect: float = 60.0,
+        token_retry: float = RETRY_S,
     ) -> None:
         if inspect.iscoroutinefunction(token):
             raise TypeError("only weir.aio.Client takes an async function as token")
-        settings = Settings(server, token, token_file, ca_file)
+        settings = Settings(server, token, token_file, ca_file, token_retry_s=token_retry)
         self._session, for_leases = sessions(settings, BlockingTransport, timeout, reconnect)
         self._leases = Leases(for_leases, _note_busy)
         self._settings = settings
@@ -360,7 +364,7 @@ class Subscription:
         self._reader = reader
 
     def __enter__(self) -> "Subscription":
-        complete(self._reader.open())
+        self.subscribed()
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -374,6 +378,10 @@ class Subscription:
         if event is None:
             raise StopIteration
         return event
+
+    def subscribed(self) -> None:
+        """Connects, and returns once the broker has the subscription. It then misses no event that is published."""
+        complete(self._reader.open())
 
     def notices(self) -> Iterator[Notice]:
         """Iterates over everything that happens: Event, Gap, Removed, CaughtUp, Lost and Resumed."""

@@ -1,24 +1,12 @@
 """Failures, as exceptions. A class of its own exists only for what programs catch apart from the rest."""
 
 import json
-import re
 from collections.abc import Mapping
 from typing import Any
 
 NAMESPACE = "urn:weir:problem:"
 # What these statuses mean if something other than a broker sends them, such as a proxy: nothing was carried out.
 RETRY_LATER = (408, 429, 503)
-# The `reason` and `name` of errors, for older brokers, which say them only in `detail`.
-OLDER_WORDING = (
-    ("dedup-off", r"topic .*its dedup is off()"),
-    (
-        "unknown-route",
-        r"(?:there is no route |this route does not know |DELETE takes no lease=, and needs the owner=)()",
-    ),
-    ("unknown-parameter", r"unknown parameter '([^']*)"),
-    ("unknown-member", r"the body has (?:an unknown member|a member(?= .* that has no place)) '([^']*)"),
-    ("unknown-member", r".*'([^']*)' is not a member of an event"),
-)
 
 
 class WeirError(Exception):
@@ -118,24 +106,6 @@ def error_of(problem: Mapping[str, Any], status: int) -> WeirError:
     detail = problem.get("detail") or problem.get("title") or f"the server answered with status {status}"
     safe = bool(problem.get("safe_to_retry", status in RETRY_LATER))
     return CLASSES.get(code, WeirError)(code, str(detail), status=status, safe_to_retry=safe, problem=problem)
-
-
-def reason_of(error: WeirError) -> tuple[str, str]:
-    """Returns what tells an error from others with its code: its `reason` and `name`, each empty if it has none."""
-    if "reason" in error.problem:
-        return str(error.problem["reason"]), str(error.problem.get("name", ""))
-    for reason, wording in OLDER_WORDING:
-        if found := re.match(wording, error.detail):
-            return reason, found[1]
-    return "", ""
-
-
-def older_members(error: WeirError) -> WeirError | None:
-    """Returns the error of a request that a broker is too old for, or nothing if it is another one."""
-    if not reason_of(error)[0].startswith("unknown-"):
-        return None
-    detail = f"a broker is too old for this, so finish the upgrade; it said: {error.detail}"
-    return WeirError("older-members", detail, status=error.status, safe_to_retry=True, problem=error.problem)
 
 
 def problem_in(body: bytes) -> dict[str, Any]:

@@ -2,8 +2,9 @@
 
 from urllib.parse import quote, urlencode
 
-from weir.errors import WeirError, older_members
+from weir.errors import WeirError
 from weir.events import Event
+from weir.older_brokers import older_members
 from weir.session import Session, decoded
 from weir.transport import Request
 from weir.values import Name, name_text

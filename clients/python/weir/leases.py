@@ -2,7 +2,6 @@
 
 import json
 import logging
-import math
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -10,8 +9,9 @@ from datetime import datetime
 from typing import Any
 from urllib.parse import quote
 
-from weir.errors import WeirError, older_members
+from weir.errors import WeirError
 from weir.events import JSON
+from weir.older_brokers import Feature, may_lack_option, older_members
 from weir.process import Owner, PerProcess
 from weir.session import Session, decoded
 from weir.transport import Request
@@ -115,7 +115,7 @@ class Lease:
         try:
             await self._change("nack", {**members, "count": "false"}, timeout_s, final=("older-members",))
         except WeirError as error:
-            if error.code not in ("older-members", "bad-request"):
+            if error.code != "older-members" and not may_lack_option(error):
                 raise
             return False
         return True
@@ -142,7 +142,7 @@ class Leases:
         """`on_busy` is told whether there is anything to give back."""
         self.session = session
         self.is_closing = False
-        self.older_until = -math.inf  #: until then, requests leave out claim_id and next, which a broker has refused
+        self.claim_ids = Feature()  #: the parameters claim_id and next
         self._on_busy = on_busy
         self._outstanding = PerProcess(Outstanding)
 

@@ -35,8 +35,21 @@ class Members:
 
     def find(self, address: object) -> Address | None:
         """Returns the server with this address if it is one of them."""
-        server = parsed(address)
+        server = self._as_given(parsed(address))
         return server if server in self.all else None
+
+    def serving(self, url: str) -> Address | None:
+        """Returns the server to which a redirection leads if it is one of them."""
+        parts = url.split("/")
+        origin, path = parsed("/".join(parts[:3])), "/".join(["", *parts[3:]])
+        servers = [server for server in self.all if server.origin == origin and path.startswith(f"{server.path}/")]
+        return max(servers, key=lambda server: len(server.path)) if servers else self.find(origin)
+
+    def _as_given(self, server: Address | None) -> Address | None:
+        """A broker may know the proxy in front of it, and not the path under which that serves it."""
+        if server in self._given:
+            return server
+        return next((given for given in self._given if given.origin == server), server)
 
     def should_learn_from(self, server: Address) -> bool:
         """Whether to read the list from this server before the next request. Says so to one caller."""
@@ -53,7 +66,7 @@ class Members:
     def learn(self, answer: Answer) -> None:
         """Takes the members from an answer of /v1/cluster. Any other answer changes nothing."""
         try:
-            listed = [parsed(member["http"]) for member in answer.json()["members"]]
+            listed = [self._as_given(parsed(member["http"])) for member in answer.json()["members"]]
         except (ValueError, KeyError, TypeError):
             return
         allowed = [server for server in listed if server and (server.encrypted or not self._only_encrypted)]

@@ -5,8 +5,9 @@ from dataclasses import dataclass
 from typing import Any, Literal, get_args
 from urllib.parse import quote, urlencode
 
-from weir.errors import WeirError, older_members
+from weir.errors import WeirError
 from weir.leases import Leases, change, group_request, names_group
+from weir.older_brokers import older_members
 from weir.session import Session, decoded
 from weir.transport import Request
 from weir.values import Name, Start, name_text, start_text

@@ -9,8 +9,9 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any
 
-from weir.errors import WeirError, older_members
+from weir.errors import WeirError
 from weir.events import BYTES, JSON, TEXT, OutgoingEvent, charset, is_json, media_type
+from weir.older_brokers import older_members
 from weir.traces import with_active_trace
 from weir.values import delay_text, moment_text, name_text, quoted, text_bytes, to_json
 

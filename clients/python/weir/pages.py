@@ -5,9 +5,10 @@ from dataclasses import dataclass
 from typing import Any, Literal
 from urllib.parse import quote, urlencode
 
-from weir.errors import WeirError, older_members
+from weir.errors import WeirError
 from weir.events import Event
 from weir.named_group import whole_number
+from weir.older_brokers import older_members
 from weir.session import Session, decoded
 from weir.transport import Request
 from weir.values import Name, Start, name_text, start_text

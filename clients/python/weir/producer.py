@@ -146,7 +146,7 @@ class Sender:
         self._lock = threading.RLock()  # for all that follows
         self._has_calls = threading.Condition(self._lock)
         self._has_capacity = threading.Condition(self._lock)
-        self._queue: PublishQueue[Receipt] = PublishQueue(timeout_s)
+        self._queue: PublishQueue[Receipt] = PublishQueue(timeout_s, has_token=new_session().token.exists)
         self._tickets = itertools.count()
         self._thread: int | None = None
         self._idle_s = IDLE_S

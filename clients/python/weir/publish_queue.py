@@ -4,22 +4,18 @@ There is no I/O, clock or lock here. aio_publisher.py and producer.py each drive
 """
 
 import itertools
-import math
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Generic, TypeVar, cast
 
+from weir.batch_size import EVENTS_MAX, BatchSize
 from weir.errors import WeirError
 from weir.events import Published
+from weir.older_brokers import Feature, may_lack_option
 from weir.outgoing import Outgoing
 
 F = TypeVar("F")
 
-# Larger batches are no faster, and keep their first call waiting longer. A single call may exceed both.
-SHARED_CALLS_MAX = 4096
-SHARED_BYTES_MAX = 960 * 1024
-# How long batches are atomic after a broker has refused atomic=false. It may have been upgraded by then.
-ATOMIC_FOR_S = 60.0
 # While no server responds, calls give up in groups, each in this last part of its timeout. If each call used its last
 # moment, the oldest of a steady stream would never leave a request enough time to succeed.
 LAST_PART = 0.25
@@ -48,6 +44,7 @@ class SharedBatch(Generic[F]):
     calls: list[Call[F]] = field(default_factory=list)
     outgoing: Outgoing = field(default_factory=Outgoing)
     is_atomic: bool = True
+    is_full: bool = False  #: its size has kept calls waiting
 
 
 @dataclass(frozen=True)
@@ -57,20 +54,22 @@ class Reply:
     results: list[Published | WeirError] | Exception  #: one for each event, or the failure of the whole request
     may_be_stored: bool = False  #: a try got no response
     is_withdrawn: bool = False  #: a cancellation ended it, so its calls stay queued
+    limited_s: float = 0.0  #: how long rate limits have held it up
 
 
 class PublishQueue(Generic[F]):
     """Calls in their order. Each stays until it has an outcome, so no later one can overtake it."""
 
-    def __init__(self, timeout_s: float) -> None:
+    def __init__(self, timeout_s: float, *, has_token: bool = False) -> None:
         self.size = 0  #: of the encoded events of all calls
         self._timeout_s = timeout_s
         self._calls: dict[int, Call[F]] = {}
         self._last_ticket = -1
         self._is_sorted = True
-        self._calls_max = SHARED_CALLS_MAX
-        self._atomic_until = -math.inf
-        self._outage: tuple[float, WeirError] | None = None  # since when no request was served, and the last reason
+        self._size = BatchSize(may_be_limited=has_token)
+        self._calls_max = EVENTS_MAX  # fewer during the search for a call that is refused
+        self._not_atomic = Feature()
+        self._outage: tuple[float, Exception] | None = None  # since when no request was served, and the last reason
 
     def __len__(self) -> int:
         return len(self._calls)
@@ -110,7 +109,7 @@ class PublishQueue(Generic[F]):
     def next_batch(self, now: float, start: Callable[[F], bool]) -> SharedBatch[F] | None:
         """Returns the first calls, as many as can share a request. Call finish_unsent() first. A call is dropped if
         `start` returns False for its future."""
-        calls = list(itertools.islice(self._calls.values(), self._calls_max))
+        calls = list(itertools.islice(self._calls.values(), min(self._calls_max, self._size.events + 1)))
         if not calls:
             return None
         batch: SharedBatch[F] = SharedBatch(now, self.left_s(calls[0], now))
@@ -118,7 +117,8 @@ class PublishQueue(Generic[F]):
         for call in calls:
             if not call.outgoing.events:
                 continue
-            if batch.calls and not self._fits(call, batch, topics):
+            batch.is_full = bool(batch.calls) and not self._has_room(call, batch)
+            if batch.is_full or (batch.calls and not self._may_join(call, batch, topics)):
                 break
             if not start(call.future):
                 self.remove(call)
@@ -128,15 +128,20 @@ class PublishQueue(Generic[F]):
             for event in call.outgoing.events:
                 topics.add(event.topic)
         is_plain = 1 < len(batch.calls) == len(batch.outgoing.events) and not batch.outgoing.expect
-        batch.is_atomic = not is_plain or now < self._atomic_until
+        batch.is_atomic = not is_plain or not self._not_atomic.is_usable(now)
         return batch if batch.calls else None
 
-    def _fits(self, call: Call[F], batch: SharedBatch[F], topics: set[str]) -> bool:
+    def _has_room(self, call: Call[F], batch: SharedBatch[F]) -> bool:
+        return (
+            len(batch.outgoing.events) + len(call.outgoing.events) <= self._size.events
+            and batch.outgoing.encoded_size + call.outgoing.encoded_size <= self._size.bytes
+        )
+
+    def _may_join(self, call: Call[F], batch: SharedBatch[F], topics: set[str]) -> bool:
         closes = batch.outgoing.closes
         return (
-            batch.outgoing.encoded_size + call.outgoing.encoded_size <= SHARED_BYTES_MAX
             # The broker checks expectations before it stores any event of the batch.
-            and topics.isdisjoint(call.outgoing.expect)
+            topics.isdisjoint(call.outgoing.expect)
             # An event after the last one of its topic must fail alone.
             and not (closes and any(event.topic in closes for event in call.outgoing.events))
             and self.left_s(call, batch.began) <= batch.timeout_s + self._timeout_s * LAST_PART
@@ -146,13 +151,17 @@ class PublishQueue(Generic[F]):
         """Removes the calls that the reply decides, and returns their outcomes. The others go into the next batches."""
         if not isinstance(reply.results, Exception):
             self._outage = None
-            self._calls_max = min(2 * self._calls_max, SHARED_CALLS_MAX)
+            self._calls_max = min(2 * self._calls_max, EVENTS_MAX)
+            events, size = len(batch.outgoing.events), batch.outgoing.encoded_size
+            self._size.served(events, size, now - batch.began, reply.limited_s, was_full=batch.is_full)
             return self._without(dealt_out(batch, reply.results))
         error = reply.results
         for call in batch.calls:
             call.may_be_stored |= reply.may_be_stored
         is_too_new = isinstance(error, WeirError) and error.code == "older-members" and batch.outgoing.needs_new_brokers
-        if isinstance(error, WeirError) and (error.status is None or error.safe_to_retry) and not is_too_new:
+        # Any other exception is that of a token callback.
+        if not isinstance(error, WeirError) or ((error.status is None or error.safe_to_retry) and not is_too_new):
+            self._size.unanswered()
             self._outage = (self._outage[0] if self._outage else batch.began, error)
         else:
             self._outage = None
@@ -160,8 +169,10 @@ class PublishQueue(Generic[F]):
             return []
         if len(batch.calls) == 1 or not (is_too_new or may_concern_one_call(error)):
             return self._without([(call, error_for(call, error)) for call in batch.calls])
-        if not batch.is_atomic and isinstance(error, WeirError) and error.status == 400:
-            self._atomic_until = now + ATOMIC_FOR_S
+        if (burst := burst_in(error)) and burst < len(batch.outgoing.events) <= self._size.events:
+            self._size.cap(burst)
+        elif not batch.is_atomic and may_lack_option(error):
+            self._not_atomic.refused(now)
         else:
             self._calls_max = len(batch.calls) // 2  # until the call at fault travels alone
         return []
@@ -193,8 +204,15 @@ def may_concern_one_call(error: Exception) -> bool:
     return 400 <= error.status < 500 and error.status != 401 and not error.safe_to_retry
 
 
-def unsent(cause: WeirError) -> WeirError:
-    if cause.status is not None:
+def burst_in(error: Exception) -> int:
+    """Returns the most events that a request may have if it was refused for more, and otherwise 0."""
+    problem = error.problem if isinstance(error, WeirError) else {}
+    burst = problem.get("burst")
+    return burst if problem.get("reason") == "burst-exceeded" and isinstance(burst, int) and burst > 0 else 0
+
+
+def unsent(cause: Exception) -> Exception:
+    if not isinstance(cause, WeirError) or cause.status is not None:
         return cause
     return WeirError(
         "unreachable", f"not sent, because the request before it failed: {cause.detail}", safe_to_retry=True

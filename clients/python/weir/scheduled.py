@@ -2,7 +2,8 @@
 
 from urllib.parse import quote, urlencode
 
-from weir.errors import WeirError, older_members, reason_of
+from weir.errors import WeirError
+from weir.older_brokers import older_members, reason_of
 from weir.session import Session, decoded
 from weir.transport import Request
 from weir.tries import Tries

@@ -32,7 +32,7 @@ async def send(
     first_server = tries.server
     try:
         answer = await session.exchange(request, tries)
-        return Reply(session.stored(answer, lambda response: results_in(response, batch)))
+        return Reply(session.stored(answer, lambda response: results_in(response, batch)), limited_s=tries.limited_s)
     except WeirError as error:
         if error.status is None:
             # The next batch may have too little time to get past a server that hangs.

@@ -3,6 +3,7 @@
 import contextlib
 import dataclasses
 import math
+import time
 import uuid
 from collections.abc import Callable, Mapping
 from typing import Any, TypeVar
@@ -12,11 +13,12 @@ from weir.addresses import Address
 from weir.errors import WeirError, bad_answer, closed
 from weir.events import JSON, Published
 from weir.members import Members
+from weir.older_brokers import belongs_to
 from weir.outgoing import Outgoing, encode
 from weir.settings import Settings
 from weir.tokens import Token
 from weir.traces import OWN_TRACES, untraced
-from weir.transport import ANSWER_S, CONNECT_S, Answer, NoAnswer, NotSent, Request, Response, Transport, whole
+from weir.transport import ANSWER_S, Answer, NoAnswer, NotSent, Patience, Request, Response, Transport, whole
 from weir.tries import WAY_BACK_S, Tries
 from weir.written import READS_REPLICA, STORES_EVENTS
 
@@ -47,17 +49,21 @@ class Session:
         redirections = 0
         is_token_replaced = False
         while True:
-            token = await self.token.current()
+            token = await self.token.current(self.transport, tries)
+            renew_at = self.token.renew_at
             try:
                 if self.members.should_learn_from(tries.server):
                     await self._learn(tries, token)
-                response = await self._send(tries.server, told_to_hurry(request, tries.answer_s), token, tries.answer_s)
+                patience = tries.patience()
+                response = await self._send(tries.server, told_to_hurry(request, patience.silence_s), token, patience)
                 if response.status < 300:
                     if tries.moved or redirections:
                         self.members.current = tries.server
                     return response
-                answer = await whole(response, tries.answer_s)
-                if answer.status == 401 and not is_token_replaced and await self.token.replace(token):
+                answer = await whole(response, patience)
+                # That a new token is rejected too is final, unless a stalled link has let it expire on its way.
+                may_replace = answer.status == 401 and (not is_token_replaced or time.time() >= renew_at)
+                if may_replace and await self.token.replace(token, self.transport, tries):
                     is_token_replaced = True
                     self.members.doubt(tries.server)  # the old token may not have got the list either
                     continue
@@ -85,7 +91,7 @@ class Session:
         while True:
             response = await self.open(request, tries)
             try:
-                answer = await whole(response, tries.answer_s)
+                answer = await whole(response, tries.patience())
                 if belongs_to(answer, request):
                     return answer
                 response.discard()
@@ -99,17 +105,19 @@ class Session:
         if not request.is_wanted():
             raise closed()
 
-    async def _send(self, server: Address, request: Request, token: str, timeout_s: float) -> Response:
+    async def _send(self, server: Address, request: Request, token: str, patience: Patience) -> Response:
         own = {"Accept-Encoding": "identity", "Weir-Request-Id": uuid.uuid4().hex}
         if token:
             own["Authorization"] = f"Bearer {token}"
+        if request.body:
+            own["Content-Length"] = str(len(request.body))  # else a body in pieces would be chunked
         if request.has_own_traces:
             own |= OWN_TRACES
         headers = overridden(request.headers, own)
         if request.reads and READS_REPLICA.match(request.path) and (cursor := self.members.written.cursor):
             headers = overridden({"Weir-Min-Cursor": cursor}, headers)
         with untraced() if request.has_own_traces else contextlib.nullcontext():
-            response = await self.transport.send(server, request, headers, timeout_s)
+            response = await self.transport.send(server, request, headers, patience)
         # Older brokers do not echo the id.
         if response.headers.get("weir-request-id") not in (None, own["Weir-Request-Id"]):
             response.discard()
@@ -117,20 +125,21 @@ class Session:
         return response
 
     async def _learn(self, tries: Tries, token: str) -> None:
-        """Reads the list of members. A server that does not answer this soon counts as dead."""
+        """Reads the list of members."""
+        patience = tries.probe_patience()
         try:
-            response = await self._send(tries.server, CLUSTER, token, min(2 * CONNECT_S, tries.left_s))
-            self.members.learn(await whole(response, min(CONNECT_S, tries.left_s)))
+            response = await self._send(tries.server, CLUSTER, token, patience)
+            self.members.learn(await whole(response, patience))
         except NoAnswer as reason:
-            raise NotSent(reason) from reason
+            raise NotSent(reason, timed_out=reason.timed_out) from reason
 
     async def _redirected(self, tries: Tries, token: str, location: str) -> Address:
         """Returns the member to which a server redirects, if the cluster lists it. The path stays the same."""
-        address = "/".join(location.split("/")[:3])
-        if not self.members.find(address):
+        if not self.members.serving(location):
             await self._learn(tries, token)  # the member may be newer than the list
-        target = self.members.find(address)
+        target = self.members.serving(location)
         if target is None:
+            address = "/".join(location.split("/")[:3])
             raise NotSent(f"it redirects to {address or 'nowhere'}, which is not a member that may be asked")
         return target
 
@@ -218,20 +227,6 @@ def any_request(method: str, path: str, body: Any, headers: Mapping[str, str] | 
 def overridden(headers: Mapping[str, str], others: Mapping[str, str]) -> dict[str, str]:
     names = {name.lower() for name in others}
     return {name: value for name, value in headers.items() if name.lower() not in names} | dict(others)
-
-
-def belongs_to(answer: Answer, request: Request) -> bool:
-    """False if a response without a request id names other events, or another group, than the request."""
-    if request.is_named_by is None or "weir-request-id" in answer.headers:
-        return True
-    try:
-        response = answer.json()
-    except ValueError:
-        return True  # it names nothing; decoded() reports it
-    try:
-        return request.is_named_by(response)
-    except (KeyError, TypeError):
-        return not (isinstance(response, dict) and response.keys() & {"results", "group", "members", "topic"})
 
 
 def told_to_hurry(request: Request, answer_s: float) -> Request:

@@ -6,7 +6,8 @@ from collections.abc import Iterable, Mapping
 
 from weir.addresses import bare, parse_addresses
 from weir.discovery import dev_servers
-from weir.tokens import Callback, FilePath, find_token
+from weir.renewal import RETRY_S, Callback, CallbackToken
+from weir.tokens import FilePath, FileToken, Token, checked
 
 DEFAULT_SERVER = "127.0.0.1:7400"
 
@@ -22,10 +23,12 @@ class Settings:
         token_file: FilePath | None,
         ca_file: FilePath | None,
         environment: Mapping[str, str] = os.environ,
+        *,
+        token_retry_s: float = RETRY_S,
     ) -> None:
         server = server or bare(environment.get("WEIR_SERVER", "")) or dev_servers(environment) or DEFAULT_SERVER
         self.servers = parse_addresses(server)
-        self.token_source = find_token(token, token_file, environment)
+        self.token_source = find_token(token, token_file, token_retry_s, environment)
         self.ca_file = ca_file or bare(environment.get("WEIR_CA", "")) or None
         plain = next((server for server in self.servers if not server.encrypted), None)
         if (self.token or callable(token)) and plain and any(server.encrypted for server in self.servers):
@@ -43,6 +46,24 @@ class Settings:
         """Verifies servers with the given certificates, or with those of the system."""
         self._tls = self._tls or trusting(None)
         return self._tls
+
+
+def find_token(
+    token: str | Callback | None, token_file: FilePath | None, retry_s: float, environment: Mapping[str, str]
+) -> Token:
+    if token and token_file:
+        raise ValueError("give either token or token_file")
+    if callable(token):
+        return CallbackToken(token, retry_s)
+    if token:
+        return Token(checked(token, "token"))
+    if token_file:
+        return FileToken(token_file, "token_file")
+    if text := bare(environment.get("WEIR_TOKEN", "")):
+        return Token(checked(text, "WEIR_TOKEN"))
+    if path := bare(environment.get("WEIR_TOKEN_FILE", "")):
+        return FileToken(path, "WEIR_TOKEN_FILE")
+    return Token()
 
 
 def trusting(ca_file: FilePath | None) -> ssl.SSLContext:

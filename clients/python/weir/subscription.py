@@ -11,9 +11,10 @@ from weir.addresses import Address
 from weir.errors import GapError, WeirError, error_of
 from weir.events import CaughtUp, Event, Gap, Lost, Notice, Removed, Resumed
 from weir.named_group import whole_number
+from weir.older_brokers import is_empty_and_finished, may_lack_option, omits_finished
 from weir.process import Owner
 from weir.session import Session
-from weir.stream_end import Until, is_empty_and_finished
+from weir.stream_end import Until
 from weir.transport import NoAnswer, Request, Response
 from weir.tries import Tries
 from weir.values import Name, Start, name_text, start_text
@@ -78,9 +79,9 @@ class Reader:
         try:
             while not self._ready and not self._closed and not self._is_finished:
                 await self._receive()
-        except WeirError as error:
+        except Exception as error:  # of the token callback, too
             self._tries = None  # the next call begins anew
-            if error.code != "closed" and not self._closed:
+            if not self._closed and not (isinstance(error, WeirError) and error.code == "closed"):
                 raise
             self._closed = True
         if self._closed or not self._ready:
@@ -105,7 +106,11 @@ class Reader:
         """Connects, so that a subscription to the latest events misses none from here on."""
         self._owner.take()
         if self._stream is None and not self._closed and not self._is_finished:
-            await self._connect()
+            try:
+                await self._connect()
+            except Exception:
+                self._tries = None  # the next call begins anew
+                raise
 
     def restart(self) -> None:
         """Forgets the cursor and what has arrived. After a pause, the next connection reads from the start again."""
@@ -166,7 +171,7 @@ class Reader:
                 return await self._session.open(self._request(headers, ("until", "last")), tries)
             except WeirError as error:
                 # A broker that refuses it has no closed topics. The next connection may find it upgraded.
-                if error.status != 400 or "until" not in error.detail:
+                if not may_lack_option(error):
                     raise
         return await self._session.open(self._request(headers), tries)
 
@@ -197,7 +202,7 @@ class Reader:
         if self._stream is None:
             await (self._confirm_end() if self._may_be_finished else self._connect())
             return
-        is_older = "finished" not in self._stream.headers.get("preference-applied", "")
+        is_older = omits_finished(self._stream)
         try:
             data = await self._stream.read(SILENCE_S)
         except NoAnswer as reason:

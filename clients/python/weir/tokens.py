@@ -1,13 +1,14 @@
-"""The token of a client: a fixed text, a file that is reread, or a callback. No error text contains a token."""
+"""The token of a client: a fixed text, or a file that is reread. renewal.py has callbacks. No error text contains a
+token."""
 
 import contextlib
-import inspect
+import math
 import os
-from collections.abc import Awaitable, Callable, Mapping
 
 from weir.addresses import bare
+from weir.transport import Transport
+from weir.tries import Tries
 
-Callback = Callable[[], str | Awaitable[str]]
 FilePath = str | os.PathLike[str]
 
 # Twice the longest JWT: a larger file is another file.
@@ -18,20 +19,25 @@ class Token:
     """A fixed token; an empty one is not sent. Threads share tokens without a lock: `text` is replaced as a whole."""
 
     can_change = False
+    renew_at = math.inf  #: from this time of day on, `text` is about to expire
 
     def __init__(self, text: str = "") -> None:
         self.text = text
 
-    async def current(self) -> str:
+    @property
+    def exists(self) -> bool:
+        return self.can_change or bool(self.text)
+
+    async def current(self, transport: Transport, tries: Tries) -> str:
         return self.text
 
-    async def replace(self, rejected: str) -> bool:
+    async def replace(self, rejected: str, transport: Transport, tries: Tries) -> bool:
         """Looks for a new token after a 401. Returns whether there is one."""
         if self.text == rejected:
-            await self._reload()
+            await self._renew(rejected, transport, tries)
         return self.text != rejected
 
-    async def _reload(self) -> None:
+    async def _renew(self, stale: str, transport: Transport, tries: Tries) -> None:
         pass
 
 
@@ -46,12 +52,12 @@ class FileToken(Token):
         # A pipe, as from a shell's <(...), can be read only once.
         self.can_change = os.path.isfile(self._path)
 
-    async def current(self) -> str:
+    async def current(self, transport: Transport, tries: Tries) -> str:
         if self._stat() != self._version:
-            await self._reload()
+            await self._renew(self.text, transport, tries)
         return self.text
 
-    async def _reload(self) -> None:
+    async def _renew(self, stale: str, transport: Transport, tries: Tries) -> None:
         if not self.can_change:
             return
         version = self._stat()
@@ -66,41 +72,6 @@ class FileToken(Token):
         except OSError:
             return None
         return status.st_ino, status.st_mtime_ns, status.st_size
-
-
-class CallbackToken(Token):
-    """Calls back before the first request and after each 401."""
-
-    can_change = True
-
-    def __init__(self, callback: Callback) -> None:
-        super().__init__()
-        self._callback = callback
-
-    async def current(self) -> str:
-        if not self.text:
-            await self._reload()
-        return self.text
-
-    async def _reload(self) -> None:
-        result = self._callback()
-        self.text = checked(await result if inspect.isawaitable(result) else result, "the token callback's result")
-
-
-def find_token(token: str | Callback | None, token_file: FilePath | None, environment: Mapping[str, str]) -> Token:
-    if token and token_file:
-        raise ValueError("give either token or token_file")
-    if callable(token):
-        return CallbackToken(token)
-    if token:
-        return Token(checked(token, "token"))
-    if token_file:
-        return FileToken(token_file, "token_file")
-    if text := bare(environment.get("WEIR_TOKEN", "")):
-        return Token(checked(text, "WEIR_TOKEN"))
-    if path := bare(environment.get("WEIR_TOKEN_FILE", "")):
-        return FileToken(path, "WEIR_TOKEN_FILE")
-    return Token()
 
 
 def read_token(path: str, origin: str) -> str:

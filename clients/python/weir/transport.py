@@ -6,25 +6,53 @@ such a coroutine to its end.
 
 import json
 import time
-from collections.abc import Callable, Coroutine, Mapping
+from collections.abc import Callable, Coroutine, Iterator, Mapping
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass, field
 from typing import Any, Protocol
 
 from weir.addresses import Address
 
-# How long a connection may take. A member that does not answer in this time is passed over.
+# How long a connection may take at first. A member that does not answer in this time is passed over.
 CONNECT_S = 1.0
 # Longer than the 5 s that a broker waits for a leader, so that its explanation arrives.
 ANSWER_S = 6.0
+# Larger bodies are sent in pieces of this size, each of which counts as progress. One takes 5 s at 100 kbit/s.
+PIECE_BYTES = 64 * 1024
 
 
-class NotSent(Exception):
+class Failure(Exception):
+    """A try that got no whole response."""
+
+    def __init__(self, reason: object, *, timed_out: bool = False) -> None:
+        super().__init__(reason)
+        self.timed_out = timed_out
+
+
+class NotSent(Failure):
     """Certainly no server acted on the request."""
 
 
-class NoAnswer(Exception):
+class NoAnswer(Failure):
     """The request was sent, and the answer, or the rest of it, did not arrive."""
+
+
+class Patience:
+    """How long one try waits for its connection, and for each sign of progress. Neither outlasts the call."""
+
+    def __init__(self, connect_s: float, silence_s: float, left_s: float) -> None:
+        self._connect_s = connect_s
+        self._silence_s = silence_s
+        self._left_s = left_s
+        self._began = time.monotonic()
+
+    @property
+    def connect_s(self) -> float:
+        return min(self._connect_s, self._left_s)
+
+    @property
+    def silence_s(self) -> float:
+        return min(self._silence_s, self._left_s - (time.monotonic() - self._began))
 
 
 @dataclass(frozen=True)
@@ -34,7 +62,7 @@ class Request:
     body: bytes = b""
     headers: Mapping[str, str] = field(default_factory=dict)
     repeatable: bool = True  #: whether it may be carried out twice without harm
-    answer_s: float = ANSWER_S  #: after this time a repeatable request goes to the next server
+    answer_s: float = ANSWER_S  #: after so much silence, a repeatable request goes to the next server
     takes_timeout: bool = False  #: whether the broker can be told how long to wait for a leader
     waits: bool = False  #: whether it is a long poll
     final: tuple[str, ...] = ()  #: error codes after which it is not retried, although that would be safe
@@ -45,6 +73,9 @@ class Request:
     @property
     def reads(self) -> bool:
         return self.method in ("GET", "HEAD")
+
+    def pieces(self) -> Iterator[bytes]:
+        return (self.body[begin : begin + PIECE_BYTES] for begin in range(0, len(self.body), PIECE_BYTES))
 
 
 @dataclass(frozen=True)
@@ -77,7 +108,7 @@ class Response(Protocol):
 
 
 class Transport(Protocol):
-    async def send(self, server: Address, request: Request, headers: Mapping[str, str], timeout_s: float) -> Response:
+    async def send(self, server: Address, request: Request, headers: Mapping[str, str], patience: Patience) -> Response:
         """Raises NotSent or NoAnswer, or WeirError if the client was closed."""
 
     def permit(self, request: Request, timeout_s: float) -> AbstractAsyncContextManager[float]:
@@ -89,6 +120,10 @@ class Transport(Protocol):
     async def shielded(self, work: Coroutine[Any, Any, None]) -> None:
         """Waits for `work`, which runs to its end even if the caller is interrupted or cancelled."""
 
+    def start(self, work: Coroutine[Any, Any, None], bound_s: float, ended: Callable[[], object]) -> None:
+        """Runs `work`, and then `ended` in any case. A thread does that at once. Asyncio does it in a task, which is
+        cancelled after `bound_s`."""
+
     def caller(self) -> object:
         """Returns the current thread or task."""
 
@@ -96,12 +131,11 @@ class Transport(Protocol):
         """Ends all requests and connections of this process."""
 
 
-async def whole(response: Response, timeout_s: float) -> Answer:
-    """Reads the rest of an answer. `timeout_s` applies to all of it."""
-    end = time.monotonic() + timeout_s
+async def whole(response: Response, patience: Patience) -> Answer:
+    """Reads the rest of an answer."""
     pieces = []
     try:
-        while piece := await response.read(end - time.monotonic()):
+        while piece := await response.read(patience.silence_s):
             pieces.append(piece)
     finally:
         response.close()

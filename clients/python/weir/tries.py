@@ -1,11 +1,14 @@
 """Which server a request tries next, after which pause, and when it gives up."""
 
+import math
 import random
 import time
+from collections import Counter
 
+from weir.addresses import Address
 from weir.errors import WeirError, closed, error_of, problem_in
 from weir.members import Members
-from weir.transport import Answer, Request
+from weir.transport import CONNECT_S, Answer, Failure, Patience, Request
 
 # The pause after all servers were tried. It is short at first, because an election takes a few hundred milliseconds,
 # and doubles each time. Half of it is left to chance, so that clients do not return all at once.
@@ -17,6 +20,10 @@ WAY_BACK_S = 0.25
 ELSEWHERE = ("draining", "unfit")
 # The answer may have been lost behind the server that sent one of these.
 OUTCOME_UNKNOWN = (502, 504)
+# Waits double after each timeout, because a slow link, or an upload in the buffers of sockets, looks like silence. They
+# do so this often: to 8 s for a connection, and to 6 minutes for a response.
+CONNECT_DOUBLINGS_MAX = 3
+SILENCE_DOUBLINGS_MAX = 6
 
 
 class Tries:
@@ -34,6 +41,9 @@ class Tries:
         self._silent: list[str] = []  # servers that did not answer, and why
         self._refusal: WeirError | None = None
         self._may_be_done = False
+        self._late_connections: Counter[Address] = Counter()  # by server, so that a dead one costs the others nothing
+        self._late_responses = 0
+        self.limited_s = 0.0  #: the pauses that rate limits have asked for
 
     def begin(self, timeout_s: float) -> None:
         """Lets the time for all tries begin now."""
@@ -52,25 +62,45 @@ class Tries:
     def left_s(self) -> float:
         return self._end - time.monotonic()
 
-    @property
-    def answer_s(self) -> float:
-        """How long to wait for an answer. One that cannot be repeated gets all the time there is."""
-        return min(self.left_s, self._request.answer_s) if self._request.repeatable else self.left_s
+    def can_wait(self, seconds: float) -> bool:
+        """Whether time is left after such a pause. Raises if the request is no longer wanted."""
+        if not self._request.is_wanted():
+            raise closed()
+        return seconds < self.left_s
+
+    def patience(self) -> Patience:
+        """That of the next try. A request that cannot be repeated gets all the time there is."""
+        doublings = min(self._late_responses + self._late_connections[self.server], SILENCE_DOUBLINGS_MAX)
+        silence_s = self._request.answer_s * 2**doublings if self._request.repeatable else math.inf
+        return Patience(self._connect_s(), silence_s, self.left_s)
+
+    def probe_patience(self) -> Patience:
+        """That of the request for the list of members. A server that does not answer this soon counts as dead."""
+        return Patience(self._connect_s(), 2 * self._connect_s(), self.left_s)
+
+    def _connect_s(self) -> float:
+        return CONNECT_S * 2.0 ** min(self._late_connections[self.server], CONNECT_DOUBLINGS_MAX)
 
     def not_sent(self, reason: object) -> None:
+        self._late_connections[self.server] += has_timed_out(reason)
+        self._note(reason)
+
+    def _note(self, reason: object) -> None:
         text = f"{self.server}: {reason}"
         if text not in self._silent:
             self._silent.append(text)
 
     def no_answer(self, reason: object) -> None:
         """The server may have carried out the request. Raises if it cannot be repeated."""
-        self.not_sent(reason)
+        self._late_responses += has_timed_out(reason)
+        self._note(reason)
         self._may_be_done = not self._request.reads
         if not self._request.repeatable:
             raise self.given_up()
 
     def refused(self, answer: Answer) -> None:
         """Raises the error in the answer unless another try may succeed."""
+        self._late_connections.clear()  # the link is not at fault
         problem = problem_in(answer.body)
         error = error_of(problem, answer.status)
         if answer.status in OUTCOME_UNKNOWN:
@@ -86,6 +116,8 @@ class Tries:
         if error.code not in ELSEWHERE:
             seconds = answer.headers.get("retry-after", "")
             self._asked_s = problem.get("retry_after_ms", 0) / 1000 or (float(seconds) if seconds.isdecimal() else 0.0)
+        if self._stays:
+            self.limited_s += max(self._asked_s, PAUSE_MIN_S)
 
     def next(self) -> float:
         """Moves on to the next server. Returns how long to pause before; raises the reason for the failure if there is
@@ -125,3 +157,7 @@ class Tries:
         if silent:
             self._refusal.detail += f"; {silent}"
         return self._refusal
+
+
+def has_timed_out(reason: object) -> bool:
+    return isinstance(reason, Failure) and reason.timed_out
