@@ -1,5 +1,6 @@
 // The form that publishes an event and can send the same request again, and the request as a command.
 import {html, put} from "./draw.js";
+import {kBroker} from "./stream.js";
 import {clock, inText, offsetOf} from "./text.js";
 import {Refusal} from "./weir.js";
 
@@ -27,7 +28,7 @@ const quoted = (text) => "'" + text.replaceAll("'", "'\\''") + "'";
  */
 export function curl(weir, path, ...more) {
   const token = weir.isLoggedIn ? ['-H "Authorization: Bearer $WEIR_TOKEN"'] : [];
-  return ["curl", ...token, ...more, quoted(location.origin + path)].join(" ");
+  return ["curl", ...token, ...more, quoted(kBroker + path)].join(" ");
 }
 
 /**

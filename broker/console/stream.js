@@ -1,5 +1,8 @@
 // Follows an answer that does not end, line by line, and goes on where it broke off.
 
+/** The broker's URL, with the path under which a proxy may serve it. The console's files are in its `/ui/`. */
+export const kBroker = new URL("..", import.meta.url).href.slice(0, -1);
+
 /** Longer than the pause between the heartbeats of any stream. */
 const kSilenceMsMax = 40_000;
 const kPauseMs = 500;
@@ -71,7 +74,7 @@ export class Stream {
     const {signal} = this.#request;
     try {
       const headers = {...this.#wanted.headers, Accept: "application/x-ndjson"};
-      const response = await fetch(this.#wanted.path(), {headers, signal});
+      const response = await fetch(kBroker + this.#wanted.path(), {headers, signal});
       if (!response.ok || !response.body) return {why: await reason(response), status: response.status};
       this.#wanted.tell("open", "", response.status);
       await this.#read(response.body.getReader());

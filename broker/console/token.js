@@ -1,7 +1,10 @@
 // Keeps the token of the login. Not in a cookie: browsers send those to every port of a host, and so to other servers.
 // It stays in the tab's session storage, which only pages of this origin can read, and is gone with the last tab.
 
-const kKey = "weir-token";
+import {kBroker} from "./stream.js";
+
+// A proxy may serve several clusters under the paths of one origin.
+const kKey = "weir-token" + kBroker.slice(location.origin.length);
 const kCookieMark = "weir-logged-in";
 
 export class TokenStore {

@@ -6,7 +6,7 @@
 //   const stop = weir.watchClosely();                        // also heartbeats, appends, flushes, commits, traces
 import {Raft} from "./raft.js";
 import {Rights} from "./rights.js";
-import {Stream, reason} from "./stream.js";
+import {Stream, kBroker, reason} from "./stream.js";
 import {TokenStore, bearer, takeCookieMark} from "./token.js";
 
 const kClusterEveryMs = 1000;
@@ -100,7 +100,7 @@ export class Weir {
     const isLook = path.split("?")[0] === "/v1/cluster";
     const tooLate = setTimeout(() => control.abort(), isLook ? kClusterMsMax : kAnswerMsMax);
     try {
-      const response = await fetch(path, {
+      const response = await fetch(kBroker + path, {
         method,
         body,
         headers: {...bearer(token), ...headers},

@@ -14,7 +14,7 @@ import manual  # noqa: E402  (the path comes first)
 from broker_client import Unreachable  # noqa: E402  (the path comes first)
 from browser import Browser, serving  # noqa: E402  (the path comes first)
 from cluster import wait_until  # noqa: E402
-from nginx import IN_CHROMIUM, ProxiedCluster, replaced  # noqa: E402
+from nginx import IN_CHROMIUM, RECIPE, ProxiedCluster, replaced  # noqa: E402
 
 JSON = {"Content-Type": "application/json"}
 PUBLIC_PAGE = "A web page with live events"
@@ -35,7 +35,8 @@ class BehindNginx(unittest.TestCase):
         cls.cluster.create_token("ops", "admin")
         cls.page_token = cls.cluster.create_token("page", create[-1].strip("'"))
         location = manual.blocks("recipes.md", PUBLIC_PAGE, "nginx")[0]
-        cls.cluster.start_nginx(replaced(location, "weir_page_SECRET", cls.page_token))
+        under_a_path = manual.blocks("recipes.md", RECIPE, "nginx")[1]
+        cls.cluster.start_nginx(replaced(location, "weir_page_SECRET", cls.page_token) + under_a_path)
         folder = cls.enterClassContext(tempfile.TemporaryDirectory(ignore_cleanup_errors=True))
         cls.browser = cls.enterClassContext(Browser(folder, flags=[*IN_CHROMIUM, "--ignore-certificate-errors"]))
 
@@ -119,6 +120,23 @@ class BehindNginx(unittest.TestCase):
         self.browser.wait_for_text("#state", "3 of 3 nodes")
         self.browser.run("location.hash = 'live'")
         self.browser.wait_for_text(".since", "after .* without a leader")
+
+    def test_the_console_under_a_path_asks_for_nothing_outside_of_it(self):
+        self.publish("under/a/path", 7)
+        self.browser.open(f"{self.cluster.url}/weir/#topics/under/a/path")
+        self.browser.log_in(self.cluster.admin)
+        self.browser.wait_for_text("#state", "3 of 3 nodes")
+        self.publish("under/a/path", 424242)
+        self.browser.wait_for_text("main", "424242")
+        # A stream is listed once it has ended.
+        self.browser.run("location.hash = 'cluster'")
+
+        def asked():
+            return self.browser.run("return performance.getEntriesByType('resource').map(({name}) => name)")
+
+        wait_until(lambda: any("/v1/events" in url for url in asked()), 30, asked, every_s=0.05)
+        outside = [url for url in asked() if not url.startswith(f"{self.cluster.url}/weir/")]
+        self.assertEqual([url for url in outside if not url.endswith("/favicon.ico")], [])
 
 
 if __name__ == "__main__":
