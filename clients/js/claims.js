@@ -1,8 +1,9 @@
 // Claims: how a lease is taken, and a commit that stores results with it and takes the next in the same round trip.
 
 import {EncodedEvents, inMs, makeId} from "./encoding.js";
-import {WeirError, gapError, kAskAgainMs, olderMembers, reasonOfError, unknownAnswer} from "./error.js";
+import {gapError, unknownAnswer} from "./error.js";
 import {WeirEvent} from "./events.js";
+import {lacksUncountedNack, olderMembers} from "./older_brokers.js";
 import {batchFrame, batchWrite, store} from "./publishing.js";
 
 export const kLeaseMs = 30_000;
@@ -17,6 +18,7 @@ const kSpareIdsMax = 64;
  * @typedef {import("./requests.js").Wishes} Wishes
  * @typedef {import("./weir.js").CallOptions} CallOptions
  * @typedef {import("./weir.js").CommitOptions} CommitOptions
+ * @typedef {import("./error.js").WeirError} WeirError
  * @typedef {import("./weir.js").Claim} PromisedClaim
  *
  * @typedef {object} Terms What a caller claims.
@@ -27,7 +29,7 @@ const kSpareIdsMax = 64;
  * @property {boolean} [prefersSocket] The caller makes enough requests to be worth a WebSocket.
  *
  * @typedef {{topic: string[], from?: string, order?: string, lanes?: number}} Creation
- * @typedef {{olderUntil: number}} BrokerAge Until when, by performance.now(), a client sends no claim ids or `next`.
+ * @typedef {import("./older_brokers.js").NewerForm} BrokerAge Whether a client sends claim ids and `next`.
  */
 
 /**
@@ -142,7 +144,8 @@ export class Claims {
     const frame = terms.prefersSocket ? JSON.stringify({op: "claim", group: this.group, ...query}) : undefined;
     const send = (/** @type {Wishes} */ form) =>
       this.requests.send("POST", path, {...form, repeat: true, wait, deadline, signal});
-    const {response, text, body} = await this.#newOrOld(send, {query, frame}, {query: plain}).catch((error) => {
+    const sent = this.#age.send(() => send({query, frame}), () => send({query: plain}));
+    const {response, text, body} = await sent.catch((error) => {
       throw olderMembers(error) ?? error;
     });
     if (response.status === 204 || response.ack?.claim === null) {
@@ -164,29 +167,10 @@ export class Claims {
     if (!terms) return send({deadline, signal});
     const query = {next: terms.max, next_lease: inMs(terms.lease), claim_id: terms.id.use(), data: "base64"};
     const frame = terms.prefersSocket ? batchFrame(write, query) : undefined;
-    const result = await this.#newOrOld(send, {query, frame, deadline, signal}, {deadline, signal});
+    const result = await this.#age.send(() => send({query, frame, deadline, signal}), () => send({deadline, signal}));
     // The id stays after null, which may stand for a claim whose outcome the broker does not know.
     if (result.next) result.next = this.#claimed(result.next, terms, write.request.context);
     return result;
-  }
-
-  /**
-   * Sends the new form of a request, or the old one if a broker has refused a new one lately.
-   * @template T
-   * @param {(wishes: Wishes) => Promise<T>} send
-   * @param {Wishes} newer
-   * @param {Wishes} older
-   */
-  async #newOrOld(send, newer, older) {
-    if (performance.now() < this.#age.olderUntil) return send(older);
-    try {
-      return await send(newer);
-    } catch (error) {
-      const {reason, name = ""} = reasonOfError(error);
-      if (reason !== "unknown-op" && !["claim_id", "next"].includes(name)) throw error;
-      this.#age.olderUntil = performance.now() + kAskAgainMs;
-      return send(older);
-    }
   }
 
   /** @param {any} body @param {Terms} terms @param {string} context @param {string} [text] of the response */
@@ -259,7 +243,7 @@ export class Claim {
         return;
       } catch (error) {
         // A cluster that cannot release without counting still takes the events back.
-        if (!(error instanceof WeirError && ["bad-request", "older-members"].includes(error.code))) throw error;
+        if (!lacksUncountedNack(error)) throw error;
       }
     }
     await this.#change("nack", about, options);

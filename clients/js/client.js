@@ -1,9 +1,11 @@
 // What connect() returns. The types and their documentation are in weir.d.ts.
 
+import {Connection} from "./connection.js";
 import {EncodedEvents, flagOf} from "./encoding.js";
-import {WeirError, olderMembers, reasonOfError} from "./error.js";
+import {WeirError, closedError} from "./error.js";
 import {Group} from "./groups.js";
 import {getKey, keyText} from "./keys.js";
+import {newerClaims, olderMembers, reasonOfError} from "./older_brokers.js";
 import {readPage} from "./pages.js";
 import {PublishQueue} from "./publish_queue.js";
 import {batchWrite, cancelWrite, checkTopic, topicWrite} from "./publishing.js";
@@ -20,12 +22,41 @@ import {Table} from "./table.js";
 class Client {
   #requests;
   #queue;
-  #brokerAge = {olderUntil: -Infinity};
+  #connection;
+  #brokerAge = newerClaims();
+  /** @type {Set<Table>} */
+  #tables = new Set();
+  /** @type {Map<import("./worker.js").Worker, Promise<void>>} */
+  #workers = new Map();
+  /** @type {Promise<void> | undefined} */
+  #closed;
 
   /** @param {import("./weir.js").ConnectOptions} options */
   constructor(options) {
     this.#requests = new Requests(options);
     this.#queue = new PublishQueue(this.#requests, options);
+    this.#connection = new Connection(this.#requests, options);
+  }
+
+  get state() {
+    return this.#connection.state;
+  }
+
+  /** A field, so that it can be passed on without its object. */
+  onState = (/** @type {(state: import("./weir.js").State) => void} */ listener) => this.#connection.onState(listener);
+
+  close() {
+    return this.#closed ??= this.#close();
+  }
+
+  async #close() {
+    for (const table of this.#tables) table.close();
+    this.#connection.close();
+    for (const worker of this.#workers.keys()) worker.stop();
+    // Their handlers may still publish.
+    if (this.#workers.size > 0) await Promise.allSettled(this.#workers.values());
+    await this.#queue.close();
+    this.#requests.close();
   }
 
   /**
@@ -101,17 +132,29 @@ class Client {
 
   /** @param {string | string[]} topics @param {import("./weir.js").SubscribeOptions} options */
   subscribe(topics, options = {}) {
-    return new Subscription(this.#requests, topics, options).events();
+    return new Subscription(this.#requests, this.#connection, topics, options).events();
   }
 
   /** @param {string | string[]} topics @param {import("./weir.js").TableOptions} options */
   table(topics, options = {}) {
-    return new Table(this.#requests, topics, options);
+    const names = [topics].flat();
+    /** @type {Table} */
+    const table = new Table((how) => this.subscribe(names, how), options, () => this.#tables.delete(table));
+    this.#tables.add(table);
+    return table;
   }
 
   /** @param {string} name */
   group(name) {
-    return new Group(this.#requests, name, this.#brokerAge);
+    return new Group(this.#requests, name, {age: this.#brokerAge, runWorker: (worker) => this.#run(worker)});
+  }
+
+  /** @param {import("./worker.js").Worker} worker */
+  #run(worker) {
+    if (this.#closed) worker.stop();
+    const running = this.#closed ? Promise.reject(closedError()) : worker.run();
+    this.#workers.set(worker, running);
+    return running.finally(() => this.#workers.delete(worker));
   }
 
   /** @param {string} method @param {string} path @param {import("./weir.js").RequestOptions} options */

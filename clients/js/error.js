@@ -4,22 +4,6 @@ const kNamespace = "urn:weir:problem:";
 // Answers of something before the broker, such as a proxy, that say: not carried out, try again.
 const kComeAgain = new Set([408, 429, 503]);
 const kOutcomeUnknown = new Set([502, 504]);
-// The `reason` and `name` of errors, for older brokers, which say them only in `detail`.
-/** @type {[string, RegExp][]} */
-const kOlderWording = [
-  ["dedup-off", /^topic .*its dedup is off/],
-  ["unknown-route", /^(?:there is no route |this route does not know |DELETE takes no lease=, and needs the owner=)/],
-  ["unknown-op", /^unknown op;/],
-  ["unknown-parameter", /^unknown parameter '([^']*)'/],
-  ["unknown-member", /^(?:the body has an )?unknown member '([^']*)'/],
-  ["unknown-member", /^the body has a member '?([^']*)'? that has no place/],
-  ["unknown-member", /'([^']*)' is not a member of an event/],
-];
-// The parameters and members that came with later releases, and that the client cannot do without.
-const kNewerNames = new Set(["order", "lanes", "delay", "deliver_at", "tombstone", "max_deliveries", "dead_letter",
-  "offset", "topic", "last", "ttl", "replace"]);
-// After a broker has refused the newer form of a request, the client asks again this much later.
-export const kAskAgainMs = 60_000;
 export const kUnknownTitle = "It is not known whether this was carried out";
 
 /** @typedef {import("./weir.js").WeirError} Promised */
@@ -85,6 +69,10 @@ export function badArgument(detail) {
   return new WeirError("bad-argument", detail);
 }
 
+export function closedError() {
+  return new WeirError("closed", "the client was closed; connect() makes a new one");
+}
+
 /**
  * What a broker said about an error; null if the text is none of a broker's.
  * @param {string} text
@@ -141,28 +129,4 @@ export function gapError(context, gap) {
 export function unknownAnswer(context, text) {
   const detail = `this is no broker's response to the request: ${text.slice(0, 200)}`;
   return new WeirError("outcome-unknown", detail, {context, safeToRetry: true});
-}
-
-/**
- * What tells an error from others with its code.
- * @param {unknown} error
- * @returns {{reason?: string, name?: string}}
- */
-export function reasonOfError(error) {
-  if (!(error instanceof WeirError)) return {};
-  if (error.problem.reason) return error.problem;
-  const [reason, wording] = kOlderWording.find(([, words]) => words.test(error.detail)) ?? [];
-  return {reason, name: wording?.exec(error.detail)?.[1]};
-}
-
-/**
- * The error of a request that a broker is too old for; null if it is another one.
- * @param {any} error
- */
-export function olderMembers(error) {
-  if (!(error instanceof WeirError)) return null;
-  const {reason, name = ""} = reasonOfError(error);
-  if (reason !== "unknown-route" && !kNewerNames.has(name)) return null;
-  const detail = `a broker is too old for this, so finish the upgrade; it said: ${error.detail}`;
-  return new WeirError("older-members", detail, {status: error.status, safeToRetry: true, problem: error.problem});
 }

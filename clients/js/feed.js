@@ -1,80 +1,105 @@
-// One subscription of a shared WebSocket, as a stream of ndjson. The broker sends only as many events as it was given
-// credit for, and only reading gives credit: a subscription that nobody reads stops alone.
+// One subscription of a shared WebSocket. The broker sends only as many events as it was given credit for, and only
+// reading gives credit: a subscription that nobody reads stops alone.
+
+import {replyOf} from "./socket_calls.js";
 
 // The window is as many events as would make this many characters, going by the last ones.
 const kWindowSize = 2 ** 20;
 const kWindowFirst = 16;
 const kWindowMin = 2;
 const kWindowMax = 512;
-const kEncoder = new TextEncoder();
 
+/**
+ * @typedef {import("./connection.js").Stream} Stream
+ * @typedef {import("./transports.js").Reply} Reply
+ * @typedef {{send: (message: object) => void, close: () => void, token: () => string}} Channel its part of the socket
+ */
+
+/** @implements {Stream} */
 export class Feed {
   #query;
-  #send;
+  #channel;
   /**
-   * Lines that were not read yet.
-   * @type {string[]}
+   * What was not read yet, in the form of ndjson.
+   * @type {Record<string, any>[]}
    */
-  #lines = [];
+  #messages = [];
   /** How many more events the broker may send. */
   #credit = kWindowFirst;
   #window = kWindowFirst;
   #meanSize = 0;
-  /**
-   * Set when no more lines will come; without an error if the broker said so.
-   * @type {{error?: unknown} | undefined}
-   */
-  #end;
+  #isOver = false;
   #wake = () => {};
-  /** @type {(response: Response) => void} */
-  #respond = () => {};
+  /** @type {(reply: Reply) => void} */
+  respond = () => {};
   /** @type {(error: unknown) => void} */
   #reject = () => {};
+  isHandedOver = false;
+  /** @type {unknown} */
+  error;
+  /** @type {Stream["onHealth"]} */
+  onHealth = () => {};
 
-  /** @param {URLSearchParams} query of a stream @param {(message: object) => void} send */
-  constructor(query, send) {
+  /** @param {URLSearchParams} query of a stream @param {Channel} channel */
+  constructor(query, channel) {
     this.#query = query;
-    this.#send = send;
-    /** @type {Promise<Response>} */
-    this.response = new Promise((resolve, reject) => [this.#respond, this.#reject] = [resolve, reject]);
+    this.#channel = channel;
+    /**
+     * The broker's first word, as the head of an HTTP response.
+     * @type {Promise<Reply>}
+     */
+    this.reply = new Promise((resolve, reject) => [this.respond, this.#reject] = [resolve, reject]);
+  }
+
+  get token() {
+    return this.#channel.token();
   }
 
   begin() {
     const choices = ["from", "until", "key", "data"].map((name) => [name, this.#query.get(name) ?? undefined]);
     const partition = this.#query.has("partition") ? Number(this.#query.get("partition")) : undefined;
     const topic = this.#query.getAll("topic");
-    this.#send({op: "sub", topic, partition, ...Object.fromEntries(choices), credit: this.#credit});
+    this.#channel.send({op: "sub", topic, partition, ...Object.fromEntries(choices), credit: this.#credit});
   }
 
   /**
    * Returns whether more will come.
    * @param {Record<string, any>} message
-   * @param {string} text the message as it came
+   * @param {number} size of its text
    */
-  receive(message, text) {
+  receive(message, size) {
     const {op} = message;
     if (op === "event") {
-      this.#count(text.length);
-      this.#push(text);
+      this.#count(size);
+      this.#messages.push(message);
     } else if (op === "subscribed") {
-      const body = new ReadableStream({pull: (stream) => this.#pull(stream)}, {highWaterMark: 0});
-      const partition = message.partition === undefined ? undefined : {"Weir-Partition": message.partition};
-      const headers = {"Weir-Cursor": message.cursor, "Preference-Applied": "finished", ...partition};
-      this.#respond(new Response(body, {headers}));
+      const {cursor, partition} = message;
+      /** @type {Record<string, string | undefined>} */
+      const head = {"Weir-Cursor": cursor, "Weir-Partition": partition?.toString(), "Preference-Applied": "finished"};
+      this.respond({status: 200, ok: true, headers: {get: (name) => head[name] ?? null}, text: async () => "",
+        feed: this});
     } else if (op === "error") {
-      // The status if the subscription has not begun, and else its last line.
-      this.#respond(new Response(JSON.stringify(message.problem), {status: message.problem.status}));
-      this.#push(JSON.stringify({...message.problem, control: "problem"}));
+      // The status if the subscription has not begun, and else its last message.
+      this.respond(replyOf(message, ""));
+      this.#messages.push({...message.problem, control: "problem"});
     } else {
-      this.#push(JSON.stringify({...message, op: undefined, sid: undefined, control: op}));
+      const {op: control, sid: _, ...members} = message;
+      this.#messages.push({...members, control});
     }
-    if (op === "error" || op === "finished" || op === "goaway") this.#finish({});
-    return !this.#end;
+    this.#isOver ||= op === "error" || op === "finished" || op === "goaway";
+    this.#wake();
+    return !this.#isOver;
   }
 
-  /** The connection is alive. */
-  beat() {
-    if (this.#lines.length === 0) this.#push("");
+  async next() {
+    if (this.#credit <= this.#window / 2 && !this.#isOver) {
+      this.#channel.send({op: "credit", n: this.#window - this.#credit});
+      this.#credit = this.#window;
+    }
+    while (this.#messages.length === 0 && !this.#isOver) {
+      await new Promise((resolve) => this.#wake = () => resolve(undefined));
+    }
+    return this.#messages.length > 0 ? this.#messages.splice(0) : null;
   }
 
   /**
@@ -83,16 +108,13 @@ export class Feed {
    */
   fail(error) {
     this.#reject(error);
-    this.#finish({error});
+    if (!this.#isOver) this.error = error;
+    this.#isOver = true;
+    this.#wake();
   }
 
-  /**
-   * The reader has left.
-   * @param {unknown} reason
-   */
-  cancel(reason) {
-    if (!this.#end) this.#send({op: "unsub"});
-    this.fail(reason);
+  close() {
+    this.#channel.close();
   }
 
   /** @param {number} size of an event */
@@ -100,29 +122,5 @@ export class Feed {
     this.#credit--;
     this.#meanSize = this.#meanSize ? this.#meanSize + (size - this.#meanSize) / 8 : size;
     this.#window = Math.max(kWindowMin, Math.min(Math.floor(kWindowSize / this.#meanSize), kWindowMax));
-  }
-
-  /** @param {string} line */
-  #push(line) {
-    this.#lines.push(line);
-    this.#wake();
-  }
-
-  /** @param {{error?: unknown}} end */
-  #finish(end) {
-    this.#end ??= end;
-    this.#wake();
-  }
-
-  /** @param {ReadableStreamDefaultController<Uint8Array>} stream */
-  async #pull(stream) {
-    if (this.#credit <= this.#window / 2) {
-      this.#send({op: "credit", n: this.#window - this.#credit});
-      this.#credit = this.#window;
-    }
-    if (this.#lines.length === 0 && !this.#end) await new Promise((resolve) => this.#wake = () => resolve(undefined));
-    if (this.#lines.length > 0) stream.enqueue(kEncoder.encode(`${this.#lines.splice(0).join("\n")}\n`));
-    else if (this.#end && "error" in this.#end) stream.error(this.#end.error);
-    else stream.close();
   }
 }

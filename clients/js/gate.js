@@ -12,6 +12,11 @@ export class Gate {
     this.#free = permits;
   }
 
+  /** Whether somebody waits for a permit. */
+  get isWanted() {
+    return this.#waiting.size > 0;
+  }
+
   /**
    * Waits for a permit. Returns false if the time is up or the signal aborts first. Whoever got one must leave().
    * @param {() => number} timeLeft milliseconds; asked again when they have passed

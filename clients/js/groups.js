@@ -14,6 +14,8 @@ const kLanesMax = 1_024;
  * @typedef {import("./requests.js").Requests} Requests
  * @typedef {import("./weir.js").CallOptions} CallOptions
  * @typedef {import("./weir.js").Group} PromisedGroup
+ * @typedef {{age: import("./claims.js").BrokerAge, runWorker: (worker: Worker) => Promise<void>}} Shared by the groups
+ *     of a client
  */
 
 /** @param {string[]} topics */
@@ -45,14 +47,16 @@ function creationOf(topics, {from, order, lanes}) {
 export class Group {
   #requests;
   #claims;
+  #runWorker;
   /**
    * What the group is known to have existed with. A claim that named it would recreate a removed group.
    * @type {Creation | undefined}
    */
   #createdWith;
 
-  /** @param {Requests} requests @param {string} name @param {import("./claims.js").BrokerAge} age */
-  constructor(requests, name, age) {
+  /** @param {Requests} requests @param {string} name @param {Shared} shared */
+  constructor(requests, name, {age, runWorker}) {
+    this.#runWorker = runWorker;
     this.#requests = requests;
     this.#claims = new Claims(requests, name, age);
     this.name = name;
@@ -71,7 +75,7 @@ export class Group {
    */
   async run(topics, handler, options = {}) {
     const creation = creationOf(topics, options);
-    await new Worker((terms, wishes) => this.#claim(creation, terms, wishes), handler, options).run();
+    await this.#runWorker(new Worker((terms, wishes) => this.#claim(creation, terms, wishes), handler, options));
   }
 
   /** @param {string | string[]} topics @param {import("./weir.js").CreateOptions} options */

@@ -1,8 +1,9 @@
 // The latest event of one key.
 
 import {textOf} from "./encoding.js";
-import {WeirError, badArgument, olderMembers, unknownAnswer} from "./error.js";
+import {WeirError, badArgument, unknownAnswer} from "./error.js";
 import {WeirEvent} from "./events.js";
+import {olderMembers} from "./older_brokers.js";
 import {checkTopic, escaped} from "./publishing.js";
 
 /**

@@ -17,29 +17,30 @@ export function pauseAfter(failures, longest = 2_000) {
 }
 
 /**
- * Returns the origin of `HOST:PORT`, `http://HOST` or `https://HOST`, and nothing for other text.
+ * Returns `HOST:PORT`, `http://HOST/PATH` or `https://HOST/PATH` as a URL without a final slash, and nothing for other
+ * text.
  * @param {unknown} server
  */
-function originOf(server) {
+function urlOf(server) {
   const text = String(server).trim();
   const isAddress = !text.includes("://");
-  if (isAddress && !/:\d+$/.test(text)) return undefined;
+  if (isAddress && !/^[^/]+:\d+$/.test(text)) return undefined;
   try {
     const url = new URL(isAddress ? `http://${text}` : text);
-    const isBare = url.pathname === "/" && !url.search && !url.hash && !url.username && !url.password;
-    return isBare && /^https?:$/.test(url.protocol) ? url.origin : undefined;
+    const isPlain = !url.search && !url.hash && !url.username && !url.password;
+    return isPlain && /^https?:$/.test(url.protocol) ? url.origin + url.pathname.replace(/\/+$/, "") : undefined;
   } catch {
     return undefined;
   }
 }
 
 /** @param {string} server */
-function givenOrigin(server) {
-  const origin = originOf(server);
-  if (origin) return origin;
-  // What stands before an @ may be a password.
-  const shown = String(server).replace(/^.*@/s, "…@");
-  throw badArgument(`'${shown}' is no server: write HOST:PORT, http://HOST or https://HOST, without a path`);
+function givenUrl(server) {
+  const url = urlOf(server);
+  if (url) return url;
+  // What stands before an @ may be a password, and a query may hold a token.
+  const shown = String(server).replace(/^.*@/s, "…@").replace(/\?.*/s, "?…");
+  throw badArgument(`'${shown}' is no server: write HOST:PORT, or http://HOST or https://HOST with an optional path`);
 }
 
 /** One broker. */
@@ -52,10 +53,13 @@ export class Member {
   /** When to ask it again who is in the cluster, by performance.now(). */
   staleAt = 0;
 
-  /** @param {string} origin */
-  constructor(origin) {
+  /** @param {string} url */
+  constructor(url) {
+    const {origin, protocol, host, hostname, port} = new URL(url);
+    this.url = url;
     this.origin = origin;
-    const {protocol, host, hostname, port} = new URL(origin);
+    /** What a proxy wants before each route; mostly empty. */
+    this.prefix = url.slice(origin.length);
     this.scheme = protocol.slice(0, -1);
     this.host = host;
     /** Without the brackets of an IPv6 address. */
@@ -73,8 +77,17 @@ export class Members {
   constructor(servers) {
     const names = (Array.isArray(servers) ? servers : String(servers ?? "").split(/[\s,]+/)).filter(Boolean);
     if (names.length === 0) throw badArgument("no server named: connect({servers: [\"localhost:7400\"]})");
-    this.#given = [...new Set(names.map(givenOrigin))].map((origin) => new Member(origin));
+    this.#given = [...new Set(names.map(givenUrl))].map((url) => new Member(url));
     this.#all = this.#given;
+  }
+
+  /** The one that is asked first. */
+  get current() {
+    return this.#all[this.#current];
+  }
+
+  get count() {
+    return this.#all.length;
   }
 
   /**
@@ -85,12 +98,13 @@ export class Members {
   learn(addresses) {
     const here = this.#all[this.#current];
     const isPrivate = this.#given.some(({origin}) => origin.startsWith("https:"));
-    const origins = new Set(this.#given.map(({origin}) => origin));
-    for (const origin of addresses.map(originOf)) {
-      const isFit = origin !== undefined && (!isPrivate || origin.startsWith("https:"));
-      if (isFit && origins.size < kMembersMax) origins.add(origin);
+    const urls = new Set(this.#given.map(({url}) => url));
+    for (const url of addresses.map(urlOf)) {
+      // The root of a host that was named with a path belongs to another application.
+      const isFit = url !== undefined && !this.#givenAt(url) && (!isPrivate || url.startsWith("https:"));
+      if (isFit && urls.size < kMembersMax) urls.add(url);
     }
-    this.#all = [...origins].map((origin) => this.find(origin) ?? new Member(origin));
+    this.#all = [...urls].map((url) => this.find(url) ?? new Member(url));
     this.#current = Math.max(0, this.#all.indexOf(here));
   }
 
@@ -99,8 +113,21 @@ export class Members {
    * @param {unknown} address
    */
   find(address) {
-    const origin = originOf(address);
-    return this.#all.find((member) => member.origin === origin);
+    const url = urlOf(address);
+    return this.#all.find((member) => member.url === url) ?? this.#givenAt(url);
+  }
+
+  /**
+   * The address of the member to which a redirect leads, or else the redirect's origin.
+   * @param {URL} location
+   */
+  addressOf({href, origin}) {
+    return this.#all.find(({url}) => href.startsWith(`${url}/v1/`))?.url ?? origin;
+  }
+
+  /** @param {string | undefined} origin */
+  #givenAt(origin) {
+    return this.#given.find((member) => member.origin === origin);
   }
 
   /**

@@ -1,5 +1,6 @@
 // Requests through node:http and node:https, which take a third of the processor time of Node's fetch().
 
+import {kIsNode} from "./runtime.js";
 import {kOwnTraces} from "./trace.js";
 
 // Shorter than the idle timeouts of brokers and proxies, so that no request meets a connection that is being closed.
@@ -7,7 +8,7 @@ const kIdleMs = 4_000;
 
 /**
  * @typedef {import("./transports.js").Transport} Transport
- * @typedef {{request: Function, agent: unknown}} Protocol
+ * @typedef {{request: Function, agent: {destroy: () => void}}} Protocol
  */
 
 /** @param {string} name @returns {Promise<Protocol>} */
@@ -22,10 +23,8 @@ async function load(name) {
  * certificates with undici's setGlobalDispatcher(), expects its requests there.
  */
 export function canReplaceFetch() {
-  const {process, navigator, fetch, [Symbol.for("undici.globalDispatcher.1")]: dispatcher} =
-      /** @type {any} */ (globalThis);
-  const isNode = process?.release?.name === "node" && (navigator?.userAgent ?? "Node.js").startsWith("Node.js");
-  if (!isNode || !/undici/i.test(String(fetch))) return false;
+  const {fetch, [Symbol.for("undici.globalDispatcher.1")]: dispatcher} = /** @type {any} */ (globalThis);
+  if (!kIsNode || !/undici/i.test(String(fetch))) return false;
   if (!dispatcher) return true;
   const options = Object.getOwnPropertySymbols(dispatcher).find(({description}) => description === "options");
   return dispatcher.constructor.name === "Agent" && options !== undefined && !dispatcher[options].connect;
@@ -43,21 +42,26 @@ function replyOf({statusCode: status, headers}, text) {
 
 /**
  * Returns a transport with its own keep-alive connections. Idle ones do not keep the process alive.
- * @returns {Transport}
  */
 export function nodeTransport() {
   /** @type {Record<string, Promise<Protocol>>} */
   const protocols = {};
-  return async ({scheme, hostname, port}, {method, path, headers, body}, span) => {
+  /** @type {Transport} */
+  const send = async ({scheme, hostname, port, prefix}, {method, path, headers, body}, span) => {
     const {request, agent} = await (protocols[scheme] ??= load(`node:${scheme}`));
     return new Promise((resolve, reject) => {
       if (span.isOver) throw span.reason;
       // As fetch() does, name the reason as the cause.
       const fail = (/** @type {unknown} */ cause) => reject(new Error("the request failed", {cause}));
-      const sent = request({agent, hostname, port, method, path, headers}, (/** @type {any} */ response) => {
+      const options = {agent, hostname, port, method, path: prefix + path, headers};
+      const sent = request(options, (/** @type {any} */ response) => {
         let text = "";
+        span.touch();
         response.setEncoding("utf8").on("error", fail);
-        response.on("data", (/** @type {string} */ piece) => text += piece);
+        response.on("data", (/** @type {string} */ piece) => {
+          text += piece;
+          span.touch();
+        });
         response.on("end", () => {
           unwatch();
           resolve(replyOf(response, text));
@@ -69,7 +73,9 @@ export function nodeTransport() {
         reject(span.reason);
         sent.destroy();
       });
-      sent.on("error", fail).end(body);
+      sent.on("error", fail).end(body, () => span.touch());
     });
   };
+  const close = () => Object.values(protocols).forEach(async (protocol) => (await protocol).agent.destroy());
+  return {send, close};
 }

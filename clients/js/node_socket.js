@@ -24,16 +24,18 @@ const {Buffer, process} = /** @type {any} */ (globalThis);
 /**
  * A client's frame (§5.2).
  * @param {number} opcode
- * @param {Bytes} payload of less than 64 KiB
+ * @param {Bytes} payload
  */
 function frameOf(opcode, payload) {
   const {length} = payload;
-  const maskAt = length < kLength16 ? 2 : 4;
+  const field = length < kLength16 ? length : length < 2 ** 16 ? kLength16 : kLength64;
+  const maskAt = field < kLength16 ? 2 : field < kLength64 ? 4 : 10;
   const start = maskAt + 4;
   const frame = Buffer.allocUnsafe(start + length);
   frame[0] = kFinal | opcode;
-  frame[1] = kMasked | Math.min(length, kLength16);
-  if (length >= kLength16) frame.writeUInt16BE(length, 2);
+  frame[1] = kMasked | field;
+  if (field === kLength16) frame.writeUInt16BE(length, 2);
+  if (field === kLength64) frame.writeBigUInt64BE(BigInt(length), 2);
   frame.writeUInt16BE(random(), maskAt);
   frame.writeUInt16BE(random(), maskAt + 2);
   for (let at = 0; at < length; at++) frame[start + at] = payload[at] ^ frame[maskAt + (at & 3)];
@@ -126,10 +128,10 @@ class NodeSocket {
   /** @type {Bytes[]} */
   #unsent = [];
 
-  /** @param {import("./members.js").Member} member @param {Listener} listener */
-  constructor(member, listener) {
+  /** @param {import("./members.js").Member} member @param {string} path @param {Listener} listener */
+  constructor(member, path, listener) {
     this.#listener = listener;
-    this.#connect(member).catch(listener.onEnd);
+    this.#connect(member, member.prefix + path).catch(listener.onEnd);
   }
 
   /** @param {string} text */
@@ -144,8 +146,8 @@ class NodeSocket {
     this.#stream?.destroy();
   }
 
-  /** @param {import("./members.js").Member} member */
-  async #connect({scheme, hostname, port}) {
+  /** @param {import("./members.js").Member} member @param {string} path */
+  async #connect({scheme, hostname, port}, path) {
     // Not literals, so that bundlers for browsers leave them alone.
     const load = (/** @type {string} */ name) => import(/* webpackIgnore: true */ /* @vite-ignore */ name);
     const [{request}, {createHash, randomBytes}] = await Promise.all([load(`node:${scheme}`), load("node:crypto")]);
@@ -155,7 +157,7 @@ class NodeSocket {
     const accept = createHash("sha1").update(key + kAcceptSuffix).digest("base64");
     const upgrade = {connection: "Upgrade", upgrade: "websocket"};
     const headers = {...upgrade, "sec-websocket-version": 13, "sec-websocket-key": key};
-    this.#stream = request({agent: false, hostname, port, path: "/v1/ws", headers}).on("error", onEnd);
+    this.#stream = request({agent: false, hostname, port, path, headers}).on("error", onEnd);
     // While a request waits for its response, its timer keeps the process alive.
     this.#stream.on("socket", (/** @type {any} */ socket) => socket.unref());
     this.#stream.on("response", () => onEnd(new Error("the server has refused the WebSocket")));
@@ -209,4 +211,4 @@ class NodeSocket {
 }
 
 /** @type {import("./socket_calls.js").Open} */
-export const openNodeSocket = (member, listener) => new NodeSocket(member, listener);
+export const openNodeSocket = (member, path, listener) => new NodeSocket(member, path, listener);

@@ -1,8 +1,9 @@
 // One page of stored events, in either direction.
 
 import {textOf} from "./encoding.js";
-import {olderMembers, unknownAnswer} from "./error.js";
+import {unknownAnswer} from "./error.js";
 import {WeirEvent} from "./events.js";
+import {olderMembers} from "./older_brokers.js";
 
 const kHeaders = {Accept: "application/json", Prefer: "full-cursors"};
 

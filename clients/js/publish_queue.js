@@ -1,20 +1,24 @@
 // A client's publishes, in the order of the calls. One request is in flight, because a second could overtake a first
 // that is retried. It carries as many of the oldest calls as can share it.
 
-import {WeirError, badArgument, copyOf, fromProblem, kAskAgainMs, reasonOfError, unknownAnswer} from "./error.js";
+import {WeirError, badArgument, closedError, copyOf, fromProblem, unknownAnswer} from "./error.js";
+import {pauseAfter} from "./members.js";
+import {looseBatches} from "./older_brokers.js";
+import {Pace} from "./pace.js";
 import {explain, pathOf, renameDueTime, resultOf, shareOf, topicWrite} from "./publishing.js";
 import {requestOf} from "./requests.js";
-import {kTimerMax, onAbort} from "./span.js";
+import {kEndsWithRequest} from "./runtime.js";
+import {Span, kTimerMax, onAbort} from "./span.js";
 import {Stalls} from "./stalls.js";
 import {Tries} from "./tries.js";
 
-// In characters. A link of 1 Mbit/s carries this well within the default `answerTimeout`.
-const kSharedSizeMax = 256 * 1_024;
-const kSharedCallsMax = 4_096;
 // About what a call takes in memory beside its events.
 const kCallBytes = 700;
 // A call whose time is up waits for a request that ends this soon after: the request knows more about the failure.
 const kSlackMs = 20;
+// In workerd, each call shows this often that it still runs. A sender that has missed five times has vanished.
+const kAttendMs = 100;
+const kVanishedMs = 5 * kAttendMs;
 // A program that blocks the event loop during each request would never get a response.
 const kStallsMax = 3;
 
@@ -35,6 +39,7 @@ const kStallsMax = 3;
  * @property {Tries | undefined} tries of the last request that carried it
  * @property {ReturnType<typeof setTimeout> | undefined} timer
  * @property {(() => void) | undefined} unwatch
+ * @property {(() => void) | undefined} wake ends its pause in attend()
  * @property {(result: any) => void} resolve
  * @property {(error: unknown) => void} reject
  *
@@ -103,15 +108,27 @@ export class PublishQueue {
    * @type {Call | undefined}
    */
   #opener;
+  /** When the opener was last seen to run, by performance.now(). */
+  #openerSeenAt = 0;
   #stalls;
+  #pace;
+  /**
+   * The wait for a rate limit.
+   * @type {Span | undefined}
+   */
+  #slowdown;
   /** @type {Flight | undefined} */
   #flight;
   /** When a broker last accepted or refused a request for good, by performance.now(). */
   #progressAt = -Infinity;
   /** Whether a request has failed since then. */
   #hasFailed = false;
-  /** Until when shared requests are atomic, by performance.now(). */
-  #atomicUntil = -Infinity;
+  #looseBatches = looseBatches();
+  /**
+   * Set when the queue is closed.
+   * @type {(() => void) | undefined}
+   */
+  #onEmpty;
   /** @type {Promise<void> | undefined} */
   #ready;
   #becomeReady = () => {};
@@ -121,6 +138,7 @@ export class PublishQueue {
     if (typeof queueBytes !== "number" || !(queueBytes > 0)) throw badArgument("queueBytes must be a number above 0");
     this.#requests = requests;
     this.#bytesMax = queueBytes;
+    this.#pace = new Pace(requests.answerTimeout);
     this.#stalls = new Stalls(requests.deadline, () => this.#calls.size > 0, (ms) => this.#postpone(ms));
   }
 
@@ -134,6 +152,7 @@ export class PublishQueue {
   add({topic, events, write, expect}, deadline, signal) {
     return new Promise((resolve, reject) => {
       if (signal?.aborted) throw signal.reason;
+      if (this.#onEmpty) throw closedError();
       if (this.#bytes >= this.#bytesMax && (this.#hasFailed || this.#flight?.tries.count)) {
         const detail = `not sent, because requests fail and ${this.#bytes} bytes are queued; await ready() first`;
         const context = contextOf({topic, events, write});
@@ -143,12 +162,23 @@ export class PublishQueue {
       const size = write ? 2 * (write.request.wishes.body?.length ?? 0) : topic.length + events.lines[0].length + 12;
       /** @type {Call} */
       const call = {topic, events, write, expect, size, began: performance.now(), deadline, signal,
-        callsMax: kSharedCallsMax, stalls: 0, tries: undefined, timer: undefined, unwatch: undefined, resolve, reject};
+        callsMax: Infinity, stalls: 0, tries: undefined, timer: undefined, unwatch: undefined, wake: undefined, resolve,
+        reject};
       call.unwatch = signal && onAbort(signal, () => this.#leave(call) && reject(signal.reason));
       this.#calls.add(call);
       this.#bytes += size + kCallBytes;
       this.#expireIn(deadline ?? this.#requests.deadline, call);
-      if (!this.#opener) this.#sendAll(call);
+      if (this.#calls.size === 1) this.#pace.resume();
+      if (kEndsWithRequest) this.#attend(call);
+      else if (!this.#opener) this.#sendAll(call);
+    });
+  }
+
+  /** Takes no more calls. Resolves when all have settled. */
+  close() {
+    return new Promise((resolve) => {
+      this.#onEmpty = () => resolve(undefined);
+      if (this.#calls.size === 0) this.#onEmpty();
     });
   }
 
@@ -172,7 +202,7 @@ export class PublishQueue {
    */
   #postpone(ms) {
     const now = performance.now();
-    this.#progressAt = Math.min(this.#progressAt + ms, now);
+    if (this.#progressAt < now) this.#progressAt = Math.min(this.#progressAt + ms, now);
     for (const call of this.#calls) if (call.deadline === undefined) call.began = Math.min(call.began + ms, now);
   }
 
@@ -186,7 +216,9 @@ export class PublishQueue {
     this.#stalls.check();
     const [end, now, flight] = [this.#endOf(call), performance.now(), this.#flight];
     if (end > now) return this.#expireIn(end - now, call);
-    if (flight && call.tries === flight.tries && flight.end - end < kSlackMs) return this.#expireIn(kSlackMs, call);
+    if (flight && call.tries === flight.tries && flight.end - end < kSlackMs && !kEndsWithRequest) {
+      return this.#expireIn(kSlackMs, call);
+    }
     const detail = "not sent, because earlier publishes of this client were in flight all the time";
     this.#fail(call, call.tries?.summary() ?? new WeirError("unreachable", detail, {safeToRetry: true}));
   }
@@ -199,6 +231,7 @@ export class PublishQueue {
     if (!this.#calls.delete(call)) return false;
     clearTimeout(call.timer);
     call.unwatch?.();
+    call.wake?.();
     this.#bytes -= call.size + kCallBytes;
     if (this.#ready && this.#bytes < this.#bytesMax) {
       this.#ready = undefined;
@@ -206,8 +239,11 @@ export class PublishQueue {
     }
     const flight = this.#flight;
     if (flight && call.tries === flight.tries && --flight.waiting === 0) flight.stop?.abort();
+    if (this.#calls.size > 0) return true;
+    this.#slowdown?.abort();
+    this.#onEmpty?.();
     // At once, so that the caller's next publish is sent in its own context.
-    if (!flight && this.#calls.size === 0) this.#opener = undefined;
+    if (!flight) this.#opener = undefined;
     return true;
   }
 
@@ -218,14 +254,33 @@ export class PublishQueue {
     call.reject(explain(own, call.events, call.write?.request.wishes.body));
   }
 
+  /**
+   * In workerd, the sender vanishes with the incoming request that it runs in. So each call sends only until it has
+   * settled, and the others watch it, each in its own request.
+   * @param {Call} call
+   */
+  async #attend(call) {
+    const span = new Span(Infinity, undefined);
+    while (this.#calls.has(call)) {
+      const now = performance.now();
+      if (this.#opener !== call && (!this.#opener || now - this.#openerSeenAt > kVanishedMs)) this.#sendAll(call);
+      if (this.#opener === call) this.#openerSeenAt = now;
+      await span.pause(kAttendMs, new Promise((resolve) => call.wake = () => resolve(undefined)));
+    }
+  }
+
   /** @param {Call} opener */
   async #sendAll(opener) {
     this.#opener = opener;
-    this.#stalls.watch();
+    if (!kEndsWithRequest) this.#stalls.watch();
+    const isNeeded = () => (kEndsWithRequest ? this.#calls.has(opener) : this.#calls.size > 0);
     // Lets the code that made this call make its others.
     await undefined;
-    while (this.#opener === opener && this.#calls.size > 0) await this.#send(this.#oldest());
-    if (this.#opener === opener) this.#opener = undefined;
+    while (this.#opener === opener && isNeeded()) await this.#send(this.#oldest());
+    if (this.#opener !== opener) return;
+    this.#opener = undefined;
+    const [next] = this.#calls;
+    next?.wake?.();
   }
 
   /** The calls of the next request. */
@@ -234,12 +289,13 @@ export class PublishQueue {
     if (!canShare(first)) return [first];
     const calls = [];
     const topics = new Set();
+    const callsMax = Math.min(first.callsMax, this.#pace.calls);
     let size = 0;
     for (const call of this.#calls) {
       size += call.size;
       // The broker checks all expectations before it stores an event.
       const mustWait = call.write && (!canShare(call) || topics.has(call.topic));
-      if (call !== first && (mustWait || size > kSharedSizeMax || calls.length >= first.callsMax)) break;
+      if (call !== first && (mustWait || size > this.#pace.size || calls.length >= callsMax)) break;
       calls.push(call);
       topics.add(call.topic);
     }
@@ -256,20 +312,40 @@ export class PublishQueue {
     try {
       await (calls.length === 1 ? this.#sendAlone(calls[0]) : this.#sendTogether(calls));
     } catch (error) {
+      const failure = calls[0].tries?.last;
+      if (failure?.error.code === "rate-limited") return this.#slowDown(calls, failure.pause, error);
       this.#stalls.check();
       if (this.#stalls.count > stalls && error instanceof WeirError && error.safeToRetry) {
         return this.#keepAfterStall(calls, error);
       }
       if (isRefusal(error)) this.#noteProgress();
-      else if (error instanceof WeirError) this.#hasFailed = true;
+      else if (error instanceof WeirError) this.#noteFailure();
       if (!isRefusal(error) || calls.length === 1) {
         for (const call of calls) this.#fail(call, error);
-      } else if (reasonOfError(error).name === "atomic" && performance.now() >= this.#atomicUntil) {
-        this.#atomicUntil = performance.now() + kAskAgainMs;
-      } else {
+      } else if (error.problem.reason === "burst-exceeded" && error.problem.burst < calls.length) {
+        this.#pace.cap(error.problem.burst);
+      } else if (!this.#looseBatches.isKnown || !this.#looseBatches.note(error)) {
         for (const call of calls) call.callsMax = Math.ceil(calls.length / 2);
       }
     }
+  }
+
+  /**
+   * Waits as a rate limit asks. Calls that have no time for that fail at once.
+   * @param {Call[]} calls
+   * @param {number} wait
+   * @param {unknown} error
+   */
+  async #slowDown(calls, wait, error) {
+    const pause = Math.max(wait, pauseAfter(0));
+    const end = performance.now() + pause;
+    // Had the earlier calls been sent one by one, these would have waited behind them for as long.
+    if (this.#pace.rateLimited(wait)) this.#progressAt = end;
+    else this.#hasFailed = true;
+    for (const call of calls) if (this.#endOf(call) <= end + kSlackMs) this.#fail(call, error);
+    if (this.#calls.size === 0) return;
+    this.#slowdown = new Span(Infinity, undefined);
+    await this.#slowdown.pause(pause);
   }
 
   /**
@@ -299,7 +375,7 @@ export class PublishQueue {
       sent = calls.filter((call) => this.#calls.has(call));
       return bodyOf(sent);
     };
-    const isAtomic = performance.now() < this.#atomicUntil || calls.some(({write}) => write);
+    const isAtomic = !this.#looseBatches.isKnown || calls.some(({write}) => write);
     const path = isAtomic ? "/v1/batch" : "/v1/batch?atomic=false";
     const headers = {"Content-Type": "application/json"};
     const giveUpOn = calls.some(({events}) => events.needsNewBrokers) ? "older-members" : undefined;
@@ -326,18 +402,28 @@ export class PublishQueue {
     const tries = new Tries(request, {isMaybeDone: calls.some((call) => call.tries?.isMaybeDone)});
     const end = calls.reduce((last, call) => Math.max(last, this.#endOf(call)), -Infinity);
     // A signal is expensive to make, and a lone call needs none but its own.
-    const stop = calls.length > 1 ? new AbortController() : undefined;
+    // In workerd, only the request that has made a signal may abort it.
+    const stop = calls.length > 1 && !kEndsWithRequest ? new AbortController() : undefined;
     for (const call of calls) call.tries = tries;
-    this.#flight = {waiting: calls.length, end, stop, tries};
+    const flight = this.#flight = {waiting: calls.length, end, stop, tries};
+    const began = performance.now();
     try {
       const hasOwnTraces = calls.length > 1 || calls[0] !== this.#opener;
-      const wishes = {...request.wishes, hasOwnTraces, signal: stop?.signal ?? calls[0].signal};
-      const response = await this.#requests.sendNow({...request, wishes}, tries, end - performance.now());
+      const signal = stop?.signal ?? (kEndsWithRequest && hasOwnTraces ? undefined : calls[0].signal);
+      const wishes = {...request.wishes, hasOwnTraces, signal, isPaced: true};
+      const response = await this.#requests.sendNow({...request, wishes}, tries, end - began);
+      const size = calls.reduce((sum, call) => sum + call.size, 0);
+      this.#pace.succeeded({calls: calls.length, size}, performance.now() - began);
       this.#noteProgress();
       return response;
     } finally {
-      this.#flight = undefined;
+      if (this.#flight === flight) this.#flight = undefined;
     }
+  }
+
+  #noteFailure() {
+    this.#hasFailed = true;
+    this.#pace.failed();
   }
 
   #noteProgress() {

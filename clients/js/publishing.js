@@ -1,8 +1,9 @@
 // The two requests that store events, to one topic and as an atomic batch, and the one that cancels a delayed event.
 
 import {EncodedEvents, kBatchBytesMax, makeId, textOf, utf8Size} from "./encoding.js";
-import {WeirError, badArgument, olderMembers, unknownAnswer} from "./error.js";
+import {WeirError, badArgument, unknownAnswer} from "./error.js";
 import {encodeJson, entriesOf} from "./json.js";
+import {olderMembers} from "./older_brokers.js";
 import {requestOf} from "./requests.js";
 
 /**

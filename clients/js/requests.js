@@ -1,17 +1,18 @@
 // Requests to the cluster: each finds a member that answers, and is repeated if it may be.
 
 import {bytesOf, makeId, textOf} from "./encoding.js";
-import {WeirError, badArgument, problemOf} from "./error.js";
+import {WeirError, badArgument, closedError, problemOf} from "./error.js";
 import {Gate} from "./gate.js";
 import {encodeJson, entriesOf} from "./json.js";
-import {Members} from "./members.js";
+import {Members, pauseAfter} from "./members.js";
+import {kEndsWithRequest, kIsBrowser} from "./runtime.js";
 import {Span} from "./span.js";
 import {TokenSource} from "./token.js";
 import {kOwnTraces, untraced} from "./trace.js";
-import {chooseTransports, kIsBrowser} from "./transports.js";
+import {chooseTransports, textOfReply} from "./transports.js";
 import {Failure, Tries, judge} from "./tries.js";
 
-// How long a member may take to say who is in the cluster.
+// How long a member may at first take to say who is in the cluster.
 const kHearingMs = 3_000;
 // Members are learned again after this time, so that a client outlives the replacement of all of them.
 const kHearAgainMs = 60_000;
@@ -24,7 +25,8 @@ const kStoresEvents = /^\/v1\/(events|batch|keys)\b/;
 // A follower serves these from its own replica.
 const kReadsReplica = /^\/v1\/(events|keys|topics|usage|delayed)\b/;
 // Node would open a connection for each of 10,000 requests.
-const kAtOnce = 32;
+// In workerd, a request that vanishes would keep its permit.
+const kAtOnce = kEndsWithRequest ? Infinity : 32;
 const kJson = /[/+]json\b/i;
 // A browser pairs requests and responses itself, and would ask in a preflight whether it may send the header.
 const kSendsRequestId = "process" in globalThis && !kIsBrowser;
@@ -38,6 +40,8 @@ const kSendsRequestId = "process" in globalThis && !kIsBrowser;
  * @property {boolean} [isRaw] The user has written the request, and gets the headers of the response.
  * @property {boolean} [hasOwnTraces] The request is not sent by the caller of its events, and so is in no trace.
  * @property {string} [giveUpOn] an error code that is not retried
+ * @property {boolean} [isPaced] The caller itself slows down after `rate-limited`, which is not retried.
+ * @property {import("./transports.js").Transport} [transport] in place of the usual one
  * @property {string} [frame] the same request as a WebSocket message without `rid`, which is sent if a socket is open
  * @property {() => string} [compose] returns the body of each try
  * @typedef {import("./weir.js").RequestOptions & OwnWishes} Wishes
@@ -116,9 +120,9 @@ export function requestOf(method, path, wishes) {
   return {method, path: withQuery(path, query), context, repeat, wishes: encoded};
 }
 
-/** @param {Reply} response */
-async function contentOf(response) {
-  const text = await response.text();
+/** @param {Reply} response @param {Span} span */
+async function contentOf(response, span) {
+  const text = await textOfReply(response, span);
   if (response.ack) return {text, body: response.ack};
   const isJson = response.ok && text !== "" && kJson.test(response.headers.get("Content-Type") ?? "");
   return {text, body: isJson ? JSON.parse(text) : text || null};
@@ -133,30 +137,11 @@ function unreachable(member, cause) {
   return new WeirError("unreachable", `${member.host}: ${reason}`, {safeToRetry: true, cause});
 }
 
-/**
- * Waits for a token until the span ends.
- * @template T
- * @param {Promise<T>} token
- * @param {Span} span
- * @param {AbortSignal | undefined} signal the caller's
- */
-async function loaded(token, span, signal) {
-  try {
-    return await span.race(token);
-  } catch (error) {
-    if (signal?.aborted) throw signal.reason;
-    throw error instanceof WeirError ? error : new WeirError("unauthenticated", "no token was loaded in time");
-  }
-}
-
 /** @param {unknown} error @returns {error is WeirError} */
 const isUnauthenticated = (error) => error instanceof WeirError && error.code === "unauthenticated";
 
 export class Requests {
-  #members;
-  #tokens;
   #transports;
-  #answerTimeout;
   #learns;
   #gate = new Gate(kAtOnce);
   /** When a request that had passed the gate last succeeded, by performance.now(). */
@@ -165,17 +150,26 @@ export class Requests {
   #leader;
   /** The latest event that this client has stored. A follower responds to a write before it has applied it. */
   #written = {cursor: "", epoch: "", position: 0};
+  /** @type {{cursor: string, applied: Promise<unknown>} | undefined} */
+  #barrier;
+  #isClosed = false;
 
   /** @param {import("./weir.js").ConnectOptions} options */
-  constructor({servers, token, tokenFile, learnMembers = true, fetch, ...times}) {
-    const {deadline = 10_000, answerTimeout = 6_000, silenceTimeout = 40_000} = times;
-    this.#members = new Members(servers);
-    this.#tokens = new TokenSource({token, tokenFile});
-    this.#transports = chooseTransports(fetch, silenceTimeout);
+  constructor(options) {
+    const {servers, learnMembers = true, deadline = 10_000, answerTimeout = 6_000, silenceTimeout = 40_000} = options;
+    this.members = new Members(servers);
+    this.tokens = new TokenSource(options);
+    this.#transports = chooseTransports(options);
     this.deadline = deadline;
-    this.#answerTimeout = answerTimeout;
+    this.answerTimeout = answerTimeout;
     this.silenceTimeout = silenceTimeout;
     this.#learns = learnMembers;
+  }
+
+  /** Ends the connections. No request is sent or retried after this. */
+  close() {
+    this.#isClosed = true;
+    this.#transports.close();
   }
 
   /**
@@ -208,6 +202,21 @@ export class Requests {
   }
 
   /**
+   * Like send(), for a caller that watches the tries, and ends them by the request's signal.
+   * @param {Request} request
+   * @param {Tries} tries
+   */
+  async sendInTurn(request, tries) {
+    const {signal} = request.wishes;
+    if (!(await this.#gate.enter(() => Infinity, signal))) throw signal?.reason;
+    try {
+      return await this.sendNow(request, tries, Infinity);
+    } finally {
+      this.#gate.leave();
+    }
+  }
+
+  /**
    * Like send(), for a caller that has its own queue and watches the tries.
    * @param {Request} request
    * @param {Tries} tries
@@ -223,17 +232,18 @@ export class Requests {
   }
 
   /**
-   * Whether there is another token than the one with which a stream was opened.
-   * @param {Exchange} stream
-   * @param {AbortSignal} signal
+   * Waits until the member that is asked first has applied this client's writes, if it can be reached.
+   * @param {AbortSignal | undefined} signal
    */
-  async hasOtherToken({token}, signal) {
-    const span = new Span(this.deadline, signal);
-    try {
-      return (await loaded(this.#tokens.replace(token), span, signal)) !== undefined;
-    } finally {
-      span.close();
+  async awaitOwnWrites(signal) {
+    const {cursor} = this.#written;
+    if (!cursor || this.members.count === 1) return;
+    if (this.#barrier?.cursor !== cursor) {
+      this.#barrier = {cursor, applied: this.send("GET", "/v1/topics", {query: {limit: 1}})};
     }
+    const span = new Span(Infinity, signal);
+    await span.race(this.#barrier.applied).catch(() => {});
+    span.close();
   }
 
   /**
@@ -241,7 +251,7 @@ export class Requests {
    * @param {Member} member
    */
   leave(member) {
-    this.#members.leave(member);
+    this.members.leave(member);
   }
 
   /**
@@ -249,31 +259,35 @@ export class Requests {
    * @param {unknown} address
    */
   goTo(address) {
-    const member = this.#members.find(address);
-    if (member) this.#members.prefer(member);
+    const member = this.members.find(address);
+    if (member) this.members.prefer(member);
     return member !== undefined;
   }
 
   /**
    * Sends the request with the current token and, after a 401, once more if there is a new one. That one is replaced
-   * in turn only after other failures, during which it may have expired.
+   * in turn only if it has expired on its way, or after other failures, during which it may have.
    * @param {Request} request
    * @param {Tries} tries
    * @param {Span} span
    */
   async #authenticated(request, tries, span) {
     const {signal} = request.wishes;
-    let token = await loaded(this.#tokens.current(), span, signal);
+    if (this.#isClosed) throw closedError();
     try {
-      for (let replacedAt = -1; ; replacedAt = tries.count) {
+      await this.tokens.update(span.left, signal);
+      for (let replacedAt = -1, expiries = 0; ; replacedAt = tries.count) {
         try {
-          return await this.#repeat(request, token, tries, span);
+          return await this.#repeat(request, tries, span);
         } catch (error) {
-          const mayReplace = isUnauthenticated(error) && tries.count > replacedAt;
-          const other = mayReplace ? await loaded(this.#tokens.replace(token), span, signal) : undefined;
-          if (other === undefined) throw error;
-          token = other;
-          this.#members.hearAgain();
+          if (!isUnauthenticated(error)) throw error;
+          if (tries.count === replacedAt) {
+            const pause = pauseAfter(expiries++);
+            if (!error.problem.expired || pause >= span.left) throw error;
+            await span.pause(pause);
+          }
+          if (!(await this.tokens.replace(tries.token, span.left, signal))) throw error;
+          this.members.hearAgain();
         }
       }
     } catch (error) {
@@ -284,21 +298,22 @@ export class Requests {
 
   /**
    * @param {Request} request
-   * @param {string} token
    * @param {Tries} tries
    * @param {Span} span
    */
-  async #repeat(request, token, tries, span) {
+  async #repeat(request, tries, span) {
     const {signal} = request.wishes;
     const wayBack = Math.min(kWayBackMs, span.left / 4);
     while (true) {
-      const member = this.#members.pick((one) => tries.pauseOf(one));
+      const member = this.members.pick((one) => tries.pauseOf(one));
       const pause = tries.pauseOf(member);
       // An answer that comes too late would turn a refusal into an unknown outcome.
       const needed = pause > 0 && tries.isRefused ? wayBack : 0;
       if (tries.count > 0 && pause + needed >= span.left) throw tries.summary();
-      if (pause > 0) await span.pause(pause);
-      const tried = await this.#attempt(member, request, token, tries, span);
+      if (pause > 0) await tries.pause(pause, span);
+      if (signal?.aborted) throw signal.reason;
+      if (this.#isClosed) throw tries.isMaybeDone ? tries.summary() : closedError();
+      const tried = await this.#attempt(member, request, tries, span);
       if (!(tried instanceof Failure)) return tried;
       if (signal?.aborted) throw signal.reason;
       tries.add(member, tried);
@@ -309,22 +324,25 @@ export class Requests {
   /**
    * @param {Member} member
    * @param {Request} request
-   * @param {string} token
    * @param {Tries} tries
    * @param {Span} span
    */
-  async #attempt(member, request, token, tries, span) {
+  async #attempt(member, request, tries, span) {
     let exchange;
     try {
       // Only a member that has answered gets the request: a browser does not tell a refused connection from a lost
       // answer.
-      await span.race(this.#heard(member, token));
+      await span.race(this.#heard(member, tries));
       // The span's own timer is late while a page computes.
       if (span.left <= 0) throw new Error("the time was up before the request was sent");
       tries.isInFlight = true;
-      exchange = await this.#exchange(member, this.#inTime(request, span.left), token, span.left);
+      tries.token = this.tokens.last;
+      // Nothing is gained by giving up a request that cannot be retried.
+      const silence = request.repeat ? this.answerTimeout * tries.patience + (request.wishes.wait ?? 0) : Infinity;
+      exchange = await this.#exchange(member, this.#inTime(request, span.left), span.left, silence);
     } catch (cause) {
-      this.#members.leave(member);
+      tries.noteLoss(member, cause);
+      this.members.leave(member);
       const isMaybeDone = tries.isInFlight && /** @type {any} */ (cause)?.cause?.code !== "ECONNREFUSED";
       return new Failure(unreachable(member, cause), {isMaybeDone, mayRepeat: request.repeat || !isMaybeDone});
     } finally {
@@ -333,7 +351,7 @@ export class Requests {
     const {response, text} = exchange;
     if (response.type === "opaqueredirect" || response.status === 307) return this.#follow(exchange, span);
     if (!response.ok) return judge(request, response, text);
-    this.#members.prefer(member);
+    this.members.prefer(member);
     if (request.method !== "GET" && kStoresEvents.test(request.path)) this.#noteWritten(exchange.body?.cursor);
     return exchange;
   }
@@ -353,7 +371,7 @@ export class Requests {
    */
   #inTime(request, left) {
     const {method, path} = request;
-    const isShort = left < this.#answerTimeout && method !== "GET" && kWaitsForLeader.test(path);
+    const isShort = left < this.answerTimeout && method !== "GET" && kWaitsForLeader.test(path);
     if (!isShort || /[?&]timeout=/.test(path)) return request;
     return {...request, path: withQuery(path, {timeout: `${Math.ceil(Math.max(left - kWayBackMs, left / 2, 1))}ms`})};
   }
@@ -362,11 +380,12 @@ export class Requests {
    * Sends a request to one member and returns its whole answer; of a stream, the head.
    * @param {Member} member
    * @param {Pick<Request, "method" | "path" | "wishes">} request
-   * @param {string} token
    * @param {number} left
+   * @param {number} silence for how long no byte may move
    * @returns {Promise<Exchange>}
    */
-  async #exchange(member, {method, path, wishes}, token, left) {
+  async #exchange(member, {method, path, wishes}, left, silence) {
+    const token = this.tokens.last;
     const headers = Object.assign({}, wishes.headers);
     if (token) headers.authorization = `Bearer ${token}`;
     const id = kSendsRequestId ? makeId() : undefined;
@@ -375,9 +394,10 @@ export class Requests {
     const isRead = method === "GET" || method === "HEAD";
     if (cursor && isRead && kReadsReplica.test(path)) headers["weir-min-cursor"] ??= cursor;
     if (wishes.hasOwnTraces) headers.prefer = kOwnTraces;
-    const span = new Span(Math.min(this.#answerTimeout + (wishes.wait ?? 0), left), wishes.signal);
+    const span = new Span(left, wishes.signal, silence);
     try {
-      const transport = this.#transports[wishes.isRaw ? "raw" : wishes.isStream ? "stream" : "call"];
+      const kind = wishes.isRaw ? "raw" : wishes.isStream ? "stream" : "call";
+      const transport = wishes.transport ?? this.#transports[kind];
       const body = wishes.compose?.() ?? wishes.body;
       const message = {method, path, headers, body, frame: wishes.frame, isWhole: method === "GET" && !wishes.isStream};
       const send = () => transport(member, message, span);
@@ -385,43 +405,46 @@ export class Requests {
       const echo = response.headers.get("Weir-Request-Id") ?? id;
       if (id && echo !== id) throw new Error("the response belongs to another request");
       if (response.ok && wishes.isStream) return {member, response, text: "", body: null, span, token};
-      const content = await contentOf(response);
+      const content = await contentOf(response, span);
       span.close();
       return {member, response, text: content.text, body: content.body, span, token};
     } catch (error) {
+      const reason = span.isOver ? span.reason : undefined;
       span.abort();
-      throw error;
+      throw reason ?? error;
     }
   }
 
   /**
    * Settles when the member has said who is in the cluster, now or lately.
    * @param {Member} member
-   * @param {string} token
+   * @param {Tries} tries
    */
-  #heard(member, token) {
+  #heard(member, tries) {
     const now = performance.now();
-    if (!member.heard || now >= member.staleAt) {
+    if (member.heard && now < member.staleAt) return member.heard;
+    const heard = this.#hear(member, tries.hearingPatience(member));
+    const share = () => {
       member.staleAt = now + kHearAgainMs;
-      member.heard = this.#hear(member, token);
-    }
-    return member.heard;
+      return member.heard = heard;
+    };
+    return kEndsWithRequest ? heard.then(share) : share();
   }
 
   /**
    * Asks a member who is in the cluster.
    * @param {Member} member
-   * @param {string} token
+   * @param {number} patience
    */
-  async #hear(member, token) {
+  async #hear(member, patience) {
     const request = {method: "GET", path: "/v1/cluster", wishes: {}};
-    const {response, text, body} = await this.#exchange(member, request, token, kHearingMs);
+    const {response, text, body} = await this.#exchange(member, request, kHearAgainMs, kHearingMs * patience);
     // A broker that refuses this will refuse the request itself, and say why.
     if (!this.#learns || problemOf(text)) return;
     if (!Array.isArray(body?.members)) throw new Error(`status ${response.status} for /v1/cluster, not from a broker`);
     /** @type {{node: string, http: string}[]} */
     const members = body.members;
-    this.#members.learn(members.map(({http}) => http));
+    this.members.learn(members.map(({http}) => http));
     this.#leader = members.find(({node}) => node === body.leader)?.http;
   }
 
@@ -430,11 +453,11 @@ export class Requests {
    * @param {Exchange} exchange
    * @param {Span} span
    */
-  async #follow({member, response, token}, span) {
+  async #follow({member, response}, span) {
     // The leader may have joined since the members were learned.
-    await span.race(this.#hear(member, token)).catch(() => {});
+    await span.race(this.#hear(member, 1)).catch(() => {});
     const location = response.headers.get("Location");
-    const to = location ? new URL(location, member.origin).origin : this.#leader;
+    const to = location ? this.members.addressOf(new URL(location, member.origin)) : this.#leader;
     const text = `${member.host}: redirected to ${to}`;
     const detail = this.goTo(to) ? text : `${text}, which is no known member`;
     const error = new WeirError("no-leader", detail, {safeToRetry: true});

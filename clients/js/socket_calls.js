@@ -18,21 +18,23 @@ const ignore = () => {};
  * @typedef {import("./transports.js").Transport} Transport
  * @typedef {{onOpen: () => void, onMessage: (text: string) => void, onEnd: (reason: unknown) => void}} Listener
  * @typedef {{send: (text: string) => void, close: () => void}} Connection
- * @typedef {(member: Member, listener: Listener) => Connection} Open Calls the listener only after it has returned.
+ * @typedef {(member: Member, path: string, listener: Listener) => Connection} Open Calls the listener only after it
+ *     has returned.
  */
 
 /** @type {Open} */
-export function openWebSocket({origin}, {onOpen, onMessage, onEnd}) {
-  const socket = new WebSocket(`${origin.replace(/^http/, "ws")}/v1/ws`);
+export function openWebSocket({url}, path, {onOpen, onMessage, onEnd}) {
+  const socket = new WebSocket(url.replace(/^http/, "ws") + path);
   socket.onopen = onOpen;
   socket.onmessage = ({data}) => onMessage(data);
+  // A WebSocket that a page's security policy forbids is never closed.
   socket.onerror = () => onEnd(new Error("the WebSocket failed"));
   socket.onclose = ({code}) => onEnd(new Error(`the WebSocket was closed with code ${code}`));
   return socket;
 }
 
 /** @param {Record<string, any>} message an `ack` or an `error` @param {string} text as it came @returns {Reply} */
-function replyOf(message, text) {
+export function replyOf(message, text) {
   const {op, problem} = message;
   if (op === "ack") return {status: 200, ok: true, headers: kNoHeaders, text: async () => text, ack: message};
   return {status: problem.status, ok: false, headers: kNoHeaders, text: async () => JSON.stringify(problem)};
@@ -60,7 +62,7 @@ class CallSocket {
     const token = authorization?.slice("Bearer ".length);
     const greeting = JSON.stringify(token ? {op: "auth", rid: 0, token} : {op: "unsub", sid: 0});
     try {
-      this.#connection = open(member, {
+      this.#connection = open(member, "/v1/ws", {
         onOpen: () => this.#connection?.send(greeting),
         onMessage: (text) => this.#receive(text),
         onEnd: (reason) => this.#close(reason),
@@ -148,21 +150,22 @@ class CallSocket {
  * Returns a transport that sends the requests which have a frame on one socket for each member.
  * @param {Transport} http
  * @param {Open} open
- * @returns {Transport}
  */
 export function callTransport(http, open) {
-  /** @type {WeakMap<Member, CallSocket>} */
-  const sockets = new WeakMap();
-  return (member, message, span) => {
+  /** @type {Map<string, CallSocket>} */
+  const sockets = new Map();
+  /** @type {Transport} */
+  const send = (member, message, span) => {
     const {frame, headers: {authorization}} = message;
     if (frame === undefined || frame.length > kFrameSizeMax) return http(member, message, span);
-    const socket = sockets.get(member);
+    const socket = sockets.get(member.url);
     if (socket?.isUsable && socket.authorization === authorization) {
       if (socket.hasCapacity) return socket.call(frame, span);
     } else if (!socket || performance.now() >= socket.madeAt + kReopenMs) {
       socket?.retire();
-      sockets.set(member, new CallSocket(open, member, authorization));
+      sockets.set(member.url, new CallSocket(open, member, authorization));
     }
     return http(member, message, span);
   };
+  return {send, close: () => sockets.forEach((socket) => socket.retire())};
 }

@@ -1,161 +1,261 @@
-// A browser's subscriptions on one WebSocket, because a page gets only six HTTP connections to a host. Each looks like
-// the response of `GET /v1/events?follow=1`, so failover, tokens and resuming work as they do without a WebSocket.
+// One WebSocket that subscriptions share. Its Connection decides when there is one, and which token it has.
 
 import {Feed} from "./feed.js";
 
-// Browsers hide pings, so a page asks for a sign of life: it ends this subscription, which never exists.
+// Pages cannot see pings, so the client asks for a sign of life: it ends this subscription, which never exists.
 const kProbeSid = 0;
-// A subscription that an older broker does not understand asks again in another way. Its WebSocket waits this long.
-const kSecondAskMs = 1_000;
+// A subscription that is refused may ask again in another way, and those that return from HTTP need a moment. A socket
+// without subscriptions waits this long for them.
+const kUnusedMs = 1_000;
 
-/** @typedef {import("./transports.js").Transport} Transport */
+/**
+ * @typedef {import("./transports.js").Reply} Reply
+ *
+ * @typedef {object} Times
+ * @property {number} probeEvery
+ * @property {() => number} silence for how long after a probe nothing may come; also how long the handshake may take
+ * @property {number} late after which a handshake is reported as late
+ *
+ * @typedef {object} Owner
+ * @property {() => void} onWorks The first message has come.
+ * @property {() => void} onUnavailable The handshake has failed, or is late.
+ * @property {() => void} onAlive A probe got its response.
+ * @property {() => void} onSilent The socket has worked, and is about to end because nothing came.
+ * @property {() => void} onEnd
+ */
 
-/** One WebSocket, which is closed when its last subscription ends. */
-class SharedSocket {
+/** It is closed when its last subscription ends. */
+export class SharedSocket {
+  /** @type {import("./socket_calls.js").Connection | undefined} */
   #socket;
-  #probeEvery;
-  #onEnd;
+  #times;
+  #owner;
+  #token;
+  /** @type {"opening" | "open" | "working" | "closed"} */
+  #state = "opening";
   /** @type {Map<number, Feed>} */
   #feeds = new Map();
+  /**
+   * The subscriptions that the broker has not confirmed, each with what it calls while events of others are ahead.
+   * @type {Map<number, () => void>}
+   */
+  #unconfirmed = new Map();
   #lastSid = kProbeSid;
-  #wasOpen = false;
-  #isProbed = false;
+  /** How many tokens were sent that the broker has not acknowledged. */
+  #tokensInFlight = 0;
+  /** @type {"heard" | "probed" | "stale"} */
+  #liveness = "heard";
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer;
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
+  #unusedTimer;
   /** The broker allows no more subscriptions on it. */
   isFull = false;
 
-  /** @param {string} origin @param {string} token @param {number} silenceTimeout @param {() => void} onEnd */
-  constructor(origin, token, silenceTimeout, onEnd) {
-    this.origin = origin;
-    this.token = token;
-    this.#probeEvery = Math.min(silenceTimeout / 3, 15_000);
-    this.#onEnd = onEnd;
-    this.#socket = new WebSocket(`${origin.replace(/^http/, "ws")}/v1/ws?prefer=full-cursors`);
-    this.#socket.onopen = () => this.#begin();
-    this.#socket.onmessage = ({data}) => this.#receive(data);
-    // A WebSocket that a page's security policy forbids is never closed.
-    this.#socket.onerror = () => this.#end(new Error("the WebSocket failed"));
-    this.#socket.onclose = ({code}) => this.#end(new Error(`the WebSocket was closed with code ${code}`));
+  /** @param {import("./members.js").Member} member @param {string} token @param {Times} times @param {Owner} owner */
+  constructor(member, token, times, owner) {
+    this.member = member;
+    this.#token = token;
+    this.#times = times;
+    this.#owner = owner;
   }
 
-  /** Whether a failure may mean that WebSockets do not get through. */
-  get wasNeverOpen() {
-    return !this.#wasOpen;
+  get isWorking() {
+    return this.#state === "working";
+  }
+
+  /** @param {import("./socket_calls.js").Open} open */
+  connect(open) {
+    this.#after(this.#times.late, () => {
+      this.#after(this.#times.silence(), () => this.#endInSilence());
+      this.#owner.onUnavailable();
+    });
+    try {
+      this.#socket = open(this.member, "/v1/ws?prefer=full-cursors", {
+        onOpen: () => this.#begin(),
+        onMessage: (text) => this.#receive(text),
+        onEnd: (reason) => this.#break(reason),
+      });
+    } catch (error) {
+      // A page's security policy may forbid WebSockets.
+      this.#break(error);
+    }
   }
 
   /**
    * Settles with the broker's first word about the subscription, which lasts until the span ends.
    * @param {URLSearchParams} query
    * @param {import("./span.js").Span} span
+   * @param {() => void} onProgress
    */
-  subscribe(query, span) {
+  subscribe(query, span, onProgress) {
     const sid = ++this.#lastSid;
-    const feed = new Feed(query, (message) => this.#feeds.has(sid) && this.#send({...message, sid}));
+    const send = (/** @type {object} */ message) => void (this.#feeds.has(sid) && this.#send({...message, sid}));
+    const feed = new Feed(query, {send, close: () => span.abort(), token: () => this.#token});
     this.#feeds.set(sid, feed);
-    if (this.#wasOpen) feed.begin();
+    this.#unconfirmed.set(sid, onProgress);
+    feed.begin();
     span.onEnd(() => {
-      feed.cancel(span.reason);
-      this.#forget(sid);
+      send({op: "unsub"});
+      feed.fail(span.reason);
+      this.#forget(sid, 0);
     });
-    return feed.response;
+    return feed.reply;
+  }
+
+  /**
+   * Unless the socket works, gives its subscriptions this reply. The handshake continues without them.
+   * @param {Reply} reply
+   */
+  turnAway(reply) {
+    if (this.#state === "working") return;
+    for (const [sid, feed] of this.#feeds) {
+      this.#send({op: "unsub", sid});
+      feed.respond(reply);
+    }
+    this.#feeds.clear();
+    this.#unconfirmed.clear();
+  }
+
+  /**
+   * Replaces the token without interrupting a subscription.
+   * @param {string} token
+   */
+  authenticate(token) {
+    if (token === this.#token || token === "") return;
+    this.#token = token;
+    if (this.#state !== "opening") this.#sendToken();
+  }
+
+  /**
+   * Asks for a sign of life.
+   * @param {number} silence for how long nothing may come
+   */
+  probe(silence) {
+    if (this.#state !== "working") return;
+    if (this.#liveness === "heard") this.#liveness = "probed";
+    this.#send({op: "unsub", sid: kProbeSid});
+    const untilStale = Math.min(silence, this.#times.probeEvery) / 2;
+    this.#after(untilStale, () => {
+      this.#liveness = "stale";
+      this.#report("stale");
+      this.#after(silence - untilStale, () => this.#endInSilence());
+    });
+  }
+
+  /** @param {unknown} [reason] */
+  close(reason) {
+    if (this.#state === "closed") return;
+    this.#state = "closed";
+    clearTimeout(this.#timer);
+    clearTimeout(this.#unusedTimer);
+    this.#socket?.close();
+    this.#report("connecting");
+    for (const feed of this.#feeds.values()) feed.fail(reason);
+    this.#feeds.clear();
+    this.#owner.onEnd();
+  }
+
+  /** @param {number} ms @param {() => void} step */
+  #after(ms, step) {
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(step, ms);
   }
 
   /** @param {object} message */
   #send(message) {
-    if (this.#socket.readyState === WebSocket.OPEN) this.#socket.send(JSON.stringify(message));
+    if (this.#state === "open" || this.#state === "working") this.#socket?.send(JSON.stringify(message));
+  }
+
+  #sendToken() {
+    this.#tokensInFlight++;
+    this.#send({op: "auth", rid: 0, token: this.#token});
   }
 
   #begin() {
-    this.#wasOpen = true;
-    if (this.token) this.#send({op: "auth", rid: 0, token: this.token});
+    if (this.#state !== "opening") return;
+    this.#state = "open";
+    if (this.#token) this.#sendToken();
+    else if (this.#feeds.size === 0) this.#send({op: "unsub", sid: kProbeSid});
     for (const feed of this.#feeds.values()) feed.begin();
-    this.#probeLater();
-  }
-
-  #probeLater() {
-    clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => {
-      if (this.#isProbed) return this.#end(new Error("the WebSocket is silent"));
-      this.#isProbed = true;
-      this.#send({op: "unsub", sid: kProbeSid});
-      this.#probeLater();
-    }, this.#probeEvery);
   }
 
   /** @param {string} text */
   #receive(text) {
-    this.#isProbed = false;
-    const message = JSON.parse(text);
-    const {op, sid, problem} = message;
-    if (sid === kProbeSid) {
-      // A timer that a message has set is not throttled in a hidden tab.
-      this.#probeLater();
-      for (const feed of this.#feeds.values()) feed.beat();
-    } else if (this.#feeds.has(sid)) {
-      if (problem?.type.endsWith(":quota") && !problem.safe_to_retry && this.#feeds.size > 1) this.isFull = true;
-      if (!this.#feeds.get(sid)?.receive(message, text)) this.#forget(sid, problem?.type.endsWith(":bad-request"));
-    } else if (op === "goaway" || (op === "error" && (sid ?? null) === null)) {
-      for (const [id, feed] of this.#feeds) feed.receive({...message, cursor: message.cursors?.[id]}, text);
-      this.#end(new Error("the broker ended the WebSocket"));
+    if (this.#state === "closed") return;
+    let message;
+    try {
+      message = Object(JSON.parse(text));
+    } catch (error) {
+      return this.#break(error);
     }
+    if (this.#state !== "working" || this.#liveness !== "heard") this.#noteLife();
+    const {op, sid} = message;
+    if (op === "event") for (const onProgress of this.#unconfirmed.values()) onProgress();
+    if (sid === kProbeSid) this.#owner.onAlive();
+    else if (this.#feeds.has(sid)) this.#deliver(sid, message, text.length);
+    else if (op === "ack") this.#tokensInFlight--;
+    else if (op === "goaway" || (op === "error" && (sid ?? null) === null)) this.#endAsTold(message);
   }
 
-  /** @param {number} sid */
-  #forget(sid, mayAskAgain = false) {
-    if (!this.#feeds.delete(sid)) return;
-    if (mayAskAgain) setTimeout(() => this.#endIfUnused(), kSecondAskMs);
-    else this.#endIfUnused();
+  #noteLife() {
+    const isFirst = this.#state !== "working";
+    if (this.#liveness === "stale") this.#report("live");
+    this.#state = "working";
+    this.#liveness = "heard";
+    // A timer that a message has set is not throttled in a hidden tab.
+    this.#after(this.#times.probeEvery, () => this.probe(this.#times.silence()));
+    if (!isFirst) return;
+    this.#closeIfUnused(kUnusedMs);
+    this.#owner.onWorks();
   }
 
-  #endIfUnused() {
-    if (this.#feeds.size === 0) this.#end(undefined);
+  /** @param {number} sid @param {Record<string, any>} message @param {number} size */
+  #deliver(sid, message, size) {
+    const {problem} = message;
+    this.#unconfirmed.delete(sid);
+    if (problem?.type.endsWith(":quota") && !problem.safe_to_retry && this.#feeds.size > 1) this.isFull = true;
+    if (this.#feeds.get(sid)?.receive(message, size)) return;
+    this.#forget(sid, problem?.type.endsWith(":bad-request") ? kUnusedMs : 0);
+  }
+
+  /** @param {Record<string, any>} message a `goaway`, or an error of the whole socket */
+  #endAsTold(message) {
+    // On a slow link, the broker may give up waiting for a token that is on its way. That refuses no token.
+    const isOvertaken = message.problem?.status === 401 && this.#tokensInFlight > (message.rid === 0 ? 1 : 0);
+    for (const [sid, feed] of isOvertaken ? [] : this.#feeds) {
+      feed.receive({...message, cursor: message.cursors?.[sid]}, 0);
+    }
+    this.close(new Error("the broker ended the WebSocket"));
+  }
+
+  #endInSilence() {
+    if (this.isWorking) this.#owner.onSilent();
+    this.#break(new Error("the WebSocket is silent"));
   }
 
   /** @param {unknown} reason */
-  #end(reason) {
-    clearTimeout(this.#timer);
-    this.#socket.onopen = this.#socket.onmessage = this.#socket.onerror = this.#socket.onclose = null;
-    this.#socket.close();
-    for (const feed of this.#feeds.values()) feed.fail(reason);
-    this.#feeds.clear();
-    this.#onEnd();
-  }
-}
-
-/**
- * Returns a transport for streams. Those to one member with one token share a WebSocket.
- * @param {Transport} fallback for where a proxy or the page's security policy allows no WebSocket
- * @param {number} silenceTimeout
- * @returns {Transport}
- */
-export function socketTransport(fallback, silenceTimeout) {
-  /** @type {Set<SharedSocket>} */
-  const sockets = new Set();
-
-  /** @param {string} origin @param {string} token */
-  function socketTo(origin, token) {
-    const shared = [...sockets].find((one) => one.origin === origin && one.token === token && !one.isFull);
-    /** @type {SharedSocket} */
-    const socket = shared ?? new SharedSocket(origin, token, silenceTimeout, () => sockets.delete(socket));
-    sockets.add(socket);
-    return socket;
+  #break(reason) {
+    if (this.#state === "opening" || this.#state === "open") this.#owner.onUnavailable();
+    this.close(reason);
   }
 
-  return async (member, message, span) => {
-    const token = message.headers.authorization?.slice("Bearer ".length) ?? "";
-    const query = new URL(message.path, member.origin).searchParams;
-    while (true) {
-      if (span.isOver) throw span.reason;
-      let socket;
-      try {
-        socket = socketTo(member.origin, token);
-        const response = await socket.subscribe(query, span);
-        if (response.status !== 429 || !socket.isFull) return response;
-      } catch (error) {
-        if (span.isOver || (socket && !socket.wasNeverOpen)) throw error;
-        return fallback(member, message, span);
-      }
-    }
-  };
+  /** @param {import("./connection.js").Health} health */
+  #report(health) {
+    for (const feed of this.#feeds.values()) feed.onHealth(health);
+  }
+
+  /** @param {number} sid @param {number} grace how long the socket waits for another subscription */
+  #forget(sid, grace) {
+    this.#unconfirmed.delete(sid);
+    if (this.#feeds.delete(sid)) this.#closeIfUnused(grace);
+  }
+
+  /** @param {number} grace */
+  #closeIfUnused(grace) {
+    if (this.#feeds.size > 0) return;
+    clearTimeout(this.#unusedTimer);
+    if (grace > 0) this.#unusedTimer = setTimeout(() => this.#closeIfUnused(0), grace);
+    else this.close();
+  }
 }

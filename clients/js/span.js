@@ -29,6 +29,9 @@ export function onAbort(signal, callback) {
   };
 }
 
+/** Why a span has ended that was not touched for too long. */
+export class Silence extends Error {}
+
 export class Span {
   /**
    * Made only for those who ask for a signal, which is expensive.
@@ -39,6 +42,8 @@ export class Span {
   #callbacks = new Set();
   #unwatch;
   #end;
+  #silence;
+  #touchedAt;
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer;
   isOver = false;
@@ -51,11 +56,15 @@ export class Span {
   /**
    * @param {number} ms
    * @param {AbortSignal | undefined} outer
+   * @param {number} silence It ends earlier after this long without touch().
    */
-  constructor(ms, outer) {
-    this.#end = performance.now() + ms;
+  constructor(ms, outer, silence = Infinity) {
+    this.#touchedAt = performance.now();
+    this.#end = this.#touchedAt + ms;
+    this.#silence = silence;
     this.#unwatch = onAbort(outer, () => this.#finish(outer?.reason));
-    this.restart(ms);
+    if (silence < ms) this.#watchSilence(silence);
+    else this.restart(ms);
   }
 
   get signal() {
@@ -74,8 +83,13 @@ export class Span {
    */
   restart(ms) {
     this.hold();
-    const expire = () => this.#finish(new Error(`nothing came within ${ms} ms`));
+    const expire = () => this.#finish(new Error(`not done within ${Math.ceil(ms)} ms`));
     if (ms <= kTimerMax) this.#timer = setTimeout(expire, ms);
+  }
+
+  /** Notes progress. */
+  touch() {
+    this.#touchedAt = performance.now();
   }
 
   /** Stops the clock; only the caller's signal can end the span. */
@@ -121,12 +135,29 @@ export class Span {
   /**
    * Returns early, without an error, when the span ends.
    * @param {number} ms
+   * @param {Promise<unknown>} [woken] ends it early, too
    */
-  async pause(ms) {
+  async pause(ms, woken) {
     /** @type {ReturnType<typeof setTimeout> | undefined} */
     let timer;
-    const pause = new Promise((resolve) => timer = setTimeout(resolve, Math.min(ms, kTimerMax)));
-    await this.race(pause).catch(() => clearTimeout(timer));
+    const pause = new Promise((resolve) => {
+      timer = setTimeout(resolve, Math.min(ms, kTimerMax));
+      woken?.then(resolve);
+    });
+    await this.race(pause).catch(() => {});
+    clearTimeout(timer);
+  }
+
+  /** @param {number} ms */
+  #watchSilence(ms) {
+    const seen = this.#touchedAt;
+    if (ms > kTimerMax) return;
+    this.#timer = setTimeout(() => {
+      if (this.#touchedAt === seen) return this.#finish(new Silence(`nothing came within ${this.#silence} ms`));
+      const next = Math.max(0, Math.ceil(this.#touchedAt + this.#silence - performance.now()));
+      if (next < this.left) this.#watchSilence(next);
+      else this.restart(Math.max(0, this.left));
+    }, ms);
   }
 
   /** @param {unknown} reason */

@@ -1,84 +1,27 @@
-// A subscription that survives its broker: after any break it goes on behind the last event that it handed out.
+// A subscription that survives its broker: after any break it goes on behind the last event that it handed out. Its
+// Connection finds the streams.
 
 import {badArgument, fromProblem, gapError} from "./error.js";
 import {WeirEvent, msOf} from "./events.js";
 import {pauseAfter} from "./members.js";
+import {cursorBehindGap, isFinishedUnsaid, lacksUntilLast, pageOfAnyTopic} from "./older_brokers.js";
 import {onAbort, pause} from "./span.js";
 
-// How long to ask an older broker where a gap ends, before the gap is reported without that.
-const kGapLookupMs = 2_000;
 const kWildcard = /[*+#]/;
+// A stream that has lasted this long has worked, even without an event.
+const kWorkedMs = 5_000;
 
 /**
+ * @typedef {import("./connection.js").Connection} Connection
  * @typedef {import("./requests.js").Requests} Requests
  * @typedef {import("./weir.js").SubscribeOptions} SubscribeOptions
+ * @typedef {{exchange: import("./requests.js").Exchange, stream: import("./connection.js").Stream, at: number}} Opened
  */
-
-/** The lines of one answer, read only when the caller wants more. */
-class Lines {
-  #reader;
-  #silence;
-  #decoder = new TextDecoder();
-  #rest = "";
-  /**
-   * Why there are no more lines; nothing if the body has ended, which a proxy or fetch() may also say of a cut.
-   * @type {unknown}
-   */
-  error;
-
-  /** @param {import("./requests.js").Exchange} exchange @param {number} silence */
-  constructor(exchange, silence) {
-    this.exchange = exchange;
-    this.#silence = silence;
-    this.#reader = /** @type {ReadableStream<Uint8Array>} */ (exchange.response.body).getReader();
-  }
-
-  /** The next complete lines, or null at the end. What was cut is left out: it comes again. */
-  async next() {
-    const {span} = this.exchange;
-    try {
-      span.restart(this.#silence);
-      const {done, value} = await this.#reader.read();
-      if (done) return null;
-      const lines = this.#decoder.decode(value, {stream: true}).split("\n");
-      lines[0] = this.#rest + lines[0];
-      this.#rest = lines.pop() ?? "";
-      return lines;
-    } catch (error) {
-      this.error = error;
-      return null;
-    } finally {
-      span.hold();
-    }
-  }
-
-  close() {
-    this.exchange.span.abort();
-  }
-}
-
-/**
- * Whether a stream of server-sent events is `finished` before it has an event or a gap.
- * @param {Lines} stream
- */
-async function isEmptyAndFinished(stream) {
-  let isOpen = false;
-  let name = "";
-  for (let lines; (lines = await stream.next()) !== null;) {
-    for (const line of lines) {
-      isOpen ||= line.startsWith("retry:");
-      if (line === "" || line.startsWith("event: ")) name = line.slice("event: ".length);
-      if (name === "finished") return true;
-      // A node that cannot serve the stream sends nothing but comments.
-      if (line.startsWith("data:") ? name !== "caught-up" : line.startsWith(":") && !isOpen) return false;
-    }
-  }
-  return false;
-}
 
 /** What is kept from connection to connection. */
 export class Subscription {
   #requests;
+  #connection;
   #topics;
   #options;
   #tell;
@@ -87,8 +30,9 @@ export class Subscription {
   #endsAtLast;
   /** @type {number | string | undefined} */
   #partition;
-  /** Aborted when the caller's signal is, or when the caller leaves. */
+  /** Aborted when the caller's signal is, when the caller leaves, or when the client is closed. */
   #stop = new AbortController();
+  #unwatch = () => {};
   /**
    * Everything up to here was handed out.
    * @type {string | undefined}
@@ -101,7 +45,7 @@ export class Subscription {
    * @type {number | undefined}
    */
   #beganAt;
-  /** How many streams broke since the last event or heartbeat. */
+  /** How many streams in a row broke before they had worked. */
   #failures = 0;
   /** The broker said why it ends the stream, so its end is not that of the events. */
   #isSentAway = false;
@@ -110,12 +54,22 @@ export class Subscription {
    * @type {unknown}
    */
   #successor;
-  /** @type {Lines | undefined} */
-  #lines;
+  /** The broker said that it may lack events. */
+  #isBehind = false;
+  /** @type {Promise<void> | undefined} */
+  #subscribed;
+  /** @type {Opened | undefined} */
+  #opened;
 
-  /** @param {Requests} requests @param {string | string[]} topics @param {SubscribeOptions} options */
-  constructor(requests, topics, options) {
+  /**
+   * @param {Requests} requests
+   * @param {Connection} connection
+   * @param {string | string[]} topics
+   * @param {SubscribeOptions} options
+   */
+  constructor(requests, connection, topics, options) {
     this.#requests = requests;
+    this.#connection = connection;
     this.#topics = [topics].flat();
     this.#options = options;
     this.#tell = options.onNotice ?? (() => {});
@@ -124,88 +78,164 @@ export class Subscription {
     this.#partition = options.partition;
   }
 
+  /** @returns {import("./weir.js").Subscription} */
   events() {
     const events = this.#read();
     // A generator's own return() waits for a pending next(), and so for an event that may never come.
     const finish = events.return.bind(events);
     events.return = (value) => {
-      this.#stop.abort();
+      this.stop();
       return finish(value);
     };
-    return events;
+    return Object.assign(events, {subscribed: () => this.#subscribe()});
+  }
+
+  /** @param {unknown} [reason] with which subscribed() rejects */
+  stop(reason) {
+    this.#stop.abort(reason);
+    this.#end(undefined);
+  }
+
+  /** @param {unknown} error */
+  #end(error) {
+    this.#unwatch();
+    this.#connection.leave(this, error);
+    this.#opened?.stream.close();
+  }
+
+  #subscribe() {
+    return this.#subscribed ??= (async () => {
+      const {signal} = this.#options;
+      this.#unwatch = onAbort(signal, () => this.stop(signal?.reason));
+      try {
+        if (this.#stop.signal.aborted) throw this.#stop.signal.reason;
+        if (this.#topics.length === 0) throw badArgument("name at least one topic or pattern, such as orders/**");
+        this.#connection.join(this);
+        if (this.#until === "latest") this.#until = await this.#latest();
+        await this.#open();
+      } catch (error) {
+        this.#end(error);
+        throw error;
+      }
+    })();
   }
 
   async *#read() {
     const {signal} = this.#stop;
-    const unwatch = onAbort(this.#options.signal, () => this.#stop.abort());
+    let failure;
     try {
-      if (this.#topics.length === 0) throw badArgument("name at least one topic or pattern, such as orders/**");
-      for (let lines; (lines = await this.#next()) !== null;) {
-        for (const line of lines) {
-          const message = line === "" ? null : JSON.parse(line);
-          if (message?.control === "finished") return;
-          const event = message?.control ? await this.#obey(message) : this.#take(message);
+      await this.#subscribe();
+      for (let messages; (messages = await this.#next()) !== null;) {
+        for (const message of messages) {
+          if (signal.aborted || message.control === "finished") return;
+          const event = message.control ? await this.#obey(message) : this.#take(message);
           if (event) yield event;
           // Without waiting for `finished`: by a reconnect, the topic may have expired.
-          if (signal.aborted || (this.#endsAtLast && message?.last)) return;
+          if (this.#endsAtLast && message.last) return;
         }
       }
     } catch (error) {
       // To abort is how an endless loop ends.
-      if (!signal.aborted) throw error;
+      if (!signal.aborted) throw failure = error;
     } finally {
-      unwatch();
-      this.#lines?.close();
+      this.#end(failure);
     }
   }
 
-  /** The next lines, from another broker if need be; null when all was read. */
+  /** The next messages, from another stream if need be; null when all was read. */
   async #next() {
-    while (true) {
-      this.#lines ??= await this.#open();
-      const lines = await this.#lines.next();
-      if (lines !== null) return lines;
-      const {error, exchange: {member, response}} = this.#lines;
-      if (this.#stop.signal.aborted) return null;
-      this.#lines.close();
-      this.#lines = undefined;
-      const mayBeFinished = error === undefined && !this.#isSentAway && this.#until !== undefined;
-      const isOlder = !response.headers.get("Preference-Applied")?.includes("finished");
-      if (mayBeFinished && isOlder && await this.#isFinished()) return null;
-      this.#requests.leave(member);
-      this.#requests.goTo(this.#successor);
-      this.#tell({kind: "lost", error: error ?? new Error("the broker ended the stream")});
-      await pause(pauseAfter(this.#failures++), this.#stop.signal);
+    while (!this.#stop.signal.aborted) {
+      const opened = /** @type {Opened} */ (this.#opened);
+      const messages = await opened.stream.next();
+      if (messages !== null) return messages;
+      opened.stream.close();
+      if (this.#stop.signal.aborted) break;
+      if (opened.stream.isHandedOver && !this.#isSentAway) await this.#open();
+      else if (await this.#isFinished(opened)) break;
+      else await this.#reconnect(opened);
     }
+    return null;
+  }
+
+  /** @param {Opened} ended */
+  async #isFinished({exchange, stream}) {
+    if (stream.error !== undefined || this.#isSentAway || this.#until === undefined) return false;
+    const askAgain = (/** @type {import("./requests.js").Wishes} */ form) =>
+      this.#connection.read({...this.#wishes(this.#untilNow()), ...form});
+    return isFinishedUnsaid(exchange, askAgain, this.#requests.silenceTimeout, this.#stop.signal);
+  }
+
+  /** @param {Opened} lost */
+  async #reconnect({exchange, stream, at}) {
+    this.#connection.report(this, "connecting");
+    this.#requests.leave(exchange.member);
+    this.#requests.goTo(this.#successor);
+    this.#tell({kind: "lost", error: stream.error ?? new Error("the broker ended the stream")});
+    if (performance.now() - at >= kWorkedMs) this.#failures = 0;
+    await pause(pauseAfter(this.#failures++), this.#stop.signal);
+    const {member} = await this.#open();
+    this.#tell({kind: "resumed", cursor: this.#cursor, server: member.url});
+  }
+
+  async #open() {
+    const {signal} = this.#stop;
+    const open = (/** @type {SubscribeOptions["until"]} */ until) => {
+      // A full cursor resumes without a gap for what was gone before the subscription began.
+      const prefer = until === undefined ? "full-cursors" : "full-cursors, finished";
+      return this.#connection.open({...this.#wishes(until), headers: {Accept: "application/x-ndjson", Prefer: prefer}});
+    };
+    const {exchange, stream} = await open(this.#endsAtLast ? "last" : this.#untilNow()).catch((error) => {
+      if (!this.#endsAtLast || !lacksUntilLast(error)) throw error;
+      // The next connection asks again, as it may follow an upgrade.
+      return open(undefined);
+    });
+    this.#opened = {exchange, stream, at: performance.now()};
+    if (signal.aborted) {
+      stream.close();
+      throw signal.reason;
+    }
+    // A stream that breaks before its first event then begins again at the same place.
+    this.#cursor ??= exchange.response.headers.get("Weir-Cursor") ?? undefined;
+    // A cursor does not say that the read began with an offset, and so in one partition.
+    this.#partition ??= exchange.response.headers.get("Weir-Partition") ?? undefined;
+    this.#wasOpen = true;
+    this.#isSentAway = this.#isBehind = false;
+    this.#successor = undefined;
+    stream.onHealth = (health) => this.#connection.report(this, health === "live" && this.#isBehind ? "stale" : health);
+    stream.onHealth("live");
+    return exchange;
+  }
+
+  /** How long the next stream or page may take. */
+  #limit() {
+    const {deadline, reconnectFor = Infinity} = this.#options;
+    return this.#wasOpen ? {deadline: reconnectFor} : {deadline, isFirm: deadline !== undefined};
+  }
+
+  /**
+   * For a stream of what was not handed out yet.
+   * @param {SubscribeOptions["until"]} until
+   */
+  #wishes(until) {
+    const [topic, partition, {key}] = [this.#topics, this.#partition, this.#options];
+    const query = {topic, partition, follow: 1, from: this.#from(), until, key, data: "base64"};
+    return {query, signal: this.#stop.signal, ...this.#limit()};
   }
 
   /**
    * Reads a page of one event at most.
-   * @param {Record<string, unknown>} parameters
-   * @param {number | undefined} deadline
+   * @type {import("./older_brokers.js").ReadPage}
    */
-  #page(parameters, deadline) {
+  #page = (parameters, deadline) => {
     const query = {topic: this.#topics, partition: this.#partition, limit: 1, ...parameters};
-    const headers = {Accept: "application/json"};
-    return this.#requests.send("GET", "/v1/events", {query, headers, signal: this.#stop.signal, deadline});
-  }
+    const limit = deadline === undefined ? this.#limit() : {deadline};
+    return this.#connection.read({query, headers: {Accept: "application/json"}, signal: this.#stop.signal, ...limit});
+  };
 
   /** The cursor behind all that was acknowledged before. As for a stream, a missing topic is no error. */
-  async #end() {
-    const {deadline} = this.#options;
-    const query = {from: "latest", consistency: "linear"};
-    const {response, body} = await this.#page({...query, missing: "empty"}, deadline).catch((error) => {
-      if (error?.code !== "bad-request") throw error;
-      // Older brokers lack `missing`, but wait for a topic to be created.
-      return this.#page({...query, wait: "1ms"}, deadline);
-    });
+  async #latest() {
+    const {response, body} = await pageOfAnyTopic(this.#page, {from: "latest", consistency: "linear"});
     return body?.cursor ?? response.headers.get("Weir-Cursor");
-  }
-
-  /** The cursor behind the gap at hand. Older brokers name it only to the reader of a page. */
-  async #behindGap() {
-    const error = await this.#page({from: this.#from()}, kGapLookupMs).then(() => undefined, (refusal) => refusal);
-    return (error?.code === "gap" && error.problem.cursor) || this.#cursor;
   }
 
   #from() {
@@ -220,63 +250,23 @@ export class Subscription {
   }
 
   /**
-   * Asks for a stream of what was not handed out yet.
-   * @param {Pick<import("./requests.js").Wishes, "headers" | "isRaw">} form
-   */
-  #stream(form, until = this.#untilNow()) {
-    const {key, deadline, reconnectFor = Infinity} = this.#options;
-    const [topic, partition] = [this.#topics, this.#partition];
-    const query = {topic, partition, follow: 1, from: this.#from(), until, key, data: "base64"};
-    const wishes = {query, signal: this.#stop.signal, deadline: this.#wasOpen ? reconnectFor : deadline};
-    return this.#requests.send("GET", "/v1/events", {...wishes, ...form, isStream: true});
-  }
-
-  /** Whether nothing is left up to `until`. Older brokers say that only in server-sent events. */
-  async #isFinished() {
-    const exchange = await this.#stream({headers: {Accept: "text/event-stream"}, isRaw: true});
-    const stream = new Lines(exchange, this.#requests.silenceTimeout);
-    try {
-      return await isEmptyAndFinished(stream);
-    } finally {
-      stream.close();
-    }
-  }
-
-  /** @param {SubscribeOptions["until"]} until */
-  #streamUntil(until) {
-    // A full cursor resumes without a gap for what was gone before the subscription began.
-    const prefer = until === undefined ? "full-cursors" : "full-cursors, finished";
-    return this.#stream({headers: {Accept: "application/x-ndjson", Prefer: prefer}}, until);
-  }
-
-  async #open() {
-    if (this.#until === "latest") this.#until = await this.#end();
-    const exchange = await this.#streamUntil(this.#endsAtLast ? "last" : this.#untilNow()).catch((error) => {
-      if (!this.#endsAtLast || error?.code !== "bad-request" || !error.detail.includes("until")) throw error;
-      // Older brokers close no topics. The next connection asks again, as it may follow their upgrade.
-      return this.#streamUntil(undefined);
-    });
-    // A stream that breaks before its first event then begins again at the same place.
-    this.#cursor ??= exchange.response.headers.get("Weir-Cursor") ?? undefined;
-    // A cursor does not say that the read began with an offset, and so in one partition.
-    this.#partition ??= exchange.response.headers.get("Weir-Partition") ?? undefined;
-    if (this.#wasOpen) this.#tell({kind: "resumed", cursor: this.#cursor, server: exchange.member.origin});
-    this.#wasOpen = true;
-    this.#isSentAway = false;
-    this.#successor = undefined;
-    return new Lines(exchange, this.#requests.silenceTimeout);
-  }
-
-  /**
-   * Returns the event of a line, unless it is a heartbeat or the event was handed out before.
-   * @param {Record<string, any> | null} message
+   * Returns the event of a message, unless it was handed out before.
+   * @param {Record<string, any>} message
    */
   #take(message) {
     this.#failures = 0;
-    if (message === null || message.position <= this.#position) return undefined;
+    if (message.position <= this.#position) return undefined;
+    if (this.#isBehind) this.#setBehind(false);
     this.#position = message.position;
     this.#cursor = message.cursor;
     return new WeirEvent(message);
+  }
+
+  /** @param {boolean} isBehind */
+  #setBehind(isBehind) {
+    if (this.#isBehind === isBehind) return;
+    this.#isBehind = isBehind;
+    this.#connection.report(this, isBehind ? "stale" : "live");
   }
 
   /** @param {Record<string, any>} message */
@@ -288,12 +278,16 @@ export class Subscription {
     if (control === "gap") {
       const {missing, cause, detail} = message;
       if (!this.#options.onNotice) {
-        throw gapError("GET /v1/events", {...message, missing, cursor: resume ?? told ?? await this.#behindGap()});
+        const behind = resume ?? told ?? await cursorBehindGap(this.#page, this.#from()) ?? this.#cursor;
+        throw gapError("GET /v1/events", {...message, missing, cursor: behind});
       }
       this.#tell({kind: "gap", cursor, missing, ...(cause && {cause, detail})});
     }
     if (control === "removed") this.#tell({kind: "removed", topic: message.topic, cause: message.cause});
-    if (control === "caught-up") this.#tell({kind: "caught-up", cursor});
+    if (control === "caught-up") {
+      this.#setBehind(message.stale === true);
+      this.#tell({kind: "caught-up", cursor, ...(this.#isBehind && {stale: true})});
+    }
     this.#cursor = cursor;
     return undefined;
   }
@@ -304,8 +298,9 @@ export class Subscription {
    */
   async #checkResumable(error) {
     if (error.safeToRetry) return;
-    const stream = /** @type {Lines} */ (this.#lines).exchange;
-    if (error.code === "unauthenticated" && await this.#requests.hasOtherToken(stream, this.#stop.signal)) return;
-    throw error;
+    if (error.code !== "unauthenticated") throw error;
+    const {token} = /** @type {Opened} */ (this.#opened).stream;
+    this.#connection.report(this, "connecting");
+    if (!(await this.#requests.tokens.replace(token, Infinity, this.#stop.signal))) throw error;
   }
 }

@@ -6,7 +6,6 @@ import {WeirError, gapError} from "./error.js";
 import {keyText} from "./keys.js";
 import {pauseAfter} from "./members.js";
 import {onAbort, pause} from "./span.js";
-import {Subscription} from "./subscription.js";
 
 /**
  * @typedef {import("./weir.js").WeirEvent} WeirEvent
@@ -62,8 +61,7 @@ const needsReload = (error) => error instanceof WeirError && (error.code === "ga
 
 /** @implements {Promised} */
 export class Table {
-  #requests;
-  #topics;
+  #subscribe;
   #options;
   #stop = new AbortController();
   /** @type {Rows} */
@@ -75,6 +73,8 @@ export class Table {
   #loading;
   #isReady = false;
   #isLive = false;
+  /** It has caught up with a broker that may lack events. */
+  #isStale = false;
   /** How many loads in a row have not completed. */
   #failures = 0;
   /** @type {Promise<void> | undefined} */
@@ -86,15 +86,14 @@ export class Table {
   #end;
 
   /**
-   * @param {import("./requests.js").Requests} requests
-   * @param {string | string[]} topics
+   * @param {(options: import("./weir.js").SubscribeOptions) => AsyncIterable<WeirEvent>} subscribe to its topics
    * @param {import("./weir.js").TableOptions} options
+   * @param {() => void} onEnd
    */
-  constructor(requests, topics, options) {
-    this.#requests = requests;
-    this.#topics = [topics].flat();
+  constructor(subscribe, options, onEnd) {
+    this.#subscribe = subscribe;
     this.#options = options;
-    this.closed = this.#run();
+    this.closed = this.#run().finally(onEnd);
   }
 
   get size() {
@@ -158,11 +157,13 @@ export class Table {
     const deadline = this.#isReady || this.#failures > 0 ? reconnectFor : this.#options.deadline;
     const options = {from: "state", deadline, reconnectFor, signal, onNotice: this.#notice.bind(this)};
     this.#loading = new Map();
+    this.#isStale = false;
     try {
-      for await (const event of new Subscription(this.#requests, this.#topics, options).events()) {
+      for await (const event of this.#subscribe(options)) {
         if (signal.aborted) return;
         const change = apply(this.#loading ?? this.#rows, event);
         if (change && !this.#loading) this.#options.onChange?.([change]);
+        if (this.#isStale) this.#catchUp(false);
       }
       // Unless the table was closed, its topic is: these rows are final.
       if (this.#loading && !signal.aborted) this.#swap(this.#loading);
@@ -177,11 +178,20 @@ export class Table {
   /** @param {import("./weir.js").Notice} notice */
   #notice(notice) {
     if (notice.kind === "gap") throw gapError("GET /v1/events", notice);
-    if (notice.kind === "lost") this.#setLive(false);
+    if (notice.kind === "lost") {
+      this.#isStale = false;
+      this.#setLive(false);
+    }
     if (notice.kind === "removed") this.#clear();
     if (notice.kind !== "caught-up") return;
     if (this.#loading) this.#swap(this.#loading);
-    this.#setLive(true);
+    this.#catchUp(notice.stale === true);
+  }
+
+  /** @param {boolean} isStale */
+  #catchUp(isStale) {
+    this.#isStale = isStale;
+    this.#setLive(!isStale);
   }
 
   /** Only a table of a single topic learns of a removal, so no row is left. */

@@ -1,10 +1,15 @@
 // What the tries of one request show: whether to try again, when, with whom, and which error is the last word.
 
+import {Backoff} from "./backoff.js";
 import {WeirError, kUnknownTitle, refusal} from "./error.js";
-import {pauseAfter} from "./members.js";
+import {Silence} from "./span.js";
 
 // A subscription may look for a broker for days; the last errors tell enough.
 const kErrorsMax = 16;
+// With the default `answerTimeout`, a try this many times as long carries an event of 1 MiB at 60 kbit/s.
+const kPatienceMax = 32;
+// A read waits only behind other traffic, and should soon notice that a long outage has ended.
+const kReadPatienceMax = 4;
 
 /**
  * @typedef {import("./members.js").Member} Member
@@ -46,7 +51,7 @@ export function judge({context, repeat, wishes}, {status, headers}, text) {
   const error = refusal(context, status, text);
   const isMaybeDone = status === 502 || status === 504;
   if ((!isMaybeDone && !error.safeToRetry) || error.code === wishes.giveUpOn) throw error;
-  const mayRepeat = repeat || error.safeToRetry;
+  const mayRepeat = (repeat || error.safeToRetry) && !(wishes.isPaced && error.code === "rate-limited");
   return new Failure(error, {isMaybeDone, mayRepeat, pause: askedPause(headers, error.problem)});
 }
 
@@ -58,37 +63,79 @@ export class Tries {
    * @type {WeirError[]}
    */
   #errors = [];
+  #backoff = new Backoff();
+  #shared;
+  /** How many tries have ended in silence. */
+  #silences = 0;
   /**
-   * Until when a member is spared, by performance.now().
-   * @type {Map<Member, number>}
+   * The members that were silent when they were asked who is in the cluster, once for each time.
+   * @type {Member[]}
    */
-  #spared = new Map();
+  #unheard = [];
   count = 0;
+  /** The token of the latest try. */
+  token = "";
+  /**
+   * The latest try that failed.
+   * @type {Failure | undefined}
+   */
+  last;
   /** Whether a try was sent and has no response yet. */
   isInFlight = false;
 
   /**
    * @param {Pick<Request, "method" | "context" | "repeat">} request
-   * @param {{isMaybeDone?: boolean}} before whether another request may have done its work
+   * @param {{isMaybeDone?: boolean, shared?: Backoff}} before whether another request may have done its work; the
+   *     backoff that it shares with others while no broker responds
    */
-  constructor(request, {isMaybeDone = false} = {}) {
+  constructor(request, {isMaybeDone = false, shared} = {}) {
     this.#request = request;
     this.#isMaybeDone = isMaybeDone;
+    this.#shared = shared ?? this.#backoff;
   }
 
   /**
    * @param {Member} member
    * @param {Failure} failure
    */
-  add(member, {error, isMaybeDone, pause}) {
-    this.#spared.set(member, performance.now() + Math.max(pause, pauseAfter(this.count++)));
+  add(member, failure) {
+    const {error, isMaybeDone, pause} = this.last = failure;
+    this.count++;
     this.#isMaybeDone ||= isMaybeDone;
     this.#errors = [error, ...this.#errors.slice(0, kErrorsMax - 1)];
+    if (!error.problem.type) return this.#shared.add(member, pause);
+    this.#backoff.add(member, pause);
+    if (this.#shared !== this.#backoff) this.#shared.noteResponse();
   }
 
   /** @param {Member} member */
   pauseOf(member) {
-    return Math.max(0, (this.#spared.get(member) ?? 0) - performance.now());
+    return Math.max(this.#backoff.pauseOf(member), this.#shared.pauseOf(member));
+  }
+
+  /** @param {number} ms @param {import("./span.js").Span} span */
+  pause(ms, span) {
+    return this.#shared.pause(Math.ceil(ms), span);
+  }
+
+  /** @param {Member} member @param {unknown} cause why the try in progress has got no response */
+  noteLoss(member, cause) {
+    if (!(cause instanceof Silence)) return;
+    if (this.isInFlight) this.#silences++;
+    else if (this.hearingPatience(member) < kReadPatienceMax) this.#unheard.push(member);
+  }
+
+  /** Socket buffers hide the progress of an upload, so after each silence a try may be silent for twice as long. */
+  get patience() {
+    return Math.min(2 ** this.#silences, this.#request.method === "GET" ? kReadPatienceMax : kPatienceMax);
+  }
+
+  /**
+   * The same for the question who is in the cluster, but for each member: one that is dead must not slow the search.
+   * @param {Member} member
+   */
+  hearingPatience(member) {
+    return 2 ** this.#unheard.filter((one) => one === member).length;
   }
 
   /** Whether a try may have been carried out. */

@@ -4,20 +4,34 @@
 export function connect(options: ConnectOptions): Weir;
 
 export interface ConnectOptions {
-  /** `HOST:PORT`, `http://HOST` or `https://HOST`; one is enough, as the client learns the others from it. */
+  /**
+   * `HOST:PORT`, `http://HOST` or `https://HOST`, the last two also with a proxy's path. One is enough, as the client
+   * learns the others from it.
+   */
   servers: string | string[];
   /** Sent to these servers and to members of the cluster, and to nobody else. */
   token?: string | TokenCallback;
   /** Instead of `token`, in Node: a file that holds it. It is read for each request and after a 401. */
   tokenFile?: string | URL;
   /**
+   * For how long a token callback that throws is retried, before calls and subscriptions that need a token fail with
+   * `unauthenticated`. Their own time limits hold too. Time offline is not counted. Default: 60 seconds.
+   */
+  tokenRetry?: number;
+  /**
    * How long a call may take, with all its retries. Time spent queueing behind calls that succeed is not counted, nor
    * is, for publishes, the time in which the program blocks the event loop. Default: 10 seconds.
    */
   deadline?: number;
-  /** How long one broker may take to answer before another is asked. Default: 6 seconds. */
+  /**
+   * For how long no byte of a response may come before the request is retried, on another broker if there is one. Each
+   * retry after silence waits twice as long. Default: 6 seconds.
+   */
   answerTimeout?: number;
-  /** A subscription connects again after this time without a heartbeat. Brokers send one every 15 s. Default: 40 s. */
+  /**
+   * A subscription connects again after this time without a heartbeat, and is `stale` after half of it. Brokers send
+   * one every 15 s. Default: 40 s.
+   */
   silenceTimeout?: number;
   /** False: use only `servers`, for instance because a proxy hides the members. */
   learnMembers?: boolean;
@@ -28,13 +42,39 @@ export interface ConnectOptions {
   queueBytes?: number;
   /** Gets every request, in place of the global `fetch`, of `node:http` and of WebSockets. */
   fetch?: typeof fetch;
+  /**
+   * `auto` (default): subscriptions share a WebSocket, and use HTTP while none gets through; in Node and workerd, and
+   * with `fetch`, they use HTTP. `websocket`: they use nothing else, also in Node. `http`: no WebSocket is opened.
+   */
+  transport?: "auto" | "websocket" | "http";
+  /**
+   * How many subscriptions may have an HTTP stream at the same time. More take turns. Default: 4 in a browser that is
+   * not known to use HTTP/2, and else no limit.
+   */
+  httpStreams?: number;
 }
 
 /**
- * Returns the current token. It is called for each request and each connection of a subscription, so cache a token that
- * is expensive to get. After a 401 it is called with `rejected: true`, and the request is retried if the token differs.
+ * How the client's subscriptions and tables are doing.
+ *
+ * - `idle`: there is none.
+ * - `connecting`: one of them waits for a broker.
+ * - `live`: a broker has confirmed each of them.
+ * - `stale`: a heartbeat is overdue, or the broker says that it may lack events.
+ * - `offline`: the device has no network, or no broker has responded to several tries. The client keeps trying.
+ * - `signed-out`: one has ended because there is no valid token. This lasts until the next one begins.
+ * - `closed`: after `close()`.
  */
-export type TokenCallback = (why: {rejected: boolean}) => string | Promise<string>;
+export type State = "idle" | "connecting" | "live" | "stale" | "offline" | "signed-out" | "closed";
+
+/**
+ * Returns the current token. It is called before requests and connections, so cache a token that is expensive to get.
+ * One call runs at a time, and those who need a token meanwhile share its result.
+ *
+ * - `expiring`: the JWT of the subscriptions ends soon. A new one replaces it on their open WebSocket.
+ * - `rejected`: a broker has responded with 401. The same token, or none, ends the call or subscription.
+ */
+export type TokenCallback = (why: {rejected: boolean; expiring: boolean}) => string | Promise<string>;
 
 /** Names with values. */
 export type Named<T> = Record<string, T> | Iterable<readonly [string, T]>;
@@ -47,6 +87,18 @@ export interface CallOptions {
 }
 
 export interface Weir {
+  readonly state: State;
+  /**
+   * Calls the listener after each change of `state`. Returns the function that cancels this.
+   *
+   * @example weir.onState((state) => banner.hidden = state === "live");
+   */
+  readonly onState: (listener: (state: State) => void) => () => void;
+  /**
+   * Ends subscriptions and tables without an error, stops workers gracefully, waits until the queued publishes have
+   * settled, and closes the connections. Later calls fail with `closed`.
+   */
+  close(): Promise<void>;
   /**
    * Stores one event of up to 1 MiB and returns once it is on disk on a majority of the members. `data` is encoded
    * before the call returns; a value that JSON would lose, such as a Set or NaN, is rejected with its path.
@@ -114,13 +166,13 @@ export interface Weir {
    */
   read<T = any>(topics: string | string[], options?: ReadOptions): Promise<Page<T>>;
   /**
-   * The events of topics and patterns, in order, each once. A subscription begins when the loop does, and ends when the
-   * loop is left or `signal` is aborted. If the connection is lost, it resumes on another. One of a single topic also
-   * ends where that topic is closed.
+   * The events of topics and patterns, in order, each once. A subscription begins with the loop or with `subscribed()`,
+   * and ends when the loop is left or `signal` is aborted. If the connection is lost, it resumes on another. One of a
+   * single topic also ends where that topic is closed.
    *
    * @example for await (const event of weir.subscribe("orders/**", {from: "earliest"})) console.log(event.data);
    */
-  subscribe<T = any>(topics: string | string[], options?: SubscribeOptions): AsyncGenerator<WeirEvent<T>, void, void>;
+  subscribe<T = any>(topics: string | string[], options?: SubscribeOptions): Subscription<T>;
   /**
    * The latest event of each key of these topics and patterns, kept current until it is closed. It starts at once.
    *
@@ -340,7 +392,17 @@ export interface Page<T = any> {
   isClosed: boolean;
 }
 
+export interface Subscription<T = any> extends AsyncGenerator<WeirEvent<T>, void, void> {
+  /**
+   * Begins the subscription, and resolves once a broker has confirmed it: whatever is published after that arrives.
+   * Rejects if it fails or is ended before that. Without a loop, end it with `return()` or its `signal`.
+   */
+  subscribed(): Promise<void>;
+}
+
 export interface SubscribeOptions extends CallOptions {
+  /** How long to look for a broker at the start. Time offline is not counted. Default: the client's `deadline`. */
+  deadline?: number;
   /**
    * `earliest`, `latest` (default), an offset, `-10`, a time, `after:CURSOR` or `group:NAME`. `state`: the latest event
    * of each key that is not deleted, then all changes; not with `until`.
@@ -352,15 +414,15 @@ export interface SubscribeOptions extends CallOptions {
   key?: string | number;
   /** Only this partition of a single topic. Without it, an offset is one of partition 0. */
   partition?: number;
-  /** How long to look for a broker after a connection was lost. Default: for ever. */
+  /** How long to look for a broker after a connection was lost. Time offline is not counted. Default: for ever. */
   reconnectFor?: number;
   /** Hears what is no event, in its place between them. Without it, a gap is an error. */
   onNotice?: (notice: Notice) => void;
 }
 
 export type Notice =
-  /** All existing events have been read. */
-  | {kind: "caught-up"; cursor: string}
+  /** All existing events have been read. `stale`: only those of a broker that may lack some. */
+  | {kind: "caught-up"; cursor: string; stale?: boolean}
   /** Events were removed before they were read. Older brokers give neither `cause` nor the sentence `detail`. */
   | {kind: "gap"; cursor: string | undefined; missing: Missing; cause?: string; detail?: string}
   /** The only topic of the subscription was removed. Events follow if its name is used again, maybe from offset 0. */
@@ -671,7 +733,7 @@ export class WeirError extends Error {
   constructor(code: string, detail: string);
   /**
    * The name of a broker's error in the HTTP API, such as `id-reuse`, or one of: `unreachable`, `outcome-unknown`,
-   * `bad-argument` (nothing was sent), `refused` (by something that is no broker).
+   * `bad-argument` (nothing was sent), `refused` (by something that is no broker), `closed`.
    */
   code: string;
   /** Of the HTTP answer, if there was one. */

@@ -1,4 +1,4 @@
-// A client of weir for browsers and Node. This is the module to import; README.md shows how.
+// A client of weir for browsers and servers. This is the module to import; README.md shows how.
 
 export {connect} from "./client.js";
 export {WeirError} from "./error.js";

@@ -109,6 +109,11 @@ export class Worker {
     if (errors.length > 0) throw errors[0];
   }
 
+  /** As the caller's signal does. */
+  stop() {
+    this.#running.abort();
+  }
+
   async #loop() {
     const {max, lease} = this.#options;
     const running = this.#running;

@@ -4,13 +4,15 @@ import {createConnection, createServer} from "node:net";
 
 /**
  * Returns its `address`. `to(server)` cuts all connections; new ones lead to `server`, or nowhere without one. Each is
- * cut after `bytesMax` bytes from the broker.
+ * cut after `bytesMax` bytes from the broker. `connections` counts those that are open.
  */
 export async function startLink(t, target) {
   const sockets = new Set();
   const link = {address: "", bytesMax: Infinity, to(server) {
     target = server;
     for (const socket of sockets) socket.destroy();
+  }, get connections() {
+    return Math.ceil(sockets.size / 2);
   }};
   const listener = createServer((near) => {
     if (!target) return near.destroy();

@@ -43,6 +43,11 @@ export async function main(signal: AbortSignal): Promise<void> {
   const {events: [first], isClosed} = await weir.read("a");
   console.log(isClosed, first.last, first.ttl, first.batch?.index, await group.resolveWaiting(first.cursor, "skip"));
   weir.subscribe("a", {onNotice: (notice) => notice.kind === "removed" && console.log(notice.topic, notice.cause)});
+  const phone = connect({servers: "https://a.example/weir", transport: "websocket", tokenRetry: 5_000,
+    token: ({expiring}) => String(expiring)});
+  phone.onState((state) => console.log(state === "signed-out", phone.state))();
+  await phone.subscribe("a").subscribed();
+  await phone.close();
   // @ts-expect-error: times are milliseconds
   await weir.publish("a", 1, {key: "k", ttl: "30s"});
   // @ts-expect-error: an event needs data

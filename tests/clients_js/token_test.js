@@ -71,3 +71,45 @@ test("a stream whose token has expired resumes with the next", async () => {
   assert.deepEqual([seen, asked.map(tokenOf)], [[1, 2], ["old", "new"]]);
   assert.equal(asked[1].url.searchParams.get("from"), "after:eaaaaaaaa.1");
 });
+
+test("calls share one sign-in, which is retried when it fails", (t) => inVirtualTime(t, async (clock) => {
+  let [jwt, running, signIns] = ["old", 0, 0];
+  const token = async ({rejected}) => {
+    assert.equal(++running, 1);
+    await clock.advance(100);
+    running--;
+    if (rejected && ++signIns < 3) throw new Error("the login service is restarting");
+    return jwt = rejected ? "new" : jwt;
+  };
+  const {fetch} = fakeBroker((request) =>
+    (tokenOf(request) === "new" ? new Response() : problem(401, "unauthenticated")));
+  const weir = connect({servers, token, fetch});
+  await Promise.all(Array.from({length: 20}, () => weir.request("GET", "/v1/topics")));
+  assert.equal(signIns, 3);
+}));
+
+test("a subscription retries a callback for `tokenRetry`, also one that hangs", (t) => inVirtualTime(t, async () => {
+  const expired = {control: "problem", type: "urn:weir:problem:unauthenticated", status: 401};
+  const cases = [[() => assert.fail("vault is down"), 5_000, /vault is down/],
+    [() => new Promise(() => {}), 60_000, /in time/]];
+  for (const [signIn, tokenRetry, message] of cases) {
+    let signIns = 0;
+    const token = ({rejected}) => (rejected ? (signIns++, signIn()) : "old");
+    const weir = connect({servers, token, tokenRetry, ...fakeBroker((request) => openStream(request, () => expired))});
+    const began = performance.now();
+    await assert.rejects(weir.subscribe("a").next(), {code: "unauthenticated", message});
+    const took = performance.now() - began;
+    assert.ok(took >= tokenRetry && took < 1.6 * tokenRetry && signIns > 1 && signIns < 12, `${signIns} in ${took} ms`);
+    assert.equal(weir.state, "signed-out");
+  }
+}));
+
+test("a new token that expires on its way is replaced too", (t) => inVirtualTime(t, async () => {
+  let made = 0;
+  const expired = () => problem(401, "unauthenticated", {expired: "2026-12-19T18:41:57Z"});
+  const {fetch, asked} = fakeBroker((request, count) => (count < 4 ? expired() : stored(request)));
+  await connect({servers, token: () => `t${++made}`, fetch}).publish("a", 1);
+  assert.deepEqual(asked.map(tokenOf), ["t1", "t2", "t3", "t4"]);
+  const weir = connect({servers, token: () => `t${++made}`, ...fakeBroker(expired)});
+  await assert.rejects(weir.publish("a", 1), {code: "unauthenticated", status: 401});
+}));

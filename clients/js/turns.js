@@ -1,0 +1,71 @@
+// A browser opens six HTTP/1.1 connections to a host. If it has more subscriptions without a WebSocket, they take turns
+// on four, and two are left for publishes and reads.
+
+import {badArgument} from "./error.js";
+import {Gate} from "./gate.js";
+import {kIsBrowser} from "./runtime.js";
+
+const kBrowserStreams = 4;
+// How long a stream stays open while other subscriptions wait. Each turn costs a connection and a request.
+const kTurnMs = 1_000;
+
+/** @typedef {import("./lines.js").Lines} Lines */
+
+/**
+ * Whether the page has reached this origin by HTTP/2 or later. For another origin than its own, the browser tells only
+ * with `Timing-Allow-Origin`.
+ * @param {string} origin
+ */
+function isMultiplexed(origin) {
+  const entries = /** @type {PerformanceResourceTiming[]} */ (performance.getEntriesByType("resource"));
+  return entries.some(({name, nextHopProtocol}) => name.startsWith(`${origin}/`) && /^h[23]/.test(nextHopProtocol));
+}
+
+export class Turns {
+  #httpStreams;
+  #members;
+  /** @type {Gate | undefined} */
+  #gate;
+  /** @type {Set<Lines>} */
+  #streams = new Set();
+
+  /** @param {{httpStreams?: number}} options @param {import("./members.js").Members} members */
+  constructor({httpStreams}, members) {
+    const isValid = httpStreams === undefined || (typeof httpStreams === "number" && httpStreams >= 1);
+    if (!isValid) throw badArgument("httpStreams must be a number from 1");
+    this.#httpStreams = httpStreams;
+    this.#members = members;
+  }
+
+  /**
+   * Waits until a stream may be opened. The caller passes that to `begin`, and in any case calls `end` once.
+   * @param {AbortSignal | undefined} signal
+   */
+  async take(signal) {
+    const isLimited = () => kIsBrowser && !isMultiplexed(this.#members.current.origin);
+    const permits = this.#httpStreams ??= isLimited() ? kBrowserStreams : Infinity;
+    const gate = this.#gate ??= new Gate(Math.floor(permits));
+    if (!(await gate.enter(() => Infinity, signal))) throw signal?.reason;
+    /** @type {Lines} */
+    let own;
+    /** @type {ReturnType<typeof setTimeout> | undefined} */
+    let timer;
+    const endLater = () => void (timer = setTimeout(() => (gate.isWanted ? own.handOver() : endLater()), kTurnMs));
+    return {
+      begin: (/** @type {Lines} */ stream) => {
+        this.#streams.add(own = stream);
+        if (permits < Infinity) endLater();
+      },
+      end: () => {
+        clearTimeout(timer);
+        this.#streams.delete(own);
+        gate.leave();
+      },
+    };
+  }
+
+  /** Lets every subscription over HTTP ask for a new stream. */
+  endAll() {
+    for (const stream of [...this.#streams]) stream.handOver();
+  }
+}
