@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help run test build install package machines check fmt version bench sim mutants san asan tsan soak disks upgrade s3 kafka sql fuzz tools tools-test tools-check
+.PHONY: help run test build install package machines check fmt version bench sim mutants san asan tsan soak disks upgrade s3 kafka sql runtimes fuzz tools tools-test tools-check
 
 # Processors for tests. `make test` runs three times as many tests at a time, because those that start brokers mostly wait.
 TEST_JOBS ?= 2
@@ -139,6 +139,9 @@ sql: tools build ## the guides for PostgreSQL and DuckDB, with the real programs
 	.ci/conda databases python=3.12 postgresql=18 psycopg=3 duckdb-cli=1
 	export PATH="$$PWD/build/databases/bin:$$PATH" WEIR_BINARY=$(release)/weir PYTHONDONTWRITEBYTECODE=1; \
 	  tests/e2e/postgresql_guide.py; tests/e2e/duckdb_guide.py
+
+runtimes: tools-test build ## the JavaScript client in Bun, Deno and workerd; needs npm
+	WEIR_BINARY=$(release)/weir PYTHONDONTWRITEBYTECODE=1 /usr/bin/python3 tests/clients_js/runtimes.py
 
 fuzz: tools tools-check ## libFuzzer on everything that reads strangers' bytes: make fuzz FUZZ_SECONDS=60
 	cmake --preset fuzz
