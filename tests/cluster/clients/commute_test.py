@@ -11,6 +11,7 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import skips
 from commute import Commute, Commuter
 from programs import FOLDER
 
@@ -25,6 +26,9 @@ class Commutes(unittest.TestCase):
 
     def test_asyncio(self):
         self.ride(sys.executable, FOLDER / "commuter_in_python.py", "asyncio")
+
+    def test_javascript(self):
+        self.ride(skips.node(), FOLDER / "commuter_in_javascript.mjs", "auto")
 
 
 if __name__ == "__main__":
