@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
-"""The client of release 92a7117, from Git's history, with a broker that has keys, compaction and wide names."""
+"""Released clients, from Git's history, work with a broker that has keys, compaction and wide names. Today's client
+takes every call that theirs took."""
 
 import importlib
+import inspect
 import io
 import itertools
 import subprocess
@@ -10,10 +12,13 @@ import tarfile
 import tempfile
 import unittest
 from typing import Any
+from unittest import mock
 from urllib.parse import quote
 
 import started
 import skips
+import weir
+import weir.aio
 from cluster import TIME_FACTOR, Cluster, wait_until
 
 TOPIC = "shop/ann@example.com/日本語/a|b=c,d:e"
@@ -24,19 +29,39 @@ def pairs_of(events: list[Any]) -> list[tuple[str, Any]]:
     return [(event.key, event.data) for event in events]
 
 
-class ReleasedClient(unittest.TestCase):
+def interface_of(package: Any) -> dict[str, list[inspect.Parameter]]:
+    """Returns the parameters of all that is public, by its name; none for what is no function."""
+    found = {}
+    for module in (package, package.aio):
+        for name in module.__all__:
+            found[f"{module.__name__}.{name}"] = []
+            exported = getattr(module, name)
+            for member, value in inspect.getmembers(exported) if inspect.isclass(exported) else ():
+                # Users make clients and events. Other objects come from those.
+                if not member.startswith("_") or (member == "__init__" and name in ("Client", "OutgoingEvent")):
+                    parameters = inspect.signature(value).parameters.values() if inspect.isfunction(value) else ()
+                    found[f"{module.__name__}.{name}.{member}"] = list(parameters)
+    return found
+
+
+class ReleasedClient:
+    release = ""
+
     @classmethod
     def setUpClass(cls) -> None:
-        command = ["git", "-C", started.ROOT, "archive", "92a7117:clients/python"]
+        command = ["git", "-C", started.ROOT, "archive", f"{cls.release}:clients/python"]
         try:
             content = subprocess.run(command, capture_output=True, check=True).stdout
         except (OSError, subprocess.CalledProcessError):
-            skips.skip("this checkout lacks the history of 92a7117")
+            skips.skip(f"this checkout lacks the history of {cls.release}")
         directory = cls.enterClassContext(tempfile.TemporaryDirectory())
         with tarfile.open(fileobj=io.BytesIO(content)) as archive:
             archive.extractall(directory)
-        sys.path.insert(0, directory)
-        cls.weir = importlib.import_module("weir")
+        with mock.patch.dict(sys.modules), mock.patch.object(sys, "path", [directory, *sys.path]):
+            for name in [name for name in sys.modules if name.partition(".")[0] == "weir"]:
+                del sys.modules[name]
+            importlib.import_module("weir.aio")
+            cls.weir = sys.modules["weir"]
         assert cls.weir.__file__.startswith(directory), cls.weir.__file__
 
     def setUp(self) -> None:
@@ -76,6 +101,25 @@ class ReleasedClient(unittest.TestCase):
         wait_until(is_compacted, 60, "the replaced events and the tombstone are gone", every_s=0.1)
         for pattern in (TOPIC, "shop/**"):
             self.check_resumes(pattern, "earliest")
+
+
+class BeforeKeys(ReleasedClient, unittest.TestCase):
+    release = "92a7117"
+
+
+class LastRelease(ReleasedClient, unittest.TestCase):
+    release = "abd742a"
+
+    def test_todays_client_has_its_names_and_their_parameters(self) -> None:
+        today = interface_of(weir)
+        for name, before in interface_of(self.weir).items():
+            with self.subTest(name):
+                now = {parameter.name: parameter for parameter in today[name]}
+                for place, old in enumerate(before):
+                    new = now.pop(old.name)
+                    self.assertEqual((new.kind, new.default), (old.kind, old.default), old.name)
+                    self.assertTrue(old.kind is old.KEYWORD_ONLY or today[name][place] is new, f"{old.name} has moved")
+                self.assertEqual([new.name for new in now.values() if new.default is new.empty], [])
 
 
 if __name__ == "__main__":

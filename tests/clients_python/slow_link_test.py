@@ -1,14 +1,17 @@
 #!/usr/bin/env python3
 """Only silence or the caller's deadline ends a try, tries get longer, and batches fit the link and the rate limit."""
 
+import functools
+import json
 import unittest
 from types import SimpleNamespace
+from unittest import mock
 
 import started  # noqa: F401  (it adds the folders of the imports below)
 import weir
 from cluster import TIME_FACTOR
 from faulty_server import FaultyServer, one_after_the_other
-from publishers import BOUND_S, WithAsyncio, store
+from publishers import BOUND_S, Gate, WithAsyncio, WithProducer, data_in, outcomes, store
 from weir.addresses import parse_addresses
 from weir.blocking import complete
 from weir.members import Members
@@ -83,6 +86,29 @@ class Tasks(Transfers, unittest.TestCase):
         self.assertEqual(pause.exception(BOUND_S).code, "closed")
 
 
+class SlowingLink(unittest.TestCase):
+    def test_a_large_batch_that_times_out_is_sent_in_smaller_ones(self):
+        def swallow_large(call):
+            if len(call.body) < 20_000:
+                stored.extend(event["id"] for event in json.loads(call.body)["publish"])
+                store(call)
+            else:
+                call.rfile.read()
+
+        self.enterContext(mock.patch("weir.sending.Request", functools.partial(Request, answer_s=SILENCE_S / 2)))
+        for kind in (WithProducer, WithAsyncio):
+            gate, stored = Gate(store), []
+            server = self.enterContext(FaultyServer(one_after_the_other(gate, swallow_large)))
+            publisher = self.enterContext(kind(server.address, timeout=BOUND_S))
+            publisher.publish("a", "first")
+            with gate:
+                futures = [publisher.publish("a", "x" * 5000, id=number) for number in range(9)]
+                publisher.wait_until_queued()
+            self.assertEqual(outcomes(futures), [0] * 9)
+            self.assertEqual(list(dict.fromkeys(stored)), [str(number) for number in range(9)])
+            self.assertGreater(max(map(len, data_in(server))), 3, "batches have grown beyond what the link carries")
+
+
 class Waits(unittest.TestCase):
     def setUp(self):
         self.tries = Tries(Members(parse_addresses("a:1,b:1")), Request("GET", "/v1/topics"), 1000)
@@ -142,6 +168,17 @@ class Batches(unittest.TestCase):
     def test_a_slow_link_gets_requests_that_fit_the_first_try(self):
         seconds = self.drain(500, lambda batch: (0.3 + batch.outgoing.encoded_size / 12_500, self.stored(batch)), 1000)
         self.assertLess(max(seconds), 6)
+
+    def test_batches_start_small_again_after_a_pause(self):
+        queue = PublishQueue(10.0)
+        for now, first in ((0, 0), (1, 1000), (60, 2000)):
+            for number in range(first, first + 300):
+                queue.add(Call(number, Outgoing.one("a", weir.OutgoingEvent("x" * 1000), None), None, now))
+            sizes = []
+            while batch := queue.next_batch(now, lambda _: True):
+                sizes.append(len(batch.calls))
+                queue.settle(batch, self.stored(batch), now)
+            self.assertEqual(sizes[0] < 16, now != 1, sizes)
 
     def test_batches_grow_to_their_limit_although_each_round_trip_is_long(self):
         self.drain(15_000, lambda batch: (1.5, self.stored(batch)))

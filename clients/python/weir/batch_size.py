@@ -27,8 +27,8 @@ class BatchSize:
         self._events_before = 0  # of the last batch, if the next one followed at once
 
     def served(self, events: int, size: int, took_s: float, limited_s: float, *, was_full: bool) -> None:
-        """Notes a batch that got its response, after `limited_s` of pauses that a rate limit asked for. It `was_full` if
-        its size kept calls waiting."""
+        """Notes a batch that got its response, after `limited_s` of pauses that a rate limit asked for. It `was_full`
+        if its size kept calls waiting."""
         self._quickest_s = min(self._quickest_s, took_s)
         if limited_s > SLOW_S:
             self.events = max(events // 2, 1)
@@ -41,8 +41,8 @@ class BatchSize:
             self.bytes = min(max(self.bytes, 2 * size), BYTES_MAX)
         self._events_before = events if was_full and not limited_s else 0
 
-    def unanswered(self) -> None:
-        """The link may have become slow."""
+    def forget_link(self) -> None:
+        """It may have become slow."""
         self.bytes = FIRST_BYTES
 
     def cap(self, burst: int) -> None:

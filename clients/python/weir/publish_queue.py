@@ -4,11 +4,12 @@ There is no I/O, clock or lock here. aio_publisher.py and producer.py each drive
 """
 
 import itertools
+import math
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Generic, TypeVar, cast
 
-from weir.batch_size import EVENTS_MAX, BatchSize
+from weir.batch_size import EVENTS_MAX, FIRST_BYTES, BatchSize
 from weir.errors import WeirError
 from weir.events import Published
 from weir.older_brokers import Feature, may_lack_option
@@ -19,6 +20,8 @@ F = TypeVar("F")
 # While no server responds, calls give up in groups, each in this last part of its timeout. If each call used its last
 # moment, the oldest of a steady stream would never leave a request enough time to succeed.
 LAST_PART = 0.25
+# After so long without a request, what the queue knows about its link is out of date.
+IDLE_S = 5.0
 
 #: The results of a call's events, or why it failed.
 Outcome = list[Published] | Exception
@@ -46,6 +49,10 @@ class SharedBatch(Generic[F]):
     is_atomic: bool = True
     is_full: bool = False  #: its size has kept calls waiting
 
+    @property
+    def can_shrink(self) -> bool:
+        return len(self.calls) > 1 and self.outgoing.encoded_size > FIRST_BYTES
+
 
 @dataclass(frozen=True)
 class Reply:
@@ -53,7 +60,7 @@ class Reply:
 
     results: list[Published | WeirError] | Exception  #: one for each event, or the failure of the whole request
     may_be_stored: bool = False  #: a try got no response
-    is_withdrawn: bool = False  #: a cancellation ended it, so its calls stay queued
+    is_withdrawn: bool = False  #: it was cancelled, or too large for the link, so its calls stay queued
     limited_s: float = 0.0  #: how long rate limits have held it up
 
 
@@ -69,6 +76,7 @@ class PublishQueue(Generic[F]):
         self._size = BatchSize(may_be_limited=has_token)
         self._calls_max = EVENTS_MAX  # fewer during the search for a call that is refused
         self._not_atomic = Feature()
+        self._settled_at = -math.inf
         self._outage: tuple[float, Exception] | None = None  # since when no request was served, and the last reason
 
     def __len__(self) -> int:
@@ -112,6 +120,8 @@ class PublishQueue(Generic[F]):
         calls = list(itertools.islice(self._calls.values(), min(self._calls_max, self._size.events + 1)))
         if not calls:
             return None
+        if now - self._settled_at > IDLE_S:
+            self._size.forget_link()
         batch: SharedBatch[F] = SharedBatch(now, self.left_s(calls[0], now))
         topics: set[str] = set()
         for call in calls:
@@ -149,6 +159,7 @@ class PublishQueue(Generic[F]):
 
     def settle(self, batch: SharedBatch[F], reply: Reply, now: float) -> list[tuple[Call[F], Outcome]]:
         """Removes the calls that the reply decides, and returns their outcomes. The others go into the next batches."""
+        self._settled_at = now
         if not isinstance(reply.results, Exception):
             self._outage = None
             self._calls_max = min(2 * self._calls_max, EVENTS_MAX)
@@ -161,7 +172,7 @@ class PublishQueue(Generic[F]):
         is_too_new = isinstance(error, WeirError) and error.code == "older-members" and batch.outgoing.needs_new_brokers
         # Any other exception is that of a token callback.
         if not isinstance(error, WeirError) or ((error.status is None or error.safe_to_retry) and not is_too_new):
-            self._size.unanswered()
+            self._size.forget_link()
             self._outage = (self._outage[0] if self._outage else batch.began, error)
         else:
             self._outage = None

@@ -26,6 +26,7 @@ async def send(
         final=("older-members",) if batch.outgoing.needs_new_brokers else (),
         is_named_by=batch.outgoing.is_named_by,
         is_wanted=is_wanted,
+        can_shrink=batch.can_shrink,
         has_own_traces=len(batch.calls) > 1 or batch.calls[0].ticket != opener,
     )
     tries = Tries(session.members, request, batch.timeout_s)
@@ -37,7 +38,7 @@ async def send(
         if error.status is None:
             # The next batch may have too little time to get past a server that hangs.
             session.members.current = session.members.after(first_server)
-        if error.code == "closed" and not is_wanted():
+        if error.code == "closed" and not tries.is_wanted:
             return Reply(tries.given_up(), tries.may_be_done, is_withdrawn=True)
         return Reply(error, tries.may_be_done)
     except Exception as error:

@@ -68,6 +68,7 @@ class Request:
     final: tuple[str, ...] = ()  #: error codes after which it is not retried, although that would be safe
     is_named_by: Callable[[Any], bool] | None = None  #: whether a parsed response is about this request
     is_wanted: Callable[[], bool] = lambda: True  #: it is not retried once this returns False
+    can_shrink: bool = False  #: it is not retried after a timeout, because its sender can split it
     has_own_traces: bool = False  #: it is not sent by the caller of its events, and so is in no trace
 
     @property

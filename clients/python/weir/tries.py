@@ -59,12 +59,16 @@ class Tries:
         return self._may_be_done
 
     @property
+    def is_wanted(self) -> bool:
+        return self._request.is_wanted() and not (self._request.can_shrink and self._late_responses)
+
+    @property
     def left_s(self) -> float:
         return self._end - time.monotonic()
 
     def can_wait(self, seconds: float) -> bool:
         """Whether time is left after such a pause. Raises if the request is no longer wanted."""
-        if not self._request.is_wanted():
+        if not self.is_wanted:
             raise closed()
         return seconds < self.left_s
 
@@ -122,7 +126,7 @@ class Tries:
     def next(self) -> float:
         """Moves on to the next server. Returns how long to pause before; raises the reason for the failure if there is
         no time left."""
-        if not self._request.is_wanted():
+        if not self.is_wanted:
             raise closed()
         self._failed += 1
         stays, self._stays = self._stays, False

@@ -1,25 +1,16 @@
 #!/usr/bin/env python3
-"""The JavaScript and Python clients of the last release follow that release's rules with today's broker. Its clients,
-drivers and client_behaviour.toml come from Git's history."""
+"""The JavaScript and Python clients of earlier releases follow their release's rules with today's broker."""
 
-import io
 import shutil
-import subprocess
 import sys
-import tarfile
-import tempfile
-import tomllib
 import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import skips
-from cluster import Cluster, free_ports
-from programs import FOLDER, ROOT, Driver
-from scene import Scene
+from programs import FOLDER
+from released_programs import Programs
 
-RELEASE = "4afec5e"
-PATHS = ("clients/js", "clients/python", "tests/cluster/driver_in_*", "tests/cluster/client_behaviour.toml")
 TOPIC_ENDS = {
     "when": "its topic is closed, deleted, and expires",
     "steps": [
@@ -40,40 +31,12 @@ TOPIC_ENDS = {
 }
 
 
-class ReleasedClients(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        archive = subprocess.run(["git", "-C", ROOT, "archive", RELEASE, *PATHS], capture_output=True, check=False)
-        if archive.returncode != 0:
-            skips.skip(f"this checkout lacks the history of {RELEASE}")
-        directory = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as files:
-            files.extractall(directory)
-        cls.released = directory / "tests/cluster"
-        cls.rules = tomllib.loads((cls.released / "client_behaviour.toml").read_text())["rule"] + [TOPIC_ENDS]
-        cls.cluster = cls.enterClassContext(Cluster(1))
-        cls.cluster.show_token(cls.cluster.create_token("ops", "admin"))
-        (cls.unused_port,) = free_ports(1)
+class ClientsOfLastRelease(Programs, unittest.TestCase):
+    release = "abd742a"
 
-    def follow(self, client, language, command, rules):
-        self.driver = Driver(command)
-        self.addCleanup(self.driver.kill)
-        for number, rule in enumerate(rules):
-            if language not in rule.get("except", {}):
-                with self.subTest(rule["when"]):
-                    self.driver.restart_if_busy()
-                    scene = Scene(self, f"{client}{number}")
-                    for step in rule["steps"]:
-                        scene.run(step)
 
-    def test_javascript(self):
-        self.follow("js", "js", (skips.node(), self.released / "driver_in_javascript.mjs"), self.rules)
-
-    def test_python(self):
-        self.follow("python", "python", (sys.executable, self.released / "driver_in_python.py"), self.rules)
-
-    def test_asyncio(self):
-        self.follow("aio", "python", (sys.executable, self.released / "driver_in_python.py", "asyncio"), self.rules)
+class ClientsBeforeTopicsEnded(Programs, unittest.TestCase):
+    release, more_rules, flags = "4afec5e", [TOPIC_ENDS], []
 
     def test_javascript_no_longer_takes_a_closed_connection_for_the_end(self):
         driver = shutil.copy(FOLDER / "driver_in_javascript.mjs", self.released / "todays_driver.mjs")
