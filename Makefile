@@ -2,10 +2,10 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help run test build install package machines check fmt version bench sim mutants san asan tsan soak disks upgrade s3 kafka sql runtimes fuzz tools tools-test tools-check
+.PHONY: help run test quick build install package machines check fmt version bench micro sim mutants san asan tsan soak disks upgrade s3 kafka sql runtimes fuzz tools tools-test tools-check
 
 # Processors for tests. `make test` runs three times as many tests at a time, because those that start brokers mostly wait.
-TEST_JOBS ?= 2
+TEST_JOBS ?= $(shell nproc)
 SEEDS ?= 1000
 # make soak: both bounds must be reached. make fuzz: for each target.
 SOAK_SECONDS ?= 900
@@ -43,6 +43,13 @@ test: tools-test ## build everything and run every test
 	@ctest --preset release -j $$((3 * $(TEST_JOBS))) --output-junit report.xml --test-output-truncation middle \
 	  || { .ci/failures $(release)/report.xml; exit 1; }
 	@.ci/skipped $(release)/report.xml
+
+quick: tools-test ## build everything and run the tests that start no cluster
+	$(configure)
+	cmake --build --preset release
+	@ctest --preset release -LE cluster -j $(TEST_JOBS) --output-junit quick.xml --test-output-truncation middle \
+	  || { .ci/failures $(release)/quick.xml; exit 1; }
+	@.ci/skipped $(release)/quick.xml
 
 build: ## the one binary: build/release/weir
 	$(configure)
@@ -151,6 +158,11 @@ fuzz: tools tools-check ## libFuzzer on everything that reads strangers' bytes: 
 bench: tools build ## measure three brokers, 90 s. BENCH=NAME: another benchmark of bench/README.md
 	cmake --build --preset release --target weir_peers floor_bench storage_bench ids_bench retention_bench
 	@bench/run $(or $(BENCH),standard) --weir $(release)/weir
+
+micro: tools-test ## measure the hot paths one by one, without a cluster: make micro MICRO=apply
+	$(configure) >/dev/null
+	cmake --build --preset release --target weir_micro
+	$(release)/weir_micro --benchmark_filter='$(or $(MICRO),all)'
 
 # What the other targets need on this machine.
 tools:

@@ -62,14 +62,16 @@ endfunction()
 
 # weir_starts_brokers(TEST): tests that start brokers mostly wait. So they run beside each other and beside all others,
 # and start before them, the longest first. A few have the machine for themselves. The others' members call an election
-# after a second and not after 150 ms, for which a busy machine pauses them often.
+# after a second and not after 150 ms, for which a busy machine pauses them often. `make quick` leaves them out by
+# their label.
 function(weir_starts_brokers test)
   # They measure times, or require that a leader stays one under load.
   set(alone cluster_descriptors_test cluster_failing_flush_test cluster_leader_kill_test cluster_many_topics_test
             cluster_retry_storm_test e2e_console)
   # Twenty seconds or more.
   set(long clients_python_retries_test cluster_alerts_test cluster_figures_test cluster_repair_test
-           cluster_small_disk_test cluster_tls_test cluster_bucket_test cluster_bucket_edges_test
+           cluster_small_btrfs_test cluster_small_ext4_test cluster_small_disk_test cluster_small_disk_packs_test
+           cluster_tls_test cluster_bucket_test cluster_bucket_edges_test
            cluster_bucket_faults_test cluster_bucket_losses_test cluster_bucket_sweep_test)
   set(cost 20)
   if(test IN_LIST long)
@@ -80,6 +82,7 @@ function(weir_starts_brokers test)
     set(is_alone TRUE)
   endif()
   set_tests_properties(${test} PROPERTIES COST ${cost} RUN_SERIAL ${is_alone})
+  set_property(TEST ${test} APPEND PROPERTY LABELS cluster)
   if(NOT is_alone)
     set_tests_properties(${test} PROPERTIES ENVIRONMENT_MODIFICATION
                          "WEIR_ELECTION_TIMEOUT_MIN_MS=set:1000;WEIR_ELECTION_TIMEOUT_MAX_MS=set:2000")
