@@ -101,9 +101,16 @@ say "The Raft log: SET is a publish, DEDUP a claimed id; CONFIG founded the clus
 show raft log
 
 say 'It goes on serving. In another terminal:'
-echo "  $weir sub '**' --from earliest"
-echo "  $weir pub demo/hello 'hi' --id first"
-echo "  curl 'http://$(http_of_leader)/v1/events/sensors/temp?from=earliest'"
-echo
+server=$(http_of_leader)
+cat <<END
+  Publish:      curl 'http://$server/v1/events/demo/hello?id=first' -d hi
+  Subscribe:    new WebSocket('ws://$server/v1/events/demo/hello?from=earliest').onmessage = (m) => console.log(m.data)
+                in Node 22 or a browser's developer tools at the console; or: $weir sub '**' --from earliest
+  Deduplicate:  publish again with the same id, and get "duplicate":true
+  Benchmark:    $weir bench pub --seconds 2
+
+The console: http://$server/ui/#live
+
+END
 echo 'Ctrl-C ends it and leaves nothing behind.'
 wait "$dev"

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Runs the console blocks of README.md and of "Try a cluster" in docs/operating.md, and compares what is stable in
-their output."""
+"""Runs the examples of README.md and of "Try a cluster" in docs/operating.md, and compares what is stable in their
+output."""
 
 import os
 import re
@@ -16,10 +16,11 @@ import urllib.request
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
+import skips
 from transcripts import matches
 
 ROOT = Path(__file__).resolve().parents[2]
-README = (ROOT / "README.md", "## Install, run, test")
+README = (ROOT / "README.md", "## Use it")
 TRY_A_CLUSTER = (ROOT / "docs/operating.md", "## Try a cluster")
 BINARY = Path(os.environ.get("WEIR_BINARY", ROOT / "build/release/weir")).resolve()
 
@@ -72,9 +73,27 @@ class Readme(unittest.TestCase):
                 lambda: "Ctrl-C ends it" in log.read_text() and ready(), lambda: f"make run serves:\n{log.read_text()}"
             )
             outputs = self.run_all(README)
+            self.check_the_subscriber()
         finally:
             self.end_background()
-        self.check(outputs, at_least=3)
+        self.check(outputs, at_least=4)
+        (measured,) = [output for command, _, output in outputs if "weir bench" in command]
+        self.assertRegex(measured, r"[1-9][\d,]* ?(events)?/s")
+        ending = log.read_text().split("It goes on serving")[1]
+        for use in ("curl", "new WebSocket(", "duplicate", "bench pub", "/ui/"):
+            self.assertIn(use, ending)
+
+    def check_the_subscriber(self):
+        """It prints the event that README has published, once, and then a new one."""
+        if skips.node_version() < skips.NODE_MIN:
+            skips.note("README's subscriber needs a Node with WebSocket")
+            return
+        (code,) = re.findall(r"```js\n(.*?)```", README[0].read_text(), re.S)
+        (self.folder / "subscriber.js").write_text(code)
+        log = self.start_in_background(f"node --no-warnings --experimental-websocket {self.folder}/subscriber.js")
+        self.wait_until(lambda: "0 hello" in log.read_text(), lambda: f"the stored event:\n{log.read_text()}")
+        self.run_one("""curl --fail 'localhost:7400/v1/events/greetings?id=g-2' -d '{"text":"again"}'""")
+        self.wait_until(lambda: log.read_text() == "0 hello\n1 again\n", lambda: f"the new event:\n{log.read_text()}")
 
     def test_trying_a_cluster_works_as_written(self):
         try:
