@@ -294,6 +294,20 @@ constexpr std::array kSignedTokens = row::section(
             },
             [](const Config& c) { return values::show_event_rate(c.tokens.jwt.rate.events_per_s); }),
         row::other(
+            "jwt.burst", "jwt-burst",
+            {.help = "Events that each subject of JWTs may publish at once. A request with more gets 413",
+             .values = "`off`, or a count such as `40`",
+             .advice =
+                 "It needs `jwt.rate`. Without it, one request may have any number of events, and leaves a debt."},
+            [](Config& c, std::string_view text) {
+              return row::set_limit(c.tokens.jwt.burst, text, [](std::string_view count) {
+                return values::parse_count(count, 1, row::kCountMax);
+              });
+            },
+            [](const Config& c) {
+              return row::show_limit(c.tokens.jwt.burst, [](std::uint64_t count) { return std::to_string(count); });
+            }),
+        row::other(
             "jwt.byte_rate", "jwt-byte-rate",
             {.help = "Bytes that each subject of JWTs may publish on this node. More get 429",
              .values = "`off`, or a rate such as `1MiB/s`"},
@@ -334,6 +348,9 @@ std::expected<void, std::string> complete_jwt(TokenSettings& tokens) {
           "with the same keys");
     }
     jwt.fetched.emplace();
+  }
+  if (jwt.burst != 0 && jwt.rate.events_per_s == 0) {
+    return std::unexpected("jwt.burst needs the rate at which it refills; add --jwt-rate, such as 20/s");
   }
   const bool has_checks = !jwt.issuer.empty() || !jwt.audiences.empty() || !jwt.required.empty() ||
                           !jwt.types.empty() || jwt.leeway_ms || jwt.token_bytes_max != JwtRules{}.token_bytes_max;

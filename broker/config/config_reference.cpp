@@ -95,7 +95,7 @@ constexpr auto kMainSettings = std::to_array<MainSetting>({
     {"jwt.issuer", "sign-in with an identity provider",
      "jwt.audience jwt.require jwt.keys_url jwt.keys_ca jwt.keys_proxy"},
     {"jwt.allow", "the rights of signed-in users", "jwt.allow_max"},
-    {"jwt.rate", "how fast each of them may publish", "jwt.byte_rate"},
+    {"jwt.rate", "how fast each of them may publish", "jwt.burst jwt.byte_rate"},
     {"topics.auto_create", "whether the first event creates its topic"},
     {"retention.age", "how long events are kept"},
     {"retention.bytes", "how many bytes of events are kept"},

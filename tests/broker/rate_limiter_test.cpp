@@ -50,6 +50,15 @@ TEST_F(RateLimiterTest, ALargerBatchNeedsAFullBucketAndLeavesADebt) {
   EXPECT_EQ(take("ann", {}, 4100), 0);
 }
 
+TEST_F(RateLimiterTest, ACappedBurstReplacesTheSecondsWorth) {
+  for (const std::uint64_t burst : {5U, 100U}) {
+    const Identity principal{
+        .name = std::to_string(burst), .digest = {}, .grants = {}, .rate = {.events_per_s = 20}, .burst = burst};
+    for (std::uint64_t i = 0; i < burst; ++i) { EXPECT_EQ(limiter.take(principal, {}, at(0)).count(), 0); }
+    EXPECT_EQ(limiter.take(principal, {}, at(0)), std::chrono::milliseconds(50));
+  }
+}
+
 TEST_F(RateLimiterTest, OnlyPrincipalsInDebtKeepARow) {
   for (int i = 0; i < 1000; ++i) { EXPECT_EQ(take(std::to_string(i), {}, 0), 0); }
   EXPECT_EQ(take("7", {.events = 19}, 0), 0);

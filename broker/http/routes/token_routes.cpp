@@ -226,6 +226,7 @@ Answer session_route(std::shared_ptr<Connection> /*connection*/, SharedRequest r
   object.text_or_null("name", caller.name).raw("allow", grants_json(caller.grants));
   if (!caller.own_source.empty()) { object.text("source", caller.own_source); }
   add_rate_members(object, caller.rate);
+  if (caller.burst != 0) { object.number("burst", caller.burst); }
   if (!caller.withheld.empty()) { object.raw("withheld", withheld_json(caller.withheld)); }
   object.text_or_null("expires", caller.expires_ms == 0 ? std::string{} : format_time(caller.expires_ms)).end();
   co_return json_response(json + '\n');
@@ -281,7 +282,7 @@ constexpr Operation kSessionOperation{
     .handle = session_route,
     .description = R"json({
   "summary": "Show the caller's token: its name and its rights",
-  "responses": {"200": {"description": "`name` is null while the broker needs no token.", "content": {"application/json": {"schema": {"type": "object", "required": ["name", "allow", "expires"], "properties": {"name": {"type": ["string", "null"]}, "allow": {"type": "array", "items": {"type": "string"}}, "source": {"description": "The source of what it publishes with `pub-self:`.", "type": "string"}, "rate": {"type": "string"}, "byte_rate": {"type": "string"}, "withheld": {"description": "Rights that a JWT did not get.", "type": "array", "items": {"type": "object", "required": ["right", "why"], "properties": {"right": {"type": "string"}, "why": {"type": "string"}}}}, "expires": {"type": ["string", "null"]}}}}}}}
+  "responses": {"200": {"description": "`name` is null while the broker needs no token.", "content": {"application/json": {"schema": {"type": "object", "required": ["name", "allow", "expires"], "properties": {"name": {"type": ["string", "null"]}, "allow": {"type": "array", "items": {"type": "string"}}, "source": {"description": "The source of what it publishes with `pub-self:`.", "type": "string"}, "rate": {"type": "string"}, "byte_rate": {"type": "string"}, "burst": {"description": "The most events in one request.", "type": "integer"}, "withheld": {"description": "Rights that a JWT did not get.", "type": "array", "items": {"type": "object", "required": ["right", "why"], "properties": {"right": {"type": "string"}, "why": {"type": "string"}}}}, "expires": {"type": ["string", "null"]}}}}}}}
 })json",
 };
 

@@ -177,7 +177,8 @@ std::expected<Caller, Failure> verify_jwt(std::string_view token, const JwtRules
                     .grants = {},
                     .expires_ms = *expires_ms,
                     .is_signed = true,
-                    .rate = rules.rate};
+                    .rate = rules.rate,
+                    .burst = rules.burst};
   grant_rights(identity, claims, rules);
   return std::make_shared<const Identity>(std::move(identity));
 }

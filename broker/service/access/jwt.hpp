@@ -43,6 +43,7 @@ struct JwtRules {
   std::vector<RightTemplate> allow;      ///< what every valid token gets
   std::vector<RightTemplate> allow_max;  ///< bounds the claim `weir_allow`
   wire::PublishRate rate = {};           ///< of each subject
+  std::uint64_t burst = 0;               ///< as in Identity
 
   /// Whether there is a source of keys, even if it has none at the moment.
   [[nodiscard]] bool has_keys() const { return secret || has_keys_file || fetched; }

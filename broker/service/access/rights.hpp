@@ -29,6 +29,7 @@ struct Identity {
   bool in_url = false;           ///< a stored token that may be sent as `?access_token=`
   std::vector<WithheldRight> withheld = {};
   wire::PublishRate rate = {};
+  std::uint64_t burst = 0;      ///< the most events at once; 0: a second's worth, and larger requests leave a debt
   std::string own_source = {};  ///< of what it publishes with `pub-self:`; empty if it has no such right
 };
 using Caller = std::shared_ptr<const Identity>;

@@ -14,11 +14,12 @@ std::chrono::nanoseconds refill_time(std::uint64_t amount, std::uint64_t per_s) 
   return std::chrono::nanoseconds(per_s == 0 ? 0 : static_cast<std::int64_t>(amount * kNanoseconds / per_s));
 }
 
-/// Zero or less if the amount fits.
-std::chrono::nanoseconds time_until_fit(std::chrono::nanoseconds until_full, std::uint64_t amount,
-                                        std::uint64_t per_s) {
+/// Zero or less if the amount fits into a bucket that holds `burst`, or a second's worth if that is 0.
+std::chrono::nanoseconds time_until_fit(std::chrono::nanoseconds until_full, std::uint64_t amount, std::uint64_t per_s,
+                                        std::uint64_t burst) {
   if (per_s == 0) { return {}; }
-  return until_full + std::min(refill_time(amount, per_s), kRateBurst) - kRateBurst;
+  const std::chrono::nanoseconds capacity = burst == 0 ? kRateBurst : refill_time(burst, per_s);
+  return until_full + std::min(refill_time(amount, per_s), capacity) - capacity;
 }
 
 }  // namespace
@@ -54,8 +55,8 @@ RateLimiter::Clock::duration RateLimiter::wait_locked(const Identity& principal,
                                                       Clock::time_point now) const {
   const auto row = rows_.find(principal.name);
   if (row == rows_.end()) { return {}; }
-  return std::max({time_until_fit(row->second.events - now, cost.events, principal.rate.events_per_s),
-                   time_until_fit(row->second.bytes - now, cost.bytes, principal.rate.bytes_per_s),
+  return std::max({time_until_fit(row->second.events - now, cost.events, principal.rate.events_per_s, principal.burst),
+                   time_until_fit(row->second.bytes - now, cost.bytes, principal.rate.bytes_per_s, 0),
                    std::chrono::nanoseconds::zero()});
 }
 

@@ -1,7 +1,7 @@
 // Limits the events and bytes that each principal publishes on this node (docs/api/access.md#rate-limits).
 //
-// These are token buckets that hold a second's worth. A bucket is stored as the time at which it is full again, so a
-// full one needs no row. Reads no clock. Can be used from any thread.
+// These are token buckets that hold a second's worth, or the principal's burst of events. A bucket is stored as the
+// time at which it is full again, so a full one needs no row. Reads no clock. Can be used from any thread.
 #pragma once
 
 #include <chrono>
@@ -26,7 +26,7 @@ class RateLimiter {
     std::uint64_t bytes = 1;
   };
 
-  /// How long it takes until the cost fits; zero if it does now. A cost above a second's worth fits a full bucket.
+  /// How long it takes until the cost fits; zero if it does now. A cost above its capacity fits a full bucket.
   [[nodiscard]] Clock::duration wait(const Identity& principal, Cost cost, Clock::time_point now) const;
   /// Returns wait(), and charges the cost if that is zero.
   [[nodiscard]] Clock::duration take(const Identity& principal, Cost cost, Clock::time_point now);
@@ -49,7 +49,7 @@ class RateLimiter {
   void forget_locked(Clock::time_point now);
 
   mutable std::mutex mutex_;  ///< for all that follows
-  /// By name. Only an admitted write adds one, which lasts a second at most, or as long as its debt.
+  /// By name. Only an admitted write adds one, which lasts until its buckets are full again.
   Rows rows_;
   std::multimap<Clock::time_point, Rows::iterator> reviews_;  ///< each row once, by the earliest time it can be idle
 };

@@ -67,6 +67,16 @@ Failure above_rate(const Identity& principal, SteadyClock::duration wait) {
                       static_cast<std::uint32_t>(wait_ms));
 }
 
+/// Waiting would not help: the bucket never holds that many.
+Decision check_burst(const Identity& principal, RateLimiter::Cost cost) {
+  if (principal.burst == 0 || cost.events <= principal.burst) { return {}; }
+  return std::unexpected(too_large("the token '" + principal.name + "' may publish " + std::to_string(principal.burst) +
+                                   " events at once, not " + std::to_string(cost.events) +
+                                   "; nothing was stored, send smaller requests")
+                             .with("reason", "burst-exceeded")
+                             .with("burst", principal.burst));
+}
+
 }  // namespace
 
 bool ClientSession::is_restricted() const {
@@ -136,6 +146,7 @@ Decision ClientSession::check_rate() const {
 
 Decision ClientSession::pay_rate(RateLimiter::Cost cost) {
   if (!has_rate()) { return {}; }
+  if (auto fits = check_burst(*caller(), cost); !fits) { return fits; }
   const SteadyClock::duration wait = thread_->server().rates.take(*caller(), cost, SteadyClock::now());
   if (wait == SteadyClock::duration::zero()) { return {}; }
   Failure failure = above_rate(*caller(), wait);
@@ -146,9 +157,11 @@ Decision ClientSession::pay_rate(RateLimiter::Cost cost) {
 Decision ClientSession::pay_rate(const wire::PublishView& events) {
   if (!has_rate() || is_screened_) { return {}; }
   if (!events.has_producers()) { return pay_rate(rate_cost(events)); }
-  // announce() has admitted the Produce request. If a record batch were refused for its size, the smaller ones behind
+  const RateLimiter::Cost cost = record_batch_cost(events);
+  if (auto fits = check_burst(*caller(), cost); !fits) { return fits; }
+  // announce() has admitted the Produce request. If a record batch had to wait until it fits, the smaller ones behind
   // it would use up the allowance at each retry, only to be refused as out of sequence.
-  thread_->server().rates.charge(*caller(), record_batch_cost(events), SteadyClock::now());
+  thread_->server().rates.charge(*caller(), cost, SteadyClock::now());
   is_paced_ = true;
   if (rate_wait() > SteadyClock::duration::zero()) { pause_reading(); }
   return {};
