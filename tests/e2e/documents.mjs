@@ -177,7 +177,8 @@ class Examples {
     for (const parameter of operation.parameters.filter((one) => !isAlwaysSent(one))) {
       const names = COMPANIONS[operation.operationId]?.[parameter.name] ?? [];
       const companions = names.map((name) => operation.parameters.find((one) => one.name === name));
-      await this.run(operation, [...companions, parameter]);
+      const accept = parameter.name === "follow" ? "application/x-ndjson" : undefined;
+      await this.run(operation, [...companions, parameter], undefined, accept);
     }
     if (operation.operationId.startsWith("read")) {
       const one = operation.parameters.filter((parameter) => parameter.name === "from");
@@ -224,7 +225,7 @@ async function generatedClient(openapi) {
   const client = await new OpenApiClient.default({ definition: openapi, axiosConfigDefaults: { baseURL: base } }).init();
   const event = { made: "from the document" };
   await client.publish({ topic: "generated", id: "g-1" }, event, { headers: { "Content-Type": "application/json" } });
-  const page = await client.read({ topic: "generated" }, null, { headers: { Accept: "application/json" } });
+  const page = await client.read({ topic: "generated", Accept: "application/json" });
   check(page.data.events?.[0]?.data?.made === event.made, `the generated client read ${JSON.stringify(page.data)}`);
 }
 

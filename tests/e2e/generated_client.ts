@@ -4,7 +4,7 @@ import type {paths} from "./weir.js";
 
 declare const process: {argv: string[]};
 
-const weir = createClient<paths>({baseUrl: process.argv[2], headers: {Accept: "application/json"}});
+const weir = createClient<paths>({baseUrl: process.argv[2]});
 const path = {topic: "orders/new"};
 
 for (const id of ["o-1", "o-2", "o-2"]) {
@@ -14,7 +14,12 @@ for (const id of ["o-1", "o-2", "o-2"]) {
   if (data && "offset" in data) console.log(data.offset, data.duplicate);
 }
 
-const {data: page} = await weir.GET("/v1/events/{topic}", {params: {path, query: {from: "earliest", limit: 10}}});
+// @ts-expect-error: without `Accept`, the response would be ndjson
+const withoutAccept: paths["/v1/events/{topic}"]["get"]["parameters"] = {path};
+void withoutAccept;
+
+const header = {Accept: "application/json"};
+const {data: page} = await weir.GET("/v1/events/{topic}", {params: {path, header, query: {from: "earliest", limit: 10}}});
 if (typeof page === "object" && "events" in page && !("specversion" in page)) {
   for (const event of page.events) console.log(event.offset, event.id, JSON.stringify(event.data));
 }

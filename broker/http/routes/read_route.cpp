@@ -220,12 +220,12 @@ constexpr Operation kReadOperation{
   "summary": "Read events: a page, everything, or a stream",
   "description": "`Accept` chooses the format, and `Accept-Encoding` the compression of all but streams. Without `limit`, `max_bytes` or `wait`, lines return all events that are stored now. An upgrade to a WebSocket subscribes (see /asyncapi.json).",
   "parameters": ["partition", "from", "until", "page_order", "limit", "max_bytes", "wait", "follow", "only_key", "data", "missing", "consistency", "min_position", "timeout",
-    "last_event_id", "last_event_id_query", "prefer_of_read", "prefer_query"],
+    "accept_of_read", "last_event_id", "last_event_id_query", "prefer_of_read", "prefer_query"],
   "headers": ["Weir-Cursor", "Weir-Next", "Weir-Applied", "Weir-Closed", "Weir-Partition", "Weir-Offset", "Weir-Position", "Weir-Time", "Weir-Created", "Weir-Topic", "Weir-Id", "Weir-Key", "Weir-Last", "Weir-Ttl", "Weir-Batch", "Weir-Content-Type", "Preference-Applied"],
   "responses": {
     "200": {"description": "Events, in order.", "content": {
-      "application/x-ndjson": {"schema": {"anyOf": [{"$ref": "#/components/schemas/Event"}, {"$ref": "#/components/schemas/Control"}, {"$ref": "#/components/schemas/Problem"}]}},
       "application/json": {"schema": {"$ref": "#/components/schemas/Page"}},
+      "application/x-ndjson": {"schema": {"anyOf": [{"$ref": "#/components/schemas/Event"}, {"$ref": "#/components/schemas/Control"}, {"$ref": "#/components/schemas/Problem"}]}},
       "text/event-stream": {"schema": {"type": "string"}},
       "text/plain": {"schema": {"type": "string"}},
       "application/cloudevents-batch+json": {"schema": {"type": "array", "items": {"$ref": "#/components/schemas/CloudEvent"}}},
