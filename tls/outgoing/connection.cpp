@@ -4,6 +4,7 @@
 #include <boost/beast/http/read.hpp>
 #include <utility>
 
+#include "tls/outgoing/loose_head.hpp"
 #include "tls/tls_error.hpp"
 
 namespace weir::outgoing {
@@ -102,13 +103,19 @@ Result<void> Connection::open_tunnel() {
 Result<Head> Connection::exchange(const Request& request) {
   is_intact_ = false;
   const auto unsent = send(request);
+  std::optional<Head> untidy;
   // A server may respond and close before it has taken the body.
-  if (const auto unread = read_head(request.method)) {
+  if (const auto unread = request.needs_only_head ? read_any_head(request.method, untidy) : read_head(request.method)) {
     return unsent ? failed_step(Fault::exchange, "cannot send", unsent)
                   : failed_step(Fault::exchange, "no response", unread);
   }
-  Head head{.status = parser_->get().result_int(), .is_early = unsent.failed()};
+  Head head = untidy.value_or(Head{.status = parser_->get().result_int()});
+  head.is_early = unsent.failed();
   if (head.status == kProxyAuthenticationRequired && is_forwarded(server_)) { return proxy_refusal(head.status); }
+  if (untidy) {
+    body_left_ = 0;  // nobody knows where the body ends
+    return head;
+  }
   for (const auto& field : parser_->get()) {
     head.headers.emplace_back(std::string(field.name_string()), std::string(field.value()));
   }
@@ -125,16 +132,43 @@ TimedStream::Code Connection::send(const Request& request) {
   return code ? code : stream_.write(request.body);
 }
 
+void Connection::begin_response(std::string_view method) {
+  parser_.emplace();
+  parser_->header_limit(kHeadBytesMax);
+  parser_->body_limit(UINT64_MAX);
+  parser_->skip(method == "HEAD" || method == "CONNECT");
+}
+
 TimedStream::Code Connection::read_head(std::string_view method) {
   // RFC 9110 §15.2: interim responses may precede the final one. The timer bounds them.
   TimedStream::Code code;
   do {
-    parser_.emplace();
-    parser_->header_limit(kHeadBytesMax);
-    parser_->body_limit(UINT64_MAX);
-    parser_->skip(method == "HEAD" || method == "CONNECT");
+    begin_response(method);
     beast_http::read_header(stream_, buffer_, *parser_, code);
   } while (!code && parser_->get().result_int() < 200);
+  return code;
+}
+
+TimedStream::Code Connection::read_any_head(std::string_view method, std::optional<Head>& untidy) {
+  TimedStream::Code code;
+  while (!code) {
+    auto loose = parse_loose_head({static_cast<const char*>(buffer_.data().data()), buffer_.size()});
+    const bool is_full = buffer_.size() == kHeadBytesMax;
+    const bool is_complete = loose && loose->size > 0;
+    if (loose && loose->head.status == 0) { return beast_http::error::bad_status; }
+    if (!is_complete && !is_full) {
+      buffer_.commit(stream_.read_into(buffer_.prepare(kHeadBytesMax - buffer_.size()), code));
+    } else if (loose && loose->head.status >= 200) {
+      begin_response(method);
+      buffer_.consume(parser_->put(buffer_.data(), code));
+      if (code || !parser_->is_header_done()) { untidy = std::move(loose->head); }
+      return {};
+    } else if (is_complete) {
+      buffer_.consume(loose->size);  // an interim response
+    } else {
+      return beast_http::error::header_limit;
+    }
+  }
   return code;
 }
 

@@ -41,7 +41,10 @@ class Connection {
   [[nodiscard]] Result<void> connect(NameLookup& lookup, const Timer& timer);
   [[nodiscard]] Result<void> open_tunnel();
   [[nodiscard]] TimedStream::Code send(const Request& request);
+  void begin_response(std::string_view method);
   [[nodiscard]] TimedStream::Code read_head(std::string_view method);
+  /// Like read_head(), but sets `untidy` if the head has a status and the parser refuses it.
+  [[nodiscard]] TimedStream::Code read_any_head(std::string_view method, std::optional<Head>& untidy);
   [[nodiscard]] Result<std::size_t> read_counted(std::span<char> room);
   [[nodiscard]] Result<std::size_t> read_parsed(std::span<char> room);
 

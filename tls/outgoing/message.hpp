@@ -21,6 +21,9 @@ struct Request {
   std::string target;    ///< the path and the query, encoded
   Headers headers = {};  ///< without line breaks. Host and User-Agent have defaults; Content-Length is added.
   std::string_view body = {};
+  /// The caller needs only the head of the response. One that breaks the standard then counts if it has a status; its
+  /// body is empty, and its connection is closed.
+  bool needs_only_head = false;
 };
 
 struct Head {

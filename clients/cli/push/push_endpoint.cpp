@@ -48,8 +48,12 @@ std::optional<std::chrono::milliseconds> parse_retry_after(std::string_view text
 
 client::Result<void> PushEndpoint::post(const PushMessage& message) {
   outgoing::Timer timer({.total = options_.timeout});
-  auto response = client_.send(
-      {.method = "POST", .target = options_.target, .headers = headers_of(message), .body = message.body}, timer);
+  auto response = client_.send({.method = "POST",
+                                .target = options_.target,
+                                .headers = headers_of(message),
+                                .body = message.body,
+                                .needs_only_head = true},
+                               timer);
   if (!response) {
     // Otherwise an outage would use up a delivery of every event in the backlog.
     if (response.error().fault != outgoing::Fault::exchange) { pause(options_.throttle); }

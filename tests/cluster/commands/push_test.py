@@ -113,6 +113,12 @@ class OneBroker(Pushing):
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(*authority.issue("endpoint"))
         responses = [
+            b"HTTP/1.1 200 OK\r\n" + b"Transfer-Encoding: chunked\r\n" * 2 + b"\r\n0\r\n\r\n",
+            b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n",
+            b"HTTP/1.1 200\r\nContent-Length: 0\r\n\r\n",
+            b"HTTP/1.1 100\n\nHTTP/1.1 204 No Content\nServer: bare line feeds\n\n",
+            b"\r\nHTTP/2  200 OK\r\nno header\r\nA Name : \x01\r\nContent-Length: some\r\n\r\n",
+            b"HTTP/1.1 200 OK\r\nSet-Cookie: " + b"x" * 70_000 + b"\r\n\r\n",
             b"HTTP/1.0 200 OK\r\n\r\n",
             b"HTTP/1.1 200 OK\r\n\r\nthanks",
             b"HTTP/1.1 202 Accepted\r\nTransfer-Encoding: chunked\r\n\r\n",
