@@ -11,6 +11,7 @@
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/json_slices.hpp"
 #include "clients/cpp/limits.hpp"
+#include "clients/cpp/older_brokers.hpp"
 #include "clients/cpp/text.hpp"
 #include "clients/cpp/views.hpp"
 #include "values/event_marks.hpp"
@@ -26,12 +27,8 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr std::string_view kSubprotocol = "weir.bin.v1";
-/// Below this feature level, a member would store `last` and `ttl` without acting on them.
-constexpr std::uint64_t kLevelOfMarks = 6;
 /// The pause between two tries while no member can take a batch.
 constexpr milliseconds kPause{50};
-/// Batches share a request up to this size, which is that of a log entry.
-constexpr std::size_t kRequestBytesTarget = std::size_t{1} << 20U;
 
 Result<wire::PublishView> finished(wire::PublishBuilder& builder) {
   auto bytes = builder.finish();
@@ -133,14 +130,17 @@ struct BatchPublisher::InFlight {
   std::uint64_t rid = 0;
   wire::PublishView request;
   std::size_t batch_count = 0;
-  Deadline response_due;
+  Deadline sent_at;
+  Deadline response_due;  // unless bytes move until then
 };
 
 BatchPublisher::BatchPublisher(ClientOptions options)
     : options_(std::move(options)),
       members_(options_.servers),
       trust_(options_.ca_file),
-      tokens_(options_.token, options_.token_file, options_.token_callback) {}
+      tokens_(options_.token, options_.token_file, options_.token_callback, options_.token_retry_for),
+      to_connect_(options_.connect_timeout),
+      to_answer_(options_.answer_timeout) {}
 BatchPublisher::~BatchPublisher() = default;
 
 std::size_t BatchPublisher::under_way() const {
@@ -194,37 +194,45 @@ void BatchPublisher::step(Deadline deadline) {
   deadline = std::min(deadline, deadline_of(queue_.front()));
   if (!socket_) { connect(deadline); }
   send_request();
-  if (socket_ && !queue_.empty()) {
-    const auto message = socket_->receive(std::min(deadline, in_flight_ ? in_flight_->response_due : *pause_until_));
-    if (!message) {
-      lost(message.error());
-    } else if (*message) {
-      handle(**message, socket_->last_kind());
-    } else if (in_flight_ && Clock::now() >= in_flight_->response_due) {
-      lost("no answer in time");
-    }
-  }
+  if (socket_ && !queue_.empty()) { await_response(deadline); }
   give_up_late();
   send_request();  // the broker works while the caller takes the outcomes
+}
+
+void BatchPublisher::await_response(Deadline deadline) {
+  const auto message = socket_->receive(std::min(deadline, in_flight_ ? in_flight_->response_due : *pause_until_));
+  if (!message) { return lost(message.error()); }
+  if (*message) { return handle(**message, socket_->last_kind()); }
+  if (!in_flight_ || Clock::now() < in_flight_->response_due) { return; }
+  in_flight_->response_due = socket_->last_progress() + to_answer_.span();
+  if (Clock::now() >= in_flight_->response_due) { lost("no answer in time"); }
 }
 
 void BatchPublisher::connect(Deadline deadline) {
   if (pause_until_) {
     // There is no connection yet, so this is the pause between two tries.
     std::this_thread::sleep_until(std::min(deadline, *pause_until_));
+    if (Clock::now() < *pause_until_) { return; }
     pause_until_.reset();
   }
-  const auto bound = std::min(deadline, Clock::now() + options_.connect_timeout);
-  auto token = tokens_.current();
-  if (!token) { return refuse_all(token.error()); }
+  auto token = tokens_.current(deadline);
+  if (!token) {
+    why_lost_ = token.error().text;
+    if (!tokens_.is_waiting()) { refuse_all(token.error()); }
+    return;
+  }
   token_ = *std::move(token);
-  auto connected = WebSocket::connect(members_.current(), "/v1/ws", kSubprotocol, bound, token_, trust_);
+  const auto began = Clock::now();
+  auto connected = WebSocket::connect(members_.current(), "/v1/ws", kSubprotocol, deadline_of(queue_.front()), token_,
+                                      trust_, to_connect_.span());
   if (!connected) {
     if (const auto& answer = connected.error().answer; answer && answer->status == 401) {
-      is_token_replaced_ = !is_token_replaced_ && tokens_.replace(token_);
-      if (is_token_replaced_) { return; }
+      if (tokens_.replace_once(token_)) { return; }
       return refuse_all(refusal(members_.current().text(), decode_problem(answer->status, "", answer->body)));
     }
+    tokens_.forgive();
+    to_connect_.note_failure(began);
+    if (++failed_connects_ % members_.all().size() == 0) { to_connect_.lengthen(); }
     why_lost_ = connected.error().text;
     if (const std::string left_out = members_.left_out(); !left_out.empty()) { why_lost_ += "; " + left_out; }
     const bool is_refused = connected.error().certificate_refused;
@@ -234,23 +242,29 @@ void BatchPublisher::connect(Deadline deadline) {
     return;
   }
   socket_ = std::move(*connected);
-  is_token_replaced_ = false;
+  tokens_.forgive();
+  failed_connects_ = 0;
   level_ = 0;
-  if (options_.learning == Learning::members) { ask_cluster(bound); }
+  knows_rate_ = token_.empty();
+  if (options_.learning == Learning::members) { ask_cluster(); }
 }
 
-void BatchPublisher::ask_cluster(Deadline deadline) {
+/// Returns the body of a GET from the current member; empty if that fails.
+std::string BatchPublisher::ask(std::string target) {
   HttpConnection asking(members_.current(), token_, trust_);
-  const auto answer = asking.exchange({.target = "/v1/cluster"}, deadline);
-  if (!answer || answer->status != 200) { return; }
-  const auto cluster = decode_cluster(answer->body);
+  auto answer = asking.exchange({.target = std::move(target)}, deadline_of(queue_.front()), to_connect_.span());
+  return answer && answer->status == 200 ? std::move(answer->body) : std::string();
+}
+
+void BatchPublisher::ask_cluster() {
+  const auto cluster = decode_cluster(ask("/v1/cluster"));
   if (!cluster) { return; }
   level_ = cluster->level;
   if (options_.learning == Learning::members) { members_.learn(cluster->endpoints()); }
 }
 
 bool BatchPublisher::may_send(const Batch& batch) const {
-  return level_ >= kLevelOfMarks || !batch.events.has_marks();
+  return level_ >= older::kLevelOfMarks || !batch.events.has_marks();
 }
 
 /// Sends the first batches, unless a request is in flight or has to wait.
@@ -258,27 +272,29 @@ void BatchPublisher::send_request() {
   if (!socket_ || in_flight_ || queue_.empty() || (pause_until_ && Clock::now() < *pause_until_)) { return; }
   pause_until_.reset();
   // A connection ends with its token. While nothing is in flight, no outcome is lost by replacing it.
-  if (tokens_.current().value_or(token_) != token_) {
+  if (tokens_.current().value_or("") != token_) {
     socket_.reset();
     return;
   }
-  if (!may_send(queue_.front())) { ask_cluster(Clock::now() + options_.connect_timeout); }
+  if (!may_send(queue_.front())) { ask_cluster(); }
   if (!may_send(queue_.front())) {
     why_lost_ = "last and ttl need feature level 6, which the cluster has not reported; upgrade all its members";
     pause_until_ = Clock::now() + kPause;
     return;
   }
+  if (queue_.size() > 1 && !std::exchange(knows_rate_, true)) { request_size_.follow_session(ask("/v1/session")); }
   InFlight flight{.rid = queue_.front().number,
                   .request = queue_.front().events,
                   .batch_count = 1,
-                  .response_due = Clock::now() + options_.answer_timeout};
+                  .sent_at = Clock::now(),
+                  .response_due = Clock::now() + to_answer_.span()};
   std::size_t bytes = flight.request.bytes().size();
   std::size_t count = flight.request.event_count();
   auto end = std::next(queue_.begin());
   for (; end != queue_.end() && flight.batch_count < window_; ++end, ++flight.batch_count) {
     bytes += end->events.bytes().size();
     count += end->events.event_count();
-    if (bytes > kRequestBytesTarget || count > kBatchCountMax || !may_send(*end)) { break; }
+    if (bytes > request_size_.bytes_max() || count > request_size_.events_max() || !may_send(*end)) { break; }
   }
   if (flight.batch_count > 1) {
     wire::PublishBuilder builder;
@@ -287,11 +303,16 @@ void BatchPublisher::send_request() {
     }
     flight.request = finished(builder).value();  // valid events, far below the size limit
   }
+  // No longer try follows one that cannot be retried, and a proxy's buffers may hide its progress.
+  if (flight.request.bytes().size() > kSmallRequestBytesMax && !flight.request.every_event_has_id()) {
+    flight.response_due = std::max(flight.response_due, deadline_of(queue_.front()));
+  }
   std::string message;
   wire::append_publish(message, flight.rid, 0, flight.request.bytes());
   // From here on, the request may have reached the broker.
   in_flight_ = std::make_unique<InFlight>(std::move(flight));
-  const auto sent = socket_->send(message, in_flight_->response_due, MessageKind::binary);
+  const Deadline deadline = std::max(deadline_of(queue_.front()), Clock::now() + options_.answer_timeout);
+  const auto sent = socket_->send(message, deadline, MessageKind::binary, to_answer_.span());
   if (!sent) { lost(sent.error()); }
 }
 
@@ -300,6 +321,9 @@ void BatchPublisher::lost(const std::string& why) {
   socket_.reset();
   members_.move_on();
   if (in_flight_) {
+    to_answer_.note_failure(in_flight_->sent_at);
+    to_answer_.lengthen();
+    request_size_.note_transfer(in_flight_->request.bytes().size(), Clock::now() - in_flight_->sent_at);
     on_unknown_outcome(failure(errc::outcome_unknown, why_lost_ + "; the batch may or may not be stored").error());
   }
 }
@@ -355,11 +379,11 @@ void BatchPublisher::on_error(std::string_view frame) {
   }
   const auto flight = std::exchange(in_flight_, nullptr);
   if (status == 503 || status == 504 || (status == 429 && error.problem && error.problem->retry_after)) {
-    why_lost_ = std::move(error.text);
-    const bool is_limited = error.problem && error.problem->name() == "rate-limited";
-    pause_until_ = Clock::now() + (is_limited ? error.problem->retry_after.value_or(kPause) : kPause);
+    pause_after(error);
   } else if (error.needs_token() && tokens_.replace(token_)) {
     lost(error.text);
+  } else if (flight->batch_count > 1 && error.problem->burst && *error.problem->burst < request_size_.events_max()) {
+    request_size_.limit_events(*error.problem->burst);
   } else if (flight->batch_count > 1) {
     window_ = flight->batch_count / 2;  // the refusal does not say which of them it is for
   } else {
@@ -367,6 +391,13 @@ void BatchPublisher::on_error(std::string_view frame) {
     error.is_after_lost_answer = queue_.front().maybe_stored;
     finish_first(std::unexpected(std::move(error)));
   }
+}
+
+void BatchPublisher::pause_after(const Error& error) {
+  why_lost_ = error.text;
+  pause_until_ = Clock::now() + (error.is_rate_limited() ? error.problem->retry_after.value_or(kPause) : kPause);
+  // Paying for batches that were stored is waiting behind them.
+  if (error.is_rate_limited() && std::exchange(may_owe_, false)) { decided_at_ = *pause_until_; }
 }
 
 void BatchPublisher::on_ack(const std::string& message) {
@@ -389,6 +420,11 @@ void BatchPublisher::on_ack(const std::string& message) {
     first += batch.event_count();
   }
   decided_at_ = Clock::now();
+  may_owe_ = true;
+  request_size_.note_transfer(flight->request.bytes().size(), decided_at_ - flight->sent_at);
+  // Tries stay long while the link needs that.
+  if (decided_at_ - flight->sent_at < options_.connect_timeout) { to_connect_.reset(); }
+  if (decided_at_ - flight->sent_at < options_.answer_timeout) { to_answer_.reset(); }
   window_ = std::min(2 * window_, kUnderWayMax);
 }
 

@@ -13,6 +13,7 @@
 
 #include "clients/cpp/client.hpp"
 #include "clients/cpp/process_local.hpp"
+#include "clients/cpp/request_size.hpp"
 #include "clients/cpp/websocket.hpp"
 
 namespace weir::client {
@@ -34,6 +35,9 @@ struct BatchOutcome {
 /// when ClientOptions::deadline has passed since `publish` and since a broker last decided one. A batch whose response
 /// was lost is sent again only if every event of it has an id, because the broker then recognises it; otherwise its
 /// outcome is errc::outcome_unknown. Only a batch with that outcome may be stored after later ones.
+///
+/// It slows down to the token's rate limit and to the link: fewer batches share a request. The wait that a rate limit
+/// imposes for the batches before does not count against a deadline.
 ///
 /// An older broker would store `last` and `ttl` as mere headers. So a batch with them is not sent until the cluster has
 /// feature level 6; if its deadline comes first, its outcome is errc::unreachable.
@@ -58,7 +62,8 @@ class BatchPublisher {
   /// empty outcome. An event without a content type is text/plain if its data is UTF-8, else application/octet-stream.
   [[nodiscard]] Result<std::uint64_t> publish(std::string_view topic, std::span<const OutgoingEvent> events);
 
-  /// Returns the next outcome, in order of arrival, or nothing if none arrived within `timeout`.
+  /// Returns the next outcome, in order of arrival, or nothing if none arrived within `timeout` (one connection
+  /// attempt may make it longer).
   [[nodiscard]] std::optional<BatchOutcome> next(std::chrono::milliseconds timeout);
 
   /// The number of batches whose outcome `next` has not returned yet.
@@ -71,7 +76,10 @@ class BatchPublisher {
   void leave_parents_batches();
   void step(Deadline deadline);
   void connect(Deadline deadline);
-  void ask_cluster(Deadline deadline);
+  [[nodiscard]] std::string ask(std::string target);
+  void ask_cluster();
+  void await_response(Deadline deadline);
+  void pause_after(const Error& error);
   [[nodiscard]] bool may_send(const Batch& batch) const;
   void send_request();
   void handle(const std::string& message, MessageKind kind);
@@ -88,9 +96,14 @@ class BatchPublisher {
   Members members_;
   Trust trust_;
   TokenSource tokens_;
-  std::string token_;               // that of socket_
-  bool is_token_replaced_ = false;  // after a 401, and no broker has accepted the new one yet
-  std::uint64_t level_ = 0;         // the feature level, as the member of socket_ has reported it
+  std::string token_;  // that of socket_
+  Patience to_connect_;
+  Patience to_answer_;
+  std::size_t failed_connects_ = 0;  // in a row
+  RequestSize request_size_;
+  bool knows_rate_ = false;  // of token_
+  bool may_owe_ = false;     // batches were stored since the last wait for a rate limit
+  std::uint64_t level_ = 0;  // the feature level, as the member of socket_ has reported it
   Creator creator_;
   std::optional<WebSocket> socket_;
   std::string why_lost_;
@@ -99,7 +112,7 @@ class BatchPublisher {
   std::size_t queued_bytes_ = 0;
   std::unique_ptr<InFlight> in_flight_;  // of the first batches in queue_
   std::size_t window_ = kUnderWayMax;    // the most batches in a request; shrinks to isolate a refused one
-  Clock::time_point decided_at_;         // when a broker last stored or refused a batch
+  Clock::time_point decided_at_;         // when a broker last stored or refused a batch, or a wait for its debt ends
   std::optional<Deadline> pause_until_;  // after a temporary refusal
   std::deque<BatchOutcome> ready_;
 };

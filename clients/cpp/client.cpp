@@ -63,11 +63,13 @@ std::string wire_header(const std::string& name) {
   return lower.starts_with("ce-") || lower == "traceparent" ? name : "Weir-H-" + name;
 }
 
-/// The server that a URL names.
-Result<Endpoint> address_in(std::string_view url) {
+/// The server that a redirect of a request for `route` names. What stands before the route is a proxy's path.
+Result<Endpoint> address_in(std::string_view url, std::string_view route) {
   const std::size_t scheme_end = url.find("://");
   if (scheme_end == std::string_view::npos) { return failure(errc::bad_answer, "not a whole URL"); }
-  return parse_endpoint(url.substr(0, url.find('/', scheme_end + 3)));
+  url = url.substr(0, url.find('?'));
+  return parse_endpoint(
+      url.substr(0, url.ends_with(route) ? url.size() - route.size() : url.find('/', scheme_end + 3)));
 }
 
 /// Neither a URL nor HTTP's headers can carry these fields.
@@ -124,17 +126,25 @@ std::string events_target(std::string_view topic) {
 
 /// The state of one operation, kept from attempt to attempt.
 struct Client::Call {
-  Call(Repeat how, std::string_view name, Deadline end) : repeat(how), what(name), deadline(end) {}
+  Call(Repeat how, std::string_view name, const ClientOptions& options)
+      : repeat(how),
+        what(name),
+        deadline(Clock::now() + options.deadline),
+        to_connect(options.connect_timeout),
+        to_answer(options.answer_timeout) {}
 
   Repeat repeat;
   std::string what;  // names the operation in errors
   Deadline deadline;
+  Patience to_connect;  // grows with each round, so that dead members do not slow the search for a living one
+  Patience to_answer;
+  std::string_view route;  // the request's target without its query
   std::size_t attempts = 0;
   milliseconds pause{kPauseMin};
   std::optional<milliseconds> asked_pause;  // as the last 503 asked for
   bool redirected = false;                  // the current member is asked at once: it is new, or the token is
   std::string token;                        // of the last attempt
-  bool token_replaced = false;
+  bool is_paced = false;                    // `asked_pause` is that of a rate limit, and is spent with the same member
   bool waits_for_level = true;
   std::size_t redirections = 0;
   bool maybe_done = false;                  // an earlier attempt was handed over and its answer lost
@@ -170,7 +180,7 @@ Client::Client(ClientOptions options)
     : options_(std::move(options)),
       members_(options_.servers),
       trust_(options_.ca_file),
-      tokens_(options_.token, options_.token_file, options_.token_callback) {}
+      tokens_(options_.token, options_.token_file, options_.token_callback, options_.token_retry_for) {}
 
 Result<HttpResponse> Client::post(std::string_view topic, const OutgoingEvent& event) {
   const auto request = publish_request(topic, event);
@@ -238,7 +248,7 @@ Result<HttpResponse> Client::ask_twice(const HttpRequest& request) {
 }
 
 Result<HttpResponse> Client::ask_if_supported(const HttpRequest& request) {
-  Call call(Repeat::always_safe, "", Clock::now() + options_.deadline);
+  Call call(Repeat::always_safe, "", options_);
   call.waits_for_level = false;
   return send(request, call);
 }
@@ -247,7 +257,8 @@ void Client::learn_members() {
   const auto token = tokens_.current();
   if (!token) { return; }
   connection().set_token(*token);
-  learn_over(connection(), Clock::now() + options_.connect_timeout);
+  learn_over(connection(), Clock::now() + std::max(options_.deadline, options_.connect_timeout),
+             options_.connect_timeout);
 }
 
 bool Client::go_to(const Endpoint& endpoint) {
@@ -265,12 +276,14 @@ HttpConnection& Client::connection() {
 }
 
 Result<HttpResponse> Client::send(const HttpRequest& request, Repeat repeat, std::string_view what) {
-  Call call(repeat, what, Clock::now() + options_.deadline);
+  Call call(repeat, what, options_);
   return own_writes_.matter_to(request) ? send(own_writes_.awaited_by(request), call) : send(request, call);
 }
 
 Result<HttpResponse> Client::send(const HttpRequest& request, Call& call) {
   if (auto fits = check_body_size(request.body.size()); !fits) { return std::unexpected(std::move(fits.error())); }
+  call.route = std::string_view(request.target).substr(0, request.target.find('?'));
+  tokens_.forgive();
   errc failed = errc::unreachable;
   while (true) {
     if (auto answer = attempt(request, call)) {
@@ -286,6 +299,12 @@ Result<HttpResponse> Client::send(const HttpRequest& request, Call& call) {
       call.fail("redirected from member to member: no leader is stable");
       break;
     }
+    if (tokens_.is_waiting()) { break; }
+    tokens_.forgive();
+    if (std::exchange(call.is_paced, false)) {
+      std::this_thread::sleep_for(*call.asked_pause);
+      continue;
+    }
     members_.move_on(call.why);
     learned_ = false;
     if (members_.all_refused()) {
@@ -295,7 +314,10 @@ Result<HttpResponse> Client::send(const HttpRequest& request, Call& call) {
     ++call.attempts;
     const bool round_done = call.attempts % members_.all().size() == 0;
     const auto pause = call.asked_pause ? *call.asked_pause : round_done ? call.pause : milliseconds(0);
-    if (round_done) { call.pause = std::min(call.pause * 2, kPauseMax); }
+    if (round_done) {
+      call.pause = std::min(call.pause * 2, kPauseMax);
+      call.to_connect.lengthen();
+    }
     // Once all were asked, ask again only if the answer would still come in time.
     const auto needed = round_done ? call.time_for_answer(std::min(kWayBack, options_.deadline / 4)) : milliseconds(0);
     if (Clock::now() + pause + needed >= call.deadline) { break; }
@@ -313,33 +335,34 @@ Result<HttpResponse> Client::send(const HttpRequest& request, Call& call) {
 std::optional<Result<HttpResponse>> Client::attempt(const HttpRequest& request, Call& call) {
   call.asked_pause.reset();
   call.why = Members::Why::failed;
-  auto token = tokens_.current();
-  if (!token) { return std::unexpected(std::move(token.error())); }
+  auto token = tokens_.current(call.deadline);
+  if (!token && !tokens_.is_waiting()) { return std::unexpected(std::move(token.error())); }
+  if (!token) {
+    call.last = std::move(token.error());
+    return std::nullopt;
+  }
   call.token = *std::move(token);
   HttpConnection& member = connection();
   member.set_token(call.token);
-  const auto now = Clock::now();
-  if (auto opened = member.open(std::min(call.deadline, now + options_.connect_timeout)); !opened) {
-    if (opened.error().certificate_refused) { call.why = Members::Why::certificate_refused; }
-    call.fail(std::move(opened.error().text));
-    return std::nullopt;
-  }
-  if (!learned_ && options_.learning == Learning::members &&
-      !learn_over(member, std::min(call.deadline, now + options_.connect_timeout))) {
-    call.fail(members_.current().text() + ": no answer");
+  if (const auto began = Clock::now(); !reach(member, call)) {
+    call.to_connect.note_failure(began);
     return std::nullopt;
   }
   const auto asked = Clock::now();
   const auto left = std::chrono::floor<milliseconds>(call.deadline - asked);
   const bool is_late = left < options_.answer_timeout && waits_for_leader(request);
-  auto response = member.exchange(is_late ? given_up_after(request, left) : request,
-                                  std::min(call.deadline, asked + options_.answer_timeout));
+  // No longer try follows one that cannot be retried.
+  const bool takes_all_time = call.repeat != Repeat::always_safe && request.body.size() > kSmallRequestBytesMax;
+  auto response = member.exchange(is_late ? given_up_after(request, left) : request, call.deadline,
+                                  takes_all_time ? kAnySilence : call.to_answer.span());
   call.answer_took = std::chrono::floor<milliseconds>(Clock::now() - asked);
   if (response && names_another(request, *response)) {
     connection_.reset();
     return lost_answer(members_.current().text() + ": the response belongs to another request", std::nullopt, call);
   }
   if (response) { return judge(std::move(*response), call); }
+  call.to_answer.note_failure(asked);
+  call.to_answer.lengthen();
   if (response.error().handover == Handover::maybe) {
     return lost_answer(std::move(response.error().text), std::nullopt, call);
   }
@@ -347,30 +370,50 @@ std::optional<Result<HttpResponse>> Client::attempt(const HttpRequest& request, 
   return std::nullopt;
 }
 
+/// Connects, and learns the members if that is due. Returns false if the member does not respond.
+bool Client::reach(HttpConnection& member, Call& call) {
+  if (auto opened = member.open(call.deadline, call.to_connect.span()); !opened) {
+    if (opened.error().certificate_refused) { call.why = Members::Why::certificate_refused; }
+    call.fail(std::move(opened.error().text));
+    return false;
+  }
+  if (learned_ || options_.learning == Learning::off || learn_over(member, call.deadline, call.to_connect.span())) {
+    return true;
+  }
+  call.fail(members_.current().text() + ": no answer");
+  return false;
+}
+
 std::optional<Result<HttpResponse>> Client::judge(HttpResponse response, Call& call) {
   if (response.status >= 200 && response.status < 300) { return response; }
-  if (response.status == 307 && follow(response.header("Location"))) {
+  const auto leader = address_in(response.header("Location"), call.route);
+  if (response.status == 307 && leader && follow(*leader)) {
     call.redirected = true;
     return std::nullopt;
   }
-  if (response.status == 401 && !std::exchange(call.token_replaced, true) && tokens_.replace(call.token)) {
+  if (response.status == 401 && tokens_.replace_once(call.token)) {
     call.redirected = true;
     learned_ = false;
     return std::nullopt;
   }
   auto problem = decode_problem(response.status, response.header("Retry-After"), response.body);
   if (const auto location = response.header("Location"); response.status == 307 && !location.empty()) {
-    const auto leader = address_in(location);
     problem.detail = "the leader would be at " + std::string(location) +
                      (leader && !members_.accepts(*leader) ? ", and a token for https servers is never sent without TLS"
                                                            : ", which is not a known member");
   }
   auto error = refusal(call.what, problem);
-  if (response.status == 504) { return lost_answer(std::move(error.text), std::move(problem), call); }
+  // A proxy says 502 also if the broker has taken the request and died.
+  if (response.status == 502 || response.status == 504) {
+    return lost_answer(std::move(error.text), std::move(problem), call);
+  }
   const bool may_pass = call.waits_for_level || problem.name() != "older-members";
   if ((response.status == 503 && may_pass) || (response.status == 429 && problem.retry_after)) {
     // docs/api/errors.md: with either, nothing was appended. A 429 that names no time is a limit that does not pass.
     call.asked_pause = problem.retry_after.transform([](milliseconds ms) { return std::min(ms, kPauseMax); });
+    call.is_paced = error.is_rate_limited() && problem.retry_after &&
+                    *problem.retry_after + kWayBack < std::chrono::floor<milliseconds>(call.deadline - Clock::now());
+    if (call.is_paced) { call.asked_pause = problem.retry_after; }
     call.last = std::move(error);
     return std::nullopt;
   }
@@ -378,14 +421,13 @@ std::optional<Result<HttpResponse>> Client::judge(HttpResponse response, Call& c
   return std::unexpected(std::move(error));
 }
 
-/// Makes the member in `location` the current one. The path stays the same, so only the address counts.
-bool Client::follow(std::string_view location) {
-  const auto endpoint = address_in(location);
-  if (!endpoint || !members_.accepts(*endpoint)) { return false; }
-  if (!go_to(*endpoint)) {
+/// Makes the member that a redirect names the current one.
+bool Client::follow(const Endpoint& leader) {
+  if (!members_.accepts(leader)) { return false; }
+  if (!go_to(leader)) {
     // The member may be newer than the list.
     if (options_.learning == Learning::members) { learn_members(); }
-    if (!go_to(*endpoint)) { return false; }
+    if (!go_to(leader)) { return false; }
   }
   learned_ = true;
   return true;
@@ -395,12 +437,17 @@ std::optional<Result<HttpResponse>> Client::lost_answer(std::string text, std::o
   call.maybe_done = true;
   call.last = Error{errc::outcome_unknown, std::move(text), std::move(problem)};
   if (call.repeat == Repeat::always_safe) { return std::nullopt; }
+  // The next call must not wait for the same silent member.
+  if (!call.last.problem) {
+    members_.move_on();
+    learned_ = false;
+  }
   return std::unexpected(call.last);
 }
 
 /// Learns the members. Returns false if the member did not answer at all; after any answer the request itself is tried.
-bool Client::learn_over(HttpConnection& connection, Deadline deadline) {
-  const auto response = connection.exchange(HttpRequest{.target = "/v1/cluster"}, deadline);
+bool Client::learn_over(HttpConnection& connection, Deadline deadline, milliseconds silence_max) {
+  const auto response = connection.exchange(HttpRequest{.target = "/v1/cluster"}, deadline, silence_max);
   if (!response) { return false; }
   learned_ = true;
   if (const auto cluster = decode_cluster(response->body); response->status == 200 && cluster) {

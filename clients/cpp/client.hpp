@@ -29,6 +29,7 @@ struct ClientOptions {
   std::vector<Endpoint> servers;
   /// How long one operation may take, including all retries.
   std::chrono::milliseconds deadline{10'000};
+  /// This and the next limit silence, not a transfer whose bytes move. They double after tries that have used them up.
   std::chrono::milliseconds connect_timeout{1'000};
   /// Longer than the 5 s that a broker waits for a leader, so that the client gets the broker's explanation.
   std::chrono::milliseconds answer_timeout{6'000};
@@ -41,8 +42,11 @@ struct ClientOptions {
   std::string ca_file = {};  // NOLINT(readability-redundant-member-init): as above
   /// A file with the token, which overrides `token`. It is reread when it changes, and after a 401.
   std::string token_file = {};
-  /// Returns the token, and overrides both. Called before the first request and after a 401, on the caller's thread.
+  /// Returns the token, and overrides both. Called before the first request, before a JWT expires and after a 401, on
+  /// the thread of a call that needs it.
   TokenCallback token_callback = {};
+  /// How long a callback that fails is retried. A call whose deadline comes first gives errc::unreachable.
+  std::chrono::milliseconds token_retry_for = kTokenRetryFor;
 };
 template <>
 inline constexpr auto kBound<ClientOptions> = std::tuple(
@@ -125,10 +129,11 @@ class Client {
   std::optional<Result<HttpResponse>> attempt(const HttpRequest& request, Call& call);
   std::optional<Result<HttpResponse>> judge(HttpResponse response, Call& call);
   std::optional<Result<HttpResponse>> lost_answer(std::string text, std::optional<Problem> problem, Call& call);
-  bool follow(std::string_view location);
+  bool follow(const Endpoint& leader);
+  bool reach(HttpConnection& member, Call& call);
   Result<HttpResponse> post(std::string_view topic, const OutgoingEvent& event);
   HttpConnection& connection();
-  bool learn_over(HttpConnection& connection, Deadline deadline);
+  bool learn_over(HttpConnection& connection, Deadline deadline, std::chrono::milliseconds silence_max);
 
   ClientOptions options_;
   Members members_;

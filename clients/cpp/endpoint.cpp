@@ -10,13 +10,23 @@ namespace weir::client {
 namespace {
 
 constexpr std::string_view kSecureScheme = "https://";
+constexpr std::string_view kPlainScheme = "http://";
 
-/// Adds the port that an https address without one means.
-std::string with_port(std::string address) {
-  if (address.ends_with('/')) { address.pop_back(); }
+/// Adds the port that a URL without one means.
+std::string with_port(const std::string& address, const char* port) {
   const std::size_t colon = address.rfind(':');
   const bool has_port = colon != std::string::npos && address.find(']', colon) == std::string::npos;
-  return has_port ? address : address + ":443";
+  return has_port ? address : address + ':' + port;
+}
+
+/// Removes the path from `url` and returns it, without slashes at its end.
+std::string take_path(std::string& url) {
+  const std::size_t scheme_end = url.find("://");
+  const std::size_t begin = std::min(url.find('/', scheme_end == std::string::npos ? 0 : scheme_end + 3), url.size());
+  std::string path = url.substr(begin);
+  url.resize(begin);
+  path.resize(path.find_last_not_of('/') + 1);
+  return path;
 }
 
 }  // namespace
@@ -26,13 +36,23 @@ std::string Endpoint::address() const {
 }
 
 std::string Endpoint::text() const {
-  return is_tls ? std::string(kSecureScheme) + address() : address();
+  return (is_tls ? std::string(kSecureScheme) + address() : address()) + path;
 }
 
 Result<Endpoint> parse_endpoint(std::string_view text) {
   std::string plain(values::bare(text));
   const bool is_tls = values::lower(std::string_view(plain).substr(0, kSecureScheme.size())) == kSecureScheme;
-  if (is_tls) { plain = with_port(plain.substr(kSecureScheme.size())); }
+  std::string path = take_path(plain);
+  if (path.contains("//") ||
+      !std::ranges::all_of(path, [](char c) { return c > ' ' && c <= '~' && c != '?' && c != '#'; })) {
+    return failure(errc::bad_argument,
+                   values::quoted(text) + ": a server's path is percent-encoded and has no query, such as /weir");
+  }
+  if (is_tls) {
+    plain = with_port(plain.substr(kSecureScheme.size()), "443");
+  } else if (!path.empty() && values::lower(plain).starts_with(kPlainScheme)) {
+    plain = with_port(plain.substr(kPlainScheme.size()), "80");
+  }
   auto address = values::parse_address(plain);
   if (is_tls && (!address || plain.contains("://"))) {
     return failure(errc::bad_argument,
@@ -42,7 +62,7 @@ Result<Endpoint> parse_endpoint(std::string_view text) {
   if (address->port == 0) {
     return failure(errc::bad_argument, values::quoted(text) + ": port 0 cannot be connected to");
   }
-  return Endpoint{.host = std::move(address->host), .port = address->port, .is_tls = is_tls};
+  return Endpoint{.host = std::move(address->host), .port = address->port, .is_tls = is_tls, .path = std::move(path)};
 }
 
 Result<std::vector<Endpoint>> parse_endpoints(std::string_view text) {

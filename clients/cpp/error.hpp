@@ -31,7 +31,8 @@ struct Problem {
   std::optional<std::uint64_t> line;    ///< the line of a batch, for `bad-request`
   /// Tells errors of one type apart, such as "dedup-off"; empty if there is none. Also set for older brokers.
   std::string reason = {};
-  std::string unknown_name = {};  ///< the parameter or member that the broker does not know
+  std::string unknown_name = {};            ///< the parameter or member that the broker does not know
+  std::optional<std::uint64_t> burst = {};  ///< the most events in a request, for the reason "burst-exceeded"
 
   /// `type` without its namespace: "no-leader".
   [[nodiscard]] std::string_view name() const;
@@ -56,6 +57,8 @@ struct Error {
   [[nodiscard]] bool is_topic_closed() const { return problem && problem->name() == "topic-closed"; }
   /// 429: a quota of a pattern is used up. It is not retried, because only removing data or raising it helps.
   [[nodiscard]] bool is_quota_exceeded() const { return problem && problem->name() == "quota-exceeded"; }
+  /// 429 until the deadline: the token publishes faster than it may. `problem->retry_after` says when it may again.
+  [[nodiscard]] bool is_rate_limited() const { return problem && problem->name() == "rate-limited"; }
   /// 400: the broker does not know this query parameter, because it is older than the client.
   [[nodiscard]] bool is_unknown_parameter(std::string_view name) const;
 };

@@ -10,6 +10,7 @@
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/json_slices.hpp"
 #include "clients/cpp/limits.hpp"
+#include "clients/cpp/older_brokers.hpp"
 #include "clients/cpp/text.hpp"
 
 namespace weir::client {
@@ -67,7 +68,7 @@ std::string claim_gap_detail(const std::string& gap) {
   if (gap.empty()) { return {}; }
   const auto object = json_object(gap);
   const auto detail = object ? json_text(*object, "detail") : std::nullopt;
-  return detail.value_or("events were removed by retention or deleted with their topic: " + gap);
+  return detail.value_or(older::gap_detail(gap));
 }
 
 Result<GroupClaim> decode_claim(std::string_view body) {
@@ -350,9 +351,7 @@ Result<GroupAnswer> nack_group(Client& client, std::string_view group, std::stri
   if (options.count) { return answer_of(client.ask_twice(counted)); }
   body["count"] = false;
   auto response = client.ask_if_supported(request_of("POST", counted.target, boost::json::serialize(body)));
-  const bool is_unsupported =
-      !response && response.error().problem &&
-      (response.error().problem->status == 400 || response.error().problem->name() == "older-members");
+  const bool is_unsupported = !response && older::lacks_uncounted_nack(response.error());
   return answer_of(is_unsupported ? client.ask_if_supported(counted) : std::move(response));
 }
 

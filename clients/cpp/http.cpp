@@ -60,8 +60,8 @@ struct HttpConnection::Impl {
   Impl& operator=(const Impl&) = delete;
 
   template <class Start>
-  error_code finish(Deadline deadline, Start start) {
-    return client::finish(io, stream, deadline, std::move(start));
+  error_code finish(TimeLimit limit, Start start) {
+    return client::finish(io, stream, limit, std::move(start));
   }
 
   /// False if the connection is closed or has unread bytes: between requests the server has nothing to say.
@@ -131,7 +131,7 @@ void HttpConnection::set_token(std::string_view token) {
   impl_->access = authorization(token);
 }
 
-std::expected<void, TransportError> HttpConnection::open(Deadline deadline) {
+std::expected<void, TransportError> HttpConnection::open(Deadline deadline, std::chrono::milliseconds silence_max) {
   if (impl_->creator.is_another_process()) {
     HttpConnection own(impl_->endpoint, {}, impl_->trust);
     own.impl_->access = impl_->access;
@@ -139,7 +139,7 @@ std::expected<void, TransportError> HttpConnection::open(Deadline deadline) {
   }
   if (impl_->usable()) { return {}; }
   impl_->close();
-  auto opened = connect_to(impl_->endpoint, impl_->trust, impl_->io, impl_->stream, deadline);
+  auto opened = connect_to(impl_->endpoint, impl_->trust, impl_->io, impl_->stream, {deadline, silence_max});
   impl_->connected = opened.has_value();
   return opened;
 }
@@ -151,7 +151,7 @@ http::request<http::string_body> to_beast(const HttpRequest& request, const Endp
   http::request<http::string_body> out;
   out.version(11);
   out.method_string(request.method);
-  out.target(request.target);
+  out.target(endpoint.path + request.target);
   out.set(http::field::user_agent, "weir-client");
   for (const auto& [name, value] : request.headers) { out.insert(name, value); }
   if (out.count(http::field::host) == 0) { out.set(http::field::host, endpoint.address()); }
@@ -177,12 +177,13 @@ HttpResponse from_beast(http::response<http::string_body>&& in) {
 
 }  // namespace
 
-std::expected<HttpResponse, TransportError> HttpConnection::exchange(const HttpRequest& request, Deadline deadline) {
-  if (auto opened = open(deadline); !opened) { return std::unexpected(std::move(opened.error())); }
+std::expected<HttpResponse, TransportError> HttpConnection::exchange(const HttpRequest& request, Deadline deadline,
+                                                                     std::chrono::milliseconds silence_max) {
+  if (auto opened = open(deadline, silence_max); !opened) { return std::unexpected(std::move(opened.error())); }
   const std::string id = impl_->next_request_id();
   const auto outgoing = to_beast(request, impl_->endpoint, impl_->access, id);
   const auto written =
-      impl_->finish(deadline, [&](Finished done) { http::async_write(impl_->stream, outgoing, done); });
+      impl_->finish({deadline, silence_max}, [&](Finished done) { http::async_write(impl_->stream, outgoing, done); });
   // A broker that refuses early (too large) answers and closes while the body is still being sent: read its answer.
   if (written == beast::error::timeout) {
     impl_->close();
@@ -195,8 +196,8 @@ std::expected<HttpResponse, TransportError> HttpConnection::exchange(const HttpR
     parser.emplace();
     parser->header_limit(kResponseHeadBytesMax);
     parser->body_limit(kAnswerBytesMax);
-    read =
-        impl_->finish(deadline, [&](Finished done) { http::async_read(impl_->stream, impl_->buffer, *parser, done); });
+    read = impl_->finish({deadline, silence_max},
+                         [&](Finished done) { http::async_read(impl_->stream, impl_->buffer, *parser, done); });
     if (!read && parser->get().result_int() < 200 && Clock::now() >= deadline) { read = out_of_time(); }
   } while (!read && parser->get().result_int() < 200);
   if (read) {
@@ -228,13 +229,13 @@ std::expected<HttpResponse, TransportError> HttpConnection::download(const HttpR
   if (auto opened = open(Clock::now() + silence_max); !opened) { return std::unexpected(std::move(opened.error())); }
   const std::string id = impl_->next_request_id();
   const auto outgoing = to_beast(request, impl_->endpoint, impl_->access, id);
-  if (const auto error = impl_->finish(Clock::now() + silence_max,
+  if (const auto error = impl_->finish({Deadline::max(), silence_max},
                                        [&](Finished done) { http::async_write(impl_->stream, outgoing, done); })) {
     return failed(error);
   }
   http::response_parser<http::buffer_body> parser;
   parser.body_limit(boost::none);
-  if (const auto error = impl_->finish(Clock::now() + silence_max, [&](Finished done) {
+  if (const auto error = impl_->finish({Deadline::max(), silence_max}, [&](Finished done) {
         http::async_read_header(impl_->stream, impl_->buffer, parser, done);
       })) {
     return failed(error);
@@ -247,7 +248,7 @@ std::expected<HttpResponse, TransportError> HttpConnection::download(const HttpR
   std::string buffer(kDownloadBytes, '\0');
   while (!parser.is_done()) {
     parser.get().body() = {.data = buffer.data(), .size = buffer.size(), .more = true};
-    const auto error = impl_->finish(Clock::now() + silence_max, [&](Finished done) {
+    const auto error = impl_->finish({Deadline::max(), silence_max}, [&](Finished done) {
       http::async_read_some(impl_->stream, impl_->buffer, parser, done);
     });
     if (error && error != http::error::need_buffer) { return failed(error); }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "clients/cpp/endpoint.hpp"
+#include "clients/cpp/silence.hpp"
 #include "clients/cpp/trust.hpp"
 
 namespace weir::client {
@@ -72,11 +73,14 @@ class HttpConnection {
   void set_token(std::string_view token);
 
   /// Connects unless there is a live connection. A connection that the server has closed meanwhile is replaced.
-  [[nodiscard]] std::expected<void, TransportError> open(Deadline deadline);
+  /// Here and below, it gives up before the deadline if no byte moves for `silence_max`.
+  [[nodiscard]] std::expected<void, TransportError> open(Deadline deadline,
+                                                         std::chrono::milliseconds silence_max = kAnySilence);
 
   /// Opens the connection if necessary, sends the request and returns the answer. An error closes the connection. A
   /// response with the Weir-Request-Id of another request is such an error, with Handover::maybe.
-  [[nodiscard]] std::expected<HttpResponse, TransportError> exchange(const HttpRequest& request, Deadline deadline);
+  [[nodiscard]] std::expected<HttpResponse, TransportError> exchange(
+      const HttpRequest& request, Deadline deadline, std::chrono::milliseconds silence_max = kAnySilence);
 
   /// Receives the next bytes of a body; returns false to stop the download.
   using BodySink = std::function<bool(std::string_view bytes)>;

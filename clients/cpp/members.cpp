@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "values/typed.hpp"
+
 namespace weir::client {
 namespace {
 
@@ -17,12 +19,20 @@ Members::Members(std::vector<Endpoint> given) : given_(std::move(given)) {
 }
 
 bool Members::has(const Endpoint& endpoint) const {
-  return std::ranges::find(all_, endpoint) != all_.end();
+  return std::ranges::find(all_, with_given_path(endpoint)) != all_.end();
+}
+
+Endpoint Members::with_given_path(Endpoint named) const {
+  if (!named.path.empty() || std::ranges::find(given_, named) != given_.end()) { return named; }
+  const auto given = std::ranges::find_if(given_, [&named](const Endpoint& one) {
+    return one.is_tls == named.is_tls && one.port == named.port && values::lower(one.host) == values::lower(named.host);
+  });
+  return given == given_.end() || given->path.empty() ? named : *given;
 }
 
 bool Members::accepts(const Endpoint& endpoint) const {
   return endpoint.is_tls || std::ranges::none_of(given_, &Endpoint::is_tls) ||
-         std::ranges::find(given_, endpoint) != given_.end();
+         std::ranges::find(given_, with_given_path(endpoint)) != given_.end();
 }
 
 std::string Members::left_out() const {
@@ -36,7 +46,7 @@ void Members::learn(const std::vector<Endpoint>& cluster) {
   all_.clear();
   plain_.clear();
   for (const auto& endpoint : given_) { add_new(all_, endpoint); }
-  for (const auto& endpoint : cluster) { add_new(accepts(endpoint) ? all_ : plain_, endpoint); }
+  for (const auto& endpoint : cluster) { add_new(accepts(endpoint) ? all_ : plain_, with_given_path(endpoint)); }
   prefer(here);
 }
 
@@ -47,8 +57,9 @@ void Members::move_on(Why why) {
 
 void Members::prefer(const Endpoint& endpoint) {
   if (!accepts(endpoint)) { return; }
-  add_new(all_, endpoint);
-  const auto found = std::ranges::find(all_, endpoint);
+  const Endpoint member = with_given_path(endpoint);
+  add_new(all_, member);
+  const auto found = std::ranges::find(all_, member);
   if (found != all_.end()) {
     current_ = static_cast<std::size_t>(found - all_.begin());
   } else {

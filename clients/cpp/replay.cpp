@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "clients/cpp/json_fields.hpp"
+#include "clients/cpp/older_brokers.hpp"
 #include "clients/cpp/text.hpp"
 
 namespace weir::client {
@@ -29,8 +30,7 @@ Result<Replayed> replay_group(Client& client, std::string_view group, const Repl
     auto response = client.ask_twice(replay_request(group, rest));
     if (!response) {
       Error& error = response.error();
-      // Older brokers take "GROUP/replay" for the name of a group.
-      if (error.problem && error.problem->status == 405) { error.text = "the broker is too old to replay; upgrade it"; }
+      if (older::lacks_replay(error)) { error.text = "the broker is too old to replay; upgrade it"; }
       return std::unexpected(std::move(error));
     }
     const auto page = json_object(response->body).value_or(boost::json::object());

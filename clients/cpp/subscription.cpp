@@ -6,6 +6,8 @@
 #include "clients/cpp/event_json.hpp"
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/json_slices.hpp"
+#include "clients/cpp/older_brokers.hpp"
+#include "clients/cpp/sign_in.hpp"
 #include "clients/cpp/text.hpp"
 #include "clients/cpp/topics.hpp"
 #include "values/quantity.hpp"
@@ -21,11 +23,20 @@ constexpr std::string_view kSubscriptionsTarget = "/v1/ws?prefer=full-cursors";
 constexpr std::uint64_t kCredit = 1'024;
 /// After this time a resumed subscription without new events reports Resumed, even if the broker sent no `caught-up`.
 constexpr milliseconds kResumeGrace{1'000};
-/// The timeout for the answer to `sub`: longer than a broker takes to find a leader.
+/// The timeout for the answer to `sub` or `auth`, at first: longer than a broker takes to find a leader.
 constexpr milliseconds kSubscribeTimeout{10'000};
 constexpr milliseconds kSendTimeout{5'000};
-/// The pause between two rounds over all members.
-constexpr milliseconds kRoundPause{100};
+/// The pause between two rounds over all members is a quarter of the outage so far, within these bounds.
+constexpr milliseconds kRoundPauseMin{100};
+constexpr milliseconds kRoundPauseMax{1'000};
+/// How often a subscription with a JWT looks for a new one. Not for each event: the look takes a lock or a system call.
+constexpr milliseconds kRenewalLookInterval{250};
+
+/// Whether a broker, or a proxy before it, may accept the same subscription later.
+bool is_temporary(const Problem& problem) {
+  if (problem.status == 429) { return problem.retry_after || problem.type.empty(); }
+  return problem.status == 408 || (problem.status >= 502 && problem.status <= 504);
+}
 
 std::string_view epoch_of(std::string_view cursor) {
   return cursor.substr(0, cursor.rfind('.'));
@@ -43,17 +54,18 @@ std::optional<std::uint64_t> count_missing(const boost::json::object& gap) {
   return from && to && *to >= *from ? std::optional(*to - *from + 1) : std::nullopt;
 }
 
-/// Older brokers do not name the cause.
 std::string gap_text(const boost::json::object& gap, const std::string& frame) {
   if (auto detail = json_text(gap, "detail")) { return *std::move(detail); }
-  return "events were removed by retention or deleted with their topic: " +
-         std::string(json_member(frame, "missing").value_or(frame));
+  return older::gap_detail(json_member(frame, "missing").value_or(frame));
 }
 
 }  // namespace
 
 Subscription::Subscription(ClientOptions client, SubscribeOptions options)
-    : options_(std::move(options)), client_(std::move(client)) {}
+    : options_(std::move(options)),
+      client_(std::move(client)),
+      to_connect_(client_.options().connect_timeout),
+      to_answer_(kSubscribeTimeout) {}
 
 Result<std::optional<Notice>> Subscription::next(milliseconds timeout) {
   const auto deadline = Clock::now() + timeout;
@@ -61,34 +73,76 @@ Result<std::optional<Notice>> Subscription::next(milliseconds timeout) {
   if (is_finished() && options_.until.empty()) { std::this_thread::sleep_until(deadline); }
   while (pending_.empty()) {
     if (is_all_sent_) { return std::nullopt; }
-    if (!socket_) {
-      if (auto connected = connect(deadline); !connected) { return std::unexpected(std::move(connected.error())); }
-      if (!socket_) { return std::nullopt; }
-    }
-    const auto frame = socket_->receive(wait_until(deadline));
-    Result<void> handled;
-    if (!frame) {
-      handled = lost(client_.members().current().text() + ": " + frame.error());
-    } else if (*frame) {
-      handled = handle(**frame);
-    } else if (answer_by_ && Clock::now() >= *answer_by_) {
-      handled = lost(client_.members().current().text() + ": no answer to the subscription");
-    } else if (!answer_by_ && resuming_ && Clock::now() >= resumed_at_ + kResumeGrace) {
-      finish_resuming(0);
-    } else {
-      return std::nullopt;
-    }
-    if (!handled) { return std::unexpected(std::move(handled.error())); }
+    const auto in_time = step(deadline);
+    if (!in_time) { return std::unexpected(in_time.error()); }
+    if (!*in_time) { return std::nullopt; }
   }
   Notice notice = std::move(pending_.front());
   pending_.pop_front();
   return notice;
 }
 
+Result<bool> Subscription::wait_subscribed(milliseconds timeout) {
+  const auto deadline = Clock::now() + timeout;
+  while (!is_subscribed() && !is_all_sent_) {
+    auto in_time = step(deadline);
+    if (!in_time || !*in_time) { return in_time; }
+  }
+  return is_subscribed();
+}
+
+/// Connects, and handles one frame or what is due without one. Returns false if the deadline has come first.
+Result<bool> Subscription::step(Deadline deadline) {
+  Result<void> handled;
+  if (!socket_) {
+    handled = connect(deadline);
+    if (handled && !socket_) { return false; }
+  } else if (is_subscribed() && Clock::now() >= renewal_look_at_) {
+    handled = renew_token();
+  } else if (const auto frame = socket_->receive(wait_until(deadline)); !frame) {
+    handled = lost(client_.members().current().text() + ": " + frame.error());
+  } else if (*frame) {
+    handled = handle(**frame);
+  } else if (Clock::now() >= wait_until(Deadline::max())) {
+    handled = on_quiet();
+  } else {
+    return false;
+  }
+  if (!handled) { return std::unexpected(std::move(handled.error())); }
+  return true;
+}
+
 /// Returns when to stop waiting: some steps are due even if no frame comes.
 Deadline Subscription::wait_until(Deadline deadline) const {
   if (answer_by_) { return std::min(deadline, *answer_by_); }
-  return resuming_ ? std::min(deadline, resumed_at_ + kResumeGrace) : deadline;
+  return std::min({deadline, renewal_look_at_, resuming_ ? resumed_at_ + kResumeGrace : deadline});
+}
+
+Result<void> Subscription::on_quiet() {
+  if (answer_by_) {
+    to_answer_.note_failure(*answer_by_ - to_answer_.span());
+    to_answer_.lengthen();
+    return lost(client_.members().current().text() + ": no answer to the subscription");
+  }
+  if (resuming_ && Clock::now() >= resumed_at_ + kResumeGrace) { finish_resuming(0); }
+  return {};
+}
+
+/// Sends a new token over the open connection, before the broker closes it for the old one.
+Result<void> Subscription::renew_token() {
+  renewal_look_at_ = Clock::now() + kRenewalLookInterval;
+  if (renewal_) {
+    // The `ack` waits behind the events that are on their way.
+    if (Clock::now() < std::max(renewal_->sent_at, socket_->last_progress()) + to_answer_.span()) { return {}; }
+    return lost(client_.members().current().text() + ": no response to the new token");
+  }
+  auto token = client_.tokens().current();
+  if (!token || *token == token_) { return {}; }
+  const auto sent =
+      socket_->send(R"({"op":"auth","rid":1,"token":)" + json_quoted(*token) + '}', Clock::now() + kSendTimeout);
+  if (!sent) { return lost(client_.members().current().text() + ": " + sent.error()); }
+  renewal_ = Renewal{.token = *std::move(token), .sent_at = Clock::now()};
+  return {};
 }
 
 /// Tries members until one accepts the connection or the time is up; `socket_` is empty in the second case.
@@ -100,18 +154,18 @@ Result<void> Subscription::connect(Deadline deadline) {
   }
   if (!began_at_) { began_at_ = Clock::now(); }
   if (!lost_at_) { lost_at_ = Clock::now(); }
+  TokenSource& tokens = client_.tokens();
   while (true) {
-    const bool round_done = attempts_ > 0 && attempts_ % client_.members().all().size() == 0;
-    if (round_done) { std::this_thread::sleep_until(std::min(deadline, Clock::now() + kRoundPause)); }
-    if (attempts_ > 0 && Clock::now() >= deadline) { return {}; }
-    auto token = client_.tokens().current();
+    std::this_thread::sleep_until(std::min(deadline, attempt_at_));
+    if (Clock::now() < attempt_at_) { return {}; }
+    auto token = tokens.current(std::min(deadline, give_up_at()));
+    if (!token && tokens.is_waiting() && !given_up()) { return {}; }
     if (!token) { return std::unexpected(std::move(token.error())); }
     token_ = *std::move(token);
+    const auto began = Clock::now();
     auto connected = connect_once();
-    if (!connected && connected.error().needs_token() && client_.tokens().replace(token_)) {
-      token_ = client_.tokens().current().value_or(token_);
-      connected = connect_once();
-    }
+    if (!connected && connected.error().needs_token() && tokens.replace_once(token_)) { continue; }
+    tokens.forgive();
     // connect_once() gives errc::bad_argument if the certificate was refused. Another member may have a better one.
     const bool is_refused = !connected && connected.error().code == errc::bad_argument;
     if (connected || (!is_refused && connected.error().code != errc::unreachable)) { return connected; }
@@ -123,8 +177,17 @@ Result<void> Subscription::connect(Deadline deadline) {
       }
       return connected;
     }
-    ++attempts_;
+    to_connect_.note_failure(began);
+    note_failed_attempt();
+    if (Clock::now() >= deadline) { return {}; }
   }
+}
+
+void Subscription::note_failed_attempt() {
+  if (++attempts_ % client_.members().all().size() != 0) { return; }
+  const auto outage = std::chrono::floor<milliseconds>(Clock::now() - *lost_at_);
+  attempt_at_ = Clock::now() + std::clamp(outage / 4, kRoundPauseMin, kRoundPauseMax);
+  to_connect_.lengthen();
 }
 
 /// Replaces `until` by the cursor after all that was acknowledged before. `wait` makes a missing topic no error.
@@ -147,19 +210,28 @@ std::string Subscription::until_now() const {
 }
 
 bool Subscription::given_up() const {
-  return lost_at_ && Clock::now() >= *lost_at_ + (was_subscribed_ ? options_.reconnect_for : options_.connect_for);
+  return lost_at_ && Clock::now() >= give_up_at();
+}
+
+/// Requires `lost_at_`.
+Deadline Subscription::give_up_at() const {
+  return *lost_at_ + (was_subscribed_ ? options_.reconnect_for : options_.connect_for);
 }
 
 Result<void> Subscription::connect_once() {
   const auto server = client_.members().current();
-  auto socket = WebSocket::connect(server, kSubscriptionsTarget, "weir.json.v1",
-                                   Clock::now() + client_.options().connect_timeout, token_, client_.trust());
+  const Deadline deadline = std::max(give_up_at(), Clock::now() + client_.options().connect_timeout);
+  auto socket = WebSocket::connect(server, kSubscriptionsTarget, "weir.json.v1", deadline, token_, client_.trust(),
+                                   to_connect_.span());
   if (!socket) {
     if (socket.error().certificate_refused) { return failure(errc::bad_argument, socket.error().text); }
     const auto& answer = socket.error().answer;
     if (!answer || answer->status >= 500) { return failure(errc::unreachable, socket.error().text); }
-    return std::unexpected(refusal(server.text(), decode_problem(answer->status, "", answer->body)));
+    Error error = refusal(server.text(), decode_problem(answer->status, answer->header("Retry-After"), answer->body));
+    if (is_temporary(*error.problem)) { error.code = errc::unreachable; }
+    return std::unexpected(std::move(error));
   }
+  socket->set_idle_timeout(options_.idle_timeout);
   asks_for_last_ = options_.ends_with_topic && options_.until.empty() && !is_pattern(options_.pattern);
   if (auto sent = socket->send(subscribe_frame(), Clock::now() + kSendTimeout); !sent) {
     return failure(errc::unreachable, server.text() + ": " + sent.error());
@@ -167,7 +239,9 @@ Result<void> Subscription::connect_once() {
   socket_.emplace(std::move(*socket));
   uncredited_ = 0;
   resuming_ = !cursor_.empty();
-  answer_by_ = Clock::now() + kSubscribeTimeout;
+  answer_by_ = Clock::now() + to_answer_.span();
+  renewal_.reset();
+  renewal_look_at_ = client_.tokens().can_change() && time_to_expiry(token_) ? Clock::now() : Deadline::max();
   if (client_.options().learning == Learning::members) { client_.learn_members(); }
   return {};
 }
@@ -192,7 +266,7 @@ Result<void> Subscription::lost(std::string why) {
   }
   // The connection was lost before it was subscribed: count one more failed attempt, and let the clock run on.
   answer_by_.reset();
-  ++attempts_;
+  note_failed_attempt();
   if (given_up()) { return failure(errc::unreachable, std::move(why)); }
   return {};
 }
@@ -212,6 +286,8 @@ Result<void> Subscription::handle(const std::string& frame) {
     lost_at_.reset();
     was_subscribed_ = true;
     attempts_ = 0;
+    to_connect_.reset();
+    to_answer_.reset();
     resumed_at_ = Clock::now();
     // A cursor does not say that the read began with an offset, and so in one partition.
     if (json_at(*object, "partition") != nullptr) { options_.partition = json_partition(*object); }
@@ -223,6 +299,8 @@ Result<void> Subscription::handle(const std::string& frame) {
     if (resuming_) { finish_resuming(0); }
     if (auto advanced = advance(cursor); !advanced) { return advanced; }
     pending_.emplace_back(CaughtUp{cursor_});
+  } else if (op == "ack" && renewal_) {
+    token_ = std::move(std::exchange(renewal_, std::nullopt)->token);
   } else if (op == "finished") {
     is_all_sent_ = true;
     socket_.reset();
@@ -238,15 +316,15 @@ Result<void> Subscription::handle(const std::string& frame) {
 
 Result<void> Subscription::on_error_frame(std::string_view frame) {
   const auto problem = decode_problem(0, "", json_member(frame, "problem").value_or("{}"));
-  if (asks_for_last_ && problem.status == 400 && problem.detail.contains("until")) {
-    // An older broker, whose topics never close.
+  if (asks_for_last_ && older::lacks_until_last(problem)) {
     asks_for_last_ = false;
     const auto sent = socket_->send(subscribe_frame(), Clock::now() + kSendTimeout);
     return sent ? Result<void>{} : lost(client_.members().current().text() + ": " + sent.error());
   }
   auto error = refusal(options_.pattern, problem);
-  const bool has_new_token = error.needs_token() && client_.tokens().replace(token_);
-  if (problem.status != 503 && !has_new_token) { return std::unexpected(std::move(error)); }
+  const bool is_for_renewal = renewal_ && json_member(frame, "rid").value_or("null") != "null";
+  const bool has_new_token = error.needs_token() && client_.tokens().replace(is_for_renewal ? renewal_->token : token_);
+  if (!is_temporary(problem) && !has_new_token) { return std::unexpected(std::move(error)); }
   return lost(std::move(error.text));
 }
 

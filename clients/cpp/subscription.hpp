@@ -35,6 +35,8 @@ struct SubscribeOptions {
   /// For a subscription to one topic: called by `next`, in order with the notices. The subscription
   /// continues, and unread events are a Gap.
   std::function<void(const Removed&)> on_removed = {};
+  /// A connection on which nothing arrives for so long, despite a ping, is lost.
+  std::chrono::milliseconds idle_timeout = WebSocket::kIdleTimeout;
 };
 template <>
 inline constexpr auto kBound<SubscribeOptions> =
@@ -78,7 +80,8 @@ using Notice = std::variant<ReceivedEvent, Lost, Resumed, CaughtUp, Gap>;
 /// One subscription over WebSocket that survives the death of its broker: it connects to another member and asks for
 /// what follows the last cursor it has seen. Positions must rise; an event that was seen before is dropped and counted.
 /// The broker's credit limits what is under way; only the current message is queued here. One thread at a time.
-/// When its token ends, it resumes with the one that ClientOptions::token_file or token_callback then gives. After
+/// A JWT that ClientOptions::token_file or token_callback renews is replaced on the open connection; when a token ends
+/// all the same, it resumes with the next one. After
 /// fork(), the child resumes on a connection of its own.
 class Subscription {
  public:
@@ -88,6 +91,12 @@ class Subscription {
   /// Returns what happened next, or nothing within `timeout` (one connection attempt may make it longer). An error ends
   /// the subscription. Handle Gap: it is the only sign that events are lost.
   [[nodiscard]] Result<std::optional<Notice>> next(std::chrono::milliseconds timeout);
+
+  /// Connects and returns is_subscribed() as soon as that is true, or after `timeout`. It takes no notice from `next`.
+  /// From then on, no event that is published can be missed. An error ends the subscription.
+  [[nodiscard]] Result<bool> wait_subscribed(std::chrono::milliseconds timeout);
+  /// True from the broker's confirmation until the connection is lost.
+  [[nodiscard]] bool is_subscribed() const { return socket_ && !answer_by_; }
 
   /// True once the broker has said that everything up to `until`, or all of a closed topic, was sent, and `next` has
   /// returned it. From then on, `next` returns nothing: at once with `until`, and otherwise after its timeout.
@@ -99,11 +108,16 @@ class Subscription {
   [[nodiscard]] std::uint64_t duplicates_dropped() const { return duplicates_dropped_; }
 
  private:
+  Result<bool> step(Deadline deadline);
+  Result<void> on_quiet();
+  Result<void> renew_token();
+  void note_failed_attempt();
   Result<void> connect(Deadline deadline);
   Result<void> connect_once();
   Result<void> find_latest();
   [[nodiscard]] std::string until_now() const;
   [[nodiscard]] bool given_up() const;
+  [[nodiscard]] Deadline give_up_at() const;
   [[nodiscard]] Deadline wait_until(Deadline deadline) const;
   Result<void> lost(std::string why);
   Result<void> handle(const std::string& frame);
@@ -119,6 +133,14 @@ class Subscription {
   Client client_;
   std::optional<WebSocket> socket_;
   std::string token_;  // that of socket_
+  struct Renewal {
+    std::string token;
+    Deadline sent_at;
+  };
+  std::optional<Renewal> renewal_;              // `auth` was sent, its `ack` has not come
+  Deadline renewal_look_at_ = Deadline::max();  // when to look for a new token
+  Patience to_connect_;
+  Patience to_answer_;
   bool was_subscribed_ = false;
   bool is_all_sent_ = false;
   bool asks_for_last_ = false;        // on socket_, in place of an `until`
@@ -131,6 +153,7 @@ class Subscription {
   std::optional<Deadline> answer_by_;      // `sub` was sent, `subscribed` has not come
   std::optional<Deadline> lost_at_;        // when the subscription was lost
   std::size_t attempts_ = 0;               // failed attempts since then
+  Deadline attempt_at_;                    // the earliest time for the next one
   std::uint64_t uncredited_ = 0;
   std::uint64_t duplicates_dropped_ = 0;
 };

@@ -7,8 +7,10 @@
 #include <filesystem>
 #include <fstream>
 #include <system_error>
+#include <thread>
 #include <utility>
 
+#include "clients/cpp/sign_in.hpp"
 #include "values/text_file.hpp"
 #include "values/typed.hpp"
 
@@ -17,6 +19,10 @@ namespace {
 
 /// More than the longest JWT, of 8 KiB, has in any encoding: a larger file is another file.
 constexpr std::size_t kTokenFileBytesMax = 32'768;
+/// How often a call looks whether another thread has signed in.
+constexpr std::chrono::milliseconds kSignInPoll{10};
+/// On a slow link, a short-lived token may expire on its way, and so may its replacement.
+constexpr unsigned kExpiredReplacementsMax = 3;
 
 }  // namespace
 
@@ -50,41 +56,58 @@ Result<std::string> read_token_file(const std::string& path) {
   return text ? parse_token(*text, path) : text;
 }
 
-TokenSource::TokenSource(std::string token, std::string file, TokenCallback callback)
-    : token_(std::move(token)), file_(std::move(file)), callback_(std::move(callback)) {}
+TokenSource::TokenSource(std::string token, std::string file, const TokenCallback& callback,
+                         std::chrono::milliseconds retry_for)
+    : token_(std::move(token)), file_(std::move(file)), sign_in_(callback.sign_in()), retry_for_(retry_for) {}
 
-Result<std::string> TokenSource::current() {
-  if (auto fetched = fetch(); !fetched && token_.empty()) { return std::unexpected(std::move(fetched.error())); }
+Result<std::string> TokenSource::current(std::chrono::steady_clock::time_point deadline) {
+  auto fetched = sign_in_ ? ask_sign_in(deadline) : reread_file();
+  if (!fetched && (is_waiting_ || token_.empty())) { return std::unexpected(std::move(fetched.error())); }
   return token_;
 }
 
 bool TokenSource::replace(std::string_view refused) {
-  if (token_ != refused) { return true; }
-  is_fresh_ = false;
-  return fetch() && token_ != refused;
+  if (sign_in_) { sign_in_->reject(refused); }
+  if (token_ == refused) { is_fresh_ = false; }
+  const auto token = current();
+  return token ? *token != refused : is_waiting_;
 }
 
-Result<void> TokenSource::fetch() {
-  Result<std::string> token;
-  if (callback_) {
-    if (is_fresh_) { return {}; }
-    token = callback_();
-    if (token) { token = parse_token(*token, "the result of the token callback"); }
-  } else if (!file_.empty()) {
-    struct stat status{};
-    const bool is_regular = ::stat(file_.c_str(), &status) == 0 && S_ISREG(status.st_mode);
-    const FileVersion version{status.st_ino, status.st_size, status.st_ctim.tv_sec, status.st_ctim.tv_nsec};
-    // A pipe can be read only once.
-    if (is_regular ? is_fresh_ && version == version_ : !token_.empty()) { return {}; }
-    version_ = version;
-    is_fresh_ = false;
-    token = read_token_file(file_);
-  } else {
-    return {};
+bool TokenSource::replace_once(std::string_view refused) {
+  const bool has_expired = time_to_expiry(refused) == std::chrono::milliseconds::zero();
+  if (replacement_count_++ < (has_expired ? kExpiredReplacementsMax : 1) && replace(refused)) { return true; }
+  forgive();
+  return false;
+}
+
+Result<void> TokenSource::ask_sign_in(std::chrono::steady_clock::time_point deadline) {
+  is_waiting_ = false;
+  while (true) {
+    if (auto token = sign_in_->poll(retry_for_)) {
+      if (!*token) { return std::unexpected(std::move(token->error())); }
+      token_ = **std::move(token);
+      return {};
+    }
+    const auto now = std::chrono::steady_clock::now();
+    if (now >= deadline) { break; }
+    std::this_thread::sleep_until(std::min(deadline, now + kSignInPoll));
   }
+  is_waiting_ = true;
+  return failure(errc::unreachable, sign_in_->why_waiting());
+}
+
+Result<void> TokenSource::reread_file() {
+  if (file_.empty()) { return {}; }
+  struct stat status{};
+  const bool is_regular = ::stat(file_.c_str(), &status) == 0 && S_ISREG(status.st_mode);
+  const FileVersion version{status.st_ino, status.st_size, status.st_ctim.tv_sec, status.st_ctim.tv_nsec};
+  // A pipe can be read only once.
+  if (is_regular ? is_fresh_ && version == version_ : !token_.empty()) { return {}; }
+  version_ = version;
+  auto token = read_token_file(file_);
+  is_fresh_ = token.has_value();
   if (!token) { return std::unexpected(std::move(token.error())); }
   token_ = *std::move(token);
-  is_fresh_ = true;
   return {};
 }
 

@@ -1,17 +1,19 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
-#include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <tuple>
 
 #include "clients/cpp/error.hpp"
+#include "clients/cpp/token_callback.hpp"
 
 namespace weir::client {
 
-/// Returns a token, or says why there is none. It may return a plain std::string.
-using TokenCallback = std::function<Result<std::string>()>;
+/// How long a token callback that fails is retried by default: enough for a restart of a login service.
+inline constexpr std::chrono::milliseconds kTokenRetryFor{60'000};
 
 /// Returns the token in `text`, without blanks around it. Errors begin with `origin` and never contain the text.
 [[nodiscard]] Result<std::string> parse_token(std::string_view text, const std::string& origin);
@@ -26,25 +28,38 @@ using TokenCallback = std::function<Result<std::string>()>;
 class TokenSource {
  public:
   /// `token`: the fixed one, or the one to use until `file` or `callback` gives another.
-  TokenSource(std::string token, std::string file, TokenCallback callback);
+  TokenSource(std::string token, std::string file, const TokenCallback& callback,
+              std::chrono::milliseconds retry_for = kTokenRetryFor);
 
-  /// The token to send; empty: none. Rereads a file that has changed, and calls the callback the first time.
-  [[nodiscard]] Result<std::string> current();
-  /// Call this when a broker has answered `refused` with 401. Returns true if there is another token to try.
+  /// The token to send; empty: none. Rereads a file that has changed, and calls the callback if that is due. While the
+  /// callback has no token yet, it waits until `deadline`; then the error is errc::unreachable, and is_waiting().
+  [[nodiscard]] Result<std::string> current(std::chrono::steady_clock::time_point deadline = {});
+  /// Whether the last error of current() may pass.
+  [[nodiscard]] bool is_waiting() const { return is_waiting_; }
+  /// Call this when a broker has answered `refused` with 401. Returns true if another token is there, or may come.
   [[nodiscard]] bool replace(std::string_view refused);
+  /// Like replace(), but false if the replacement itself was refused, with no forgive() in between.
+  [[nodiscard]] bool replace_once(std::string_view refused);
+  /// Call this after any outcome but a 401.
+  void forgive() { replacement_count_ = 0; }
   /// False if requests carry no token.
-  [[nodiscard]] bool is_set() const { return !token_.empty() || !file_.empty() || callback_; }
+  [[nodiscard]] bool is_set() const { return !token_.empty() || can_change(); }
+  [[nodiscard]] bool can_change() const { return !file_.empty() || sign_in_ != nullptr; }
 
  private:
   /// The file's inode, size, and time of change in seconds and nanoseconds.
   using FileVersion = std::tuple<std::uint64_t, std::int64_t, std::int64_t, std::int64_t>;
 
-  Result<void> fetch();
+  Result<void> ask_sign_in(std::chrono::steady_clock::time_point deadline);
+  Result<void> reread_file();
 
   std::string token_;
   std::string file_;
-  TokenCallback callback_;
-  bool is_fresh_ = false;  // fetched, and not refused since
+  std::shared_ptr<SignIn> sign_in_;
+  std::chrono::milliseconds retry_for_;
+  bool is_waiting_ = false;
+  unsigned replacement_count_ = 0;
+  bool is_fresh_ = false;  // read from the file, and not refused since
   FileVersion version_;
 };
 

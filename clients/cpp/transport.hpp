@@ -23,25 +23,31 @@ struct Finished {
   }
 };
 
-/// Runs `io` until `done` is set. At the deadline it closes the socket, which ends the operation, and returns false.
-[[nodiscard]] bool ends_in_time(boost::asio::io_context& io, tls::Stream& stream, Deadline deadline, const bool& done);
+/// When an operation is given up.
+struct TimeLimit {
+  Deadline deadline;
+  std::chrono::milliseconds silence_max = kAnySilence;  ///< without a byte received or acknowledged
+};
+
+/// Runs `io` until `done` is set. At the limit it closes the socket, which ends the operation, and returns false.
+[[nodiscard]] bool ends_in_time(boost::asio::io_context& io, tls::Stream& stream, TimeLimit limit, const bool& done);
 /// The error of an operation that did not end in time.
 [[nodiscard]] boost::system::error_code out_of_time();
 
 /// Starts one operation on the stream, or on what lies above it, and waits until it has ended. `start` gets its
 /// handler.
 template <class Start>
-boost::system::error_code finish(boost::asio::io_context& io, tls::Stream& stream, Deadline deadline, Start start) {
+boost::system::error_code finish(boost::asio::io_context& io, tls::Stream& stream, TimeLimit limit, Start start) {
   boost::system::error_code result;
   bool done = false;
   start(Finished{&result, &done});
-  return ends_in_time(io, stream, deadline, done) ? result : out_of_time();
+  return ends_in_time(io, stream, limit, done) ? result : out_of_time();
 }
 
 /// Connects, and encrypts the connection if the endpoint is reached over TLS. The system resolves a host name, with its
 /// own time limit. After an error, the socket is closed.
 [[nodiscard]] std::expected<void, TransportError> connect_to(const Endpoint& endpoint, const Trust& trust,
                                                              boost::asio::io_context& io, tls::Stream& stream,
-                                                             Deadline deadline);
+                                                             TimeLimit limit);
 
 }  // namespace weir::client

@@ -1,5 +1,6 @@
 #include "clients/cpp/websocket.hpp"
 
+#include <algorithm>
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
@@ -20,8 +21,8 @@ using tcp = asio::ip::tcp;
 
 namespace {
 
-/// Twice the broker's heartbeat of 15 s. A broker silent for half of this gets a ping; after all of it, it is given up.
-constexpr std::chrono::seconds kIdleTimeout{30};
+/// How often a call that waits looks for progress.
+constexpr std::chrono::milliseconds kProgressInterval{250};
 /// Longer messages are sent piece by piece, each in a frame of its own: as much as fits, with the frame's header of 8
 /// bytes, into a record of TLS.
 constexpr std::size_t kWriteBytes = (std::size_t{16} << 10U) - 8;
@@ -39,6 +40,20 @@ struct WebSocket::Impl {
       if (io.poll_one() == 0 && io.run_one_until(deadline) == 0) { return done(); }
     }
     return true;
+  }
+
+  Deadline last_progress() { return watch.look(stream.next_layer().socket().native_handle()); }
+
+  /// Pings a silent server. Returns false if it stays silent.
+  bool keep_alive() {
+    const Deadline now = Clock::now();
+    if (now < last_progress() + idle_timeout / 2) {
+      pinged_at.reset();
+    } else if (!pinged_at) {
+      pinged_at = now;
+      if (std::exchange(is_ping_sent, false)) { stream.async_ping({}, Finished{&ping_error, &is_ping_sent}); }
+    }
+    return !pinged_at || now < *pinged_at + idle_timeout / 2;
   }
 
   void start_reading() {
@@ -69,6 +84,11 @@ struct WebSocket::Impl {
   bool arrived = false;  // the read has finished, and its message or error is not taken yet
   bool writing = false;
   MessageKind last_kind = MessageKind::text;
+  ProgressWatch watch{kProgressInterval};
+  std::chrono::milliseconds idle_timeout = kIdleTimeout;
+  std::optional<Deadline> pinged_at;  // in the present silence
+  bool is_ping_sent = true;           // false while one is being written
+  error_code ping_error;              // the read reports it too
 };
 
 void WebSocket::Delete::operator()(Impl* impl) const {
@@ -94,10 +114,11 @@ HttpResponse declined_answer(const ws::response_type& response) {
 
 std::expected<WebSocket, WebSocket::ConnectError> WebSocket::connect(const Endpoint& endpoint, std::string_view target,
                                                                      std::string_view subprotocol, Deadline deadline,
-                                                                     std::string_view token, const Trust& trust) {
+                                                                     std::string_view token, const Trust& trust,
+                                                                     std::chrono::milliseconds silence_max) {
   std::unique_ptr<Impl, Delete> impl(new Impl);
   tls::Stream& connection = impl->stream.next_layer();
-  if (auto connected = connect_to(endpoint, trust, impl->io, connection, deadline); !connected) {
+  if (auto connected = connect_to(endpoint, trust, impl->io, connection, {deadline, silence_max}); !connected) {
     TransportError& error = connected.error();
     return std::unexpected(ConnectError{std::move(error.text), std::nullopt, error.certificate_refused});
   }
@@ -111,20 +132,18 @@ std::expected<WebSocket, WebSocket::ConnectError> WebSocket::connect(const Endpo
   impl->stream.read_message_max(kMessageBytesMax);
   impl->stream.write_buffer_bytes(kWriteBytes);
   ws::response_type response;
-  const error_code error = finish(impl->io, connection, deadline, [&](Finished done) {
-    impl->stream.async_handshake(response, endpoint.address(), std::string(target), done);
+  const error_code error = finish(impl->io, connection, {deadline, silence_max}, [&](Finished done) {
+    impl->stream.async_handshake(response, endpoint.address(), endpoint.path + std::string(target), done);
   });
   if (error == ws::error::upgrade_declined) {
     return std::unexpected(ConnectError{endpoint.text() + ": " + error.message(), declined_answer(response)});
   }
   if (error) { return std::unexpected(ConnectError{endpoint.text() + ": " + error.message(), std::nullopt}); }
-  // From here on, the stream's own timeout watches the peer; the connect deadline would end a quiet subscription.
-  impl->stream.set_option(ws::stream_base::timeout{
-      .handshake_timeout = std::chrono::seconds(5), .idle_timeout = kIdleTimeout, .keep_alive_pings = true});
   return WebSocket(std::move(impl));
 }
 
-std::expected<void, std::string> WebSocket::send(std::string_view message, Deadline deadline, MessageKind kind) {
+std::expected<void, std::string> WebSocket::send(std::string_view message, Deadline deadline, MessageKind kind,
+                                                 std::chrono::milliseconds silence_max) {
   if (impl_->creator.is_another_process()) { return std::unexpected(kOfParent); }
   // A write that missed its deadline has ended the connection, so none is under way here.
   error_code result;
@@ -134,7 +153,9 @@ std::expected<void, std::string> WebSocket::send(std::string_view message, Deadl
     result = error;
     impl_->writing = false;
   });
-  if (!impl_->run_until(deadline, [&] { return !impl_->writing; })) {
+  const Deadline began = Clock::now();
+  while (!impl_->run_until(std::min(deadline, impl_->watch.next_look()), [&] { return !impl_->writing; })) {
+    if (Clock::now() < std::min(deadline, std::max(began, impl_->last_progress()) + silence_max)) { continue; }
     beast_close_socket(impl_->stream.next_layer());
     impl_->run_until(Clock::now() + std::chrono::seconds(1), [&] { return !impl_->writing; });
     return std::unexpected("sending took too long");
@@ -146,13 +167,27 @@ std::expected<void, std::string> WebSocket::send(std::string_view message, Deadl
 std::expected<std::optional<std::string>, std::string> WebSocket::receive(Deadline deadline) {
   if (impl_->creator.is_another_process()) { return std::unexpected(kOfParent); }
   if (!impl_->reading && !impl_->arrived) { impl_->start_reading(); }
-  if (!impl_->run_until(deadline, [&] { return impl_->arrived; })) { return std::nullopt; }
+  while (!impl_->run_until(std::min(deadline, impl_->watch.next_look()), [&] { return impl_->arrived; })) {
+    if (Clock::now() >= impl_->watch.next_look() && !impl_->keep_alive()) {
+      beast_close_socket(impl_->stream.next_layer());
+      return std::unexpected("no response to a ping");
+    }
+    if (Clock::now() >= deadline) { return std::nullopt; }
+  }
   impl_->arrived = false;
   impl_->last_kind = impl_->stream.got_text() ? MessageKind::text : MessageKind::binary;
   if (impl_->read_error) { return std::unexpected(impl_->why(impl_->read_error)); }
   std::string message = beast::buffers_to_string(impl_->buffer.data());
   impl_->buffer.clear();
   return message;
+}
+
+void WebSocket::set_idle_timeout(std::chrono::milliseconds timeout) {
+  impl_->idle_timeout = std::min(timeout, kAnySilence);
+}
+
+Deadline WebSocket::last_progress() {
+  return impl_->last_progress();
 }
 
 MessageKind WebSocket::last_kind() const {

@@ -20,6 +20,9 @@ class WebSocket {
   /// An event of 1 MiB is at most 6 MiB once every byte is escaped.
   static constexpr std::size_t kMessageBytesMax = 16U << 20U;
 
+  /// Twice the broker's heartbeat.
+  static constexpr std::chrono::milliseconds kIdleTimeout{30'000};
+
   struct ConnectError {
     std::string text;
     std::optional<HttpResponse> answer;  ///< set if the server answered without switching protocols
@@ -27,24 +30,29 @@ class WebSocket {
   };
 
   /// The request for the upgrade shows `token`, unless it is empty. Over TLS, the server must prove its name to `trust`
-  /// first.
-  [[nodiscard]] static std::expected<WebSocket, ConnectError> connect(const Endpoint& endpoint, std::string_view target,
-                                                                      std::string_view subprotocol, Deadline deadline,
-                                                                      std::string_view token = {},
-                                                                      const Trust& trust = Trust());
+  /// first. Here and in `send`, it gives up before the deadline if no byte moves for `silence_max`.
+  [[nodiscard]] static std::expected<WebSocket, ConnectError> connect(
+      const Endpoint& endpoint, std::string_view target, std::string_view subprotocol, Deadline deadline,
+      std::string_view token = {}, const Trust& trust = Trust(), std::chrono::milliseconds silence_max = kAnySilence);
   ~WebSocket();
   WebSocket(WebSocket&&) noexcept;
   WebSocket& operator=(WebSocket&&) noexcept;
 
   /// Sends one message. An error ends the connection.
   [[nodiscard]] std::expected<void, std::string> send(std::string_view message, Deadline deadline,
-                                                      MessageKind kind = MessageKind::text);
+                                                      MessageKind kind = MessageKind::text,
+                                                      std::chrono::milliseconds silence_max = kAnySilence);
 
   /// Returns the next message, or nothing if none is complete by the deadline (one on its way is not lost). An error
   /// ends the connection.
   [[nodiscard]] std::expected<std::optional<std::string>, std::string> receive(Deadline deadline);
   /// The kind of the message that `receive` returned last.
   [[nodiscard]] MessageKind last_kind() const;
+
+  /// A server that is silent for half of this time gets a ping; after the other half, `receive` fails.
+  void set_idle_timeout(std::chrono::milliseconds timeout);
+  /// When bytes last arrived or were acknowledged, even if they are only a part of a message.
+  [[nodiscard]] Deadline last_progress();
 
  private:
   struct Impl;

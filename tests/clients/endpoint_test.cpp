@@ -34,7 +34,7 @@ TEST(EndpointText, WithoutHttpsItStaysPlain) {
 
 TEST(EndpointText, WhatIsNoAddressIsRepeated) {
   for (const char* text : {"https://", "https://:7400", "https://a.example:", "https://a.example:99999", "https://::1",
-                           "https://a.example:0", "https://http://a.example:1", "https://a.example/ui"}) {
+                           "https://a.example:0", "https://http://a.example:1", "https://a.example/ui?x"}) {
     const auto endpoint = parse_endpoint(text);
     ASSERT_FALSE(endpoint) << text;
     EXPECT_THAT(endpoint.error().text, HasSubstr(text));

@@ -10,6 +10,11 @@ add_executable(driver_in_cpp ../support/driver_in_cpp.cpp)
 target_compile_options(driver_in_cpp PRIVATE -O0 -g0)
 target_link_libraries(driver_in_cpp PRIVATE weir_options weir_client Boost::json)
 
+# commute_test.py runs it.
+add_executable(commuter_in_cpp ../support/commuter_in_cpp.cpp)
+target_compile_options(commuter_in_cpp PRIVATE -O0 -g0)
+target_link_libraries(commuter_in_cpp PRIVATE weir_options weir_client)
+
 # cpp_publisher_test.py runs it.
 add_executable(numbered_publisher ../support/numbered_publisher.cpp)
 target_compile_options(numbered_publisher PRIVATE -O0 -g0)

@@ -74,7 +74,9 @@ class Commands {
   json::object run(const json::object& command) {
     using Method = json::object (Commands::*)(const json::object&);
     const std::map<std::string, Method> methods = {{"connect", &Commands::connect},
+                                                   {"callbacks", &Commands::callbacks},
                                                    {"publish", &Commands::publish},
+                                                   {"publish_many", &Commands::publish_many},
                                                    {"publish_all", &Commands::publish_all},
                                                    {"publish_in_child", &Commands::publish_in_child},
                                                    {"queue", &Commands::queue},
@@ -85,6 +87,7 @@ class Commands {
                                                    {"read", &Commands::read},
                                                    {"state", &Commands::read},
                                                    {"subscribe", &Commands::subscribe},
+                                                   {"subscribed", &Commands::subscribed},
                                                    {"next", &Commands::next},
                                                    {"work", &Commands::work}};
     return (this->*methods.at(text_of(command, "do")))(command);
@@ -98,13 +101,23 @@ class Commands {
     options.token = text_of(command, "token");
     options.token_file = text_of(command, "token_file");
     if (command.contains("token_callback")) {
-      options.token_callback = [file = text_of(command, "token_callback")] { return read_token_file(file); };
+      const std::int64_t failing = command.contains("failing_calls") ? command.at("failing_calls").as_int64() : 0;
+      options.token_callback = [this, failing, file = text_of(command, "token_callback")]() -> Result<std::string> {
+        if (++callback_count_ <= failing) { return failure(errc::unreachable, "the login service is down"); }
+        return read_credential_file(file, "a token");
+      };
     }
+    if (command.contains("token_retry_ms")) {
+      options.token_retry_for = std::chrono::milliseconds(command.at("token_retry_ms").as_int64());
+    }
+    callback_count_ = 0;
     subscription_.reset();
     removed_.clear();
     client_.emplace(std::move(options));
     return {};
   }
+
+  json::object callbacks(const json::object& /*command*/) { return {{"count", callback_count_}}; }
 
   json::object publish(const json::object& command) {
     const auto published = client_.value().publish(text_of(command, "topic"), event_of(command));
@@ -134,6 +147,16 @@ class Commands {
       if (outcome) { outcomes.push_back(outcome->published ? json::object() : failed(outcome->published.error())); }
     }
     return {{"outcomes", outcomes}};
+  }
+
+  json::object publish_many(const json::object& command) {
+    const json::array events(command.at("count").to_number<std::size_t>(), json::object{{"text", "a"}});
+    json::object queued = queue({{"topic", command.at("topic")}, {"events", events}});
+    if (!queued.contains("outcomes")) { return queued; }
+    for (const json::value& outcome : queued.at("outcomes").as_array()) {
+      if (!outcome.as_object().empty()) { return outcome.as_object(); }
+    }
+    return {{"count", queued.at("outcomes").as_array().size()}};
   }
 
   json::object publish_in_child(const json::object& command) {
@@ -204,6 +227,14 @@ class Commands {
     return {};
   }
 
+  json::object subscribed(const json::object& /*command*/) {
+    while (!subscription_.value().is_subscribed()) {
+      const auto waited = subscription_.value().wait_subscribed(std::chrono::seconds(1));
+      if (!waited) { return failed(waited.error()); }
+    }
+    return {};
+  }
+
   json::object next(const json::object& /*command*/) {
     while (true) {
       if (!removed_.empty()) { return {{"removed", std::exchange(removed_, {})}}; }
@@ -248,6 +279,7 @@ class Commands {
 
   std::optional<Client> client_;
   std::optional<Subscription> subscription_;
+  std::int64_t callback_count_ = 0;
   std::string removed_;  // the cause, until `next` has told it
 };
 

@@ -37,7 +37,8 @@ void add_broker_options(CLI::App& verb, Invocation& invocation) {
   // CLI11's envname() would also set this one text from the environment for every verb that was not called.
   verb.add_option(
       "--server", invocation.server,
-      "HOST:PORT[,HOST:PORT...], or https://HOST:PORT over TLS; the other members are learned from it. Default: "
+      "HOST:PORT[,HOST:PORT...], or https://HOST:PORT over TLS, with the /PATH of a proxy if it has one; the other "
+      "members are learned from it. Default: "
       "WEIR_SERVER, else a running 'weir dev', else 127.0.0.1:7400");
   verb.add_option("--ca", invocation.ca_file,
                   "The file with the certificates of the authorities to trust, for https. Default: WEIR_CA, else those "
@@ -112,7 +113,7 @@ client::Result<client::ClientOptions> client_options(const Invocation& invocatio
 
 client::Result<client::Endpoint> address_of_member(const std::string& http, const client::Client& broker) {
   auto endpoint = client::parse_endpoint(http);
-  if (endpoint && broker.members().accepts(*endpoint)) { return endpoint; }
+  if (endpoint && broker.members().accepts(*endpoint)) { return broker.members().with_given_path(*endpoint); }
   return client::failure(client::errc::unreachable, "its address " + http + " cannot be used from here");
 }
 

@@ -214,7 +214,7 @@ ExitCode run_drain(const MemberOptions& options, const Invocation& invocation) {
   const auto endpoint = client::parse_endpoint(member->http);
   if (!endpoint) { return report(endpoint.error()); }
   if (!client.members().accepts(*endpoint)) { return refuse(name + " is " + client.members().left_out()); }
-  how->servers = {*endpoint};
+  how->servers = {client.members().with_given_path(*endpoint)};
   how->learning = client::Learning::off;
   const auto drained = Client(*how).ask_leader(request_of(options.end ? "DELETE" : "POST", "/v1/cluster/drain"));
   if (!drained) { return fail(drained.error()); }

@@ -10,7 +10,9 @@
 #include "clients/cli/events/pub.hpp"
 #include "clients/cpp/event_json.hpp"
 #include "clients/cpp/json_slices.hpp"
+#include "clients/cpp/request_size.hpp"
 #include "clients/cpp/text.hpp"
+#include "values/quantity.hpp"
 #include "values/text_file.hpp"
 #include "values/typed.hpp"
 
@@ -73,6 +75,26 @@ struct Batch {
     lines.resize(start);
     numbers.pop_back();
     return last;
+  }
+
+  /// A copy of the first lines, as many as fit into one request.
+  [[nodiscard]] Batch first_part(const client::RequestSize& size) const {
+    Batch part{.lines = {}, .numbers = {}, .ids = ids};
+    std::size_t end = 0;
+    while (part.numbers.size() < std::min(numbers.size(), size.events_max())) {
+      const std::size_t next = lines.find('\n', end) + 1;
+      if (end > 0 && next > size.bytes_max()) { break; }
+      end = next;
+      part.numbers.push_back(numbers[part.numbers.size()]);
+    }
+    part.lines = lines.substr(0, end);
+    part.closes = closes && end == lines.size();
+    return part;
+  }
+
+  void drop(const Batch& first) {
+    lines.erase(0, first.lines.size());
+    numbers.erase(numbers.begin(), numbers.begin() + std::ssize(first.numbers));
   }
 
   [[nodiscard]] std::string range() const {
@@ -262,26 +284,72 @@ class LinePublisher {
     return client::encode_line(event);
   }
 
+  /// Sends the lines in requests that suit the link and the token's rate limit.
   ExitCode publish(Batch batch) {
-    const auto start = Clock::now();
     if (lines_ != Lines::events && !ids_) { batch.ids = client::Client::Ids::not_on_every_line; }
-    const std::size_t count = batch.numbers.size();
+    if (batch.numbers.size() > 1 && broker_.tokens().is_set() && !std::exchange(knows_rate_, true)) {
+      auto session = broker_.get("/v1/session", "application/json");
+      if (session) {
+        request_size_.follow_session(session->body);
+      } else if (session.error().code == client::errc::unreachable) {
+        return fail(batch, std::move(session.error()));
+      }
+    }
+    auto code = ExitCode::ok;
+    while (code == ExitCode::ok && !batch.numbers.empty()) {
+      const Batch part = batch.first_part(request_size_);
+      const auto start = Clock::now();
+      auto published = send(part);
+      if (published) {
+        const auto took = Clock::now() - start;
+        request_size_.note_transfer(part.lines.size(), took);
+        batch.drop(part);
+        code = tell(*published, took);
+      } else if (!slow_down(published.error(), part)) {
+        code = fail(part, std::move(published.error()));
+      }
+    }
+    return code;
+  }
+
+  client::Result<client::BatchPublished> send(const Batch& part) {
     // Whole events are passed on as they are, so the request names the time.
     client::OutgoingEvent shared = lines_ == Lines::events ? pattern_ : client::OutgoingEvent{};
-    shared.last = batch.closes;
+    shared.last = part.closes;
     const std::string schedule = client::schedule_query(shared).value_or("");
-    auto published = broker_.publish_lines(options_.topic, std::move(batch.lines), count, batch.ids, schedule);
-    if (!published) {
-      published.error().text = batch.describe(published.error());
-      return report(published.error());
+    return broker_.publish_lines(options_.topic, part.lines, part.numbers.size(), part.ids, schedule);
+  }
+
+  /// Returns true if the lines may pass now, or in smaller requests.
+  bool slow_down(const client::Error& error, const Batch& part) {
+    if (!error.problem) { return false; }
+    if (const auto burst = error.problem->burst; burst && *burst > 0 && *burst < part.numbers.size()) {
+      request_size_.limit_events(*burst);
+      return true;
     }
-    const auto took = Clock::now() - start;
-    pacer_.used(count);
-    stored_ += published->stored;
-    scheduled_ += published->scheduled;
-    duplicates_ += published->duplicates;
+    // One large line may leave a debt that outlasts --timeout.
+    const bool is_own_debt = error.code == client::errc::unreachable && error.is_rate_limited() && may_owe_;
+    if (!is_own_debt || !error.problem->retry_after) { return false; }
+    may_owe_ = false;
+    const auto wait = *error.problem->retry_after;
+    say("weir: waiting " + values::show_age(static_cast<std::uint64_t>(wait.count())) + " for the token's rate limit");
+    std::this_thread::sleep_for(wait);
+    return true;
+  }
+
+  static ExitCode fail(const Batch& batch, client::Error error) {
+    error.text = batch.describe(error);
+    return report(error);
+  }
+
+  ExitCode tell(const client::BatchPublished& published, Clock::duration took) {
+    may_owe_ = true;
+    pacer_.used(published.results.size());
+    stored_ += published.stored;
+    scheduled_ += published.scheduled;
+    duplicates_ += published.duplicates;
     if (options_.quiet) { return ExitCode::ok; }
-    for (const auto& one : published->results) { print_published(one, took, format_); }
+    for (const auto& one : published.results) { print_published(one, took, format_); }
     return flush_data(ExitCode::ok);
   }
 
@@ -314,6 +382,9 @@ class LinePublisher {
   std::optional<IdTemplate> ids_;
   client::Client broker_;
   Pacer pacer_;
+  client::RequestSize request_size_;
+  bool knows_rate_ = false;
+  bool may_owe_ = false;  // lines were stored since the last wait for a rate limit
   Format format_;
   Clock::time_point next_progress_ = Clock::now() + std::chrono::seconds(1);
   std::uint64_t line_number_ = 0;  // of the last line read

@@ -84,6 +84,10 @@ ExitCode run_sub(const SubOptions& options, const Invocation& invocation) {
     say("weir: --order desc excludes --group and --until");
     return ExitCode::usage;
   }
+  if (options.order == "desc" && options.announces) {
+    say("weir: --order desc does not subscribe, so it excludes --announce");
+    return ExitCode::usage;
+  }
   auto settings = client_options(invocation);
   if (!settings) { return report(settings.error()); }
   const auto format = invocation.output();
@@ -98,6 +102,10 @@ ExitCode run_sub(const SubOptions& options, const Invocation& invocation) {
                                         .until = options.until,
                                         .on_removed = say_removed};
   client::Subscription subscription(std::move(*settings), wanted);
+  while (options.announces && !subscription.is_subscribed()) {
+    if (const auto waited = subscription.wait_subscribed(kQuiet); !waited) { return report(waited.error()); }
+  }
+  if (options.announces) { say("subscribed"); }
   return print_events(subscription, options, format);
 }
 
@@ -124,6 +132,9 @@ void add_sub(CLI::App& root, Invocation& invocation, SubOptions& options) {
   verb->add_option("--order", options.order,
                    "desc: print the stored events, newest first; --from is then an offset, a time or before:CURSOR")
       ->transform(CLI::IsMember({"asc", "desc"}, CLI::ignore_case));
+  verb->add_flag("--announce", options.announces,
+                 "Write 'subscribed' to stderr as soon as no event that is published can be missed")
+      ->excludes("--group");
   verb->add_option("--count", options.count, "Stop after this many events")
       ->transform(CLI::Validator(read_whole_number, ""));
   add_shared_options(*verb, invocation);
