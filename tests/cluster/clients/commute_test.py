@@ -12,6 +12,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import skips
+from cluster import binary
 from commute import Commute, Commuter
 from programs import FOLDER
 
@@ -20,6 +21,9 @@ class Commutes(unittest.TestCase):
     def ride(self, *command):
         with Commute() as commute:
             commute.ride(Commuter(*command))
+
+    def test_cpp(self):
+        self.ride(Path(binary()).with_name("commuter_in_cpp"))
 
     def test_python(self):
         self.ride(sys.executable, FOLDER / "commuter_in_python.py")
