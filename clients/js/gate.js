@@ -39,6 +39,12 @@ export class Gate {
     return !this.#waiting.delete(admit);
   }
 
+  /** Lets everybody through from now on. */
+  open() {
+    while (this.isWanted) this.leave();
+    this.#free = Infinity;
+  }
+
   leave() {
     const [next] = this.#waiting;
     if (!next) {

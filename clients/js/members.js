@@ -86,10 +86,6 @@ export class Members {
     return this.#all[this.#current];
   }
 
-  get count() {
-    return this.#all.length;
-  }
-
   /**
    * Replaces the members learned before. Whoever names a server by https wants neither tokens nor events to travel in
    * plain text, so members without it are left out then.

@@ -237,7 +237,7 @@ export class Requests {
    */
   async awaitOwnWrites(signal) {
     const {cursor} = this.#written;
-    if (!cursor || this.members.count === 1) return;
+    if (!cursor) return;
     if (this.#barrier?.cursor !== cursor) {
       this.#barrier = {cursor, applied: this.send("GET", "/v1/topics", {query: {limit: 1}})};
     }

@@ -22,9 +22,10 @@ function isMultiplexed(origin) {
 }
 
 export class Turns {
-  #httpStreams;
+  #isLimited;
+  /** The limit is the default, which holds only for HTTP/1.1. */
+  #isGuess;
   #members;
-  /** @type {Gate | undefined} */
   #gate;
   /** @type {Set<Lines>} */
   #streams = new Set();
@@ -33,7 +34,10 @@ export class Turns {
   constructor({httpStreams}, members) {
     const isValid = httpStreams === undefined || (typeof httpStreams === "number" && httpStreams >= 1);
     if (!isValid) throw badArgument("httpStreams must be a number from 1");
-    this.#httpStreams = httpStreams;
+    const permits = Math.floor(httpStreams ?? (kIsBrowser ? kBrowserStreams : Infinity));
+    this.#gate = new Gate(permits);
+    this.#isLimited = permits < Infinity;
+    this.#isGuess = httpStreams === undefined;
     this.#members = members;
   }
 
@@ -42,24 +46,23 @@ export class Turns {
    * @param {AbortSignal | undefined} signal
    */
   async take(signal) {
-    const isLimited = () => kIsBrowser && !isMultiplexed(this.#members.current.origin);
-    const permits = this.#httpStreams ??= isLimited() ? kBrowserStreams : Infinity;
-    const gate = this.#gate ??= new Gate(Math.floor(permits));
-    if (!(await gate.enter(() => Infinity, signal))) throw signal?.reason;
+    if (!(await this.#gate.enter(() => Infinity, signal))) throw signal?.reason;
     /** @type {Lines} */
     let own;
     /** @type {ReturnType<typeof setTimeout> | undefined} */
     let timer;
-    const endLater = () => void (timer = setTimeout(() => (gate.isWanted ? own.handOver() : endLater()), kTurnMs));
+    const endLater = () => {
+      if (this.#isLimited) timer = setTimeout(() => (this.#isWanted() ? own.handOver() : endLater()), kTurnMs);
+    };
     return {
       begin: (/** @type {Lines} */ stream) => {
         this.#streams.add(own = stream);
-        if (permits < Infinity) endLater();
+        endLater();
       },
       end: () => {
         clearTimeout(timer);
         this.#streams.delete(own);
-        gate.leave();
+        this.#gate.leave();
       },
     };
   }
@@ -67,5 +70,14 @@ export class Turns {
   /** Lets every subscription over HTTP ask for a new stream. */
   endAll() {
     for (const stream of [...this.#streams]) stream.handOver();
+  }
+
+  /** Whether another subscription needs a turn. The protocol is known only after the first responses. */
+  #isWanted() {
+    if (this.#gate.isWanted && this.#isGuess && isMultiplexed(this.#members.current.origin)) {
+      this.#gate.open();
+      this.#isLimited = false;
+    }
+    return this.#gate.isWanted;
   }
 }

@@ -15,10 +15,13 @@ test("a cluster whose leader dies", async (t) => {
   await t.test("a client reads its own writes on every member", async () => {
     await waitUntil(cluster.isWhole, "every broker is ready");
     for (const server of cluster.servers) {
-      const own = cluster.connect({servers: server, learnMembers: false});
+      const own = cluster.connect({servers: server, learnMembers: false, transport: "websocket"});
       for (const n of numbersTo(20)) {
         await own.publish("own", n, {key: server});
-        assert.equal((await own.getKey("own", server))?.data, n);
+        const table = own.table("own");
+        const [event] = await Promise.all([own.getKey("own", server), table.ready()]);
+        table.close();
+        assert.deepEqual([event?.data, table.get("own", server)?.data], [n, n]);
       }
     }
   });

@@ -156,6 +156,14 @@ test("a long queue for HTTP streams uses up no deadline", inWorld({transport: "h
       assert.deepEqual([seen, world.mostStreams, world.sockets], [Array(8).fill([1]), 1, []]);
     }));
 
+test("over HTTP/2, subscriptions need not take turns", (t) => inWorld({transport: "http"}, async (world, clock) => {
+  const entries = () => world.requests.map((path) => ({name: `https://a.example${path}`, nextHopProtocol: "h2"}));
+  t.mock.method(performance, "getEntriesByType", entries);
+  const seen = world.follow(20);
+  await clock.advance(1_100);
+  assert.deepEqual([seen, world.streams], [Array(20).fill([1]), 20]);
+})(t));
+
 test("in an outage, subscriptions share their tries, and URLs keep the path", inWorld({}, async (world, clock) => {
   const seen = world.follow(20);
   await clock.advance(100);
