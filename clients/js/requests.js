@@ -283,7 +283,7 @@ export class Requests {
           if (!isUnauthenticated(error)) throw error;
           if (tries.count === replacedAt) {
             const pause = pauseAfter(expiries++);
-            if (!error.problem.expired || pause >= span.left) throw error;
+            if (!error.problem.expired || pause + kWayBackMs >= span.left) throw error;
             await span.pause(pause);
           }
           if (!(await this.tokens.replace(tries.token, span.left, signal))) throw error;

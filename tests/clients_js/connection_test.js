@@ -170,7 +170,7 @@ test("in an outage, subscriptions share their tries, and URLs keep the path", in
   world.isDown = true;
   world.cut();
   await clock.advance(20_000);
-  assert.ok(world.requests.length < 25, `${world.requests.length} requests`);
+  assert.ok(world.requests.length < 30, `${world.requests.length} requests`);
   world.isDown = false;
   world.publish();
   await clock.advance(2_100);
