@@ -156,7 +156,7 @@ fuzz: tools tools-check ## libFuzzer on everything that reads strangers' bytes: 
 	tests/fuzz/run build/fuzz/weir_fuzz $(FUZZ_SECONDS)
 
 bench: tools build ## measure three brokers, 90 s. BENCH=NAME: another benchmark of bench/README.md
-	cmake --build --preset release --target weir_peers floor_bench storage_bench ids_bench retention_bench
+	cmake --build --preset release --target weir_peers floor_bench live_bench storage_bench ids_bench retention_bench
 	@bench/run $(or $(BENCH),standard) --weir $(release)/weir
 
 micro: tools-test ## measure the hot paths one by one, without a cluster: make micro MICRO=apply

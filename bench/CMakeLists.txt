@@ -19,6 +19,13 @@ target_link_libraries(weir_peer_protocols PUBLIC weir_bench PRIVATE fmt::fmt-hea
 add_executable(weir_peers EXCLUDE_FROM_ALL compare/main.cpp)
 target_link_libraries(weir_peers PRIVATE weir_options weir_peer_protocols fmt::fmt-header-only)
 
+# The generator and the floor of bench/run live. In every build: the tests of bench/run need it.
+find_package(OpenSSL REQUIRED)
+file(GLOB live_sources CONFIGURE_DEPENDS live/*.cpp)
+add_executable(live_bench ${live_sources})
+weir_compile_in_groups(live_bench ${CMAKE_CURRENT_SOURCE_DIR}/live)
+target_link_libraries(live_bench PRIVATE weir_options weir_bench OpenSSL::SSL Threads::Threads)
+
 # Parts by themselves.
 add_executable(storage_bench EXCLUDE_FROM_ALL storage_bench.cpp)
 target_link_libraries(storage_bench PRIVATE weir_options weir_storage)
