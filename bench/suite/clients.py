@@ -1,7 +1,6 @@
 """What a program gets through the JavaScript and Python clients. bench/clients/ has the programs."""
 
 import shutil
-import subprocess
 import sys
 from argparse import ArgumentParser, Namespace
 from collections.abc import Sequence
@@ -55,15 +54,7 @@ def through_python(checkout: Path, mode: str, trial: Trial) -> Figures:
 
 
 def install_nats() -> Path:
-    """Installs the package if it is missing, without running anything of it; returns its directory."""
-    prefix = PEERS / NATS_PACKAGE
-    directory = prefix / "node_modules" / "nats"
-    if not directory.is_dir():
-        command = ["npm", "install", f"--prefix={prefix}", "--no-audit", "--no-fund", "--ignore-scripts", NATS_PACKAGE]
-        done = subprocess.run(command, capture_output=True, text=True, check=False)
-        if done.returncode != 0:
-            raise Failed(f"npm cannot install {NATS_PACKAGE}:\n{done.stderr}")
-    return directory
+    return packages.from_npm(PEERS, NATS_PACKAGE)
 
 
 def through_nats(at_once: int, trial: Trial) -> Figures:

@@ -18,7 +18,7 @@ from broker_client import Unreachable
 
 from . import chart, clients, compare, console, curves, delays, groups, history, memory, neighbours, overload, programs
 from . import backlog, backwards, bucket, expiry, kafka, keys, presence, rates, scale, speed, start, sustained, tables
-from . import tenants, transactions, users
+from . import live, tenants, transactions, users
 from .packages import ROOT
 from .plan import Benchmark, Failed, Run, Step, Table, Trial, in_turn
 
@@ -27,6 +27,7 @@ BENCHMARKS = (
     rates.RATES,
     rates.COSTS,
     speed.SPEED,
+    live.LIVE,
     sustained.SUSTAINED,
     sustained.FLOOD,
     curves.CURVES,
@@ -134,7 +135,8 @@ class Session:
     def measure_round(self, number: int) -> None:
         for table in self.plan:
             for step in in_turn(table.steps, number):
-                for side in in_turn(range(1 if table.first_binary_only else len(self.binaries)), number):
+                sides = 1 if table.first_binary_only or step.first_binary_only else len(self.binaries)
+                for side in in_turn(range(sides), number):
                     self.measure(table, step, side, number)
         self.loads.append(os.getloadavg()[0])
 
@@ -163,6 +165,9 @@ class Session:
                 parts.append(tables.side_by_side(table, ours, theirs[0]))
             elif ours:
                 parts.append(tables.text(table, ours))
+        shared = {row for table in self.plan for step in table.steps if step.first_binary_only for row in step.rows}
+        if ratios := tables.ratios(self.options.benchmark.ratios, self.samples, shared):
+            parts.append(ratios)
         parts += [f"Failed, and not among these figures: {failure.splitlines()[0]}" for failure in self.failures]
         return "\n\n".join(parts) + "\n"
 

@@ -1,5 +1,5 @@
 """Unpacks the peers' Debian packages into a folder of their own. Nothing is installed, so no service starts, now or at
-the next boot, and root is not needed. The names are in the group [compare] of .ci/packages.txt."""
+the next boot, and root is not needed. The names are in the groups [compare] and [live] of .ci/packages.txt."""
 
 import subprocess
 from pathlib import Path
@@ -20,9 +20,9 @@ def names(text: str, group: str = "compare") -> list[str]:
     return wanted
 
 
-def unpack(folder: Path) -> Path:
+def unpack(folder: Path, group: str = "compare") -> Path:
     """Downloads and unpacks missing packages; returns the folder that contains `usr`."""
-    wanted = names((ROOT / ".ci" / "packages.txt").read_text())
+    wanted = names((ROOT / ".ci" / "packages.txt").read_text(), group)
     done = folder / "done"
     if done.is_file() and done.read_text().split() == wanted:
         return folder / "root"
@@ -37,6 +37,18 @@ def unpack(folder: Path) -> Path:
         subprocess.run(["dpkg-deb", "-x", archive, folder / "root"], check=True)
     done.write_text("\n".join(wanted))
     return folder / "root"
+
+
+def from_npm(folder: Path, package: str) -> Path:
+    """Installs NAME@VERSION if it is missing, without running anything of it; returns its directory."""
+    prefix = folder / package
+    directory = prefix / "node_modules" / package.rpartition("@")[0]
+    if not directory.is_dir():
+        command = ["npm", "install", f"--prefix={prefix}", "--no-audit", "--no-fund", "--ignore-scripts", package]
+        done = subprocess.run(command, capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            raise Failed(f"npm cannot install {package}:\n{done.stderr}")
+    return directory
 
 
 def program(root: Path, name: str) -> str:

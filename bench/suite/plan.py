@@ -4,7 +4,7 @@ from argparse import ArgumentParser, Namespace
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Literal, TypeVar
+from typing import Any, Literal, NamedTuple, TypeVar
 
 Item = TypeVar("Item")
 # One sample of a row, by the names of the table's columns.
@@ -41,6 +41,7 @@ class Step:
 
     rows: Sequence[str]
     measure: Callable[[Trial], Rows]
+    first_binary_only: bool = False  # it does not run weir, so --against changes nothing
 
 
 def single(row: str, measure: Callable[[Trial], Figures]) -> Step:
@@ -63,6 +64,21 @@ class Table:
         return [row for step in self.steps for row in step.rows]
 
 
+class Place(NamedTuple):
+    table: str
+    row: str
+    figure: str
+
+
+@dataclass(frozen=True)
+class Ratio:
+    """A figure as a multiple of another one in the same round."""
+
+    of: Place
+    base_name: str = "--against"
+    base: Place | None = None  # without one, the same figure of the other binary
+
+
 @dataclass(frozen=True)
 class Benchmark:
     name: str
@@ -73,3 +89,4 @@ class Benchmark:
     seconds: float = 5
     warm_up: float = 2
     needs: Sequence[str] = ()  # programs beside the binary
+    ratios: Sequence[Ratio] = ()  # printed after the tables, as far as both sides were measured

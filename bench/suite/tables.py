@@ -1,10 +1,10 @@
 """Turns samples into medians, ratios and Markdown. Nothing is measured here."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from statistics import median
 from typing import NamedTuple
 
-from .plan import Figures, Table
+from .plan import Figures, Place, Ratio, Table
 
 # By row, then by round. Ratios are taken within a round, so that a slow minute of the machine affects both sides.
 Samples = dict[str, dict[str, Figures]]
@@ -25,8 +25,10 @@ def spread_of(rounds: Mapping[str, Figures], figure: str) -> Spread | None:
     return spread(figures[figure] for figures in rounds.values() if figure in figures)
 
 
-def ratio_of(rounds: Mapping[str, Figures], base: Mapping[str, Figures], figure: str) -> Spread | None:
-    pairs = ((figures.get(figure), base.get(key, {}).get(figure)) for key, figures in rounds.items())
+def ratio_of(
+    rounds: Mapping[str, Figures], base: Mapping[str, Figures], figure: str, base_figure: str | None = None
+) -> Spread | None:
+    pairs = ((figures.get(figure), base.get(key, {}).get(base_figure or figure)) for key, figures in rounds.items())
     return spread(value / other for value, other in pairs if value is not None and other)
 
 
@@ -73,3 +75,23 @@ def side_by_side(table: Table, ours: Samples, theirs: Samples) -> str:
             cells = map(cell, (spread_of(one, figure), spread_of(other, figure), ratio_of(one, other, figure)))
             lines.append([row, figure, *cells])
     return markdown(lines)
+
+
+def ratios(wanted: Sequence[Ratio], binaries: Sequence[Mapping[str, Samples]], shared: Collection[str]) -> str:
+    """`binaries` has the samples of each binary, by table. The rows in `shared` were measured only with the first."""
+
+    def rounds(side: int, place: Place) -> Mapping[str, Figures]:
+        return binaries[0 if place.row in shared else side].get(place.table, {}).get(place.row, {})
+
+    def of(side: int, ratio: Ratio) -> Spread | None:
+        if ratio.base:
+            return ratio_of(rounds(side, ratio.of), rounds(side, ratio.base), ratio.of.figure, ratio.base.figure)
+        if side == 0 and len(binaries) > 1:
+            return ratio_of(rounds(0, ratio.of), rounds(1, ratio.of), ratio.of.figure)
+        return None
+
+    lines = [["ratios", "figure", "as a multiple of", *("--weir", "--against")[: len(binaries)]]]
+    for ratio in wanted:
+        if any(cells := [cell(of(side, ratio)) for side in range(len(binaries))]):
+            lines.append([f"{ratio.of.table}, {ratio.of.row}", ratio.of.figure, ratio.base_name, *cells])
+    return markdown(lines) if len(lines) > 1 else ""

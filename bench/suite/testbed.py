@@ -118,6 +118,15 @@ def meanwhile(action: Callable[[], object], every_s: float) -> Iterator[list[flo
         raise errors[0]
 
 
+def self_signed(folder: Path) -> tuple[Path, Path]:
+    """Writes a certificate for loopback and its key, and returns their paths."""
+    cert, key = folder / "cert.pem", folder / "key.pem"
+    command = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=weir"
+    command += f" -addext subjectAltName=IP:{LOOPBACK} -addext basicConstraints=critical,CA:FALSE"
+    subprocess.run([*command.split(), "-keyout", key, "-out", cert], capture_output=True, check=True)
+    return cert, key
+
+
 class TlsClient(BrokerClient):
     def __init__(self, port: int, token: str, certificate: Path) -> None:
         super().__init__(port, token=token)
@@ -141,10 +150,8 @@ class Testbed(Cluster):
 
     def protected(self) -> "Testbed":
         """Before the start: all connections, also those between members, use TLS, and clients send a token."""
-        cert, key, secret, admin = (self.folder / name for name in ("cert.pem", "key.pem", "secret", "admin.token"))
-        command = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=weir"
-        command += f" -addext subjectAltName=IP:{LOOPBACK} -addext basicConstraints=critical,CA:FALSE"
-        subprocess.run([*command.split(), "-keyout", key, "-out", cert], capture_output=True, check=True)
+        cert, key = self_signed(self.folder)
+        secret, admin = self.folder / "secret", self.folder / "admin.token"
         token = new_token("admin")
         for path, text in ((secret, new_secret()), (admin, token)):
             path.touch(mode=0o600)

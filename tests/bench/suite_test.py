@@ -16,7 +16,7 @@ ROOT = Path(__file__).resolve().parent.parent.parent
 sys.path[:0] = [str(ROOT / "bench"), str(ROOT / "tests" / "support")]
 
 from suite import chart, curves, delays, main, overload, packages, pauses, peers, start, tables, timeline
-from suite.plan import Failed, Table, single
+from suite.plan import Failed, Place, Ratio, Table, single
 from suite.testbed import CPU, P99, RATE, figures_of, meanwhile
 
 TOTALS = {"refused": 0, "unanswered": 0}
@@ -105,6 +105,12 @@ class Rounds(unittest.TestCase):
         with self.assertRaisesRegex(Failed, "kafka"):
             plan("compare", "--peers", "nats,kafka")
 
+    def test_live_runs_only_the_chosen_systems(self):
+        chosen = plan("live", "--systems", "weir,nchan", "--only", "a2", "--only", "c1")
+        self.assertEqual(chosen, {"a2": ["weir"], "c1": ["weir", "nchan"]})
+        with self.assertRaisesRegex(Failed, "redis"):
+            plan("live", "--systems", "weir,redis")
+
     def test_large_events_fit_into_a_request_and_into_what_may_be_in_flight(self):
         for point in (curves.Point(payload=65_536), curves.Point(clients=256)):
             words = point.load().split()
@@ -132,6 +138,20 @@ class Tables(unittest.TestCase):
     def test_a_round_that_one_side_lacks_gives_no_ratio(self):
         text = tables.side_by_side(TABLE, {"weir": rounds(100, 900, 300)}, {"weir": rounds(100, None, 150)})
         self.assertEqual(cells(text)[0], ["weir", RATE, "300 [100-900]", "125 [100-150]", "1.50 [1.00-2.00]"])
+
+    def test_both_binaries_are_compared_with_one_floor_and_with_each_other(self):
+        ours = {"t": {"weir": rounds(300, 800), "floor": rounds(100, 200)}}
+        theirs = {"t": {"weir": rounds(600, 1600)}}
+        weir = Place("t", "weir", RATE)
+        wanted = [
+            Ratio(weir, "floor", Place("t", "floor", RATE)),
+            Ratio(weir),
+            Ratio(Place("unmeasured", "weir", RATE)),
+        ]
+        self.assertEqual(
+            [line[2:] for line in cells(tables.ratios(wanted, [ours, theirs], {"floor"}))],
+            [["floor", "3.50 [3.00-4.00]", "7.00 [6.00-8.00]"], ["--against", "0.50", ""]],
+        )
 
     def test_bars_are_as_long_as_the_rates_and_coloured_by_durability(self):
         document = xml.dom.minidom.parseString(chart.bars(TABLE, SAMPLES))

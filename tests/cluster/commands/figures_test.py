@@ -5,6 +5,7 @@ ended. The figures themselves are not tested."""
 import json
 import os
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -13,7 +14,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import skips
-from cluster import TIME_FACTOR, binary, wait_until
+from cluster import LOOPBACK, TIME_FACTOR, binary, wait_until
 
 RUN = Path(__file__).resolve().parents[3] / "bench" / "run"
 BOUND_S = 120
@@ -184,6 +185,53 @@ class Figures(unittest.TestCase):
         self.assertEqual([list(rows) for rows in self.result["samples"]["against"].values()][1:], [[], []])
         self.assertGreater(tables["floor"]["only the flushes and hops"][0]["p50 ms"], 0)
         self.assertEqual(list(tables["remembered"]), ["none", "1,000"])
+
+    def live(self, *arguments):
+        small = ["--scale", "0.002", "--seconds", "0.1", "--timeout", str(30 * TIME_FACTOR)]
+        return self.take("live", "--systems", "weir,floor", *small, *arguments)
+
+    def test_live_delivery_beside_the_floor_another_row_and_another_binary(self):
+        printed, _ = self.live("--only", "a3", "--only", "b2", "--only", "b3", "--only", "c3", "--against", binary())
+        self.assertRegex(printed, r"\| a3, weir +\| p99 ms +\| the floor +(\| [\d,.]+ +){2}\|")
+        self.assertRegex(printed, r"\| b3, weir +\| cpu µs +\| b2 +(\| [\d,.]+ +){2}\|")
+        self.assertRegex(printed, r"\| c3, weir +\| seconds +\| --against +\| [\d,.]+ +\| +\|")
+        self.assertEqual(list(self.result["samples"]["against"]["a3"]), ["weir"])
+        resumed = [run["delivered"] for run in self.result["runs"] if run["command"].startswith("join")]
+        self.assertEqual(resumed, [20 * 5] * 2)
+
+    def test_live_memory_and_latency_beside_bulk(self):
+        _, tables = self.live("--only", "d1", "--only", "a quarter", "--only", "f2", "--sustained", "400")
+        self.assertIn("with TLS, KiB", tables["d1"]["weir"][0])
+        self.assertGreater(tables["e1"]["beside a quarter"][0]["p99 ms"], 0)
+        (many,) = tables["f2"]["weir"]
+        self.assertEqual(many["subscriptions"], 2000)
+        self.assertGreater(min(many["packs"], many["after packs, cpu µs"]), 0)
+
+    def test_the_live_generator_answers_a_ping_within_an_event_and_notices_a_duplicate(self):
+        event = b"@" + b"0" * 29
+        with socket.create_server((LOOPBACK, 0)) as listener:
+            listener.settimeout(BOUND_S)
+            port = str(listener.getsockname()[1])
+            command = [Path(binary()).with_name("live_bench"), "plain", port, port, "u", "hot", "1", "1"]
+            generator = self.enterContext(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+            self.addCleanup(generator.kill)
+            generator.stdin.write(b"join %d\n" % BOUND_S)
+            generator.stdin.flush()
+            server = self.enterContext(listener.accept()[0])
+        server.settimeout(BOUND_S)
+        received = self.enterContext(server.makefile("rb"))
+        while received.readline().strip():
+            pass
+        server.sendall(b"HTTP/1.1 101 \r\n\r\n" + b"\x01\x0a" + event[:10] + b"\x89\x02hi")
+        self.assertEqual(received.read(18), b"\x81\x84\0\0\0\0S 0 " + b"\x8a\x82\0\0\0\0hi")
+        server.sendall(b"\x80\x14" + event[10:] + b"\x81\x1e" + event + b"\x81\x02ok")
+        counts = json.loads(generator.stdout.readline())
+        self.assertEqual([counts[name] for name in ("delivered", "wrong", "errors", "unjoined")], [1, 1, 0, 0])
+
+        server.sendall(b"\x89\x00")
+        self.assertEqual(received.read(6), b"\x8a\x80\0\0\0\0", "also between commands")
+        generator.stdin.close()
+        self.assertEqual(generator.wait(BOUND_S), 0)
 
     def test_neighbours(self):
         # Measured once, however often the machine stands still.
