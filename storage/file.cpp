@@ -5,6 +5,9 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <filesystem>
+
+#include "values/flush.hpp"
 
 namespace weir::storage {
 namespace {
@@ -37,6 +40,25 @@ std::unexpected<Error> failure_errno(const std::string& path, const char* action
   const int code = errno;
   return std::unexpected(
       Error{errc_of(code), path + ": cannot " + action + ": " + std::generic_category().message(code)});
+}
+
+std::expected<void, Error> flush_result(const std::string& path, int code) {
+  auto flushed = values::flush_result(path, code);
+  if (!flushed) { return std::unexpected(Error{Errc::io, std::move(flushed.error())}); }
+  return {};
+}
+
+std::expected<bool, Error> file_exists(const std::string& path) {
+  if (access(path.c_str(), F_OK) == 0) { return true; }
+  if (errno == ENOENT) { return false; }
+  return failure_errno(path, "look at it");
+}
+
+std::optional<FileSystemSize> file_system_size(const std::string& path) {
+  std::error_code code;
+  const std::filesystem::space_info disk = std::filesystem::space(path, code);
+  if (code || disk.capacity == 0) { return std::nullopt; }
+  return FileSystemSize{.capacity = disk.capacity, .available = disk.available};
 }
 
 std::unexpected<Error> in_file(const std::string& path, Error error, std::string_view way_out) {
@@ -121,8 +143,7 @@ std::expected<void, Error> File::write_in_pieces(std::uint64_t offset, std::stri
 }
 
 std::expected<void, Error> File::sync() {
-  if (fsync(descriptor_) != 0) { return failure_errno(path_, "flush"); }
-  return {};
+  return flush_result(path_, fsync(descriptor_) == 0 ? 0 : errno);
 }
 
 void File::forget_cached() const {

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -67,6 +68,20 @@ bool go_through(Through way, int descriptor);
 /// The same for File::write_at.
 [[nodiscard]] std::expected<void, Error> write_at(int descriptor, const std::string& path, std::uint64_t offset,
                                                   std::string_view bytes);
+
+/// Every flush ends here; `code` is 0 or its errno. A failure is `io` whatever the errno, and is never retried
+/// (values::flush_result).
+[[nodiscard]] std::expected<void, Error> flush_result(const std::string& path, int code);
+
+/// Fails if the file system cannot tell. A file that is taken for missing would be replaced, or reported as lost.
+[[nodiscard]] std::expected<bool, Error> file_exists(const std::string& path);
+
+struct FileSystemSize {
+  std::uint64_t capacity = 0;
+  std::uint64_t available = 0;
+};
+/// Empty if it is unknown: the call has failed, or the file system names no size, as ramfs does.
+[[nodiscard]] std::optional<FileSystemSize> file_system_size(const std::string& path);
 
 /// Adds the file's name to the error's text. For damage it also adds the way out, if one is given.
 [[nodiscard]] std::unexpected<Error> in_file(const std::string& path, Error error, std::string_view way_out = {});

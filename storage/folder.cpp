@@ -17,6 +17,7 @@
 
 #include "raft/check.hpp"
 #include "storage/file.hpp"
+#include "storage/found_files.hpp"
 #include "storage/log/segment_files.hpp"
 #include "storage/log/segment_seal.hpp"
 
@@ -44,10 +45,7 @@ std::expected<void, Error> write_file(const std::string& path, std::string_view 
 }
 
 std::expected<void, Error> make_folder(const std::string& path) {
-  if (mkdir(path.c_str(), kFolderMode) == 0) {
-    const fs::path parent = fs::path(path).parent_path();
-    return sync_folder(parent.empty() ? "." : parent.string());
-  }
+  if (mkdir(path.c_str(), kFolderMode) == 0) { return {}; }
   if (errno != EEXIST) { return failure_errno(path, "make the data folder (its parent must exist and be writable)"); }
   struct stat status{};
   if (stat(path.c_str(), &status) != 0) { return failure_errno(path, "look at the data folder"); }
@@ -56,10 +54,11 @@ std::expected<void, Error> make_folder(const std::string& path) {
   return {};
 }
 
-std::string read_text(int descriptor) {
+std::expected<std::string, Error> read_text(const File& file) {
   std::array<char, 64> buffer{};
-  const ssize_t size = pread(descriptor, buffer.data(), buffer.size(), 0);
-  return {buffer.data(), size > 0 ? static_cast<std::size_t>(size) : 0};
+  const ssize_t size = pread(file.descriptor(), buffer.data(), buffer.size(), 0);
+  if (size < 0) { return failure_errno(file.path(), "read"); }
+  return std::string(buffer.data(), static_cast<std::size_t>(size));
 }
 
 bool is_generation(std::string_view name) {
@@ -81,7 +80,7 @@ std::expected<std::vector<std::string>, Error> list_generations(const std::strin
 /// By what the disk says, and not by what this process remembers.
 bool is_named_by_current(const fs::path& generation) {
   const auto current = File::open(generation.parent_path() / "CURRENT", O_RDONLY, "read");
-  return current && read_text(current->descriptor()).starts_with(generation.filename().string());
+  return current && read_text(*current).value_or("").starts_with(generation.filename().string());
 }
 
 std::expected<void, Error> remove_files_of(const std::string& generation) {
@@ -99,10 +98,6 @@ std::expected<void, Error> remove_generation(const std::string& generation) {
   if (auto removed = remove_files_of(generation); !removed) { return removed; }
   if (rmdir(generation.c_str()) != 0 && errno != ENOENT) { return failure_errno(generation, "remove the folder"); }
   return {};
-}
-
-bool exists(const std::string& path) {
-  return access(path.c_str(), F_OK) == 0;
 }
 
 /// Writes the file under its name atomically.
@@ -149,10 +144,17 @@ DataFolder::DataFolder(DataFolder&& other) noexcept
     : path_(std::move(other.path_)),
       lock_(std::exchange(other.lock_, -1)),
       generation_(std::move(other.generation_)),
-      damage_(std::move(other.damage_)) {}
+      damage_(std::move(other.damage_)),
+      stops_cleanly_(other.stops_cleanly_) {}
 
+// The mark needs no flush: it says something about the page cache, which a power cut empties. Without it, the next
+// start is only slower.
 DataFolder::~DataFolder() {
-  if (lock_ >= 0) { ::close(lock_); }
+  if (lock_ < 0) { return; }
+  if (stops_cleanly_ && sync()) {
+    [[maybe_unused]] const auto marked = write_at(lock_, path_, 0, clean_stop_mark(*generation_));
+  }
+  ::close(lock_);
 }
 
 std::expected<DataFolder, Error> DataFolder::open(const std::string& path) {
@@ -162,11 +164,12 @@ std::expected<DataFolder, Error> DataFolder::open(const std::string& path) {
   if (!lock) { return std::unexpected(std::move(lock.error())); }
   if (flock(lock->descriptor(), LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK) { return failure_errno(lock_path, "lock"); }
-    return in_file(path, {Errc::in_use, "the data folder is in use by process " + read_text(lock->descriptor()) +
+    return in_file(path, {Errc::in_use, "the data folder is in use by process " + read_text(*lock).value_or("?") +
                                             "; stop that process or give this node a folder of its own"});
   }
-  // The process id is only for the message above. The lock itself is flock's and ends with the process, however that
-  // ends. A full disk is no reason to refuse a start.
+  const std::string last_holder = read_text(*lock).value_or("");
+  // The process id replaces the mark of a clean stop. The lock itself is flock's and ends with the process, however
+  // that ends. A full disk is no reason to refuse a start.
   const std::string holder = std::to_string(getpid());
   if (auto written = lock->write_at(0, holder); !written && written.error().code != Errc::disk_full) {
     return std::unexpected(std::move(written.error()));
@@ -177,41 +180,59 @@ std::expected<DataFolder, Error> DataFolder::open(const std::string& path) {
 
   DataFolder folder(path, lock->release());
   if (auto found = folder.find_generation(); !found) { return std::unexpected(std::move(found.error())); }
+  // Before anything is removed or written on the strength of what was found.
+  auto done = folder.generation_ ? flush_found_files(path, *folder.generation_, last_holder) : flush_name_of(path);
+  if (done && folder.generation_) { done = folder.remove_creation_marks(); }
+  if (!done) { return std::unexpected(std::move(done.error())); }
   if (auto found = folder.find_damage(); !found) { return std::unexpected(std::move(found.error())); }
   return folder;
 }
 
 std::expected<void, Error> DataFolder::find_generation() {
   const std::string current_path = path_ + "/CURRENT";
-  if (!exists(current_path)) {
-    if (exists(path_ + kRestoringName)) {
-      return in_file(path_, {Errc::setup,
-                             "a backup is being restored here; if that was interrupted, remove the folder and "
-                             "restore again"});
-    }
-    auto generations = list_generations(path_);
-    if (!generations) { return std::unexpected(std::move(generations.error())); }
-    if (generations->empty() || exists(path_ + "/CREATING")) { return {}; }
-    return in_file(
-        current_path,
-        {Errc::damaged,
-         "is missing, but there is data in " + generations->back() +
-             "; put the file back (one line: the generation's name), or move the whole data folder away: the "
-             "node then joins as a new member"});
-  }
+  const auto has_current = file_exists(current_path);
+  if (!has_current) { return std::unexpected(has_current.error()); }
+  if (!*has_current) { return expect_new(); }
   const auto current = File::open(current_path, O_RDONLY, "read");
   if (!current) { return std::unexpected(current.error()); }
-  std::string name = read_text(current->descriptor());
-  if (name.ends_with('\n')) { name.pop_back(); }
-  if (!is_generation(name) || !exists(path_ + "/" + name)) {
+  auto name = read_text(*current);
+  if (!name) { return std::unexpected(std::move(name.error())); }
+  if (name->ends_with('\n')) { name->pop_back(); }
+  const auto is_there = is_generation(*name) ? file_exists(path_ + "/" + *name) : false;
+  if (!is_there) { return std::unexpected(is_there.error()); }
+  if (!*is_there) {
     return in_file(
         current_path,
         {Errc::damaged,
          "does not name a generation that exists; put its name back, or move the whole data folder away: the "
          "node then joins as a new member"});
   }
-  generation_ = path_ + "/" + name;
-  // Left over if the last step of adopt, or of finish_generation, was cut short.
+  generation_ = path_ + "/" + *name;
+  return {};
+}
+
+std::expected<void, Error> DataFolder::expect_new() const {
+  const auto is_restoring = file_exists(path_ + kRestoringName);
+  if (!is_restoring) { return std::unexpected(is_restoring.error()); }
+  if (*is_restoring) {
+    return in_file(path_, {Errc::setup,
+                           "a backup is being restored here; if that was interrupted or has failed, remove the folder "
+                           "and restore again"});
+  }
+  auto generations = list_generations(path_);
+  if (!generations) { return std::unexpected(std::move(generations.error())); }
+  if (generations->empty()) { return {}; }
+  const auto is_unfinished = file_exists(path_ + "/CREATING");
+  if (!is_unfinished) { return std::unexpected(is_unfinished.error()); }
+  if (*is_unfinished) { return {}; }
+  return in_file(path_ + "/CURRENT",
+                 {Errc::damaged,
+                  "is missing, but there is data in " + generations->back() +
+                      "; put the file back (one line: the generation's name), or move the whole data folder away: the "
+                      "node then joins as a new member"});
+}
+
+std::expected<void, Error> DataFolder::remove_creation_marks() const {
   std::error_code code;
   if (fs::remove_all(path_ + kRestoringName, code); code) {
     return in_file(path_, {Errc::setup, "cannot remove what a restore left: " + code.message()});
@@ -248,9 +269,9 @@ std::expected<void, Error> DataFolder::finish_generation() {
   if (auto named = put_in_place(path_, path_ + "/CURRENT", generation.substr(path_.size() + 1) + "\n"); !named) {
     return named;
   }
-  const bool first = !generation_;
+  // The generation is in use whether this succeeds or not. The next start tries again.
+  if (!generation_) { static_cast<void>(unlink((path_ + "/CREATING").c_str())); }
   generation_ = generation;
-  if (first && unlink((path_ + "/CREATING").c_str()) != 0) { return failure_errno(path_, "clean up"); }
   return {};
 }
 
@@ -261,11 +282,13 @@ std::expected<void, Error> DataFolder::adopt(const std::string& generation) {
   if (std::rename(generation.c_str(), begun->c_str()) != 0) { return failure_errno(*begun, "put in place"); }
   // Must be durable before CURRENT names it. Otherwise a crash could leave only an empty generation.
   if (auto synced = sync_folder(path_); !synced) { return synced; }
-  if (auto finished = finish_generation(); !finished) { return finished; }
-  std::error_code code;
-  if (fs::remove_all(path_ + kRestoringName, code); code) {
-    return in_file(path_, {Errc::io, "is restored, but temporary files could not be removed: " + code.message()});
+  if (auto finished = finish_generation(); !finished) {
+    // It may be there without being durable.
+    static_cast<void>(unlink((path_ + "/CURRENT").c_str()));
+    return finished;
   }
+  // The restore is complete. What cannot be removed now is removed by the next start.
+  [[maybe_unused]] const auto removed = remove_creation_marks();
   return {};
 }
 
@@ -305,7 +328,9 @@ std::expected<void, Error> DataFolder::sync() const {
 
 std::expected<void, Error> DataFolder::find_damage() {
   const std::string path = path_ + kDamagedName;
-  if (!exists(path)) { return {}; }
+  const auto is_there = file_exists(path);
+  if (!is_there) { return std::unexpected(is_there.error()); }
+  if (!*is_there) { return {}; }
   const auto file = File::open(path, O_RDONLY, "read");
   if (!file) { return std::unexpected(file.error()); }
   const auto size = file->size();
@@ -363,7 +388,7 @@ std::expected<std::vector<std::string>, Error> DataFolder::forget_damage() {
   if (auto synced = sync_folder(path_); !synced) { return std::unexpected(std::move(synced.error())); }
   std::vector<std::string> left{path_ + "/" + damage_->kept};
   damage_.reset();
-  if (left.front() == generation_ || !exists(left.front())) { left.clear(); }
+  if (left.front() == generation_ || !file_exists(left.front()).value_or(true)) { left.clear(); }
   return left;
 }
 

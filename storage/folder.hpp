@@ -1,7 +1,7 @@
 // A node's data folder: who may use it, and which of its generations is the current one.
 //
-//   <folder>/LOCK                 locked with flock while a store is open; names the process that holds it
-//   <folder>/CREATING             exists while the first generation is created: unfinished files may be removed
+//   <folder>/LOCK                 locked with flock while a store is open; names the process that holds it, or a clean
+//   stop <folder>/CREATING             exists while the first generation is created: unfinished files may be removed
 //   <folder>/CURRENT              one line, the name of the generation in use
 //   <folder>/gen-000001/          state.mdb, segment-*.mdb, checkpoint-*.wck
 //   <folder>/gen-000002/          a leader's snapshot, until it is complete and CURRENT names it
@@ -51,11 +51,15 @@ class DataFolder {
  public:
   /// Creates the folder if it is missing (not its parents) and locks it. Errors: in_use if another store has it; setup
   /// if it cannot be created, read or written; damaged if there is data but nothing says which generation is current.
+  /// On return, whatever the folder and its current generation show is on the disk (found_files.hpp).
   [[nodiscard]] static std::expected<DataFolder, Error> open(const std::string& path);
 
   DataFolder(DataFolder&& other) noexcept;
   DataFolder& operator=(DataFolder&&) = delete;
   ~DataFolder();
+
+  /// No write or flush of the log has failed, and none will follow. The destructor then tells the next start so.
+  void stop_cleanly() { stops_cleanly_ = true; }
 
   /// Path of the current generation; empty in a new folder.
   [[nodiscard]] const std::optional<std::string>& generation() const { return generation_; }
@@ -65,7 +69,8 @@ class DataFolder {
   /// Makes the new generation the current one, for good. Requires that the files in it are durable.
   [[nodiscard]] std::expected<void, Error> finish_generation();
   /// For a new folder: makes `generation` its first one, atomically. It is the finished generation of a store that was
-  /// created in kRestoringName and has been closed. The rest of kRestoringName is removed.
+  /// created in kRestoringName and has been closed. The rest of kRestoringName is removed. After an error it stays, so
+  /// that no store opens here.
   [[nodiscard]] std::expected<void, Error> adopt(const std::string& generation);
   /// Removes unfinished and old generations: all except the current one and the one that is kept.
   [[nodiscard]] std::expected<void, Error> remove_other_generations();
@@ -88,6 +93,10 @@ class DataFolder {
  private:
   DataFolder(std::string path, int lock) : path_(std::move(path)), lock_(lock) {}
   [[nodiscard]] std::expected<void, Error> find_generation();
+  /// Fails if the folder has data although it has no CURRENT.
+  [[nodiscard]] std::expected<void, Error> expect_new() const;
+  /// Removes what is left if the last step of adopt(), or of finish_generation(), was cut short.
+  [[nodiscard]] std::expected<void, Error> remove_creation_marks() const;
   [[nodiscard]] std::expected<void, Error> find_damage();
   [[nodiscard]] std::string next_generation() const;
   [[nodiscard]] std::expected<std::vector<std::string>, Error> other_generations() const;
@@ -96,6 +105,7 @@ class DataFolder {
   int lock_;  ///< descriptor of LOCK; -1 after a move
   std::optional<std::string> generation_;
   std::optional<Damage> damage_;
+  bool stops_cleanly_ = false;
 };
 
 }  // namespace weir::storage

@@ -1,7 +1,5 @@
 #include "storage/generation.hpp"
 
-#include <unistd.h>
-
 #include <utility>
 #include <vector>
 
@@ -19,7 +17,9 @@ constexpr const char* kGenerationWayOut =
     "the log from its peers";
 
 std::expected<void, Error> expect_file(const std::string& path) {
-  if (access(path.c_str(), F_OK) != 0) { return in_file(path, {Errc::damaged, "is missing"}, kGenerationWayOut); }
+  const auto is_there = file_exists(path);
+  if (!is_there) { return std::unexpected(is_there.error()); }
+  if (!*is_there) { return in_file(path, {Errc::damaged, "is missing"}, kGenerationWayOut); }
   return {};
 }
 

@@ -71,9 +71,9 @@ std::string path_of(const std::string& generation, const SegmentRecord& record) 
 /// Opens the folder. Its lock keeps nodes out meanwhile.
 std::expected<DataFolder, Error> open_folder(const std::string& folder) {
   // DataFolder::open would create a missing folder.
-  if (access((folder + "/LOCK").c_str(), F_OK) != 0) {
-    return std::unexpected(Error{Errc::setup, folder + ": is not a data folder"});
-  }
+  const auto has_lock = file_exists(folder + "/LOCK");
+  if (!has_lock && has_lock.error().code != Errc::setup) { return std::unexpected(has_lock.error()); }
+  if (!has_lock.value_or(false)) { return std::unexpected(Error{Errc::setup, folder + ": is not a data folder"}); }
   auto opened = DataFolder::open(folder);
   if (opened && !opened->generation()) {
     return std::unexpected(Error{Errc::setup, folder + ": is a data folder that no node has used yet"});

@@ -39,9 +39,9 @@ std::uint64_t LmdbLogStore::segment_bytes_for(const std::string& folder) {
     if (it->is_regular_file(gone)) { bytes += it->file_size(gone); }
   }
   while (!fs::exists(there, code) && there.has_relative_path()) { there = there.parent_path(); }
-  const fs::space_info disk = fs::space(there, code);
-  if (code) { return kSegmentBytes; }
-  return std::clamp(std::bit_floor((bytes + disk.available) / kSegmentsOfDisk), kSegmentBytesMin, kSegmentBytes);
+  const auto disk = file_system_size(there);
+  if (!disk) { return kSegmentBytes; }
+  return std::clamp(std::bit_floor((bytes + disk->available) / kSegmentsOfDisk), kSegmentBytesMin, kSegmentBytes);
 }
 
 // --- opening
@@ -84,7 +84,11 @@ std::expected<std::unique_ptr<LmdbLogStore>, Error> LmdbLogStore::open_folder(co
   std::unique_ptr<LmdbLogStore> store(new LmdbLogStore(*std::move(folder), segment_options, std::move(opened->files),
                                                        std::move(opened->state), std::move(opened->tail),
                                                        options.snapshot_idle));
-  if (auto mended = store->mend(opened->log); !mended) { return std::unexpected(std::move(mended.error())); }
+  if (auto mended = store->mend(opened->log); !mended) {
+    // So that this does not count as a clean stop. The caller gets the error as it is: a full disk is named as one.
+    static_cast<void>(store->writer_.fail(mended.error()));
+    return std::unexpected(std::move(mended.error()));
+  }
   return store;
 }
 
@@ -102,7 +106,7 @@ LmdbLogStore::LmdbLogStore(DataFolder folder, SegmentOptions options, Generation
 }
 
 LmdbLogStore::~LmdbLogStore() {
-  [[maybe_unused]] const auto tidied = writer_.tidy_up();
+  if (writer_.tidy_up()) { folder_.stop_cleanly(); }
 }
 
 std::expected<void, Error> LmdbLogStore::mend(const RecoveredLog& log) {

@@ -278,6 +278,7 @@ void App::build_node() {
     asio::post(nets_.front()->context, give_back_unused_memory);
   });
   scrub_ = start_scrub(*store_, config_, *node_, core_.context.get_executor(), log_);
+  disk_->on_idle_failure([this](const std::string& why) { on_phase(Phase::failed, why); });
   disk_->count_scrubbed([&scrub = *scrub_] { return Scrubbed{.bytes = scrub.bytes(), .passes = scrub.passes()}; });
 }
 

@@ -6,6 +6,7 @@
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
 #include <chrono>
+#include <csignal>
 #include <cstdint>
 #include <cstdio>
 #include <map>
@@ -34,7 +35,9 @@ namespace {
 constexpr int kRefused = 1;
 constexpr std::chrono::seconds kProgressEvery{1};
 
+/// A closed pipe must not end a command that changes a folder. The error is reported when the command has returned.
 void say(std::FILE* stream, const std::string& line) {
+  std::signal(SIGPIPE, SIG_IGN);
   static_cast<void>(std::fputs((line + "\n").c_str(), stream));
   static_cast<void>(std::fflush(stream));
 }

@@ -191,8 +191,10 @@ void DiskThread::run_writer() {
   };
   for (;;) {
     for (auto pause = kPauseToTidyUp; writer_jobs_.stays_empty_for(pause) && !failed_; pause = next_pause()) {
-      // The next write reports an error.
       if (const auto tidied = store_.tidy_up(); !tidied) { failed_ = tidied.error(); }
+      if (failed_ && idle_failure_) {
+        boost::asio::post(core_, [failed = idle_failure_, why = failed_->text] { failed(why); });
+      }
     }
     std::vector<WriterJob> jobs = writer_jobs_.take_all();
     if (jobs.empty()) { return; }

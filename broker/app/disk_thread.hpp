@@ -129,6 +129,11 @@ class DiskThread final : public Disk {
   [[nodiscard]] const FineHistogram& flush_times() const { return flush_times_; }
   /// Runs `work` on the writing thread, in order with the writes.
   void between_writes(std::move_only_function<void()> work) { writer_jobs_.push(std::move(work)); }
+  /// `failed` runs on the core strand if work that nobody waits for has ended writing, such as the commit of the
+  /// journal in a pause.
+  void on_idle_failure(std::function<void(const std::string& why)> failed) {
+    between_writes([this, failed = std::move(failed)]() mutable { idle_failure_ = std::move(failed); });
+  }
   /// Implements Node::Founding: storage::LogStore::create_cluster, in order with the writes.
   void create_cluster(std::string cluster_id, raft::Entry config, WriteDone done);
 
@@ -214,6 +219,7 @@ class DiskThread final : public Disk {
   std::deque<WriterJob> in_hand_;
   /// Used by the writer only: the first error, which all later writes get.
   std::optional<storage::Error> failed_;
+  std::function<void(const std::string&)> idle_failure_;  ///< used by the writer only
   std::atomic<bool> waits_for_room_ = false;
   FineHistogram flush_times_;
   std::function<Scrubbed()> scrubbed_;

@@ -247,12 +247,18 @@ Done expect_empty(const std::string& folder) {
               ")");
     }
   }
-  return {};
+  // DataFolder::open deals with a folder that is missing, or is none.
+  if (!code || code == std::errc::no_such_file_or_directory || code == std::errc::not_a_directory) { return {}; }
+  return failure(storage::Errc::setup, folder + ": cannot tell whether it is empty: " + code.message());
 }
 
-std::expected<NewCluster, storage::Error> restore_into(const std::string& begun, const BackupSource& source,
-                                                       const RestoreOptions& options, const CompleteRestore& complete,
-                                                       storage::DataFolder& folder) {
+struct Restored {
+  NewCluster life;
+  std::string generation;  ///< its path, in the folder `begun`
+};
+
+std::expected<Restored, storage::Error> restore_into(const std::string& begun, const BackupSource& source,
+                                                     const RestoreOptions& options, const CompleteRestore& complete) {
   const std::uint64_t segment_bytes =
       options.segment_bytes == 0 ? storage::LmdbLogStore::segment_bytes_for(begun) : options.segment_bytes;
   auto store =
@@ -261,11 +267,15 @@ std::expected<NewCluster, storage::Error> restore_into(const std::string& begun,
   Restore restore(**store);
   if (auto taken = restore.take(source, options); !taken) { return std::unexpected(std::move(taken.error())); }
   auto life = restore.finish(options, complete);
-  if (!life) { return life; }
-  const std::string generation = fs::path((*store)->segment_paths().back()).parent_path().string();
-  store->reset();
-  if (auto adopted = folder.adopt(generation); !adopted) { return std::unexpected(std::move(adopted.error())); }
-  return life;
+  if (!life) { return std::unexpected(std::move(life.error())); }
+  return Restored{.life = *std::move(life), .generation = fs::path((*store)->segment_paths().back()).parent_path()};
+}
+
+/// The log of a folder that has been changed for good.
+std::expected<LogContents, storage::Error> contents_after_change(storage::LmdbLogStore& store, raft::Index last) {
+  auto contents = contents_of_log(store, last);
+  if (contents) { return contents; }
+  return failure(storage::Errc::io, "the change was made, but the result cannot be shown: " + contents.error().text);
 }
 
 /// Changes no data.
@@ -308,7 +318,7 @@ std::expected<LogContents, storage::Error> do_without(std::span<const PackRow> l
     if (done) { done = put_empty_pack(row, *store.packs()); }
   }
   if (!done) { return std::unexpected(std::move(done.error())); }
-  return contents_of_log(store, *begun);
+  return contents_after_change(store, *begun);
 }
 
 }  // namespace
@@ -319,13 +329,17 @@ std::expected<NewCluster, storage::Error> restore_backup(const BackupSource& sou
   auto folder = storage::DataFolder::open(options.folder);
   if (!folder) { return std::unexpected(std::move(folder.error())); }
   const std::string begun = options.folder + storage::kRestoringName;
-  auto life = restore_into(begun, source, options, complete, *folder);
-  if (!life) {
+  auto restored = restore_into(begun, source, options, complete);
+  if (!restored) {
     // Leaves the folder as it was found. If something cannot be removed, the next attempt reports it.
     std::error_code ignored;
     fs::remove_all(begun, ignored);
+    return std::unexpected(std::move(restored.error()));
   }
-  return life;
+  if (auto adopted = folder->adopt(restored->generation); !adopted) {
+    return failure(adopted.error().code, adopted.error().text + "; remove " + options.folder + " and restore again");
+  }
+  return std::move(restored->life);
 }
 
 std::expected<NewCluster, storage::Error> recover_folder(const std::string& folder, Recover how,
@@ -355,7 +369,7 @@ std::expected<NewCluster, storage::Error> recover_folder(const std::string& fold
       successor_of(life.before.config, committed_in(life.before, *identity), (*store)->identity());
   const auto begun = begin_life(**store, config, found.last_index, found.hard_state.current_term, life.fenced);
   if (!begun) { return std::unexpected(begun.error()); }
-  auto after = contents_of_log(**store, *begun);
+  auto after = contents_after_change(**store, *begun);
   if (!after) { return std::unexpected(std::move(after.error())); }
   life.after = *std::move(after);
   return life;

@@ -265,8 +265,7 @@ std::uint64_t Env::bytes_with(std::uint64_t bytes) const {
 }
 
 std::expected<void, Error> Env::sync() {
-  if (const int code = mdb_env_sync(env_.get(), 1); code != 0) { return failure(options_.path, "flush", code); }
-  return {};
+  return flush_result(options_.path, mdb_env_sync(env_.get(), 1));
 }
 
 std::expected<void, Error> Env::reserve(std::uint64_t bytes) {
@@ -438,10 +437,10 @@ std::expected<void, Error> WriteTxn::erase_from(std::string_view key) {
 std::expected<void, Error> WriteTxn::commit() {
   // mdb_txn_commit frees the transaction whatever it returns.
   MDB_txn* const txn = txn_.release();
-  if (const int code = guarded([txn] { return mdb_txn_commit(txn); }); code != 0) {
-    return failure(*path_, "commit", code);
-  }
-  return {};
+  const int code = guarded([txn] { return mdb_txn_commit(txn); });
+  // LMDB's own codes are negative. It does not say whether an errno is that of a write or of its flush.
+  if (code < 0) { return failure(*path_, "commit", code); }
+  return flush_result(*path_, code);
 }
 
 }  // namespace weir::storage

@@ -249,8 +249,8 @@ std::expected<void, Error> LogWriter::drop_half_founded(std::size_t lost_chunks)
 // Those of a journal lie where the commit does not reach. Other chunks go into a new segment, which is listed once they
 // are in it.
 std::expected<void, Error> LogWriter::restore(const std::vector<LostChunk>& lost) {
-  // A process may have died in the middle of LogTail::commit_journal(), and the journal is about to be overwritten.
-  if (lost.empty()) { return tail_.env().sync(); }
+  // Even a clean stop leaves the last meta page unflushed (Flush::data), and the journal is about to be overwritten.
+  if (lost.empty()) { return tail_.is_segment_used() ? tail_.env().sync() : Done(); }
   std::uint64_t bytes = 0;
   for (const LostChunk& chunk : lost) { bytes += bytes_in_pages(chunk.size, tail_.env().page_size()); }
   if (std::ranges::min(lost | std::views::transform(&LostChunk::place)) >= tail_.env().bytes_with(bytes)) {

@@ -37,9 +37,8 @@ constexpr std::uint64_t kEdgesShare = 32;
 constexpr std::uint64_t kUnknownFreeBytes = std::uint64_t{1} << 62U;
 
 std::uint64_t free_bytes_in(const std::string& folder) {
-  std::error_code code;
-  const std::filesystem::space_info disk = std::filesystem::space(folder, code);
-  return code ? kUnknownFreeBytes : std::min<std::uint64_t>(disk.available, kUnknownFreeBytes);
+  const auto disk = file_system_size(folder);
+  return disk ? std::min(disk->available, kUnknownFreeBytes) : kUnknownFreeBytes;
 }
 
 /// 0 if the file is missing.
@@ -224,9 +223,8 @@ std::uint64_t SegmentFiles::spare_bytes() {
 
 bool SegmentFiles::is_filling_up() const {
   constexpr std::uint64_t kFreeShare = 5;
-  std::error_code code;
-  const std::filesystem::space_info disk = std::filesystem::space(options_.folder, code);
-  return (!code && disk.available < disk.capacity / kFreeShare) || space(options_.segment_bytes) != DiskSpace::enough;
+  const auto disk = file_system_size(options_.folder);
+  return (disk && disk->available < disk->capacity / kFreeShare) || space(options_.segment_bytes) != DiskSpace::enough;
 }
 
 void SegmentFiles::took(std::uint64_t bytes) {

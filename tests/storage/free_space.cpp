@@ -39,6 +39,7 @@ extern "C" int statvfs(const char* path, struct statvfs* found) noexcept {
   const auto block = static_cast<unsigned long>(disk.f_frsize != 0 ? disk.f_frsize : disk.f_bsize);
   found->f_bsize = static_cast<unsigned long>(disk.f_bsize);
   found->f_frsize = block;
+  if (set == weir::storage::FreeSpace::kNoSize) { return 0; }
   found->f_blocks = disk.f_blocks;
   found->f_bfree = disk.f_bfree;
   found->f_bavail = set == weir::storage::kNotSet ? disk.f_bavail : set / block;

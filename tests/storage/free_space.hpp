@@ -9,6 +9,9 @@ namespace weir::storage {
 /// While it lives, every file system has this much free space.
 class FreeSpace {
  public:
+  /// In place of a number of bytes: the file system has 0 blocks, as ramfs says.
+  static constexpr std::uint64_t kNoSize = ~std::uint64_t{0} - 1;
+
   explicit FreeSpace(std::uint64_t bytes);
   FreeSpace(const FreeSpace&) = delete;
   FreeSpace& operator=(const FreeSpace&) = delete;

@@ -11,6 +11,7 @@
 #include <cstdio>
 #include <thread>
 
+#include "storage/found_files.hpp"
 #include "storage/lmdb/env.hpp"
 #include "tests/storage/file_size_limit.hpp"
 #include "tests/storage/flush_hook.hpp"
@@ -62,6 +63,56 @@ TEST_F(LmdbFaults, FAULTS41_AfterAFailedFlushNothingIsWrittenAgain) {
   store = must_open(data_);
   EXPECT_EQ(read_all(*store), entries(1, 6, 1));
   EXPECT_EQ(segment_files(data_).size(), 2U);
+}
+
+TEST_F(LmdbFaults, FAULTS41_NoFailedFlushOfTheLogIsTakenForAFullDisk) {
+  for (const int code : {ENOSPC, EDQUOT, EROFS}) {
+    // That of the old file, of the new file's commit, of the new file, and of the list of files.
+    for (int failing = 1; failing <= 4; ++failing) {
+      SCOPED_TRACE("errno " + std::to_string(code) + " at flush " + std::to_string(failing));
+      const TempFolder folder(Medium::memory);
+      const auto store = must_open(folder / "data");
+      ASSERT_TRUE(append_one(*store, {hard_state(1), std::nullopt, entries(1, 3, 1)}).has_value());
+      int flushes = 0;
+      const FlushHook fails_once([&](int) { return ++flushes == failing ? code : 0; });
+      for (int attempt = 0; attempt < 2; ++attempt) {
+        const auto rolled = store->roll();
+        ASSERT_FALSE(rolled.has_value());
+        EXPECT_EQ(rolled.error().code, Errc::io);
+      }
+      EXPECT_EQ(flushes, failing);
+    }
+  }
+}
+
+TEST_F(LmdbFaults, OnlyAStartAfterACleanStopFlushesNoFolder) {
+  const auto flushes_a_folder = [](const std::string& data) {
+    const FolderFlushFails fails;
+    return !open_lmdb(data).has_value();
+  };
+  ASSERT_TRUE(append_one(*must_open(data_), {hard_state(1), std::nullopt, entries(1, 3, 1)}).has_value());
+  std::filesystem::copy(data_, folder_ / "copy", std::filesystem::copy_options::recursive);
+  EXPECT_FALSE(flushes_a_folder(data_));
+  EXPECT_TRUE(flushes_a_folder(data_)) << "the stop could not flush its folder";
+
+  static_cast<void>(status_of_child([&] {
+    const auto store = must_open(data_);
+    kill(getpid(), SIGKILL);
+  }));
+  EXPECT_TRUE(flushes_a_folder(data_)) << "killed";
+  {
+    const auto store = must_open(data_);
+    const FlushHook fails([](int) { return EIO; });
+    ASSERT_FALSE(append_entries(*store, entries(4, 4, 1)).has_value());
+  }
+  EXPECT_TRUE(flushes_a_folder(data_)) << "a flush has failed";
+
+  // Its time of change must be another than the original's, however coarse the clock is.
+  const auto changed = [](const std::string& data) { return clean_stop_mark(generation_of(data)); };
+  while (changed(folder_ / "copy") == read_file(folder_ / "copy/LOCK")) {
+    std::filesystem::permissions(generation_of(folder_ / "copy"), std::filesystem::perms::owner_all);
+  }
+  EXPECT_TRUE(flushes_a_folder(folder_ / "copy"));
 }
 
 TEST_F(LmdbFaults, FAULTS2_AVoteWhoseFlushFailedIsNotAnswered) {

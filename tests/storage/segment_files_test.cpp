@@ -57,6 +57,14 @@ TEST_F(SegmentFilesTest, FAULTS42_SpaceThatOthersFreeIsNoticedAfterTheFirstWrite
   EXPECT_TRUE(takes_events_soon(*files_));
 }
 
+TEST_F(SegmentFilesTest, AFileSystemThatNamesNoSizeIsNotFull) {
+  disk_.set(FreeSpace::kNoSize);
+  EXPECT_GT(files_->spare_bytes(), 1'000 * kFileBytes);
+  EXPECT_EQ(files_->space(kEventsBytes), DiskSpace::enough);
+  EXPECT_FALSE(files_->is_filling_up());
+  EXPECT_EQ(LmdbLogStore::segment_bytes_for(folder_ / "data"), LmdbLogStore::kSegmentBytes);
+}
+
 // A preparation that finds too little room has taken what there was until it gives up.
 TEST_F(SegmentFilesTest, FAULTS42_WhoeverUsesTheReserveWaitsForAPreparationUnderWay) {
   std::atomic<bool> has_begun = false;

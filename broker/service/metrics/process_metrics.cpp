@@ -75,7 +75,7 @@ void add_process(MetricsText& out, std::uint64_t start_time_ms) {
 void add_disk_room(MetricsText& out, const std::string& folder) {
   std::error_code unknown;
   const std::filesystem::space_info disk = std::filesystem::space(folder, unknown);
-  if (unknown) { return; }
+  if (unknown || disk.capacity == 0) { return; }
   out.gauge("weir_disk_size_bytes", "Size of the disk with the data folder.", disk.capacity);
   out.gauge("weir_disk_free_bytes", "Free space on that disk.", disk.available);
 }

@@ -99,6 +99,9 @@ Finding examine_room(const fs::path& folder) {
   std::error_code code;
   const fs::space_info disk = fs::space(folder, code);
   if (code) { return {"free space", Verdict::unknown, folder.string() + ": " + code.message()}; }
+  if (disk.capacity == 0) {
+    return {"free space", Verdict::unknown, folder.string() + ": its file system names no size"};
+  }
   const auto free_bytes = static_cast<double>(disk.available);
   const auto size_bytes = static_cast<double>(disk.capacity);
   const std::string text = room_text(free_bytes, size_bytes) + " in " + folder.string();
