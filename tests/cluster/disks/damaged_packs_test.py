@@ -16,6 +16,8 @@ TOPIC = "readings"
 NO_SCRUB = ("--scrub-bytes-per-s", "off")
 # A byte in the first block of events.
 IN_EVENTS = 100
+# A byte in the first block of a run of ids.
+IN_KEYS = 4200
 
 
 def events(count, size):
@@ -88,6 +90,25 @@ class DamagedPacks(unittest.TestCase):
         self.cluster.wait_for_position(len(self.stored) + 1)
         self.assertEqual(broker.log_text().count("is damaged, and is being replaced"), 2)
         self.assertEqual(broker.log_text().count("was repaired with the copy of"), 2)
+        self.check_nobody_resynced()
+
+    def test_a_lone_node_rebuilds_the_index_of_its_packs_while_it_runs(self):
+        self.start(1, NO_SCRUB, events(20, 1000))
+        broker = self.cluster["n1"]
+        broker.restart()  # which empties its cache of entries
+        self.cluster.wait_for_position(len(self.stored))
+        uses = (lambda: broker.client.pull(TOPIC, 3), lambda: self.repeat(broker, self.stored))
+        for rebuilds, use in enumerate(uses, 1):
+            (index,) = files(broker, "packids-*.wid")
+            flip(index, IN_KEYS)
+
+            def is_rebuilt():
+                status = use().status
+                self.assertIn(status, (200, 503))
+                return status == 200 and broker.log_text().count("has been rebuilt") == rebuilds
+
+            wait_until(is_rebuilt, 30, f"rebuild {rebuilds}", ASK_ALL_EVERY_S)
+        self.check_whole(broker)
         self.check_nobody_resynced()
 
     def test_found_by_the_scrub(self):

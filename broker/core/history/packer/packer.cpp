@@ -259,6 +259,9 @@ void Packer::renewed(PackResult<storage::IdRuns> runs) {
     if (runs.error().file == nullptr) { runs.error().error.code = storage::Errc::io; }
     failed("the index of the packs was not renewed", runs.error());
   } else if (*runs != state_.shelf()->runs) {
+    if (storage::has_damaged(state_.shelf()->runs)) {
+      life_.notice("the index of the packs was damaged, and has been rebuilt from them");
+    }
     state_.take_pack_runs(*std::move(runs));
   }
   renewed_ = state_.shelf();

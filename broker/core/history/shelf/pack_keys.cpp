@@ -44,7 +44,8 @@ template <class Row, class Take>
 
 [[nodiscard]] PackResult<std::vector<std::size_t>> packs_with_key(const Shelf& shelf, storage::IdKey key) {
   auto places = storage::find_ids(shelf.runs, {key});
-  if (!places) { return failed_in(nullptr, std::move(places.error())); }
+  // Damage without a pack is that of the runs, which the packer makes again. Any other error would stop the node.
+  if (!places) { return failed_in(nullptr, {storage::Errc::damaged, std::move(places.error().text)}); }
   std::vector<std::size_t> packs;
   for (const storage::KeyedPlace& found : *places) {
     if (const std::size_t pack = shelf.holding(found.place.log_index); pack < shelf.packs.size()) {
