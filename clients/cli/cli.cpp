@@ -3,8 +3,12 @@
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
+#include <algorithm>
+#include <array>
+#include <csignal>
 #include <exception>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "clients/cli/access/certificate.hpp"
@@ -95,13 +99,36 @@ void add_verbs(CLI::App& root, Command& command, const ServerCommands& server) {
   root.add_subcommand("version", "Print the version")->callback([] { print_data(version_line() + "\n"); });
 }
 
+const CLI::App& last_verb(const CLI::App& root) {
+  const CLI::App* last = &root;
+  while (!last->get_subcommands().empty()) { last = last->get_subcommands().back(); }
+  return *last;
+}
+
+/// Whether the command that was called changes a cluster or a file, and prints only a report of that.
+bool makes_change(const CLI::App& root) {
+  constexpr auto kVerbs = std::to_array<std::string_view>(
+      {"abort",   "add",    "backup", "create",  "dead-letter", "drain", "give-up", "promote", "pub",  "purge",
+       "recover", "remove", "replay", "restore", "retry",       "rm",    "seek",    "set",     "skip", "transfer"});
+  const CLI::App& verb = last_verb(root);
+  const CLI::Option* const cancel = verb.get_option_no_throw("--cancel");
+  return std::ranges::find(kVerbs, verb.get_name()) != kVerbs.end() || (cancel != nullptr && cancel->count() > 0);
+}
+
+/// Whoever gets no report of a change must not conclude that there was none.
+ExitCode flush_report(const CLI::App& root, ExitCode code) {
+  if (code != ExitCode::ok || !makes_change(root)) { return flush_data(code); }
+  std::signal(SIGPIPE, SIG_IGN);
+  const ExitCode flushed = flush_data(code);
+  if (flushed != ExitCode::ok) { say("weir: the change was made; only its report is lost"); }
+  return flushed;
+}
+
 /// The word that stands where a command was expected; empty if there is none. CLI11 says in both cases that one is
 /// missing.
 std::string unknown_command(CLI::App& root) {
-  CLI::App* last = &root;
-  while (!last->get_subcommands().empty()) { last = last->get_subcommands().back(); }
   const std::vector<std::string> words = root.remaining(true);
-  return last->get_require_subcommand_min() == 0 || words.empty() ? std::string() : words.front();
+  return last_verb(root).get_require_subcommand_min() == 0 || words.empty() ? std::string() : words.front();
 }
 
 }  // namespace
@@ -126,7 +153,7 @@ int run(int argc, char** argv, const ServerCommands& server) {
     say("weir: " + escape(error.what()));
     return static_cast<int>(ExitCode::usage);
   }
-  return static_cast<int>(flush_data(command.exit_code));
+  return static_cast<int>(flush_report(root, command.exit_code));
 }
 
 }  // namespace weir::cli

@@ -7,17 +7,20 @@
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
+#include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <expected>
 #include <filesystem>
 #include <fstream>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "clients/cli/base/invocation.hpp"
+#include "clients/cli/base/output_file.hpp"
 #include "clients/cli/base/text_format.hpp"
 #include "tls/authority.hpp"
 
@@ -39,6 +42,7 @@ struct PemFile {
   std::string path;
   std::string text;
   mode_t mode = 0;  ///< of a new file, before the umask
+  bool replaces = false;
 };
 
 bool is_there(const std::string& path) {
@@ -74,35 +78,55 @@ std::expected<void, std::string> stage(const PemFile& file) {
   const std::string path = file.path + ".new";
   struct stat old{};
   const bool replaces = ::stat(file.path.c_str(), &old) == 0;
+  if (!replaces && errno != ENOENT) { return std::unexpected(file.path + ": " + system_text(errno)); }
   if (replaces && !S_ISREG(old.st_mode)) { return std::unexpected(file.path + " is not a regular file"); }
   ::unlink(path.c_str());
   const int descriptor = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, file.mode);
   if (descriptor < 0) { return std::unexpected(file.path + ": " + system_text(errno)); }
-  const bool is_written =
-      (!replaces ||
-       (::fchown(descriptor, old.st_uid, old.st_gid) == 0 && ::fchmod(descriptor, old.st_mode & ACCESSPERMS) == 0)) &&
-      ::write(descriptor, file.text.data(), file.text.size()) == static_cast<ssize_t>(file.text.size()) &&
-      ::fsync(descriptor) == 0;
-  const int error = errno;
+  std::expected<void, std::string> done;
+  if (replaces &&
+      (::fchown(descriptor, old.st_uid, old.st_gid) != 0 || ::fchmod(descriptor, old.st_mode & ACCESSPERMS) != 0)) {
+    done = std::unexpected(file.path + ": " + system_text(errno));
+  }
+  if (done) { done = write_all(descriptor, file.path, file.text); }
+  if (done) { done = flush_file(descriptor, file.path); }
   ::close(descriptor);
-  if (!is_written) { return std::unexpected(file.path + ": " + system_text(error)); }
+  return done;
+}
+
+/// Removes what a failed attempt has written, of which the first `placed` files have their final names. If an old file
+/// is gone already, the new ones stay, and the result says how to complete the change.
+std::string take_back(std::span<const PemFile> files, std::size_t placed) {
+  if (std::ranges::any_of(files.first(placed), &PemFile::replaces)) {
+    if (placed == files.size()) { return "; the files were replaced, but a power cut may undo that"; }
+    std::string advice = "; only some files were replaced";
+    for (const PemFile& file : files.subspan(placed)) {
+      advice.append("; rename ").append(file.path).append(".new to ").append(file.path);
+    }
+    return advice;
+  }
+  for (const PemFile& file : files.first(placed)) { ::unlink(file.path.c_str()); }
+  for (const PemFile& file : files.subspan(placed)) { ::unlink((file.path + ".new").c_str()); }
   return {};
 }
 
 /// Replaces no file until all are written.
 std::expected<void, std::string> write_pem_files(const std::vector<PemFile>& files) {
-  std::expected<void, std::string> done;
   for (const PemFile& file : files) {
-    if (done) { done = stage(file); }
+    if (const auto staged = stage(file); !staged) { return std::unexpected(staged.error() + take_back(files, 0)); }
+  }
+  for (std::size_t placed = 0; placed < files.size(); ++placed) {
+    const std::string& path = files[placed].path;
+    if (::rename((path + ".new").c_str(), path.c_str()) == 0) { continue; }
+    const std::string why = system_text(errno);
+    return std::unexpected(std::string(path).append(": ").append(why).append(take_back(files, placed)));
   }
   for (const PemFile& file : files) {
-    const std::string staged = file.path + ".new";
-    if (done && ::rename(staged.c_str(), file.path.c_str()) != 0) {
-      done = std::unexpected(file.path + ": " + system_text(errno));
+    if (const auto named = flush_name(file.path); !named) {
+      return std::unexpected(named.error() + take_back(files, files.size()));
     }
-    if (!done) { ::unlink(staged.c_str()); }
   }
-  return done;
+  return {};
 }
 
 /// Empty if the request may write its certificate and key.
@@ -134,9 +158,10 @@ ExitCode run_certificate_create(const CertificateRequest& request) {
     files = {{request.ca + ".key", ca->key(), kPrivate}, {request.ca + ".pem", ca->certificate(), kPublic}};
   }
   const tls::KeyPair pair = ca->issue(request.names, {.ends_in = std::chrono::days(request.days)});
-  files.push_back({request.out + ".key", pair.key, kPrivate});
+  files.push_back({request.out + ".key", pair.key, kPrivate, is_there(request.out + ".key")});
   // Members trust what stands in their own file. With the CA there, they accept each other during a renewal.
-  files.push_back({request.out + ".pem", pair.certificate + ca->certificate(), kPublic});
+  files.push_back(
+      {request.out + ".pem", pair.certificate + ca->certificate(), kPublic, is_there(request.out + ".pem")});
   if (const auto written = write_pem_files(files); !written) { return refuse(written.error()); }
   const std::string out = escape(request.out);
   const std::string signer = escape(request.ca);

@@ -5,12 +5,14 @@
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
+#include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 #include <utility>
 
 #include "clients/cli/access/token_sign.hpp"
+#include "clients/cli/base/output_file.hpp"
 #include "clients/cli/base/read.hpp"
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cli/base/token_file.hpp"
@@ -42,20 +44,37 @@ std::string creation_body(const TokenOptions& options, const std::string& digest
   return boost::json::serialize(body);
 }
 
-/// Prints the token, which nobody can show again; or, if it is in a file, which file.
-void show_new_token(const TokenOptions& options, const Invocation& invocation, const std::string& token,
-                    std::string_view answer) {
-  const Format format = invocation.output();
-  if (format == Format::json || format == Format::ndjson) {
+bool wants_json(const Invocation& invocation) {
+  return invocation.output() == Format::json || invocation.output() == Format::ndjson;
+}
+
+/// The token, which nobody can show again; or, if it is in a file, which file.
+std::string new_token_text(const TokenOptions& options, const Invocation& invocation, const std::string& token,
+                           std::string_view answer) {
+  if (wants_json(invocation)) {
     auto object = client::json_object(answer).value_or(boost::json::object{{"name", options.name}});
     if (options.out.empty()) { object["token"] = token; }
-    print_data(boost::json::serialize(object) + "\n");
-  } else if (options.out.empty()) {
-    print_data(token + "\n");
-    if (is_terminal(Stream::data)) { say("keep it: it cannot be shown again"); }
-  } else {
-    print_data(escape(options.name) + " created; the token is in " + escape(options.out) + "\n");
+    return boost::json::serialize(object) + "\n";
   }
+  if (options.out.empty()) { return token + "\n"; }
+  return escape(options.name) + " created; the token is in " + escape(options.out) + "\n";
+}
+
+/// Whether the token goes to stdout before it is created. The last permanent admin cannot be revoked if that fails.
+bool is_printed_first(const TokenOptions& options, const Invocation& invocation) {
+  const bool may_be_last_admin = options.expires.empty() && std::ranges::count(options.allow, "admin") > 0;
+  return may_be_last_admin && options.out.empty() && !wants_json(invocation) && !is_terminal(Stream::data);
+}
+
+/// For a token that was created and could not be printed. If it stays in force, stderr is the last place for it.
+ExitCode revoke_undelivered(client::ClientOptions settings, const std::string& name, const std::string& token,
+                            const std::string& why) {
+  // The first token has closed the cluster to requests without one.
+  if (settings.token.empty()) { settings.token = token; }
+  if (client::Client(settings).ask_leader(token_request("DELETE", name))) {
+    return refuse(why + "; nobody has received the token, so it was revoked");
+  }
+  return refuse(why + "; the token was created and could not be revoked, so here it is: " + token);
 }
 
 ExitCode run_token_create(const TokenOptions& options, const Invocation& invocation) {
@@ -64,24 +83,33 @@ ExitCode run_token_create(const TokenOptions& options, const Invocation& invocat
   const auto secret = values::random_secret();
   if (!secret) { return refuse(secret.error()); }
   const std::string token = values::token_text(options.name, *secret);
-  // The file comes first: if it cannot be written, there must not be a token that nobody has.
-  if (!options.out.empty()) {
-    if (auto written = write_token_file(options.out, token); !written) { return refuse(written.error()); }
+  // The output comes first where it can: if it cannot be written, there must not be a token that nobody has.
+  const bool is_handed_over = !options.out.empty() || is_printed_first(options, invocation);
+  if (is_handed_over) {
+    const auto written = options.out.empty() ? deliver(token + "\n") : write_token_file(options.out, token);
+    if (!written) { return refuse(written.error() + "; no token was created"); }
   }
   // The digest makes it safe to repeat: the broker recognises the token that it has already.
   const std::string digest = values::to_text(values::sha256(token));
   const auto created =
       client::Client(*settings).ask_twice(token_request("PUT", options.name, creation_body(options, digest)));
-  if (created) {
-    show_new_token(options, invocation, token, created->body);
-    return ExitCode::ok;
-  }
-  if (created.error().code != client::errc::outcome_unknown) {
+  if (!created && created.error().code != client::errc::outcome_unknown) {
     if (!options.out.empty()) { ::unlink(options.out.c_str()); }
-    return report(created.error());
+    const ExitCode code = report(created.error());
+    if (is_handed_over && options.out.empty()) { say("weir: the token that was printed is not valid"); }
+    return code;
   }
-  // The token may be valid, and may be the only one that can create others.
-  if (options.out.empty()) { show_new_token(options, invocation, token, {}); }
+  // Even with an unknown outcome the token may be valid, and may be the only one that can create others.
+  const std::string text = new_token_text(options, invocation, token, created ? created->body : "");
+  if (!is_handed_over) {
+    const auto shown = deliver(text);
+    if (!shown && created) { return revoke_undelivered(*settings, options.name, token, shown.error()); }
+    if (!shown) { say("weir: " + shown.error() + "; the token may be valid, so here it is: " + token); }
+    if (shown && !wants_json(invocation) && is_terminal(Stream::data)) { say("keep it: it cannot be shown again"); }
+  } else if (created && !options.out.empty()) {
+    print_data(text);
+  }
+  if (created) { return ExitCode::ok; }
   say("weir: " + escape(created.error().text) + "; the outcome is unknown: try the token with 'weir cluster status'");
   return ExitCode::outcome_unknown;
 }

@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <optional>
 
+#include "clients/cli/base/output_file.hpp"
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cpp/token_source.hpp"
 #include "values/source.hpp"
@@ -63,14 +64,12 @@ std::expected<void, std::string> write_token_file(const std::string& path, std::
   if (descriptor < 0) {
     return std::unexpected(errno == EEXIST ? path + " exists already; name a new file" : path + ": " + errno_text());
   }
-  const std::string line = std::string(token) + "\n";
-  const bool whole = ::write(descriptor, line.data(), line.size()) == static_cast<ssize_t>(line.size());
-  const bool kept = whole && ::fsync(descriptor) == 0;
-  const std::string problem = kept ? "" : path + ": " + errno_text();
+  auto kept = write_all(descriptor, path, std::string(token) + "\n");
+  if (kept) { kept = flush_file(descriptor, path); }
   ::close(descriptor);
-  if (kept) { return {}; }
-  ::unlink(path.c_str());
-  return std::unexpected(problem);
+  if (kept) { kept = flush_name(path); }
+  if (!kept) { ::unlink(path.c_str()); }
+  return kept;
 }
 
 }  // namespace weir::cli

@@ -14,6 +14,7 @@
 #include <system_error>
 #include <utility>
 
+#include "clients/cli/base/output_file.hpp"
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cpp/event_json.hpp"
 #include "wire/backup_stream.hpp"
@@ -56,28 +57,18 @@ class Target {
   }
 
   [[nodiscard]] Written write(std::string_view bytes) const {
-    while (!bytes.empty()) {
-      const ssize_t count = ::write(descriptor_, bytes.data(), bytes.size());
-      if (count < 0 && errno == EINTR) { continue; }
-      if (count < 0) { return std::unexpected(failure_text(to_stdout() ? "standard output" : part())); }
-      bytes.remove_prefix(static_cast<std::size_t>(count));
-    }
-    return {};
+    return write_all(descriptor_, to_stdout() ? "standard output" : part(), bytes);
   }
 
   /// Makes the file durable and gives it its final name.
   [[nodiscard]] Written keep() {
     if (to_stdout()) { return {}; }
-    if (::fsync(descriptor_) != 0) { return std::unexpected(failure_text(part())); }
+    if (auto flushed = flush_file(descriptor_, part()); !flushed) { return flushed; }
     if (std::rename(part().c_str(), file_.c_str()) != 0) { return std::unexpected(failure_text(file_)); }
     kept_ = true;
-    const std::filesystem::path parent = std::filesystem::path(file_).parent_path();
-    const int folder = ::open(parent.empty() ? "." : parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    const bool synced = folder >= 0 && ::fsync(folder) == 0;
-    const std::string problem = synced ? "" : failure_text("the folder of " + file_);
-    if (folder >= 0) { ::close(folder); }
-    if (!synced) { return std::unexpected(problem); }
-    return {};
+    Written named = flush_name(file_);
+    if (!named) { named.error() += "; the backup was written, but a power cut may undo that"; }
+    return named;
   }
 
  private:

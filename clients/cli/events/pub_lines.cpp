@@ -350,7 +350,11 @@ class LinePublisher {
     duplicates_ += published.duplicates;
     if (options_.quiet) { return ExitCode::ok; }
     for (const auto& one : published.results) { print_published(one, took, format_); }
-    return flush_data(ExitCode::ok);
+    const ExitCode flushed = flush_data(ExitCode::ok);
+    if (flushed != ExitCode::ok) {
+      say("weir: the first " + std::to_string(stored_ + scheduled_ + duplicates_) + " events were published");
+    }
+    return flushed;
   }
 
   void progress() {
