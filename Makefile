@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help run test quick build install package machines check fmt version bench micro sim mutants san asan tsan soak disks upgrade s3 kafka sql runtimes fuzz tools tools-test tools-check
+.PHONY: help run test quick build install package machines check fmt version bench micro sim mutants san asan tsan soak disks sweep upgrade s3 kafka sql runtimes fuzz tools tools-test tools-check
 
 # Processors for tests. `make test` runs three times as many tests at a time, because those that start brokers mostly wait.
 TEST_JOBS ?= $(shell nproc)
@@ -12,6 +12,7 @@ SOAK_SECONDS ?= 900
 SOAK_KILLS ?= 100
 FUZZ_SECONDS ?= 60
 DISK_SEEDS ?= 50
+SWEEP_SEEDS ?= 1-1000
 # make s3: the real servers to test against.
 S3_SERVERS ?= garage seaweedfs
 # make upgrade: the release to upgrade from. WEIR_RELEASED_BINARY names a binary in its place, also for `make test`.
@@ -126,6 +127,10 @@ soak: tools-test build ## all features under faults, with Garage; needs micromam
 disks: tools build ## fill and empty small file systems in seeded sequences: make disks DISK_SEEDS=50
 	WEIR_BINARY=$(release)/weir PYTHONDONTWRITEBYTECODE=1 \
 	  python3 tests/cluster/disks/disk_sequences.py --seeds $(DISK_SEEDS) --jobs $$((2 * $(TEST_JOBS)))
+
+sweep: tools build ## fail or kill at one file-system call for each seed: make sweep SWEEP_SEEDS=1-1000 TEST_JOBS=2
+	WEIR_BINARY=$(release)/weir PYTHONDONTWRITEBYTECODE=1 \
+	  python3 tests/cluster/disks/fault_sweep.py --seeds $(SWEEP_SEEDS) --jobs $$((3 * $(TEST_JOBS)))
 
 upgrade: tools-test build ## build the last release from git, and upgrade its clusters under load: make upgrade RELEASE=92a7117
 	@binary=$${WEIR_RELEASED_BINARY:-$$(.ci/released $(RELEASE))}; \

@@ -1,0 +1,46 @@
+#!/usr/bin/env python3
+"""The short form of `make sweep`: a seed of each scene, and points that need a particular rule (FAULTS 41)."""
+
+import unittest
+
+from fault_sweep import SCENE_OF_SEED, SCENES, Fault, Sweep
+
+
+class FaultSweep(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.sweep = cls.enterClassContext(Sweep())
+
+    def check(self, scene, *fault):
+        self.assertTrue(self.sweep.run(scene, Fault(*fault)).disk.is_hit)
+
+    def test_a_seed_of_each_scene_holds(self):
+        for scene in SCENES:
+            with self.subTest(scene):
+                print(self.sweep.run_seed(SCENE_OF_SEED.index(scene)))
+
+    def test_a_restart_does_not_trust_the_pages_of_a_failed_flush(self):
+        for nth in (4, 5):
+            self.check("one-flush", "fdatasync", "segment.mdb", nth, "EIO")
+
+    def test_a_restart_flushes_the_names_that_it_finds(self):
+        self.check("one-flush", "fsync", "data", 3, "KILL")  # the one after the rename to CURRENT
+        self.check("one-flush", "fsync", "disk", 1, "EIO")
+
+    def test_a_flush_that_finds_no_room_is_not_repeated(self):
+        self.check("two-flushes", "fdatasync", "begun.mdb", 4, "ENOSPC")
+
+    def test_a_failed_flush_stops_an_idle_node(self):
+        last = self.sweep.calls_of("pause")["fdatasync", "segment.mdb"]
+        # A run with fewer flushes has no fault.
+        faults = (Fault("fdatasync", "segment.mdb", nth, "EIO") for nth in range(last, 0, -1))
+        self.assertTrue(any(self.sweep.run("pause", fault).disk.is_hit for fault in faults))
+
+    def test_a_restore_that_fails_in_its_last_steps_leaves_a_directory_that_is_refused(self):
+        calls = self.sweep.calls_of("restore")
+        for call in (("write", "CURRENT.new"), ("fsync", "data")):
+            self.check("restore", *call, calls[call], "ENOSPC")
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
