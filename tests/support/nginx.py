@@ -40,15 +40,39 @@ class ProxyClient(BrokerClient):
         return self.context.wrap_socket(plain, server_hostname="events.example")
 
 
+class Nginx:
+    """One process, with its files in `folder`."""
+
+    def __init__(self, folder):
+        (self.program,) = programs_of("nginx", "usr/sbin/nginx")
+        self.folder, self.process = folder, None
+
+    def start(self, text):
+        """Starts it anew. `text`: what its http block has."""
+        self.stop()
+        paths = "".join(f"{kind}_temp_path {self.folder}/{kind};" for kind in TEMPORARY)
+        config, log, pid = (self.folder / f"nginx.{suffix}" for suffix in ("conf", "log", "pid"))
+        around = f"daemon off; master_process off; pid {pid}; events {{}}"
+        config.write_text(f"{around} http {{ access_log off; {paths}\n{text}}}")
+        pid.unlink(missing_ok=True)  # written once it listens
+        self.process = subprocess.Popen([self.program, "-e", log, "-c", config], preexec_fn=die_with_parent)
+        wait_until(lambda: self.process.poll() is not None or pid.exists(), 20, "nginx listens")
+        assert self.process.poll() is None, log.read_text()
+
+    def stop(self):
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+
+
 class ProxiedCluster(Cluster):
     """`url` is the proxy's, and `admin` the token of the admin. `flags`: more for each broker."""
 
     def __init__(self, *flags):
-        (self.program,) = programs_of("nginx", "usr/sbin/nginx")
         super().__init__(3)
         self.port = free_ports(1)[0]
         self.url = f"https://events.example:{self.port}"
-        self.nginx = None
+        self.nginx = Nginx(self.folder)
         self.admin = secrets_in_output.new_token("admin")
         self.show_token(self.admin)
         for name, secret in {"admin.token": self.admin, "members.secret": secrets_in_output.new_secret()}.items():
@@ -72,31 +96,18 @@ class ProxiedCluster(Cluster):
         return self
 
     def __exit__(self, *failure):
-        self.stop_nginx()
+        self.nginx.stop()
         super().__exit__(*failure)
 
     def start_nginx(self, location=""):
         """`location`: more for the server block."""
-        self.stop_nginx()
         text = manual.blocks("recipes.md", RECIPE, "nginx")[0]
         text = replaced(text, "  location / {", location + "  location / {")
         text = replaced(text, "listen 443", f"listen {LOOPBACK}:{self.port}")
         text = replaced(text, "/etc/nginx", str(self.folder))
         for number, broker in enumerate(self, 1):
             text = replaced(text, f"10.0.0.{number}:7400", broker.http_address)
-        paths = "".join(f"{kind}_temp_path {self.folder}/{kind};" for kind in TEMPORARY)
-        config, log = self.folder / "nginx.conf", self.folder / "nginx.log"
-        around = f"daemon off; master_process off; pid {self.folder}/nginx.pid; events {{}}"
-        config.write_text(f"{around} http {{ access_log off; {paths}\n{text}}}")
-        (self.folder / "nginx.pid").unlink(missing_ok=True)  # written once it listens
-        self.nginx = subprocess.Popen([self.program, "-e", log, "-c", config], preexec_fn=die_with_parent)
-        wait_until(lambda: self.nginx.poll() is not None or (self.folder / "nginx.pid").exists(), 20, "nginx listens")
-        assert self.nginx.poll() is None, log.read_text()
-
-    def stop_nginx(self):
-        if self.nginx:
-            self.nginx.kill()
-            self.nginx.wait()
+        self.nginx.start(text)
 
     def client(self, token=None):
         """One that goes through the proxy."""
