@@ -138,6 +138,14 @@ class Broker:
         line += ["--http", self.http_address, "--raft", self.raft_address, "--peers", self.peers]
         return line + self.extra
 
+    def give_secrets(self, texts):
+        """Takes {flag: text}. Writes each text to a private file, which that flag names."""
+        for flag, text in texts.items():
+            file = self.log.with_name(f"{self.name}{flag}")
+            file.touch(mode=0o600)
+            file.write_text(text)
+            self.extra += [flag, str(file)]
+
     def start(self) -> Self:
         assert not self.running(), f"{self.name} runs already"
         self.process = spawn(self.command(), self.log, self.env)

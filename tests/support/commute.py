@@ -85,11 +85,7 @@ class Commute(contextlib.ExitStack):
             self.cluster = stack.enter_context(Cluster(1, start=False))
             self.broker = self.cluster["n1"]
             secret, admin = secrets_in_output.new_secret(), secrets_in_output.new_token("admin")
-            for flag, text in {"--jwt-secret-file": secret, "--admin-token-file": admin}.items():
-                file = self.cluster.folder / flag.strip("-")
-                file.touch(mode=0o600)
-                file.write_text(text)
-                self.broker.extra += [flag, str(file)]
+            self.broker.give_secrets({"--jwt-secret-file": secret, "--admin-token-file": admin})
             self.link = stack.enter_context(Link(self.broker.http_port))
             self.login = stack.enter_context(Login(secret, "ann", JWT_S, SEED))
             self.broker.extra += ["--jwt-allow", "sub:in/*,pub:out", "--advertise-http", self.link.address, *self.flags]

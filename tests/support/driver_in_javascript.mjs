@@ -21,12 +21,27 @@ function eventOf(event) {
 let weir;
 let timeout;
 let subscription;
+let callbacks;
 
 const commands = {
-  connect({server, timeout_ms: deadline, token, token_file: tokenFile, token_callback: file}) {
+  connect({server, timeout_ms: deadline, token, token_file: tokenFile, token_callback: file, ...renewal}) {
+    const {token_retry_ms: tokenRetry, failing_calls: failing = 0} = renewal;
     subscription?.control.abort();
     timeout = deadline;
-    weir = connect({servers: server, deadline, tokenFile, token: file ? () => readFile(file, "utf8") : token});
+    callbacks = 0;
+    const callback = () => {
+      if (++callbacks <= failing) throw new Error("the login service is down");
+      return readFile(file, "utf8");
+    };
+    weir = connect({servers: server, deadline, tokenFile, token: file ? callback : token, tokenRetry});
+  },
+
+  callbacks() {
+    return {count: callbacks};
+  },
+
+  async close() {
+    await weir.close();
   },
 
   async publish(command) {
@@ -105,8 +120,9 @@ const commands = {
       if (kind === "gap") writer.write({gap: detail});
       if (kind === "resumed") writer.write({resumed: true});
     };
+    const events = weir.subscribe(topic, {from, onNotice, signal: control.signal});
     const read = async () => {
-      for await (const event of weir.subscribe(topic, {from, onNotice, signal: control.signal})) {
+      for await (const event of events) {
         const {text, data, trace, offset, last = false, ttl, batch} = event;
         const marks = {last, ttl_ms: ttl, batch: batch && [batch.index, batch.size]};
         const bytes = Buffer.from(text ?? data).toString("base64");
@@ -115,7 +131,11 @@ const commands = {
       writer.write({finished: true});
     };
     read().catch((error) => writer.write(failure(error)));
-    subscription = {control, reader: heard.readable.getReader()};
+    subscription = {control, events, reader: heard.readable.getReader()};
+  },
+
+  async subscribed() {
+    await subscription.events.subscribed();
   },
 
   async next() {

@@ -4,12 +4,16 @@ driver_in_cpp.cpp do the same. Each line of the input is a command in JSON, with
 its result, or with `error`, `status`, `reason` and `detail`.
 
     connect           server, timeout_ms, and token, token_file or token_callback (a file that a callback reads)
+                      with token_retry_ms, and `failing_calls`: how many of its first calls throw
+    callbacks         -> count, how often the token callback was called
+    close             closes the client
     publish           an event -> id, duplicate
     publish_all       events, all of them `times` times -> count
     publish_changing  publishes one list `count` times in one request, and appends a number to it each time
     publish_in_child  an event, which a forked process publishes before it exits
     publish_many      count -> count. Publishes without waiting for each result. With `expect`, each event has its own
                       topic. In JavaScript, it blocks between the calls, for `computes_deadlines` timeouts in all.
+                      In C++, each is a batch of a BatchPublisher.
     queue             events -> outcomes. Only in C++: each event is a batch of a BatchPublisher.
     empty_batch       expect -> count
     cancel            id -> cancelled
@@ -18,6 +22,7 @@ its result, or with `error`, `status`, `reason` and `detail`.
     read              until -> texts and "gap", from the earliest event; without `until`, until it has caught up
     state             -> texts, of a table where the client has tables
     subscribe         from
+    subscribed        waits until the broker has the subscription
     next              -> bytes, trace, offset, last, ttl_ms and batch (index, size); or gap (its detail), removed (the
                       cause), resumed or finished
     work              -> handled, gaps. Works on one event at a time in the group `topic`. The text of an event may tell
@@ -90,13 +95,27 @@ class Commands:
     async def connect(self, command):
         if self.client:
             await done(self.client.close())
-        file = command.get("token_callback")
+        file, self.calls = command.get("token_callback"), 0
+
+        def callback():
+            self.calls += 1
+            if self.calls <= command.get("failing_calls", 0):
+                raise ConnectionError("the login service is down")
+            return Path(file).read_text()
+
         self.client = (weir.aio.Client if IS_ASYNC else weir.Client)(
             command["server"],
-            token=Path(file).read_text if file else command.get("token"),
+            token=callback if file else command.get("token"),
             token_file=command.get("token_file"),
             timeout=command["timeout_ms"] / 1000,
+            token_retry=command.get("token_retry_ms", 60_000) / 1000,
         )
+
+    async def callbacks(self, _):
+        return {"count": self.calls}
+
+    async def close(self, _):
+        await done(self.client.close())
 
     async def publish(self, command):
         published = await done(self.client.publish(command["topic"], **arguments_of(command)))
@@ -173,7 +192,11 @@ class Commands:
         return {"texts": texts}
 
     async def subscribe(self, command):
-        self.notices = self.client.subscribe(command["topic"], from_=command.get("from", "earliest")).notices()
+        self.subscription = self.client.subscribe(command["topic"], from_=command.get("from", "earliest"))
+        self.notices = self.subscription.notices()
+
+    async def subscribed(self, _):
+        await done(self.subscription.subscribed())
 
     async def next(self, _):
         while True:
@@ -218,6 +241,8 @@ async def main():
         except weir.WeirError as error:
             result = {"error": error.code, "status": error.status, "detail": error.detail}
             result["reason"] = error.problem.get("reason")
+        except ConnectionError as error:
+            result = {"error": "callback", "detail": str(error)}
         except (TypeError, ValueError) as error:
             result = {"error": "bad-argument", "detail": str(error)}
         print(json.dumps(result), flush=True)

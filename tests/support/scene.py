@@ -5,7 +5,9 @@ import itertools
 import json
 import re
 import string
+import time
 
+import jwt
 from cluster import LOOPBACK, TIME_FACTOR, wait_until
 from forgetting import wait_until_forgotten
 from stream_cutter import PLACES, WAYS, Cut, Cutter
@@ -13,6 +15,8 @@ from stream_cutter import PLACES, WAYS, Cut, Cutter
 from faulty_server import FaultyServer  # noqa: E402  (the path comes first)
 
 BOUND_S = 20
+# Longer than the 6 s for which a client's first try may be silent.
+SLOW_S = 6.5
 # The members of a result that a step describes with a regular expression.
 PATTERNS = ("error", "detail", "gap", "gaps", "dead-letter-reason")
 
@@ -31,14 +35,16 @@ def has(result, wanted, name=""):
 class Proxy(FaultyServer):
     """Passes requests on to the broker: the first ones with `faults`, the others with the fault `always`. Like an older
     broker, it echoes no request id, and with `uncounted`, it refuses count=false with that error. It refuses the
-    parameter `unknown` as a broker does, but in other words."""
+    parameter `unknown` as a broker does, but in other words. It serves nothing outside of `path`, about which the
+    broker's list of members says nothing."""
 
-    def __init__(self, broker, faults, always, uncounted, unknown):
+    def __init__(self, broker, faults, always, uncounted, unknown, path):
         super().__init__(self.serve)
         self.status = broker.status()
         self.status["members"][0]["http"] = self.address
         self.port, self.faults, self.always, self.uncounted = broker.http_port, list(faults), always, uncounted
-        self.unknown = unknown
+        self.unknown, self.path, self.admin = unknown, path, broker.client.token
+        self.token = ""  # of the last request
         self.connections = []  # of each request
         self.written = 0  # the latest position that a write has got
 
@@ -47,8 +53,12 @@ class Proxy(FaultyServer):
 
     def serve(self, call):
         self.connections.append(call.client_address)
+        self.token = call.headers.get("Authorization", "").removeprefix("Bearer ")
         fault = self.faults.pop(0) if self.faults else self.always
-        if self.uncounted and re.search(rb'count[=": ]+false', call.path.encode() + call.body):
+        is_inside, call.path = call.path.startswith(f"{self.path}/v1/"), call.path.removeprefix(self.path)
+        if not is_inside:
+            call.answer(404)
+        elif self.uncounted and re.search(rb'count[=": ]+false', call.path.encode() + call.body):
             is_level = self.uncounted == "older-members"
             call.problem(503 if is_level else 400, self.uncounted, is_level)
         elif self.unknown and re.search(f"[?&]{self.unknown}=", call.path):
@@ -62,6 +72,12 @@ class Proxy(FaultyServer):
             call.answer(429, problem, retry_after=0)
         elif fault == "unauthenticated":
             call.problem(401, fault, False)
+        elif fault == "bad-gateway":
+            call.answer(502)
+        elif fault in ("redirect", "redirect-to-host"):
+            call.answer(307, location=f"{self.url}{self.path if fault == 'redirect' else ''}{call.path}")
+        elif fault == "dribble":
+            self.dribble(call)
         elif fault == "lose":
             call.forward(self.port, answer=False)
         else:
@@ -71,7 +87,20 @@ class Proxy(FaultyServer):
     def awaited_by(call):
         return int(call.headers.get("Weir-Min-Cursor", "e.0").partition(".")[2])
 
+    def dribble(self, call):
+        with call.broker(self.port) as response:
+            text = response.read()
+        call.begin_stream(content_type="application/json")
+        for byte in text:
+            call.hang(SLOW_S / len(text))
+            call.send_piece(bytes([byte]))
+        call.send_piece(b"")
+
     def pass_on(self, call, fault):
+        if fault == "late":
+            call.hang(SLOW_S)
+        if fault == "authorize":
+            call.headers.replace_header("Authorization", f"Bearer {self.admin}")
         if fault == "trace":
             call.headers["traceparent"] = f"00-{'9' * 32}-{'9' * 16}-01"
         with call.broker(self.port) as response:
@@ -95,7 +124,7 @@ class Scene:
         self.cluster, self.driver = test.cluster, test.driver
         self.broker = self.cluster.brokers[0]
         self.file = self.cluster.folder / f"{name}.token"
-        self.tokens = []
+        self.tokens, self.jwts = [], []
         self.connect()
 
     def run(self, step):
@@ -125,10 +154,10 @@ class Scene:
         options = {"timeout_ms": int(timeout_ms * TIME_FACTOR), **(token or {"token": self.broker.client.token})}
         return self.command("connect", server=server or self.broker.http_address, **options)
 
-    def proxy(self, faults=(), always=None, uncounted=None, unknown=None, **options):
+    def proxy(self, faults=(), always=None, uncounted=None, unknown=None, path="", **options):
         """Replaces the client by one that talks to a Proxy."""
-        self.server = self.test.enterContext(Proxy(self.broker, faults, always, uncounted, unknown))
-        return self.connect(self.server.address, **options)
+        self.server = self.test.enterContext(Proxy(self.broker, faults, always, uncounted, unknown, path))
+        return self.connect(self.server.url + path if path else self.server.address, **options)
 
     def requests(self):
         """How many requests the proxy has got, and on which connections, numbered by their first use."""
@@ -137,6 +166,13 @@ class Scene:
             "count": len(self.server.connections),
             "connections": list(map(distinct.index, self.server.connections)),
         }
+
+    def last_token(self):
+        """Which of the JWTs the proxy has got last."""
+        return {"number": self.jwts.index(self.server.token)}
+
+    def fewer_callbacks(self, than):
+        self.test.assertLess(self.command("callbacks")["count"], than)
 
     def fewer_requests(self, than):
         self.test.assertLess(len(self.server.connections), than)
@@ -173,8 +209,21 @@ class Scene:
     def new_token(self, allow="admin"):
         """Creates a token and puts it into $file."""
         self.tokens.append(f"{self.name}-{len(self.tokens)}")
+        self.write_file(self.cluster.create_token(self.tokens[-1], allow))
+
+    def new_jwt(self, seconds=3600):
+        """Puts one into $file. Only a rule with `broker` has a broker that accepts it."""
+        self.expires = int(time.time() + seconds * TIME_FACTOR)
+        self.jwts.append(jwt.encode({"sub": "ann", "exp": self.expires}, self.test.jwt_secret, "HS256"))
+        self.write_file(self.jwts[-1])
+
+    def jwt_ends(self):
+        """Waits for the last moments of the latest JWT."""
+        wait_until(lambda: time.time() > self.expires - 0.1, BOUND_S, "the JWT is about to expire", 0.02)
+
+    def write_file(self, token):
         new = self.file.with_suffix(".new")
-        new.write_text(self.cluster.create_token(self.tokens[-1], allow) + "\n")
+        new.write_text(token + "\n")
         new.replace(self.file)
 
     def empty_file(self):

@@ -2,7 +2,7 @@
 """The clients in C++, JavaScript and Python, blocking and asyncio, follow every rule of client_behaviour.toml.
 
     client_behaviour_test.py            all rules with all clients
-    client_behaviour_test.py -k Cpp     one client; -k tokens: one area
+    client_behaviour_test.py -k Cpp     one client; -k tokens: one area; -k Waiting: the rules that take seconds
 
 A step is a method of Scene, or else a command for the client's driver (driver_in_python.py lists them). Its result
 must have what the step `gives`, and no error unless it gives one. Each rule has a topic and a group called $name.
@@ -12,12 +12,14 @@ import re
 import sys
 import tomllib
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from cluster import Cluster, free_ports
 from programs import FOLDER, ROOT, Driver, drivers
 
+import secrets_in_output
 import skips  # noqa: E402
 from scene import Scene
 
@@ -33,7 +35,7 @@ class Rules:
     def __init_subclass__(cls):
         super().__init_subclass__()
         for number, rule in enumerate(RULES):
-            if cls.language not in rule.get("except", {}):
+            if cls.language not in rule.get("except", {}) and "broker" not in rule:
                 name = re.sub(r"\W+", "_", f"test {rule['area']} {rule['when']}")
                 setattr(cls, name, lambda self, number=number: self.follow(number))
 
@@ -71,6 +73,45 @@ class Python(Rules, unittest.TestCase):
 
 class Asyncio(Rules, unittest.TestCase):
     client, language = "asyncio", "python"
+
+
+class Stage:
+    """A broker and a driver for one rule and one client. To a Scene, it is the test."""
+
+    def __init__(self, test, rule, command):
+        self.test, self.rule = test, rule
+        self.cluster = self.enterContext(Cluster(1, start=False))
+        self.jwt_secret, admin = secrets_in_output.new_secret(), secrets_in_output.new_token("admin")
+        self.cluster["n1"].give_secrets({"--jwt-secret-file": self.jwt_secret, "--admin-token-file": admin})
+        self.cluster["n1"].extra += ["--jwt-allow", "pub:**", *self.rule["broker"]]
+        self.cluster.show_token(admin)
+        self.cluster.start_all()
+        (self.unused_port,) = free_ports(1)
+        self.driver = Driver(command)
+        self.addCleanup(self.driver.kill)
+        self.cluster.wait_for_leader()
+        self.scene = Scene(self, "rule")
+
+    def __getattr__(self, name):
+        return getattr(self.test, name)
+
+    def follow(self):
+        for step in self.rule["steps"]:
+            self.scene.run(step)
+
+
+class Waiting(unittest.TestCase):
+    def test_the_rules_that_take_seconds_hold_for_all_clients(self):
+        stages = {}
+        for client, command in drivers().items():
+            for rule in RULES:
+                if "broker" in rule and {"asyncio": "python"}.get(client, client) not in rule.get("except", {}):
+                    stages[client, rule["when"]] = Stage(self, rule, command)
+        with ThreadPoolExecutor(len(stages)) as threads:
+            outcomes = {name: threads.submit(stage.follow) for name, stage in stages.items()}
+        for name, outcome in outcomes.items():
+            with self.subTest(name):
+                outcome.result()
 
 
 def readme_rows():
