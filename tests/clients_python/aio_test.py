@@ -120,6 +120,25 @@ class Transport(unittest.IsolatedAsyncioTestCase):
         self.assertLessEqual(len(server.asked()), 3 * REQUESTS_MAX)
         self.assertEqual((errors[-1].code, errors[-1].safe_to_retry), ("unreachable", True))
 
+    async def test_a_connection_that_times_out_does_not_cancel_the_caller(self):
+        async def hang(*_, **__):
+            await asyncio.Event().wait()
+
+        client = await self.client(self.server(store), timeout=0.5)
+        with mock.patch.object(asyncio.get_running_loop(), "create_connection", hang):
+            with mock.patch("weir.tries.CONNECT_S", 0.02), self.assertRaisesRegex(weir.WeirError, "^unreachable"):
+                await client.request("GET", "/v1/topics")
+        self.assertEqual(asyncio.current_task().cancelling(), 0)
+
+    async def test_a_task_that_cleans_up_after_its_cancellation_gets_pauses_and_timeouts(self):
+        server = self.server(lambda call: call.problem(503, "overloaded", True), lambda call: call.hang())
+        client = await self.client(server, timeout=1)
+        asyncio.current_task().cancel()
+        with contextlib.suppress(asyncio.CancelledError):
+            await asyncio.sleep(0)
+        with self.assertRaises(weir.WeirError):
+            await client.request("GET", "/v1/topics")
+
     async def test_leaving_a_loop_closes_its_connection(self):
         ended = []
 

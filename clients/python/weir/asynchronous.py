@@ -84,6 +84,26 @@ def response_class(connections: "weakref.WeakSet[asyncio.Transport]") -> type[ai
     return Response
 
 
+@contextlib.asynccontextmanager
+async def within(seconds: float) -> AsyncIterator[asyncio.Timeout]:
+    """As asyncio.timeout(). That of Python 3.11.2 raises CancelledError in a task that was cancelled before, and the
+    timeouts of aiohttp 3.8 leave their task marked as cancelled."""
+    task = asyncio.current_task()
+    assert task is not None
+    before = task.cancelling()
+    try:
+        async with asyncio.timeout(seconds) as timeout:
+            yield timeout
+    except asyncio.CancelledError:
+        if timeout.expired() and task.cancelling() <= before:
+            raise TimeoutError from None
+        raise
+    except aiohttp.ServerTimeoutError:
+        if task.cancelling() > before:
+            task.uncancel()
+        raise
+
+
 class AsyncTransport:
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
@@ -131,7 +151,7 @@ class AsyncTransport:
                     silence.reschedule(asyncio.get_running_loop().time() + patience.silence_s)
 
         try:
-            async with asyncio.timeout(patience.silence_s) as silence:
+            async with within(patience.silence_s) as silence:
                 response = await pool.http.request(
                     request.method,
                     yarl.URL(server.url + request.path, encoded=True),
@@ -155,7 +175,7 @@ class AsyncTransport:
     async def pause(self, seconds: float) -> None:
         self._check_open()
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(seconds):
+            async with within(seconds):
                 await self._pool.get().closed.wait()
         self._check_open()
 
@@ -201,7 +221,7 @@ class AsyncResponse:
 
     async def read(self, timeout_s: float) -> bytes:
         try:
-            async with asyncio.timeout(timeout_s):
+            async with within(timeout_s):
                 return await self._response.content.readany()
         except (aiohttp.ClientError, OSError) as error:
             self._response.close()
