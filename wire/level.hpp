@@ -53,10 +53,11 @@ enum class Level : std::uint16_t {
   self_publish = 6,     ///< Verb::publish_self, and the rates of stored tokens
   many_groups = 6,      ///< up to 10,000 groups; an operator retries, dead-letters or skips a waiting event
   transactions = 6,     ///< Kafka's transactions, and Verb::transaction
+  member_checks = 7,    ///< the frame MemberCheck: probes, and the leader's reports of what members have acknowledged
 };
 
 /// The highest level that this build knows.
-inline constexpr Level kLevelKnown = Level::standby;
+inline constexpr Level kLevelKnown = Level::member_checks;
 
 [[nodiscard]] inline std::string to_string(Level level) {
   return std::to_string(static_cast<unsigned>(level));

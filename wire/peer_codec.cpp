@@ -1,8 +1,9 @@
-// PeerMessage as frames: the handshake and forwarding here, the rest in raft_codec, outcome_codec and pack_codec.
+// PeerMessage as frames: the handshake and forwarding here, the rest in the other codecs.
 #include <algorithm>
 
 #include "wire/entry_limits.hpp"
 #include "wire/flat.hpp"
+#include "wire/member_check_codec.hpp"
 #include "wire/outcome_codec.hpp"
 #include "wire/pack_codec.hpp"
 #include "wire/raft_codec.hpp"
@@ -69,6 +70,7 @@ struct Encoder {
   EncodedFrame operator()(const CopyMessage& message) const { return encode_pack_message(message); }
   EncodedFrame operator()(const BacklogReport& report) const { return encode_pack_message(report); }
   EncodedFrame operator()(const Resync& resync) const { return encode_pack_message(resync); }
+  EncodedFrame operator()(const MemberCheck& check) const { return encode_member_check(check); }
 
  private:
   template <class Table>
@@ -218,6 +220,8 @@ std::expected<PeerMessage, Error> decode(const FrameHeader& header, raft::Bytes 
       return whole(decode_backlog_report(*opened), *opened);
     case FrameType::resync:
       return whole(decode_resync(*opened), *opened);
+    case FrameType::member_check:
+      return whole(decode_member_check(*opened), *opened);
   }
   return std::unexpected(Error{Errc::unknown_type, "frame type " + std::to_string(static_cast<unsigned>(header.type))});
 }

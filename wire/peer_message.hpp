@@ -21,6 +21,7 @@
 #include "raft/message.hpp"
 #include "wire/error.hpp"
 #include "wire/level.hpp"
+#include "wire/member_check.hpp"
 #include "wire/outcome.hpp"
 #include "wire/pack_copy.hpp"
 
@@ -60,7 +61,8 @@ struct Hello {
 struct Welcome {
   Hello hello;
   std::string refusal;
-  /// The caller's data folder is an older copy of what it had: its vote could help to lose acknowledged events.
+  /// The caller's data folder is an older copy of what it had, or a copy of one that is in use: its vote could help to
+  /// lose acknowledged events.
   bool older_copy = false;
   /// The committed CONFIG entry after which the caller must return empty: a majority of the others has everything that
   /// it had. 0 = none.
@@ -170,8 +172,9 @@ struct Resync {
   friend bool operator==(const Resync&, const Resync&) = default;
 };
 
-using PeerMessage = std::variant<Hello, Welcome, FirstConfig, raft::Message, Forward, ForwardReply, PackReport,
-                                 PackPoll, PackRequest, PackPiece, PackDigest, CopyMessage, BacklogReport, Resync>;
+using PeerMessage =
+    std::variant<Hello, Welcome, FirstConfig, raft::Message, Forward, ForwardReply, PackReport, PackPoll, PackRequest,
+                 PackPiece, PackDigest, CopyMessage, BacklogReport, Resync, MemberCheck>;
 
 /// Numbers are on the wire: never re-used.
 enum class FrameType : std::uint8_t {
@@ -189,6 +192,7 @@ enum class FrameType : std::uint8_t {
   copy = 12,
   backlog_report = 13,
   resync = 14,
+  member_check = 15,
 };
 
 struct FrameHeader {

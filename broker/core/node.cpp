@@ -93,6 +93,8 @@ void Node::peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage mess
     parts_->tiering.receive(peer, *copy);
   } else if (const auto* backlog = std::get_if<wire::BacklogReport>(&message)) {
     parts_->writes.cluster_backlog().hear(peer, *backlog);
+  } else if (const auto* check = std::get_if<wire::MemberCheck>(&message)) {
+    parts_->roster.receive(peer, life, *check);
   } else {
     if (const auto* report = std::get_if<wire::PackReport>(&message)) {
       parts_->writes.follower_room().hear(peer, report->lacks_room);

@@ -53,6 +53,7 @@ void Node::Parts::list_tasks(Node& node, Disk& disk, const Clock& clock) {
   // --- members
   tasks.add([this] { formation.help_again(); }, kEvery200Ms, DependsOn::log);
   tasks.add(levels, kEvery200Ms, DependsOn::nothing);
+  tasks.add([this] { roster.check_members(); }, kEvery200Ms, DependsOn::nothing);
   tasks.add([this] { roster.warn_of_lost_majority(); }, kEvery200Ms, DependsOn::nothing);
   tasks.add(changes, kEvery200Ms, DependsOn::log);
   tasks.add(agreement, kEvery200Ms, DependsOn::log);

@@ -28,6 +28,8 @@ class PeerDialler : public std::enable_shared_from_this<PeerDialler> {
 
   void start();
   void stop();
+  /// Closes the current connection. The member is dialled again.
+  void end_session(const std::string& why);
   /// Ends a pause between two attempts, because the member has just shown that it is running.
   void dial_now();
   /// The member has called and proved itself. If this node speaks to it in plain, it dials again.
@@ -48,7 +50,6 @@ class PeerDialler : public std::enable_shared_from_this<PeerDialler> {
   static boost::asio::awaitable<void> run(std::shared_ptr<PeerDialler> self);
   /// Runs one connection from dialling to its end. Returns why it ended.
   static boost::asio::awaitable<std::string> session(std::shared_ptr<PeerDialler> self);
-  void end_session(const std::string& why);
   static boost::asio::awaitable<std::expected<Endpoints, std::string>> resolve(std::shared_ptr<PeerDialler> self);
   static boost::asio::awaitable<std::expected<void, std::string>> connect(std::shared_ptr<PeerDialler> self,
                                                                           std::shared_ptr<PeerSocket> socket);

@@ -84,6 +84,16 @@ void PeerLinks::moved(const std::string& node, const std::string& address) {
   });
 }
 
+void PeerLinks::disconnect(raft::NodeId node) {
+  const auto known = impl_->port->outlets.find(node);
+  const bool is_up = known != impl_->port->outlets.end() && known->second.up;
+  asio::post(impl_->port->io, [impl = impl_, node, dialler = is_up ? known->second.dialler : nullptr] {
+    const std::string why = "its data must be checked in a new handshake";
+    impl->listener->hang_up(node, why);
+    if (dialler) { dialler->end_session(why); }
+  });
+}
+
 bool PeerLinks::reaches(raft::NodeId node) const {
   const auto known = impl_->port->outlets.find(node);
   return known != impl_->port->outlets.end() && known->second.up;

@@ -97,6 +97,7 @@ class PeerLinks final : public PeerNetwork {
   Sent send(raft::NodeId to, wire::PeerMessage message) override;
   void connect(const std::string& node, const std::string& address) override;
   void moved(const std::string& node, const std::string& address) override;
+  void disconnect(raft::NodeId node) override;
   [[nodiscard]] bool reaches(raft::NodeId node) const override;
   /// For files that were read again. Existing connections continue. Does nothing if `proof` is null.
   void set_proof(tls::SharedProof proof);

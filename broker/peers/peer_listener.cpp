@@ -83,6 +83,12 @@ void PeerListener::stop() {
   for (const auto& [id, socket] : members_) { socket->close("this node is stopping"); }
 }
 
+void PeerListener::hang_up(raft::NodeId node, const std::string& why) {
+  for (const auto& [caller, socket] : members_) {
+    if (caller.node == node) { socket->close(why); }
+  }
+}
+
 asio::awaitable<void> PeerListener::accept(std::shared_ptr<PeerListener> self) {
   while (!self->port_->stopping) {
     tcp::endpoint from;

@@ -27,6 +27,8 @@ class PeerListener : public std::enable_shared_from_this<PeerListener> {
   [[nodiscard]] std::uint16_t port() const;
   void start();
   void stop();
+  /// Closes the connections from `node`.
+  void hang_up(raft::NodeId node, const std::string& why);
 
  private:
   struct Caller {

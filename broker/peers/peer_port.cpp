@@ -44,6 +44,7 @@ struct Cost {
   std::size_t operator()(const wire::CopyMessage& /*message*/) const { return 0; }
   std::size_t operator()(const wire::BacklogReport& /*report*/) const { return 0; }
   std::size_t operator()(const wire::Resync& /*resync*/) const { return 0; }
+  std::size_t operator()(const wire::MemberCheck& /*check*/) const { return 0; }
   std::size_t operator()(const wire::PackPiece& piece) const { return piece.data.size(); }
   std::size_t operator()(const raft::Message& message) const {
     std::size_t bytes = 0;

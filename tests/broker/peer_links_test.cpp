@@ -205,6 +205,16 @@ TEST_F(PeerLinksTest, ARestartedMemberIsFoundAgain) {
   ASSERT_TRUE(connect(*a, *b));
 }
 
+TEST_F(PeerLinksTest, AMemberThatIsDisconnectedShakesHandsAgainInBothDirections) {  // FAULTS 25
+  use({"n1", "n2"});
+  const auto a = start(0);
+  const auto b = start(1);
+  ASSERT_TRUE(connect(*a, *b));
+  a->links.disconnect(b->node.id());
+  ASSERT_TRUE(until([&] { return !a->node.downs.empty() && !b->node.downs.empty(); }));
+  EXPECT_TRUE(connect(*a, *b));
+}
+
 TEST_F(PeerLinksTest, AMemberThatOnlyCalledIsGoneWithItsCall) {
   use({"n1", "n2"});
   auto unreachable = config(0);

@@ -58,7 +58,7 @@ TEST(Frame, Fault040AnotherVersionIsRefused) {
 }
 
 TEST(Frame, Fault040AnUnknownTypeIsRefused) {
-  for (const int type : {0, 15, 200, 255}) {
+  for (const int type : {0, 100, 200, 255}) {
     std::string bytes = joined(encode(hello()));
     bytes[5] = static_cast<char>(type);
     EXPECT_EQ(code_of(decode_header(bytes, kFrameBytesMax)), Errc::unknown_type) << type;

@@ -52,6 +52,17 @@ TEST(PeerMessage, ARefusalSaysWhatBecameOfTheCallersData) {
   EXPECT_FALSE(round_trip(impossible));
 }
 
+TEST(PeerMessage, AReportOfAcksHasPossibleNumbersForAtMost64Members) {
+  const MemberAck ack{.node = raft::NodeId{2}, .term = raft::Term{5}};
+  EXPECT_TRUE(round_trip(MemberCheck{AckReport{}}));
+  EXPECT_TRUE(round_trip(MemberCheck{AckReport{std::vector(64, ack)}}));
+  EXPECT_FALSE(round_trip(MemberCheck{AckReport{std::vector(65, ack)}}));
+  for (const MemberAck& impossible : {MemberAck{}, MemberAck{.node = ack.node, .term = raft::Term{kTooHigh}},
+                                      MemberAck{.node = ack.node, .index = raft::Index{kTooHigh}}}) {
+    EXPECT_FALSE(round_trip(MemberCheck{AckReport{{impossible}}}));
+  }
+}
+
 TEST(PeerMessage, LongTextsForHumansAreCutNotRefused) {
   const std::string longer(5000, 'x');
   const auto reply = round_trip(ForwardReply{1, 2, Refused{RefusalKind::no_topic, 0, {}, longer}});

@@ -217,6 +217,10 @@ std::map<std::string, PeerMessage> every_message() {
       {"pack-digest", PackDigest{31, 0x5f3a'0000'0000'0002}},
       {"backlog-report", BacklogReport{625}},
       {"resync", Resync{raft::Index{40}, 9000, true}},
+      {"probe", MemberCheck{Probe{0xfeedfacecafebeef}}},
+      {"probe-reply", MemberCheck{ProbeReply{0xfeedfacecafebeef}}},
+      {"ack-report", MemberCheck{AckReport{{{raft::NodeId{2}, 77, 99, raft::Term{5}, raft::Index{40}},
+                                            {raft::NodeId{3}, 78, 98, raft::Term{4}, raft::Index{}}}}}},
       {"copy-bad", CopyMessage{CopyStep::bad, 7, sample_copy(), "it is missing"}},
       {"pack-replaced", PackPiece{{31, 7, 0}, PackAnswer::replaced}},
   };

@@ -9,9 +9,6 @@
 namespace weir::broker {
 namespace {
 
-/// Messages are under way for a few seconds at most, and no process starts more often than this in that time.
-constexpr std::size_t kLivesMax = 8;
-
 /// The term of such a message is on the sender's disk. That of a pre-vote is not, as the election may never take place.
 [[nodiscard]] bool shows_term(const raft::Message& message) {
   if (const auto* vote = std::get_if<raft::RequestVote>(&message.body)) {
@@ -23,33 +20,32 @@ constexpr std::size_t kLivesMax = 8;
 
 }  // namespace
 
-void PeerHistory::add(Shown& shown, const Shown& more) {
-  shown.term = std::max(shown.term, more.term);
-  if (std::pair(more.acknowledged_term, more.acknowledged) > std::pair(shown.acknowledged_term, shown.acknowledged)) {
-    shown.acknowledged_term = more.acknowledged_term;
-    shown.acknowledged = more.acknowledged;
-  }
-}
-
 void PeerHistory::heard(raft::NodeId peer, const PeerLife& life, const raft::Message& message) {
   if (!shows_term(message)) { return; }
-  Peer& known = peers_[peer];
-  if (known.incarnation != life.incarnation) { known = {.incarnation = life.incarnation, .lives = {}, .before = {}}; }
-  auto one = std::ranges::find(known.lives, life.boot_nonce, &Life::boot_nonce);
-  if (one == known.lives.end()) {
-    if (known.lives.size() == kLivesMax) {
-      add(known.before, known.lives.front().shown);
-      known.lives.pop_front();
-    }
-    one = known.lives.insert(known.lives.end(), Life{.boot_nonce = life.boot_nonce, .shown = {}});
-  }
-  Shown shown{.term = message.term, .acknowledged_term = {}, .acknowledged = {}};
   const auto* reply = std::get_if<raft::AppendEntriesReply>(&message.body);
-  if (reply != nullptr && reply->answer == raft::AppendAnswer::matched) {
-    shown.acknowledged_term = message.term;
-    shown.acknowledged = reply->match_index;
-  }
-  add(one->shown, shown);
+  const bool acknowledges = reply != nullptr && reply->answer == raft::AppendAnswer::matched;
+  add({.node = peer,
+       .incarnation = life.incarnation,
+       .boot_nonce = life.boot_nonce,
+       .term = message.term,
+       .index = acknowledges ? reply->match_index : raft::Index{}});
+}
+
+void PeerHistory::add(const wire::MemberAck& ack) {
+  Peer& known = peers_[ack.node];
+  if (known.incarnation != ack.incarnation) { known = {.incarnation = ack.incarnation}; }
+  Process& process = known.first.boot_nonce == ack.boot_nonce ? known.first : known.second;
+  const Shown shown{.term = ack.term, .index = ack.index};
+  if (shown > process.shown) { process = {.boot_nonce = ack.boot_nonce, .shown = shown}; }
+  if (known.second.shown > known.first.shown) { std::swap(known.first, known.second); }
+}
+
+std::optional<wire::MemberAck> PeerHistory::most(raft::NodeId peer, std::uint64_t incarnation) const {
+  const auto place = peers_.find(peer);
+  if (place == peers_.end() || place->second.incarnation != incarnation) { return std::nullopt; }
+  const auto& [boot_nonce, shown] = place->second.first;
+  return wire::MemberAck{
+      .node = peer, .incarnation = incarnation, .boot_nonce = boot_nonce, .term = shown.term, .index = shown.index};
 }
 
 std::optional<std::string> PeerHistory::contradiction(const wire::Hello& hello) const {
@@ -57,17 +53,15 @@ std::optional<std::string> PeerHistory::contradiction(const wire::Hello& hello) 
   if (place == peers_.end() || place->second.incarnation != hello.incarnation || hello.cluster_id.empty()) {
     return std::nullopt;
   }
-  Shown shown = place->second.before;
-  for (const Life& life : place->second.lives) {
-    if (life.boot_nonce != hello.boot_nonce) { add(shown, life.shown); }
-  }
+  const Peer& known = place->second;
+  const Shown shown = known.first.boot_nonce == hello.boot_nonce ? known.second.shown : known.first.shown;
   if (hello.started_term < shown.term) {
     return "it began with term " + std::to_string(hello.started_term.value) + " and had shown term " +
            std::to_string(shown.term.value);
   }
-  if (hello.started_term == shown.acknowledged_term && hello.started_index < shown.acknowledged) {
+  if (hello.started_term == shown.term && hello.started_index < shown.index) {
     return "its log began with " + std::to_string(hello.started_index.value) + " entries and it had acknowledged " +
-           std::to_string(shown.acknowledged.value);
+           std::to_string(shown.index.value);
   }
   return std::nullopt;
 }

@@ -1,10 +1,11 @@
-// Remembers what peers have shown to have on their disks. If a data folder is replaced by an older copy of itself, this
-// reveals it (FAULTS 25). It is kept in memory: a node that has just started knows nothing yet.
+// Remembers what peers have shown to have on their disks, to this node or to a leader. If a data folder is replaced by
+// an older copy of itself, this reveals it (FAULTS 25). It is kept in memory: a node that has just started knows
+// nothing yet.
 // Runs on the core strand. Deterministic.
 #pragma once
 
+#include <compare>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -19,30 +20,31 @@ class PeerHistory {
  public:
   /// A message came from this process of `peer`.
   void heard(raft::NodeId peer, const PeerLife& life, const raft::Message& message);
-  /// Compares `hello` with what earlier processes on the same data folder have shown. Returns what is missing, or
-  /// nothing if all is well.
+  /// Replaces what is known of another incarnation of that member.
+  void add(const wire::MemberAck& ack);
+  /// The most that any process on this data folder has shown.
+  [[nodiscard]] std::optional<wire::MemberAck> most(raft::NodeId peer, std::uint64_t incarnation) const;
+  /// Compares `hello` with what other processes on the same data folder have shown. Returns what is missing, or nothing
+  /// if all is well. The process must be known to run: one that has ended is contradicted by its successor.
   [[nodiscard]] std::optional<std::string> contradiction(const wire::Hello& hello) const;
 
  private:
-  /// What a peer has shown. It was durable there before it was sent.
+  /// What was durable on a peer. A disk never goes back in this order: only a later term truncates a log.
   struct Shown {
-    raft::Term term;
-    /// What it acknowledged to this node, as the leader of `acknowledged_term`. A later leader may have truncated those
-    /// entries, but then the term is higher as well.
-    raft::Term acknowledged_term;
-    raft::Index acknowledged;
+    raft::Term term = {};
+    raft::Index index = {};  ///< acknowledged in `term`
+    friend auto operator<=>(const Shown&, const Shown&) = default;
   };
-  struct Life {
+  struct Process {
     std::uint64_t boot_nonce = 0;
-    Shown shown;
+    Shown shown = {};
   };
+  /// The two processes that have shown most. No process is measured by itself, so the first needs the second.
   struct Peer {
     std::uint64_t incarnation = 0;
-    /// The latest few, because messages of an earlier process may arrive after those of a later one.
-    std::deque<Life> lives;
-    Shown before;  ///< by all earlier processes together
+    Process first = {};
+    Process second = {};
   };
-  static void add(Shown& shown, const Shown& more);
 
   std::map<raft::NodeId, Peer> peers_;
 };

@@ -71,6 +71,7 @@ void Roster::up(const wire::Hello& peer) {
   const auto before = peers_.find(node);
   const bool is_same = before != peers_.end() && before->second.incarnation == peer.incarnation;
   const std::string cluster_id = is_same ? before->second.cluster_id : std::string();
+  if (before != peers_.end() && before->second.boot_nonce != peer.boot_nonce) { duplicates_.disconnected(node); }
   peers_[node] = peer;
   lost_us_.erase(node);
   if (network_.reaches(node)) { refusals_.erase(node); }
@@ -86,6 +87,7 @@ void Roster::up(const wire::Hello& peer) {
 }
 
 void Roster::down(raft::NodeId peer) {
+  duplicates_.disconnected(peer);
   if (peers_.erase(peer) != 0 && members_.find(peer) != nullptr) { lost_us_[peer] = clock_.steady_us(); }
 }
 

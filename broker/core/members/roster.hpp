@@ -14,6 +14,7 @@
 #include "broker/core/consensus/members.hpp"
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/consensus/self.hpp"
+#include "broker/core/members/duplicates.hpp"
 #include "broker/core/members/membership.hpp"
 #include "broker/core/members/peer_history.hpp"
 #include "broker/core/ports/ports.hpp"
@@ -32,7 +33,8 @@ class Roster {
         state_(state),
         network_(network),
         clock_(clock),
-        life_(life) {}
+        life_(life),
+        duplicates_(network, self.config().random.boot_nonce) {}
 
   // --- handshakes, as in Node
   [[nodiscard]] std::expected<void, std::string> judge(const wire::Hello& hello);
@@ -53,6 +55,11 @@ class Roster {
   /// sender's hello may be older than that.
   void remember(raft::NodeId from, const PeerLife& life, const raft::Message& message);
   [[nodiscard]] bool may_send(const raft::Message& message) const;
+
+  // --- copies of data directories (roster_checks.cpp)
+  void receive(raft::NodeId from, const PeerLife& life, const wire::MemberCheck& check);
+  /// Call five times a second. Repeats probes; the leader reports what the members have acknowledged.
+  void check_members();
 
   // --- connected peers
   [[nodiscard]] const Peers& connected() const { return peers_; }
@@ -95,6 +102,14 @@ class Roster {
   void remember_stranger(const wire::Hello& hello);
   [[nodiscard]] std::expected<void, std::string> judge_copy(const wire::Hello& hello);
   [[nodiscard]] raft::Index replaced_at(const wire::Hello& hello) const;
+  [[nodiscard]] std::optional<wire::Welcome> refuse_duplicate(const wire::Hello& caller);
+  /// The connected process of `peer` has responded to a probe.
+  void responded(raft::NodeId peer);
+  void report_acks();
+  void learn(raft::NodeId from, const PeerLife& life, const wire::AckReport& report);
+  void disconnect_suspects();
+  /// Both this node and the peer know wire::MemberCheck, whatever the cluster's level is.
+  [[nodiscard]] bool takes_checks(const wire::Hello& peer) const;
   /// A member says that this node's data folder is an older copy.
   [[nodiscard]] bool is_doubted() const;
   /// The connected peer belongs to this cluster, though perhaps by entries that are not here yet.
@@ -118,6 +133,7 @@ class Roster {
   /// Nodes of this cluster that were refused because they are not members. They can be added. At most kStrangersMax.
   Peers strangers_;
   PeerHistory history_;
+  Duplicates duplicates_;
   std::map<raft::NodeId, OlderCopy> older_copies_;  ///< of peers, until they return with other data
   std::map<raft::NodeId, Refusal> refusals_;        ///< by members that this node dials, until they accept it
   /// Members that connected from another address, and the address that they state.

@@ -20,7 +20,8 @@ std::expected<void, std::string> Roster::judge_copy(const wire::Hello& hello) {
   const std::string text =
       "'" + hello.node + "' comes with an older copy of its data folder (" + *why +
       "): it does not count, and starts over once the others have decided to continue without that "
-      "folder; if it does not, stop it, remove the folder and start it empty";
+      "folder. Without a leader, keep the folder and bring the other members back. Only if they have a leader and it "
+      "does not start over, stop it, remove the folder and start it empty";
   if (is_news) { life_.notice(text); }
   return std::unexpected(text);
 }
@@ -42,11 +43,14 @@ std::set<raft::NodeId> Roster::members_without_data() const {
 }
 
 wire::Welcome Roster::welcome(const wire::Hello& caller) {
+  if (members_.find(wire::node_id(caller.node)) != nullptr) { duplicates_.runs(caller); }
+  if (auto refusal = refuse_duplicate(caller)) { return *std::move(refusal); }
   wire::Welcome answer{.hello = self_.hello(), .refusal = {}};
   if (auto judged = judge(caller); !judged) {
     answer.refusal = std::move(judged.error());
     answer.older_copy = history_.contradiction(caller).has_value();
-    answer.replaced_at = replaced_at(caller);
+    // Of two processes, either may have the directory that the operator wants to keep.
+    if (!duplicates_.has_rival(caller)) { answer.replaced_at = replaced_at(caller); }
   }
   return answer;
 }
@@ -128,9 +132,10 @@ std::string Roster::lost_majority_text() const {
   }
   if (gone == 0 || (voters - gone) * 2 > voters) { return {}; }
   return names +
-         " returned without all of their data, and the remaining members are no majority. Put the data "
-         "folders back that they had last. If you cannot, stop this node, run `weir recover --data` with its folder "
-         "and add the others again";
+         " returned without all of their data, and the remaining members are no majority. Start them with the data "
+         "folders that they had last, and stop any copies. Only if those folders are lost, stop all nodes, compare "
+         "their "
+         "last entries with `weir recover --data`, recover the one that has most, and add the others again";
 }
 
 void Roster::warn_of_lost_majority() {

@@ -146,6 +146,8 @@ class PeerNetwork {
   virtual void connect(const std::string& /*node*/, const std::string& /*address*/) {}
   /// The member has moved: dial it at this host:port from now on, and stop dialling the old address.
   virtual void moved(const std::string& /*node*/, const std::string& /*address*/) {}
+  /// Closes the connections to and from `node`, later. Both sides dial again.
+  virtual void disconnect(raft::NodeId /*node*/) {}
   /// The connection that this node dialled to `node` is up.
   [[nodiscard]] virtual bool reaches(raft::NodeId /*node*/) const { return true; }
   /// The names of those whose connections are plain although this node could prove who it is. Sorted.

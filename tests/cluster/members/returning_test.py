@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Members that return with older data or at another address rejoin by themselves (FAULTS 25, 81)."""
+"""Members that return with older data or at another address, and copies that run beside them (FAULTS 25, 81)."""
 
 import shutil
 import sys
@@ -7,10 +7,20 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-from cluster import Cluster, free_ports, wait_until
+from cluster import Broker, Cluster, free_ports, wait_until
 from workload import publish_numbered
 
 TOPIC = "orders/new"
+
+
+def image_of(broker):
+    """Copies the data directory as a snapshot of the machine would. Returns a broker on it, at other addresses."""
+    folder = broker.data.parent / "images"
+    image = Broker(broker.name, folder, peers=broker.peers)
+    broker.freeze()
+    shutil.copytree(broker.data, image.data)
+    broker.thaw()
+    return image
 
 
 class Returning(unittest.TestCase):
@@ -44,6 +54,45 @@ class Returning(unittest.TestCase):
             )
             self.assertIn("older copy", broker.log_text())
             self.assertEqual(len({each.client.read_all(TOPIC) for each in cluster}), 1)
+
+    def test_images_that_are_booted_beside_the_members_change_nothing(self):  # FAULTS 25
+        with Cluster(3) as cluster:
+            images = [image_of(broker) for broker in cluster]
+            stored = publish_numbered(cluster.wait_for_leader(), TOPIC, "x", 0, 1, 10)
+            cluster.wait_for_position(stored)
+            for image in images:
+                self.addCleanup(image.start().kill)
+            for image in images:
+                wait_until(lambda: image.log_text().count("runs twice") >= 2, 20, image.log_text, 0.05)
+            stored = publish_numbered(cluster.wait_for_leader(), TOPIC, "x", stored, 1, 10)
+            cluster.wait_for_position(stored)
+            for broker in (*cluster, *images):
+                self.assertNotIn("older copy", broker.log_text())
+                self.assertFalse((broker.data / "DAMAGED").exists())
+            for image in images:
+                self.assertIsNone(image.status()["leader"])
+                image.kill()
+
+    def test_a_follower_refuses_an_older_copy_while_the_leader_is_dead(self):  # FAULTS 25
+        with Cluster(3) as cluster:
+            leader = cluster.wait_for_leader()
+            restored, follower = cluster.others(leader)
+            image = image_of(restored)
+            stored = publish_numbered(leader, TOPIC, "x", 0, 1, 10)
+            cluster.wait_for_position(stored)
+            # The leader has reported several times when this event arrives.
+            self.assertLess(leader.client.publish(TOPIC, "late", "late", delay="1s").status, 300)
+            wait_until(lambda: len(follower.client.events(TOPIC)) > stored, 20, "the delayed event comes", 0.05)
+            leader.kill()
+            restored.kill()
+            restored.data = image.data
+            restored.start()
+            wait_until(lambda: "comes with an older copy" in follower.log_text(), 20, follower.log_text, 0.05)
+            self.assertFalse((restored.data / "DAMAGED").exists())
+
+            leader.start()
+            wait_until(lambda: self.is_whole(cluster, restored, stored + 1), 30, restored.log_text, 0.05)
+            self.assertEqual(restored.client.read_all(TOPIC), follower.client.read_all(TOPIC))
 
     def test_at_another_address_it_is_found(self):  # FAULTS 81
         with Cluster(3) as cluster:

@@ -90,5 +90,12 @@ TEST_F(PeerHistoryTest, ManyLivesAreRememberedTogether) {
   EXPECT_FALSE(is_older(hello(50, 7, 1)));
 }
 
+TEST_F(PeerHistoryTest, NoNumberOfOtherLivesHasALifeMeasuredByItself) {
+  heard(kNow, matched(7, 100));
+  for (std::uint64_t nonce = 2; nonce < 40; ++nonce) { heard(nonce, matched(6, nonce)); }
+  EXPECT_FALSE(is_older(hello(kNow, 6, 39)));
+  EXPECT_TRUE(is_older(hello(kNow, 6, 38)));
+}
+
 }  // namespace
 }  // namespace weir::broker::test

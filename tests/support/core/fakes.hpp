@@ -50,6 +50,7 @@ class FakeNetwork final : public PeerNetwork {
   }
   void connect(const std::string& node, const std::string& address) override { dialled[node] = address; }
   void moved(const std::string& node, const std::string& address) override { moves[node] = address; }
+  void disconnect(raft::NodeId node) override { disconnected.insert(node); }
   [[nodiscard]] bool reaches(raft::NodeId node) const override { return !unreachable.contains(node); }
   /// What was sent of one kind, oldest first, forgotten with all else.
   template <class Message>
@@ -62,6 +63,7 @@ class FakeNetwork final : public PeerNetwork {
   }
   std::vector<std::pair<raft::NodeId, wire::PeerMessage>> sent;
   std::set<raft::NodeId> unreachable;
+  std::set<raft::NodeId> disconnected;
   std::map<std::string, std::string> dialled;
   std::map<std::string, std::string> moves;
 };

@@ -330,12 +330,14 @@ void StateMachine::raise_level(wire::Level level) {
       level >= wire::Level::copied_ids) {
     tables_.topics.keep_copied_ids();
   }
+  const bool erased_all = this->level() >= wire::Level::erased_reasons;
   tables_.levels.raise(level, applied_index_);
   tables_.groups.raise(level);
   if (level_since(wire::Level::expiry) == applied_index_) { tables_.topics.allow_expiry(applied_index_); }
   if (level_since(wire::Level::dated_losses) == applied_index_) {
     tables_.topics.date_earlier_losses(applied_index_, tables_.packs.last_position());
   }
+  if (erased_all) { return; }
   // What was removed before there were packs may still be on the disks.
   if (tables_.topics.some_removed_to() != Position{} || tables_.topics.live_count() < tables_.topics.size()) {
     note_removal();
