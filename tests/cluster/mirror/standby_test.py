@@ -10,10 +10,11 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import manual
+import skips
 from broker_client import Answer
 from cluster import Cluster, binary, spawn, wait_until
 from mirroring import Relay, check_equal, mirror_once, servers, stored
-from releases import released
+from releases import highest_level, released
 from two_clusters import BOUND_S, TwoClusters, client, numbered
 
 
@@ -252,6 +253,8 @@ class Refusals(StandbyCase):
         self.assertEqual((response.status, response.json()["type"]), (503, "urn:weir:problem:older-members"))
 
     def test_a_cluster_of_an_earlier_release(self):
+        if highest_level(released()) >= 6:
+            skips.skip("that release knows standbys")
         self.check_too_old(self.enterContext(Cluster(1, weir=released())))
 
     def test_a_plain_mirror_may_become_a_standby_but_not_go_back(self):

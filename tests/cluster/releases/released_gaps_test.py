@@ -8,6 +8,7 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import skips
 from cluster import Cluster, binary, wait_until
 from releases import highest_level, released
 
@@ -36,6 +37,8 @@ class Upgrade(unittest.TestCase):
         self.check_upgrade(binary(), "--hold-level", "5")
 
     def test_those_of_the_release(self):
+        if highest_level(released()) >= 6:
+            skips.skip("that release dates its cursors")
         self.check_upgrade(released())
 
     def check_upgrade(self, weir, *flags):
