@@ -70,7 +70,8 @@ TEST(Agreement, Fault044AMemberWhoseLogIsAnotherStopsItselfAndTheOthersGoOn) {
   }
   ASSERT_TRUE(script.run_until([&] { return odd.node().status().phase == broker::Phase::failed; }));
   EXPECT_THAT(odd.node().status().why, HasSubstr("this node's data differs from the majority's"));
-  EXPECT_EQ(member_of(script.leader(), odd).healthy, false);
+  SimNode& leader = script.leader();
+  EXPECT_TRUE(script.run_until([&] { return member_of(leader, odd).healthy == false; }, kSecond));
   EXPECT_THAT(script.ask(script.leader(), "c", "c"), HasSubstr("stored"));
 }
 
@@ -167,6 +168,33 @@ TEST(Agreement, Fault025TwoOldCopiesAtOnceElectNobodyAndGiveNothingUp) {
   }
   EXPECT_THAT(whole.node().status().contact.missing_because, HasSubstr("weir recover"));
   EXPECT_EQ(whole.node().status().position, Position{8}) << "all that was acknowledged is there";
+}
+
+TEST(Agreement, Fault025AFollowerThatLagsElectsNobodyWithAnOldCopyWhileTheLeaderIsDead) {
+  Script script;
+  script.world.alarms_expected = true;
+  publish_many(script, "a", 1);
+  SimNode& leader = script.leader();
+  SimNode& restored = script.follower();
+  SimNode& lagging = script.other_follower();
+  const SimDisk old = copy_of(restored);
+  publish_many(script, "b", 1);
+  script.run_for(2 * kSecond);
+  script.isolate(lagging);
+  ASSERT_EQ(script.ask(leader, "c", "c"), "stored 2");
+  leader.crash();
+  restored.crash();
+  restored.put_back(old);
+  restored.start();
+  script.world.network->heal_all();
+  script.run_for(10 * kSecond);
+  EXPECT_EQ(lagging.node().status().leader, std::nullopt);
+  EXPECT_THAT(member_of(lagging, restored).why, HasSubstr("older copy"));
+  EXPECT_EQ(restored.node().status().phase, broker::Phase::running) << "it keeps its data";
+
+  leader.start();
+  EXPECT_EQ(script.ask(script.leader(), "d", "d"), "stored 3");
+  EXPECT_EQ(script.world.checkers->verdict.violation(), "");
 }
 
 TEST(Agreement, Fault048ADiskThatLiesAboutFlushesLosesItsOwnCopyAndNothingElse) {

@@ -28,6 +28,8 @@ enum class Feature : std::uint8_t {
   unordered_listing,
   lost_objects,
   swapped_bucket,  ///< it is replaced by an empty one
+  // --- operators
+  disk_images,  ///< images of the members' disks are booted
   // --- clients
   topic_changes,
   delays,

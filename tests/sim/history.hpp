@@ -46,6 +46,8 @@ struct Coverage {
   std::uint64_t transfers = 0;
   std::uint64_t configs_cut_off = 0;
   std::uint64_t wipes = 0;
+  std::uint64_t duplicate_calls = 0;
+  std::uint64_t older_images = 0;
   std::uint64_t upgrades = 0;  ///< of single nodes; others may still run the previous release
   std::uint64_t readmissions = 0;
   std::uint64_t drains = 0;

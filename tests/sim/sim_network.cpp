@@ -1,6 +1,7 @@
 #include "tests/sim/sim_network.hpp"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "raft/check.hpp"
@@ -30,9 +31,10 @@ constexpr std::uint32_t kSilenceMaxMs = 5'000;
     const std::size_t ids = text.find(' ');
     return text.erase(ids, text.find(' ', ids + 1) - ids);
   }
-  static constexpr const char* kNames[] = {"Hello",        "Welcome",     "Found",         "Raft",        "Forward",
-                                           "ForwardReply", "PackReport",  "PackPoll",      "PackRequest", "PackPiece",
-                                           "PackDigest",   "CopyMessage", "BacklogReport", "Resync"};
+  static constexpr const char* kNames[] = {"Hello",         "Welcome",      "Found",      "Raft",
+                                           "Forward",       "ForwardReply", "PackReport", "PackPoll",
+                                           "PackRequest",   "PackPiece",    "PackDigest", "CopyMessage",
+                                           "BacklogReport", "Resync",       "MemberCheck"};
   return kNames[message.index()];
 }
 
@@ -63,6 +65,27 @@ void SimNetwork::connect(std::size_t from, const std::string& name) {
     links_[{from, to}] = {};
     dial(from, to, dice_.between(0, 20'000));
   }
+}
+
+/// Some may be broken already, without `node` having noticed.
+void SimNetwork::disconnect(std::size_t node, raft::NodeId peer) {
+  const std::size_t other = place_of(peer);
+  if (const Link& link = links_[{node, other}]; link.up) {
+    break_connection(link.connection, delay_us());
+    world_.nodes[node]->later(0, [this, number = link.connection, node, other] { lose_callee(number, node, other); });
+  }
+  for (const auto& [number, connection] : connections_) {
+    if (connection.from != other || connection.to != node || !connection.accepted) { continue; }
+    break_connection(number, delay_us());
+    world_.nodes[node]->later(0, [this, closed = number] { lose_caller(closed); });
+  }
+}
+
+bool SimNetwork::are_connected(std::size_t one, std::size_t other) const {
+  return std::ranges::all_of(std::array{Way{one, other}, Way{other, one}}, [this](const Way& way) {
+    const auto link = links_.find(way);
+    return link != links_.end() && link->second.up && !connections_.at(link->second.connection).broken;
+  });
 }
 
 void SimNetwork::stopped(std::size_t node) {

@@ -29,6 +29,10 @@ class SimNetwork {
   void started(std::size_t node);
   /// Makes `from` dial the node of that name, unless it does already.
   void connect(std::size_t from, const std::string& name);
+  /// `node` closes its connections to and from `peer`.
+  void disconnect(std::size_t node, raft::NodeId peer);
+  /// The connections of both directions work.
+  [[nodiscard]] bool are_connected(std::size_t one, std::size_t other) const;
   /// Called when a process has ended; its peers notice sooner or later.
   void stopped(std::size_t node);
   /// From now on, nothing gets from `from` to `to`. Connections that need this direction break after a while.
@@ -104,6 +108,7 @@ class SimPort final : public broker::PeerNetwork {
     return network_.send(node_, to, std::move(message));
   }
   void connect(const std::string& node, const std::string& /*address*/) override { network_.connect(node_, node); }
+  void disconnect(raft::NodeId node) override { network_.disconnect(node_, node); }
   [[nodiscard]] bool reaches(raft::NodeId node) const override { return network_.reaches(node_, node); }
 
  private:

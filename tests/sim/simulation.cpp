@@ -82,6 +82,7 @@ Simulation::Simulation(const Settings& settings)
   if (has(Feature::small_disks)) { small_disks_.emplace(world_, dice_.split()); }
   if (has(Feature::endings)) { draw_ending_clients(); }
   if (has(Feature::transactions)) { transactions_.emplace(world_, dice_.split()); }
+  if (has(Feature::disk_images)) { disk_images_.emplace(world_, dice_.split()); }
 }
 
 std::string Simulation::setup() const {
@@ -218,6 +219,7 @@ bool Simulation::heal() {
   world_.history.say([] { return std::string("--- healed"); });
   faults_.heal();
   operator_.heal();
+  if (disk_images_) { disk_images_->start(); }
   if (small_disks_) { small_disks_->heal(); }
   if (world_.bucket != nullptr) {
     world_.bucket->heal();

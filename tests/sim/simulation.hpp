@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/sim/disk_images.hpp"
 #include "tests/sim/faults.hpp"
 #include "tests/sim/small_disks.hpp"
 #include "tests/sim/workload/ending_writer.hpp"
@@ -117,6 +118,7 @@ class Simulation {
   std::optional<EndingWriter> ending_writer_;
   std::optional<Seeker> ending_seeker_;
   std::optional<SmallDisks> small_disks_;
+  std::optional<DiskImages> disk_images_;
   std::size_t open_reads_ = 0;
   raft::Index purged_to_;  ///< what was removed up to this entry is erased
 };
