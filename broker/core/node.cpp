@@ -169,6 +169,9 @@ WaiterId Node::wait(Selector selector, Position after, std::move_only_function<v
 void Node::cancel(WaiterId waiter) {
   parts_->reads.cancel(waiter);
 }
+void Node::follow(std::shared_ptr<RunListener> listener) {
+  parts_->reads.follow(std::move(listener));
+}
 void Node::wait_applied(Position position, std::uint32_t timeout_ms, std::move_only_function<void(bool)> done) {
   parts_->reads.wait_applied(position, timeout_ms, std::move(done));
 }

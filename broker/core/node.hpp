@@ -36,6 +36,7 @@ namespace weir::broker {
 struct Applied;
 struct DecodedEntry;
 class LocalState;
+class RunListener;
 
 using WaiterId = std::uint64_t;
 
@@ -111,6 +112,8 @@ class Node {
   WaiterId wait(Selector selector, Position after, std::move_only_function<void()> wake,
                 std::optional<raft::Index> read_at = std::nullopt);
   void cancel(WaiterId waiter);
+  /// From now on `listener` gets what is applied, whenever it has subscribers.
+  void follow(std::shared_ptr<RunListener> listener);
   /// Runs `done(true)` once the applied position is >= position, or `done(false)` after timeout_ms.
   void wait_applied(Position position, std::uint32_t timeout_ms, std::move_only_function<void(bool)> done);
   /// Linearizable barrier (ReadIndex). Runs `done(true)` once everything committed before the call is applied here, or

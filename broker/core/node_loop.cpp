@@ -182,7 +182,7 @@ void Node::applied(const DecodedEntry& entry, Applied& applied) {
   parts_->checkpoints.applied(parts_->state, parts_->agreement.digest(), entry, parts_->applier.config(),
                               parts_->members.founding_data());
   parts_->writes.applied(entry, applied.outcomes);
-  parts_->reads.applied(applied);
+  parts_->reads.applied(entry, applied);
   parts_->dispatcher.applied(entry);
 }
 

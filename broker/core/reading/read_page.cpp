@@ -26,9 +26,12 @@ namespace {
 
 TopicLifecycle lifecycle_of(const Topics& topics, const Selector& selector) {
   const auto name = selector.single_topic();
-  const auto found = name ? topics.find(values::whole_topic(*name)) : std::nullopt;
-  if (!found) { return {}; }
-  const Topic topic = topics[*found];
+  return lifecycle_of(topics, name ? topics.find(values::whole_topic(*name)) : std::nullopt);
+}
+
+TopicLifecycle lifecycle_of(const Topics& topics, std::optional<TopicId> whole_topic) {
+  if (!whole_topic) { return {}; }
+  const Topic topic = topics[*whole_topic];
   return {.is_known = true,
           .is_live = !topic.removed,
           .removal = topic.expired ? LossCause::expired : LossCause::deleted,

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <optional>
 #include <utility>
 
 #include "broker/core/history/shelf/local_state.hpp"
@@ -13,6 +14,7 @@
 namespace weir::broker {
 
 [[nodiscard]] TopicLifecycle lifecycle_of(const Topics& topics, const Selector& selector);
+[[nodiscard]] TopicLifecycle lifecycle_of(const Topics& topics, std::optional<TopicId> whole_topic);
 
 class ReadPage {
  public:

@@ -134,7 +134,8 @@ void Reads::settle_barriers() {
   barriers_.settle(state_.applied_index(), clock_.steady_us());
 }
 
-void Reads::applied(const Applied& applied) {
+void Reads::applied(const DecodedEntry& entry, const Applied& applied) {
+  live_.applied(entry, applied);
   advanced_.insert(advanced_.end(), applied.topics.begin(), applied.topics.end());
   for (const TopicId topic : applied.removed) { note_removal(topic); }
 }
@@ -154,6 +155,7 @@ void Reads::note_removal(TopicId topic) {
 }
 
 void Reads::settled() {
+  live_.flush(all_woken_at_);
   if (std::exchange(has_removals_, false) || !advanced_.empty()) { wake(); }
   while (!applied_waits_.empty() && applied_waits_.begin()->first <= state_.last_position()) {
     // A client that is answered may call again at once.
@@ -163,6 +165,7 @@ void Reads::settled() {
 }
 
 void Reads::wake() {
+  if (waiters_.size() == 0) { advanced_.clear(); }
   std::ranges::sort(advanced_);
   advanced_.erase(std::ranges::unique(advanced_).begin(), advanced_.end());
   if (advanced_.size() > kTopicsMatchedMax) {
@@ -186,6 +189,8 @@ void Reads::wake_all() {
 }
 
 void Reads::stop(const std::string& /*why*/) {
+  live_.interrupt();
+  live_.flush(all_woken_at_);
   barriers_.abandon();
   for (auto& [position, wait] : std::exchange(applied_waits_, {})) { wait.done(false); }
   waiters_.advance_all();

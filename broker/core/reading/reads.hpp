@@ -8,6 +8,7 @@
 #include <expected>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -19,6 +20,7 @@
 #include "broker/core/history/shelf/local_state.hpp"
 #include "broker/core/ports/reading.hpp"
 #include "broker/core/reading/key_reads.hpp"
+#include "broker/core/reading/live_source.hpp"
 #include "broker/core/reading/log_reader.hpp"
 #include "broker/core/reading/read_barriers.hpp"
 #include "broker/core/reading/waiters.hpp"
@@ -41,6 +43,7 @@ class Reads : public Task {
         turns_(turns),
         clock_(clock),
         life_(life),
+        live_(state),
         barriers_(self.id(), self.config().random.boot_nonce) {}
 
   // --- requests, as in Node
@@ -52,6 +55,7 @@ class Reads : public Task {
   std::uint64_t wait(Selector selector, Position after, std::move_only_function<void()> wake,
                      std::optional<raft::Index> read_at = std::nullopt);
   void cancel(std::uint64_t waiter) { waiters_.cancel(waiter); }
+  void follow(std::shared_ptr<RunListener> listener) { live_.add_listener(std::move(listener)); }
   void wait_applied(Position position, std::uint32_t timeout_ms, Reached done);
   /// The question goes to Raft with the next ask().
   void barrier(std::uint64_t deadline_us, Reached done);
@@ -63,11 +67,14 @@ class Reads : public Task {
   void settle_barriers();
 
   // --- after entries are applied
-  void applied(const Applied& applied);
+  void applied(const DecodedEntry& entry, const Applied& applied);
   /// Call this after a run of entries. It wakes readers that wait for something in it.
   void settled();
   /// The state is about to be replaced. What is known of its topics is of no use any more.
-  void forget_topics() { advanced_.clear(); }
+  void forget_topics() {
+    advanced_.clear();
+    live_.interrupt();
+  }
   /// Nobody knows what lies between the old state and the new one, so everybody who waits must look.
   void wake_all();
 
@@ -95,6 +102,7 @@ class Reads : public Task {
   Turns& turns_;
   const Clock& clock_;
   Life& life_;
+  LiveSource live_;
   Waiters waiters_;
   std::vector<TopicId> advanced_;  ///< topics with new events since waiters were last woken
   bool has_removals_ = false;      ///< since then

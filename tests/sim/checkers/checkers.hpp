@@ -7,6 +7,7 @@
 #include "tests/sim/checkers/eviction_checker.hpp"
 #include "tests/sim/checkers/group_model.hpp"
 #include "tests/sim/checkers/index_checker.hpp"
+#include "tests/sim/checkers/live_checker.hpp"
 #include "tests/sim/checkers/message_checker.hpp"
 #include "tests/sim/checkers/model.hpp"
 #include "tests/sim/checkers/pack_checker.hpp"
@@ -37,6 +38,7 @@ class Checkers {
         clocks(world, verdict),
         clients(world, verdict, model, raft),
         readers(verdict, model),
+        live(verdict, model),
         packs(verdict, model, world.history.coverage),
         evictions(world, verdict, model),
         bucket(world, verdict, model, raft, packs) {}
@@ -44,6 +46,7 @@ class Checkers {
   void started(SimNode& node) {
     raft.started(node);
     clocks.started(node);
+    live.started(node);
   }
   void given(const SimNode& node, const broker::DiskWrite& write) { raft.given(node, write); }
   void durable(const SimNode& node) { raft.durable(node); }
@@ -74,6 +77,7 @@ class Checkers {
     bucket.after(node);
     indexes.after(node);
     if (!node.running()) { return; }
+    live.after(node);
     model.schedule().check(node.name(), node.node().state());
     model.check(node.name(), node.node().state());
   }
@@ -88,6 +92,7 @@ class Checkers {
   ClockChecker clocks;
   ClientChecker clients;
   ReadChecker readers;
+  LiveChecker live;
   PackChecker packs;
   EvictionChecker evictions;
   BucketChecker bucket;

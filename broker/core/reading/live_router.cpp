@@ -1,0 +1,236 @@
+#include "broker/core/reading/live_router.hpp"
+
+#include <algorithm>
+#include <functional>
+#include <limits>
+#include <string>
+#include <utility>
+
+#include "raft/check.hpp"
+#include "values/partition_name.hpp"
+#include "wire/publish_columns.hpp"
+
+namespace weir::broker {
+namespace {
+
+/// After so many members, other channels have their turn: the subscriber of a quiet topic does not wait for a crowd.
+constexpr std::size_t kServedInARow = 32;
+
+[[nodiscard]] std::span<const ReadEvent> events_after(std::span<const ReadEvent> events, Position after) {
+  return {std::ranges::upper_bound(events, after, {}, &ReadEvent::position), events.end()};
+}
+
+}  // namespace
+
+// --- members
+
+bool LiveRouter::join(Member& member, std::shared_ptr<const Selector> selector, Position after, raft::Index read_at) {
+  WEIR_CHECK(!member.is_live());
+  if (read_at < index_passed_) { return false; }
+  Channel& channel = channel_of(std::move(selector));
+  member.channel_ = &channel;
+  member.after_ = after;
+  member.stale_before_ = stale_before_;
+  channel.members.push_back(member);
+  if (channel.round) { channel.round->lowest = std::min(channel.round->lowest, after); }
+  return true;
+}
+
+/// A channel's number is the hash of its selector, or one of the next. If a search misses a channel because one before
+/// it has gone, the selector has two for a while, which does no harm.
+LiveRouter::Channel& LiveRouter::channel_of(std::shared_ptr<const Selector> selector) {
+  const std::string text = selector->text();
+  for (std::uint64_t number = std::hash<std::string>{}(text);; ++number) {
+    const auto [place, is_new] = channels_.try_emplace(number);
+    Channel& channel = place->second;
+    if (is_new) {
+      channel.number = number;
+      channel.selector = std::move(selector);
+      index_.add(*channel.selector, number);
+      return channel;
+    }
+    if (!channel.ends_at && channel.selector->text() == text) { return channel; }
+  }
+}
+
+void LiveRouter::leave(Member& member) {
+  Channel& channel = *std::exchange(member.channel_, nullptr);
+  // These lists keep no size, so either of the two can drop a member of the other.
+  channel.members.erase(Members::s_iterator_to(member));
+  if (serving_ == &member) { serving_ = nullptr; }
+  if (!channel.round && channel.members.empty()) { erase(channel); }
+}
+
+Position LiveRouter::reached(const Member& member) const {
+  const Channel& channel = *member.channel_;
+  const auto events = channel.round ? events_after(channel.round->events, member.after_) : std::span<const ReadEvent>{};
+  return std::max(member.after_, events.empty() ? end_of(channel) : events.front().position.prev());
+}
+
+void LiveRouter::erase(Channel& channel) {
+  const std::uint64_t number = channel.number;
+  if (!channel.ends_at) { index_.remove(*channel.selector, number); }
+  channels_.erase(number);
+}
+
+// --- entries
+
+void LiveRouter::add(const std::shared_ptr<const AppliedRun>& run) {
+  if (run->is_incomplete) { skip_to(run->last_index); }
+  index_passed_ = std::max(index_passed_, run->last_index);
+  dates_losses_ = run->dates_losses;
+  for (const AppliedEntry& entry : run->entries) {
+    if (entry.events) { add_events(run, entry); }
+    for (const std::string& topic : entry.removed) { end_channels_of(topic); }
+  }
+  if (run->stale_before > stale_before_) {
+    stale_before_ = run->stale_before;
+    for (auto& [number, channel] : channels_) { make_due(channel); }
+  }
+}
+
+void LiveRouter::skip_to(raft::Index index) {
+  index_passed_ = std::max(index_passed_, index);
+  for (auto& [number, channel] : channels_) { end(channel, position_); }
+}
+
+void LiveRouter::match(const AppliedEntry& entry) {
+  matches_.clear();
+  wanted_.assign(entry.topics.size(), {});
+  for (std::size_t topic = 0; topic < entry.topics.size(); ++topic) {
+    if (!entry.topics[topic].has_events) { continue; }
+    const std::string_view name = entry.events->topics()[topic];
+    const std::size_t first = matches_.size();
+    index_.find(values::whole_topic(name), found_);
+    for (const std::uint64_t number : found_) {
+      Channel& channel = channels_.at(number);
+      if (!channel.selector->matches(name)) { continue; }
+      // Each match adds an event, so this also bounds `matches_`.
+      if (held_events_ + matches_.size() < held_events_max_) {
+        matches_.push_back(&channel);
+      } else {
+        end(channel, position_);
+      }
+    }
+    wanted_[topic] = {.first = first, .end = matches_.size(), .next_offset = entry.topics[topic].first_offset};
+  }
+}
+
+void LiveRouter::add_events(const std::shared_ptr<const AppliedRun>& run, const AppliedEntry& entry) {
+  match(entry);
+  const wire::PublishColumns& columns = entry.events->columns();
+  // Shares ownership with the run.
+  ReadEvent event{.entry = {run, &*entry.events}, .offset = {}, .position = position_, .time_ms = entry.time_ms};
+  Position next = entry.first_position;
+  auto skipped = entry.skipped.begin();
+  const std::uint32_t count = matches_.empty() ? 0 : entry.events->event_count();
+  for (event.ordinal = 0; event.ordinal < count; ++event.ordinal) {
+    if (skipped != entry.skipped.end() && *skipped == event.ordinal) {
+      ++skipped;
+      continue;
+    }
+    const std::uint32_t topic = columns.topic.number(event.ordinal);
+    Wanted& wanted = wanted_[topic];
+    event.position = std::exchange(next, next.next());
+    event.offset = std::exchange(wanted.next_offset, wanted.next_offset.next());
+    event.body_bytes = static_cast<std::uint32_t>(columns.body.at(event.ordinal).size());
+    for (std::size_t i = wanted.first; i < wanted.end; ++i) { append(*matches_[i], event, entry.topics[topic]); }
+  }
+  position_ = entry.first_position.prev() + entry.stored_count;
+}
+
+void LiveRouter::append(Channel& channel, const ReadEvent& event, const AppliedTopic& topic) {
+  if (held_events_ >= held_events_max_) { end(channel, event.position.prev()); }
+  if (channel.ends_at) { return; }
+  make_due(channel);
+  channel.round->events.push_back(event);
+  channel.round->topic = topic;
+  ++held_events_;
+}
+
+/// Only the reader of a single topic is told of its removal. Its next read finds out what has become of the topic.
+void LiveRouter::end_channels_of(std::string_view removed_topic) {
+  index_.find(values::whole_topic(removed_topic), found_);
+  for (const std::uint64_t number : found_) {
+    Channel& channel = channels_.at(number);
+    if (channel.selector->single_topic()) { end(channel, position_); }
+  }
+}
+
+void LiveRouter::end(Channel& channel, Position at) {
+  if (channel.ends_at) { return; }
+  channel.ends_at = at;
+  index_.remove(*channel.selector, channel.number);
+  make_due(channel);
+}
+
+// --- rounds
+
+void LiveRouter::make_due(Channel& channel) {
+  if (channel.round) {
+    channel.round->is_repeated = channel.round->is_repeated || !channel.members.empty();
+    return;
+  }
+  channel.round = std::make_unique<Round>();
+  begin_round(channel);
+  due_.push_back(&channel);
+}
+
+void LiveRouter::begin_round(Channel& channel) {
+  Round& round = *channel.round;
+  round.waiting.swap(channel.members);
+  round.lowest = Position{std::numeric_limits<std::uint64_t>::max()};
+  round.is_repeated = false;
+}
+
+void LiveRouter::serve_next() {
+  Channel& channel = *due_.front();
+  Members& waiting = channel.round->waiting;
+  if (!waiting.empty()) {
+    Member& member = waiting.front();
+    waiting.pop_front();
+    channel.members.push_back(member);
+    serve(channel, member);
+  }
+  if (!waiting.empty() && ++served_count_ < kServedInARow) { return; }
+  served_count_ = 0;
+  due_.pop_front();
+  if (!waiting.empty() || end_round(channel)) { due_.push_back(&channel); }
+}
+
+void LiveRouter::serve(Channel& channel, Member& member) {
+  Round& round = *channel.round;
+  const auto events = events_after(round.events, member.after_);
+  const bool is_stale = std::exchange(member.stale_before_, stale_before_) < stale_before_;
+  if (!events.empty() || is_stale || channel.ends_at) {
+    serving_ = &member;
+    const Position reached = member.push({.events = events,
+                                          .to = std::max(member.after_, end_of(channel)),
+                                          .topic = events.empty() ? nullptr : &round.topic,
+                                          .stale_before = stale_before_,
+                                          .dates_losses = dates_losses_,
+                                          .is_last = channel.ends_at.has_value()});
+    // A member that has left may be gone.
+    if (std::exchange(serving_, nullptr) == nullptr) { return; }
+    WEIR_CHECK(events.empty() ? !channel.ends_at : reached >= events.front().position, reached.value);
+    member.after_ = reached;
+  }
+  round.lowest = std::min(round.lowest, member.after_);
+}
+
+bool LiveRouter::end_round(Channel& channel) {
+  Round& round = *channel.round;
+  const std::size_t taken = round.events.size() - events_after(round.events, round.lowest).size();
+  if (!channel.members.empty() && (taken < round.events.size() || round.is_repeated || channel.ends_at)) {
+    round.events.erase(round.events.begin(), round.events.begin() + static_cast<std::ptrdiff_t>(taken));
+    held_events_ -= taken;
+    begin_round(channel);
+    return true;
+  }
+  held_events_ -= round.events.size();
+  channel.round.reset();
+  if (channel.members.empty()) { erase(channel); }
+  return false;
+}
+
+}  // namespace weir::broker

@@ -1,0 +1,140 @@
+// Matches applied entries against the subscribers of one thread that have caught up, and serves them in rounds
+// (docs/design/reading.md#live-delivery). Subscribers with the same selector share a channel, which holds the events
+// that some of them have yet to get. Deterministic, without sockets or clocks; one thread at a time.
+#pragma once
+
+#include <boost/intrusive/list.hpp>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <span>
+#include <unordered_map>
+#include <vector>
+
+#include "broker/core/ports/applied_run.hpp"
+#include "broker/core/reading/selector_index.hpp"
+
+namespace weir::broker {
+
+/// What a live subscriber is offered. Valid during LiveRouter::Member::push().
+struct Pushed {
+  std::span<const ReadEvent> events = {};  ///< all that match behind the subscriber's position, up to `to`
+  Position to = {};
+  bool has_more = false;                ///< the subscriber has cut the events short
+  const AppliedTopic* topic = nullptr;  ///< of the last event; null if there is none
+  Position stale_before = {};           ///< as in ReadBatch
+  bool dates_losses = false;            ///< as in ReadBatch
+  /// Nothing beyond `to` will be pushed. Once there, the subscriber must leave, and read on by cursor.
+  bool is_last = false;
+};
+
+class LiveRouter {
+  struct Channel;
+
+ public:
+  /// A subscriber. It must leave before it is destroyed.
+  class Member : public boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
+   public:
+    Member() = default;
+    Member(const Member&) = delete;
+    Member& operator=(const Member&) = delete;
+    virtual ~Member() = default;
+
+    /// Takes at least one event, if there is one, and returns the position that it has reached; or else leaves. It may
+    /// make other members leave too.
+    virtual Position push(const Pushed& pushed) = 0;
+    [[nodiscard]] bool is_live() const { return channel_ != nullptr; }
+
+   private:
+    friend class LiveRouter;
+    Channel* channel_ = nullptr;
+    Position after_;
+    Position stale_before_;  ///< the last that it was told of
+  };
+
+  /// Channels hold no more events than this together. The members of one that would exceed it read by cursor.
+  static constexpr std::size_t kHeldEventsMax = 262'144;
+
+  explicit LiveRouter(std::size_t held_events_max = kHeldEventsMax) : held_events_max_(held_events_max) {}
+
+  /// `member` has read all that matches as of the entry `read_at`, and stands at `after`. False: later entries have
+  /// passed this router already, so it must read again.
+  [[nodiscard]] bool join(Member& member, std::shared_ptr<const Selector> selector, Position after,
+                          raft::Index read_at);
+  /// Requires a live member.
+  void leave(Member& member);
+  /// How far a live member's cursor may move without passing an event that it has yet to get.
+  [[nodiscard]] Position reached(const Member& member) const;
+
+  /// Requires every run since the reads of all members, in order. Serves nobody.
+  void add(const std::shared_ptr<const AppliedRun>& run);
+  /// In place of add() for runs that are lost, up to the entry `index`. All members have to read by cursor.
+  void skip_to(raft::Index index);
+
+  [[nodiscard]] bool has_work() const { return !due_.empty(); }
+  /// Serves one member, if that is due. Requires has_work().
+  void serve_next();
+
+  [[nodiscard]] std::size_t channel_count() const { return channels_.size(); }
+  [[nodiscard]] std::size_t held_events() const { return held_events_; }
+
+ private:
+  using Members = boost::intrusive::list<Member, boost::intrusive::constant_time_size<false>>;
+
+  /// What a channel needs only while it is due.
+  struct Round {
+    std::vector<ReadEvent> events = {};
+    AppliedTopic topic = {};  ///< of the last event
+    Members waiting = {};     ///< have not had their turn in this round
+    Position lowest = {};     ///< of those that have
+    bool is_repeated = false;
+  };
+  struct Channel {
+    std::uint64_t number = 0;
+    std::shared_ptr<const Selector> selector = nullptr;
+    Members members = {};  ///< without Round::waiting
+    std::unique_ptr<Round> round = nullptr;
+    std::optional<Position> ends_at = {};  ///< if set, it is not in the index and takes no events or members
+  };
+  /// The channels in `matches_` that want one topic of an entry.
+  struct Wanted {
+    std::size_t first = 0;
+    std::size_t end = 0;
+    Offset next_offset = {};
+  };
+
+  [[nodiscard]] Channel& channel_of(std::shared_ptr<const Selector> selector);
+  [[nodiscard]] Position end_of(const Channel& channel) const { return channel.ends_at.value_or(position_); }
+  void match(const AppliedEntry& entry);
+  void add_events(const std::shared_ptr<const AppliedRun>& run, const AppliedEntry& entry);
+  void append(Channel& channel, const ReadEvent& event, const AppliedTopic& topic);
+  void end_channels_of(std::string_view removed_topic);
+  void end(Channel& channel, Position at);
+  void erase(Channel& channel);
+
+  void make_due(Channel& channel);
+  static void begin_round(Channel& channel);
+  void serve(Channel& channel, Member& member);
+  /// True: another round has begun.
+  [[nodiscard]] bool end_round(Channel& channel);
+
+  const std::size_t held_events_max_;
+  std::unordered_map<std::uint64_t, Channel> channels_;
+  SelectorIndex index_;
+  std::deque<Channel*> due_;      ///< those with a round, each once
+  std::size_t served_count_ = 0;  ///< of the first of them, since it came to the front
+  Member* serving_ = nullptr;     ///< null once it has left
+  std::size_t held_events_ = 0;
+  raft::Index index_passed_;
+  Position position_;
+  Position stale_before_;
+  bool dates_losses_ = false;
+  // These keep their memory between entries.
+  std::vector<std::uint64_t> found_;
+  std::vector<Channel*> matches_;
+  std::vector<Wanted> wanted_;
+};
+
+}  // namespace weir::broker
