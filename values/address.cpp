@@ -131,8 +131,7 @@ std::expected<std::string, std::string> parse_origin(std::string_view text) {
     if (!web) { return refused(web.error()); }
     return *std::move(web);
   }
-  if (scheme == "ws" || scheme == "wss") { return refused("a WebSocket sends the origin of the page that opens it"); }
-  // Apps and browser extensions have schemes of their own, such as capacitor://localhost.
+  // Apps and browser extensions have schemes of their own, such as capacitor://localhost, or send a WebSocket's URL.
   if (scheme.empty() || origin.contains('*')) { return refused("it must begin with http:// or https://"); }
   return std::string(scheme) + "://" + std::string(host);
 }

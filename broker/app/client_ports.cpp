@@ -1,5 +1,6 @@
 #include "broker/app/client_ports.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/config/protection.hpp"
@@ -14,6 +15,8 @@ namespace {
 constexpr std::size_t kDescriptorsReserved = 256;
 /// More of them with a bucket: each of its 30 threads has a connection, which takes four.
 constexpr std::size_t kDescriptorsOfBucket = 128;
+/// Asio has an epoll, an eventfd and a timerfd for each net thread.
+constexpr std::size_t kDescriptorsOfNetThread = 3;
 
 /// Adds what the service must know of its surroundings, and logs it.
 ServiceConfig fitted(ServiceConfig service, const Config& config) {
@@ -21,9 +24,11 @@ ServiceConfig fitted(ServiceConfig service, const Config& config) {
     service.log->warn(notice, {{"http", config.http.text()}, {"raft", config.raft.text()}});
     service.warnings.push_back(std::move(notice));
   }
+  service.subscription_bytes_max = config.memory_max / 4;
   const std::size_t descriptors = raise_descriptor_limit();
   const std::size_t reserved = kDescriptorsReserved + (config.bucket.url.empty() ? 0 : kDescriptorsOfBucket);
-  const std::size_t for_http = descriptors > 2 * reserved ? descriptors - reserved : descriptors / 2;
+  const std::size_t left = descriptors - std::min(descriptors / 2, kDescriptorsOfNetThread * config.net_threads);
+  const std::size_t for_http = left > 2 * reserved ? left - reserved : left / 2;
   if (for_http < service.limits.connections_max) {
     service.log->warn("fewer HTTP connections than configured: the limit of open files is low (ulimit -n)",
                       {{"open_files", descriptors}, {"connections", for_http}});

@@ -1,5 +1,7 @@
 #include "broker/config/config.hpp"
 
+#include <sys/resource.h>
+
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -101,6 +103,16 @@ constexpr std::uint64_t kMemoryQuarters = 3;
 
 /// The memory for a connection that waits, with a subscription or a request under way.
 constexpr std::uint64_t kConnectionBytes = std::uint64_t{32} << 10U;
+
+/// What the hard limit of open files leaves for clients. Never below the usual default: the start warns of such a
+/// limit.
+std::size_t connections_by_descriptors() {
+  constexpr rlim_t kOtherDescriptors = 2048;
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) { limit.rlim_max = 0; }
+  return std::max<std::size_t>(HttpLimits{}.connections_max,
+                               limit.rlim_max - std::min(limit.rlim_max, kOtherDescriptors));
+}
 /// The memory for a request that waits for the log, besides its bytes.
 constexpr std::uint64_t kPendingBytes = 1024;
 
@@ -184,7 +196,7 @@ class Completion {
     HttpLimits& limits = config_.limits;
     follow("limits.bodies_bytes", limits.bodies_bytes_max, part_of(memory, 4, 0, std::size_t{1} << 30U));
     follow("limits.connections", limits.connections_max,
-           std::min<std::size_t>(limits.connections_max, memory / 4 / kConnectionBytes));
+           std::min<std::size_t>(connections_by_descriptors(), memory / 4 / kConnectionBytes));
     follow("limits.pending_bytes", node.pending.bytes_max,
            part_of(memory, 16, 2 * wire::kBatchBytesMax, node.pending.bytes_max));
     follow("limits.pending_requests", node.pending.requests_max,

@@ -42,7 +42,7 @@ constexpr std::array kMemory = row::section(
         row::count<[](auto& c) -> auto& { return c.limits.connections_max; }>(
             "limits.connections", "limit-connections",
             {.help = "HTTP and WebSocket connections. Further ones get a 503 and are closed",
-             .preset = "`10000`, or fewer if a quarter of `limits.memory` holds fewer at 32 KiB each",
+             .preset = "a quarter of `limits.memory` at 32 KiB each, within the limit of open files",
              .advice = "Also raise the limit of open files (`ulimit -n`)."}),
         row::count<[](auto& c) -> auto& { return c.limits.subscriptions_max; }>(
             "limits.subscriptions", "limit-subscriptions",
@@ -125,7 +125,7 @@ constexpr std::array kTimeouts =
                          {.help = "A client that accepts no byte for this long is disconnected"}),
                      row::ms<[](auto& c) -> auto& { return c.limits.handshake_timeout_ms; }>(
                          "limits.handshake_timeout_ms", "limit-handshake-timeout-ms",
-                         {.help = "How long a WebSocket handshake may take"}),
+                         {.help = "How long a WebSocket's closing handshake may take"}),
                      row::ms<[](auto& c) -> auto& { return c.limits.ping_timeout_ms; }>(
                          "limits.ping_timeout_ms", "limit-ping-timeout-ms",
                          {.help = "A WebSocket whose client does not respond to a ping within this time is closed"}),

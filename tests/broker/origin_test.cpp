@@ -53,7 +53,7 @@ TEST(Origins, AnEntryThatCanNeverMatchIsRefused) {
                             "http://::1",
                             "http://[x]",
                             "http://a%20b",
-                            "wss://example.com",
+                            "wss://*.example.com",
                             "://example.com",
                             "chrome-extension://*",
                             "http://"}) {

@@ -48,9 +48,13 @@ std::expected<void, std::string> check_access(const Request& request, const Acce
   if (!origin) { return {}; }
   const std::string asking = to_lower(*origin);
   const std::string own = to_lower(host);
-  if (!host.empty() && (asking == "http://" + own || asking == "https://" + own)) { return {}; }
+  // Some WebSocket libraries send the URL that they open. No web page has such an origin.
+  std::string as_page =
+      asking.starts_with("ws://") || asking.starts_with("wss://") ? "http" + asking.substr(2) : asking;
+  if (as_page != asking && as_page.ends_with('/')) { as_page.pop_back(); }
+  if (!host.empty() && (as_page == "http://" + own || as_page == "https://" + own)) { return {}; }
   const auto allows = [&](const std::string& allowed) { return values::origin_matches(allowed, asking); };
-  if (std::ranges::any_of(rules.origins, allows) || (!asking.empty() && asking == rules.advertised)) { return {}; }
+  if (std::ranges::any_of(rules.origins, allows) || (!asking.empty() && as_page == rules.advertised)) { return {}; }
   return std::unexpected("pages of " + std::string(*origin) +
                          " may not use this broker; add the origin to http.origins to allow them");
 }

@@ -1,6 +1,7 @@
 // What the service is told at its start. Values only: no thread rule.
 #pragma once
 
+#include <cstddef>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,6 +25,8 @@ struct ServiceConfig {
   /// Reloaded together with `certificates`; its expiry is reported. Null: members do not authenticate.
   std::shared_ptr<ReloadedCredential> member_credential = nullptr;
   std::vector<std::string> warnings = {};  ///< what readiness checks report besides the node's state
+  /// For what all streams and subscriptions hold while they are idle: 429 beyond a client's share, or 503.
+  std::size_t subscription_bytes_max = std::size_t{256} << 20U;
   // For metrics:
   std::string data = {};                       ///< the directory of the node's data; empty: none is shown
   const FineHistogram* flush_times = nullptr;  ///< of durable writes; outlives the service

@@ -2,6 +2,8 @@
 """With more clients than the limit of open files allows, some wait or are turned away, and the members keep their
 connections. The broker serves again as soon as there is room (FAULTS 55)."""
 
+import os
+import re
 import socket
 import sys
 import unittest
@@ -51,6 +53,17 @@ class Descriptors(unittest.TestCase):
 
             wait_until(served, 20, "a new client is served once the crowd has gone")
             self.assertEqual([event["id"] for event in leader.client.events(TOPIC)], ["k-1", "k-2", "k-3", "k-4"])
+
+    def test_the_descriptors_of_many_net_threads_are_not_promised_to_clients(self):
+        with Cluster(1, start=False) as cluster:
+            broker = cluster.brokers[0]
+            broker.prefix = ["prlimit", "--nofile=1024:1024"]
+            broker.extra = ["--net-threads", "95"]
+            cluster.start_all()
+            cluster.wait_for_leader()
+            allowed = wait_until(lambda: re.search(r"connections\W+(\d+)", broker.log_text()), 10, "a warning")
+            in_use = len(os.listdir(f"/proc/{broker.process.pid}/fd"))
+            self.assertGreater(1024 - in_use - int(allowed[1]), 128, "what is left for files and members")
 
 
 if __name__ == "__main__":
