@@ -36,14 +36,16 @@ using SharedEncoders = std::shared_ptr<Encoders>;
 constexpr std::size_t kUnusedBodyBytesMax = std::size_t{64} << 10U;
 /// Answers up to this size, such as health checks and errors, are always sent: the connection limit bounds them.
 constexpr std::size_t kSmallAnswerBytes = std::size_t{16} << 10U;
+/// The same for metrics, which an operator needs most when the memory is full.
+constexpr std::size_t kMetricsBytes = std::size_t{256} << 10U;
 
-bool can_queue(Connection& connection, const Response& response) {
-  return response.body.size() <= kSmallAnswerBytes || connection.queued().admits(response.body.size());
+bool can_queue(Connection& connection, const Response& response, std::size_t free_bytes = kSmallAnswerBytes) {
+  return response.body.size() <= free_bytes || connection.queued().admits(response.body.size());
 }
 
 /// The answer as it is sent.
 std::string answer_text(Connection& connection, const Request& request, Response response, After after) {
-  if (!can_queue(connection, response)) {
+  if (!can_queue(connection, response, request.path == "/metrics" ? kMetricsBytes : kSmallAnswerBytes)) {
     response = to_response(overloaded("too many answers wait for clients that do not read them"));
   }
   std::string text = head_text(response, BodyFraming::length, after, request);
@@ -123,12 +125,12 @@ Response queueable_results(Connection& connection, Response response) {
                              "ids can be sent again safely"});
 }
 
-void become_websocket(Connection& connection, SharedEncoders encoders, SharedRequest request, Subprotocol protocol,
+void become_websocket(Connection& connection, SharedEncoders encoders, const Request& request, Subprotocol protocol,
                       Match match) {
-  // /v1/ws subscribes to nothing, the other routes to what they would read.
+  // /v1/ws names no topic; the other routes subscribe to what they would read.
   std::optional<std::string> name;
   if (match.route->needs != Needs::nothing) { name = std::move(match.name); }
-  start_websocket(connection, std::move(encoders), std::move(request), protocol, std::move(name));
+  start_websocket(connection, std::move(encoders), request, protocol, name);
 }
 
 Transport transport_of(const Request& request, const std::expected<Match, Problem>& match) {
@@ -200,7 +202,7 @@ asio::awaitable<Next> serve_request(SharedConnection connection, SharedEncoders 
   if (match && transport == Transport::websocket) {
     const auto protocol = check_upgrade(*request);
     if (protocol) {
-      become_websocket(*connection, std::move(encoders), request, *protocol, *std::move(match));
+      become_websocket(*connection, std::move(encoders), *request, *protocol, *std::move(match));
       co_return Next::close;
     }
     match = std::unexpected(protocol.error());

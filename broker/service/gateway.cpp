@@ -22,6 +22,10 @@ std::shared_ptr<PublishLane> Gateway::lane(asio::any_io_executor net) {
   return std::make_shared<PublishLane>(std::move(net), core_, node_, consensus_, after_turn_);
 }
 
+void Gateway::follow(std::shared_ptr<RunListener> listener) {
+  asio::post(core_, [&node = node_, listener = std::move(listener)]() mutable { node.follow(std::move(listener)); });
+}
+
 asio::awaitable<std::expected<ReadStart, StartError>> Gateway::start_read(std::shared_ptr<const Selector> selector,
                                                                           From from) {
   return hop_and_wait<std::expected<ReadStart, StartError>>(

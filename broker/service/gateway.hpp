@@ -31,6 +31,10 @@ class Gateway {
 
   /// The lane for the writes of one net thread. There is no other way to Node::write.
   [[nodiscard]] std::shared_ptr<PublishLane> lane(boost::asio::any_io_executor net);
+  /// Where the lanes of live subscribers hand over: behind the responses of the same turn.
+  [[nodiscard]] const AfterTurn& after_turn() const { return after_turn_; }
+  /// Like Node::follow. It takes effect before any later read.
+  void follow(std::shared_ptr<RunListener> listener);
 
   // Parameters are passed by value, because the coroutine may outlive the caller's frame.
   boost::asio::awaitable<std::expected<ReadStart, StartError>> start_read(std::shared_ptr<const Selector> selector,

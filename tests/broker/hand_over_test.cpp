@@ -1,4 +1,4 @@
-// What stands between the net threads and the core: publishes that go over together, readers that share what they read.
+// What stands between the net threads and the core: publishes that go over together, readers that wait.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -15,7 +15,6 @@
 #include <vector>
 
 #include "broker/service/gateway.hpp"
-#include "broker/service/thread/tail.hpp"
 #include "tests/support/core/node_fixture.hpp"
 
 namespace weir::broker {
@@ -196,71 +195,29 @@ TEST_F(PacedAnswers, LaterOnesDoNotOvertakeThoseThatWait) {
   EXPECT_THAT(outcomes, ElementsAre("a", "b", "c", "d", "e", "f", "g", "h", "late"));
 }
 
-class Tails : public HandOver {
+class Watches : public HandOver {
  protected:
-  using Result = Tail::Result;
-  /// The place in `results` that the answer comes to.
-  std::size_t read(ReadState from, ReadLimits limits = {}) {
-    results.emplace_back();
-    tail->read(from, limits, [this, place = results.size() - 1](const Result& result) { results[place] = result; });
-    return results.size() - 1;
+  ReadBatch read(ReadState from) {
+    ReadBatch result;
+    gateway->read(selector, from, {}, context.get_executor(), [&result](auto batch) { result = *std::move(batch); });
+    run();
+    return result;
   }
-  [[nodiscard]] std::shared_ptr<const ReadBatch> batch(std::size_t place) const {
-    return results[place] && *results[place] ? **results[place] : nullptr;
+  [[nodiscard]] Gateway::Watch count_wakes(int& count, Position after, raft::Index read_at = {}) {
+    return gateway->watch(selector, after, context.get_executor(), [&count] { ++count; }, read_at);
   }
 
-  std::shared_ptr<DeliveryRounds> rounds = std::make_shared<DeliveryRounds>(context.get_executor());
-  std::shared_ptr<Tail> tail = std::make_shared<Tail>(
-      *gateway, context.get_executor(), std::make_shared<const Selector>(test::selector_of({"t"})), rounds);
-  std::vector<std::optional<Result>> results;
+  std::shared_ptr<const Selector> selector = std::make_shared<const Selector>(test::selector_of({"t"}));
 };
 
-TEST_F(Tails, ReadersAtOnePlaceShareARead) {
-  store("a");
-  store("b");
-  const std::size_t first = read({});
-  const std::size_t same = read({});
-  ReadState behind_one;
-  behind_one.after = Position{1};
-  const std::size_t elsewhere = read(behind_one);
-  const std::size_t less = read({}, {.events_max = 1});
-  EXPECT_FALSE(results[first]) << "never from within";
-  run();
-  ASSERT_NE(batch(first), nullptr);
-  EXPECT_EQ(batch(first)->events.size(), 2U);
-  EXPECT_EQ(batch(same), batch(first));
-  ASSERT_NE(batch(elsewhere), nullptr);
-  EXPECT_EQ(batch(elsewhere)->events.size(), 1U);
-  ASSERT_NE(batch(less), nullptr);
-  EXPECT_EQ(batch(less)->events.size(), 1U);
-  store("c");
-  const std::size_t later = read({});
-  run();
-  EXPECT_EQ(batch(later)->events.size(), 3U) << "a read that has ended answers nobody else";
-}
-
-TEST_F(Tails, AnAnswerThatTakesLongLetsOtherWorkPassBeforeTheNext) {
-  using Clock = DeliveryRounds::Clock;
-  std::vector<std::string> done;
-  tail->read({}, {}, [&](const Result& /*result*/) {
-    boost::asio::post(context, [&done] { done.emplace_back("other work"); });
-    const auto began = Clock::now();
-    while (Clock::now() < began + std::chrono::milliseconds(5)) {}
-    done.emplace_back("first");
-  });
-  tail->read({}, {}, [&done](const Result& /*result*/) { done.emplace_back("second"); });
-  run();
-  EXPECT_THAT(done, ElementsAre("first", "other work", "second"));
-}
-
-TEST_F(Tails, AnEventWakesAllThatWaitOnceAndNobodyWhoHasGone) {
+TEST_F(Watches, AnEventWakesAllThatWaitOnceAndNobodyWhoHasGone) {
   int first = 0;
   int second = 0;
   int gone = 0;
-  const auto waits = tail->wait(Position{}, raft::Index{}, [&first] { ++first; });
-  const auto also = tail->wait(Position{}, raft::Index{}, [&second] { ++second; });
+  const auto waits = count_wakes(first, Position{});
+  const auto also = count_wakes(second, Position{});
   {
-    const auto leaves = tail->wait(Position{}, raft::Index{}, [&gone] { ++gone; });
+    const auto leaves = count_wakes(gone, Position{});
     run();
   }
   EXPECT_EQ(first + second, 0);
@@ -272,96 +229,28 @@ TEST_F(Tails, AnEventWakesAllThatWaitOnceAndNobodyWhoHasGone) {
   EXPECT_EQ(gone, 0);
 }
 
-TEST_F(Tails, ManyReadersAreWokenTogetherForAllThatHasCome) {
-  struct Follower {
-    std::optional<Tail::Waiting> waiting;
-    std::uint64_t seen = 0;
-    std::uint64_t woken = 0;
-  };
-  std::uint64_t stored = 0;
-  std::vector<Follower> followers(300);
-  std::function<void(Follower*)> follow = [&](Follower* one) {
-    one->seen = stored;
-    one->waiting.emplace(tail->wait(Position{stored}, raft::Index{}, [&follow, one] {
-      ++one->woken;
-      follow(one);
-    }));
-  };
-  for (Follower& one : followers) { follow(&one); }
-  run();
-
-  const auto began = DeliveryRounds::Clock::now();
-  constexpr std::uint64_t kEvents = 100;
-  while (stored < kEvents) {
-    ++stored;
-    store(std::to_string(stored));
-  }
-  const auto has_all = [&](const Follower& one) { return one.seen == kEvents; };
-  while (!std::ranges::all_of(followers, has_all) && DeliveryRounds::Clock::now() < began + std::chrono::seconds(20)) {
-    context.restart();
-    context.run_one_for(DeliveryRounds::kPauseMax);
-    run();
-  }
-  // However long this takes, 300 readers pause for 9 ms at least.
-  const auto pauses = (DeliveryRounds::Clock::now() - began) / std::chrono::milliseconds(9);
-  for (const Follower& one : followers) {
-    ASSERT_TRUE(has_all(one)) << one.seen;
-    ASSERT_LE(one.woken, 2 + static_cast<std::uint64_t>(pauses));
-  }
-}
-
-TEST_F(Tails, OneThatIsWokenMayEndTheWaitOfAnother) {
-  std::optional<Tail::Waiting> other;
-  int woken = 0;
-  const auto waits = tail->wait(Position{}, raft::Index{}, [&] {
-    ++woken;
-    other.reset();
-  });
-  other.emplace(tail->wait(Position{}, raft::Index{}, [&woken] { woken += 100; }));
-  run();
-  store("a");
-  EXPECT_EQ(woken, 1);
-}
-
-TEST_F(Tails, AWatchThatOutlivesTheCoreHasNobodyToTell) {
+TEST_F(Watches, OneThatOutlivesTheCoreHasNobodyToTell) {
   auto core = std::make_unique<boost::asio::io_context>(1);
   auto another = std::make_unique<Gateway>(core->get_executor(), *alone.node);
-  std::optional<Gateway::Watch> watch(another->watch(std::make_shared<const Selector>(test::selector_of({"t"})),
-                                                     Position{}, context.get_executor(), [] {}));
+  std::optional<Gateway::Watch> watch(another->watch(selector, Position{}, context.get_executor(), [] {}));
   another.reset();
   core.reset();
   watch.reset();
 }
 
-TEST_F(Tails, OneThatIsBehindIsWokenThoughOthersWaitFurtherOn) {
+TEST_F(Watches, ARemovalBetweenAReadAndItsWaitWakesTheReader) {
   store("a");
-  store("b");
-  int behind = 0;
-  int up_to_date = 0;
-  const auto waits = tail->wait(Position{2}, raft::Index{}, [&up_to_date] { ++up_to_date; });
-  run();
-  EXPECT_EQ(up_to_date, 0);
-  const auto late = tail->wait(Position{1}, raft::Index{}, [&behind] { ++behind; });
-  run();
-  EXPECT_EQ(behind, 1);
-}
-
-TEST_F(Tails, ARemovalBetweenAReadAndItsWaitWakesTheReader) {
-  store("a");
-  const std::size_t before = read({});
-  run();
+  const ReadBatch before = read({});
   alone.write(wire::TopicChange{.topic = "t", .action = wire::TopicAction::remove, .settings = {}});
   run();
-  const std::size_t after = read(batch(before)->next);
-  run();
-  ASSERT_FALSE(batch(after)->lifecycle.is_live);
+  const ReadBatch after = read(before.next);
+  ASSERT_FALSE(after.lifecycle.is_live);
   int informed = 0;
   int uninformed = 0;
-  const auto waits = tail->wait(Position{1}, batch(after)->read_at, [&informed] { ++informed; });
+  const auto waits = count_wakes(informed, Position{1}, after.read_at);
+  const auto late = count_wakes(uninformed, Position{1}, before.read_at);
   run();
   EXPECT_EQ(informed, 0);
-  const auto late = tail->wait(Position{1}, batch(before)->read_at, [&uninformed] { ++uninformed; });
-  run();
   EXPECT_EQ(uninformed, 1);
 }
 

@@ -202,10 +202,7 @@ TEST(Hostile, Fault79ClientsThatVanishFreeTheirStream) {
     gone.read_until("caught-up");
   }
   broker.wait_for_connections(0);
-  std::uint64_t waiters = 1;
-  while (waiters > 0) {
-    broker.on_core([&] { waiters = broker.node().counters().waiters; });
-  }
+  EXPECT_EQ(broker.service().threads().front()->metrics().live_subscriptions, 0U);
 }
 
 TEST(Hostile, Fault102ConnectionsBeyondTheLimitAreTurnedAway) {

@@ -108,7 +108,7 @@ TEST(WebSocketForms, AMessageIsMeasuredWhileItIsDecompressed) {
   TestWebSocket socket(broker.port(), "/v1/ws", kAsksForDeflate);
   Deflater deflater;
   std::string packed;
-  deflater.append(packed, std::string(std::size_t{4} << 20U, ' '));
+  deflater.append(packed, std::string(std::size_t{13} << 20U, ' '));
   EXPECT_LT(packed.size(), std::size_t{1} << 20U) << "short enough by itself";
   socket.send_frame(kDeflatedText, packed);
   EXPECT_EQ(socket.next().close_code(), 1009);

@@ -255,7 +255,7 @@ TEST(WebSocket, Fault96AnnouncedLengthsAllocateNothing) {
   unmasked.send_bytes("\x81\x02{}"s);
   EXPECT_EQ(unmasked.next().close_code(), 1002);
   TestWebSocket large(broker.port());
-  large.send_frame(0x81, std::string(std::size_t{2} << 20U, ' '));
+  large.send_frame(0x81, std::string(std::size_t{13} << 20U, ' '));
   EXPECT_EQ(large.next().close_code(), 1009);
   EXPECT_EQ(ask(broker, "GET /healthz").status, 200U);
 }
@@ -265,7 +265,7 @@ TEST(WebSocket, Fault96EndlessFragmentsAreBounded) {
   TestWebSocket socket(broker.port());
   const std::string piece(std::size_t{64} << 10U, ' ');
   socket.send_frame(0x01, piece);
-  for (int i = 0; i < 64 && socket.send_frame(0x00, piece); ++i) {}
+  for (int i = 0; i < 256 && socket.send_frame(0x00, piece); ++i) {}
   EXPECT_EQ(socket.next().close_code(), 1009);
 }
 

@@ -180,7 +180,7 @@ class Peer : public Client, public std::enable_shared_from_this<Peer> {
         send("EVENT " + std::to_string(event.offset.value) + ' ' + std::string(event.view().body) + '\n');
       }
       if (step->caught_up || step->full) {
-        const Tail::Waiting watch = subscription->watch([this] { may_read_.notify(); });
+        const Gateway::Watch watch = subscription->watch([this] { may_read_.notify(); });
         co_await may_read_.wait();
       }
     }

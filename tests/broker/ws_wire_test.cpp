@@ -4,6 +4,7 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/read.hpp>
 #include <chrono>
+#include <memory>
 #include <string>
 
 #include "tests/broker/net_thread_fixture.hpp"
@@ -26,48 +27,64 @@ class WsWires : public test::NetThreadFixture {
   std::string received(std::size_t size) {
     std::string bytes(size, '\0');
     boost::asio::async_read(client, boost::asio::buffer(bytes),
-                            [&bytes](WsWire::Code /*end*/, std::size_t count) { bytes.resize(count); });
+                            [&bytes](tls::Stream::Code /*end*/, std::size_t count) { bytes.resize(count); });
     run();
     return bytes;
+  }
+
+  std::shared_ptr<WsWire> accept() {
+    auto wire = std::make_shared<WsWire>(tls::Stream(acceptor.accept()), std::string(), thread);
+    net.poll();
+    net.restart();
+    return wire;
   }
 
   tcp::acceptor acceptor{net, {boost::asio::ip::address_v4::loopback(), 0}};
   tcp::socket client{net};
 };
 
+constexpr WsWire::Content kEvents = WsWire::Content::events;
+
 TEST_F(WsWires, ADeliveryThatTheSocketTakesIsOverAtOnce) {
-  WsWire wire(tls::Stream(acceptor.accept()), {}, *thread);
-  net.poll();
-  wire.send("one event");
-  EXPECT_FALSE(wire.sending());
-  EXPECT_EQ(wire.queued().bytes(), 0U);
-  net.restart();
+  const auto wire = accept();
+  wire->send("one event", kEvents, WsWire::When::now);
+  EXPECT_FALSE(wire->is_blocked());
+  EXPECT_EQ(wire->queued().bytes(), 0U);
   EXPECT_EQ(net.poll(), 0U) << "it needs no further step of this thread";
   EXPECT_EQ(received(9), "one event");
 }
 
+TEST_F(WsWires, FramesOfOneTurnShareAWrite) {
+  const auto wire = accept();
+  wire->send("ack ", WsWire::Content::responses, WsWire::When::with_others);
+  wire->send("event", kEvents, WsWire::When::with_others);
+  EXPECT_EQ(thread->metrics().bytes_sent, 0U);
+  EXPECT_EQ(wire->response_bytes(), 4U);
+  EXPECT_EQ(net.poll(), 1U);
+  EXPECT_EQ(wire->response_bytes(), 0U);
+  EXPECT_EQ(received(9), "ack event");
+}
+
 TEST_F(WsWires, WhatTheClientDoesNotTakeYetComesLaterInOrder) {
-  WsWire wire(tls::Stream(acceptor.accept()), {}, *thread);
+  const auto wire = accept();
   std::string large;
   while (large.size() < (std::size_t{16} << 20U)) { large += std::to_string(large.size()) + std::string(1000, ' '); }
-  wire.send_own(large);
-  EXPECT_TRUE(wire.sending()) << "no socket takes 16 MiB";
-  EXPECT_GE(wire.queued().bytes(), large.size()) << "it is in memory as a whole";
-  wire.send("and an event");
+  wire->send(large, kEvents, WsWire::When::now);
+  EXPECT_TRUE(wire->is_blocked()) << "no socket takes 16 MiB";
+  EXPECT_EQ(wire->queued().bytes(), large.size() - thread->metrics().bytes_sent);
+  wire->send("and an event", kEvents, WsWire::When::now);
   EXPECT_EQ(received(large.size() + 12), large + "and an event");
-  EXPECT_FALSE(wire.sending());
-  EXPECT_EQ(wire.queued().bytes(), 0U);
+  EXPECT_FALSE(wire->is_blocked());
+  EXPECT_EQ(wire->queued().bytes(), 0U);
 }
 
 TEST_F(WsWires, AnEventThatComesTooLateIsDropped) {
-  WsWire wire(tls::Stream(acceptor.accept()), {}, *thread);
-  bool has_ended = false;
-  wire.async_finish([&has_ended](WsWire::Code /*ignored*/) { has_ended = true; });
-  wire.send("an event of the same turn");
-  client.shutdown(tcp::socket::shutdown_send);
-  EXPECT_EQ(received(100), "");
-  EXPECT_TRUE(has_ended);
-  EXPECT_EQ(wire.queued().bytes(), 0U);
+  const auto wire = accept();
+  wire->finish("the end");
+  wire->send("an event of the same turn", kEvents, WsWire::When::now);
+  EXPECT_EQ(received(100), "the end");
+  EXPECT_TRUE(wire->is_finished());
+  EXPECT_EQ(wire->queued().bytes(), 0U);
 }
 
 }  // namespace

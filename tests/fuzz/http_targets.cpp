@@ -16,6 +16,7 @@
 #include "broker/http/websocket/ws_message.hpp"
 #include "broker/service/write/json_check.hpp"
 #include "tests/fuzz/targets.hpp"
+#include "tests/support/client_frames.hpp"
 #include "tests/wire/samples.hpp"
 #include "wire/client_message.hpp"
 #include "wire/group_entry.hpp"
@@ -310,18 +311,25 @@ void run_compressed_message(std::string_view bytes) {
   const auto text = http::inflate_message(bytes, kBodyMax, [](std::size_t) { return true; });
   promise(!text || text->size() <= kBodyMax, "the limit of a decompressed message holds");
   static_cast<void>(http::negotiate_deflate(bytes));
-  std::string whole(bytes);
-  http::CompressedFrames().relabel(whole);
-  std::string in_pieces(bytes);
-  http::CompressedFrames frames;
-  for (char& byte : in_pieces) { frames.relabel({&byte, 1}); }
-  promise(whole == in_pieces, "frames are found however the bytes arrive");
 }
 
 std::vector<std::string> compressed_message_seeds() {
   using namespace std::string_literals;
-  return {"\xf3\x48\xcd\xc9\xc9\x07\0\0"s, "\xc1\x81mask!\x89\x80mask\x41\xfe\0\x01mask!"s,
+  return {"\xf3\x48\xcd\xc9\xc9\x07\0\0"s,
           "other, permessage-deflate; client_max_window_bits; server_max_window_bits=\"10\""};
+}
+
+void run_ws_framing(std::string_view bytes) {
+  const auto whole = http::frames::read_frames(bytes, bytes.size() + 1, kBodyMax);
+  promise(whole == http::frames::read_frames(bytes, 1, kBodyMax), "frames are found however the bytes arrive");
+  promise(whole == http::frames::read_frames(bytes, 7, kBodyMax), "frames are found however the bytes arrive");
+}
+
+std::vector<std::string> ws_framing_seeds() {
+  using http::frames::client_frame;
+  return {client_frame(0x81, "{}") + client_frame(0x88, "\x03\xe8!"),
+          client_frame(0x41, "ab") + client_frame(0x89, "?") + client_frame(0x80, std::string(200, 'c')),
+          client_frame(0x02, "") + client_frame(0x8a, "") + client_frame(0x80, "\xff")};
 }
 
 }  // namespace weir::fuzz

@@ -16,6 +16,7 @@ constexpr std::array kTargets{
     Target{"json", run_json, json_seeds},
     Target{"chunked", run_chunked, chunked_seeds},
     Target{"ws_frame", run_ws_frame, ws_frame_seeds},
+    Target{"ws_framing", run_ws_framing, ws_framing_seeds},
     Target{"cloud_event", run_cloud_event, cloud_event_seeds},
     Target{"client_message", run_client_message, client_message_seeds},
     Target{"compressed_body", run_compressed_body, compressed_body_seeds},

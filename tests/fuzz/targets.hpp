@@ -66,6 +66,9 @@ void run_compressed_body(std::string_view bytes);
 std::vector<std::string> compressed_body_seeds();
 void run_compressed_message(std::string_view bytes);
 std::vector<std::string> compressed_message_seeds();
+/// The frames of RFC 6455 around the messages.
+void run_ws_framing(std::string_view bytes);
+std::vector<std::string> ws_framing_seeds();
 // What clients show to prove who they are: tokens, alone, in Authorization and in the cookies of sessions.
 void run_token(std::string_view bytes);
 std::vector<std::string> token_seeds();

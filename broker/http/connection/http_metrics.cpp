@@ -45,6 +45,9 @@ std::string HttpMetrics::text() const {
   out.gauge("weir_http_streams", "Open ndjson and SSE streams.", streams_open);
   out.gauge("weir_websockets", "Open WebSockets.", websockets_open);
   out.gauge("weir_websocket_subscriptions", "Subscriptions on WebSockets.", subscriptions_open);
+  out.begin("weir_websockets_dropped_total", "counter", "WebSockets that the broker has given up, by reason.");
+  out.sample(label("reason", "silent"), websockets_silent.load(std::memory_order_relaxed));
+  out.sample(label("reason", "stalled"), websockets_stalled.load(std::memory_order_relaxed));
   return out.take();
 }
 

@@ -30,6 +30,8 @@ class HttpMetrics {
 
   Count streams_open = 0;
   Count websockets_open = 0;
+  Count websockets_silent = 0;
+  Count websockets_stalled = 0;
   Count backups_open = 0;
   Count subscriptions_open = 0;
 

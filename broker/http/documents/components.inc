@@ -66,7 +66,7 @@ R"json({
   "if_changed": {"name": "If-None-Match", "in": "header", "description": "The ETag of a cached copy.", "schema": {"type": "string"}, "example": "\"0\""},
   "last_event_id": {"name": "Last-Event-ID", "in": "header", "description": "Where server-sent events resume. It overrides `from`.", "schema": {"type": "string"}, "example": "e22qpnbaw.1"},
   "last_event_id_query": {"name": "lastEventId", "in": "query", "description": "The same as `Last-Event-ID`.", "schema": {"type": "string"}, "example": "e22qpnbaw.1"},
-  "ws_topic": {"name": "topic", "in": "query", "description": "With `cloudevents.json`: the topic of events that name none.", "schema": {"type": "string"}, "example": "shop"},
+  "ws_topic": {"name": "topic", "in": "query", "description": "A topic or pattern to subscribe to. With `cloudevents.json`: the topic of events that name none.", "schema": {"type": "string"}, "example": "shop"},
   "held_lease": {"name": "lease", "in": "query", "description": "Instead of the body's member.", "schema": {"type": "string"}, "example": "L1"},
   "done_cursor": {"name": "cursor", "in": "query", "description": "Instead of the body's member.", "schema": {"type": "string"}, "example": "e22qpnbaw.1"},
   "renew_for": {"name": "for", "in": "query", "description": "Instead of the body's member.", "schema": {"type": "string"}, "example": "1m"},

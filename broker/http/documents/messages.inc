@@ -1,7 +1,7 @@
 R"json({
 "client": {
   "sub": {"summary": "Subscribe to topics and patterns", "payload": {"type": "object", "required": ["op", "sid", "topic"], "properties": {
-    "op": {"const": "sub"}, "sid": {"type": "integer", "description": "A number of your choice."}, "topic": {"type": ["string", "array"]},
+    "op": {"const": "sub"}, "rid": {"type": "integer"}, "sid": {"type": "integer", "description": "A number of your choice."}, "topic": {"type": ["string", "array"]},
     "partition": {"$ref": "#/components/schemas/Partition"}, "from": {"type": ["string", "integer"]}, "until": {"type": ["string", "integer"]}, "key": {"type": "string"}, "data": {"const": "base64"},
     "limit": {"type": "integer"}, "credit": {"type": "integer", "description": "How many events may be sent before the next credit."}
   }}, "examples": [{"payload": {"op": "sub", "sid": 1, "topic": "orders/**", "from": "earliest", "credit": 256}}]},
@@ -41,13 +41,16 @@ R"json({
   "unsub": {"summary": "End a subscription", "payload": {"type": "object", "required": ["op", "sid"], "properties": {
     "op": {"const": "unsub"}, "sid": {"type": "integer"}
   }}, "examples": [{"payload": {"op": "unsub", "sid": 1}}]},
+  "ping": {"summary": "Ask for an ack, to see that the broker responds", "payload": {"type": "object", "required": ["op"], "properties": {
+    "op": {"const": "ping"}, "rid": {"type": "integer"}
+  }}, "examples": [{"payload": {"op": "ping", "rid": 16}}]},
   "auth": {"summary": "Go on with the rights of this token", "payload": {"type": "object", "required": ["op", "token"], "properties": {
     "op": {"const": "auth"}, "rid": {"type": "integer"}, "token": {"type": "string"}
   }}, "examples": [{"payload": {"op": "auth", "rid": 12, "token": "weir_ops_SECRET"}}]}
 },
 "broker": {
   "subscribed": {"summary": "The subscription is active", "payload": {"type": "object", "required": ["op", "sid", "cursor", "node"], "properties": {
-    "op": {"const": "subscribed"}, "sid": {"type": "integer"}, "cursor": {"type": ["string", "null"]}, "node": {"type": "string"},
+    "op": {"const": "subscribed"}, "rid": {"type": "integer"}, "sid": {"type": "integer"}, "cursor": {"type": ["string", "null"]}, "node": {"type": "string"},
     "partition": {"type": "integer", "description": "If one partition among several is read. Name it when you resume by cursor."}
   }}},
   "event": {"summary": "An event", "payload": {"type": "object", "required": ["op", "sid", "topic", "offset", "position", "cursor", "id", "time"], "properties": {
@@ -83,7 +86,8 @@ R"json({
     "committed": {"type": ["string", "array"]}, "expires": {"type": "string", "description": "Of a renewed lease."}
   }}},
   "error": {"summary": "A request or a subscription failed", "payload": {"type": "object", "required": ["op", "problem"], "properties": {
-    "op": {"const": "error"}, "rid": {"type": "integer"}, "sid": {"type": "integer"}, "problem": {"$ref": "#/components/schemas/Problem"}
+    "op": {"const": "error"}, "rid": {"type": "integer"}, "sid": {"type": "integer"}, "problem": {"$ref": "#/components/schemas/Problem"},
+    "active": {"type": "boolean", "description": "With `sid`: whether a subscription with that sid continues."}
   }}}
 },
 "both": {

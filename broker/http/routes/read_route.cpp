@@ -138,7 +138,7 @@ Answer pull_then_stream(std::shared_ptr<Connection> connection, SharedRequest re
     const auto status = co_await connection->thread().status();
     co_return finished_pull(*subscription, body, *page, *status);
   }
-  StreamBeginning beginning{.text = body.take_text(), .behind = std::move(page->behind), .caught_up = page->up_to_date};
+  StreamBeginning beginning{.text = body.take_text(), .behind = std::move(page->behind)};
   co_await serve_stream(connection, request, subscription, std::move(beginning));
   co_return already_sent();
 }

@@ -5,10 +5,8 @@
 #include <utility>
 
 #include "broker/http/api/answers.hpp"
-#include "broker/http/api/stream_text.hpp"
 #include "broker/http/connection/body_writer.hpp"
 #include "broker/http/connection/response_coding.hpp"
-#include "broker/runtime/hop.hpp"
 #include "broker/service/read/cursor.hpp"
 
 namespace weir::broker::http {
@@ -17,26 +15,10 @@ namespace asio = boost::asio;
 
 namespace {
 
-/// How much a stream reads and writes at a time: enough for a fast topic to need few system calls, and little enough to
-/// keep the memory of each slow reader small.
-constexpr ReadTurns::Size kPerWrite{.events = 1000, .bytes = std::size_t{256} << 10U};
 /// How long an EventSource waits for the response's head at most.
 constexpr std::uint32_t kHeadTimeoutMs = 1000;
 /// The pause between attempts to begin a stream that this node cannot serve yet.
 constexpr auto kOpenPause = std::chrono::seconds(1);
-
-/// Decides when to send `caught-up`: once each time the stream catches up, and to renew the cursor.
-class CaughtUp {
- public:
-  [[nodiscard]] bool to_be_told(const Step& step) {
-    const bool now = (step.caught_up && !was_) || step.renews_cursor;
-    was_ = step.caught_up;
-    return now;
-  }
-
- private:
-  bool was_ = false;
-};
 
 /// Counts a stream as open, and watches for its client to leave. A replay's client may close its sending side after the
 /// request, so only a failed write shows that it has left.
@@ -56,50 +38,6 @@ class OpenStream {
  private:
   std::shared_ptr<Connection> connection_;
 };
-
-enum class Ending : std::uint8_t {
-  none = 0,
-  whole = 1,  ///< the body ends here
-  cut = 2,    ///< the connection ends, but the body does not: the client must see that something is missing
-};
-
-/// What is written next, and what follows it.
-struct Piece {
-  std::string text = {};
-  bool caught_up = false;
-  Ending ending = Ending::none;
-  bool lacks_bucket = false;  ///< the next events are only in the bucket, which does not give them now
-};
-
-/// `left`: how many events a bounded stream has yet to send.
-void append_gap(std::string& out, const Gap& gap, const StreamText& text, const std::string& epoch,
-                std::optional<std::uint64_t> left) {
-  text.append_control(out, "gap", gap_members(gap, epoch), format_cursor({epoch, gap.after, gap.context, left}));
-}
-
-void append_step(std::string& out, const Step& step, const StreamText& text, const HttpSubscription& subscription) {
-  const auto left = subscription.delivery().left();
-  std::uint64_t to_come = step.events.size();
-  std::size_t bodies = 0;
-  for (const ReadEvent& event : step.events) { bodies += event.body_bytes; }
-  constexpr std::size_t kMembers = 256;
-  out.reserve(out.size() + bodies + step.events.size() * kMembers);
-  if (step.removal) {
-    const std::string_view topic = *subscription.delivery().plan().single_topic();
-    text.append_control(out, "removed", removed_members(topic, *step.removal), {});
-  }
-  if (step.gap) {
-    const auto left_then = left.transform([&](std::uint64_t count) { return count + to_come; });
-    append_gap(out, *step.gap, text, subscription.epoch(), left_then);
-  }
-  const CursorContext context = subscription.event_context();
-  for (const ReadEvent& event : step.events) {
-    --to_come;
-    const bool is_last = step.finished && to_come == 0;
-    const auto left_then = left.transform([&](std::uint64_t count) { return count + to_come; });
-    text.append_event(out, event, context, is_last ? std::optional<std::uint64_t>(0) : left_then);
-  }
-}
 
 /// Adds headers that say where a replay will end, as far as this is known before it is read.
 void add_end_of_replay(Response& head, const HttpSubscription& subscription) {
@@ -158,131 +96,6 @@ Response stream_head(const HttpSubscription& subscription, const NodeStatus& sta
   return head;
 }
 
-StreamText text_of(const HttpSubscription& subscription) {
-  const Rendering& rendering = subscription.rendering();
-  return {rendering.format, subscription.epoch(), rendering.data, rendering.cursor};
-}
-
-/// Ends a stream with a problem, as when its caller is no longer admitted. What was read is dropped, so no cursor is
-/// sent: the client goes on after the last event that it got. A replay is left incomplete.
-Piece last_piece(const HttpSubscription& subscription, const StreamText& text, const Failure& refusal) {
-  const ReadPlan& plan = subscription.delivery().plan();
-  const bool is_cut = plan.mode == Mode::replay || subscription.rendering().format == Format::text;
-  Piece piece{.text = {}, .caught_up = false, .ending = is_cut ? Ending::cut : Ending::whole};
-  const std::string failure = to_json(refusal);
-  text.append_control(piece.text, "problem", std::string_view(failure).substr(1, failure.size() - 2), {});
-  return piece;
-}
-
-/// The text of a step, and the control messages that follow it.
-Piece piece_of(const Step& step, Connection& connection, const HttpSubscription& subscription, const StreamText& text,
-               CaughtUp& caught_up) {
-  if (!connection.visitor().is_admitted()) { return last_piece(subscription, text, connection.visitor().refusal()); }
-  const ReadPlan& plan = subscription.delivery().plan();
-  Piece piece{.text = {}, .caught_up = step.caught_up, .ending = step.finished ? Ending::whole : Ending::none};
-  if (step.gap && subscription.rendering().format == Format::text) { return {.ending = Ending::cut}; }
-  append_step(piece.text, step, text, subscription);
-  if (plan.mode == Mode::replay) { return piece; }
-  const std::string id = subscription.event_id();
-  if (caught_up.to_be_told(step)) {
-    text.append_control(piece.text, "caught-up", caught_up_members(subscription.cursor()), id);
-  }
-  if (step.finished && subscription.rendering().says_finished) {
-    text.append_control(piece.text, "finished", caught_up_members(subscription.cursor()), id);
-  }
-  if (subscription.is_sent_away() && !step.finished) {
-    const std::string& to = connection.thread_ptr()->goaway_to();
-    text.append_control(piece.text, "goaway", goaway_members(to, subscription.cursor()), id);
-    piece.ending = subscription.rendering().format == Format::text ? Ending::cut : Ending::whole;
-  }
-  return piece;
-}
-
-/// Releases the events before their text is written, so that a slow client keeps only the text in memory.
-asio::awaitable<Piece> next_piece(std::shared_ptr<Connection> connection,
-                                  std::shared_ptr<HttpSubscription> subscription, const StreamText* text,
-                                  CaughtUp* caught_up) {
-  const ReadTurns::Place place = co_await ReadTurns::take(connection->thread().turns(), subscription->turn());
-  FindRoom room = [connection](const ReadBatch& /*batch*/) { return connection->queued().room(); };
-  auto step = co_await result_of(*subscription, &Subscription::read, kPerWrite, BatchEnd::anywhere, std::move(room));
-  if (!step && step.error().kind == FailureKind::bucket_unavailable) {
-    Piece piece = piece_of(Step{}, *connection, *subscription, *text, *caught_up);
-    piece.lacks_bucket = true;
-    co_return piece;
-  }
-  // The client resumes on another node after its last event.
-  if (!step) { co_return Piece{.ending = Ending::cut}; }
-  co_return piece_of(*step, *connection, *subscription, *text, *caught_up);
-}
-
-/// A replay has no heartbeats, and so cannot tell whether its client is still there. It waits for the bucket only as
-/// long as it would for the client.
-bool ends_without_bucket(Connection& connection, Clock::time_point stalled_at) {
-  const std::chrono::milliseconds patience(connection.thread().limits().stalled_write_ms);
-  return connection.draining() || Clock::now() - stalled_at >= patience;
-}
-
-/// `bytes`: finished text that is written before `piece`. `coding` may be null.
-asio::awaitable<void> write_stream(std::shared_ptr<Connection> connection, BodyWriter writer,
-                                   std::shared_ptr<HttpSubscription> subscription, std::string bytes, Piece piece,
-                                   CaughtUp caught_up, ResponseCoding* coding) {
-  const StreamText text = text_of(*subscription);
-  const bool is_replay = subscription->delivery().plan().mode == Mode::replay;
-  auto heard_at = Clock::now();
-  auto read_at = heard_at;
-  while (!connection->gone()) {
-    if (coding != nullptr && (!piece.text.empty() || piece.ending == Ending::whole)) {
-      const auto rest = piece.ending == Ending::whole ? ResponseCoding::Rest::none : ResponseCoding::Rest::follows;
-      piece.text = co_await coding->encode(connection, std::move(piece.text), rest);
-    }
-    bytes += writer.piece(std::move(piece.text));
-    if (piece.ending == Ending::whole) { bytes += writer.end(); }
-    const bool has_news = !bytes.empty();
-    const bool written = co_await writer.write(std::exchange(bytes, {}));
-    if (!written || piece.ending != Ending::none) { co_return; }
-    if (has_news) { heard_at = Clock::now(); }
-    std::string heartbeat;
-    // Events with another key than this client wants end a pause, or take long to pass, but the client hears nothing.
-    const auto due = heard_at + std::chrono::milliseconds(connection->thread().limits().heartbeat_ms);
-    if (piece.caught_up) { co_await wait_for_events(connection, subscription, due); }
-    if (piece.lacks_bucket) {
-      const auto again_at = Clock::now() + kBucketPause;
-      co_await connection->interrupted().wait(is_replay ? again_at : std::min(again_at, due));
-    }
-    if (const auto now = Clock::now(); now >= due && !is_replay) {
-      heard_at = now;
-      text.append_heartbeat(heartbeat);
-    }
-    piece = co_await next_piece(connection, subscription, &text, &caught_up);
-    if (!piece.lacks_bucket) {
-      read_at = Clock::now();
-    } else if (is_replay && ends_without_bucket(*connection, read_at)) {
-      piece = last_piece(*subscription, text, failure_of(ReadError::bucket_unavailable));
-    }
-    piece.text.insert(0, heartbeat);
-  }
-}
-
-/// The beginning of a stream, with what was read before the head was written.
-Piece first_piece(Connection& connection, const HttpSubscription& subscription, StreamBeginning beginning,
-                  CaughtUp& caught_up) {
-  const StreamText text = text_of(subscription);
-  const Delivery& delivery = subscription.delivery();
-  if (beginning.behind) {
-    Piece piece = piece_of(*beginning.behind, connection, subscription, text, caught_up);
-    piece.text.insert(0, beginning.text);
-    return piece;
-  }
-  Piece piece{.text = std::move(beginning.text),
-              .caught_up = beginning.caught_up,
-              .ending = delivery.finished() ? Ending::whole : Ending::none};
-  text.append_opening(piece.text, subscription.event_id());
-  if (const auto& gap = delivery.gap_at_start()) {
-    append_gap(piece.text, *gap, text, subscription.epoch(), delivery.left());
-  }
-  return piece;
-}
-
 /// Waits before the next attempt to open the stream.
 /// Retries until opening succeeds or fails for good. If the client leaves or the server drains, the failure stays
 /// transient.
@@ -318,7 +131,7 @@ asio::awaitable<std::expected<std::shared_ptr<HttpSubscription>, Failure>> open_
 asio::awaitable<void> wait_for_events(std::shared_ptr<Connection> connection,
                                       std::shared_ptr<HttpSubscription> subscription, Clock::time_point deadline) {
   Signal& signal = connection->interrupted();
-  const Tail::Waiting watch = subscription->watch([&signal] { signal.notify(); });
+  const Gateway::Watch watch = subscription->watch([&signal] { signal.notify(); });
   co_await signal.wait(deadline);
 }
 
@@ -335,9 +148,8 @@ asio::awaitable<void> serve_stream(std::shared_ptr<Connection> connection, Share
     return writer.head(response);
   }();
   const OpenStream open(connection, mode);
-  CaughtUp caught_up;
-  Piece piece = first_piece(*connection, *subscription, std::move(beginning), caught_up);
-  co_await write_stream(connection, writer, subscription, std::move(head), std::move(piece), caught_up, coding.get());
+  StreamBody body(connection, writer, std::move(subscription), std::move(head), std::move(coding));
+  co_await body.run(std::move(beginning));
 }
 
 Answer serve_event_source(std::shared_ptr<Connection> connection, SharedRequest request, ReadQuery plan) {
@@ -360,10 +172,9 @@ Answer serve_event_source(std::shared_ptr<Connection> connection, SharedRequest 
   Failure failure = opened.error();
   opened = co_await open_patiently(connection, &writer, std::move(plan), std::move(failure));
   if (opened) {
-    CaughtUp caught_up;
-    Piece piece = first_piece(*connection, **opened, {}, caught_up);
-    std::string head_is_out;
-    co_await write_stream(connection, writer, *opened, std::move(head_is_out), std::move(piece), caught_up, nullptr);
+    StreamBody body(connection, writer, *std::move(opened), {}, nullptr);
+    StreamBeginning nothing_yet;
+    co_await body.run(std::move(nothing_yet));
   } else if (!opened.error().is_transient()) {
     std::string last = "event: problem\nid: " + std::string(kNoMoreId) + "\ndata: " + to_json(opened.error()) + "\n\n";
     last = writer.piece(std::move(last)) + writer.end();

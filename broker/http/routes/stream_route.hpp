@@ -5,22 +5,14 @@
 #include <boost/asio/awaitable.hpp>
 #include <expected>
 #include <memory>
-#include <optional>
-#include <string>
 
 #include "broker/http/api/read_query.hpp"
 #include "broker/http/connection/connection.hpp"
 #include "broker/http/connection/http_subscription.hpp"
 #include "broker/http/routes/route.hpp"
+#include "broker/http/routes/stream_body.hpp"
 
 namespace weir::broker::http {
-
-/// What was read before the head was written, while the answer could still be a problem.
-struct StreamBeginning {
-  std::string text;                           ///< events in the plan's format
-  std::optional<Step> behind = std::nullopt;  ///< a gap, and what follows it
-  bool caught_up = false;
-};
 
 /// HttpSubscription::open for a connection that is not being watched.
 boost::asio::awaitable<std::expected<std::shared_ptr<HttpSubscription>, Failure>> open_subscription(

@@ -1,8 +1,11 @@
 // What the WebSockets of one net thread share, so that an event is encoded once for all of them. Runs on that thread.
 #pragma once
 
+#include <cstddef>
 #include <memory>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "broker/http/websocket/deflater.hpp"
 #include "broker/http/websocket/event_frames.hpp"
@@ -12,6 +15,9 @@
 namespace weir::broker::http {
 
 struct Encoders {
+  /// How much of a long message is read at a time.
+  static constexpr std::size_t kInputBytes = std::size_t{256} << 10U;
+
   explicit Encoders(std::shared_ptr<ServiceState> state)
       : service(std::move(state)), texts(service->budget), frames(texts, service->budget) {}
 
@@ -25,6 +31,9 @@ struct Encoders {
   EventTexts texts;
   EventFrames frames;
   Deflater deflater;
+  /// A connection uses these only within a turn, and so needs none of its own.
+  std::vector<char> input = std::vector<char>(kInputBytes);
+  std::string response;
 };
 
 }  // namespace weir::broker::http

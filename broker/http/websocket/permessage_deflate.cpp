@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <set>
+#include <span>
 #include <vector>
 
 #include "broker/http/message/request.hpp"
@@ -127,34 +128,6 @@ std::optional<DeflateAgreement> negotiate_deflate(std::string_view offers) {
                             .packing = *bits >= Deflater::kWindowBits ? Packing::deflate : Packing::none};
   }
   return std::nullopt;
-}
-
-void CompressedFrames::relabel(std::span<char> bytes) {
-  while (!bytes.empty()) {
-    if (bounds_.is_between_frames()) { begin_frame(bytes.front()); }
-    bytes = bytes.subspan(bounds_.advance({bytes.data(), bytes.size()}));
-  }
-}
-
-void CompressedFrames::begin_frame(char& first_byte) {
-  constexpr unsigned kOpcodeBits = 0x0f;
-  constexpr unsigned kCompressedBit = 0x40;
-  constexpr unsigned kTextOpcode = 1;
-  constexpr unsigned kBinaryOpcode = 2;
-  const unsigned bits = static_cast<unsigned char>(first_byte);
-  const unsigned opcode = bits & kOpcodeBits;
-  if (opcode != kTextOpcode && opcode != kBinaryOpcode) { return; }
-  messages_.emplace_back();
-  if ((bits & kCompressedBit) == 0) { return; }
-  messages_.back() = opcode == kTextOpcode ? FrameKind::text : FrameKind::binary;
-  first_byte = static_cast<char>((bits & ~(kCompressedBit | kOpcodeBits)) | kBinaryOpcode);
-}
-
-std::optional<FrameKind> CompressedFrames::take_message() {
-  if (messages_.empty()) { return std::nullopt; }
-  const auto kind = messages_.front();
-  messages_.pop_front();
-  return kind;
 }
 
 std::expected<std::string, values::DecompressError> inflate_message(std::string_view payload, std::size_t bytes_max,

@@ -6,15 +6,12 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <expected>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 
 #include "broker/http/websocket/ws_frame.hpp"
-#include "broker/http/websocket/ws_input.hpp"
 #include "values/compression/decompressor.hpp"
 
 namespace weir::broker::http {
@@ -25,24 +22,6 @@ struct DeflateAgreement {
 };
 /// Accepts the first valid offer in the client's Sec-WebSocket-Extensions. nullopt: there is none.
 [[nodiscard]] std::optional<DeflateAgreement> negotiate_deflate(std::string_view offers);
-
-/// Stands between the socket and a WebSocket parser that knows no compression. It relabels each compressed message as
-/// an uncompressed binary one, and remembers what it was. It leaves all errors of framing to the parser.
-class CompressedFrames {
- public:
-  /// Takes all bytes that the client sends after the handshake, in their order and in any pieces.
-  void relabel(std::span<char> bytes);
-  /// Call once for each message that the parser has finished. nullopt: it was not compressed.
-  [[nodiscard]] std::optional<FrameKind> take_message();
-  /// For a parser that discards messages while it closes the connection.
-  void forget_messages() { messages_.clear(); }
-
- private:
-  void begin_frame(char& first_byte);
-
-  FrameBounds bounds_;
-  std::deque<std::optional<FrameKind>> messages_;  ///< as many as fit into what the parser reads ahead
-};
 
 /// Decompresses the payload of a whole message.
 [[nodiscard]] std::expected<std::string, values::DecompressError> inflate_message(std::string_view payload,

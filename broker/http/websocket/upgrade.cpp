@@ -12,7 +12,9 @@ constexpr std::string_view kCloudEvents = "cloudevents.json";
 }  // namespace
 
 bool wants_websocket(const Request& request) {
-  return request.has_token("upgrade", "websocket") && request.has_token("connection", "upgrade");
+  // RFC 9110 §7.8: a protocol may be named with its version.
+  const bool is_named = request.has_token("upgrade", "websocket") || request.has_token("upgrade", "websocket/13");
+  return is_named && request.has_token("connection", "upgrade");
 }
 
 std::expected<Subprotocol, Problem> check_upgrade(const Request& request) {

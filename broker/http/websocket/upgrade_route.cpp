@@ -18,6 +18,7 @@ constexpr Operation kWebsocketOperation{
     .handle = upgrade_route,
     .description = R"json({
   "summary": "Open a WebSocket (see /asyncapi.json)",
+  "description": "With `topic` and the other parameters of a read, it subscribes at once.",
   "parameters": ["ws_topic", "prefer_query"],
   "responses": {"101": {"description": "The connection is a WebSocket."}},
   "problems": [426]

@@ -1,19 +1,17 @@
+// A WebSocket's frames, and the life of its connection.
 #include "broker/http/websocket/websocket.hpp"
 
 #include <algorithm>
-#include <boost/asio/as_tuple.hpp>
 #include <boost/asio/co_spawn.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <exception>
 #include <utility>
 
-#include "broker/http/api/answers.hpp"
-#include "broker/http/message/request_id.hpp"
+#include "broker/http/api/publish_request.hpp"
+#include "broker/http/websocket/handshake.hpp"
+#include "broker/http/websocket/permessage_deflate.hpp"
+#include "broker/http/websocket/url_subscription.hpp"
 #include "broker/http/websocket/websocket_session.hpp"
-#include "broker/http/websocket/ws_bin.hpp"
 #include "broker/runtime/wall_clock.hpp"
-#include "broker/service/session/offload.hpp"
-#include "values/partition_name.hpp"
 #include "values/utf8.hpp"
 
 namespace weir::broker::http {
@@ -22,30 +20,43 @@ namespace {
 
 /// Limit for answers that the client has not taken yet. Reading pauses above it.
 constexpr std::size_t kAnswerBytesMax = std::size_t{1} << 20U;
-/// How much of a message is read at a time.
-constexpr std::size_t kReadStep = std::size_t{256} << 10U;
-/// The buffer that a connection may have, and keep, outside the memory budget. Nearly all messages are smaller.
+/// What a connection may hold of its input outside the memory budget. Nearly all messages are smaller.
 constexpr std::size_t kSmallMessage = std::size_t{16} << 10U;
+/// For the members that a message has besides those of an HTTP request's body.
+constexpr std::size_t kEnvelopeBytes = std::size_t{64} << 10U;
 /// So many publishes take a net thread about half a millisecond.
 constexpr std::size_t kMessagesPerTurn = 64;
-/// Close codes from here on are undefined (RFC 6455 §7.4.2), but Beast 1.81 accepts them.
-constexpr std::uint16_t kCloseCodeEnd = 5000;
-/// How long a client may take to end a connection that this side has closed.
-constexpr auto kFarewellTime = std::chrono::seconds(2);
-/// A close frame with code 1002, protocol error.
-constexpr std::string_view kProtocolErrorFrame("\x88\x02\x03\xea", 4);
-
-/// Beast's handshake requires a request of Beast's own type.
-beast::http::request<beast::http::empty_body> beast_request(const Request& request) {
-  beast::http::request<beast::http::empty_body> copy;
-  copy.method(beast::http::verb::get);
-  copy.target(request.path);
-  copy.version(11);
-  for (const Field& field : request.fields) { copy.insert(field.name, field.value); }
-  return copy;
-}
 
 }  // namespace
+
+WebSocket::WebSocket(Connection& connection, std::shared_ptr<Encoders> encoders, Subprotocol subprotocol)
+    : thread_(connection.thread_ptr()),
+      session_(connection.session()),
+      http_(connection.http_ptr()),
+      encoders_(std::move(encoders)),
+      wire_(std::make_shared<WsWire>(connection.release(), std::string(connection.input()), thread_)),
+      negotiated_{.subprotocol = subprotocol},
+      message_share_(thread_->server().budget),
+      liveness_(Clock::now()),
+      sign_in_{.until = visitor().is_admitted() ? Clock::time_point::min() : Clock::now() + kSignInTime},
+      feeds_(*thread_, *this, step_limits(subprotocol)),
+      renewed_at_(Clock::now()),
+      claims_(session_, {.room = [this] { return wire_->queued().room_for_answer().bytes; },
+                         .is_gone = [this] { return stage_ != Stage::open; }}),
+      may_read_(thread_->executor()) {
+  http_->metrics().websockets_open.fetch_add(1, std::memory_order_relaxed);
+  thread_->add(this);
+  session_->on_resume([this] { may_read_.notify(); });
+  wire_->on_change([this] { wire_changed(); });
+}
+
+WebSocket::~WebSocket() {
+  stop_feeds();
+  wire_->on_change(nullptr);
+  session_->on_resume(nullptr);
+  http_->metrics().websockets_open.fetch_sub(1, std::memory_order_relaxed);
+  thread_->remove(this);
+}
 
 void WebSocket::spawn(asio::awaitable<void> coroutine) {
   asio::co_spawn(thread_->executor(), std::move(coroutine),
@@ -55,193 +66,145 @@ void WebSocket::spawn(asio::awaitable<void> coroutine) {
                  });
 }
 
-void WebSocket::configure(const Request& request) {
-  const HttpLimits& limits = thread_->limits();
-  // tick() pings idle clients, as it can tell a silent client from one that is only slow to read.
-  stream_.set_option(
-      ws::stream_base::timeout{.handshake_timeout = std::chrono::milliseconds(limits.handshake_timeout_ms),
-                               .idle_timeout = ws::stream_base::none(),
-                               .keep_alive_pings = false});
+void WebSocket::start(const Request& request, const std::optional<std::string>& name) {
+  const Subprotocol subprotocol = negotiated_.subprotocol;
   // Binary messages may have a megabyte: compressing one would hold up the other clients of this thread.
-  const bool may_compress = limits.websocket_deflate && subprotocol_ != Subprotocol::bin;
+  const bool may_compress = thread_->limits().websocket_deflate && subprotocol != Subprotocol::bin;
   const auto deflate = negotiate_deflate(may_compress ? request.list("sec-websocket-extensions").value_or("") : "");
   if (deflate) {
     negotiated_.packing = deflate->packing;
-    stream_.next_layer().accept_compressed();
+    reader_.accept_compressed();
   }
-  stream_.set_option(ws::stream_base::decorator(
-      [this, deflate, id = std::string(request_id(request).value_or(""))](ws::response_type& response) {
-        if (!id.empty()) { response.set(kRequestIdHeader, id); }
-        if (deflate) { response.set(beast::http::field::sec_websocket_extensions, deflate->response); }
-        if (subprotocol_ == Subprotocol::unnamed) { return; }
-        response.set(beast::http::field::sec_websocket_protocol, std::string(to_string(subprotocol_)));
-      }));
-  // Base64 makes a payload a third larger, and the message also has an id, a key and headers.
-  const std::size_t text_max = limits.event_bytes_max * 4 / 3 + (std::size_t{64} << 10U);
-  stream_.read_message_max(subprotocol_ == Subprotocol::bin ? wire::kPublishMessageBytesMax : text_max);
-  stream_.control_callback([this](ws::frame_type kind, beast::string_view /*payload*/) {
-    if (kind != ws::frame_type::close) { return; }
-    stop_feeds();
-    claims_.interrupt();
-    outbox_.shut();  // RFC 6455 §5.5.1: nothing follows the close with which Beast answers
-    stream_.next_layer().client_is_done();
-    if (stream_.reason().code >= kCloseCodeEnd) { stream_.next_layer().finish_with(kProtocolErrorFrame); }
-  });
+  negotiated_.cursor_form = cursor_form_of(request);
+  if (subprotocol == Subprotocol::cloud_events) { cloud_ = std::make_unique<CloudMessages>(request, name); }
+  if (auto operation = subscription_in_url(request, name, subprotocol, thread_->limits(), wall_clock_ms())) {
+    sign_in_.then = std::make_unique<WsOperation>(*std::move(operation));
+  }
+  count_for_caller();
+  const std::string_view named = subprotocol == Subprotocol::unnamed ? std::string_view() : to_string(subprotocol);
+  wire_->send(accept_websocket(thread_->executor(), request, named, deflate ? deflate->response : std::string()),
+              WsWire::Content::responses, WsWire::When::now);
+  if (thread_->draining()) { send_away(); }
+  spawn(run());
 }
 
-asio::awaitable<void> WebSocket::run(std::shared_ptr<const Request> request, std::optional<std::string> name) {
-  const Self self = shared_from_this();
-  const auto status = co_await thread_->status();
-  lineage_ = lineage_of(*status);
-  node_.level = status->level.in_force;
-  node_.name = status->name;
-  negotiated_.cursor_form = cursor_form_of(*request);
-  count_for_caller();
-  if (subprotocol_ == Subprotocol::cloud_events) { cloud_.emplace(*request, name); }
-  configure(*request);
-  stream_.next_layer().on_sent([weak = weak_from_this()] {
-    if (const auto session = weak.lock()) { session->go_on_with_waiting(); }
-  });
-  const auto handshake = beast_request(*request);
-  const auto [ec] = co_await stream_.async_accept(handshake, asio::as_tuple(asio::use_awaitable));
-  if (ec) { co_return; }
-  if (thread_->draining()) { send_away(); }
-  spawn(write_frames(self));
-  if (name) {
-    sign_in_.then = [this, request, topic = *std::move(name)] { subscribe_from_url(*request, topic); };
-    if (visitor().is_admitted()) { std::exchange(sign_in_.then, nullptr)(); }
+asio::awaitable<void> WebSocket::run() {
+  co_await refresh_status();
+  if (visitor().is_admitted()) { follow_url(); }
+  while (!is_closing()) {
+    if (reading_pauses()) {
+      co_await may_read_.wait();
+      continue;
+    }
+    const bool is_open = co_await wire_->readable();
+    if (is_open && (node_.is_stale || node_.lineage.epoch.empty())) { co_await refresh_status(); }
+    if (!is_open || !read_frames()) { end(); }
   }
-  co_await read_frames(self);
+  if (stage_ == Stage::closing) { co_await wire_->discard_input(encoders_->input); }
+  while (!wire_->is_finished() && stage_ != Stage::ended) { co_await may_read_.wait(); }
   end();
 }
 
-asio::awaitable<void> WebSocket::read_frames(Self self) {
-  beast::flat_buffer buffer;
-  while (!ended_) {
-    while (reading_pauses() && !ended_) {
-      co_await may_read_.wait();
-      ping_.sent = Clock::time_point::min();  // its pong may have arrived, but was not read
-    }
-    if (lineage_.epoch.empty() || node_.is_level_stale) { co_await refresh_status(); }
-    if (!handle_waiting_messages()) { continue; }
-    const bool read = co_await read_message(self, buffer);
-    if (read && node_.is_level_stale) { co_await refresh_status(); }
-    if (!read || ended_) { co_return; }
-    const FrameKind kind = decompress(buffer);
-    const auto data = buffer.cdata();
-    const std::string_view message(static_cast<const char*>(data.data()), data.size());
-    if (discarding_) { continue; }
-    if (!visitor().is_admitted()) {
-      handle_stranger(message, kind);
-    } else if (kind == FrameKind::text && !cloud_ && message.size() >= kLongTextBytes) {
-      auto parse = [message, limits = limits_for_later(*thread_), lineage = lineage_, level = node_.level] {
-        return parse_operation(message, *limits, wall_clock_ms(), lineage, level);
-      };
-      WsOperation operation = co_await offload<WsOperation>(*thread_, std::move(parse));
-      if (!ended_) { perform(std::move(operation)); }
-    } else {
-      handle_message(message, kind);
-    }
-    buffer.clear();
-    if (buffer.capacity() > kSmallMessage) { buffer.shrink_to_fit(); }
-    message_share_.release();
-  }
+asio::awaitable<void> WebSocket::refresh_status() {
+  const auto status = co_await thread_->status();
+  node_ = {.name = status->name, .lineage = lineage_of(*status), .level = status->level.in_force, .is_stale = false};
 }
 
-/// Handles the simple messages that have arrived, without leaving this turn. False: reading has to pause.
-bool WebSocket::handle_waiting_messages() {
-  for (std::size_t count = 0; count < kMessagesPerTurn; ++count) {
-    // Beast reads by itself while it closes.
-    if (discarding_ || close_code_ || !visitor().is_admitted()) { break; }
-    const auto message = stream_.next_layer().take_message();
-    if (!message) { break; }
-    if (message->kind == FrameKind::text && !values::is_utf8(message->payload)) {
-      discarding_ = true;
-      close(ws::close_code::bad_payload);
-      break;
-    }
-    handle_message(message->payload, message->kind);
-    if (reading_pauses() || ended_) { return false; }
+bool WebSocket::reading_pauses() const {
+  // A client that is sent away and never stops asking would stay.
+  return stage_ != Stage::open || sign_in_.is_checked || is_parsing_ || refused_ || session_->is_saturated() ||
+         wire_->response_bytes() >= kAnswerBytesMax;
+}
+
+std::size_t WebSocket::message_bytes_max() {
+  if (!visitor().is_admitted()) { return sign_in_bytes_max(); }
+  const std::size_t text_max = batch_body_bytes_max(thread_->limits()) + kEnvelopeBytes;
+  return negotiated_.subprotocol == Subprotocol::bin ? std::max(text_max, wire::kPublishMessageBytesMax) : text_max;
+}
+
+bool WebSocket::read_frames() {
+  if (reading_pauses()) { return true; }
+  // What is read beyond the current frame may have to wait outside the budget.
+  const std::size_t size = std::clamp<std::uint64_t>(reader_.bytes_left(), kSmallMessage, encoders_->input.size());
+  auto input = wire_->read(std::span(encoders_->input).first(size));
+  if (!input) { return false; }
+  if (!input->empty()) { liveness_.heard(Clock::now()); }
+  FrameReader::Limits limits{
+      .reserve = [this](std::size_t bytes) { return bytes <= kSmallMessage || message_share_.hold(bytes); }};
+  for (std::size_t count = 0; count < kMessagesPerTurn && !input->empty() && !reading_pauses(); ++count) {
+    limits.message_bytes_max = message_bytes_max();
+    std::visit([this](auto frame) { receive(frame); }, reader_.read(*input, limits));
   }
+  wire_->unread(*input);
+  reader_.release();
   return true;
 }
 
-/// Reads one message, which may grow only as far as the memory budget allows. Returns false if the connection ends.
-asio::awaitable<bool> WebSocket::read_message(Self /*self*/, beast::flat_buffer& buffer) {
-  do {
-    const std::size_t step = visitor().is_admitted() ? kReadStep : sign_in_bytes_max() + 1;
-    const auto [ec, size] = co_await stream_.async_read_some(buffer, step, asio::as_tuple(asio::use_awaitable));
-    if (ec) { co_return false; }
-    if (!visitor().is_admitted() && buffer.size() > sign_in_bytes_max()) {
-      turn_out();
-      discarding_ = true;
-    }
-    if (buffer.size() > kSmallMessage && !message_share_.hold(buffer.size())) {
-      close(ws::close_code::try_again_later);
-      discarding_ = true;
-    }
-    if (discarding_) { buffer.clear(); }
-  } while (!stream_.is_message_done());
-  co_return true;
-}
-
-FrameKind WebSocket::decompress(beast::flat_buffer& buffer) {
-  const auto compressed = stream_.next_layer().take_compressed();
-  if (!compressed) { return stream_.got_text() ? FrameKind::text : FrameKind::binary; }
-  if (discarding_) { return *compressed; }
-  const std::string_view payload(static_cast<const char*>(buffer.cdata().data()), buffer.size());
-  const std::size_t bytes_max = visitor().is_admitted() ? stream_.read_message_max() : sign_in_bytes_max();
-  const auto message = inflate_message(payload, bytes_max, [this, payload](std::size_t bytes) {
-    return bytes <= kSmallMessage || message_share_.hold(payload.size() + bytes);
-  });
-  buffer.clear();
-  discarding_ = !message || (*compressed == FrameKind::text && !values::is_utf8(*message));
-  if (!discarding_) {
-    buffer.commit(asio::buffer_copy(buffer.prepare(message->size()), asio::buffer(*message)));
-  } else if (!visitor().is_admitted()) {
-    turn_out();
-  } else if (message == std::unexpected(values::DecompressError::too_long)) {
-    close(ws::close_code::too_big);
-  } else if (message == std::unexpected(values::DecompressError::no_memory)) {
-    close(ws::close_code::try_again_later);
+void WebSocket::receive(WsMessage message) {
+  std::optional<std::string> inflated;
+  if (message.packing == Packing::deflate) {
+    inflated = decompress(message);
+    if (!inflated) { return; }
+    message.payload = *inflated;
+  }
+  if (visitor().is_admitted()) {
+    handle_message(message.payload, message.kind);
   } else {
-    close(ws::close_code::bad_payload);
+    handle_stranger(message.payload, message.kind);
   }
-  return *compressed;
+  if (!is_parsing_) { message_share_.release(); }
 }
 
-asio::awaitable<void> WebSocket::write_frames(Self self) {
-  while (!ended_) {
-    const bool written = co_await write_queue(self);
-    if (!written) { break; }
-    if (std::exchange(ping_.is_due, false)) {
-      const auto [ec] = co_await stream_.async_ping({}, asio::as_tuple(asio::use_awaitable));
-      if (ec) { break; }
-    }
-    if (!outbox_.empty()) { continue; }
-    if (close_code_) {
-      stream_.next_layer().client_is_done();  // async_close returns when the client's own close has arrived
-      co_await stream_.async_close(*close_code_, asio::as_tuple(asio::use_awaitable));
-      break;
-    }
-    co_await outbox_.wait();
+std::optional<std::string> WebSocket::decompress(const WsMessage& message) {
+  auto text = inflate_message(message.payload, message_bytes_max(), [this, &message](std::size_t bytes) {
+    return bytes <= kSmallMessage || message_share_.hold(message.payload.size() + bytes);
+  });
+  if (text && (message.kind != FrameKind::text || values::is_utf8(*text))) { return *std::move(text); }
+  if (text == std::unexpected(values::DecompressError::too_long)) {
+    receive(WsViolation{CloseCode::too_big, "message is too long"});
+  } else if (text == std::unexpected(values::DecompressError::no_memory)) {
+    receive(WsViolation{CloseCode::try_again_later, "no memory for this message"});
+  } else {
+    receive(WsViolation{CloseCode::bad_payload, "compressed message is invalid"});
   }
-  end();
+  return std::nullopt;
 }
 
-/// Writes everything that is queued, in few writes. Returns false if the connection is gone. Frames bypass Beast, which
-/// needs an operation for each. Beast writes pings, pongs and the close, between whole frames.
-asio::awaitable<bool> WebSocket::write_queue(Self /*self*/) {
-  stream_.next_layer().cork();
-  while (!outbox_.empty() && !ended_) {
-    const Frames frames = outbox_.take();
-    const auto [ec, size] =
-        co_await stream_.next_layer().async_write_some(asio::buffer(frames.bytes), asio::as_tuple(asio::use_awaitable));
-    if (ec) { co_return false; }
-    written(frames);
+void WebSocket::receive(WsPingFrame ping) {
+  std::string pong;
+  append_frame(pong, FrameKind::pong, Packing::none, ping.payload);
+  wire_->send(pong, WsWire::Content::responses, WsWire::When::with_others);
+}
+
+void WebSocket::receive(WsPongFrame /*pong*/) {
+  liveness_.ponged(Clock::now(), thread_->limits());
+}
+
+void WebSocket::receive(WsCloseFrame frame) {
+  stage_ = Stage::answering;
+  stop_feeds();
+  claims_.interrupt();
+  wire_->drop_queued();
+  wire_->finish(close_frame(frame.code.value_or(CloseCode::normal), {}));
+}
+
+void WebSocket::receive(WsViolation violation) {
+  if (!visitor().is_admitted() && violation.code != CloseCode::protocol_error) {
+    turn_out();
+  } else if (violation.code == CloseCode::too_big) {
+    close(violation.code, "a message has at most " + std::to_string(message_bytes_max()) + " bytes");
+  } else {
+    close(violation.code, violation.reason);
   }
-  stream_.next_layer().uncork();
-  co_return !ended_;
+}
+
+void WebSocket::wire_changed() {
+  if (wire_->is_closed()) {
+    end();
+    return;
+  }
+  feeds_.resume();
+  if (may_read_.is_awaited() && (!reading_pauses() || is_closing())) { may_read_.notify(); }
 }
 
 void WebSocket::append_message(std::string& out, std::string_view message, FrameKind kind) {
@@ -259,238 +222,82 @@ void WebSocket::append_message(std::string& out, std::string_view message, Frame
   append_frame(out, kind, negotiated_.packing, message);
 }
 
-void WebSocket::push(const std::shared_ptr<Feed>& feed, std::string frames) {
-  if (frames.empty() || ended_) { return; }
-  if (!outbox_.empty() || !outbox_.may_send_now()) {
-    frames.shrink_to_fit();  // it may be queued for a long time
-    enqueue({.feed = feed, .bytes = std::move(frames)});
-  } else if (feeds_.size() == 1) {
-    stream_.next_layer().send_own(std::move(frames));
-  } else {
-    // The other subscriptions may have events in this turn too: they share a write.
-    stream_.next_layer().append(frames);
-    stream_.next_layer().uncork();
-  }
-}
-
-void WebSocket::push_shared(const std::shared_ptr<Feed>& feed, std::string_view frames) {
-  if (outbox_.empty() && outbox_.may_send_now() && feeds_.size() == 1) {
-    stream_.next_layer().send(frames);
-  } else {
-    push(feed, std::string(frames));
-  }
-}
-
-void WebSocket::enqueue(Frames frames) {
-  outbox_.add(std::move(frames));
-  if (PublishLane& lane = thread_->lane(); lane.hands_out()) {
-    lane.after_answers([self = shared_from_this()] { self->write_answers(); });
-  } else {
-    outbox_.wake_writer();
-  }
-}
-
-/// The writer would need two turns of this thread to do this. It is left to it if there is more than answers, as it
-/// also knows which subscriptions wait for room.
-void WebSocket::write_answers() {
-  if (outbox_.empty()) { return; }  // the writer was woken for something else, and has taken them along
-  if (!outbox_.has_only_answers() || !waiting_feeds_.empty() || !outbox_.may_send_now()) {
-    outbox_.wake_writer();
-    return;
-  }
-  const Frames answers = outbox_.take();
-  stream_.next_layer().send(answers.bytes);
-  written(answers);
-}
-
-void WebSocket::written(const Frames& frames) {
-  outbox_.written(frames);
-  if (!frames.feed && !reading_pauses()) { may_read_.notify(); }
-}
-
 void WebSocket::answer(std::string_view message, FrameKind kind) {
-  if (ended_) { return; }
-  if (std::string* others = outbox_.last_answers()) {
-    const std::size_t before = others->size();
-    append_message(*others, message, kind);
-    outbox_.grew(others->size() - before);
-    return;
-  }
-  Frames alone;
-  append_message(alone.bytes, message, kind);
-  if (!alone.bytes.empty()) { enqueue(std::move(alone)); }
-}
-
-asio::awaitable<void> WebSocket::refresh_status() {
-  const auto status = co_await thread_->status();
-  lineage_ = lineage_of(*status);
-  node_.level = status->level.in_force;
-  node_.is_level_stale = false;
-}
-
-bool WebSocket::reading_pauses() const {
-  const bool leaves = sent_away_ && !close_code_;  // else a client that never stops asking would stay
-  return leaves || sign_in_.is_checked || session_->is_saturated() || outbox_.answer_bytes() >= kAnswerBytesMax ||
-         refused_;
-}
-
-void WebSocket::handle_message(std::string_view message, FrameKind kind) {
-  if (kind == FrameKind::text) {
-    perform(cloud_ ? cloud_->parse(message, thread_->limits())
-                   : parse_operation(message, thread_->limits(), wall_clock_ms(), lineage_, node_.level));
-  } else if (subprotocol_ == Subprotocol::bin) {
-    handle_binary(raft::Bytes::copy_of(message));
-  } else {
-    discarding_ = true;
-    close(ws::close_code::unknown_data);
-  }
-}
-
-void WebSocket::handle_binary(raft::Bytes message) {
-  auto publish = parse_publish_message(std::move(message), thread_->limits(),
-                                       [this](std::size_t bytes) { return session_->announce(bytes); });
-  if (publish) {
-    perform(*std::move(publish));
-  } else {
-    handle(publish.error());
-    refused_ = refused_ || publish.error().failure.kind == FailureKind::rate_limited;
-    // Without a rid, the client cannot tell which message was refused: the two sides disagree about the format.
-    if (!publish.error().rid) { close(ws::close_code::bad_payload); }
-  }
-  session_->release();
-}
-
-void WebSocket::handle(const WsRefused& operation) {
-  answer(error_frame(operation.rid, operation.sid, operation.failure));
-}
-
-template <class Operation>
-ClientSession::Done WebSocket::responder(Operation operation) {
-  return [self = shared_from_this(), operation = std::move(operation)](const Written& written) {
-    self->refused_ = !written && written.error().retry_after_ms;
-    if (written) {
-      self->acknowledge(operation, *written);
-    } else if (written.error().kind == FailureKind::unauthenticated) {
-      self->turn_out();
-    } else {
-      self->answer(error_frame(operation.rid, std::nullopt, written.error()));
-    }
-    self->leave_if_answered();
-    if (!self->reading_pauses()) { self->may_read_.notify(); }
-  };
-}
-
-void WebSocket::acknowledge(const wire::PublishMessage& message, const wire::Outcome& outcome) {
-  const BinAnswer reply = answer_of(message, outcome);
-  if (reply.error.empty()) {
-    answer(reply.ack, FrameKind::binary);
-  } else {
-    answer(reply.error);
-  }
-}
-
-void WebSocket::acknowledge_with_next(std::string ack, const wire::Outcome& outcome,
-                                      const std::optional<ClaimQuery>& next) {
-  if (!next || std::holds_alternative<wire::Refused>(outcome)) { return answer(ack); }
-  begin_claim({.rid = {}, .claim = *next}, std::move(ack));
-}
-
-void WebSocket::begin_claim(WsClaim operation, std::string ack) {
-  claims_.begin(std::move(operation), std::move(ack), lineage_.epoch,
-                [self = shared_from_this()](std::string_view frame) {
-                  self->answer(frame);
-                  self->leave_if_answered();
-                });
-}
-
-void WebSocket::handle(const WsPublish& operation) {
-  const WriteOptions options{.timeout_ms = thread_->limits().publish_timeout_ms};
-  if (!operation.expected || operation.expected_partition == 0) {
-    session_->publish(operation.event.view(), operation.expected, options, responder(operation.receipt));
-    return;
-  }
-  wire::PublishBuilder builder;
-  builder.add(operation.event.view());
-  builder.expect(values::partition_name(operation.event.topic, operation.expected_partition), *operation.expected);
-  session_->write(builder.finish().value_or(raft::Bytes{}), options, responder(operation.receipt));
-}
-
-void WebSocket::handle(const WsCommit& operation) {
-  session_->write(operation.change, {.timeout_ms = operation.timeout_ms}, responder(operation));
-}
-
-void WebSocket::handle(WsBatch operation) {
-  WriteContent content = operation.batch.take_content();
-  const WriteOptions options{.timeout_ms = operation.batch.timeout_ms};
-  session_->write(std::move(content), options, responder(std::move(operation)));
-}
-
-void WebSocket::handle(const wire::PublishMessage& message) {
-  session_->write(message.request, {.timeout_ms = message.timeout_ms}, responder(message));
+  std::string& frame = encoders_->response;
+  frame.clear();
+  append_message(frame, message, kind);
+  wire_->send(frame, WsWire::Content::responses, WsWire::When::with_others);
+  if (frame.capacity() > kSmallMessage) { std::string().swap(frame); }
 }
 
 void WebSocket::tick(Clock::time_point now) {
-  check_visitor(now);
-  node_.is_level_stale = node_.level < wire::Level::marks;
-  if (std::exchange(refused_, false)) { may_read_.notify(); }
+  if (stage_ == Stage::ended) { return; }
   const HttpLimits& limits = thread_->limits();
-  const WsWire& wire = stream_.next_layer();
-  if (wire.finishing()) {
-    if (now - wire.last_sent() > kFarewellTime) { end(); }
+  if (wire_->is_finished()) {
+    if (now - wire_->last_sent() > std::chrono::milliseconds(limits.handshake_timeout_ms)) { end(); }
     return;
   }
-  if (wire.sending()) {
-    // A client that accepts no data cannot answer a ping either, so only stalled_write_ms applies.
-    if (now - wire.last_sent() > std::chrono::milliseconds(limits.stalled_write_ms)) { end(); }
-    return;
+  check_visitor(now);
+  node_.is_stale = node_.level < wire::Level::marks;
+  if (std::exchange(refused_, false)) { may_read_.notify(); }
+  if (now - renewed_at_ >= std::chrono::milliseconds(limits.heartbeat_ms)) {
+    renewed_at_ = now;
+    feeds_.renew_cursors();
   }
-  const auto heartbeat = std::chrono::milliseconds(limits.heartbeat_ms);
-  if (now - wire.last_received() < heartbeat) { return; }
-  // While reading pauses, pongs are not read either, so the client is not judged by them. It still gets pings, as it
-  // may give up a broker that is silent.
-  const bool pauses = may_read_.is_awaited();
-  if (ping_.sent < wire.last_received() || (pauses && now >= ping_.sent + heartbeat)) {
-    ping_.sent = now;
-    ping_.is_due = true;
-    outbox_.wake_writer();
-  } else if (!pauses && now - ping_.sent > std::chrono::milliseconds(limits.ping_timeout_ms)) {
-    end();
+  const auto full_since = wire_->is_blocked() ? std::optional(wire_->last_sent()) : std::nullopt;
+  const auto action = liveness_.check(now, limits, {.full_since = full_since, .is_read = !reading_pauses()});
+  if (action == Liveness::Action::ping) {
+    wire_->send(frame_header(FrameKind::ping, Packing::none, 0), WsWire::Content::responses, WsWire::When::now);
+  } else if (action != Liveness::Action::none) {
+    drop(action);
   }
 }
 
+void WebSocket::drop(Liveness::Action why) {
+  const bool is_silent = why == Liveness::Action::drop_silent;
+  const std::string reason = is_silent ? "no response to a ping" : "the client has stopped reading";
+  HttpMetrics& metrics = http_->metrics();
+  (is_silent ? metrics.websockets_silent : metrics.websockets_stalled).fetch_add(1, std::memory_order_relaxed);
+  if (const Log* const log = thread_->log()) {
+    const Caller& caller = visitor().caller();
+    log->info("dropped a WebSocket", {{"why", reason}, {"of", caller ? caller->name : "anybody"}});
+  }
+  close(CloseCode::dropped, reason);
+  end();
+}
+
 void WebSocket::send_away() {
-  sent_away_ = true;
+  stage_ = std::max(stage_, Stage::leaving);
   claims_.interrupt();
   leave_if_answered();
 }
 
 void WebSocket::leave_if_answered() {
-  if (!sent_away_ || session_->in_flight() > 0 || !claims_.empty() || close_code_) { return; }
+  if (stage_ != Stage::leaving || session_->in_flight() > 0 || !claims_.empty() || is_parsing_) { return; }
   answer(goaway_frame());
-  close(ws::close_code::going_away);
+  close(CloseCode::going_away, {});
 }
 
-void WebSocket::close(ws::close_code code) {
-  if (!close_code_) { close_code_ = code; }
+void WebSocket::close(CloseCode code, std::string_view reason) {
+  if (is_closing()) { return; }
+  stage_ = Stage::closing;
   stop_feeds();
   claims_.interrupt();
-  outbox_.wake_writer();
-}
-
-void WebSocket::end() {
-  if (std::exchange(ended_, true)) { return; }
-  stop_feeds();
-  claims_.interrupt();
-  outbox_.shut();
-  stream_.next_layer().close();
-  outbox_.wake_writer();
+  wire_->finish(close_frame(code, reason));
   may_read_.notify();
 }
 
-void start_websocket(Connection& connection, std::shared_ptr<Encoders> encoders, std::shared_ptr<const Request> request,
-                     Subprotocol subprotocol, std::optional<std::string> name) {
-  const auto socket = std::make_shared<WebSocket>(connection, std::move(encoders), subprotocol);
-  socket->spawn(socket->run(std::move(request), std::move(name)));
+void WebSocket::end() {
+  if (std::exchange(stage_, Stage::ended) == Stage::ended) { return; }
+  stop_feeds();
+  claims_.interrupt();
+  wire_->close();
+  may_read_.notify();
+}
+
+void start_websocket(Connection& connection, std::shared_ptr<Encoders> encoders, const Request& request,
+                     Subprotocol subprotocol, const std::optional<std::string>& name) {
+  std::make_shared<WebSocket>(connection, std::move(encoders), subprotocol)->start(request, name);
 }
 
 }  // namespace weir::broker::http

@@ -23,9 +23,9 @@ enum class Subprotocol : std::uint8_t { unnamed = 1, json = 2, bin = 3, cloud_ev
 /// As Sec-WebSocket-Protocol has it.
 [[nodiscard]] std::string_view to_string(Subprotocol protocol);
 
-/// Takes over the connection. `name`: the topic or pattern in the URL, to subscribe to at once, see parse_read();
-/// nullopt: no subscription. If its session has admitted nobody, the client must send its token first.
-void start_websocket(Connection& connection, std::shared_ptr<Encoders> encoders, std::shared_ptr<const Request> request,
-                     Subprotocol subprotocol, std::optional<std::string> name);
+/// Takes over the connection. `name`: the topic or pattern in the path, to subscribe to at once, see parse_read();
+/// nullopt for /v1/ws. If its session has admitted nobody, the client must send its token first.
+void start_websocket(Connection& connection, std::shared_ptr<Encoders> encoders, const Request& request,
+                     Subprotocol subprotocol, const std::optional<std::string>& name);
 
 }  // namespace weir::broker::http

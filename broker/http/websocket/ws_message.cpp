@@ -103,6 +103,9 @@ std::expected<void, std::string> take_choices(WsSubscribe& subscribe, const Fram
   auto key = text_of(frame, "key");
   auto data = text_of(frame, "data");
   if (!key || !data) { return std::unexpected(!key ? key.error() : data.error()); }
+  if (key->value_or("").size() > kKeyBytesMax) {
+    return std::unexpected("'key' has at most " + std::to_string(kKeyBytesMax) + " bytes, as in an event");
+  }
   plan.key = std::move(*key);
   if (*data && **data != "base64") { return std::unexpected("'data' can only be base64"); }
   if (*data) { plan.data = DataForm::base64; }
@@ -128,7 +131,7 @@ WsOperation parse_subscribe(const Frame& frame, const HttpLimits& limits, std::u
   if (!topics) { return frame.refuse(bad_request(topics.error())); }
   auto selector = parse_selector({topics->begin(), topics->end()});
   if (!selector) { return frame.refuse(bad_request(std::move(selector.error()))); }
-  WsSubscribe subscribe{*frame.sid, websocket_plan(limits), std::nullopt};
+  WsSubscribe subscribe{*frame.sid, websocket_plan(limits), std::nullopt, frame.rid};
   subscribe.plan.selector = std::move(*selector);
   std::expected<void, std::string> taken;
   if (const auto partition = frame.raw("partition")) { taken = take_partition(subscribe.plan, *partition); }
@@ -260,7 +263,7 @@ WsOperation parse_auth(const Frame& frame) {
 WsOperation parse_credit(const Frame& frame) {
   const auto count = json_unsigned(frame.raw("n").value_or(""));
   if (!frame.sid || !count) { return frame.refuse(bad_request("credit needs 'sid' and 'n', whole numbers")); }
-  return WsCredit{*frame.sid, *count};
+  return WsCredit{*frame.sid, *count, frame.rid};
 }
 
 std::expected<Frame, WsRefused> take_apart(std::string_view text, std::size_t depth_max) {
@@ -315,22 +318,23 @@ WsOperation parse_operation(std::string_view frame_text, const HttpLimits& limit
   const auto op = text_of(*frame, "op");
   if (!op || !*op) {
     return frame->refuse(
-        bad_request("'op' is missing: sub, credit, pub, batch, claim, commit, renew, nack, unsub or auth"));
+        bad_request("'op' is missing: sub, credit, pub, batch, claim, commit, renew, nack, unsub, ping or auth"));
   }
   if (*op == "pub") { return parse_pub(*frame, limits); }
   if (*op == "credit") { return parse_credit(*frame); }
   if (*op == "sub") { return parse_subscribe(*frame, limits, now_ms); }
   if (*op == "unsub") {
     if (!frame->sid) { return frame->refuse(bad_request("unsub needs a 'sid'")); }
-    return WsUnsubscribe{*frame->sid};
+    return WsUnsubscribe{*frame->sid, frame->rid};
   }
   if (*op == "commit") { return parse_commit(*frame, lineage, limits); }
   if (*op == "claim") { return parse_claim(*frame, lineage, limits, now_ms); }
   if (*op == "renew" || *op == "nack") { return parse_lease(*frame, **op, limits); }
   if (*op == "batch") { return parse_batch(*frame, lineage, limits, level); }
+  if (*op == "ping") { return WsPing{frame->rid}; }
   if (*op == "auth") { return parse_auth(*frame); }
   return frame->refuse(bad_request(
-      "unknown op; this version knows sub, credit, pub, batch, claim, commit, renew, nack, unsub and auth"));
+      "unknown op; this version knows sub, credit, pub, batch, claim, commit, renew, nack, unsub, ping and auth"));
 }
 
 std::string subscribed_frame(std::uint64_t sid, std::string_view cursor, std::string_view node) {

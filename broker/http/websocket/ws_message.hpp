@@ -23,10 +23,12 @@ struct WsSubscribe {
   std::uint64_t sid = 0;
   ReadQuery plan;
   std::optional<std::uint64_t> credit;  ///< none: only the client's queue limits it
+  std::optional<std::uint64_t> rid = {};
 };
 struct WsCredit {
   std::uint64_t sid = 0;
   std::uint64_t count = 0;
+  std::optional<std::uint64_t> rid = {};
 };
 /// What the response to a publish needs to know of it.
 struct WsReceipt {
@@ -56,6 +58,11 @@ struct WsBatch {
 };
 struct WsUnsubscribe {
   std::uint64_t sid = 0;
+  std::optional<std::uint64_t> rid = {};
+};
+/// For clients that cannot see the pings of RFC 6455, such as web pages.
+struct WsPing {
+  std::optional<std::uint64_t> rid;
 };
 /// Names the token with whose rights the connection goes on.
 struct WsAuth {
@@ -70,7 +77,7 @@ struct WsRefused {
 };
 /// All that a client can ask for, in text or, with wire::PublishMessage, in a binary message.
 using WsOperation = std::variant<WsSubscribe, WsCredit, WsPublish, WsCommit, WsClaim, WsBatch, WsUnsubscribe, WsAuth,
-                                 WsRefused, wire::PublishMessage>;
+                                 WsPing, WsRefused, wire::PublishMessage>;
 
 /// `now_ms`: for `from=1h`. `lineage`: for the cursors of commits. `level`: as for parse_batch().
 [[nodiscard]] WsOperation parse_operation(std::string_view frame, const HttpLimits& limits, std::uint64_t now_ms,

@@ -1,184 +1,177 @@
 #include "broker/http/websocket/ws_wire.hpp"
 
+#include <boost/asio/buffer.hpp>
+#include <boost/asio/post.hpp>
+#include <boost/asio/use_awaitable.hpp>
+#include <iterator>
+#include <utility>
+
+#include "broker/runtime/hop.hpp"
+
 namespace weir::broker::http {
 
 namespace asio = boost::asio;
 
 namespace {
 
-/// Limit for gathered frames that are not sent yet: enough for large writes, and little for each slow client. The
-/// session's own limit covers what waits beyond this.
-constexpr std::size_t kGatheredBytesMax = std::size_t{256} << 10U;
-/// Corked frames are sent early at this size, as a larger write would gain nothing.
-constexpr std::size_t kCorkBytesMax = std::size_t{64} << 10U;
-
+/// Frames share a write up to this size, as a larger one would gain nothing.
+constexpr std::size_t kChunkBytes = std::size_t{64} << 10U;
 /// How much a client may still send after the end.
-constexpr std::size_t kDrainedBytesMax = std::size_t{16} << 20U;
-/// The largest buffer that a connection keeps while it has nothing to send.
-constexpr std::size_t kKeptBytes = 4096;
-
-void forget_buffer(std::string& buffer) {
-  if (buffer.empty() && buffer.capacity() > kKeptBytes) { buffer.shrink_to_fit(); }
-}
+constexpr std::size_t kDiscardedBytesMax = std::size_t{32} << 20U;
 
 }  // namespace
 
-WsWire::WsWire(tls::Stream stream, std::string input, NetThread& thread)
-    : state_(std::make_shared<State>(std::move(stream), std::move(input), thread)) {}
-
-WsWire::State::State(tls::Stream connection, std::string bytes, NetThread& thread)
-    : stream(std::move(connection)),
-      input(std::move(bytes)),
-      server(thread.server_ptr()),
-      metrics(server->metrics),
-      queued(server->budget, server->config.limits.outbound_bytes_max),
-      progress(stream.get_executor(), asio::steady_timer::time_point::max()),
-      last_sent(Clock::now()),
-      last_received(last_sent) {
-  Code ignored;
-  stream.socket().non_blocking(true, ignored);  // for write_now(): for its own operations, Asio does this itself
+WsWire::WsWire(tls::Stream stream, std::string unread, std::shared_ptr<NetThread> thread)
+    : thread_(std::move(thread)),
+      stream_(std::move(stream)),
+      unread_(std::move(unread)),
+      queued_(thread_->server().budget, thread_->server().config.limits.outbound_bytes_max) {
+  tls::Stream::Code ignored;
+  stream_.socket().non_blocking(true, ignored);
 }
 
-bool WsWire::State::has_room() const {
-  return failure || finished || gathered.size() < kGatheredBytesMax;
+// --- reading
+
+asio::awaitable<bool> WsWire::readable() {
+  if (is_closed_ || may_have_more_ || !unread_.empty()) {
+    co_await asio::post(stream_.get_executor(), asio::use_awaitable);
+  } else {
+    co_await stream_.socket().async_wait(tls::Stream::Socket::wait_read, kAwait);
+  }
+  co_return !is_closed_;
 }
 
-void WsWire::State::append(std::string_view bytes) {
-  if (failure || finished) { return; }
-  gathered += bytes;
-  queued.add(bytes.size());
+std::optional<std::span<char>> WsWire::read(std::span<char> buffer) {
+  if (!unread_.empty()) {
+    const std::size_t count = unread_.copy(buffer.data(), buffer.size());
+    unread_.erase(0, count).shrink_to_fit();
+    return buffer.first(count);
+  }
+  tls::Stream::Code code;
+  const std::size_t count = stream_.read_now(asio::buffer(buffer.data(), buffer.size()), code);
+  if (code && code != asio::error::would_block) { return std::nullopt; }
+  // The end of an encrypted stream may have left the socket already.
+  may_have_more_ = count == buffer.size() || (count > 0 && stream_.is_encrypted());
+  thread_->metrics().bytes_received.fetch_add(count, std::memory_order_relaxed);
+  return buffer.first(count);
 }
 
-void WsWire::State::flush() {
-  if (writing || gathered.empty() || failure || (corked && gathered.size() < kCorkBytesMax)) { return; }
-  under_way.swap(gathered);
-  sent = 0;
-  begin_writing();
+asio::awaitable<void> WsWire::discard_input(std::span<char> buffer) {
+  for (std::size_t count = 0; count < kDiscardedBytesMax && !is_closed_;) {
+    // Encrypted bytes need not be decrypted to be discarded.
+    const auto [code, size] =
+        co_await stream_.socket().async_read_some(asio::buffer(buffer.data(), buffer.size()), kAwait);
+    if (code) { break; }
+    count += size;
+  }
 }
 
-void WsWire::State::begin_writing() {
-  writing = true;
-  last_sent = Clock::now();
-  write_some();
-}
+// --- writing
 
-std::size_t WsWire::State::write_now(std::string_view bytes) {
-  if (!is_idle()) { return 0; }
-  Code later;  // an error shows again when the rest is written
-  const std::size_t taken = stream.write_now(asio::buffer(bytes), later);
-  metrics.bytes_sent.fetch_add(taken, std::memory_order_relaxed);
-  return taken;
-}
-
-void WsWire::State::write_some() {
-  stream.async_write_some(asio::buffer(under_way.data() + sent, under_way.size() - sent),
-                          [self = shared_from_this()](Code ec, std::size_t count) { self->sent_some(ec, count); });
-}
-
-void WsWire::State::sent_some(Code ec, std::size_t count) {
-  sent += count;
-  metrics.bytes_sent.fetch_add(count, std::memory_order_relaxed);
-  if (count > 0) { last_sent = Clock::now(); }
-  if (!ec && sent < under_way.size()) {
-    write_some();
+void WsWire::send(std::string_view frames, Content content, When when) {
+  if (frames.empty() || is_finishing_ || is_closed_) { return; }
+  if (chunks_.empty() && (when == When::now || frames.size() >= kChunkBytes)) {
+    frames.remove_prefix(write_now(frames));
+    if (frames.empty()) { return; }
+    append(frames, content);
+    write_when_ready();
     return;
   }
-  failure = ec;
-  queued.remove(under_way.size());
-  under_way.clear();
-  writing = false;
-  flush();
-  if (!writing) {
-    forget_buffer(under_way);
-    forget_buffer(gathered);
+  append(frames, content);
+  if (when == When::now || chunks_.size() > 1) {
+    flush();
+  } else {
+    flush_later();
   }
-  progress.cancel();
-  if (on_sent) { on_sent(); }
 }
 
-void WsWire::State::relabel(std::span<char> bytes) const {
-  if (!compressed) { return; }
-  compressed->relabel(bytes);
-  if (client_done) { compressed->forget_messages(); }
-}
-
-void WsWire::State::received(std::size_t count, std::size_t capacity) {
-  may_have_more = count == capacity;
-  if (count > 0) { last_received = Clock::now(); }
-  metrics.bytes_received.fetch_add(count, std::memory_order_relaxed);
-}
-
-void WsWire::State::finish_sending() {
-  corked = false;
+void WsWire::finish(std::string_view frame) {
+  if (is_closed_ || std::exchange(is_finishing_, true)) { return; }
+  append(frame, Content::responses);
   flush();
-  // What came from now on would be sent from the buffer that takes the client's last bytes.
-  if (!writing) { finished = true; }
 }
 
-void WsWire::State::begin_draining() {
-  stream.end_sending();
-  draining = true;
-  last_sent = Clock::now();
-  under_way.resize(kCorkBytesMax);
-}
-
-bool WsWire::State::drained(Code ec, std::size_t count) {
-  drained_bytes += count;
-  return !ec && drained_bytes < kDrainedBytesMax;
-}
-
-std::optional<SimpleMessage> WsWire::take_message() {
-  auto message = state_->input.take_message();
-  if (message || !state_->may_have_more) { return message; }
-  state_->input.read_ahead([this](std::span<char> room) {
-    Code later;  // the end of the stream shows again when Beast reads
-    const std::size_t count = state_->stream.read_now(asio::buffer(room.data(), room.size()), later);
-    state_->received(count, room.size());
-    return count;
-  });
-  return state_->input.take_message();
-}
-
-void WsWire::send(std::string_view frames) {
-  const std::size_t taken = state_->write_now(frames);
-  state_->append(frames.substr(taken));
-  state_->flush();
-}
-
-void WsWire::send_own(std::string frames) {
-  const std::size_t taken = state_->write_now(frames);
-  if (taken == frames.size()) { return; }
-  if (!state_->is_idle()) {
-    state_->append(std::string_view(frames).substr(taken));
-    state_->flush();
-    return;
-  }
-  state_->queued.add(frames.size());
-  state_->under_way = std::move(frames);
-  state_->sent = taken;
-  state_->begin_writing();
-}
-
-void WsWire::uncork() {
-  state_->corked = false;
-  state_->flush();
-}
-
-void WsWire::finish_with(std::string_view bytes) {
-  state_->append(bytes);
-  state_->finished = true;
-  uncork();
+void WsWire::drop_queued() {
+  // The first may be the rest of a frame.
+  for (; chunks_.size() > 1; chunks_.pop_back()) { forget(chunks_.back()); }
 }
 
 void WsWire::close() {
-  Code ignored;
-  state_->stream.socket().close(ignored);
-  if (!state_->failure) { state_->failure = asio::error::operation_aborted; }
-  state_->progress.cancel();
+  is_closed_ = true;
+  tls::Stream::Code ignored;
+  stream_.socket().close(ignored);
 }
 
-void beast_close_socket(WsWire& wire) {
-  wire.close();
+std::size_t WsWire::write_now(std::string_view bytes) {
+  tls::Stream::Code later;  // an error shows again when the rest is written
+  const std::size_t count = stream_.write_now(asio::buffer(bytes), later);
+  thread_->metrics().bytes_sent.fetch_add(count, std::memory_order_relaxed);
+  return count;
+}
+
+void WsWire::append(std::string_view frames, Content content) {
+  const bool may_join =
+      chunks_.size() > (is_writing_ ? 1U : 0U) && chunks_.back().bytes.size() + frames.size() <= kChunkBytes;
+  Chunk& chunk = may_join ? chunks_.back() : chunks_.emplace_back();
+  chunk.bytes += frames;
+  queued_.add(frames.size());
+  if (content == Content::responses) {
+    chunk.response_bytes += frames.size();
+    response_bytes_ += frames.size();
+  }
+}
+
+void WsWire::flush_later() {
+  if (is_writing_ || std::exchange(is_flush_due_, true)) { return; }
+  auto task = [self = shared_from_this()] {
+    self->is_flush_due_ = false;
+    self->flush();
+    if (self->changed_) { self->changed_(); }
+  };
+  // The lane ends its turn with such tasks, which saves a look at epoll while a publisher waits.
+  if (PublishLane& lane = thread_->lane(); lane.hands_out()) {
+    lane.after_answers(std::move(task));
+  } else {
+    asio::post(stream_.get_executor(), std::move(task));
+  }
+}
+
+void WsWire::flush() {
+  if (is_writing_ || is_closed_) { return; }
+  for (; !chunks_.empty(); chunks_.pop_front()) {
+    const std::string_view rest = std::string_view(chunks_.front().bytes).substr(sent_);
+    const std::size_t count = rest.empty() ? 0 : write_now(rest);
+    if (count < rest.size()) {
+      sent_ += count;
+      write_when_ready();
+      return;
+    }
+    sent_ = 0;
+    forget(chunks_.front());
+    if (is_finishing_ && chunks_.size() == 1) {
+      last_sent_ = Clock::now();
+      stream_.end_sending();
+    }
+  }
+}
+
+void WsWire::write_when_ready() {
+  is_writing_ = true;
+  last_sent_ = Clock::now();
+  const std::string& bytes = chunks_.front().bytes;
+  stream_.async_write_some(asio::buffer(bytes.data() + sent_, bytes.size() - sent_),
+                           [self = shared_from_this()](tls::Stream::Code code, std::size_t count) {
+                             self->is_writing_ = false;
+                             self->sent_ += count;
+                             self->thread_->metrics().bytes_sent.fetch_add(count, std::memory_order_relaxed);
+                             code ? self->close() : self->flush();
+                             if (self->changed_) { self->changed_(); }
+                           });
+}
+
+void WsWire::forget(const Chunk& chunk) {
+  queued_.remove(chunk.bytes.size());
+  response_bytes_ -= chunk.response_bytes;
 }
 
 }  // namespace weir::broker::http

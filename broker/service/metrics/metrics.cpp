@@ -246,6 +246,7 @@ void ServiceMetrics::add_clients(MetricsText& out, std::size_t queued_bytes) con
   out.gauge("weir_memory_bytes_max", "Memory that this process may use: limits.memory.", memory_allowed);
   out.gauge("weir_http_queued_bytes", "Memory of requests, answers and events queued for or from clients.",
             queued_bytes);
+  out.gauge("weir_live_subscriptions", "Streams and subscriptions to which events are pushed.", live_subscriptions);
   out.gauge("weir_http_connections", "Open connections.", connections_open);
   out.counter("weir_http_connections_refused_total", "Connections closed at the limit.", connections_refused);
   out.counter("weir_throttle_pauses_total", "Times that a publisher's connection had to wait for packing.",

@@ -40,6 +40,7 @@ class ServiceMetrics {
   Count connections_open = 0;
   Count connections_refused = 0;
   Count events_delivered = 0;
+  Count live_subscriptions = 0;  ///< to which events are pushed
   Count bytes_received = 0;
   Count bytes_sent = 0;
   Count handshakes_failed = 0;

@@ -151,7 +151,7 @@ std::optional<Gap> Delivery::pass_removed(const RemovedRange& removed) {
              .cause = removed.last.cause};
 }
 
-bool Delivery::follow_lifecycle(const ReadBatch& batch) {
+bool Delivery::follow_lifecycle(const ReadBatch& batch, std::span<const ReadEvent> events) {
   const TopicLifecycle before = std::exchange(lifecycle_, batch.lifecycle);
   const bool is_forgotten = before.is_known && (!lifecycle_.is_known || lifecycle_.created_at != before.created_at);
   const bool is_removed = lifecycle_.removed_at > before.removed_at;
@@ -164,7 +164,7 @@ bool Delivery::follow_lifecycle(const ReadBatch& batch) {
   const bool had_stale_floor = is_forgotten && state_.offset_floor != Offset{};
   if (is_forgotten) { reset_offsets(); }
   // A read takes several turns, so its events may be from both sides of the removal.
-  return batch.events.empty() && !had_stale_floor;
+  return events.empty() && !had_stale_floor;
 }
 
 void Delivery::reset_offsets() {
@@ -175,30 +175,68 @@ void Delivery::reset_offsets() {
 }
 
 Step Delivery::take(std::shared_ptr<const ReadBatch> batch, std::uint64_t now_ms, Room room) {
+  Step step = advance(*batch, batch->events, now_ms, room);
+  if (!plan_.key) { step.owner = std::move(batch); }
+  return step;
+}
+
+/// A read would have returned the same: no gap, as the reader has missed nothing, and the topic as its last event left
+/// it.
+Step Delivery::take(const Pushed& pushed, std::uint64_t now_ms, Room room) {
+  const auto is_below_floor = [this](const ReadEvent& event) {
+    return event.offset < state_.offset_floor || event.time_ms < state_.time_floor_ms;
+  };
+  if (std::ranges::any_of(pushed.events, is_below_floor)) { return {}; }
+  ReadBatch batch;
+  batch.next = state_;
+  batch.next.after = pushed.to;
+  batch.up_to_date = !pushed.has_more;
+  batch.dates_losses = pushed.dates_losses;
+  batch.stale_before = pushed.stale_before;
+  batch.lifecycle = lifecycle_;
+  if (pushed.topic != nullptr && plan_.single_topic()) {
+    batch.lifecycle = pushed.topic->lifecycle;
+    batch.has_holes = pushed.topic->has_holes;
+    batch.spans_partitions = pushed.topic->has_partitions && !plan_.selector->patterns.front().is_partition();
+  }
+  return advance(batch, pushed.events, now_ms, room);
+}
+
+void Delivery::pass_to(Position position) {
+  state_.after = std::max(state_.after, position);
+  position_ = std::max(position_, position);
+}
+
+bool Delivery::take_renewal() {
+  if (filtered_to_ <= client_position_ || !is_placed_) { return false; }
+  client_position_ = position_;
+  return true;
+}
+
+Step Delivery::advance(const ReadBatch& batch, std::span<const ReadEvent> events, std::uint64_t now_ms, Room room) {
   Step step;
-  if (!follow_lifecycle(*batch)) { return step; }
-  step.gap = gap_below(*batch);
+  if (!follow_lifecycle(batch, events)) { return step; }
+  step.gap = gap_below(batch);
   if (step.gap) { return step; }
-  has_holes_ = has_holes_ || batch->has_holes;
-  single_ = single_ && !batch->spans_partitions;
-  applied_at_start_ = std::max(applied_at_start_, batch->complete_at);
-  known_losses_ = batch->next.known_losses;
-  dates_losses_ = dates_losses_ || batch->dates_losses;
-  if (const auto& removed = batch->removed) {
-    state_ = batch->next;
+  has_holes_ = has_holes_ || batch.has_holes;
+  single_ = single_ && !batch.spans_partitions;
+  applied_at_start_ = std::max(applied_at_start_, batch.complete_at);
+  known_losses_ = batch.next.known_losses;
+  dates_losses_ = dates_losses_ || batch.dates_losses;
+  if (const auto& removed = batch.removed) {
+    state_ = batch.next;
     step.gap = pass_removed(*removed);
     if (step.gap) { step.gap->context = context_behind_gap(); }
     return step;
   }
   if (plan_.mode == Mode::stream) { step.removal = std::exchange(removal_, std::nullopt); }
-  if (pass(batch->events, room, step)) {
-    step.caught_up = batch->up_to_date;
-    pass_end(*batch, now_ms);
+  if (pass(events, room, step)) {
+    step.caught_up = batch.up_to_date;
+    pass_end(batch, events, now_ms);
   }
   step.finished = finished_;
   if (plan_.key) { filter_by_key(step); }
-  renew_cursor(batch->stale_before, step);
-  if (!plan_.key) { step.owner = std::move(batch); }
+  renew_cursor(batch.stale_before, step);
   return step;
 }
 
@@ -239,11 +277,12 @@ bool Delivery::pass(std::span<const ReadEvent> events, Room room, Step& step) {
     step.events = events.first(step.events.size() + 1);
     taken += size;
     left_ -= wanted ? 1 : 0;
+    if (!wanted) { filtered_to_ = event.position; }
   }
   return !finished_;
 }
 
-void Delivery::pass_end(const ReadBatch& batch, std::uint64_t now_ms) {
+void Delivery::pass_end(const ReadBatch& batch, std::span<const ReadEvent> events, std::uint64_t now_ms) {
   state_ = batch.next;
   position_ = std::max(position_, batch.next.after);
   // Everything from here on is wanted, unless the read waits for a future offset or time.
@@ -255,12 +294,11 @@ void Delivery::pass_end(const ReadBatch& batch, std::uint64_t now_ms) {
     next_is_known_ = next_is_known_ || state_.time_floor_ms == 0;
   }
   finished_ = left_ == 0 || end_reached(batch, now_ms);
-  // Readers that have come equally far share their reads if they ask for the same (Tail::read), wherever they began.
-  // So what is settled is forgotten: removals that lie behind, and the floors once an event has passed them, as all
-  // later ones do.
+  // What is settled is forgotten: removals that lie behind, and the floors once an event
+  // has passed them, as all later ones do.
   if (state_.known_losses.to <= state_.after) { state_.known_losses = {}; }
   if (state_.baseline.position <= state_.after) { state_.baseline = {}; }
-  if (!batch.events.empty()) {
+  if (!events.empty()) {
     state_.offset_floor = {};
     state_.time_floor_ms = 0;
   }

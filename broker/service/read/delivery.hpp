@@ -11,6 +11,7 @@
 #include <string>
 
 #include "broker/core/ports/reading.hpp"
+#include "broker/core/reading/live_router.hpp"
 #include "broker/service/quota/memory_budget.hpp"
 #include "broker/service/read/cursor.hpp"
 #include "broker/service/read/read_plan.hpp"
@@ -34,7 +35,7 @@ struct Gap {
 struct Step {
   std::optional<Gap> gap;
   std::span<const ReadEvent> events;
-  std::shared_ptr<const void> owner;  ///< of the events, which other readers may share
+  std::shared_ptr<const void> owner;  ///< of the events; null for those that were pushed
   bool full = false;                  ///< there was no room for the next event, which will be read again
   bool caught_up = false;             ///< this node has applied no further event that matches
   bool finished = false;              ///< limit or until was reached
@@ -76,10 +77,21 @@ class Delivery {
 
   /// Takes as many events as there is room for.
   [[nodiscard]] Step take(std::shared_ptr<const ReadBatch> batch, std::uint64_t now_ms, Room room = {});
+  /// The same for a live reader. The step is empty if an event lies below its floors: only a read can pass over those.
+  [[nodiscard]] Step take(const Pushed& pushed, std::uint64_t now_ms, Room room);
+  /// Whether events may be pushed to this reader once it has caught up. One that has an end must know that it has seen
+  /// all before that, which only a read can tell.
+  [[nodiscard]] bool may_be_pushed() const { return plan_.mode == Mode::stream && !plan_.has_until(); }
+  /// Moves a live reader to a position up to which nothing matches.
+  void pass_to(Position position);
+  /// Whether the key filter has passed over events behind the client's cursor. If so, the caller sends it a new one.
+  [[nodiscard]] bool take_renewal();
 
  private:
+  [[nodiscard]] Step advance(const ReadBatch& batch, std::span<const ReadEvent> events, std::uint64_t now_ms,
+                             Room room);
   /// Notes what has become of the single topic. False: the batch is void, and has to be read again.
-  bool follow_lifecycle(const ReadBatch& batch);
+  bool follow_lifecycle(const ReadBatch& batch, std::span<const ReadEvent> events);
   /// Drops all that was known of the offsets of a topic that is forgotten.
   void reset_offsets();
   /// Leaves in `step` the events that have the plan's key.
@@ -90,7 +102,7 @@ class Delivery {
   /// Sets Step::events to those that it passed, wanted or not. False: the reader has to read the others again.
   bool pass(std::span<const ReadEvent> events, Room room, Step& step);
   /// Moves to where the batch ends, after all of its events.
-  void pass_end(const ReadBatch& batch, std::uint64_t now_ms);
+  void pass_end(const ReadBatch& batch, std::span<const ReadEvent> events, std::uint64_t now_ms);
   bool beyond_end(const ReadEvent& event) const;
   bool end_reached(const ReadBatch& batch, std::uint64_t now_ms) const;
   /// The gap that a batch without events reports, unless the reader has heard of it.
@@ -123,6 +135,7 @@ class Delivery {
   std::optional<LossCause> removal_;  ///< yet to be reported
   Position wanted_after_;             ///< forgotten topics up to here had expired before the read began
   Position client_position_;          ///< a client that has caught up has a cursor from here on
+  Position filtered_to_;              ///< of the last event that had another key
 };
 
 }  // namespace weir::broker

@@ -4,6 +4,7 @@
 
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/access/authorize.hpp"
+#include "broker/service/quota/fair_refusal.hpp"
 #include "broker/service/read/count_back.hpp"
 #include "broker/service/read/lineage.hpp"
 #include "broker/service/session/barrier.hpp"
@@ -111,18 +112,37 @@ asio::awaitable<std::expected<FromCursor, Failure>> find_group(std::shared_ptr<N
   co_return FromCursor{.epoch = epoch, .position = group->committed, .known_losses = group->known_losses};
 }
 
-}  // namespace
-
-asio::awaitable<std::expected<OpenedRead, Failure>> open_read(std::shared_ptr<ClientSession> session, ReadPlan plan) {
-  return open_read(std::move(session), std::move(plan), nullptr);
+/// The memory of a stream that has nothing queued: its own state, and its rows in the thread's LiveRouter.
+std::size_t idle_bytes(const ReadPlan& plan) {
+  constexpr std::size_t kAroundBytes = 512;
+  constexpr std::size_t kPatternBytes = 256;
+  constexpr std::size_t kLevelBytes = 32;
+  constexpr std::size_t kTrieLevelBytes = 288;
+  std::size_t bytes = sizeof(Subscription) + kAroundBytes + plan.key.value_or("").size();
+  for (const Pattern& pattern : plan.selector->patterns) {
+    const std::size_t level_bytes = pattern.is_topic() ? kLevelBytes : kTrieLevelBytes;
+    bytes += kPatternBytes + 3 * pattern.text().size() + pattern.levels().size() * level_bytes;
+  }
+  return bytes;
 }
 
-asio::awaitable<std::expected<OpenedRead, Failure>> open_read(std::shared_ptr<ClientSession> session, ReadPlan plan,
-                                                              HasLeft has_left) {
-  if (!session->visitor().is_admitted()) { co_return std::unexpected(session->visitor().refusal()); }
-  if (auto allowed = authorize(session->caller(), plan); !allowed) {
-    co_return std::unexpected(std::move(allowed.error()));
-  }
+/// Null for a read that ends by itself: the limit of connections bounds those.
+std::expected<std::unique_ptr<PoolShare>, Failure> reserve_memory(ClientSession& session, const ReadPlan& plan) {
+  if (plan.mode != Mode::stream) { return nullptr; }
+  auto share = std::make_unique<PoolShare>(session.thread()->server().subscriptions);
+  share->belongs_to(session.fair().place());
+  const FairPool::Ruling ruling = share->take(idle_bytes(plan));
+  if (ruling.admission == Admission::granted) { return share; }
+  Failure failure = refusal(ruling);
+  failure.detail = ruling.admission == Admission::above_share
+                       ? "this client's subscriptions have their share of this node's memory; end some of them"
+                       : "this node has no memory left for subscriptions; use another node, or raise limits.memory";
+  return std::unexpected(std::move(failure));
+}
+
+/// Finds the start of a plan that is authorized.
+asio::awaitable<std::expected<OpenedRead, Failure>> place_read(std::shared_ptr<ClientSession> session, ReadPlan plan,
+                                                               HasLeft has_left) {
   const std::shared_ptr<NetThread>& thread = session->thread();
   auto met = co_await meet_consistency(thread, plan);
   if (!met) { co_return std::unexpected(std::move(met.error())); }
@@ -176,6 +196,25 @@ asio::awaitable<std::expected<OpenedRead, Failure>> open_read(std::shared_ptr<Cl
   co_return opened;
 }
 
+}  // namespace
+
+asio::awaitable<std::expected<OpenedRead, Failure>> open_read(std::shared_ptr<ClientSession> session, ReadPlan plan) {
+  return open_read(std::move(session), std::move(plan), nullptr);
+}
+
+asio::awaitable<std::expected<OpenedRead, Failure>> open_read(std::shared_ptr<ClientSession> session, ReadPlan plan,
+                                                              HasLeft has_left) {
+  if (!session->visitor().is_admitted()) { co_return std::unexpected(session->visitor().refusal()); }
+  if (auto allowed = authorize(session->caller(), plan); !allowed) {
+    co_return std::unexpected(std::move(allowed.error()));
+  }
+  auto memory = reserve_memory(*session, plan);
+  if (!memory) { co_return std::unexpected(std::move(memory.error())); }
+  auto opened = co_await place_read(std::move(session), std::move(plan), std::move(has_left));
+  if (opened) { opened->memory = *std::move(memory); }
+  co_return opened;
+}
+
 ReadTurn first_turn(const ReadStart& start) {
   const bool is_behind = start.state.direction == Direction::backward || start.state.after < start.last_position;
   return is_behind ? ReadTurn::memory : ReadTurn::none;
@@ -184,6 +223,7 @@ ReadTurn first_turn(const ReadStart& start) {
 Subscription::Subscription(OpenedRead opened)
     : thread_(std::move(opened.thread)),
       goaways_at_start_(thread_->goaways()),
+      memory_(std::move(opened.memory)),
       turn_(first_turn(opened.start)),
       start_(std::move(opened.start)),
       delivery_(std::move(opened.plan), start_),
@@ -191,43 +231,61 @@ Subscription::Subscription(OpenedRead opened)
       applied_(start_.last_position) {}
 
 void Subscription::read(ReadTurns::Size size, BatchEnd end, FindRoom room, StepDone done) {
-  // Followers share a read only if their limits are equal, so these must not depend on who waits for a turn.
-  if (!follows_) { size = thread_->turns()->size(size); }
+  size = thread_->turns()->size(size);
   ReadLimits limits = delivery_.limits(size.events, size.bytes);
   limits.end = end;
-  auto taken = [self = shared_from_this(), room = std::move(room), done = std::move(done)](
-                   const Tail::Result& batch) mutable { done(self->take(batch, batch ? room(**batch) : Room{})); };
-  if (!follows_) {
-    thread_->gateway().read(delivery_.plan().selector, delivery_.state(), limits, thread_->net().get_executor(),
-                            [taken = std::move(taken)](std::expected<ReadBatch, ReadError> batch) mutable {
-                              taken(Tail::share(std::move(batch)));
-                            });
-    return;
-  }
-  tail().read(delivery_.state(), limits, std::move(taken));
+  auto taken = [self = shared_from_this(), room = std::move(room),
+                done = std::move(done)](std::expected<ReadBatch, ReadError> batch) mutable {
+    if (!batch) { return done(std::unexpected(failure_of(batch.error()))); }
+    const Room now = room(*batch);
+    done(self->take(std::make_shared<const ReadBatch>(*std::move(batch)), now));
+  };
+  thread_->gateway().read(delivery_.plan().selector, delivery_.state(), limits, thread_->executor(), std::move(taken));
 }
 
-std::expected<Step, Failure> Subscription::take(const Tail::Result& batch, Room room) {
-  if (!batch) { return std::unexpected(failure_of(batch.error())); }
-  applied_ = (*batch)->applied;
-  read_at_ = (*batch)->read_at;
-  const ReadTurn next = (*batch)->fetched ? ReadTurn::disk : ReadTurn::memory;
-  Step step = delivery_.take(*batch, wall_clock_ms(), room);
-  const ReadPlan& plan = delivery_.plan();
-  follows_ = follows_ || (step.caught_up && plan.mode == Mode::stream && !plan.has_until());
-  turn_ = step.caught_up ? ReadTurn::none : next;
-  if (step.full && step.events.empty()) { turn_ = ReadTurn::room; }
-  thread_->metrics().events_delivered.fetch_add(step.events.size(), std::memory_order_relaxed);
+Step Subscription::take(std::shared_ptr<const ReadBatch> batch, Room room) {
+  applied_ = batch->applied;
+  read_at_ = batch->read_at;
+  const ReadTurn next = batch->fetched ? ReadTurn::disk : ReadTurn::memory;
+  Step step = delivery_.take(std::move(batch), wall_clock_ms(), room);
+  count(step, next);
   return step;
 }
 
-Tail& Subscription::tail() {
-  if (!tail_) { tail_ = thread_->tail(delivery_.plan().selector); }
-  return *tail_;
+Step Subscription::take(const Pushed& offered, Room room) {
+  Step step = delivery_.take(offered, wall_clock_ms(), room);
+  count(step, ReadTurn::memory);
+  return step;
 }
 
-Tail::Waiting Subscription::watch(Tail::Wake wake) {
-  return tail().wait(delivery_.state().after, read_at_, std::move(wake));
+void Subscription::count(const Step& step, ReadTurn next) {
+  turn_ = step.caught_up ? ReadTurn::none : next;
+  if (step.full && step.events.empty()) { turn_ = ReadTurn::room; }
+  thread_->metrics().events_delivered.fetch_add(step.events.size(), std::memory_order_relaxed);
+}
+
+Gateway::Watch Subscription::watch(std::move_only_function<void()> wake) {
+  return thread_->gateway().watch(delivery_.plan().selector, delivery_.state().after, thread_->executor(),
+                                  std::move(wake), read_at_);
+}
+
+bool Subscription::join(LiveRouter::Member& member) {
+  if (!thread_->live().router().join(member, delivery_.plan().selector, delivery_.state().after, read_at_)) {
+    return false;
+  }
+  thread_->metrics().live_subscriptions.fetch_add(1, std::memory_order_relaxed);
+  return true;
+}
+
+void Subscription::keep_up(const LiveRouter::Member& member) {
+  delivery_.pass_to(thread_->live().router().reached(member));
+}
+
+void Subscription::leave(LiveRouter::Member& member) {
+  thread_->live().router().leave(member);
+  thread_->metrics().live_subscriptions.fetch_sub(1, std::memory_order_relaxed);
+  // Thousands may leave at once.
+  if (turn_ == ReadTurn::none) { turn_ = ReadTurn::memory; }
 }
 
 std::string Subscription::cursor(const CursorContext& context) const {

@@ -30,6 +30,7 @@ struct OpenedRead {
   ReadPlan plan;
   ReadStart start;
   std::string epoch;
+  std::unique_ptr<PoolShare> memory = nullptr;  ///< what a stream holds of ServiceState::subscriptions
 };
 
 /// The way in for every read: authorizes the plan, establishes its consistency, and finds the start. Fails as
@@ -55,18 +56,27 @@ class Subscription : public std::enable_shared_from_this<Subscription> {
   /// What the caller must wait for before the next read (NetThread::turns).
   [[nodiscard]] ReadTurn turn() const { return turn_; }
   /// Reads the next events: at most `size`, and no more than there is room for when they arrive. If the step is empty
-  /// but not caught up, read again in the next turn. A stream that has caught up once shares its reads with others.
-  /// Before that, and if it has an end, it sees everything that was applied before the call.
+  /// but not caught up, read again in the next turn. It sees everything that was applied before the call.
   void read(ReadTurns::Size size, BatchEnd end, FindRoom room, StepDone done);
-  /// Runs `wake` once, later, when there may be more events. Readers of the same topics share the wait.
-  [[nodiscard]] Tail::Waiting watch(Tail::Wake wake);
+  /// For a reader that has caught up and is not live: runs `wake` once, later, when there may be more events.
+  [[nodiscard]] Gateway::Watch watch(std::move_only_function<void()> wake);
+
+  // --- live delivery. While `member` is live, events are pushed to it and nothing is read.
+  /// Call right after a step that has caught up, if Delivery::may_be_pushed(). False: read again first.
+  [[nodiscard]] bool join(LiveRouter::Member& member);
+  /// Takes as much of what was pushed as there is room for. Unless the reader then stands at
+  /// `offered.to`, it must leave.
+  [[nodiscard]] Step take(const Pushed& offered, Room room);
+  /// Moves the cursor as far as the thread has come without an event for this reader.
+  void keep_up(const LiveRouter::Member& member);
+  /// The reader goes on by cursor.
+  void leave(LiveRouter::Member& member);
+  [[nodiscard]] bool take_renewal() { return delivery_.take_renewal(); }
 
   [[nodiscard]] const Delivery& delivery() const { return delivery_; }
   [[nodiscard]] const ReadStart& start() const { return start_; }
   [[nodiscard]] const std::string& epoch() const { return epoch_; }
   [[nodiscard]] Position applied() const { return applied_; }
-  /// True for an endless stream that has caught up once: it shares its reads with others.
-  [[nodiscard]] bool follows() const { return follows_; }
   /// Empty if no cursor can express what is still wanted (Delivery::position).
   [[nodiscard]] std::string cursor() const { return cursor(delivery_.context()); }
   [[nodiscard]] std::string cursor(const CursorContext& context) const;
@@ -74,13 +84,12 @@ class Subscription : public std::enable_shared_from_this<Subscription> {
   [[nodiscard]] bool is_sent_away() const { return thread_->draining() || thread_->goaways() != goaways_at_start_; }
 
  private:
-  [[nodiscard]] Tail& tail();
-  [[nodiscard]] std::expected<Step, Failure> take(const Tail::Result& batch, Room room);
+  [[nodiscard]] Step take(std::shared_ptr<const ReadBatch> batch, Room room);
+  void count(const Step& step, ReadTurn next);
 
   std::shared_ptr<NetThread> thread_;
   const std::uint64_t goaways_at_start_;
-  std::shared_ptr<Tail> tail_;
-  bool follows_ = false;
+  std::unique_ptr<PoolShare> memory_;
   ReadTurn turn_;
   ReadStart start_;
   Delivery delivery_;

@@ -37,10 +37,20 @@ std::chrono::milliseconds tick_interval(const HttpLimits& limits) {
   return std::chrono::milliseconds(std::clamp<std::uint32_t>(shortest / 4, 5, kTickMsMax));
 }
 
+/// How far a thread may fall behind the core. Threads share the entries, with each other and with the entry cache.
+std::size_t live_bytes_max(const HttpLimits& limits) {
+  constexpr std::size_t kMost = std::size_t{32} << 20U;
+  return std::min(limits.bodies_bytes_max / 8, kMost);
+}
+
 }  // namespace
 
 ServiceState::ServiceState(ServiceConfig service_config, Gateway& node)
-    : config(std::move(service_config)), gateway(node), budget(config.limits.bodies_bytes_max), offload(apart_count()) {
+    : config(std::move(service_config)),
+      gateway(node),
+      budget(config.limits.bodies_bytes_max),
+      subscriptions(config.subscription_bytes_max),
+      offload(apart_count()) {
   // Each thread gets one of these tasks, because none ends before all have begun.
   const auto begun = std::make_shared<std::latch>(static_cast<std::ptrdiff_t>(apart_count()));
   for (std::size_t i = 0; i < apart_count(); ++i) {
@@ -57,10 +67,12 @@ NetThread::NetThread(std::size_t number, asio::io_context& net, std::shared_ptr<
       server_(std::move(server)),
       limits_(server_->config.limits),
       lane_(gateway().lane(net.get_executor())),
-      rounds_(std::make_shared<DeliveryRounds>(net.get_executor())),
+      live_(std::make_shared<LiveLane>(net.get_executor(), gateway().after_turn(), live_bytes_max(limits_))),
       turns_(std::make_shared<ReadTurns>(net.get_executor())),
       credentials_(server_->config.admin, server_->config.jwt),
-      ticker_(net) {}
+      ticker_(net) {
+  gateway().follow(live_);
+}
 
 void NetThread::add(Client* client) {
   clients_.insert(client);
@@ -87,21 +99,6 @@ void NetThread::arm() {
     self->ticking_ = false;
     if (!self->clients_.empty()) { self->arm(); }
   });
-}
-
-std::shared_ptr<Tail> NetThread::tail(const std::shared_ptr<const Selector>& selector) {
-  constexpr std::size_t kTailsMin = 64;
-  if (tails_.size() >= tails_max_) {
-    std::erase_if(tails_, [](const auto& one) { return one.second.expired(); });
-    tails_max_ = kTailsMin + 2 * tails_.size();
-  }
-  std::weak_ptr<Tail>& known = tails_[selector->text()];
-  auto tail = known.lock();
-  if (!tail) {
-    tail = std::make_shared<Tail>(gateway(), net_.get_executor(), selector, rounds_);
-    known = tail;
-  }
-  return tail;
 }
 
 std::shared_ptr<const NodeStatus> NetThread::known_status() const {

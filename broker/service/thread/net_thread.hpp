@@ -11,7 +11,6 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <unordered_map>
 #include <unordered_set>
 #include <utility>
 #include <vector>
@@ -25,10 +24,9 @@
 #include "broker/service/quota/memory_budget.hpp"
 #include "broker/service/quota/rate_limiter.hpp"
 #include "broker/service/quota/throttle.hpp"
-#include "broker/service/thread/delivery_rounds.hpp"
+#include "broker/service/thread/live_lane.hpp"
 #include "broker/service/thread/read_turns.hpp"
 #include "broker/service/thread/service_config.hpp"
-#include "broker/service/thread/tail.hpp"
 
 namespace weir::broker {
 
@@ -41,6 +39,7 @@ struct ServiceState {
   Gateway& gateway;
   ServiceMetrics metrics;
   MemoryBudget budget;
+  FairPool subscriptions;  ///< the memory that open streams hold while nothing is queued for them
   Throttle throttle;
   RateLimiter rates;
   boost::asio::thread_pool offload{1};  ///< see offload.hpp
@@ -84,9 +83,7 @@ class NetThread : public std::enable_shared_from_this<NetThread> {
   /// Runs `task` after each tick of the clients.
   void on_tick(std::function<void()> task) { tick_tasks_.push_back(std::move(task)); }
 
-  /// The reads and waits that all readers of these topics share.
-  [[nodiscard]] std::shared_ptr<Tail> tail(const std::shared_ptr<const Selector>& selector);
-
+  [[nodiscard]] LiveLane& live() { return *live_; }
   [[nodiscard]] const std::shared_ptr<ReadTurns>& turns() { return turns_; }
 
   /// Who may use the broker. Open streams and waits of a caller who no longer may end with the next tick.
@@ -136,9 +133,7 @@ class NetThread : public std::enable_shared_from_this<NetThread> {
   HttpLimits limits_;
   std::shared_ptr<PublishLane> lane_;
   std::unordered_set<Client*> clients_;
-  std::unordered_map<std::string, std::weak_ptr<Tail>> tails_;  ///< by the selector's text
-  std::size_t tails_max_ = 0;                                   ///< at this size, tails without readers are removed
-  std::shared_ptr<DeliveryRounds> rounds_;
+  std::shared_ptr<LiveLane> live_;
   std::shared_ptr<ReadTurns> turns_;
   Credentials credentials_;
   std::shared_ptr<const SenderTable> senders_ = std::make_shared<const SenderTable>();

@@ -157,12 +157,14 @@ claim    1008    401    401      403        403     ok      ok     403
 commit   1008    401    401      403        403     ok      ok     403
 renew    1008    401    401      403        403     409     409    403
 nack     1008    401    401      403        403     409     409    403
+ping     1008    401    401      ok         ok      ok      ok     ok
 auth     ok      401    401      ok         ok      ok      ok     ok
 """
 MESSAGES = {
     "sub": {"sid": 1, "topic": "orders/there"},
     "credit": {"sid": 1, "n": 1},
     "unsub": {"sid": 1},
+    "ping": {"rid": 1},
     "pub": {"rid": 1, "topic": "orders/there", "data": MARK},
     "batch": {"rid": 1, "publish": [{"topic": "orders/there", "data": MARK}]},
     "claim": {"rid": 1, "group": "billing-there"},

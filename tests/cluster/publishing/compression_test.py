@@ -226,7 +226,7 @@ class Messages(unittest.TestCase):
             (frame(TEXT, b"\xff\xff\xff", rsv=COMPRESSED), 1007),
             (frame(TEXT, with_sync_flush(publish_message("never", 1), level=0)[:-9], rsv=COMPRESSED), 1007),
             (frame(TEXT, with_sync_flush(b"\xc0\xaf"), rsv=COMPRESSED), 1007),
-            (frame(TEXT, with_sync_flush(b" " * 4 * EVENT_BYTES_MAX), rsv=COMPRESSED), 1009),
+            (frame(TEXT, with_sync_flush(b" " * 13 * EVENT_BYTES_MAX), rsv=COMPRESSED), 1009),
             (frame(BINARY, good, rsv=COMPRESSED), 1003),
             (frame(TEXT, good, rsv=COMPRESSED | 1), 1002),
             (frame(PING, b"", rsv=COMPRESSED), 1002),

@@ -28,8 +28,8 @@ class BadWebSocket(unittest.TestCase):
         self.assertEqual(self.broker.status()["position"], 0, "something was stored")
 
     def check_closed(self, data, *codes):
-        """The server ends the connection; if it sends a close code, it is one of these. A frame that waits behind
-        another is read in another way, so both are tried."""
+        """The server ends the connection; if it sends a close code, it is one of these. The frame comes first, and
+        behind another."""
         for before in (b"", frame(TEXT, b"{}")):
             with WebSocket(self.port) as ws:
                 self.assertEqual(ws.status, 101, ws.head)

@@ -1,0 +1,217 @@
+#include "broker/http/connection/feeds.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "broker/runtime/decimal.hpp"
+
+namespace weir::broker::http {
+
+Position Feed::push(const Pushed& pushed) {
+  const auto self = shared_from_this();
+  feeds_.push(*this, pushed);
+  return subscription_->delivery().state().after;
+}
+
+// --- the feeds of a connection
+
+std::shared_ptr<Feed> Feeds::add(std::uint64_t sid, std::optional<std::uint64_t> credit) {
+  return feeds_.emplace(sid, std::make_shared<Feed>(*this, sid, credit)).first->second;
+}
+
+void Feeds::open(Feed& feed, std::shared_ptr<HttpSubscription> subscription) {
+  feed.subscription_ = std::move(subscription);
+  if (open_count_++ == 0) { thread_.live().add_subscriber(); }
+  resume(feed);
+}
+
+void Feeds::add_credit(Feed& feed, std::uint64_t count) {
+  feed.credit_ = std::min(feed.credit_.value_or(0) + count, kNumberEnd);
+  resume(feed);
+}
+
+void Feeds::remove(Feed& feed) {
+  if (std::exchange(feed.is_removed_, true)) { return; }
+  if (feed.is_live()) { feed.subscription_->leave(feed); }
+  if (feed.subscription_ && --open_count_ == 0) { thread_.live().remove_subscriber(); }
+  if (feed.is_queued_) { queue_.remove(&feed); }
+  const bool was_reading = std::exchange(feed.is_reading_, false);
+  feed.watch_.reset();
+  feed.pause_.reset();
+  feeds_.erase(feed.sid());
+  if (was_reading) {
+    --read_count_;
+    resume();
+  }
+}
+
+void Feeds::clear() {
+  queue_.clear();
+  while (!feeds_.empty()) { remove(*feeds_.begin()->second); }
+}
+
+Feed* Feeds::find(std::uint64_t sid) const {
+  const auto found = feeds_.find(sid);
+  return found == feeds_.end() ? nullptr : found->second.get();
+}
+
+void Feeds::keep_up() {
+  for (const auto& [sid, feed] : feeds_) {
+    if (feed->is_live()) { feed->subscription_->keep_up(*feed); }
+  }
+}
+
+void Feeds::renew_cursors() {
+  std::vector<std::shared_ptr<Feed>> keyed;  // sending may remove feeds
+  for (const auto& [sid, feed] : feeds_) {
+    if (feed->was_caught_up_ && feed->subscription_->delivery().plan().key) { keyed.push_back(feed); }
+  }
+  for (const auto& feed : keyed) {
+    if (feed->is_removed_ || !transport_.queued().wants_more() || !feed->subscription_->take_renewal()) { continue; }
+    send(*feed, {.gap = {}, .events = {}, .owner = nullptr, .caught_up = true, .renews_cursor = true});
+  }
+}
+
+// --- reading by cursor
+
+void Feeds::resume() {
+  const QueueShare& queued = transport_.queued();
+  while (read_count_ == 0 && !queue_.empty() && (queued.wants_more() || queued.bytes() == 0)) {
+    Feed& feed = *queue_.front();
+    queue_.pop_front();
+    feed.is_queued_ = false;
+    resume(feed);
+  }
+}
+
+void Feeds::resume(Feed& feed) {
+  // Without credit, nothing is read: the log is the buffer.
+  if (!feed.subscription_ || feed.is_live() || feed.is_reading_ || feed.pause_ || feed.credit_ == 0U) { return; }
+  feed.watch_.reset();
+  const bool has_room = transport_.queued().wants_more();
+  if (!has_room && transport_.queued().bytes() > 0) {
+    enqueue(feed);
+    return;
+  }
+  feed.is_reading_ = true;
+  ++read_count_;
+  // If nothing is queued here, other clients take up all the room.
+  const ReadTurn turn = has_room ? feed.subscription_->turn() : ReadTurn::room;
+  thread_.turns()->ask(turn, [weak = feed.weak_from_this()](ReadTurns::Place place) {
+    if (const auto waiting = weak.lock(); waiting && !waiting->is_removed_) {
+      waiting->feeds_.read(*waiting, std::move(place));
+    }
+  });
+}
+
+void Feeds::enqueue(Feed& feed) {
+  if (!std::exchange(feed.is_queued_, true)) { queue_.push_back(&feed); }
+}
+
+void Feeds::read(Feed& feed, ReadTurns::Place place) {
+  ReadTurns::Size size = limits_.size;
+  size.events = std::min(size.events, feed.credit_.value_or(size.events));
+  const auto self = feed.shared_from_this();
+  feed.subscription_->read(
+      size, limits_.end,
+      [self](const ReadBatch& batch) {
+        return self->is_removed_ ? Room{.bytes = 0, .first = 0} : self->feeds_.transport_.room_for(batch.events);
+      },
+      [self, place = std::move(place)](std::expected<Step, Failure> step) {
+        if (!self->is_removed_) { self->feeds_.finish_read(*self, std::move(step)); }
+      });
+}
+
+void Feeds::finish_read(Feed& feed, std::expected<Step, Failure> step) {
+  feed.is_reading_ = false;
+  --read_count_;
+  if (step) {
+    const bool is_caught_up = step->caught_up;
+    if (feed.credit_) { *feed.credit_ -= std::min<std::uint64_t>(*feed.credit_, step->events.size()); }
+    if (!is_caught_up && !step->finished) { read_ahead(feed, *step); }
+    send(feed, *std::move(step));
+    if (is_caught_up && !feed.is_removed_) { wait_for_events(feed); }
+  } else if (step.error().kind == FailureKind::bucket_unavailable && transport_.waits_for_bucket()) {
+    wait_for_bucket(feed);
+  } else {
+    remove(feed);
+    transport_.fail(feed, step.error());
+  }
+  resume();
+}
+
+void Feeds::read_ahead(Feed& feed, const Step& step) {
+  constexpr std::size_t kAroundBodyBytes = 64;
+  std::size_t bytes = 0;
+  for (const ReadEvent& event : step.events) { bytes += kAroundBodyBytes + event.body_bytes; }
+  const QueuedText soon(transport_.queued(), bytes);
+  enqueue(feed);
+  resume();
+}
+
+void Feeds::wait_for_bucket(Feed& feed) {
+  feed.was_caught_up_ = false;
+  feed.pause_ = std::make_unique<boost::asio::steady_timer>(thread_.executor(), kBucketPause);
+  feed.pause_->async_wait([weak = feed.weak_from_this()](boost::system::error_code /*cancelled*/) {
+    if (const auto paused = weak.lock(); paused && !paused->is_removed_) {
+      paused->pause_.reset();
+      paused->feeds_.resume(*paused);
+    }
+  });
+}
+
+void Feeds::wait_for_events(Feed& feed) {
+  if (!feed.subscription_->delivery().may_be_pushed()) {
+    // The watch ends with the feed, and its callback with the watch.
+    feed.watch_.emplace(feed.subscription_->watch([this, &feed] { resume(feed); }));
+  } else if (!feed.subscription_->join(feed)) {
+    enqueue(feed);
+  }
+}
+
+// --- pushed events
+
+void Feeds::push(Feed& feed, const Pushed& pushed) {
+  const bool is_blocked = !transport_.queued().wants_more() || (feed.credit_ == 0U && !pushed.events.empty());
+  if (is_blocked || (pushed.events.empty() && pushed.is_last)) {
+    fall_behind(feed);
+    return;
+  }
+  const Pushed part = first_part(feed, pushed);
+  Step step = feed.subscription_->take(part, transport_.room_for(part.events));
+  if (feed.credit_) { *feed.credit_ -= step.events.size(); }
+  send(feed, std::move(step));
+  if (feed.is_removed_) { return; }
+  const bool has_taken_all = feed.subscription_->delivery().state().after == part.to;
+  if (!has_taken_all || (part.is_last && !part.has_more)) { fall_behind(feed); }
+}
+
+Pushed Feeds::first_part(const Feed& feed, const Pushed& pushed) const {
+  const std::uint64_t count_max = std::min(limits_.size.events, feed.credit_.value_or(limits_.size.events));
+  std::size_t count = 0;
+  for (std::size_t bytes = 0; count < pushed.events.size() && count < count_max && bytes < limits_.size.bytes;) {
+    bytes += pushed.events[count++].body_bytes;
+  }
+  Pushed part = pushed;
+  part.events = pushed.events.first(count);
+  part.has_more = count < pushed.events.size();
+  if (part.has_more) { part.to = part.events.back().position; }
+  return part;
+}
+
+void Feeds::fall_behind(Feed& feed) {
+  feed.subscription_->keep_up(feed);
+  feed.subscription_->leave(feed);
+  enqueue(feed);
+  resume();
+}
+
+void Feeds::send(Feed& feed, Step step) {
+  step.renews_cursor = step.renews_cursor || (step.caught_up && !feed.was_caught_up_);
+  feed.was_caught_up_ = step.caught_up;
+  transport_.send(feed, step);
+  if (step.finished) { remove(feed); }
+}
+
+}  // namespace weir::broker::http

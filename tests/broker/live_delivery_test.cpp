@@ -1,0 +1,356 @@
+// The delivery loop between a node and transports without sockets: pushing, falling behind and joining again. One
+// thread plays the core and the net thread, each of which runs only when the test says so.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/post.hpp>
+#include <list>
+#include <memory>
+#include <random>
+#include <sstream>
+#include <string>
+#include <vector>
+
+#include "broker/http/connection/feeds.hpp"
+#include "tests/support/core/node_fixture.hpp"
+
+namespace weir::broker::http {
+namespace {
+
+/// A client with one subscription, which notes what it gets.
+class Subscriber final : public FeedTransport {
+ public:
+  explicit Subscriber(NetThread& thread)
+      : queue(thread.server().budget, kQueueBytes), feeds(thread, *this, {.size = {.events = 8, .bytes = 100'000}}) {}
+
+  QueueShare& queued() override { return queue; }
+  void send(const Feed& /*feed*/, const Step& step) override {
+    ++step_count;
+    if (step.removal) { ++removal_count; }
+    if (step.gap) { gaps.push_back(*step.gap); }
+    for (const ReadEvent& event : step.events) { got.push_back(event.position); }
+    if (step.renews_cursor) { ++caught_up_count; }
+    on_step();
+  }
+  void fail(const Feed& /*feed*/, const Failure& failure) override { ADD_FAILURE() << failure.detail; }
+
+  void stall() { queue.add(kQueueBytes - queue.bytes()); }
+  void drain() {
+    queue.remove(queue.bytes());
+    feeds.resume();
+  }
+  [[nodiscard]] const Delivery& delivery() const { return feed->subscription()->delivery(); }
+
+  static constexpr std::size_t kQueueBytes = 16'384;
+  QueueShare queue;
+  Feeds feeds;
+  std::shared_ptr<Feed> feed;
+  Position start;
+  std::optional<std::uint64_t> credit;  ///< all that it has given
+  std::vector<Position> got;
+  std::vector<Gap> gaps;
+  int step_count = 0;
+  int removal_count = 0;
+  int caught_up_count = 0;
+  std::function<void()> on_step = [] {};
+};
+
+class LiveDelivery : public testing::Test {
+ protected:
+  struct Stored {
+    std::string topic;
+    std::string key;
+    Offset offset;
+    Position position;
+  };
+
+  LiveDelivery() {
+    alone.unsettled = [this] { boost::asio::post(core, [this] { alone.node->settle(); }); };
+    alone.restart();
+    gateway = std::make_unique<Gateway>(core.get_executor(), *alone.node);
+    ServiceConfig config;
+    config.limits.bodies_bytes_max = std::size_t{1} << 20U;  // the thread may fall behind by 128 KiB
+    thread = std::make_shared<NetThread>(0, net, std::make_shared<ServiceState>(config, *gateway));
+    alone.join();
+    alone.lead();
+    run();
+  }
+
+  /// Each returns how many tasks have run.
+  std::size_t run_core() {
+    std::size_t count = 0;
+    for (std::size_t ran = 1; ran > 0; count += ran) {
+      alone.settle();
+      core.restart();
+      ran = core.poll();
+    }
+    return count;
+  }
+  std::size_t step_net() {
+    net.restart();
+    return net.poll_one();
+  }
+  void run() {
+    while (run_core() + step_net() > 0) {}
+  }
+
+  /// Leaves the net thread alone.
+  void publish(const std::vector<test::Event>& events) {
+    const std::size_t place = alone.publish({.events = events});
+    run_core();
+    for (int ticks = 0; ticks < 100 && alone.outcomes.at(place).empty(); ++ticks) {
+      alone.tick();
+      run_core();
+    }
+    std::istringstream results(alone.outcomes.at(place));
+    std::string result;
+    for (const test::Event& event : events) {
+      ASSERT_TRUE(results >> result && result.contains('@')) << alone.outcomes.at(place);
+      if (result.ends_with('d')) { continue; }
+      log.push_back({event.topic, event.key, Offset{std::stoull(result)},
+                     Position{std::stoull(result.substr(result.find('@') + 1))}});
+    }
+  }
+  void remove(const std::string& topic) {
+    alone.write(wire::TopicChange{.topic = topic, .action = wire::TopicAction::remove, .settings = {}});
+    run_core();
+  }
+
+  Subscriber& subscribe(const std::vector<std::string>& patterns, From from = FromLatest{},
+                        std::optional<std::uint64_t> credit = {}, std::optional<std::string> key = {}) {
+    OpenedRead opened{.thread = thread, .plan = {}, .start = {}, .epoch = "e1"};
+    opened.plan.selector = std::make_shared<const Selector>(test::selector_of(patterns));
+    opened.plan.from = std::move(from);
+    opened.plan.mode = Mode::stream;
+    opened.plan.limit = kNoLimit;
+    opened.plan.key = std::move(key);
+    alone.node->start_read(*opened.plan.selector, opened.plan.from, [&](auto start) { opened.start = start.value(); });
+    run_core();
+    Subscriber& subscriber = subscribers.emplace_back(*thread);
+    subscriber.start = opened.start.state.after;
+    subscriber.credit = credit;
+    subscriber.feed = subscriber.feeds.add(1, credit);
+    subscriber.feeds.open(*subscriber.feed, std::make_shared<HttpSubscription>(std::move(opened), Rendering{}));
+    return subscriber;
+  }
+
+  /// It has got the matching events in order, each once, or else a gap that names it.
+  void check_complete(const Subscriber& subscriber) {
+    const ReadPlan& plan = subscriber.delivery().plan();
+    auto got = subscriber.got.begin();
+    for (const Stored& event : log) {
+      const bool is_wanted = plan.selector->matches(event.topic) && plan.key.value_or(event.key) == event.key;
+      if (event.position <= subscriber.start || !is_wanted) { continue; }
+      if (got != subscriber.got.end() && *got == event.position) {
+        ++got;
+        continue;
+      }
+      ASSERT_TRUE(std::ranges::any_of(subscriber.gaps,
+                                      [&](const Gap& gap) {
+                                        return gap.positions ? gap.positions->from <= event.position &&
+                                                                   event.position <= gap.positions->to
+                                                             : gap.from <= event.offset && event.offset <= gap.to;
+                                      }))
+          << plan.selector->text() << "has missed " << event.position.value;
+    }
+    ASSERT_TRUE(got == subscriber.got.end()) << plan.selector->text() << "has also got " << got->value;
+  }
+
+  boost::asio::io_context net{1};
+  boost::asio::io_context core{1};
+  test::NodeFixture alone{{"n1"}};
+  std::unique_ptr<Gateway> gateway;
+  std::shared_ptr<NetThread> thread;
+  std::list<Subscriber> subscribers;
+  std::vector<Stored> log;
+};
+
+TEST_F(LiveDelivery, TheCoreDoesTheSameForAThousandSubscribersAsForOne) {
+  const auto core_tasks = [this] {
+    run();
+    alone.publish({.events = {{.topic = "orders/new/7"}}});
+    std::size_t count = 0;
+    for (std::size_t ran = 1; ran > 0;) {
+      ran = run_core();
+      count += ran;
+      ran += step_net();
+    }
+    return count;
+  };
+  subscribe({"orders/**"});
+  const std::size_t for_one = core_tasks();
+  for (int user = 0; user < 1000; ++user) { subscribe({"orders/*/7", "users/" + std::to_string(user)}); }
+  EXPECT_EQ(core_tasks(), for_one);
+  for (const Subscriber& subscriber : subscribers) { ASSERT_EQ(subscriber.got.back(), Position{2}); }
+}
+
+TEST_F(LiveDelivery, InARoundNobodyIsServedTwiceAndLateOnesGetAllThatHasCome) {
+  for (int i = 0; i < 200; ++i) { subscribe({"scores"}); }
+  run();
+  std::vector<const Subscriber*> served;
+  for (Subscriber& subscriber : subscribers) {
+    subscriber.on_step = [&served, &subscriber] { served.push_back(&subscriber); };
+  }
+  for (int event = 0; event < 50; ++event) {
+    publish({{.topic = "scores"}});
+    step_net();
+  }
+  run();
+  for (const Subscriber& subscriber : subscribers) { check_complete(subscriber); }
+  for (const Subscriber* const waiting : {&subscribers.front(), &subscribers.back()}) {
+    std::vector<const Subscriber*> since;
+    const auto last = std::ranges::find(served.rbegin(), served.rend(), waiting).base();
+    for (auto one = served.begin(); one != last; ++one) {
+      if (*one == waiting) { since.clear(); }
+      since.push_back(*one);
+      ASSERT_LE(std::ranges::count(since, *one), 2);
+    }
+  }
+}
+
+TEST_F(LiveDelivery, ARemovalComesAfterTheEventsBeforeItAndCostsNoGap) {
+  const Subscriber& subscriber = subscribe({"t"});
+  run();
+  publish({{.topic = "t"}});
+  remove("t");
+  run();
+  EXPECT_EQ(subscriber.got.size(), 1U);
+  EXPECT_EQ(subscriber.removal_count, 1);
+  EXPECT_THAT(subscriber.gaps, testing::IsEmpty());
+  publish({{.topic = "t"}});
+  run();
+  EXPECT_EQ(subscriber.got.size(), 2U);
+  EXPECT_TRUE(subscriber.feed->is_live());
+}
+
+TEST_F(LiveDelivery, AThreadThatFallsBehindReadsByCursorAndJoinsAgain) {
+  const Subscriber& subscriber = subscribe({"t"});
+  run();
+  for (int i = 0; i < 100; ++i) { publish({{.topic = "t", .body = std::string(4000, 'x')}}); }
+  net.restart();
+  net.poll();
+  EXPECT_LT(subscriber.got.size(), 40U) << "the hand-over is bounded";
+  EXPECT_FALSE(subscriber.feed->is_live());
+  run();
+  check_complete(subscriber);
+  EXPECT_TRUE(subscriber.feed->is_live());
+}
+
+TEST_F(LiveDelivery, ASubscriberThatWaitsForAnOffsetGetsNothingBeforeIt) {
+  const Subscriber& subscriber = subscribe({"t"}, FromOffset{Offset{2}});
+  for (int i = 0; i < 4; ++i) {
+    run();
+    publish({{.topic = "t"}});
+  }
+  run();
+  EXPECT_THAT(subscriber.got, testing::ElementsAre(Position{3}, Position{4}));
+}
+
+TEST_F(LiveDelivery, TheCursorOfAQuietKeyIsRenewedOnlyIfItHasPassedOtherKeys) {
+  Subscriber& subscriber = subscribe({"t"}, FromLatest{}, {}, "quiet");
+  run();
+  publish({{.topic = "other"}, {.topic = "t", .key = "quiet"}});
+  run();
+  subscriber.feeds.renew_cursors();
+  EXPECT_EQ(subscriber.caught_up_count, 1);
+  publish({{.topic = "t", .key = "busy"}});
+  run();
+  subscriber.feeds.renew_cursors();
+  subscriber.feeds.renew_cursors();
+  EXPECT_EQ(subscriber.caught_up_count, 2);
+  EXPECT_EQ(subscriber.delivery().position(), Position{3});
+}
+
+class LiveProperty : public LiveDelivery, public testing::WithParamInterface<std::uint64_t> {
+ protected:
+  std::size_t below(std::size_t end) { return dice() % end; }
+  std::string any_topic() { return kTopics.at(below(kTopics.size())); }
+
+  void publish_some() {
+    std::vector<test::Event> events(1 + below(below(4) == 0 ? 20 : 2));
+    for (test::Event& event : events) {
+      const std::size_t id = below(8) == 0 ? below(log.size() + 1) : 1'000'000 + ++id_count;
+      event = {.topic = any_topic(),
+               .id = std::to_string(id),
+               .body = std::string(id % 5 == 0 ? 6000 : 5, 'x'),
+               .key = "k" + std::to_string(id % 3)};
+    }
+    publish(events);
+  }
+
+  void subscribe_one() {
+    const std::vector<std::vector<std::string>> selectors{{any_topic()}, {"a/*"}, {"*/1"}, {"**"}, {"a/1", "a/**"}};
+    const auto& patterns = selectors.at(below(selectors.size()));
+    const auto credit = below(3) == 0 ? std::optional<std::uint64_t>(below(5)) : std::nullopt;
+    subscribe(patterns, FromLatest{}, credit, below(4) == 0 ? std::optional<std::string>("k1") : std::nullopt);
+  }
+
+  void disturb(Subscriber& subscriber) {
+    const std::size_t what = below(12);
+    if (what == 0) {
+      check_credit(subscriber);
+      subscribers.remove_if([&](const Subscriber& one) { return &one == &subscriber; });
+    } else if (what < 3) {
+      subscriber.stall();
+    } else if (what < 7) {
+      subscriber.drain();
+    } else {
+      give_credit(subscriber, below(30));
+    }
+  }
+  static void give_credit(Subscriber& subscriber, std::uint64_t count) {
+    if (!subscriber.credit) { return; }
+    check_credit(subscriber);
+    *subscriber.credit += count;
+    subscriber.feeds.add_credit(*subscriber.feed, count);
+  }
+  static void check_credit(const Subscriber& subscriber) {
+    EXPECT_LE(subscriber.got.size(), subscriber.credit.value_or(kNoLimit));
+  }
+
+  const std::vector<std::string> kTopics{"a/1", "a/2", "b/1", "c"};
+  std::mt19937_64 dice{test::seed_or(0) + GetParam()};
+  std::size_t id_count = 0;
+};
+
+TEST_P(LiveProperty, EachSubscriberGetsEveryEventOnceAndInOrderOrAGap) {
+  wire::TopicChange retention{.topic = "a/2", .action = wire::TopicAction::put, .settings = {}};
+  retention.settings.count = {.kind = wire::Setting::Kind::value, .value = 5};
+  alone.write(retention);
+  for (int step = 0; step < 600; ++step) {
+    const std::size_t what = below(100);
+    if (what < 35) {
+      publish_some();
+    } else if (what < 41 || subscribers.empty()) {
+      subscribe_one();
+    } else if (what < 43) {
+      remove(any_topic());
+    } else if (what < 46) {
+      alone.tick(100);
+    } else if (what < 65) {
+      disturb(*std::next(subscribers.begin(), static_cast<std::ptrdiff_t>(below(subscribers.size()))));
+    } else if (what < 70) {
+      run();
+    } else {
+      for (std::size_t count = below(6); count > 0; --count) { below(3) == 0 ? run_core() : step_net(); }
+    }
+  }
+  for (Subscriber& subscriber : subscribers) {
+    give_credit(subscriber, 1'000'000);
+    subscriber.drain();
+  }
+  run();
+  for (const Subscriber& subscriber : subscribers) {
+    check_complete(subscriber);
+    EXPECT_TRUE(subscriber.feed->is_live());
+  }
+  EXPECT_EQ(thread->live().router().held_events(), 0U);
+  subscribers.clear();
+  EXPECT_EQ(thread->live().router().channel_count(), 0U);
+}
+INSTANTIATE_TEST_SUITE_P(Seeds, LiveProperty, testing::Range<std::uint64_t>(1, 9));
+
+}  // namespace
+}  // namespace weir::broker::http
