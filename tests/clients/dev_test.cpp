@@ -14,6 +14,7 @@
 #include <csignal>
 #include <filesystem>
 #include <fstream>
+#include <stdexcept>
 
 #include "clients/cli/base/discovery.hpp"
 #include "clients/cpp/http.hpp"
@@ -45,6 +46,11 @@ class Process {
     posix_spawn_file_actions_destroy(&actions);
     ::close(ends[1]);
     output_ = ends[0];
+    // Tests signal pid(), and -1 would mean every process.
+    if (pid_ <= 0) {
+      ::close(output_);
+      throw std::runtime_error("cannot start " WEIR_CLI_ONLY);
+    }
   }
   ~Process() {
     if (pid_ > 0) {
