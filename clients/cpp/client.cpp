@@ -145,6 +145,7 @@ struct Client::Call {
   bool redirected = false;                  // the current member is asked at once: it is new, or the token is
   std::string token;                        // of the last attempt
   bool is_paced = false;                    // `asked_pause` is that of a rate limit, and is spent with the same member
+  std::size_t debts = 0;                    // rate limits that outlast the deadline
   bool waits_for_level = true;
   std::size_t redirections = 0;
   bool maybe_done = false;                  // an earlier attempt was handed over and its answer lost
@@ -299,7 +300,8 @@ Result<HttpResponse> Client::send(const HttpRequest& request, Call& call) {
       call.fail("redirected from member to member: no leader is stable");
       break;
     }
-    if (tokens_.is_waiting()) { break; }
+    // A broker holds a retry that comes too early, which would make the outcome unknown.
+    if (tokens_.is_waiting() || call.debts >= members_.all().size()) { break; }
     tokens_.forgive();
     if (std::exchange(call.is_paced, false)) {
       std::this_thread::sleep_for(*call.asked_pause);
@@ -413,7 +415,12 @@ std::optional<Result<HttpResponse>> Client::judge(HttpResponse response, Call& c
     call.asked_pause = problem.retry_after.transform([](milliseconds ms) { return std::min(ms, kPauseMax); });
     call.is_paced = error.is_rate_limited() && problem.retry_after &&
                     *problem.retry_after + kWayBack < std::chrono::floor<milliseconds>(call.deadline - Clock::now());
-    if (call.is_paced) { call.asked_pause = problem.retry_after; }
+    if (call.is_paced) {
+      call.asked_pause = problem.retry_after;
+    } else if (error.is_rate_limited()) {
+      call.asked_pause = milliseconds(0);  // members count separately
+      ++call.debts;
+    }
     call.last = std::move(error);
     return std::nullopt;
   }

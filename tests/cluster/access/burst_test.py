@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The cap on a JWT's burst (docs/api/access.md#rate-limits), and C++ publishers that slow down to their token's rate."""
+"""The cap on a JWT's burst (docs/api/access.md#rate-limits), and C++ publishers that slow down to the rate."""
 
 import sys
 import tempfile
@@ -52,6 +52,9 @@ class Bursts(unittest.TestCase):
 
     def test_an_import_keeps_within_the_burst(self):
         self.assert_imports(self.user("bob"), "rows", [f"row {number}" for number in range(5 * BURST)])
+
+    def test_an_import_waits_for_a_debt_that_outlasts_its_timeout(self):
+        self.assert_imports(self.owner_of("import", "--byte-rate", "1KiB/s"), "large", ["x" * 4000, "y"])
 
     def assert_queues(self, client, topic, texts):
         driver = Driver(drivers()["cpp"])
