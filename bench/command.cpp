@@ -5,18 +5,25 @@
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
 #include <algorithm>
+#include <atomic>
 #include <charconv>
+#include <cmath>
 #include <cstdio>
 #include <memory>
 #include <random>
+#include <utility>
 
 #include "bench/options.hpp"
+#include "bench/protocol.hpp"
+#include "bench/route.hpp"
 #include "bench/run.hpp"
 #include "clients/cli/base/discovery.hpp"
 #include "clients/cli/base/invocation.hpp"
+#include "clients/cli/base/stop_signals.hpp"
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cpp/client.hpp"
 #include "clients/cpp/event_json.hpp"
+#include "wire/entry_limits.hpp"
 
 namespace weir::bench {
 
@@ -34,6 +41,18 @@ constexpr std::size_t kFanoutReaders = 100;
 /// How the events for `sub` are published.
 constexpr std::size_t kFillBatch = 1000;
 constexpr double kFillSeconds = 600;
+/// With large payloads, the defaults of --events (for `sub`), --in-flight and --rate shrink to these sizes.
+constexpr std::size_t kDefaultReadBytes = std::size_t{256} << 20U;
+constexpr std::size_t kDefaultInFlightBytes = std::size_t{16} << 20U;
+constexpr double kDefaultPublishedBytesPerS = 16 << 20U;
+constexpr double kDefaultDeliveredBytesPerS = 128 << 20U;
+/// What is in flight may all be in this program's buffers.
+constexpr std::uint64_t kInFlightBytesMax = std::uint64_t{4} << 30U;
+/// One event in a quarter of an hour; due times then fit into 64 bits.
+constexpr double kRateMin = 0.001;
+constexpr std::size_t kTopicBytesMax = 255;
+/// After Ctrl-C: for the counters of nodes that do not respond, and the requests in flight.
+constexpr std::chrono::seconds kStopGrace{20};
 /// Some payloads are a fifth larger, and an event has at most 1 MiB.
 constexpr std::size_t kJsonPayloadMax = 800'000;
 
@@ -46,7 +65,6 @@ struct Command {
   std::string data = "text";
   std::string repeats = "0%";
   bool no_ids = false;
-  bool stored = false;
   bool json = false;
 };
 
@@ -55,27 +73,9 @@ std::string random_run() {
   return fmt::format("{:08x}", device());
 }
 
-Result<Targets> find_targets(client::Client& broker) {
-  const auto answer = broker.get("/v1/cluster", "application/json");
-  if (!answer) { return std::unexpected(answer.error()); }
-  const auto cluster = client::decode_cluster(answer->body);
-  if (!cluster) { return std::unexpected(cluster.error()); }
-  Targets targets{.nodes = {}, .durability = {}, .token = broker.options().token, .trust = broker.trust()};
-  for (const auto& member : cluster->members) {
-    const auto endpoint = client::parse_endpoint(member.http);
-    if (!endpoint) { continue; }
-    if (!broker.members().accepts(*endpoint)) { return failure(errc::refused, broker.members().left_out()); }
-    targets.nodes.push_back({member.node, *endpoint, member.node == cluster->leader});
-  }
-  if (targets.nodes.empty() || !targets.leader().leads) {
-    return failure(errc::unreachable, "the cluster has no leader to measure");
-  }
-  return targets;
-}
-
 /// Asks the broker what its acknowledgements promise, with a publish like those that are measured.
 Result<std::string> find_durability(const Targets& targets, const std::string& run) {
-  client::HttpConnection connection(targets.leader().http, targets.token, targets.trust);
+  client::HttpConnection connection(targets.server(), targets.token, targets.trust);
   const client::HttpRequest request{.method = "POST",
                                     .target = client::events_target(kProbeTopic) + "?id=" + run,
                                     .headers = {{"Content-Type", "text/plain"}},
@@ -93,104 +93,211 @@ Result<double> share_of(std::string text) {
   if (text.ends_with('%')) { text.pop_back(); }
   double percent = 0;
   const auto parsed = std::from_chars(text.data(), text.data() + text.size(), percent);
-  if (parsed.ec != std::errc{} || parsed.ptr != text.data() + text.size() || percent < 0 || percent >= 100) {
+  if (parsed.ec != std::errc{} || parsed.ptr != text.data() + text.size() || std::isnan(percent) || percent < 0 ||
+      percent >= 100) {
     return failure(errc::bad_argument, "--dup takes a percentage from 0% to below 100%");
   }
   return percent / 100;
 }
 
-Result<void> complete(Command& command) {
+/// Gives the options that the user has left out the values that suit the others.
+void choose_defaults(const CLI::App& verb, BenchOptions& options) {
+  if (options.data == Data::json && verb.count("--payload") == 0) { options.payload_size = kJsonPayloadDefault; }
+  const std::size_t size = options.payload_size;
+  if (options.work == Work::sub) {
+    if (verb.count("--events") > 0) { return; }
+    options.events = options.stored ? 0 : std::min<std::uint64_t>(kReadEvents, kDefaultReadBytes / size);
+    return;
+  }
+  if (options.events > 0 && verb.count("--warm-up") == 0) { options.warm_up_s = 0; }
+  if (verb.count("--in-flight") == 0) { options.in_flight = std::min(options.in_flight, kDefaultInFlightBytes / size); }
+  if (options.readers > 0 && verb.count("--rate") == 0) {
+    const double bytes_per_s =
+        std::min(kDefaultPublishedBytesPerS, kDefaultDeliveredBytesPerS / static_cast<double>(options.readers));
+    options.rate = std::clamp(std::floor(bytes_per_s / static_cast<double>(size)), 1.0, kFanoutRate);
+  }
+}
+
+std::size_t largest_payload(const BenchOptions& options) {
+  return options.payload_size + (options.data == Data::json ? options.payload_size / 5 : 0);
+}
+
+/// What the connections can have in flight: each as many whole requests as the others, and at least one.
+std::size_t possible_in_flight(const BenchOptions& options) {
+  const std::size_t round = options.batch * options.clients;
+  const auto protocol = make_publish_protocol(options.protocol, client::Endpoint{}, nullptr);
+  return round * std::clamp<std::size_t>(options.in_flight / round, 1, protocol->outstanding_max());
+}
+
+/// Returns why these options cannot be measured; empty if they can.
+std::string fault_of(const BenchOptions& options) {
+  if (std::isnan(options.seconds + options.warm_up_s + options.rate)) {
+    return "--seconds, --warm-up and --rate take numbers";
+  }
+  if (options.rate > 0 && options.rate < kRateMin) { return fmt::format("--rate is 0, or at least {}", kRateMin); }
+  if (options.data == Data::json &&
+      (options.payload_size < kJsonPayloadMin || options.payload_size > kJsonPayloadMax)) {
+    return fmt::format("--data json needs a --payload of {} to {}", kJsonPayloadMin, kJsonPayloadMax);
+  }
+  if (options.repeats > 0 && options.ids == Ids::none) { return "--dup needs ids"; }
+  if (options.repeats > 0 && options.topics > 1) {
+    return "--dup needs one topic: in another topic, the same id is a new event";
+  }
+  if (options.stored && options.topic.empty()) {
+    return "--stored needs --topic, which names the topic with the events";
+  }
+  const std::size_t suffix_size = options.topics > 1 ? 1 + std::to_string(options.topics - 1).size() : 0;
+  if (options.topic.size() + suffix_size > kTopicBytesMax) {
+    return fmt::format("--topic may have at most {} bytes", kTopicBytesMax - suffix_size);
+  }
+  if (options.batch > 1 && options.protocol != Protocol::ndjson && options.protocol != Protocol::bin) {
+    return fmt::format("--protocol {} carries one event per request; --batch needs ndjson or bin",
+                       to_string(options.protocol));
+  }
+  if (const std::size_t most = wire::kBatchBytesMax / largest_payload(options); options.batch > most) {
+    return fmt::format("a batch has at most 8 MiB: with this --payload, --batch may be up to {}", most);
+  }
+  const std::uint64_t in_flight = possible_in_flight(options);
+  if ((options.events > 0 ? std::min(in_flight, options.events) : in_flight) * options.payload_size >
+      kInFlightBytesMax) {
+    return "more than 4 GiB would be in flight: lower --in-flight, --clients, --batch or --payload";
+  }
+  return {};
+}
+
+Result<void> complete(const CLI::App& verb, Command& command) {
   BenchOptions& options = command.options;
   options.protocol = protocol_of(command.protocol).value_or(Protocol::ws);
   options.ids = command.no_ids ? Ids::none : Ids::every_event;
   options.data = command.data == "json" ? Data::json : Data::text;
-  if (options.data == Data::json &&
-      (options.payload_size < kJsonPayloadMin || options.payload_size > kJsonPayloadMax)) {
-    return failure(errc::bad_argument,
-                   fmt::format("--data json needs a --payload of {} to {}", kJsonPayloadMin, kJsonPayloadMax));
-  }
   auto repeats = share_of(command.repeats);
   if (!repeats) { return std::unexpected(std::move(repeats.error())); }
   options.repeats = *repeats;
-  if (options.repeats > 0 && command.no_ids) { return failure(errc::bad_argument, "--dup needs ids"); }
-  if (options.repeats > 0 && options.topics > 1) {
-    return failure(errc::bad_argument, "--dup needs one topic: in another topic, the same id is a new event");
+  choose_defaults(verb, options);
+  if (std::string fault = fault_of(options); !fault.empty()) { return failure(errc::bad_argument, std::move(fault)); }
+  if (options.events > 0) { options.batch = std::min<std::size_t>(options.batch, options.events); }
+  const std::size_t asked = std::exchange(options.in_flight, possible_in_flight(options));
+  if (options.work != Work::sub && verb.count("--in-flight") > 0 && asked != options.in_flight) {
+    cli::say(fmt::format("--in-flight is {}, not {}: as near as --protocol, --clients and --batch allow",
+                         options.in_flight, asked));
   }
-  if (command.stored && options.topic.empty()) {
-    return failure(errc::bad_argument, "--stored needs --topic, which names the topic with the events");
-  }
-  const bool takes_batches = options.protocol == Protocol::ndjson || options.protocol == Protocol::bin;
-  if (options.batch > 1 && !takes_batches) {
-    return failure(errc::bad_argument, "--protocol " + command.protocol + " carries one event per request");
-  }
-  options.in_flight = std::max(options.in_flight, options.batch * options.clients);
-  // An HTTP connection carries one request at a time.
-  const bool one_each = options.protocol == Protocol::http || options.protocol == Protocol::ndjson;
-  if (one_each) { options.in_flight = options.batch * options.clients; }
   options.run = random_run();
   if (options.topic.empty()) { options.topic = "bench/" + options.run; }
   return {};
 }
 
-void show_live(double seconds, double events_per_s, const Tally& so_far) {
-  const Histogram& histogram = so_far.delivering.count() > 0 ? so_far.delivering : so_far.acknowledging;
-  std::fputs(fmt::format("\r{:6.1f} s  {:>10.0f} events/s  p50 {:.2f} ms  p99 {:.2f} ms  ", seconds, events_per_s,
-                         static_cast<double>(histogram.quantile(0.5)) / 1e6,
-                         static_cast<double>(histogram.quantile(0.99)) / 1e6)
-                 .c_str(),
-             stderr);
+/// Runs with a line of progress, if stderr is a terminal. `task` is shown in place of "measuring".
+Tally run_in_view(const BenchOptions& options, const Targets& targets, std::string_view task,
+                  const std::atomic<bool>& stop) {
+  if (!cli::is_terminal(cli::Stream::words)) { return run_bench(options, targets, {}, stop); }
+  const auto show = [task](std::string_view doing, double seconds, double events_per_s, const Tally& so_far) {
+    const Histogram& latency = so_far.delivering.count() > 0 ? so_far.delivering : so_far.acknowledging;
+    std::string line = fmt::format("\r{:<10} {:6.1f} s  {:>9.0f} events/s", doing == "measuring" ? task : doing,
+                                   seconds, events_per_s);
+    if (latency.count() > 0) {
+      line += fmt::format("  p50 {:.2f} ms  p99 {:.2f} ms", static_cast<double>(latency.quantile(0.5)) / 1e6,
+                          static_cast<double>(latency.quantile(0.99)) / 1e6);
+    }
+    std::fputs((line + "\x1b[K").c_str(), stderr);
+  };
+  Tally tally = run_bench(options, targets, show, stop);
+  std::fputs("\r\x1b[K", stderr);
+  return tally;
 }
 
-/// Publishes the events that `sub` reads, before anything is measured.
-Result<void> fill_topic(const BenchOptions& options, const Targets& targets) {
+/// Publishes the events that `sub` reads, before anything is measured. Others replace those that were not stored.
+Result<void> fill_topic(const BenchOptions& options, Targets& targets, const std::atomic<bool>& stop) {
+  cli::say(fmt::format("publishing {} events to read", options.events));
   BenchOptions fill = options;
   fill.work = Work::pub;
   fill.protocol = Protocol::bin;
-  fill.batch = kFillBatch;
+  fill.batch = std::min(kFillBatch, wire::kBatchBytesMax / 2 / largest_payload(options));
   fill.clients = 2;
   fill.readers = 0;
-  fill.in_flight = 2 * kFillBatch;
-  fill.rate = 0;
-  fill.repeats = 0;
-  fill.warm_up_s = 0;
+  fill.in_flight = 2 * fill.batch;
   fill.seconds = kFillSeconds;
-  const auto tally = run_bench(fill, targets, {});
-  if (!tally) { return failure(errc::unreachable, tally.error()); }
-  if (tally->totals.stored != options.events) {
-    return failure(errc::refused, "not all events that are to be read were stored");
+  while (fill.events > 0) {
+    const Tally tally = run_in_view(fill, targets, "publishing", stop);
+    if (tally.failure) { return std::unexpected(*tally.failure); }
+    if (stop) { return failure(errc::refused, "interrupted before anything was measured"); }
+    if (tally.totals.stored == 0) {
+      return failure(errc::refused, "the events to read were not stored: " +
+                                        (tally.problems.empty() ? "no response" : tally.problems.begin()->first));
+    }
+    for (Target& target : targets.nodes) { target.leads = target.node == tally.last_leader; }
+    fill.events -= tally.totals.stored;
+    fill.run = random_run();
   }
   return {};
 }
 
-Result<void> run(Command& command) {
-  if (auto completed = complete(command); !completed) { return completed; }
+/// Returns why the figures of this run cannot be taken as they are, if there is a reason.
+Result<void> verdict_on(const BenchOptions& options, const Tally& tally) {
+  if (tally.failure) { return std::unexpected(*tally.failure); }
+  const bool has_measured = (options.readers > 0 ? tally.delivered : tally.acknowledged) > 0;
+  if (tally.interrupted) {
+    if (has_measured) { return {}; }
+    return failure(errc::refused, "interrupted before anything was measured");
+  }
+  if (options.stored && (tally.totals.undelivered > 0 || !has_measured)) {
+    return failure(errc::refused, fmt::format("only {} events could be read from {}; check --topic and --events",
+                                              tally.totals.delivered / options.readers, options.topic));
+  }
+  if (tally.totals.undelivered > 0) {
+    return failure(errc::bad_answer,
+                   fmt::format("stored events were not delivered: {} are missing", tally.totals.undelivered));
+  }
+  // That everything is refused is a result too.
+  if (has_measured || tally.totals.refused > 0) { return {}; }
+  return failure(errc::refused, fmt::format("no event was {} within the {:.1f} s that were measured; raise --seconds{}",
+                                            options.readers > 0 ? "delivered" : "acknowledged", tally.seconds,
+                                            options.rate > 0 ? " or --rate" : ""));
+}
+
+/// Topics outside bench/ may hold the user's own events, so no command is offered for them.
+std::string removal_line(const BenchOptions& options, const cli::Invocation& invocation) {
+  const bool is_foreign = !options.stored && !options.topic.starts_with("bench/");
+  const std::string stay = is_foreign ? "the events stay in " + cli::escape(options.topic) + "; " : "";
+  const std::string server = invocation.server.empty() ? "" : " --server '" + invocation.server + "'";
+  return fmt::format("clean up     {}weir topic rm --match 'bench/**'{}\n", stay, server);
+}
+
+Result<void> measure(Command& command, Targets& targets) {
+  BenchOptions& options = command.options;
+  std::atomic<bool> stop{false};
+  const cli::StopSignals signals([&stop] { stop = true; }, kStopGrace);
+  if (options.work == Work::sub && !options.stored) {
+    if (auto filled = fill_topic(options, targets, stop); !filled) { return filled; }
+  }
+  const Tally tally = run_in_view(options, targets, "measuring", stop);
+  // A topic that the user has named may hold other events than --payload describes.
+  if (options.work == Work::sub && tally.delivered > 0 && options.topic != "bench/" + options.run) {
+    options.payload_size = (tally.delivered_bytes + (tally.delivered / 2)) / tally.delivered;
+  }
+  auto verdict = verdict_on(options, tally);
+  if (verdict || tally.acknowledged > 0 || tally.delivered > 0) {
+    cli::print_data(command.json ? report_json(options, targets, tally)
+                                 : report_text(options, targets, tally) + removal_line(options, command.invocation));
+  }
+  return verdict;
+}
+
+Result<void> run(const CLI::App& verb, Command& command) {
+  if (auto completed = complete(verb, command); !completed) { return completed; }
   auto settings = cli::client_options(command.invocation);
   if (!settings) { return std::unexpected(std::move(settings.error())); }
-  client::Client broker(std::move(*settings));
-  auto targets = find_targets(broker);
+  auto targets = find_targets(std::move(*settings));
   if (!targets) { return std::unexpected(std::move(targets.error())); }
   auto durability = find_durability(*targets, command.options.run);
   if (!durability) { return std::unexpected(std::move(durability.error())); }
   targets->durability = std::move(*durability);
-  if (command.options.work == Work::sub && !command.stored) {
-    cli::say(fmt::format("publishing {} events to read", command.options.events));
-    if (auto filled = fill_topic(command.options, *targets); !filled) { return filled; }
-  }
-  const bool live = cli::is_terminal(cli::Stream::words);
-  const auto tally = run_bench(command.options, *targets, live ? Live(show_live) : Live{});
-  if (live) { std::fputs("\r\x1b[K", stderr); }
-  if (!tally) { return failure(errc::unreachable, tally.error()); }
-  cli::print_data(command.json ? report_json(command.options, *targets, *tally)
-                               : report_text(command.options, *targets, *tally));
-  if (tally->totals.undelivered > 0) {
-    return failure(errc::bad_answer, "stored events were not delivered; see above");
-  }
-  return {};
+  return measure(command, *targets);
 }
 
 void add_numbers(CLI::App& verb, BenchOptions& options) {
   constexpr std::size_t kPayloadMax = std::size_t{1} << 20U;
-  verb.add_option("--payload", options.payload_size, "Bytes per event; with --data json the average, 200 by default")
+  verb.add_option("--payload", options.payload_size,
+                  "Bytes per event; with --data json the average: 160 to 800000, 200 by default")
       ->check(CLI::Range(kStampSize, kPayloadMax))
       ->capture_default_str();
   verb.add_option("--seconds", options.seconds, "How long to measure; a maximum for `sub`")
@@ -198,19 +305,23 @@ void add_numbers(CLI::App& verb, BenchOptions& options) {
       ->capture_default_str();
   verb.add_option("--topic", options.topic, "The topic (default: a new one, bench/<8 hex digits>)");
   if (options.work == Work::sub) {
-    verb.add_option("--events", options.events, "Events to publish first and then read")
+    verb.add_option("--events", options.events,
+                    "Events to publish first and then read; by default at most 256 MiB, and with --stored all")
         ->check(CLI::Range(1, 100'000'000))
         ->capture_default_str();
     return;
   }
-  verb.add_option("--events", options.events, "Stop after this many; 0: when time is up")->capture_default_str();
-  verb.add_option("--warm-up", options.warm_up_s, "Seconds to run before measuring")
+  verb.add_option("--events", options.events, "Stop after this many, or when time is up; 0: no limit")
+      ->transform(CLI::Validator(cli::read_whole_number, ""))
+      ->capture_default_str();
+  verb.add_option("--warm-up", options.warm_up_s, "Seconds to run before measuring; with --events, 0 by default")
       ->check(CLI::Range(0.0, 600.0))
       ->capture_default_str();
-  verb.add_option("--batch", options.batch, "Events per request (ndjson, bin)")
+  verb.add_option("--batch", options.batch, "Events per request (ndjson, bin), of at most 8 MiB together")
       ->check(CLI::Range(1, 65'536))
       ->capture_default_str();
-  verb.add_option("--in-flight", options.in_flight, "Closed loop: events without an answer, over all connections")
+  verb.add_option("--in-flight", options.in_flight,
+                  "Events without a response, over all connections; by default at most 16 MiB")
       ->check(CLI::Range(1, 10'000'000))
       ->capture_default_str();
   verb.add_option("--rate", options.rate,
@@ -251,7 +362,7 @@ void add_verb(CLI::App& bench, cli::ExitCode& exit_code, Work work, const std::s
         ->capture_default_str();
   }
   if (work == Work::sub) {
-    verb->add_flag("--stored", command->stored, "Read what the topic holds already; publish nothing");
+    verb->add_flag("--stored", options.stored, "Read what the topic holds already, whatever --payload and --data say");
   }
   if (work != Work::pub) {
     verb->add_option("--readers", options.readers, "Reading connections")
@@ -260,10 +371,7 @@ void add_verb(CLI::App& bench, cli::ExitCode& exit_code, Work work, const std::s
   }
   verb->add_flag("--json", command->json, "Print one JSON object instead of text");
   verb->callback([command, verb] {
-    if (command->data == "json" && verb->count("--payload") == 0) {
-      command->options.payload_size = kJsonPayloadDefault;
-    }
-    const auto done = run(*command);
+    const auto done = run(*verb, *command);
     command->invocation.exit_code = done ? cli::ExitCode::ok : cli::report(done.error());
   });
 }
@@ -277,7 +385,9 @@ void add_bench(CLI::App& root, cli::ExitCode& exit_code) {
   add_verb(*bench, exit_code, Work::sub, "Measure how fast stored events are read");
   add_verb(*bench, exit_code, Work::e2e, "Measure the time from sending an event to its arrival at a reader");
   add_verb(*bench, exit_code, Work::fanout, "The same as e2e with many readers");
-  bench->footer("All requests go to the leader, from this process. On one machine they share the processors.");
+  bench->footer(
+      "All requests go to the leader, or to the proxy that --server names. Ctrl-C prints the figures so far.\n"
+      "The topics stay until you remove them: weir topic rm --match 'bench/**'");
 }
 
 }  // namespace weir::bench

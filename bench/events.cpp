@@ -9,6 +9,8 @@
 #include <iterator>
 #include <random>
 
+#include "wire/entry_limits.hpp"
+
 namespace weir::bench {
 
 namespace {
@@ -97,6 +99,8 @@ std::optional<std::uint64_t> stamp_of(std::string_view payload) {
 void append_members(std::string& out, const BenchEvent& event) {
   if (!event.id.empty()) { out.append(R"("id":")").append(event.id).append(R"(",)"); }
   const std::string_view quote = event.is_json() ? "" : "\"";
+  // Without a type, a string is stored as JSON, with its quotes, for which the largest payloads leave no room.
+  if (event.body.size() + (2 * quote.size()) > wire::kEventBytesMax) { out.append(R"("content_type":"text/plain",)"); }
   out.append(R"("data":)").append(quote).append(event.body).append(quote);
 }
 

@@ -1,11 +1,13 @@
-// One connection of a bench, with bytes that wait to be sent and bytes that have arrived. Everything that is appended
-// within one turn leaves in one write. One thread; the io_context outlives it.
+// One socket of a bench, with bytes that wait to be sent and bytes that have arrived. Everything that is appended
+// within one turn leaves in one write. One thread; the io_context outlives it. It is held by a shared_ptr, as its
+// operations keep it alive after it was closed.
 #pragma once
 
 #include <boost/asio/io_context.hpp>
 #include <cstddef>
 #include <expected>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,32 +18,36 @@
 
 namespace weir::bench {
 
-class Link {
+class Link : public std::enable_shared_from_this<Link> {
  public:
-  /// Takes bytes off the front. Returns how many, or why the connection must end.
-  using OnBytes = std::function<std::expected<std::size_t, std::string>(std::string_view)>;
-  using OnEnd = std::function<void(const std::string& why)>;
+  /// None is called after close().
+  struct Handlers {
+    std::function<void()> on_open;
+    /// Takes bytes off the front. Returns how many, or why the connection must end.
+    std::function<std::expected<std::size_t, std::string>(std::string_view)> on_bytes;
+    std::function<void(const std::string& why)> on_end;
+  };
 
-  Link(boost::asio::io_context& io, OnBytes on_bytes, OnEnd on_end);
+  Link(boost::asio::io_context& io, Handlers handlers);
 
-  /// Blocks until connected. If the server is reached over TLS, `trust` says who vouches for it.
-  [[nodiscard]] std::expected<void, std::string> connect(const client::Endpoint& server, const client::Trust& trust);
-  /// Begins to read; over TLS, once the server has proved its name. Nothing is sent before.
-  void start();
+  /// Blocks only to resolve a name. If the server is reached over TLS, `trust` says who vouches for it, and nothing is
+  /// sent before it has proved its name.
+  void connect(const client::Endpoint& server, const client::Trust& trust);
   /// The output buffer. The next flush() sends what was appended.
   [[nodiscard]] std::string& out() { return out_; }
   void flush();
   void close();
 
  private:
+  void encrypt(const std::string& host, const client::Trust& trust);
+  void start();
   void read();
   void received(std::size_t count);
   void end(const std::string& why);
 
   tls::Stream stream_;
   bool is_open_ = false;  // bytes can be sent
-  OnBytes on_bytes_;
-  OnEnd on_end_;
+  Handlers handlers_;
   std::string out_;
   std::string under_way_;
   std::vector<char> in_;

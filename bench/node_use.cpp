@@ -50,7 +50,13 @@ std::optional<NodeSample> parse_metrics(std::string_view text) {
 std::vector<std::optional<NodeSample>> sample_nodes(const Targets& targets) {
   std::vector<std::optional<NodeSample>> samples;
   for (const Target& target : targets.nodes) {
-    client::HttpConnection connection(target.http, targets.token, targets.trust);
+    // A proxy does not tell which of several nodes has responded.
+    if (!targets.proxies.empty() && targets.nodes.size() > 1) {
+      samples.emplace_back();
+      continue;
+    }
+    client::HttpConnection connection(targets.proxies.empty() ? target.http : targets.server(), targets.token,
+                                      targets.trust);
     const auto answer = connection.exchange({.target = "/metrics"}, client::Clock::now() + kPatience);
     samples.push_back(answer ? parse_metrics(answer->body) : std::nullopt);
     if (samples.back()) { samples.back()->at = std::chrono::steady_clock::now(); }

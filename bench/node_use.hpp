@@ -26,7 +26,8 @@ struct NodeSample {
 /// Parses the text of /metrics; returns nothing if a counter is missing.
 [[nodiscard]] std::optional<NodeSample> parse_metrics(std::string_view text);
 
-/// Returns one sample per target, in order; nothing for a target that did not answer within two seconds.
+/// Returns one sample per target, in order; nothing for a target that did not answer within two seconds, or that
+/// is one of several behind a proxy.
 [[nodiscard]] std::vector<std::optional<NodeSample>> sample_nodes(const Targets& targets);
 
 /// What one node used between two samples.

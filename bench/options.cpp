@@ -6,6 +6,7 @@
 
 #include "bench/http_text.hpp"
 #include "bench/protocols.hpp"
+#include "clients/cpp/text.hpp"
 
 namespace weir::bench {
 
@@ -37,21 +38,28 @@ const Target& Targets::leader() const {
   return found == nodes.end() ? nodes.front() : *found;
 }
 
+std::shared_ptr<Topics> make_topics(const BenchOptions& options) {
+  if (options.protocol != Protocol::ws) { return std::make_shared<Topics>(options.topic, options.topics); }
+  const std::string quoted = client::json_quoted(options.topic);
+  return std::make_shared<Topics>(quoted.substr(1, quoted.size() - 2), options.topics);
+}
+
 std::unique_ptr<PublishProtocol> make_publish_protocol(Protocol protocol, const client::Endpoint& server,
                                                        std::shared_ptr<Topics> topics, std::string_view token) {
-  std::string lines = server_lines(server, token);
-  if (protocol == Protocol::http) { return make_single_publish(std::move(lines), std::move(topics)); }
-  if (protocol == Protocol::ndjson) { return make_ndjson_publish(std::move(lines), std::move(topics)); }
-  if (protocol == Protocol::bin) { return make_bin_publish(std::move(lines), std::move(topics)); }
-  return make_json_publish(std::move(lines), std::move(topics));
+  ServerText text = server_text(server, token);
+  if (protocol == Protocol::http) { return make_single_publish(std::move(text), std::move(topics)); }
+  if (protocol == Protocol::ndjson) { return make_ndjson_publish(std::move(text), std::move(topics)); }
+  if (protocol == Protocol::bin) { return make_bin_publish(std::move(text), std::move(topics)); }
+  return make_json_publish(std::move(text), std::move(topics));
 }
 
 std::unique_ptr<ReadProtocol> make_read_protocol(Protocol protocol, const client::Endpoint& server,
-                                                 const std::string& topic, ReadFrom from, std::string_view token) {
-  const std::string lines = server_lines(server, token);
-  if (protocol == Protocol::bin) { return make_bin_read(lines, topic, from); }
-  if (protocol == Protocol::ws) { return make_json_read(lines, topic, from); }
-  return make_ndjson_read(lines, topic, from);
+                                                 const std::string& topic, std::string_view from,
+                                                 std::string_view token) {
+  const ServerText text = server_text(server, token);
+  if (protocol == Protocol::bin) { return make_bin_read(text, topic, from); }
+  if (protocol == Protocol::ws) { return make_json_read(text, topic, from); }
+  return make_ndjson_read(text, topic, from);
 }
 
 }  // namespace weir::bench

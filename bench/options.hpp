@@ -40,6 +40,7 @@ struct BenchOptions {
   double warm_up_s = 1;
   double seconds = 10;       ///< how long to measure; a maximum for `sub`
   std::uint64_t events = 0;  ///< stop after publishing this many; 0: when time is up. `sub`: events to read
+  bool stored = false;       ///< `sub`: the topic is read as it is, at most to its end
   std::string topic;         ///< never empty here
   std::size_t topics = 1;    ///< if several: `topic`/0, `topic`/1 ... in turn, one per request
   std::string run;           ///< 8 hex digits from which all ids derive
@@ -58,7 +59,11 @@ struct Targets {
   std::string durability;  ///< what an acknowledgement promises: "quorum-disk"
   std::string token = {};  ///< shown with every request; empty: none  NOLINT(readability-redundant-member-init)
   client::Trust trust = client::Trust();  ///< who vouches for nodes that are reached over TLS
+  /// The servers that the user named, if they are not the members' own addresses. No request goes past them.
+  std::vector<client::Endpoint> proxies = {};
   [[nodiscard]] const Target& leader() const;
+  /// Where the load goes: to the first proxy, or else to the leader.
+  [[nodiscard]] const client::Endpoint& server() const { return proxies.empty() ? leader().http : proxies.front(); }
 };
 
 }  // namespace weir::bench

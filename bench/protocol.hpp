@@ -42,12 +42,20 @@ class PublishProtocol {
   [[nodiscard]] virtual Taken take(std::string_view in, std::vector<Answer>& answers, std::string& reply) = 0;
   /// How many requests may wait for an answer on one connection.
   [[nodiscard]] virtual std::size_t outstanding_max() const = 0;
+  /// Whether the server has announced the end of this connection. Requests in flight may still get their responses.
+  [[nodiscard]] virtual bool is_ending() const { return false; }
 };
 
 /// What a reader is notified of.
 struct Heard {
   std::function<void(std::string_view payload)> event;
   std::function<void()> caught_up;
+};
+
+/// What a reader needs to resume on another connection.
+struct StreamState {
+  std::string cursor{};    ///< of the last event or notice; empty: none has come
+  bool is_ending = false;  ///< the server is going away, or cannot serve now: an error of `take` is not final
 };
 
 class ReadProtocol {
@@ -57,17 +65,18 @@ class ReadProtocol {
   [[nodiscard]] virtual Taken open(std::string_view in) = 0;
   /// Takes whole messages off the front of `in`. `reply` gets what must be sent back (credit, pongs).
   [[nodiscard]] virtual Taken take(std::string_view in, const Heard& heard, std::string& reply) = 0;
+  [[nodiscard]] virtual const StreamState& state() const = 0;
 };
 
-enum class ReadFrom : std::uint8_t { earliest = 1, latest = 2 };
-
+/// The topics of these options, as their protocol writes them.
+[[nodiscard]] std::shared_ptr<Topics> make_topics(const BenchOptions& options);
 /// All connections share `topics`. `token` may be empty.
 [[nodiscard]] std::unique_ptr<PublishProtocol> make_publish_protocol(Protocol protocol, const client::Endpoint& server,
                                                                      std::shared_ptr<Topics> topics,
                                                                      std::string_view token = {});
-/// http and ndjson read in the same way: a followed ndjson stream.
+/// http and ndjson read in the same way: a followed ndjson stream. `from`: earliest, latest or after:CURSOR.
 [[nodiscard]] std::unique_ptr<ReadProtocol> make_read_protocol(Protocol protocol, const client::Endpoint& server,
-                                                               const std::string& topic, ReadFrom from,
+                                                               const std::string& topic, std::string_view from,
                                                                std::string_view token = {});
 
 }  // namespace weir::bench

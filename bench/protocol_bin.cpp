@@ -16,10 +16,10 @@ constexpr std::uint64_t kBinCredit = 65'536;
 
 class BinPublish final : public PublishProtocol {
  public:
-  BinPublish(std::string lines, std::shared_ptr<Topics> topics)
-      : server_lines_(std::move(lines)), topics_(std::move(topics)) {}
+  BinPublish(ServerText server, std::shared_ptr<Topics> topics)
+      : server_(std::move(server)), topics_(std::move(topics)) {}
 
-  [[nodiscard]] std::string opening() const override { return upgrade_request(server_lines_, kBinProtocol); }
+  [[nodiscard]] std::string opening() const override { return upgrade_request(server_, kBinProtocol); }
   [[nodiscard]] Taken open(std::string_view in) override { return take_upgrade(in); }
   void append(std::string& out, std::uint64_t rid, std::span<const BenchEvent> events) override {
     wire::PublishBuilder builder;
@@ -35,9 +35,11 @@ class BinPublish final : public PublishProtocol {
   }
   [[nodiscard]] Taken take(std::string_view in, std::vector<Answer>& answers, std::string& reply) override;
   [[nodiscard]] std::size_t outstanding_max() const override { return 4096; }
+  [[nodiscard]] bool is_ending() const override { return is_ending_; }
 
  private:
-  std::string server_lines_;
+  ServerText server_;
+  bool is_ending_ = false;
   std::shared_ptr<Topics> topics_;
   std::string message_;
   std::unordered_map<std::uint64_t, std::size_t> sizes_;  // of requests without an answer; at most outstanding_max()
@@ -59,7 +61,7 @@ std::expected<Answer, std::string> answer_of(const WsFrame& frame) {
 }
 
 Taken BinPublish::take(std::string_view in, std::vector<Answer>& answers, std::string& reply) {
-  return take_frames(in, reply, [&](const WsFrame& frame) -> std::expected<void, std::string> {
+  return take_frames(in, reply, is_ending_, [&](const WsFrame& frame) -> std::expected<void, std::string> {
     auto answer = answer_of(frame);
     if (!answer) { return std::unexpected(std::move(answer.error())); }
     const auto size = sizes_.extract(answer->rid);
@@ -72,24 +74,32 @@ Taken BinPublish::take(std::string_view in, std::vector<Answer>& answers, std::s
 
 class BinRead final : public ReadProtocol {
  public:
-  BinRead(const std::string& lines, const std::string& topic, ReadFrom from)
-      : opening_(upgrade_request(lines, kBinProtocol)) {
-    append_frame(opening_, Opcode::text, subscribe_frame(topic, from, kBinCredit));
+  BinRead(const ServerText& server, const std::string& topic, std::string_view from)
+      : opening_(upgrade_request(server, kBinProtocol)) {
+    append_frame(subscribe_, Opcode::text, subscribe_frame(topic, from, kBinCredit));
   }
 
   [[nodiscard]] std::string opening() const override { return opening_; }
   [[nodiscard]] Taken open(std::string_view in) override { return take_upgrade(in); }
   [[nodiscard]] Taken take(std::string_view in, const Heard& heard, std::string& reply) override;
+  [[nodiscard]] const StreamState& state() const override { return state_; }
 
  private:
   std::expected<void, std::string> hear(const WsFrame& frame, const Heard& heard);
+  void move_cursor();
 
   std::string opening_;
+  std::string subscribe_;  // sent after the upgrade, as a proxy may drop what comes before; then empty
+  StreamState state_;
   std::uint64_t uncredited_ = 0;
+  std::uint64_t position_ = 0;  // of the last event, if the cursor is not there yet
 };
 
 std::expected<void, std::string> BinRead::hear(const WsFrame& frame, const Heard& heard) {
-  if (frame.opcode == Opcode::text) { return take_notice(frame.payload, heard); }
+  if (frame.opcode == Opcode::text) {
+    move_cursor();
+    return take_notice(frame.payload, heard, state_);
+  }
   const auto message = wire::decode_client(raft::Bytes::copy_of(frame.payload));
   if (!message) { return std::unexpected(message.error().text); }
   const auto* const events = std::get_if<wire::EventsMessage>(&*message);
@@ -97,12 +107,23 @@ std::expected<void, std::string> BinRead::hear(const WsFrame& frame, const Heard
   for (const wire::OrdinalRun& run : events->runs) {
     for (std::uint32_t i = 0; i < run.count; ++i) { heard.event(events->entry.event(run.first + i).body); }
   }
-  uncredited_ += events->event_count();
+  const std::uint32_t count = events->event_count();
+  uncredited_ += count;
+  position_ = events->positions.empty() ? events->first_position.value + count - 1 : events->positions.back().value;
   return {};
 }
 
+// Binary events have no cursors: theirs is the subscription's, with their position (wire/client.fbs).
+void BinRead::move_cursor() {
+  if (position_ == 0 || state_.cursor.empty()) { return; }
+  state_.cursor.resize(state_.cursor.find_last_of("._") + 1);
+  state_.cursor += std::to_string(std::exchange(position_, 0));
+}
+
 Taken BinRead::take(std::string_view in, const Heard& heard, std::string& reply) {
-  auto taken = take_frames(in, reply, [&](const WsFrame& frame) { return hear(frame, heard); });
+  if (!subscribe_.empty()) { reply += std::exchange(subscribe_, {}); }
+  auto taken = take_frames(in, reply, state_.is_ending, [&](const WsFrame& frame) { return hear(frame, heard); });
+  move_cursor();
   if (taken && uncredited_ >= kBinCredit / 4) {
     append_frame(reply, Opcode::text, credit_frame(std::exchange(uncredited_, 0)));
   }
@@ -111,12 +132,12 @@ Taken BinRead::take(std::string_view in, const Heard& heard, std::string& reply)
 
 }  // namespace
 
-std::unique_ptr<PublishProtocol> make_bin_publish(std::string lines, std::shared_ptr<Topics> topics) {
-  return std::make_unique<BinPublish>(std::move(lines), std::move(topics));
+std::unique_ptr<PublishProtocol> make_bin_publish(ServerText server, std::shared_ptr<Topics> topics) {
+  return std::make_unique<BinPublish>(std::move(server), std::move(topics));
 }
 
-std::unique_ptr<ReadProtocol> make_bin_read(const std::string& lines, const std::string& topic, ReadFrom from) {
-  return std::make_unique<BinRead>(lines, topic, from);
+std::unique_ptr<ReadProtocol> make_bin_read(const ServerText& server, const std::string& topic, std::string_view from) {
+  return std::make_unique<BinRead>(server, topic, from);
 }
 
 }  // namespace weir::bench

@@ -17,10 +17,10 @@ constexpr std::uint64_t kJsonCredit = 16'384;
 /// Publishes one event per frame.
 class JsonPublish final : public PublishProtocol {
  public:
-  JsonPublish(std::string lines, std::shared_ptr<Topics> topics)
-      : server_lines_(std::move(lines)), topics_(std::move(topics)) {}
+  JsonPublish(ServerText server, std::shared_ptr<Topics> topics)
+      : server_(std::move(server)), topics_(std::move(topics)) {}
 
-  [[nodiscard]] std::string opening() const override { return upgrade_request(server_lines_, kJsonProtocol); }
+  [[nodiscard]] std::string opening() const override { return upgrade_request(server_, kJsonProtocol); }
   [[nodiscard]] Taken open(std::string_view in) override { return take_upgrade(in); }
   void append(std::string& out, std::uint64_t rid, std::span<const BenchEvent> events) override {
     frame_.clear();
@@ -31,9 +31,11 @@ class JsonPublish final : public PublishProtocol {
   }
   [[nodiscard]] Taken take(std::string_view in, std::vector<Answer>& answers, std::string& reply) override;
   [[nodiscard]] std::size_t outstanding_max() const override { return 4096; }
+  [[nodiscard]] bool is_ending() const override { return is_ending_; }
 
  private:
-  std::string server_lines_;
+  ServerText server_;
+  bool is_ending_ = false;
   std::shared_ptr<Topics> topics_;
   std::string frame_;
 };
@@ -50,7 +52,7 @@ std::expected<Answer, std::string> answer_of(std::string_view text) {
 }
 
 Taken JsonPublish::take(std::string_view in, std::vector<Answer>& answers, std::string& reply) {
-  return take_frames(in, reply, [&answers](const WsFrame& frame) -> std::expected<void, std::string> {
+  return take_frames(in, reply, is_ending_, [&answers](const WsFrame& frame) -> std::expected<void, std::string> {
     auto answer = answer_of(frame.payload);
     if (!answer) { return std::unexpected(std::move(answer.error())); }
     answers.push_back(std::move(*answer));
@@ -60,39 +62,51 @@ Taken JsonPublish::take(std::string_view in, std::vector<Answer>& answers, std::
 
 class JsonRead final : public ReadProtocol {
  public:
-  JsonRead(const std::string& lines, const std::string& topic, ReadFrom from)
-      : opening_(upgrade_request(lines, kJsonProtocol)) {
-    append_frame(opening_, Opcode::text, subscribe_frame(topic, from, kJsonCredit));
+  JsonRead(const ServerText& server, const std::string& topic, std::string_view from)
+      : opening_(upgrade_request(server, kJsonProtocol)) {
+    append_frame(subscribe_, Opcode::text, subscribe_frame(topic, from, kJsonCredit));
   }
 
   [[nodiscard]] std::string opening() const override { return opening_; }
   [[nodiscard]] Taken open(std::string_view in) override { return take_upgrade(in); }
   [[nodiscard]] Taken take(std::string_view in, const Heard& heard, std::string& reply) override;
+  [[nodiscard]] const StreamState& state() const override { return state_; }
 
  private:
   std::string opening_;
+  std::string subscribe_;  // sent after the upgrade, as a proxy may drop what comes before; then empty
+  StreamState state_;
   std::uint64_t uncredited_ = 0;
 };
 
 Taken JsonRead::take(std::string_view in, const Heard& heard, std::string& reply) {
-  return take_frames(in, reply, [&](const WsFrame& frame) -> std::expected<void, std::string> {
-    if (!frame.payload.starts_with(R"({"op":"event")")) { return take_notice(frame.payload, heard); }
-    if (const auto body = payload_of(frame.payload)) { heard.event(*body); }
+  if (!subscribe_.empty()) { reply += std::exchange(subscribe_, {}); }
+  std::string_view last;  // only the last event's cursor is parsed
+  auto taken = take_frames(in, reply, state_.is_ending, [&](const WsFrame& frame) -> std::expected<void, std::string> {
+    if (!frame.payload.starts_with(R"({"op":"event")")) {
+      keep_cursor(std::exchange(last, {}), state_);
+      return take_notice(frame.payload, heard, state_);
+    }
+    last = frame.payload;
+    heard.event(payload_of(frame.payload));
     if (++uncredited_ >= kJsonCredit / 2) {
       append_frame(reply, Opcode::text, credit_frame(std::exchange(uncredited_, 0)));
     }
     return {};
   });
+  keep_cursor(last, state_);
+  return taken;
 }
 
 }  // namespace
 
-std::unique_ptr<PublishProtocol> make_json_publish(std::string lines, std::shared_ptr<Topics> topics) {
-  return std::make_unique<JsonPublish>(std::move(lines), std::move(topics));
+std::unique_ptr<PublishProtocol> make_json_publish(ServerText server, std::shared_ptr<Topics> topics) {
+  return std::make_unique<JsonPublish>(std::move(server), std::move(topics));
 }
 
-std::unique_ptr<ReadProtocol> make_json_read(const std::string& lines, const std::string& topic, ReadFrom from) {
-  return std::make_unique<JsonRead>(lines, topic, from);
+std::unique_ptr<ReadProtocol> make_json_read(const ServerText& server, const std::string& topic,
+                                             std::string_view from) {
+  return std::make_unique<JsonRead>(server, topic, from);
 }
 
 }  // namespace weir::bench

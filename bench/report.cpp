@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 #include <iterator>
 
 #include "bench/tally.hpp"
@@ -38,6 +39,11 @@ std::string grouped(std::uint64_t number) {
   return text;
 }
 
+/// With decimals where a whole number would be far off.
+std::string rate_text(double rate) {
+  return rate > 0 && rate < 10 ? fmt::format("{:.3g}", rate) : grouped(static_cast<std::uint64_t>(std::round(rate)));
+}
+
 /// The events by which a node's costs are divided: for `pub` its own count, taken together with the costs.
 std::uint64_t costed_events(const BenchOptions& options, const Tally& tally, const NodeUse& use) {
   return options.work == Work::pub ? use.events_stored + tally.duplicates : tally.delivered;
@@ -45,9 +51,7 @@ std::uint64_t costed_events(const BenchOptions& options, const Tally& tally, con
 
 std::string loop_text(const BenchOptions& options) {
   if (options.work == Work::sub) { return {}; }
-  if (options.rate > 0) {
-    return fmt::format(", open loop at {} events/s", grouped(static_cast<std::uint64_t>(options.rate)));
-  }
+  if (options.rate > 0) { return fmt::format(", open loop at {} events/s", rate_text(options.rate)); }
   return fmt::format(", closed loop, {} events in flight", grouped(options.in_flight));
 }
 
@@ -62,22 +66,29 @@ std::string head_text(const BenchOptions& options, const Targets& targets, const
   }
   if (options.readers > 0) { text += fmt::format(", {} reading", options.readers); }
   text += loop_text(options);
-  text += fmt::format("\n{:.1f} s", tally.seconds);
-  if (options.warm_up_s > 0) { text += fmt::format(" after {:g} s of warm-up", options.warm_up_s); }
+  text += tally.seconds < 1 ? fmt::format("\n{:.2g} s", tally.seconds) : fmt::format("\n{:.1f} s", tally.seconds);
+  if (tally.is_of_warm_up) {
+    text += ", all within the warm-up";
+  } else if (options.warm_up_s > 0) {
+    text += fmt::format(" after {:g} s of warm-up", options.warm_up_s);
+  }
+  if (tally.interrupted) { text += ", interrupted"; }
+  const std::string route = (targets.proxies.empty() ? "" : "through ") + targets.server().text();
   const std::string topics = options.topics > 1 ? fmt::format("{} topics, ", grouped(options.topics)) : "topic ";
   text += fmt::format("; {}{}; {} nodes, leader {} ({}); durability {}\n", topics, options.topic, targets.nodes.size(),
-                      leader.node, leader.http.text(), targets.durability);
+                      leader.node, route, targets.durability);
   return text;
 }
 
 std::string rate_line(std::string_view what, std::uint64_t events, const BenchOptions& options, double seconds) {
   const double rate = per_second(events, seconds);
-  return fmt::format("{:<13}{:>12}  {:>10}/s  {:.1f} MB/s", what, grouped(events),
-                     grouped(static_cast<std::uint64_t>(rate)), rate * static_cast<double>(options.payload_size) / 1e6);
+  return fmt::format("{:<13}{:>12}  {:>10}/s  {:.1f} MB/s", what, grouped(events), rate_text(rate),
+                     rate * static_cast<double>(options.payload_size) / 1e6);
 }
 
 std::string latency_line(std::string_view what, const Histogram& histogram) {
   std::string text = fmt::format("{:<13}", what);
+  if (histogram.count() == 0) { return text + "none\n"; }
   for (const auto& [name, share] : kQuantiles) {
     text += fmt::format("{} {:.3f}  ", name, in_milliseconds(histogram.quantile(share)));
   }
@@ -89,10 +100,21 @@ std::string outcome_line(const Tally& tally) {
   std::string text = fmt::format("in all       sent {}, stored {}, duplicates {}, refused {}, unanswered {}",
                                  grouped(totals.sent), grouped(totals.stored), grouped(totals.duplicates),
                                  grouped(totals.refused), grouped(totals.unanswered));
-  if (totals.delivered > 0) {
+  if (totals.delivered > 0 || totals.undelivered > 0) {
     text += fmt::format(", delivered {}, undelivered {}", grouped(totals.delivered), grouped(totals.undelivered));
   }
   for (const auto& [name, count] : tally.problems) { text += fmt::format("; {} {}", name, grouped(count)); }
+  return text + "\n";
+}
+
+std::string pause_line(const BenchOptions& options, const Tally& tally) {
+  if (tally.leader_changes == 0 && tally.reconnects == 0) { return {}; }
+  std::string text =
+      fmt::format("pause        {:.0f} ms without {}; reconnects {}", in_milliseconds(tally.pause_ns),
+                  options.work == Work::sub ? "an event" : "an acknowledgement", grouped(tally.reconnects));
+  if (tally.leader_changes > 0) {
+    text += fmt::format(", changes of leader {}, now {}", tally.leader_changes, tally.last_leader);
+  }
   return text + "\n";
 }
 
@@ -100,14 +122,16 @@ std::string node_lines(const BenchOptions& options, const Tally& tally) {
   std::string cpu = "cpu s/M      ";
   std::string disk = "disk         ";
   double all = 0;
+  std::size_t known = 0;
   for (const NodeUse& use : tally.nodes) {
     const std::string name = use.node + (use.leads ? "*" : "");
-    if (!use.known) {
+    if (!use.known || costed_events(options, tally, use) == 0) {
       cpu += fmt::format("{} unknown  ", name);
       continue;
     }
     const double cost = per_million(use.cpu_s, costed_events(options, tally, use));
     all += cost;
+    ++known;
     cpu += fmt::format("{} {:.2f}  ", name, cost);
     disk += fmt::format("{} {:.0f} flushes/s", name, per_second(use.disk_writes, use.seconds));
     if (use.disk_writes > 0) {
@@ -117,8 +141,10 @@ std::string node_lines(const BenchOptions& options, const Tally& tally) {
     disk += "  ";
   }
   const std::uint64_t own = options.work == Work::pub ? tally.acknowledged : tally.delivered;
-  cpu += fmt::format("all {:.2f}  this program {:.2f}", all, per_million(tally.own_cpu_s, own));
-  return cpu + "\n" + disk + "\n";
+  if (own == 0) { return {}; }
+  if (known == tally.nodes.size()) { cpu += fmt::format("all {:.2f}  ", all); }
+  cpu += fmt::format("this program {:.2f}\n", per_million(tally.own_cpu_s, own));
+  return known == 0 ? cpu : cpu + disk + "\n";
 }
 
 /// The node whose unpacked log has grown most, if that is more than it varies from pack to pack.
@@ -183,8 +209,9 @@ std::string report_text(const BenchOptions& options, const Targets& targets, con
             latency_line("publish ms", tally.acknowledging);
   }
   if (options.readers > 0) { text += rate_line("delivered", tally.delivered, options, tally.seconds) + "\n"; }
-  if (tally.delivering.count() > 0) { text += latency_line("delivery ms", tally.delivering); }
-  return text + outcome_line(tally) + node_lines(options, tally) + backlog_lines(options, tally);
+  if (options.readers > 0 && options.work != Work::sub) { text += latency_line("delivery ms", tally.delivering); }
+  return text + outcome_line(tally) + pause_line(options, tally) + node_lines(options, tally) +
+         backlog_lines(options, tally);
 }
 
 std::string report_json(const BenchOptions& options, const Targets& targets, const Tally& tally) {
@@ -195,7 +222,7 @@ std::string report_json(const BenchOptions& options, const Targets& targets, con
       options.readers, options.in_flight, options.rate);
   text += options.data == Data::json ? R"("data":"json",)" : R"("data":"text",)";
   fmt::format_to(std::back_inserter(text),
-                 R"("repeats":{},"ids":{},"topic":{},"topics":{},"leader":{},"durability":{},"seconds":{:.3f},)",
+                 R"("repeats":{},"ids":{},"topic":{},"topics":{},"leader":{},"durability":{},"seconds":{:.6f},)",
                  options.repeats, options.ids == Ids::every_event, client::json_quoted(options.topic), options.topics,
                  client::json_quoted(targets.leader().node), client::json_quoted(targets.durability), tally.seconds);
   fmt::format_to(
@@ -212,6 +239,13 @@ std::string report_json(const BenchOptions& options, const Targets& targets, con
       totals.sent, totals.stored, totals.duplicates, totals.refused, totals.unanswered, totals.delivered,
       totals.undelivered);
   text += node_with_backlog(options, tally) != nullptr ? R"("burst":true,)" : R"("burst":false,)";
+  fmt::format_to(std::back_inserter(text),
+                 R"("leader_changes":{},"last_leader":{},"reconnects":{},"pause_us":{},"interrupted":{},)",
+                 tally.leader_changes, client::json_quoted(tally.last_leader), tally.reconnects, tally.pause_ns / 1000,
+                 tally.interrupted);
+  fmt::format_to(std::back_inserter(text), R"("of_warm_up":{},"proxy":{},"failure":{},)", tally.is_of_warm_up,
+                 targets.proxies.empty() ? "null" : client::json_quoted(targets.server().text()),
+                 tally.failure ? client::json_quoted(tally.failure->text) : "null");
   text += "\"problems\":{";
   for (const auto& [name, count] : tally.problems) {
     text += (text.ends_with('{') ? "" : ",") + client::json_quoted(name) + ":" + std::to_string(count);

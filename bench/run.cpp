@@ -1,6 +1,7 @@
 #include "bench/run.hpp"
 
 #include <algorithm>
+#include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
@@ -10,9 +11,11 @@
 #include <utility>
 #include <vector>
 
-#include "bench/link.hpp"
+#include "bench/connection.hpp"
 #include "bench/pace.hpp"
+#include "bench/problems.hpp"
 #include "bench/protocol.hpp"
+#include "bench/route.hpp"
 
 namespace weir::bench {
 
@@ -20,14 +23,21 @@ namespace {
 
 namespace asio = boost::asio;
 using Clock = std::chrono::steady_clock;
+using State = Connection::State;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-/// The time for connecting, handshakes and a first answer; a healthy cluster needs milliseconds.
-constexpr seconds kOpenTime{10};
-/// How long to wait at the end for what is under way: as long as a broker waits before it reports an unknown outcome.
+/// How long to wait at the end without progress: as long as a broker waits before it reports an unknown outcome.
 constexpr seconds kFarewellTime{10};
-constexpr seconds kLiveEvery{1};
+/// After Ctrl-C, the user is waiting.
+constexpr seconds kShortFarewellTime{2};
+constexpr milliseconds kLiveEvery{500};
+/// The open loop has exact timers; this is for phase changes, reconnects and the live line.
+constexpr milliseconds kPollEvery{20};
+/// Bounds a turn when the sockets are always ready.
+constexpr int kHandlersPerTurn = 256;
+/// After so long without a byte, the leader may have changed.
+constexpr milliseconds kSilenceMax{250};
 
 std::uint64_t ns(Clock::time_point time) {
   return static_cast<std::uint64_t>(std::chrono::nanoseconds(time.time_since_epoch()).count());
@@ -37,227 +47,275 @@ Clock::duration in_clock(double s) {
   return std::chrono::duration_cast<Clock::duration>(std::chrono::duration<double>(s));
 }
 
-/// A request without an answer. Its index in Publisher::requests is its rid.
-struct Request {
-  std::uint64_t sent_ns = 0;  ///< or when it was due
-  std::uint64_t events = 0;   ///< 0: this slot is free
-};
-
-struct Publisher {
-  std::unique_ptr<PublishProtocol> protocol;
-  std::unique_ptr<Link> link;
-  bool open = false;
-  std::vector<Request> requests;
-  std::vector<std::uint64_t> free;
-};
-
-struct Reader {
-  std::unique_ptr<ReadProtocol> protocol;
-  std::unique_ptr<Link> link;
-  bool open = false;
-  bool caught_up = false;
-  std::uint64_t events = 0;
-};
-
 class Run {
  public:
-  Run(const BenchOptions& options, const Targets& targets, const Peer& peer, const Live& live)
+  /// Without `watch`, a connection that ends is a failure.
+  Run(const BenchOptions& options, const Targets& targets, const Peer& peer, LeaderWatch* watch, const Live& live,
+      const std::atomic<bool>& stop)
       : options_(options),
         targets_(targets),
         peer_(peer),
+        watch_(watch),
         live_(live),
-        maker_(options.run, options.payload_size, options.ids, options.repeats, options.data) {}
+        stop_(stop),
+        maker_(options.run, options.payload_size, options.ids, options.repeats, options.data),
+        publishers_(options.work == Work::sub ? 0 : options.clients),
+        readers_(options.readers) {}
 
-  std::expected<Tally, std::string> go();
+  Tally go();
 
  private:
   enum class Phase : std::uint8_t { opening = 1, warm_up, measured, farewell };
 
-  void add_publisher(std::size_t places);
-  void add_reader();
-  std::expected<std::size_t, std::string> on_publisher_bytes(Publisher& publisher, std::string_view in);
-  std::expected<std::size_t, std::string> on_reader_bytes(Reader& reader, std::string_view in);
-  void on_answer(Publisher& publisher, const Answer& answer, std::uint64_t now_ns);
-  void on_event(std::string_view payload);
+  void dial(Publisher& publisher);
+  void dial(Reader& reader);
+  void connect(Connection& connection, Link::Handlers handlers, const std::string& opening);
+  void drop(Publisher& publisher, const std::string& why);
+  void drop(Reader& reader, const std::string& why);
+  void end(Connection& connection, const std::string& why);
+  void follow_leader();
+  void poll_connections(Clock::time_point now);
+  void fail(client::errc code, const std::string& why);
 
-  std::expected<void, std::string> open_all();
-  void begin();
-  void measure(Clock::time_point now);
-  void finish(Clock::time_point now);
-  void fill(Publisher& publisher);
+  Taken on_publisher_bytes(Publisher& publisher, std::string_view in);
+  Taken on_reader_bytes(Reader& reader, std::string_view in);
+  void on_answer(Publisher& publisher, const Answer& answer, std::uint64_t now_ns);
+  void on_problem(Publisher& publisher, const std::string& problem, std::uint64_t events);
+  void on_event(std::string_view payload);
+  void note_progress(std::uint64_t now_ns);
+
   void send(Publisher& publisher, std::uint64_t meant_ns);
+  void send_more(Publisher& publisher);
   void send_due();
+
+  void begin();
+  void reset_counts(Phase phase);
+  void finish();
+  void await_rest();
   void report_live(Clock::time_point now);
+  template <class Done>
+  void run_until(Clock::time_point until, Done done);
+
+  [[nodiscard]] const client::Endpoint& server() const {
+    return watch_ != nullptr ? watch_->server() : targets_.server();
+  }
   [[nodiscard]] bool sending() const { return phase_ == Phase::warm_up || phase_ == Phase::measured; }
   [[nodiscard]] bool published_all() const { return options_.events > 0 && tally_.totals.sent >= options_.events; }
-  [[nodiscard]] bool read_all() const;
+  [[nodiscard]] std::uint64_t acknowledged() const { return tally_.totals.stored + tally_.totals.duplicates; }
+  [[nodiscard]] const Connection* one_not_open() const;
+  [[nodiscard]] bool delivered_all() const;
   [[nodiscard]] bool has_ended() const;
-  [[nodiscard]] std::uint64_t unanswered() const;
-  template <class Done>
-  void run_until(Clock::time_point end, Done done);
 
   const BenchOptions& options_;
   const Targets& targets_;
   const Peer& peer_;
+  LeaderWatch* watch_;
   const Live& live_;
+  const std::atomic<bool>& stop_;
   asio::io_context io_{1};
   asio::steady_timer due_{io_};
   EventMaker maker_;
-  std::vector<std::unique_ptr<Publisher>> publishers_;
-  std::vector<std::unique_ptr<Reader>> readers_;
+  std::vector<Publisher> publishers_;  // neither is resized: handlers refer to their elements
+  std::vector<Reader> readers_;
   std::optional<OpenLoop> open_loop_;
   std::uint64_t armed_for_ns_ = 0;  // when due_ expires
   std::size_t next_publisher_ = 0;
+  std::uint64_t in_flight_ = 0;  // events
   std::vector<Answer> answers_;  // the answers of one turn
   Phase phase_ = Phase::opening;
-  std::string failure_;
-  Clock::time_point measured_from_;
-  Clock::time_point live_at_;
-  std::uint64_t live_events_ = 0;  // events at the last live report
-  std::uint64_t heard_ns_ = 0;     // when the bytes that are being read arrived
+  Clock::time_point phase_from_ = Clock::now();
+  Clock::time_point poll_at_;
+  Clock::time_point lived_at_ = Clock::now();  // the last live report
+  std::uint64_t live_events_ = 0;              // events by then
+  Clock::time_point heard_at_;                 // when the last bytes arrived
+  std::uint64_t waiting_since_ns_ = 0;         // for the next acknowledgement; for `sub`, event
   std::future<std::vector<std::optional<NodeSample>>> before_;
   Tally tally_;
 };
 
-void Run::add_publisher(std::size_t places) {
-  auto publisher = std::make_unique<Publisher>();
-  Publisher& one = *publisher;
-  one.protocol = peer_.make_publish();
-  one.requests.resize(std::min(places, one.protocol->outstanding_max()));
-  for (std::uint64_t rid = one.requests.size(); rid > 0; --rid) { one.free.push_back(rid - 1); }
-  one.link = std::make_unique<Link>(
-      io_, [this, &one](std::string_view in) { return on_publisher_bytes(one, in); },
-      [this](const std::string& why) { failure_ = "a publisher's connection ended: " + why; });
-  publishers_.push_back(std::move(publisher));
+void Run::dial(Publisher& publisher) {
+  publisher.reset(peer_.make_publish(), options_.in_flight / (options_.clients * options_.batch));
+  const std::string opening = publisher.protocol->opening();
+  const auto on_open = [this, &publisher, has_handshake = !opening.empty()] {
+    if (has_handshake) { return; }
+    publisher.opened();
+    send_more(publisher);
+  };
+  connect(publisher,
+          {.on_open = on_open,
+           .on_bytes = [this, &publisher](std::string_view in) { return on_publisher_bytes(publisher, in); },
+           .on_end = [this, &publisher](const std::string& why) { drop(publisher, why); }},
+          opening);
 }
 
-void Run::add_reader() {
-  auto reader = std::make_unique<Reader>();
-  Reader& one = *reader;
-  one.protocol = make_read_protocol(options_.protocol, targets_.leader().http, options_.topic,
-                                    options_.work == Work::sub ? ReadFrom::earliest : ReadFrom::latest, targets_.token);
-  one.link = std::make_unique<Link>(
-      io_, [this, &one](std::string_view in) { return on_reader_bytes(one, in); },
-      [this](const std::string& why) { failure_ = "a reader's connection ended: " + why; });
-  readers_.push_back(std::move(reader));
+void Run::dial(Reader& reader) {
+  if (reader.from.empty()) { reader.from = options_.work == Work::sub ? "earliest" : "latest"; }
+  reader.protocol = make_read_protocol(options_.protocol, server(), options_.topic, reader.from, targets_.token);
+  connect(reader,
+          {.on_open = [] {},
+           .on_bytes = [this, &reader](std::string_view in) { return on_reader_bytes(reader, in); },
+           .on_end = [this, &reader](const std::string& why) { drop(reader, why); }},
+          reader.protocol->opening());
 }
 
-std::expected<std::size_t, std::string> Run::on_publisher_bytes(Publisher& publisher, std::string_view in) {
-  std::size_t opened = 0;
-  if (!publisher.open) {
-    const auto taken = publisher.protocol->open(in);
-    if (!taken || *taken == 0) { return taken; }
-    opened = *taken;
-    publisher.open = true;
+void Run::connect(Connection& connection, Link::Handlers handlers, const std::string& opening) {
+  connection.dial(std::make_shared<Link>(io_, std::move(handlers)), Clock::now());
+  connection.link().out() = opening;
+  connection.link().connect(server(), targets_.trust);
+}
+
+void Run::drop(Publisher& publisher, const std::string& why) {
+  const std::uint64_t lost = publisher.abandon();
+  tally_.totals.unanswered += lost;
+  in_flight_ -= lost;
+  end(publisher, why);
+}
+
+void Run::drop(Reader& reader, const std::string& why) {
+  if (const std::string& cursor = reader.protocol->state().cursor; !cursor.empty()) { reader.from = "after:" + cursor; }
+  end(reader, why);
+}
+
+void Run::end(Connection& connection, const std::string& why) {
+  connection.end(server().text() + ": " + why, Clock::now());
+  poll_at_ = {};
+  if (!connection.was_open()) {
+    fail(client::errc::unreachable, "a connection could not be opened: " + connection.trouble());
+  } else if (watch_ == nullptr) {
+    fail(client::errc::unreachable, "a connection has ended: " + connection.trouble());
   }
-  const auto taken = publisher.protocol->take(in.substr(opened), answers_, publisher.link->out());
-  if (!taken) { return taken; }
-  const std::uint64_t now_ns = ns(Clock::now());
+}
+
+void Run::follow_leader() {
+  const std::string why = "the leader has changed";
+  for (Publisher& publisher : publishers_) {
+    if (publisher.is(State::open)) { publisher.leave(); }
+    if (publisher.has_left() || (publisher.is(State::opening) && publisher.was_open())) { drop(publisher, why); }
+  }
+  for (Reader& reader : readers_) {
+    if (!reader.is(State::down) && reader.was_open()) { drop(reader, why); }
+  }
+}
+
+void Run::poll_connections(Clock::time_point now) {
+  poll_at_ = now + kPollEvery;
+  const bool is_silent =
+      (in_flight_ > 0 || publishers_.empty()) && now >= std::max(heard_at_, phase_from_) + kSilenceMax;
+  const bool in_trouble = phase_ != Phase::opening && (is_silent || one_not_open() != nullptr);
+  if (watch_ != nullptr && watch_->poll(now, in_trouble ? LeaderWatch::kOften : LeaderWatch::kRarely)) {
+    follow_leader();
+  }
+  const auto poll = [this, now](auto& one) {
+    if (one.is_overdue(now)) { this->drop(one, "no response"); }
+    if (one.was_open() && one.is_lost(now)) {
+      this->fail(client::errc::unreachable, "the cluster has not come back within 30 s: " + one.trouble());
+    }
+    if (one.may_dial(now) && !tally_.failure) { this->dial(one); }
+  };
+  for (Reader& reader : readers_) { poll(reader); }
+  for (Publisher& publisher : publishers_) { poll(publisher); }
+}
+
+void Run::fail(client::errc code, const std::string& why) {
+  if (tally_.failure) { return; }
+  tally_.failure = code == client::errc::unreachable ? unavailable(why) : client::failure(code, why).error();
+}
+
+Taken Run::on_publisher_bytes(Publisher& publisher, std::string_view in) {
+  std::size_t head = 0;
+  if (publisher.is(State::opening)) {
+    auto taken = publisher.protocol->open(in);
+    if (!taken || *taken == 0) { return taken; }
+    head = *taken;
+    publisher.opened();
+  }
+  auto taken = publisher.protocol->take(in.substr(head), answers_, publisher.link().out());
+  heard_at_ = Clock::now();
+  const std::uint64_t now_ns = ns(heard_at_);
+  const std::uint64_t before = acknowledged();
   for (const Answer& answer : answers_) { on_answer(publisher, answer, now_ns); }
   answers_.clear();
-  if (open_loop_) {
-    send_due();
-  } else {
-    fill(publisher);
+  if (acknowledged() > before) {
+    publisher.served(heard_at_);
+    note_progress(now_ns);
   }
-  return opened + *taken;
+  if (publisher.protocol->is_ending()) {
+    publisher.leave();
+  } else if (!taken) {
+    fail(client::errc::bad_answer, "a publisher's connection has ended: " + taken.error());
+  }
+  if (!taken) { return taken; }
+  if (publisher.has_left()) { return std::unexpected("the server takes no more requests"); }
+  send_more(publisher);
+  return head + *taken;
 }
 
 void Run::on_answer(Publisher& publisher, const Answer& answer, std::uint64_t now_ns) {
-  if (answer.rid >= publisher.requests.size() || publisher.requests[answer.rid].events == 0) {
-    failure_ = "an answer to a request that was not sent";
-    return;
-  }
-  Request& request = publisher.requests[answer.rid];
-  publisher.free.push_back(answer.rid);
-  if (!answer.problem.empty()) {
-    tally_.totals.refused += request.events;
-    tally_.problems[answer.problem] += request.events;
-  } else if (answer.stored + answer.duplicates != request.events) {
-    failure_ = "an answer to " + std::to_string(request.events) + " events counts " +
-               std::to_string(answer.stored + answer.duplicates);
+  const auto [sent_ns, events] = publisher.remove(answer.rid);
+  if (events == 0) { return fail(client::errc::bad_answer, "an answer to a request that was not sent"); }
+  in_flight_ -= events;
+  if (!answer.problem.empty()) { return on_problem(publisher, answer.problem, events); }
+  if (answer.stored + answer.duplicates != events) {
+    fail(client::errc::bad_answer, "an answer to " + std::to_string(events) + " events counts " +
+                                       std::to_string(answer.stored + answer.duplicates));
   }
   tally_.totals.stored += answer.stored;
   tally_.totals.duplicates += answer.duplicates;
-  if (phase_ == Phase::measured && answer.problem.empty()) {
-    tally_.acknowledged += request.events;
-    tally_.duplicates += answer.duplicates;
-    tally_.acknowledging.record(now_ns > request.sent_ns ? now_ns - request.sent_ns : 0);
-  }
-  request.events = 0;
+  if (!sending()) { return; }
+  tally_.acknowledged += events;
+  tally_.duplicates += answer.duplicates;
+  tally_.acknowledging.record(now_ns > sent_ns ? now_ns - sent_ns : 0);
 }
 
-std::expected<std::size_t, std::string> Run::on_reader_bytes(Reader& reader, std::string_view in) {
-  std::size_t opened = 0;
-  if (!reader.open) {
-    const auto taken = reader.protocol->open(in);
-    if (!taken || *taken == 0) { return taken; }
-    opened = *taken;
-    reader.open = true;
+void Run::on_problem(Publisher& publisher, const std::string& problem, std::uint64_t events) {
+  (leaves_outcome_open(problem) ? tally_.totals.unanswered : tally_.totals.refused) += events;
+  tally_.problems[problem] += events;
+  if (watch_ == nullptr) { return; }
+  if (calls_for_another_node(problem)) { publisher.leave(); }
+  if (const std::string_view remedy = remedy_for(problem); !remedy.empty() && acknowledged() == 0) {
+    fail(client::errc::refused, "the events are refused with " + problem + ": " + std::string(remedy));
   }
-  heard_ns_ = ns(Clock::now());
+}
+
+Taken Run::on_reader_bytes(Reader& reader, std::string_view in) {
+  std::size_t head = 0;
+  if (reader.is(State::opening)) {
+    auto taken = reader.protocol->open(in);
+    if (!taken || *taken == 0) { return taken; }
+    head = *taken;
+    reader.opened();
+  }
+  heard_at_ = Clock::now();
+  const std::uint64_t before = reader.events;
   const Heard heard{.event =
                         [this, &reader](std::string_view payload) {
                           ++reader.events;
                           on_event(payload);
                         },
                     .caught_up = [&reader] { reader.caught_up = true; }};
-  const auto taken = reader.protocol->take(in.substr(opened), heard, reader.link->out());
-  if (!taken) { return taken; }
-  return opened + *taken;
+  auto taken = reader.protocol->take(in.substr(head), heard, reader.link().out());
+  if (reader.events > before && options_.work == Work::sub) { note_progress(ns(heard_at_)); }
+  if (reader.protocol->state().is_ending) { return std::unexpected("the server has ended the stream"); }
+  if (taken) { return head + *taken; }
+  fail(client::errc::bad_answer, "a reader's connection has ended: " + taken.error());
+  return taken;
 }
 
 void Run::on_event(std::string_view payload) {
   ++tally_.totals.delivered;
-  if (phase_ != Phase::measured) { return; }
+  if (!sending()) { return; }
   ++tally_.delivered;
+  tally_.delivered_bytes += payload.size();
   if (options_.work == Work::sub) { return; }
   const auto meant_ns = stamp_of(payload);
-  if (!meant_ns) {
-    failure_ = "an event that this bench did not publish";
-    return;
-  }
-  tally_.delivering.record(heard_ns_ > *meant_ns ? heard_ns_ - *meant_ns : 0);
+  if (!meant_ns) { return fail(client::errc::refused, "another program publishes to this --topic"); }
+  tally_.delivering.record(std::max(ns(heard_at_), *meant_ns) - *meant_ns);
 }
 
-template <class Done>
-void Run::run_until(Clock::time_point end, Done done) {
-  while (failure_.empty() && !done() && Clock::now() < end) {
-    io_.restart();
-    // The open loop has exact timers; this bound is for phase changes and the live line.
-    const auto turn_end = std::min(end, Clock::now() + milliseconds(20));
-    if (io_.run_one_until(turn_end) > 0) { io_.poll(); }
-    const auto now = Clock::now();
-    if (phase_ == Phase::measured && now >= live_at_) { report_live(now); }
-  }
-}
-
-std::expected<void, std::string> Run::open_all() {
-  const auto connect = [this](Link& link, const std::string& opening) -> std::expected<void, std::string> {
-    auto connected = link.connect(targets_.leader().http, targets_.trust);
-    if (!connected) { return connected; }
-    link.out() += opening;
-    link.flush();
-    link.start();
-    return {};
-  };
-  for (const auto& reader : readers_) {
-    if (auto connected = connect(*reader->link, reader->protocol->opening()); !connected) { return connected; }
-  }
-  for (const auto& publisher : publishers_) {
-    const std::string opening = publisher->protocol->opening();
-    publisher->open = opening.empty();
-    if (auto connected = connect(*publisher->link, opening); !connected) { return connected; }
-  }
-  if (options_.work == Work::sub) { return {}; }
-  const auto ready = [this] {
-    return std::ranges::all_of(publishers_, [](const auto& one) { return one->open; }) &&
-           std::ranges::all_of(readers_, [](const auto& one) { return one->caught_up; });
-  };
-  run_until(Clock::now() + kOpenTime, ready);
-  if (!failure_.empty()) { return std::unexpected(failure_); }
-  if (!ready()) { return std::unexpected("not all connections could be opened within 10 s"); }
-  return {};
+void Run::note_progress(std::uint64_t now_ns) {
+  if (!sending()) { return; }
+  tally_.pause_ns = std::max(tally_.pause_ns, now_ns - std::min(now_ns, waiting_since_ns_));
+  waiting_since_ns_ = open_loop_ && in_flight_ == 0 ? std::max(now_ns, open_loop_->next_due()) : now_ns;
 }
 
 void Run::send(Publisher& publisher, std::uint64_t meant_ns) {
@@ -265,37 +323,30 @@ void Run::send(Publisher& publisher, std::uint64_t meant_ns) {
   if (options_.events > 0) {
     count = static_cast<std::size_t>(std::min<std::uint64_t>(count, options_.events - tally_.totals.sent));
   }
-  const std::uint64_t rid = publisher.free.back();
-  publisher.free.pop_back();
-  publisher.requests[rid] = {.sent_ns = meant_ns, .events = count};
+  const std::uint64_t rid = publisher.add({.sent_ns = meant_ns, .events = count});
   tally_.totals.sent += count;
-  publisher.protocol->append(publisher.link->out(), rid, maker_.make(count, meant_ns));
+  in_flight_ += count;
+  publisher.protocol->append(publisher.link().out(), rid, maker_.make(count, meant_ns));
 }
 
 /// Closed loop: sends as many requests as may be under way.
-void Run::fill(Publisher& publisher) {
-  while (sending() && !publisher.free.empty() && !published_all()) { send(publisher, ns(Clock::now())); }
-  publisher.link->flush();
+void Run::send_more(Publisher& publisher) {
+  if (open_loop_) { return send_due(); }
+  while (sending() && publisher.has_room() && !published_all()) { send(publisher, ns(Clock::now())); }
+  publisher.link().flush();
 }
 
 /// Open loop: sends each due request as soon as a connection has room for it.
 void Run::send_due() {
   if (!sending()) { return; }
   const std::uint64_t now_ns = ns(Clock::now());
-  while (open_loop_->is_due(now_ns) && !published_all()) {
-    const auto tried = publishers_.size();
-    std::size_t busy = 0;
-    while (busy < tried && publishers_[next_publisher_]->free.empty()) {
-      next_publisher_ = (next_publisher_ + 1) % tried;
-      ++busy;
-    }
-    if (busy == tried) {
-      break;  // the next answer makes room
-    }
-    send(*publishers_[next_publisher_], open_loop_->take());
-    next_publisher_ = (next_publisher_ + 1) % tried;
+  // If no connection has room, the next answer or reconnect makes some.
+  for (std::size_t busy = 0; busy < publishers_.size() && open_loop_->is_due(now_ns) && !published_all();) {
+    Publisher& publisher = publishers_[std::exchange(next_publisher_, (next_publisher_ + 1) % publishers_.size())];
+    busy = publisher.has_room() ? 0 : busy + 1;
+    if (busy == 0) { send(publisher, open_loop_->take()); }
   }
-  for (const auto& publisher : publishers_) { publisher->link->flush(); }
+  for (const Publisher& publisher : publishers_) { publisher.link().flush(); }
   const std::uint64_t due_ns = open_loop_->next_due();
   if (due_ns <= now_ns || std::exchange(armed_for_ns_, due_ns) == due_ns) { return; }
   due_.expires_at(Clock::time_point(std::chrono::nanoseconds(due_ns)));
@@ -304,28 +355,39 @@ void Run::send_due() {
   });
 }
 
-void Run::begin() {
-  phase_ = Phase::warm_up;
-  if (publishers_.empty()) { return; }
-  if (options_.rate > 0) {
-    open_loop_.emplace(ns(Clock::now()), options_.rate, options_.batch);
-    send_due();
-    return;
+template <class Done>
+void Run::run_until(Clock::time_point until, Done done) {
+  for (auto now = Clock::now(); !tally_.failure && !done() && now < until; now = Clock::now()) {
+    if (now >= poll_at_) { poll_connections(now); }
+    if (live_ && now >= lived_at_ + kLiveEvery) { report_live(now); }
+    io_.restart();
+    if (io_.run_one_until(std::min(until, poll_at_)) == 0) { continue; }
+    for (int turn = 0; turn < kHandlersPerTurn && io_.poll_one() > 0;) { ++turn; }
   }
-  for (const auto& publisher : publishers_) { fill(*publisher); }
 }
 
-void Run::measure(Clock::time_point now) {
-  phase_ = Phase::measured;
-  measured_from_ = now;
-  live_at_ = now + kLiveEvery;
+void Run::begin() {
   before_ = std::async(std::launch::async, peer_.sample);
-  tally_.own_cpu_s = own_cpu_s();
+  before_.wait();  // a short run would be over before the counters are read
+  reset_counts(options_.warm_up_s > 0 ? Phase::warm_up : Phase::measured);
+  waiting_since_ns_ = ns(phase_from_);
+  if (options_.rate > 0) { open_loop_.emplace(ns(phase_from_), options_.rate, options_.batch); }
+  for (Publisher& publisher : publishers_) { send_more(publisher); }
 }
 
-void Run::finish(Clock::time_point now) {
+void Run::reset_counts(Phase phase) {
+  phase_ = phase;
+  tally_.restart();
+  tally_.is_of_warm_up = phase == Phase::warm_up;
+  tally_.own_cpu_s = own_cpu_s();
+  phase_from_ = Clock::now();
+}
+
+void Run::finish() {
+  const auto now = Clock::now();
+  if (!published_all() || in_flight_ > 0) { note_progress(ns(now)); }
   phase_ = Phase::farewell;
-  tally_.seconds = std::chrono::duration<double>(now - measured_from_).count();
+  tally_.seconds = std::chrono::duration<double>(now - std::exchange(phase_from_, now)).count();
   tally_.own_cpu_s = own_cpu_s() - tally_.own_cpu_s;
   due_.cancel();
   // The order matters: a very short bench ends while the first counters are still being read.
@@ -333,71 +395,104 @@ void Run::finish(Clock::time_point now) {
   tally_.nodes = use_between(targets_, before, peer_.sample());
 }
 
-void Run::report_live(Clock::time_point now) {
-  const std::uint64_t events = readers_.empty() ? tally_.acknowledged : tally_.delivered;
-  const double since = std::chrono::duration<double>(now - (live_at_ - kLiveEvery)).count();
-  const double elapsed = std::chrono::duration<double>(now - measured_from_).count();
-  if (live_) { live_(elapsed, static_cast<double>(events - live_events_) / since, tally_); }
-  live_events_ = events;
-  live_at_ = now + kLiveEvery;
+/// Waits for responses, deliveries and reconnects, as long as any of the first two come.
+void Run::await_rest() {
+  const auto is_settled = [this] {
+    return in_flight_ == 0 && (options_.work == Work::sub || delivered_all()) && one_not_open() == nullptr;
+  };
+  const auto progress = [this] { return std::pair(in_flight_, tally_.totals.delivered); };
+  if (stop_) { run_until(Clock::now() + kShortFarewellTime, is_settled); }
+  for (bool has_moved = true; has_moved;) {
+    const auto before = progress();
+    run_until(Clock::now() + kFarewellTime, [&] { return stop_ || is_settled(); });
+    has_moved = progress() != before;
+  }
+  tally_.totals.unanswered += in_flight_;
+  if (const Connection* const down = one_not_open(); down != nullptr && !stop_) {
+    fail(client::errc::unreachable, "the cluster has not come back: " + down->trouble());
+  }
 }
 
-bool Run::read_all() const {
-  return std::ranges::all_of(readers_, [this](const auto& one) { return one->events >= options_.events; });
+void Run::report_live(Clock::time_point now) {
+  const std::uint64_t events = readers_.empty() ? acknowledged() : tally_.totals.delivered;
+  const double since = std::chrono::duration<double>(now - std::exchange(lived_at_, now)).count();
+  std::string_view doing = phase_ == Phase::warm_up ? "warming up" : "measuring";
+  if (phase_ == Phase::farewell) { doing = "finishing"; }
+  if (phase_ == Phase::opening || one_not_open() != nullptr) { doing = "connecting"; }
+  live_(doing, std::chrono::duration<double>(now - phase_from_).count(),
+        static_cast<double>(events - std::exchange(live_events_, events)) / since, tally_);
+}
+
+const Connection* Run::one_not_open() const {
+  const auto is_open = [](const Connection& one) { return one.is(State::open); };
+  if (const auto one = std::ranges::find_if_not(publishers_, is_open); one != publishers_.end()) { return &*one; }
+  const auto one = std::ranges::find_if_not(readers_, is_open);
+  return one == readers_.end() ? nullptr : &*one;
+}
+
+bool Run::delivered_all() const {
+  return std::ranges::all_of(readers_, [this](const Reader& one) {
+    if (options_.work != Work::sub) { return one.events >= tally_.totals.stored; }
+    return (options_.stored && one.caught_up) || (options_.events > 0 && one.events >= options_.events);
+  });
 }
 
 bool Run::has_ended() const {
-  if (options_.work == Work::sub) { return read_all(); }
-  return published_all() && unanswered() == 0;
+  return stop_ || ((options_.work == Work::sub || (published_all() && in_flight_ == 0)) && delivered_all());
 }
 
-std::uint64_t Run::unanswered() const {
-  std::uint64_t events = 0;
-  for (const auto& publisher : publishers_) {
-    for (const Request& request : publisher->requests) { events += request.events; }
-  }
-  return events;
-}
-
-std::expected<Tally, std::string> Run::go() {
+Tally Run::go() {
+  const auto work = asio::make_work_guard(io_);  // the loop waits, even if every connection is down
+  // The readers of `sub` connect when the clock runs, because their events flow at once.
   if (options_.work != Work::sub) {
-    const std::size_t places = std::max<std::size_t>(1, options_.in_flight / (options_.clients * options_.batch));
-    for (std::size_t i = 0; i < options_.clients; ++i) { add_publisher(places); }
+    const auto is_ready = [this] {
+      return one_not_open() == nullptr && std::ranges::all_of(readers_, &Reader::caught_up);
+    };
+    run_until(Clock::now() + Connection::kOpenTime, [&] { return stop_ || is_ready(); });
+    if (!stop_ && !is_ready()) { fail(client::errc::unreachable, "not all connections could be opened within 10 s"); }
+    if (stop_ || tally_.failure) { return std::move(tally_); }
   }
-  for (std::size_t i = 0; i < options_.readers; ++i) { add_reader(); }
-  if (auto opened = open_all(); !opened) { return std::unexpected(std::move(opened.error())); }
   begin();
-  run_until(Clock::now() + in_clock(options_.warm_up_s), [this] { return has_ended(); });
-  measure(Clock::now());
-  run_until(measured_from_ + in_clock(options_.seconds), [this] { return has_ended(); });
-  finish(Clock::now());
-  const auto everything_seen = [this] {
-    const auto seen = [this](const auto& one) { return one->events >= tally_.totals.stored; };
-    return options_.work == Work::sub || (unanswered() == 0 && std::ranges::all_of(readers_, seen));
-  };
-  run_until(Clock::now() + kFarewellTime, everything_seen);
-  if (!failure_.empty()) { return std::unexpected(failure_); }
-  tally_.totals.unanswered = unanswered();
+  const auto is_over = [this] { return has_ended(); };
+  run_until(phase_from_ + in_clock(options_.warm_up_s), is_over);
+  if (phase_ == Phase::warm_up && !has_ended() && !tally_.failure) {
+    before_ = std::async(std::launch::async, peer_.sample);
+    reset_counts(Phase::measured);
+  }
+  run_until(phase_from_ + in_clock(options_.seconds), is_over);
+  finish();
+  await_rest();
+  for (const Publisher& publisher : publishers_) { tally_.reconnects += publisher.reopened(); }
   const std::uint64_t wanted = options_.work == Work::sub ? options_.events : tally_.totals.stored;
-  for (const auto& reader : readers_) { tally_.totals.undelivered += wanted - std::min(wanted, reader->events); }
+  for (const Reader& reader : readers_) {
+    tally_.reconnects += reader.reopened();
+    // A reader of `sub` whose time was up has missed nothing.
+    if (reader.caught_up) { tally_.totals.undelivered += wanted - std::min(wanted, reader.events); }
+  }
   return std::move(tally_);
 }
 
 }  // namespace
 
-std::expected<Tally, std::string> run_bench(const BenchOptions& options, const Targets& targets, const Live& live) {
-  const auto topics = std::make_shared<Topics>(options.topic, options.topics);
+Tally run_bench(const BenchOptions& options, const Targets& targets, const Live& live, const std::atomic<bool>& stop) {
+  const auto topics = make_topics(options);
+  LeaderWatch watch(targets);
   const Peer weir{
-      .make_publish =
-          [&] { return make_publish_protocol(options.protocol, targets.leader().http, topics, targets.token); },
+      .make_publish = [&] { return make_publish_protocol(options.protocol, watch.server(), topics, targets.token); },
       .sample = [&] { return sample_nodes(targets); }};
-  return std::make_unique<Run>(options, targets, weir, live)->go();
+  Tally tally = std::make_unique<Run>(options, targets, weir, &watch, live, stop)->go();
+  tally.interrupted = stop;
+  tally.leader_changes = watch.changes();
+  tally.last_leader = watch.leader();
+  return tally;
 }
 
 std::expected<Tally, std::string> run_peer_bench(const BenchOptions& options, const Targets& targets,
                                                  const Peer& peer) {
-  const Live quiet;
-  return std::make_unique<Run>(options, targets, peer, quiet)->go();
+  const std::atomic<bool> never{false};
+  Tally tally = std::make_unique<Run>(options, targets, peer, nullptr, Live(), never)->go();
+  if (tally.failure) { return std::unexpected(tally.failure->text); }
+  return tally;
 }
 
 }  // namespace weir::bench

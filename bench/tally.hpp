@@ -3,12 +3,14 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "bench/histogram.hpp"
 #include "bench/node_use.hpp"
 #include "bench/options.hpp"
+#include "clients/cpp/error.hpp"
 
 namespace weir::bench {
 
@@ -18,24 +20,39 @@ struct Totals {
   std::uint64_t stored = 0;
   std::uint64_t duplicates = 0;
   std::uint64_t refused = 0;
-  std::uint64_t unanswered = 0;   ///< without an answer when the bench gave up waiting: outcome unknown
+  std::uint64_t unanswered = 0;   ///< outcome unknown: the response was lost, came too late, or says so
   std::uint64_t delivered = 0;    ///< sum over all readers
   std::uint64_t undelivered = 0;  ///< stored, but not seen by a reader when the bench gave up waiting
 };
 
 struct Tally {
   Totals totals;
-  std::map<std::string, std::uint64_t> problems;  ///< refused events by the name of their problem
+  std::map<std::string, std::uint64_t> problems;  ///< events that were not acknowledged, by the name of their problem
+  std::uint64_t leader_changes = 0;
+  std::string last_leader;
+  std::uint64_t reconnects = 0;
+  /// The longest wait for the next acknowledgement while one was due; for `sub`, for the next event.
+  std::uint64_t pause_ns = 0;
+  bool interrupted = false;
+  std::optional<client::Error> failure;  ///< why the run has ended early
 
   // Counted during the measurement:
+  bool is_of_warm_up = false;  ///< the run has ended within the warm-up, so that is what was measured
   double seconds = 0;
   std::uint64_t acknowledged = 0;  ///< events, including duplicates
   std::uint64_t duplicates = 0;
   std::uint64_t delivered = 0;
+  std::uint64_t delivered_bytes = 0;
   Histogram acknowledging;  ///< ns; each request counts once
   Histogram delivering;     ///< ns; each event counts once per reader
   double own_cpu_s = 0;
   std::vector<NodeUse> nodes;
+
+  /// Forgets the events that were counted for the measurement.
+  void restart() {
+    acknowledged = duplicates = delivered = delivered_bytes = 0;
+    acknowledging = delivering = Histogram();
+  }
 };
 
 /// For people: lines without colours.

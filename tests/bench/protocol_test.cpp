@@ -144,7 +144,7 @@ TEST(BenchWebSocket, LongFramesSayTheirLength) {
 /// All payloads, and how often it was caught up, of `bytes` in two pieces cut at each place in turn.
 void expect_heard(Protocol kind, const std::string& bytes, const std::vector<std::string>& payloads) {
   for (std::size_t cut = 0; cut <= bytes.size(); ++cut) {
-    const auto protocol = make_read_protocol(kind, kServer, "t", ReadFrom::earliest);
+    const auto protocol = make_read_protocol(kind, kServer, "t", "earliest");
     std::vector<std::string> heard;
     int caught_up = 0;
     const Heard hear{.event = [&](std::string_view payload) { heard.emplace_back(payload); },
@@ -177,12 +177,75 @@ TEST(BenchReading, TakesFramesCutAnywhere) {
 }
 
 TEST(BenchReading, GivesCreditBack) {
-  const auto protocol = make_read_protocol(Protocol::ws, kServer, "t", ReadFrom::latest);
+  const auto protocol = make_read_protocol(Protocol::ws, kServer, "t", "latest");
   std::string bytes;
   for (int i = 0; i < 8192; ++i) { bytes += frame(R"({"op":"event","sid":1,"data":"a"})"); }
   std::string reply;
   ASSERT_TRUE(protocol->take(bytes, {.event = [](std::string_view) {}, .caught_up = [] {}}, reply));
   EXPECT_TRUE(reply.ends_with(R"({"op":"credit","sid":1,"n":8192})")) << reply;
+}
+
+const Heard kDeaf{.event = [](std::string_view) {}, .caught_up = [] {}};
+
+TEST(BenchReading, AnswersPingsWithinABacklog) {
+  for (const Protocol kind : {Protocol::ws, Protocol::bin}) {
+    const auto protocol = make_read_protocol(kind, kServer, "t", "earliest");
+    const std::string other = frame(kind == Protocol::ws ? R"({"op":"event","data":"a"})" : R"({"op":"caught-up"})");
+    std::string reply;
+    ASSERT_TRUE(protocol->take(other + frame("hi", '\x89') + other, kDeaf, reply));
+    EXPECT_TRUE(reply.ends_with(std::string("\x8a\x82\0\0\0\0hi", 8)));
+  }
+}
+
+TEST(BenchReading, SubscribesAfterTheUpgradeAndOnlyOnce) {
+  const auto protocol = make_read_protocol(Protocol::ws, kServer, "a\"b", "after:e.4");
+  EXPECT_TRUE(protocol->opening().ends_with("\r\n\r\n"));
+  std::string reply;
+  ASSERT_TRUE(protocol->take("", kDeaf, reply));
+  EXPECT_TRUE(reply.contains(R"("topic":"a\"b","from":"after:e.4")")) << reply;
+  reply.clear();
+  ASSERT_TRUE(protocol->take("", kDeaf, reply));
+  EXPECT_EQ(reply, "");
+}
+
+TEST(BenchReading, KeepsTheLastCursorWhenTheServerGoesAway) {
+  const std::string frames = frame(R"({"op":"subscribed","sid":1,"cursor":"e.1"})") +
+                             frame(R"({"op":"event","cursor":"e.2","data":"a"})") +
+                             frame(R"({"op":"event","cursor":"e.3","data":"b"})") + frame("\x03\xe9", '\x88');
+  const std::string chunks = chunk("{\"control\":\"caught-up\",\"cursor\":\"e.1\"}\n{\"topic\":\"t\",") +
+                             chunk("\"cursor\":\"e.3\",\"data\":\"b\"}\n{\"topic\":\"t\",\"cursor\":\"e.4\"") +
+                             chunk("");
+  for (const Protocol kind : {Protocol::ws, Protocol::ndjson}) {
+    const auto protocol = make_read_protocol(kind, kServer, "t", "latest");
+    std::string reply;
+    EXPECT_FALSE(protocol->take(kind == Protocol::ws ? frames : chunks, kDeaf, reply));
+    EXPECT_TRUE(protocol->state().is_ending);
+    EXPECT_EQ(protocol->state().cursor, "e.3");
+  }
+}
+
+TEST(BenchReading, AGapIsFinal) {
+  const auto protocol = make_read_protocol(Protocol::ndjson, kServer, "t", "earliest");
+  std::string reply;
+  EXPECT_FALSE(protocol->take(chunk("{\"control\":\"gap\",\"cursor\":\"e.9\"}\n"), kDeaf, reply));
+  EXPECT_FALSE(protocol->state().is_ending);
+}
+
+TEST(BenchReading, FindsPayloadsThatNoBenchHasPublished) {
+  EXPECT_EQ(payload_of(R"({"topic":"t","data":[1,2]})"), "[1,2]");
+  EXPECT_EQ(payload_of(R"({"topic":"t","data":"a\"b"})"), R"(a\"b)");
+  EXPECT_EQ(payload_of(R"({"topic":"t","data_base64":"//79/A=="})").size(), 4U);
+}
+
+TEST(BenchHttp, NoticesThatAProxyEndsTheConnection) {
+  const auto protocol = make_publish_protocol(Protocol::http, kServer, topics("t"));
+  std::string out;
+  std::vector<Answer> answers;
+  protocol->append(out, 0, kEvent);
+  EXPECT_FALSE(protocol->is_ending());
+  ASSERT_TRUE(protocol->take("HTTP/1.1 201 Created\r\nContent-Length: 0\r\nConnection: Close\r\n\r\n", answers, out));
+  EXPECT_EQ(answers.size(), 1U);
+  EXPECT_TRUE(protocol->is_ending());
 }
 
 TEST(BenchNodes, CostsAreDifferencesOfCounters) {

@@ -1,36 +1,99 @@
 #!/usr/bin/env python3
 """`weir bench` against a real cluster: its output, and that the events which it counts as acknowledged are stored."""
 
+import contextlib
 import json
 import os
+import pty
+import random
 import re
+import shlex
+import signal
+import socket
+import socketserver
 import subprocess
 import sys
+import threading
 import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-from cluster import Cluster, TIME_FACTOR, binary
+from cluster import LOOPBACK, Cluster, TIME_FACTOR, binary, wait_until
 
 # A bound for a bench that hangs, not for its speed.
 BENCH_BOUND_S = 60
+BENCH_ENVIRONMENT = {name: value for name, value in os.environ.items() if name != "WEIR_SERVER"}
+MIB = 1 << 20
 
 
-def bench(cluster, *arguments):
+@contextlib.contextmanager
+def running_bench(cluster, *arguments, server=None, stderr=subprocess.PIPE):
+    servers = server or ",".join(broker.http_address for broker in cluster)
+    with subprocess.Popen(
+        [binary(), "bench", *map(str, arguments), "--server", servers],
+        env=BENCH_ENVIRONMENT,
+        stdout=subprocess.PIPE,
+        stderr=stderr,
+        text=True,
+        preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),  # a shell ignores it for background jobs
+    ) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+def result_of(process):
+    out, words = process.communicate(timeout=BENCH_BOUND_S * TIME_FACTOR)
+    return process.returncode, out, words
+
+
+def bench(cluster, *arguments, server=None):
     """Runs `weir bench` to its end; returns (exit code, stdout, stderr)."""
-    environment = {name: value for name, value in os.environ.items() if name != "WEIR_SERVER"}
-    servers = ",".join(broker.http_address for broker in cluster)
-    command = [binary(), "bench", *arguments, "--server", servers]
-    done = subprocess.run(
-        command, env=environment, capture_output=True, text=True, timeout=BENCH_BOUND_S * TIME_FACTOR, check=False
-    )
-    return done.returncode, done.stdout, done.stderr
+    with running_bench(cluster, *arguments, server=server) as process:
+        return result_of(process)
 
 
-def bench_json(test, cluster, *arguments):
-    code, out, words = bench(cluster, *arguments, "--json")
+def bench_json(test, cluster, *arguments, server=None):
+    code, out, words = bench(cluster, *arguments, "--json", server=server)
     test.assertEqual(code, 0, words)
     return json.loads(out)
+
+
+def count_of(broker, topic):
+    response = broker.client.request("GET", f"/v1/topics/{topic}")
+    return response.json()["next_offset"] if response.status == 200 else 0
+
+
+class Relay(socketserver.BaseRequestHandler):
+    """A proxy's connection, which counts the bytes that it passes on."""
+
+    def handle(self):
+        with socket.create_connection((LOOPBACK, self.server.broker_port)) as broker:
+            responses = threading.Thread(target=self.copy, args=(broker, self.request, self.server.down))
+            responses.start()
+            self.copy(self.request, broker, self.server.up)
+            responses.join()
+
+    @staticmethod
+    def copy(source, sink, sizes):
+        with contextlib.suppress(OSError):
+            while data := source.recv(65536):
+                sizes.append(len(data))
+                sink.sendall(data)
+        with contextlib.suppress(OSError):
+            sink.shutdown(socket.SHUT_RDWR)
+
+
+@contextlib.contextmanager
+def proxy_for(broker):
+    with socketserver.ThreadingTCPServer((LOOPBACK, 0), Relay) as proxy:
+        proxy.broker_port, proxy.up, proxy.down = broker.http_port, [], []
+        threading.Thread(target=proxy.serve_forever, args=(0.01,)).start()
+        try:
+            yield proxy
+        finally:
+            proxy.shutdown()
 
 
 class Bench(unittest.TestCase):
@@ -100,13 +163,14 @@ class Bench(unittest.TestCase):
             out,
             re.compile(
                 r"\Aweir bench pub: ws, 128 B, 1 per request, ids, 1 publishing, open loop at 500 events/s\n"
-                r"0\.\d s after 0\.1 s of warm-up; topic bench/[0-9a-f]{8}; 3 nodes, leader n\d \([\d.:]+\); "
+                r"[\d.]+ s after 0\.1 s of warm-up; topic bench/[0-9a-f]{8}; 3 nodes, leader n\d \([\d.:]+\); "
                 r"durability quorum-disk\n"
-                r"acknowledged +\d+ +\d+/s +\d+\.\d MB/s  duplicates 0\n"
+                r"acknowledged +\d+ +[\d.]+/s +\d+\.\d MB/s  duplicates 0\n"
                 r"publish ms +p50 [\d.]+  p90 [\d.]+  p99 [\d.]+  p99\.9 [\d.]+  max [\d.]+ ms\n"
                 r"in all +sent \d+, stored \d+, duplicates 0, refused 0, unanswered 0\n"
                 r"cpu s/M +(n\d\*? [\d.]+  ){3}all [\d.]+  this program [\d.]+\n"
-                r"disk +(n\d\*? \d+ flushes/s \(\d+ events each\) *){3}\n\Z"
+                r"disk +(n\d\*? \d+ flushes/s \(\d+ events each\) *){3}\n"
+                r"clean up +weir topic rm --match 'bench/\*\*' --server '[\d.:,]+'\n\Z"
             ),
         )
 
@@ -146,6 +210,20 @@ class Bench(unittest.TestCase):
         self.assertEqual(read["totals"]["delivered"], 1000)
         self.assertEqual(len(self.leader.client.events(topic)), 1000)
 
+    def test_a_proxy_carries_all_events(self):
+        for protocol, _ in PROTOCOLS:
+            with self.subTest(protocol), proxy_for(self.cluster.follower()) as proxy:
+                server = f"{LOOPBACK}:{proxy.server_address[1]}"
+                load = ["e2e", "--protocol", protocol, "--events", 20, "--payload", 10000]
+                figures = bench_json(self, self.cluster, *load, server=server)
+                self.assertEqual((figures["delivered"], figures["proxy"]), (20, server))
+                self.assertGreater(min(sum(proxy.up), sum(proxy.down)), 20 * 10000)
+                self.assertEqual([node for node in figures["nodes"] if "cpu_s" in node], [])
+
+    def test_a_member_under_another_name_is_no_proxy(self):
+        server = f"localhost:{self.cluster.follower().http_port}"
+        self.assertIsNone(bench_json(self, self.cluster, "pub", "--events", 10, server=server)["proxy"])
+
     def test_what_cannot_be_measured_is_refused(self):
         for arguments in (
             ["pub", "--protocol", "ws", "--batch", "2"],
@@ -155,9 +233,163 @@ class Bench(unittest.TestCase):
             ["pub", "--payload", "100", "--data", "json"],
             ["pub", "--dup", "10%", "--topics", "2"],
             ["sub", "--stored"],
+            ["pub", "--protocol", "bin", "--batch", "9", "--payload", "1048576"],
+            ["pub", "--clients", "10000", "--payload", "1048576"],
+            ["pub", "--rate", "nan"],
+            ["pub", "--rate", "1e-30"],
+            ["pub", "--dup", "nan"],
+            ["pub", "--events", "-1"],
+            ["pub", "--topic", "t" * 256],
         ):
             code, out, words = bench(self.cluster, *arguments)
             self.assertEqual((code, out), (2, ""), (arguments, words))
+
+
+class Options(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = Cluster(1).__enter__()
+        cls.addClassCleanup(cls.cluster.__exit__, None, None, None)
+        cls.broker = cls.cluster.wait_for_leader()
+
+    def test_few_events_are_all_measured(self):
+        for more, of_warm_up in (([], False), (["--warm-up", 60], True)):
+            figures = bench_json(self, self.cluster, "pub", "--events", 1000, *more)
+            self.assertEqual((figures["acknowledged"], figures["publish_us"]["count"]), (1000, 1000))
+            self.assertEqual(figures["of_warm_up"], of_warm_up)
+            self.assertEqual(figures["nodes"][0]["events_stored"], 1000)
+
+    def test_the_largest_payloads_are_published_and_read(self):
+        for protocol, _ in PROTOCOLS:
+            data = ["--payload", 800000, "--data", "json"] if protocol == "http" else ["--payload", MIB]
+            for load, delivered in ((["sub", "--events", 9], 9), (["fanout", "--events", 1, "--readers", 3], 3)):
+                with self.subTest(protocol=protocol, load=load):
+                    figures = bench_json(self, self.cluster, *load, *data, "--protocol", protocol, "--seconds", 50)
+                    self.assertEqual(figures["delivered"], delivered)
+
+    def test_a_stored_topic_is_read_to_its_end_and_its_payloads_are_weighed(self):
+        self.assertEqual(self.broker.client.publish_lines("numbers", [{"data": [10, 20]}] * 30).status, 201)
+        for protocol in ("ndjson", "ws", "bin"):
+            load = ["sub", "--stored", "--topic", "numbers", "--protocol", protocol, "--seconds", 3600]
+            figures = bench_json(self, self.cluster, *load)
+            self.assertEqual(figures["delivered"], 30)
+            self.assertIn(figures["payload"], (len("[10,20]"), len("[10, 20]")))
+        code, _, words = bench(self.cluster, *load, "--events", 31)
+        self.assertEqual(code, 1)
+        self.assertIn("only 30 events could be read", words)
+
+    def test_a_run_without_figures_says_why(self):
+        for arguments, why in (
+            (["pub", "--topic", "a/**", "--seconds", 3600], "--topic must be a valid name"),
+            (["pub", "--rate", 0.001, "--events", 2, "--warm-up", 1, "--seconds", 0.1], "raise --seconds or --rate"),
+            (["sub", "--stored", "--topic", "absent"], "only 0 events"),
+        ):
+            code, out, words = bench(self.cluster, *arguments)
+            self.assertEqual((code, out), (1, ""), words)
+            self.assertIn(why, words)
+
+    def test_a_terminal_shows_progress_and_ctrl_c_prints_figures_and_the_way_to_clean_up(self):
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        with running_bench(self.cluster, "pub", "--rate", 50, "--warm-up", 600, stderr=theirs) as process:
+            os.close(theirs)
+            shown = b""
+            while not re.search(rb"warming up .* events/s  p50", shown):
+                shown += os.read(ours, 4096)
+            process.send_signal(signal.SIGINT)
+            code, out, _ = result_of(process)
+        self.assertEqual(code, 0)
+        self.assertRegex(out, r"all within the warm-up, interrupted; .*\nacknowledged +[1-9]")
+        topic = re.search(r"topic (bench/\w+)", out)[1]
+        self.assertGreater(count_of(self.broker, topic), 0)
+        command = shlex.split(re.search(r"clean up +weir (.*)", out)[1])
+        subprocess.run([binary(), *command], env=BENCH_ENVIRONMENT, check=True, capture_output=True)
+        self.assertEqual(self.broker.client.request("GET", f"/v1/topics/{topic}").status, 404)
+
+    def test_any_options_give_true_figures_or_name_the_one_that_is_wrong(self):
+        seed = int(os.environ.get("WEIR_SEED", "1"))
+        dice, measured = random.Random(seed), 0
+        for number in range(40):
+            topic = f"drawn/{number}"
+            work, options = drawn_options(dice)
+            arguments = [word for pair in options.items() for word in pair if word is not None]
+            with self.subTest(seed=seed, work=work, options=options):
+                code, out, words = bench(self.cluster, work, *arguments, "--topic", topic, "--seconds", 50, "--json")
+                if code != 0:
+                    self.assertEqual((code, out), (2, ""), words)
+                    self.assertTrue(any(name in words for name in options), words)
+                    continue
+                measured += 1
+                self.check_figures(json.loads(out), options, topic)
+        self.assertGreater(measured, 10)
+
+    def check_figures(self, figures, options, topic):
+        events, totals = options["--events"], figures["totals"]
+        topics = [topic] if figures["topics"] == 1 else [f"{topic}/{n}" for n in range(figures["topics"])]
+        stored = sum(count_of(self.broker, name) for name in topics)
+        self.assertEqual(figures["delivered"], stored * figures["readers"])
+        self.assertEqual((totals["refused"], totals["unanswered"], totals["undelivered"]), (0, 0, 0))
+        if figures["bench"] == "sub":
+            self.assertEqual(stored, events)
+            return
+        self.assertEqual((totals["stored"], totals["duplicates"]), (stored, events - stored))
+        self.assertEqual(figures["acknowledged"], events)
+        self.assertAlmostEqual(figures["events_per_s"] * figures["seconds"] / events, 1, delta=0.1)
+        self.assertGreater(figures["publish_us"]["p50"], 0)
+        self.assertEqual(figures["delivery_us"]["count"], figures["delivered"])
+
+
+def drawn_options(dice):
+    """Returns a command and its options; a flag has the value None."""
+    work = dice.choice(["pub", "sub", "e2e", "fanout"])
+    choices = {"--protocol": [name for name, _ in PROTOCOLS], "--payload": [16, 160, 5000], "--data": ["text", "json"]}
+    if work != "sub":
+        choices |= {"--batch": [1, 7, 65536], "--clients": [1, 3], "--in-flight": [1, 10, 10_000_000]}
+        choices |= {"--rate": [0, 2000, 1e8], "--warm-up": [0, 50], "--dup": ["0%", "30%", "99%"], "--no-ids": [None]}
+    choices |= {"--topics": [1, 4]} if work == "pub" else {"--readers": [1, 5]}
+    options = {name: dice.choice(values) for name, values in choices.items() if dice.random() < 0.5}
+    return work, options | {"--events": dice.choice([1, 2, 13, 50])}
+
+
+class Failover(unittest.TestCase):
+    def test_it_runs_through_changes_of_leader_and_reports_the_pause(self):
+        with Cluster(3) as cluster, contextlib.ExitStack() as stack:
+            leader = cluster.wait_for_leader()
+            load = ["e2e", "--rate", 40, "--seconds", 3600, "--warm-up", 0, "--json"]
+            benches = {
+                protocol: stack.enter_context(
+                    running_bench(cluster, *load, "--protocol", protocol, "--topic", protocol)
+                )
+                for protocol, _ in PROTOCOLS
+            }
+            self.wait_for_more(leader, benches)
+            leader.terminate()
+            self.wait_for_more(cluster.wait_for_leader(cluster.others(leader)), benches)
+            leader.start()
+            leader = cluster.wait_for_leader()
+            leader.kill()
+            leader = cluster.wait_for_leader(cluster.others(leader))
+            self.wait_for_more(leader, benches)
+            for topic, process in benches.items():
+                process.send_signal(signal.SIGINT)
+                code, out, words = result_of(process)
+                self.assertEqual(code, 0, words)
+                figures, stored = json.loads(out), count_of(leader, topic)
+                totals = figures["totals"]
+                self.assertGreaterEqual(figures["leader_changes"], 2)
+                self.assertGreater(figures["pause_us"], 100_000, "the election after the kill")
+                self.assertEqual(totals["sent"], totals["stored"] + totals["refused"] + totals["unanswered"])
+                counts = [totals["stored"], totals["delivered"], stored, totals["stored"] + totals["unanswered"]]
+                self.assertEqual(counts, sorted(counts), topic)
+
+    def wait_for_more(self, broker, topics):
+        wanted = {topic: count_of(broker, topic) + 10 for topic in topics}
+        wait_until(
+            lambda: all(count_of(broker, topic) >= count for topic, count in wanted.items()),
+            BENCH_BOUND_S,
+            "every bench publishes",
+            every_s=0.1,
+        )
 
 
 PROTOCOLS = (("http", 1), ("ndjson", 100), ("ws", 1), ("bin", 100))
