@@ -1,5 +1,6 @@
 // PeerMessage as frames: the handshake and forwarding here, the rest in the other codecs.
 #include <algorithm>
+#include <cstring>
 
 #include "wire/entry_limits.hpp"
 #include "wire/flat.hpp"
@@ -19,6 +20,18 @@ using flatbuffers::FlatBufferBuilder;
 constexpr VerifyLimits kHandshakeLimits{.depth = 2, .tables = 2};
 constexpr VerifyLimits kOneTable{.depth = 1, .tables = 1};
 
+/// An empty list is left out.
+auto create_texts(FlatBufferBuilder& builder, const std::vector<std::string>& texts) {
+  return texts.empty() ? 0 : builder.CreateVectorOfStrings(texts);
+}
+
+auto create_settings(FlatBufferBuilder& builder, const SharedSettings& settings) {
+  std::vector<std::string> lines;
+  lines.reserve(settings.size());
+  for (const auto& [key, value] : settings) { lines.push_back(std::string(key).append("=").append(value)); }
+  return create_texts(builder, lines);
+}
+
 flatbuffers::Offset<fbs::Hello> create(FlatBufferBuilder& builder, const Hello& hello) {
   const auto cluster_id = builder.CreateString(hello.cluster_id);
   const auto node = builder.CreateString(hello.node);
@@ -28,10 +41,15 @@ flatbuffers::Offset<fbs::Hello> create(FlatBufferBuilder& builder, const Hello& 
   const auto http_listen =
       hello.http_listen.empty() ? flatbuffers::Offset<flatbuffers::String>() : builder.CreateString(hello.http_listen);
   const auto kafka_address = hello.kafka_address.empty() ? 0 : builder.CreateString(hello.kafka_address);
+  const auto missing_members = create_texts(builder, hello.missing_members);
+  const auto settings = create_settings(builder, hello.settings);
+  const StatedRetention stated = hello.retention.value_or(StatedRetention{});
+  const fbs::StatedRetention retention(stated.age_ms, stated.bytes, stated.count, stated.remember_ms);
   return fbs::CreateHello(builder, hello.version_min, hello.version_max, cluster_id, node, hello.incarnation,
                           hello.boot_nonce, members, raft_address, http_address, hello.started_term.value,
                           hello.started_index.value, hello.lost_data, static_cast<std::uint16_t>(hello.level),
-                          static_cast<std::uint16_t>(hello.level_max), http_listen, kafka_address);
+                          static_cast<std::uint16_t>(hello.level_max), http_listen, kafka_address, hello.has_leader,
+                          missing_members, settings, hello.retention ? &retention : nullptr);
 }
 
 struct Encoder {
@@ -87,6 +105,39 @@ bool members_hold(const std::vector<std::string_view>& members, std::string_view
   return rising && std::ranges::binary_search(members, node);
 }
 
+std::vector<std::string> decode_missing_members(const fbs::Hello& table, Rules& rules) {
+  const auto names = texts_of(table.missing_members());
+  rules.that(names.size() <= kMembersMax, "missing_members: at most 64");
+  for (const auto name : names) { rules.short_name(name, "missing_members: names of 1 to 32 of [a-z0-9-]"); }
+  if (!rules.hold()) { return {}; }
+  return {names.begin(), names.end()};
+}
+
+SharedSettings decode_shared_settings(const fbs::Hello& table, Rules& rules) {
+  const auto lines = texts_of(table.settings());
+  rules.that(lines.size() <= kSharedSettingsMax, "settings: at most 128");
+  SharedSettings settings;
+  for (const auto line : lines) {
+    const std::size_t equals = line.find('=');
+    rules.visible(line, kSharedSettingBytesMax, "settings: at most 128 visible bytes each");
+    rules.that(equals != std::string_view::npos, "settings: key=value");
+    if (!rules.hold()) { break; }
+    settings.emplace(line.substr(0, equals), line.substr(equals + 1));
+  }
+  return settings;
+}
+
+std::optional<StatedRetention> decode_stated_retention(const fbs::Hello& table, Rules& rules) {
+  if (table.retention() == nullptr) { return std::nullopt; }
+  // The verifier does not check that a struct is aligned.
+  fbs::StatedRetention stated;
+  std::memcpy(static_cast<void*>(&stated), static_cast<const void*>(table.retention()), sizeof stated);
+  for (const std::uint64_t limit : {stated.age_ms(), stated.bytes(), stated.count(), stated.remember_ms()}) {
+    rules.number(limit, "retention: below 2^62");
+  }
+  return StatedRetention{stated.age_ms(), stated.bytes(), stated.count(), stated.remember_ms()};
+}
+
 std::expected<Hello, Error> decode_hello(const fbs::Hello& table) {
   Rules rules("Hello");
   const auto node = text_of(table.node());
@@ -109,6 +160,9 @@ std::expected<Hello, Error> decode_hello(const fbs::Hello& table) {
   const auto members = texts_of(table.members());
   for (const auto member : members) { rules.short_name(member, "members: names of 1 to 32 of [a-z0-9-]"); }
   rules.that(members_hold(members, node), "members: sorted, distinct, the node among them");
+  auto missing_members = decode_missing_members(table, rules);
+  auto settings = decode_shared_settings(table, rules);
+  const auto retention = decode_stated_retention(table, rules);
   if (!rules.hold()) { return rules.error(); }
   return Hello{.version_min = table.version_min(),
                .version_max = table.version_max(),
@@ -125,7 +179,11 @@ std::expected<Hello, Error> decode_hello(const fbs::Hello& table) {
                .level = Level{table.level()},
                .level_max = Level{table.level_max()},
                .http_listen = std::string(http_listen),
-               .kafka_address = std::string(text_of(table.kafka_address()))};
+               .kafka_address = std::string(text_of(table.kafka_address())),
+               .has_leader = table.has_leader(),
+               .missing_members = std::move(missing_members),
+               .settings = std::move(settings),
+               .retention = retention};
 }
 
 std::expected<Hello, Error> decode_hello(const Payload& payload) {

@@ -13,6 +13,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -24,6 +25,7 @@
 #include "wire/member_check.hpp"
 #include "wire/outcome.hpp"
 #include "wire/pack_copy.hpp"
+#include "wire/stated_settings.hpp"
 
 namespace weir::wire {
 
@@ -55,6 +57,12 @@ struct Hello {
   Level level_max = Level{};       ///< the cluster must not go higher while this node is a member; 0 = any
   std::string http_listen = {};    ///< where the HTTP port listens, as `http_address` may be a proxy's; empty = unknown
   std::string kafka_address = {};  ///< host:port for Kafka clients; empty = it has no such port
+  /// For nodes of other clusters: its own has a leader, and it is not connected to these members of its committed
+  /// CONFIG.
+  bool has_leader = false;
+  std::vector<std::string> missing_members = {};
+  SharedSettings settings = {};
+  std::optional<StatedRetention> retention = {};
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 /// The acceptor's answer. A non-empty `refusal` gives the reason, and the connection closes.

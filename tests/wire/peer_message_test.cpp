@@ -249,12 +249,32 @@ TEST(PeerMessage, Fault088LiesOfAHelloAreRefused) {
       {"an address with a line break", [](auto& h) { h.http_address = "a:1\nforged log line"; }},
       {"a long cluster id", [](auto& h) { h.cluster_id = std::string(65, 'c'); }},
       {"a cluster id with an escape code", [](auto& h) { h.cluster_id = "\x1b[2J"; }},
+      {"a missing member's name not allowed", [](auto& h) { h.missing_members = {"n 0"}; }},
+      {"too many missing members", [](auto& h) { h.missing_members.assign(65, "n2"); }},
+      {"a setting with a line break", [](auto& h) { h.settings["a"] = "1\nforged log line"; }},
+      {"a long setting", [](auto& h) { h.settings["a"] = std::string(127, '1'); }},
+      {"too many settings",
+       [](auto& h) {
+         for (int n = 0; n < 129; ++n) { h.settings[std::to_string(n)] = "1"; }
+       }},
+      {"a retention of 2^62", [](auto& h) { h.retention = StatedRetention{.age_ms = kTooHigh}; }},
   };
   for (const auto& [name, tell] : lies) {
     Hello told = hello();
     tell(told);
     EXPECT_FALSE(round_trip(told)) << name;
     EXPECT_FALSE(round_trip(Welcome{told, ""})) << name;
+  }
+}
+
+TEST(PeerMessage, AHelloStatesItsClusterAndItsSettings) {
+  Hello stated = hello();
+  stated.has_leader = true;
+  stated.missing_members = {"n3", "n2"};
+  stated.settings = {{"a.b", "x=y"}, {"c", ""}};
+  for (const StatedRetention& retention : {StatedRetention{}, StatedRetention{1, 2, 3, 4}}) {
+    stated.retention = retention;
+    EXPECT_TRUE(std::get<Hello>(round_trip(stated).value()) == stated);
   }
 }
 
@@ -265,6 +285,8 @@ TEST(PeerMessage, TheLargestHelloFitsTheHandshake) {
   largest.members.clear();
   for (int n = 10; n < 74; ++n) { largest.members.push_back(std::string(30, 'n') + std::to_string(n)); }
   largest.node = largest.members.front();
+  largest.missing_members = largest.members;
+  for (int n = 100; n < 228; ++n) { largest.settings[std::to_string(n)] = std::string(124, 'v'); }
   const std::string bytes = joined(encode(Welcome{largest, std::string(4096, 'r')}));
   EXPECT_TRUE(decode_header(bytes, kHandshakeBytesMax));
   EXPECT_TRUE(received(bytes));
