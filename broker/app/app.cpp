@@ -16,6 +16,7 @@
 
 #include "broker/app/arrival.hpp"
 #include "broker/app/client_ports.hpp"
+#include "broker/app/data_loss.hpp"
 #include "broker/app/disk_thread.hpp"
 #include "broker/app/node_log.hpp"
 #include "broker/app/node_peers.hpp"
@@ -77,16 +78,6 @@ struct Core {
   if (is_usage(error)) { throw std::runtime_error(error.text); }
   throw TransientFailure(error.text);
 }
-
-/// True if other members have this node's data and can send it again.
-[[nodiscard]] bool may_rejoin(const Config& config) {
-  return config.if_damaged == IfDamaged::rejoin && config.peers.size() > 1;
-}
-
-struct DataLoss {
-  std::string why;
-  storage::OldData old = storage::OldData::kept;
-};
 
 class App {
  public:
@@ -258,6 +249,11 @@ void App::build_node() {
   if (may_rejoin(config_)) {
     events.resync = [this](const std::string& why) { loss_ = {.why = why, .old = storage::OldData::deleted}; };
   }
+  if (config_.if_damaged == IfDamaged::rejoin) {
+    events.rejoin = [this](const std::string& why) {
+      loss_ = {.why = why, .old = storage::OldData::deleted, .of = DataLoss::Of::own_cluster};
+    };
+  }
   events.notice = [this](const std::string& text) { node_log_.notice(text); };
   events.progress = [this](const std::string& text) { node_log_.progress(text); };
   events.tokens = [this](const std::shared_ptr<const TokenTable>& table) { ports_->service().set_tokens(table); };
@@ -319,8 +315,7 @@ void App::start() {
         "the other members",
         {{"why", loss->why}});
   } else if (loss) {
-    log_.warn("the data of this node was deleted to make room; it gets all data from the other members",
-              {{"why", loss->why}});
+    log_.warn("the data of this node was deleted; it gets all data from the other members", {{"why", loss->why}});
   }
   if (config_.durability == storage::Durability::os) {
     log_.warn("DURABILITY os: nothing is flushed; a power cut loses acknowledged events and may damage the log");
@@ -463,19 +458,24 @@ int live(RunningSettings& settings) {
   for (int damages = 0;;) {
     std::optional<DataLoss> loss;
     int exit_code = 0;
-    bool goes_on = may_rejoin(config);
+    bool is_to_stop = false;
     {
       App app(settings, tokens, take_signals());
       exit_code = app.run();
       loss = app.loss();
-      goes_on = goes_on && !app.was_told_to_stop();
+      is_to_stop = app.was_told_to_stop();
     }
     if (!loss) { return exit_code; }
+    if (loss->of == DataLoss::Of::own_cluster) {
+      if (auto done = give_up_own_cluster(config, *loss); !done) { fail_start(done.error()); }
+      if (is_to_stop) { return exit_code; }
+      continue;
+    }
     const std::string advice = may_rejoin(config) ? "" : advice_on_missing_pack(config.data, config.node.name);
     if (!advice.empty()) { throw TransientFailure(advice); }
     if (auto done = storage::condemn_folder(config.data, loss->why, loss->old); !done) { fail_start(done.error()); }
     damages += loss->old == storage::OldData::kept ? 1 : 0;
-    if (!goes_on || damages == kDamagesMax) { return exit_code; }
+    if (is_to_stop || !may_rejoin(config) || damages == kDamagesMax) { return exit_code; }
   }
 }
 

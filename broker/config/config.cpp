@@ -8,6 +8,7 @@
 
 #include "broker/config/config_file.hpp"
 #include "broker/config/protection.hpp"
+#include "broker/config/shared_settings.hpp"
 #include "broker/core/reading/read_pace.hpp"
 #include "broker/process/process_memory.hpp"
 #include "broker/process/processors.hpp"
@@ -216,7 +217,7 @@ class Completion {
     packs.threads = std::min<std::size_t>(packs.builds, processors_allowed());
     packs.builds = std::min(packs.builds, packs.threads + 1);
     if (!is_default("limits.old_reads_bytes_per_s")) { return; }
-    config_.node.old_reads_bytes_per_s = old_reads_bytes_per_s_for(std::thread::hardware_concurrency());
+    packs.old_reads_bytes_per_s = old_reads_bytes_per_s_for(std::thread::hardware_concurrency());
   }
 
   void single() {
@@ -371,6 +372,7 @@ std::expected<LoadedConfig, std::string> load_config(const ConfigSources& source
     const std::string key(setting.key);
     loaded.settings.push_back({key, setting.show(loaded.config), origins.at(key)});
   }
+  loaded.config.node.cluster.shared = shared_settings_of(loaded.settings);
   return loaded;
 }
 

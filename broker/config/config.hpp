@@ -134,6 +134,8 @@ struct Setting {
 [[nodiscard]] std::span<const Setting> settings();
 /// The settings that limit memory, requests and times. Their table is in config_limits.cpp.
 [[nodiscard]] std::vector<Setting> limit_settings();
+/// The settings of retention. Their table is in config_retention.cpp.
+[[nodiscard]] std::vector<Setting> retention_settings();
 /// The settings of packs. Their table is in config_packs.cpp.
 [[nodiscard]] std::vector<Setting> pack_settings();
 /// The settings of the bucket. Their table is in config_bucket.cpp.

@@ -69,7 +69,7 @@ constexpr std::array kMemory = row::section(
              .preset = "an eighth of `limits.memory`, at most 256 MiB",
              .advice = "Raise it if clients often send duplicates of ids that are millions of events old: a duplicate "
                        "of an id on disk costs a disk read."}),
-        row::bytes<[](auto& c) -> auto& { return c.node.old_reads_bytes_per_s; }>(
+        row::bytes<[](auto& c) -> auto& { return c.node.packs.old_reads_bytes_per_s; }>(
             "limits.old_reads_bytes_per_s", "limit-old-reads-bytes-per-s",
             {.help = "How much all readers of old events together get from disk per second while publishers are busy",
              .preset = "8 MiB for each processor, at least 16 MiB and at most 128 MiB",
@@ -133,7 +133,7 @@ constexpr std::array kTimeouts =
                          "kafka.transaction_timeout_max_ms", "kafka-transaction-timeout-max-ms",
                          {.help = "Longest `transaction.timeout.ms` of a Kafka producer. A longer one gets "
                                   "`INVALID_TRANSACTION_TIMEOUT`",
-                          .advice = "This is Kafka's `transaction.max.timeout.ms`. Use the same time on all members."}),
+                          .advice = "This is Kafka's `transaction.max.timeout.ms`."}),
                  });
 
 constexpr std::array kElections = row::section(
@@ -143,8 +143,7 @@ constexpr std::array kElections = row::section(
             "raft.election_timeout_min_ms", "election-timeout-min-ms",
             {.help = "Shortest time without a leader's heartbeat after which a member calls an election",
              .advice = "Raise both election timeouts and the heartbeat if members are far apart or often paused: use "
-                       "at least ten times the round trip. Writes then wait longer after a leader has failed. Use the "
-                       "same times on all members."}),
+                       "at least ten times the round trip. Writes then wait longer after a leader has failed."}),
         row::ms<[](auto& c) -> auto& { return c.node.election_timeout_max_ms; }>(
             "raft.election_timeout_max_ms", "election-timeout-max-ms",
             {.help = "Longest time without a heartbeat after which a member calls an election. Each member "

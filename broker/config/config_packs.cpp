@@ -28,8 +28,7 @@ constexpr std::array kPacks = row::section(
             {.help = "Once the oldest event in the log has this age, those that are at least half as old move into "
                      "compressed packs",
              .values = "An age such as `60s`, `1h30m` or `7d`, up to 100 years",
-             .advice = "The leader decides what is packed, merged and erased, so use the same pack settings on all "
-                       "members."},
+             .advice = "The leader decides what is packed, merged and erased."},
             [](Config& c, std::string_view t) { return row::assign(c.node.packs.after_ms, values::parse_age(t)); },
             [](const Config& c) { return values::show_age(c.node.packs.after_ms); }),
         row::other("pack.log_bytes", "pack-log-bytes",

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "broker/config/running_settings.hpp"
+#include "broker/config/shared_settings.hpp"
 #include "raft/check.hpp"
 #include "values/quantity.hpp"
 #include "values/typed.hpp"
@@ -56,6 +57,9 @@ age = "7d"
 
 `weir config show` takes the same flags as `weir serve` and prints every value in force and where it came from. An
 unknown key in the file is an error. An unknown `WEIR_` variable is only logged, and an empty one counts as not set.
+
+Members compare the settings that are marked *Must be equal on all members*. `/readyz`, `weir doctor` and the log name a
+difference; `#` and a number stand for a value that is not shown.
 
 `weir config reference` prints this page, which is made from the source: do not edit it.
 
@@ -112,6 +116,7 @@ constexpr auto kMainSettings = std::to_array<MainSetting>({
 });
 
 constexpr std::string_view kOnSignal = "A change takes effect on SIGHUP.";
+constexpr std::string_view kMustBeEqual = "Must be equal on all members.";
 
 [[nodiscard]] std::string code(std::string_view text) {
   return '`' + std::string(text) + '`';
@@ -172,6 +177,7 @@ void add_setting(std::string& out, const Setting& setting) {
          values_text(setting) + " |\n";
   std::string advice(text.advice);
   if (changes_on_signal(setting.key)) { advice += (advice.empty() ? "" : " ") + std::string(kOnSignal); }
+  if (must_be_equal(setting.key)) { advice += (advice.empty() ? "" : " ") + std::string(kMustBeEqual); }
   if (!advice.empty()) { out += '\n' + paragraph(advice); }
 }
 

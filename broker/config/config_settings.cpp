@@ -1,4 +1,4 @@
-// The table of all settings. To add a setting, add a row here, or in config_{limits,encryption,packs}.cpp.
+// The table of all settings. To add a setting, add a row here, or in the config_*.cpp of its section.
 // docs/configuration.md is made from it: weir config reference > docs/configuration.md
 #include <algorithm>
 #include <array>
@@ -19,10 +19,6 @@ using row::Parsed;
 
 [[nodiscard]] std::expected<std::uint64_t, std::string> size_of(std::string_view text) {
   return values::parse_size(text, values::kSizeMax);
-}
-
-[[nodiscard]] std::expected<std::uint64_t, std::string> events_of(std::string_view text) {
-  return values::parse_count(text, 1, kNumberLimit - 1);
 }
 
 /// A node listens on an address of this machine, not on a name, as a name may resolve to several addresses.
@@ -175,6 +171,19 @@ Parsed set_hold_level(Config& config, std::string_view text) {
   return parsed;
 }
 
+Parsed set_ignored_clusters(Config& config, std::string_view text) {
+  constexpr std::size_t kIdLetters = 12;
+  const auto is_base32 = [](char c) { return (c >= 'a' && c <= 'z') || (c >= '2' && c <= '7'); };
+  std::vector<std::string> ids = values::split_list(text);
+  for (const std::string& id : ids) {
+    if (id.size() != kIdLetters || !std::ranges::all_of(id, is_base32)) {
+      return std::unexpected(values::quoted(id) + " is no cluster id (12 of a-z and 2-7); copy it from the refusal");
+    }
+  }
+  config.node.cluster.ignored = std::move(ids);
+  return {};
+}
+
 Parsed set_durability(Config& config, std::string_view text) {
   const auto durability = storage::parse_durability(values::word(text));
   if (!durability) { return std::unexpected("must be two-flushes, one-flush or os, not " + values::quoted(text)); }
@@ -232,15 +241,21 @@ constexpr std::array kCluster = row::section(
                        "Features of higher levels stay unavailable until you remove it."},
             set_hold_level,
             [](const Config& c) { return c.node.level_max == wire::Level{} ? "off" : to_string(c.node.level_max); }),
+        row::other("cluster.ignore", "ignore-cluster",
+                   {.help = "Ids of other clusters that do not make this node refuse writes while it is the only voter",
+                    .values = "A list of ids, as the refusal names them",
+                    .preset = "none",
+                    .advice = "Set it only if [both clusters](guides/members.md#two-clusters) are meant to run. Their "
+                              "histories can never be joined."},
+                   set_ignored_clusters, [](const Config& c) { return show_list(c.node.cluster.ignored); }),
         row::toggle<[](auto& c) -> auto& { return c.node.topics_auto_create; }>(
             "topics.auto_create", "topics-auto-create", SettingShape::value,
             {.help = "Whether the first publish to a topic creates it",
-             .advice = "Turn it off to catch misspelt topic names: such a publish then gets a 404. The leader decides, "
-                       "so use the same value on all members."}),
+             .advice = "Turn it off to catch misspelt topic names: such a publish then gets a 404."}),
         row::count<[](auto& c) -> auto& { return c.node.digest_every_entries; }>(
             "digest.every_entries", "digest-every-entries",
             {.help = "Number of log entries after which members compare their data",
-             .advice = "Use the same value on all members; otherwise they do not compare at all."}),
+             .advice = "Members with different values do not compare at all."}),
     });
 
 constexpr std::array kAddresses = row::section(
@@ -282,7 +297,7 @@ constexpr std::array kAddresses = row::section(
         row::count<[](auto& c) -> auto& { return c.limits.kafka_partitions; }, values::kPartitionsMax>(
             "kafka.partitions", "kafka-partitions",
             {.help = "Partitions of a topic that a Kafka client creates without naming a number",
-             .advice = "This is Kafka's `num.partitions`. Use the same number on all members. Other clients' topics "
+             .advice = "This is Kafka's `num.partitions`. Other clients' topics "
                        "begin with one partition."}),
         row::other(
             "http.origins", "http-origins",
@@ -394,43 +409,6 @@ constexpr std::array kDisks = row::section(
             {.help = "Pause after all stored data was read again, before the next pass"}),
     });
 
-constexpr std::array kRetention = row::section(
-    "Retention",
-    std::array{
-        row::other(
-            "retention.age", "retention-age",
-            {.help = "Events older than this are deleted",
-             .values = "`off`, or an age such as `60s`, `1h30m` or `7d`, up to 100 years",
-             .advice = "The three retention settings apply to topics without settings of their own, and the "
-                       "strictest decides. The leader applies them, so use the same values on all members."},
-            [](Config& c, std::string_view t) { return row::set_limit(c.node.retention.age_ms, t, values::parse_age); },
-            [](const Config& c) { return row::show_limit(c.node.retention.age_ms, values::show_age); }),
-        row::other(
-            "retention.bytes", "retention-bytes",
-            {.help = "Each topic keeps this many bytes of event bodies; the oldest events are deleted first",
-             .values = "`off`, or `64` to `1024GiB`"},
-            [](Config& c, std::string_view t) { return row::set_limit(c.node.retention.bytes, t, size_of); },
-            [](const Config& c) { return row::show_limit(c.node.retention.bytes, values::show_size); }),
-        row::other(
-            "retention.count", "retention-count",
-            {.help = "Each topic keeps this many events; the oldest are deleted first",
-             .values = "`off`, or a number from `1` on"},
-            [](Config& c, std::string_view t) { return row::set_limit(c.node.retention.count, t, events_of); },
-            [](const Config& c) {
-              return row::show_limit(c.node.retention.count, [](std::uint64_t n) { return std::to_string(n); });
-            }),
-        row::other(
-            "expire.remember", "expire-remember",
-            {.help = "How long an expired topic keeps its offsets. Then its name is forgotten, and costs no memory",
-             .values = "An age such as `60s`, `1h` or `7d`",
-             .advice =
-                 "Until then, gaps are exact. Afterwards the name begins again at offset 0. The leader applies it."},
-            [](Config& c, std::string_view t) {
-              return row::assign(c.node.retention.remember_ms, values::parse_age(t));
-            },
-            [](const Config& c) { return values::show_age(c.node.retention.remember_ms); }),
-    });
-
 constexpr std::array kProcess = row::section(
     "Process", std::array{
                    row::count<[](auto& c) -> auto& { return c.net_threads; }, 256>(
@@ -460,12 +438,13 @@ std::span<const Setting> settings() {
     std::vector<Setting> all;
     const std::vector<Setting> jwt = jwt_settings();
     const std::vector<Setting> encryption = encryption_settings();
+    const std::vector<Setting> retention = retention_settings();
     const std::vector<Setting> packs = pack_settings();
     const std::vector<Setting> bucket = bucket_settings();
     for (const std::span<const Setting> part :
          {std::span<const Setting>(kCluster), std::span<const Setting>(kAddresses), std::span<const Setting>(kAccess),
           std::span<const Setting>(jwt), std::span<const Setting>(encryption), std::span<const Setting>(kDisks),
-          std::span<const Setting>(kRetention), std::span<const Setting>(packs), std::span<const Setting>(bucket)}) {
+          std::span<const Setting>(retention), std::span<const Setting>(packs), std::span<const Setting>(bucket)}) {
       all.insert(all.end(), part.begin(), part.end());
     }
     const std::vector<Setting> limits = limit_settings();

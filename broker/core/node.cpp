@@ -49,15 +49,21 @@ void Node::observe(std::shared_ptr<Observer> observer) {
 // --- peers
 
 wire::Hello Node::hello() const {
-  return parts_->self.hello();
+  wire::Hello own = parts_->self.hello();
+  parts_->formation.other_clusters().describe_cluster(own);
+  return own;
 }
 std::expected<void, std::string> Node::judge(const wire::Hello& hello) {
   return parts_->roster.judge(hello);
 }
 wire::Welcome Node::welcome(const wire::Hello& caller) {
-  return parts_->roster.welcome(caller);
+  parts_->formation.other_clusters().called_by(caller);
+  wire::Welcome answer = parts_->roster.welcome(caller);
+  parts_->formation.other_clusters().describe_cluster(answer.hello);
+  return answer;
 }
 void Node::refused(raft::NodeId by, const wire::Welcome& answer) {
+  parts_->formation.other_clusters().reached(by, answer.hello);
   parts_->roster.refused(by, answer);
 }
 

@@ -163,6 +163,7 @@ void Node::applied(const DecodedEntry& entry, Applied& applied) {
     parts_->life.progress("the cluster is at feature level " + to_string(parts_->state.level()) +
                           ": older releases of weir can no longer join");
   }
+  parts_->formation.other_clusters().applied(entry.index, entry.command);
   parts_->trimming.applied(entry);
   parts_->tiering.applied(entry);
   parts_->agreement.applied(entry, applied);

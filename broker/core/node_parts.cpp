@@ -19,7 +19,7 @@ Node::Parts::Parts(Node& node, NodeConfig config, storage::Identity identity, ra
               applier_hooks(node)),
       checkpoints(disk, self.config().checkpoints, life, checkpoint_hooks(node)),
       roster(self, members, replica, state, network, clock, life),
-      formation(self, members, roster, replica, network, life,
+      formation(self, members, roster, replica, network, clock, life,
                 {.create_cluster = std::move(founding),
                  .founded = [&node](const wire::ConfigEntry& latest,
                                     raft::Recovered founded) { node.joined(latest, std::move(founded)); }}),
@@ -35,8 +35,10 @@ Node::Parts::Parts(Node& node, NodeConfig config, storage::Identity identity, ra
       packing(for_packs(disk, network, clock)),
       fetching(*this, disk, clock),
       reads(self, members, state, replica, fetching.log, fetching.keys, turns, clock, life),
-      writes(self, state, replica, levels, agreement, changes, roster, fetching.log, fetching.packs, packing.backlog(),
-             log_time, network, disk, clock, life, [this](WriteJob job) { dispatcher.take(std::move(job)); }),
+      writes(self, state, replica, levels, changes, roster, fetching.log, fetching.packs, packing.backlog(), log_time,
+             network, disk, clock, life,
+             {.dispatch = [this](WriteJob job) { dispatcher.take(std::move(job)); },
+              .why_unfit = [this] { return why_writes_refused(); }}),
       dispatcher(state, replica, reads, turns, log_time, clock,
                  {.write = own_write(node), .give_back = [this](WriteJob job) { writes.give_back(std::move(job)); }}),
       chores(*this, clock, own_write(node)),
@@ -45,6 +47,10 @@ Node::Parts::Parts(Node& node, NodeConfig config, storage::Identity identity, ra
       tasks([this] { return stage(); }) {
   log_time.watch(clock);  // it is believed as it is now
   list_tasks(node, disk, clock);
+}
+
+std::string Node::Parts::why_writes_refused() {
+  return agreement.digest().dispute() ? agreement.dispute_text() : formation.other_clusters().why_writes_refused();
 }
 
 TaskList::Stage Node::Parts::stage() const {
@@ -73,7 +79,7 @@ Packing::Uses Node::Parts::for_packs(Disk& disk, PeerNetwork& network, const Clo
 }
 
 Node::Parts::Fetching::Fetching(Parts& parts, Disk& disk, const Clock& clock)
-    : pace(parts.self.config().old_reads_bytes_per_s),
+    : pace(parts.self.config().packs.old_reads_bytes_per_s),
       packs(parts.state, disk, parts.packing.bucket(), parts.turns, parts.self.config().packs.cache_bytes,
             parts.packing.trouble()),
       log(parts.state, parts.applier.cache(), disk, packs, pace, parts.turns,
@@ -94,7 +100,8 @@ EnvelopeCache::Uses Node::Parts::Fetching::for_envelopes(Parts& parts) {
 }
 
 Node::Parts::Chores::Chores(Parts& parts, const Clock& clock, const OwnWrite& write)
-    : retention(parts.self, parts.state, parts.replica, parts.fetching.packs, parts.packing.proposals(),
+    : settings(parts.self, parts.members, parts.roster, parts.life),
+      retention(parts.self, settings, parts.state, parts.replica, parts.fetching.packs, parts.packing.proposals(),
                 parts.packing.sweeps(), parts.log_time, clock),
       coordinator(parts.state, parts.replica, clock, parts.self.config().random.boot_nonce, write),
       transactions({.reading = parts.fetching.for_envelopes(parts),

@@ -26,6 +26,7 @@
 #include "broker/core/members/formation.hpp"
 #include "broker/core/members/levels.hpp"
 #include "broker/core/members/member_changes.hpp"
+#include "broker/core/members/member_settings.hpp"
 #include "broker/core/members/roster.hpp"
 #include "broker/core/node.hpp"
 #include "broker/core/reading/listings.hpp"
@@ -47,6 +48,9 @@ struct Node::Parts {
   Parts(Node& node, NodeConfig config, storage::Identity identity, raft::Recovered log, Disk& disk,
         PeerNetwork& network, Clock& clock, Founding founding, NodeEvents events);
 
+  /// NodeStatus::writes_refused.
+  [[nodiscard]] std::string why_writes_refused();
+
   /// What gets events and listings from memory and from the disk.
   struct Fetching {
     Fetching(Parts& parts, Disk& disk, const Clock& clock);
@@ -67,6 +71,7 @@ struct Node::Parts {
   /// The tasks of a leader that others call. The list of tasks owns those that only have their row.
   struct Chores {
     Chores(Parts& parts, const Clock& clock, const OwnWrite& write);
+    MemberSettings settings;
     RetentionProposals retention;
     Coordinator coordinator;
     TransactionWriter transactions;
@@ -113,6 +118,7 @@ struct Node::Parts {
  private:
   // The rows of `tasks` (node_tasks.cpp).
   void list_tasks(Node& node, Disk& disk, const Clock& clock);
+  void list_member_tasks(Node& node);
   void list_deadline_tasks();
   void list_bucket_tasks();
 

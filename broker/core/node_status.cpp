@@ -53,7 +53,10 @@ NodeStatus Node::status() const {
   status.caught_up = caught_up_;
   status.compared_index = parts_->agreement.digest().compared_index();
   status.level = parts_->levels.status();
-  status.writes_refused = parts_->agreement.dispute_text();
+  status.writes_refused = parts_->why_writes_refused();
+  status.warnings.is_second_cluster = !status.writes_refused.empty() && !parts_->agreement.digest().dispute();
+  status.warnings.other_clusters = parts_->formation.other_clusters().warnings();
+  status.warnings.settings = parts_->chores.settings.warnings();
   status.contact.missing_because = parts_->roster.no_leader_because();
   status.warnings.plain_peers = parts_->roster.plain_peers();
   if (parts_->writes.room() == storage::DiskSpace::nearly_full) {
@@ -118,6 +121,9 @@ MemberStatus Node::member_status(const wire::Member& member) const {
     status.why = *damaged;
   } else if (const auto* why = parts_->roster.why_older_copy(member)) {
     status.why = "it came back with an older copy of its data: " + *why;
+  } else if (const auto other = parts_->formation.other_clusters().cluster_in_place_of(member.node); !other.empty()) {
+    status.is_foreign = true;
+    status.why = "it is missing: the node at its address belongs to another cluster, " + other;
   }
   if (!status.why.empty()) {
     status.healthy = false;

@@ -29,9 +29,6 @@ void Node::Parts::list_tasks(Node& node, Disk& disk, const Clock& clock) {
   const auto go_on_cutting = [this] {
     if (packing.proposals().is_cutting()) { packing.proposals().tick(); }
   };
-  const auto hand_over = [this, &node] {
-    if (changes.hand_over()) { node.settle_all(); }
-  };
   const auto free_space = [this] {
     if (writes.lacks_room()) { trimming.free_space(); }
   };
@@ -50,14 +47,7 @@ void Node::Parts::list_tasks(Node& node, Disk& disk, const Clock& clock) {
   tasks.add(tiering.eviction(), kEveryTick, DependsOn::state);
   tasks.add(replica, kEveryTick, DependsOn::log);
 
-  // --- members
-  tasks.add([this] { formation.help_again(); }, kEvery200Ms, DependsOn::log);
-  tasks.add(levels, kEvery200Ms, DependsOn::nothing);
-  tasks.add([this] { roster.check_members(); }, kEvery200Ms, DependsOn::nothing);
-  tasks.add([this] { roster.warn_of_lost_majority(); }, kEvery200Ms, DependsOn::nothing);
-  tasks.add(changes, kEvery200Ms, DependsOn::log);
-  tasks.add(agreement, kEvery200Ms, DependsOn::log);
-  tasks.add(hand_over, kEvery200Ms, DependsOn::log);
+  list_member_tasks(node);
 
   // --- disk space and packs
   tasks.add(free_space, kEvery200Ms, DependsOn::state);
@@ -77,8 +67,8 @@ void Node::Parts::list_tasks(Node& node, Disk& disk, const Clock& clock) {
 
   // --- what a leader writes by itself
   tasks.add(chores.retention, kEverySecond, DependsOn::role);
-  tasks.add(std::make_unique<ExpiryProposals>(self.config().retention.remember_ms, state, replica, log_time, clock),
-            kEvery200Ms, DependsOn::role);
+  tasks.add(std::make_unique<ExpiryProposals>(chores.settings, state, replica, log_time, clock), kEvery200Ms,
+            DependsOn::role);
   tasks.add(std::make_unique<KeyExpiry>(state, replica, log_time, clock, own_write(node)), kEvery50Ms, DependsOn::role);
   tasks.add(std::make_unique<DeadLetterWriter>(state, replica, fetching.log, log_time, clock, life, own_write(node)),
             kEveryTick, DependsOn::state);
@@ -89,6 +79,21 @@ void Node::Parts::list_tasks(Node& node, Disk& disk, const Clock& clock) {
             kEveryTick, DependsOn::state);
 
   list_deadline_tasks();
+}
+
+void Node::Parts::list_member_tasks(Node& node) {
+  const auto hand_over = [this, &node] {
+    if (changes.hand_over()) { node.settle_all(); }
+  };
+  tasks.add([this] { formation.help_again(); }, kEvery200Ms, DependsOn::log);
+  tasks.add([this] { formation.other_clusters().tick(); }, kEvery200Ms, DependsOn::nothing);
+  tasks.add([this] { chores.settings.compare(); }, kEvery200Ms, DependsOn::nothing);
+  tasks.add(levels, kEvery200Ms, DependsOn::nothing);
+  tasks.add([this] { roster.check_members(); }, kEvery200Ms, DependsOn::nothing);
+  tasks.add([this] { roster.warn_of_lost_majority(); }, kEvery200Ms, DependsOn::nothing);
+  tasks.add(changes, kEvery200Ms, DependsOn::log);
+  tasks.add(agreement, kEvery200Ms, DependsOn::log);
+  tasks.add(hand_over, kEvery200Ms, DependsOn::log);
 }
 
 /// For callers who wait.

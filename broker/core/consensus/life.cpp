@@ -25,6 +25,11 @@ void Life::resync(const std::string& why) {
   fail(why);
 }
 
+void Life::rejoin(const std::string& why) {
+  if (!has_failed()) { events_.rejoin(why); }
+  fail(why);
+}
+
 void Life::notice(const std::string& text) const {
   if (events_.notice) { events_.notice(text); }
 }

@@ -26,6 +26,9 @@ struct NodeEvents {
   /// The leader has allowed this node to delete its data and to join again, empty. The node stops and reports that
   /// next. Without this callback, it never asks.
   std::function<void(const std::string&)> resync = {};
+  /// This node has founded a cluster by mistake, which holds nothing. It stops, reports that next, and must start
+  /// again empty and as one that has lost its data. Without this callback, it only refuses writes.
+  std::function<void(const std::string&)> rejoin = {};
   /// The phase changed; the text says why.
   std::function<void(Phase, const std::string&)> phase;
   /// Something an operator should know: a peer lost its data, the disk is full, ...
@@ -68,6 +71,9 @@ class Life {
   [[nodiscard]] bool may_resync() const { return static_cast<bool>(events_.resync); }
   /// Stops the node, and has the app start it again without its data. Requires may_resync().
   void resync(const std::string& why);
+  [[nodiscard]] bool may_rejoin() const { return static_cast<bool>(events_.rejoin); }
+  /// Stops the node, and has the app start it again without its cluster. Requires may_rejoin().
+  void rejoin(const std::string& why);
 
   // --- for the app's log
   void notice(const std::string& text) const;

@@ -39,7 +39,12 @@ wire::Hello Self::hello() const {
           .level = config_.level_known,
           .level_max = config_.level_max,
           .http_listen = config_.clients.http_listen,
-          .kafka_address = config_.clients.kafka};
+          .kafka_address = config_.clients.kafka,
+          .settings = config_.cluster.shared,
+          .retention = wire::StatedRetention{.age_ms = config_.retention.age_ms,
+                                             .bytes = config_.retention.bytes,
+                                             .count = config_.retention.count,
+                                             .remember_ms = config_.retention.remember_ms}};
 }
 
 }  // namespace weir::broker

@@ -13,7 +13,7 @@ constexpr raft::Term kFoundingTerm{1};
 }  // namespace
 
 Formation::Formation(Self& self, Members& members, Roster& roster, const Replica& replica, PeerNetwork& network,
-                     Life& life, Hooks hooks)
+                     const Clock& clock, Life& life, Hooks hooks)
     : self_(self),
       members_(members),
       roster_(roster),
@@ -21,14 +21,14 @@ Formation::Formation(Self& self, Members& members, Roster& roster, const Replica
       network_(network),
       life_(life),
       hooks_(std::move(hooks)),
-      bootstrap_(self.hello()) {}
+      bootstrap_(self.hello()),
+      other_clusters_(self, members, roster, replica, network, clock, life) {}
 
 void Formation::begin() {
   if (self_.lost_data()) {
     life_.enter(Phase::waiting,
-                "the data of this node was damaged, or deleted to make room: waits to be readmitted by the other "
-                "members (does not vote, serves "
-                "nothing)");
+                "the data of this node was damaged, or deleted: waits to be readmitted by the other members (does "
+                "not vote, serves nothing)");
     return;
   }
   life_.enter(Phase::forming, "waits for " + bootstrap_.waiting_for());
@@ -94,6 +94,7 @@ void Formation::tell_founded() {
 
 void Formation::peer_up(const wire::Hello& peer) {
   bootstrap_.met(peer);
+  other_clusters_.peer_up(wire::node_id(peer.node));
   if (members_.are_known()) {
     help(peer);
     return;

@@ -13,6 +13,7 @@
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/consensus/self.hpp"
 #include "broker/core/members/bootstrap.hpp"
+#include "broker/core/members/other_clusters.hpp"
 #include "broker/core/members/roster.hpp"
 #include "broker/core/ports/ports.hpp"
 #include "broker/core/tasks/task.hpp"
@@ -29,8 +30,8 @@ class Formation : public Task {
     /// Called when that is durable: the node has a log with this configuration.
     std::function<void(const wire::ConfigEntry& config, raft::Recovered log)> founded;
   };
-  Formation(Self& self, Members& members, Roster& roster, const Replica& replica, PeerNetwork& network, Life& life,
-            Hooks hooks);
+  Formation(Self& self, Members& members, Roster& roster, const Replica& replica, PeerNetwork& network,
+            const Clock& clock, Life& life, Hooks hooks);
 
   // --- while the node is empty
   void begin();
@@ -42,6 +43,8 @@ class Formation : public Task {
   void peer_down(const std::string& name) { bootstrap_.lost(name); }
   /// False: the message cannot be read.
   [[nodiscard]] bool receive(raft::NodeId from, const wire::FirstConfig& found);
+  /// Tells whether this node has formed a second cluster.
+  [[nodiscard]] OtherClusters& other_clusters() { return other_clusters_; }
 
   // --- once the node is a member
   /// CONFIG has changed, and may name peers that are still empty.
@@ -66,6 +69,7 @@ class Formation : public Task {
   Life& life_;
   Hooks hooks_;
   Bootstrap bootstrap_;
+  OtherClusters other_clusters_;
   bool founding_now_ = false;   ///< the disk is writing the first entry
   raft::Bytes admission_data_;  ///< the CONFIG that admitted this node when it was empty; lost with the process
   std::set<raft::NodeId> to_be_founded_;  ///< empty members that CONFIG names: it is sent to them until they speak Raft

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/core/ports/retention_limits.hpp"
+#include "wire/stated_settings.hpp"
 
 namespace weir::broker {
 
@@ -80,6 +81,9 @@ struct PackLimits {
   /// How long a compacted topic keeps the tombstone of a deleted key.
   std::uint64_t tombstones_ms = std::uint64_t{24} * 60 * 60 * 1000;
   BucketLimits bucket = {};
+  /// How much all readers of old events together may fetch from disk per second while publishers keep the processors
+  /// busy. This is about 110,000 events of 128 bytes, which cost a fifteenth of a processor.
+  std::size_t old_reads_bytes_per_s = std::size_t{16} << 20U;
 
   /// On a full disk, this much log without events is worth a cut, a checkpoint and a new file. These add less than
   /// that themselves, however small the files are.
@@ -106,6 +110,12 @@ struct ClientAddresses {
   std::string kafka = {};        ///< host:port at which Kafka clients reach it; empty = it has no such port
 };
 
+/// What a node checks its peers against.
+struct ClusterSettings {
+  wire::SharedSettings shared = {};
+  std::vector<std::string> ignored = {};  ///< ids of other clusters that never make this node refuse writes
+};
+
 struct NodeConfig {
   std::string name;
   /// Names of all members that this node was started with, including its own, sorted.
@@ -113,6 +123,7 @@ struct NodeConfig {
   std::string raft_address;  ///< the address at which others reach it (advertised)
   std::string http_address;
   ClientAddresses clients = {};
+  ClusterSettings cluster = {};
   StartRandomness random = {};
   std::uint32_t tick_ms = 10;
   std::uint32_t heartbeat_ms = 50;
@@ -122,9 +133,6 @@ struct NodeConfig {
   PendingLimits pending;
   /// The size of the cache that keeps recently used log entries decoded for readers.
   std::size_t entry_cache_bytes = std::size_t{32} << 20U;
-  /// How much all readers of old events together may fetch from disk per second while publishers keep the processors
-  /// busy. This is about 110,000 events of 128 bytes, which cost a fifteenth of a processor.
-  std::size_t old_reads_bytes_per_s = std::size_t{16} << 20U;
   /// How much work one turn may do. Tests set it low, so that all work that can be split is split.
   std::size_t looks_per_turn = kLooksPerTurn;
   CheckpointLimits checkpoints = {.ids_bytes = std::size_t{256} << 20U};

@@ -16,6 +16,7 @@ struct RetentionLimits {
   /// How long an expired topic keeps its row.
   std::uint64_t remember_ms = std::uint64_t{60} * 60 * 1000;
   [[nodiscard]] bool none() const { return age_ms == 0 && bytes == 0 && count == 0; }
+  friend bool operator==(const RetentionLimits&, const RetentionLimits&) = default;
 };
 
 /// The limits for a topic with these settings. `limits` are those of the broker.

@@ -41,6 +41,7 @@ struct MemberStatus {
   std::optional<bool> connected = {};  ///< of other members: this node has a peer connection to it
   std::string http_listen = {};        ///< of connected members: wire::Hello::http_listen
   std::string kafka_address = {};      ///< of this node and connected members; empty = none
+  bool is_foreign = false;             ///< a node of another cluster responds at its address
 };
 
 /// A member that holds the cluster back at its feature level, and why.
@@ -112,6 +113,9 @@ struct NodeWarnings {
   std::vector<std::string> plain_peers;  ///< who speaks to this node without a proof, although it has one
   ClockStatus clock;
   bool is_erasure_late_for_backup = false;
+  std::vector<std::string> other_clusters = {};  ///< one for each of their nodes that this one is in contact with
+  bool is_second_cluster = false;                ///< they are the reason for NodeStatus::writes_refused
+  std::vector<std::string> settings = {};        ///< those that differ between members, or do not fit the cluster
 };
 
 struct NodeStatus {

@@ -66,8 +66,10 @@ std::vector<std::uint32_t> ExpiryProposals::to_expire(std::uint64_t now_ms) {
 }
 
 std::vector<std::uint32_t> ExpiryProposals::to_forget(std::uint64_t now_ms, Topics::Timed& next) {
+  const auto limits = settings_.retention();
+  if (!limits) { return {}; }
   const auto& expired = state_.topics().expired();
-  const std::uint64_t to_ms = now_ms - std::min(now_ms, age_in_log_time(remember_ms_, log_time_.leaps()));
+  const std::uint64_t to_ms = now_ms - std::min(now_ms, age_in_log_time(limits->remember_ms, log_time_.leaps()));
   std::vector<std::uint32_t> found;
   for (auto each = expired.lower_bound(next); each != expired.end() && each->first <= to_ms; ++each) {
     if (found.size() == wire::kFloorsMax) {

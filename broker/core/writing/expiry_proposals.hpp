@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "broker/core/consensus/replica.hpp"
+#include "broker/core/members/member_settings.hpp"
 #include "broker/core/state/entries/log_time.hpp"
 #include "broker/core/state/query/state_view.hpp"
 #include "broker/core/tasks/task.hpp"
@@ -15,9 +16,9 @@ namespace weir::broker {
 
 class ExpiryProposals : public Task {
  public:
-  ExpiryProposals(std::uint64_t remember_ms, const StateView& state, Replica& replica, LogTime& log_time,
+  ExpiryProposals(const MemberSettings& settings, const StateView& state, Replica& replica, LogTime& log_time,
                   const Clock& clock)
-      : remember_ms_(remember_ms), state_(state), replica_(replica), log_time_(log_time), clock_(clock) {}
+      : settings_(settings), state_(state), replica_(replica), log_time_(log_time), clock_(clock) {}
 
   void tick() override;
   [[nodiscard]] bool is_behind() const override { return is_behind_; }
@@ -28,7 +29,7 @@ class ExpiryProposals : public Task {
   [[nodiscard]] std::vector<std::uint32_t> to_expire(std::uint64_t now_ms);
   [[nodiscard]] std::vector<std::uint32_t> to_forget(std::uint64_t now_ms, Topics::Timed& next);
 
-  std::uint64_t remember_ms_;
+  const MemberSettings& settings_;
   const StateView& state_;
   Replica& replica_;
   LogTime& log_time_;

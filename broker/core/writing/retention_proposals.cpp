@@ -31,6 +31,9 @@ void RetentionProposals::applied(const DecodedEntry& entry, const Applied& appli
 
 void RetentionProposals::tick() {
   if (!replica_.leads() || state_.applied_index() < proposed_ || is_asking_packs_) { return; }
+  const auto limits = settings_.retention();
+  if (!limits) { return; }
+  watch_.set_limits(*limits);
   for (EnvelopeSweep& sweep : sweeps_) { watch_.keep_envelopes_from(sweep.topic(), sweep.keep_from()); }
   watch_.allow_for(log_time_.leaps());
   for (const auto& [topic, position] : packing_.take_cleared()) { watch_.cleared(topic, position); }

@@ -8,6 +8,7 @@
 #include "broker/core/history/packer/pack_proposals.hpp"
 #include "broker/core/history/read/pack_reads.hpp"
 #include "broker/core/history/shelf/local_state.hpp"
+#include "broker/core/members/member_settings.hpp"
 #include "broker/core/ports/ports.hpp"
 #include "broker/core/state/entries/decoded_entry.hpp"
 #include "broker/core/state/entries/log_time.hpp"
@@ -18,9 +19,11 @@ namespace weir::broker {
 
 class RetentionProposals : public Task {
  public:
-  RetentionProposals(const Self& self, const LocalState& state, Replica& replica, PackReads& packs,
-                     PackProposals& packing, EnvelopeSweeps& sweeps, LogTime& log_time, const Clock& clock)
+  RetentionProposals(const Self& self, const MemberSettings& settings, const LocalState& state, Replica& replica,
+                     PackReads& packs, PackProposals& packing, EnvelopeSweeps& sweeps, LogTime& log_time,
+                     const Clock& clock)
       : self_(self),
+        settings_(settings),
         state_(state),
         replica_(replica),
         packs_(packs),
@@ -48,6 +51,7 @@ class RetentionProposals : public Task {
   void ask_packs(std::vector<PackedLimits> limits, std::uint64_t now_ms);
 
   const Self& self_;
+  const MemberSettings& settings_;
   const LocalState& state_;
   Replica& replica_;
   PackReads& packs_;

@@ -93,14 +93,13 @@ template <class Entry, class Request>
 }  // namespace
 
 Writes::Writes(const Self& self, const LocalState& state, Replica& replica, const Levels& levels,
-               const Agreement& agreement, const MemberChanges& changes, const Roster& roster, LogReader& reader,
-               PackReads& packs, const PackBacklog& backlog, LogTime& log_time, PeerNetwork& network, const Disk& disk,
-               Clock& clock, const Life& life, std::function<void(WriteJob)> dispatch)
+               const MemberChanges& changes, const Roster& roster, LogReader& reader, PackReads& packs,
+               const PackBacklog& backlog, LogTime& log_time, PeerNetwork& network, const Disk& disk, Clock& clock,
+               const Life& life, Hooks hooks)
     : self_(self),
       state_(state),
       replica_(replica),
       levels_(levels),
-      agreement_(agreement),
       changes_(changes),
       roster_(roster),
       packs_(packs),
@@ -108,7 +107,7 @@ Writes::Writes(const Self& self, const LocalState& state, Replica& replica, cons
       disk_(disk),
       clock_(clock),
       life_(life),
-      dispatch_(std::move(dispatch)),
+      hooks_(std::move(hooks)),
       follower_room_(replica, clock),
       growth_(self.config().packs, state, disk),
       cluster_backlog_(self, roster, replica, state, backlog, network, clock),
@@ -211,7 +210,7 @@ std::optional<wire::Refused> Writes::refuse(const WriteJob& job) const {
   if (const char* rule = kafka == nullptr ? nullptr : kafka->broken_rule()) {
     return refusal(wire::RefusalKind::malformed, rule);
   }
-  if (agreement_.digest().dispute()) { return refusal(wire::RefusalKind::unfit, agreement_.dispute_text()); }
+  if (auto refused = refuse_if_unfit()) { return refused; }
   if (auto refused = refuse_for_space(job)) { return refused; }
   if (pending_bytes_ + bytes > self_.config().pending.bytes_max || pending() >= self_.config().pending.requests_max) {
     return refusal(wire::RefusalKind::overloaded,
@@ -228,6 +227,12 @@ std::optional<wire::Refused> Writes::refuse(const WriteJob& job) const {
                    cluster_backlog_.own().why_full() + "; nothing was stored, retry a little later");
   }
   return std::nullopt;
+}
+
+std::optional<wire::Refused> Writes::refuse_if_unfit() const {
+  std::string why = hooks_.why_unfit();
+  if (why.empty()) { return std::nullopt; }
+  return refusal(wire::RefusalKind::unfit, std::move(why));
 }
 
 std::optional<wire::Refused> Writes::refuse_for_space(const WriteJob& job) const {
@@ -312,9 +317,10 @@ void Writes::submit(WriteJob job) {
   // An older leader does not know wants.
   const bool serves_own = state_.level() < wire::Level::dispatch && job.origin == Origin::local;
   if (want_in(job.request) != nullptr && (replica_.leads() || serves_own)) {
-    dispatch_(std::move(job));
+    hooks_.dispatch(std::move(job));
   } else if (replica_.leads()) {
     auto refused = refuse_unknown_topic(job);
+    if (!refused) { refused = refuse_if_unfit(); }  // the write may have waited for this node's election
     if (!refused) { refused = refuse_late_commit(job.request, replica_); }
     if (!refused) { refused = place_events(job); }
     if (!refused) { refused = quota_gate_.admit(job); }

@@ -10,7 +10,6 @@
 #include <string>
 #include <vector>
 
-#include "broker/core/applying/agreement.hpp"
 #include "broker/core/consensus/life.hpp"
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/consensus/self.hpp"
@@ -40,11 +39,17 @@ class Writes : public Task {
  public:
   using Done = std::move_only_function<void(wire::Outcome)>;
 
-  /// `dispatch` takes the wants of workers that this node is to serve.
-  Writes(const Self& self, const LocalState& state, Replica& replica, const Levels& levels, const Agreement& agreement,
+  struct Hooks {
+    /// Takes the wants of workers that this node is to serve.
+    std::function<void(WriteJob)> dispatch;
+    /// Why this node must acknowledge no write; empty = it may.
+    std::function<std::string()> why_unfit;
+  };
+
+  Writes(const Self& self, const LocalState& state, Replica& replica, const Levels& levels,
          const MemberChanges& changes, const Roster& roster, LogReader& reader, PackReads& packs,
          const PackBacklog& backlog, LogTime& log_time, PeerNetwork& network, const Disk& disk, Clock& clock,
-         const Life& life, std::function<void(WriteJob)> dispatch);
+         const Life& life, Hooks hooks);
 
   /// Answers within timeout_ms. True: the write was taken and waits; on the leader, until the next flush().
   bool write(WriteRequest request, std::uint32_t timeout_ms, Done done, TraceId trace = 0);
@@ -103,6 +108,7 @@ class Writes : public Task {
   bool accept(WriteRequest request, std::uint32_t timeout_ms, Done done, const HandOver& from);
   /// Why the write is not accepted; nullopt if it is.
   [[nodiscard]] std::optional<wire::Refused> refuse(const WriteJob& job) const;
+  [[nodiscard]] std::optional<wire::Refused> refuse_if_unfit() const;
   [[nodiscard]] std::optional<wire::Refused> refuse_for_space(const WriteJob& job) const;
   /// Whether `bytes` of events fit, with what it takes to free them again.
   [[nodiscard]] storage::DiskSpace space_for(std::uint64_t bytes) const;
@@ -124,7 +130,6 @@ class Writes : public Task {
   const LocalState& state_;
   const Replica& replica_;
   const Levels& levels_;
-  const Agreement& agreement_;
   const MemberChanges& changes_;
   const Roster& roster_;
   PackReads& packs_;
@@ -132,7 +137,7 @@ class Writes : public Task {
   const Disk& disk_;
   const Clock& clock_;
   const Life& life_;
-  std::function<void(WriteJob)> dispatch_;
+  Hooks hooks_;
   FollowerRoom follower_room_;
   FullDiskGrowth growth_;
   ClusterBacklog cluster_backlog_;

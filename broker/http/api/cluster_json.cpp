@@ -19,7 +19,8 @@ void append_member(std::string& out, const MemberStatus& member, const NodeStatu
   object.text("node", member.name);
   const bool role_known = self || status.leader == member.name || status.role == raft::Role::leader;
   const std::string_view role = raft::to_string(self ? status.role : member.role);
-  object.text_or_null("role", member.kind != wire::MemberKind::voter ? "learner" : role_known ? role : "");
+  const std::string_view shown_role = member.kind != wire::MemberKind::voter ? "learner" : role_known ? role : "";
+  object.text_or_null("role", member.is_foreign ? "" : shown_role);
   object.number_or_null("term", own(status.term.value));
   object.number_or_null("last_index", own(status.last_index.value));
   object.number_or_null("commit_index", own(status.commit_index.value));
@@ -122,6 +123,10 @@ std::string cluster_json(const NodeStatus& status, const Counters& counters) {
   object.number("level", static_cast<std::uint64_t>(status.level.in_force));
   if (!status.level.held_back.empty()) { append_held_back(json, object, status.level); }
   if (!status.writes_refused.empty()) { object.text("writes_refused", status.writes_refused); }
+  if (!status.warnings.other_clusters.empty()) {
+    object.raw("cluster_warnings", json_array(status.warnings.other_clusters));
+  }
+  if (!status.warnings.settings.empty()) { object.raw("setting_warnings", json_array(status.warnings.settings)); }
   if (!status.disk.empty()) { object.text("disk", status.disk); }
   if (const Backpressure& limit = counters.packs.backpressure; limit.bytes_per_s > 0) {
     object.number("throttle_bytes_per_s", limit.bytes_per_s).text("throttled_by", limit.member);

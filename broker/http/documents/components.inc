@@ -391,6 +391,8 @@ R"json({
     "level_held_back": {"type": "array", "items": {"type": "object", "properties": {"node": {"type": "string"}, "why": {"type": "string"}}}},
     "throttle_bytes_per_s": {"type": "integer", "description": "While packing is behind: what publishers may send to this node."},
     "throttled_by": {"type": "string", "description": "The member whose backlog sets that limit."},
+    "cluster_warnings": {"type": "array", "items": {"type": "string"}, "description": "Nodes of other clusters that this node is in contact with."},
+    "setting_warnings": {"type": "array", "items": {"type": "string"}, "description": "Settings that differ between members, or do not fit the cluster."},
     "writes_refused": {"type": "string"}, "disk": {"type": "string"}, "bucket": {"$ref": "#/components/schemas/Bucket"},
     "members": {"type": "array", "items": {"$ref": "#/components/schemas/Member"}}
   }},

@@ -57,6 +57,8 @@ void add_node_warnings(std::vector<std::string>& warnings, const NodeWarnings& n
   if (node.clock.jump_ms != 0) { warnings.push_back(jump_warning(node.clock)); }
   if (node.clock.log_ahead_ms != 0) { warnings.push_back(log_ahead_warning(node.clock)); }
   if (node.is_erasure_late_for_backup) { warnings.emplace_back(kErasureLateForBackup); }
+  warnings.insert(warnings.end(), node.other_clusters.begin(), node.other_clusters.end());
+  warnings.insert(warnings.end(), node.settings.begin(), node.settings.end());
 }
 
 /// Publishing and local reads go on, so these do not make a node unready.

@@ -124,7 +124,7 @@ asio::awaitable<std::vector<std::string>> ask_members(std::shared_ptr<NetThread>
   };
   for (const MemberStatus& member : status.members) {
     const auto address = member_address(status, member, own_scheme(*thread));
-    if (member.node == status.node || member.connected == false || !address) { continue; }
+    if (member.node == status.node || member.connected == false || member.is_foreign || !address) { continue; }
     ++round->in_flight;
     asio::co_spawn(thread->net(), ask_for_figures(thread, *address, credentials, round), count_down);
   }

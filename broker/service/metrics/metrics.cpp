@@ -38,7 +38,11 @@ void add_node(MetricsText& out, const NodeStatus& status) {
   gauge("weir_digest_compared_index", "Log index at which the members' data was last compared.",
         status.compared_index.value);
   gauge("weir_digest_dispute", "1 while the members' data differ without a majority: writes are refused.",
-        status.writes_refused.empty() ? 0 : 1);
+        status.writes_refused.empty() || status.warnings.is_second_cluster ? 0 : 1);
+  gauge("weir_second_cluster", "1 while this lone voter refuses writes because of another cluster.",
+        status.warnings.is_second_cluster ? 1 : 0);
+  gauge("weir_setting_warnings", "Settings that differ between members, or do not fit the cluster.",
+        status.warnings.settings.size());
   gauge("weir_disk_failing", "1 while there is a problem with this node's disk: it is full, or it hangs.",
         status.disk.empty() ? 0 : 1);
   gauge("weir_clock_jump_seconds", "By how much this node's clock has jumped ahead, while log time ignores that.",

@@ -51,7 +51,7 @@ class Resync(unittest.TestCase):
                 return "has all data again" in self.small.log_text() and self.small.client.get("/readyz").status == 200
 
         wait_until(is_back, BOUND_S, "n3 is a voter again", every_s=0.2)
-        self.assertIn("was deleted to make room", self.small.log_text())
+        self.assertIn("the data of this node was deleted", self.small.log_text())
         self.assertNotIn("DAMAGED", self.small.log_text())
         self.cluster.wait_for_position(self.leader.status()["position"])
         kept.check_served(self.small)

@@ -92,6 +92,7 @@ void NodeFixture::make(storage::Identity identity, raft::Recovered recovered) {
   NodeEvents events;
   events.damaged = [this](const std::string& why) { damages.push_back(why); };
   events.resync = [this](const std::string& why) { resyncs.push_back(why); };
+  events.rejoin = [this](const std::string& why) { rejoins.push_back(why); };
   events.notice = [this](const std::string& text) { notices.push_back(text); };
   events.progress = [this](const std::string& text) { progress.push_back(text); };
   events.tokens = [this](std::shared_ptr<const TokenTable> table) { tokens.push_back(std::move(table)); };

@@ -63,6 +63,7 @@ class NodeFixture {
   std::vector<std::string> progress;
   std::vector<std::string> damages;                          ///< that the node told of
   std::vector<std::string> resyncs;                          ///< from NodeEvents::resync
+  std::vector<std::string> rejoins;                          ///< from NodeEvents::rejoin
   std::vector<std::shared_ptr<const TokenTable>> tokens;     ///< from NodeEvents::tokens
   std::vector<std::shared_ptr<const SenderTable>> senders;   ///< from NodeEvents::senders
   std::vector<std::pair<std::string, raft::Entry>> founded;  ///< what the founding was asked for

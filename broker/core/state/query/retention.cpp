@@ -39,6 +39,10 @@ void RetentionWatch::begin_anew() {
   is_behind_ = next_of_all_.has_value();
 }
 
+void RetentionWatch::set_limits(const RetentionLimits& limits) {
+  if (std::exchange(limits_, limits) != limits) { begin_anew(); }
+}
+
 void RetentionWatch::clear() {
   queue_.clear();
   known_ = {};

@@ -53,6 +53,8 @@ class RetentionWatch {
 
   /// This node has become the leader. All topics must be looked at once.
   void begin_anew();
+  /// For topics without limits of their own. If they have changed, all topics are looked at again.
+  void set_limits(const RetentionLimits& limits);
   /// Frees what it knows of single topics. A follower does not learn of their removal.
   void clear();
   /// This topic got events, was removed, or has other settings.
