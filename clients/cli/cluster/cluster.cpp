@@ -6,6 +6,7 @@
 #include "clients/cli/base/read.hpp"
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cli/cluster/bucket_text.hpp"
+#include "clients/cli/cluster/standing.hpp"
 
 namespace weir::cli {
 namespace {
@@ -29,8 +30,8 @@ MemberView own_view(const ClusterView& view) {
   return own;
 }
 
-/// Asks with the token and the authorities with which `broker` was asked.
-StatusRow ask(const MemberView& member, const client::Client& broker) {
+/// Asks with the token and the authorities with which `broker` was asked; `asked` is what that has said.
+StatusRow ask(const MemberView& member, const client::Client& broker, const Standing& asked) {
   StatusRow silent{.member = {}, .answers = false};
   silent.member.node = member.node;
   const auto endpoint = address_of_member(member.http, broker);
@@ -44,9 +45,16 @@ StatusRow ask(const MemberView& member, const client::Client& broker) {
   options.learning = client::Learning::off;
   const auto response = client::Client(options).get("/v1/cluster", "application/json");
   const auto view = response ? client::decode_cluster(response->body) : std::unexpected(response.error());
-  if (view) { return {.member = own_view(*view), .answers = true}; }
-  silent.member.why = view.error().text;
+  silent.member.why = view ? why_foreign(read_standing(response->body), asked) : view.error().text;
+  if (view && silent.member.why.empty()) { return {.member = own_view(*view), .answers = true}; }
   return silent;
+}
+
+std::string standing_lines(const std::string& node, const Standing& standing) {
+  std::string lines = standing.writes_refused.empty() ? "" : escape(node + ": " + standing.writes_refused) + "\n";
+  for (const std::string& warning : standing.cluster_warnings) { lines += escape(warning) + "\n"; }
+  for (const std::string& warning : standing.setting_warnings) { lines += escape(warning) + "\n"; }
+  return lines;
 }
 
 std::string bucket_lines(const MemberView& member) {
@@ -78,12 +86,13 @@ ExitCode run_status(const Invocation& invocation) {
   }
   const auto view = client::decode_cluster(response->body);
   if (!view) { return report(view.error()); }
+  const Standing standing = read_standing(response->body);
   std::vector<StatusRow> rows;
   for (const auto& member : view->members) {
     if (member.node == view->self.node) {
       rows.push_back({.member = own_view(*view), .answers = true});
     } else {
-      rows.push_back(ask(member, broker));
+      rows.push_back(ask(member, broker, standing));
     }
   }
   // One that waits for the others, or to be let in, knows of no members yet.
@@ -94,6 +103,7 @@ ExitCode run_status(const Invocation& invocation) {
       if (!what.empty()) { text += escape(row.member.node + ": " + what) + "\n"; }
     }
   }
+  text += standing_lines(view->self.node, standing);
   if (view->throttle_bytes_per_s > 0) {
     text += escape(view->throttled_by + ": packing is behind; " + view->self.node + " limits its publishers to " +
                    std::to_string(view->throttle_bytes_per_s >> 20U) + " MiB/s") +

@@ -44,12 +44,18 @@ std::string version_of(const MemberExam& member) {
   return member.metrics.substr(begin, member.metrics.find('"', begin) - begin);
 }
 
-MemberExam ask_member(const std::string& node, const client::Endpoint& endpoint, client::ClientOptions options) {
-  MemberExam exam{.node = node};
+client::ClientOptions options_for_exam(const client::Endpoint& endpoint, client::ClientOptions options) {
   options.servers = {endpoint};
   options.deadline = options.answer_timeout = kExamTimeout;
   options.learning = client::Learning::off;
-  client::Client client(options);
+  return options;
+}
+
+/// `asked`: of the node that has named this member.
+MemberExam ask_member(const std::string& node, const client::Endpoint& endpoint, const client::Client& broker,
+                      const Standing& asked) {
+  MemberExam exam{.node = node};
+  client::Client client(options_for_exam(endpoint, broker.options()));
   // This connects, so that the next answer takes little time.
   if (const auto alive = client.get("/healthz", ""); !alive) {
     exam.fault = alive.error().text;
@@ -65,15 +71,31 @@ MemberExam ask_member(const std::string& node, const client::Endpoint& endpoint,
   }
   exam.metrics = "\n" + answer->body;
   exam.clock_ahead_s = metric(exam, "weir_clock_seconds").value_or(middle_s) - middle_s;
-  if (metric(exam, "weir_bucket_configured") != 1 && metric(exam, "weir_bucket_down") != 1) { return exam; }
   const auto status = client.get("/v1/cluster", "application/json");
   const auto view = status ? client::decode_cluster(status->body) : std::unexpected(status.error());
-  if (view) {
-    exam.bucket = view->self.bucket;
-  } else {
+  if (!view) {
     exam.fault = view.error().text;
+    return exam;
   }
+  exam.bucket = view->self.bucket;
+  exam.standing = read_standing(status->body);
+  exam.fault = why_foreign(exam.standing, asked);
+  exam.is_foreign = !exam.fault.empty();
   return exam;
+}
+
+/// Nodes that were each started alone do not know of each other: only the list of servers says that they should.
+void add_foreign_servers(Members& members, const client::ClusterView& view, const client::Client& broker,
+                         const Standing& asked) {
+  if (broker.options().servers.size() < 2) { return; }
+  const std::vector<client::Endpoint> examined = view.endpoints();
+  for (const client::Endpoint& server : broker.options().servers) {
+    if (std::ranges::count(examined, server) > 0) { continue; }
+    const auto status =
+        client::Client(options_for_exam(server, broker.options())).get("/v1/cluster", "application/json");
+    std::string why = status ? why_foreign(read_standing(status->body), asked) : "";
+    if (!why.empty()) { members.push_back({.node = server.address(), .fault = std::move(why), .is_foreign = true}); }
+  }
 }
 
 /// What is wrong with a member, and what to do; empty: nothing.
@@ -98,6 +120,7 @@ std::string names_of(const Members& members) {
 std::string complain_of_service(const MemberExam& member) {
   if (metric(member, "weir_disk_failing") == 1) { return "has a disk that is full or hangs; see weir cluster status"; }
   if (metric(member, "weir_digest_dispute") == 1) { return "takes no writes, as members' data differ; see its log"; }
+  if (!member.standing.writes_refused.empty()) { return "takes no writes: " + member.standing.writes_refused; }
   return metric(member, "weir_ready") == 0 ? "does not serve; GET /readyz says why" : "";
 }
 
@@ -201,6 +224,16 @@ void judge_resources(Findings& findings, const Members& members) {
   });
 }
 
+/// Members that see the same thing use the same words. No line says that all is well: older releases do not look.
+void pass_on_warnings(Findings& findings, const std::string& check, const Members& members,
+                      std::vector<std::string> Standing::* warnings) {
+  std::set<std::string> distinct;
+  for (const MemberExam& member : members) {
+    distinct.insert((member.standing.*warnings).begin(), (member.standing.*warnings).end());
+  }
+  for (const std::string& text : distinct) { findings.push_back({check, Verdict::care, text}); }
+}
+
 /// Releases without packs have none of these metrics.
 void judge_packs(Findings& findings, const Members& members) {
   const auto has_packs = [](const MemberExam& member) { return metric(member, "weir_packs").has_value(); };
@@ -266,14 +299,16 @@ client::Result<Members> examine_members(client::Client& broker) {
   if (!response) { return std::unexpected(response.error()); }
   const auto view = client::decode_cluster(response->body);
   if (!view) { return std::unexpected(view.error()); }
+  const Standing asked = read_standing(response->body);
   Members members;
   for (const client::MemberView& member : view->members) {
     const auto endpoint = address_of_member(member.http, broker);
-    members.push_back(endpoint ? ask_member(member.node, *endpoint, broker.options())
+    members.push_back(endpoint ? ask_member(member.node, *endpoint, broker, asked)
                                : MemberExam{.node = member.node, .fault = endpoint.error().text});
   }
   // One that waits for the others, or to be let in, knows of no members yet.
-  if (members.empty()) { members.push_back(ask_member(view->self.node, broker.members().current(), broker.options())); }
+  if (members.empty()) { members.push_back(ask_member(view->self.node, broker.members().current(), broker, asked)); }
+  add_foreign_servers(members, *view, broker, asked);
   return members;
 }
 
@@ -283,6 +318,7 @@ Findings judge_members(const Members& members) {
   check_each(findings, "members", members, names_of(members) + (members.size() == 1 ? " serves" : " serve"),
              [&](const MemberExam& member) -> std::string {
                if (member.fault.empty()) { return complain_of_service(member); }
+               if (member.is_foreign) { return member.fault; }
                if (!member.refuses_token) {
                  return "could not be examined: " + member.fault + "; start it, or read the end of its log";
                }
@@ -292,6 +328,8 @@ Findings judge_members(const Members& members) {
   Members known;
   std::ranges::copy_if(members, std::back_inserter(known), [](const MemberExam& one) { return one.fault.empty(); });
   if (known.empty()) { return findings; }
+  pass_on_warnings(findings, "other clusters", known, &Standing::cluster_warnings);
+  pass_on_warnings(findings, "settings of members", known, &Standing::setting_warnings);
   judge_clocks(findings, known);
   judge_versions(findings, known);
   check_each(findings, "certificates", known, "none ends soon", complain_of_certificates);

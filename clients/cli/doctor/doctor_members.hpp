@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "clients/cli/cluster/standing.hpp"
 #include "clients/cli/doctor/doctor_report.hpp"
 #include "clients/cpp/client.hpp"
 #include "clients/cpp/views.hpp"
@@ -19,9 +20,12 @@ struct MemberExam {
   std::string metrics = {};                       ///< the text of /metrics
   double clock_ahead_s = 0;                       ///< of this machine's clock
   std::optional<client::BucketView> bucket = {};  ///< from its /v1/cluster
+  Standing standing = {};                         ///< likewise
+  bool is_foreign = false;                        ///< the fault is that it belongs to another cluster
 };
 
-/// Asks all members that `broker` knows, with the same token.
+/// Asks all members that `broker` knows, with the same token, and looks for nodes of other clusters among the
+/// servers that it was given.
 [[nodiscard]] client::Result<std::vector<MemberExam>> examine_members(client::Client& broker);
 
 /// What to make of the answers.

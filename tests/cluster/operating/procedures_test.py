@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Does what docs/guides/backup.md and members.md say, word for word, about backups every night, the restore drill, a
-lost disk and a lost majority. `systemctl` stops and starts the brokers of this test."""
+lost disk, a lost majority and two clusters. `systemctl` stops and starts the brokers of this test."""
 
 import os
 import re
@@ -103,14 +103,15 @@ class Procedures(unittest.TestCase):
         kept = self.cluster["n1"]
         self.cluster.wait_for_position(20)
         others = self.cluster.others(kept)
-        for broker in others:
-            broker.kill()
+        others[0].kill()  # the other one lives on in the old cluster, which has no leader
         self.assertIn("--yes", self.type_on(kept, look, check=False))
         self.type_on(kept, recover)
         all_peers = kept.peers
         kept.peers = f"n1={kept.raft_address}"
         self.type_on(kept, start)
         self.cluster.wait_for_leader([kept])
+        wait_until(lambda: "cluster_warnings" in kept.status(), 20, "the old member calls", every_s=0.05)
+        wait_until(lambda: "writes_refused" not in kept.status(), 20, "it is no reason to refuse", every_s=0.05)
         for broker in others:
             self.type_on(broker, empty)
         self.type_on(kept, add)
@@ -120,6 +121,25 @@ class Procedures(unittest.TestCase):
         self.publish(20)
         self.cluster.wait_for_position(21)
         self.assertEqual(len(kept.client.events(TOPIC)), 21)
+
+    def test_two_clusters_become_one(self):
+        save, empty, add = blocks("guides/members.md", "Two clusters")
+        self.cluster.wait_for_position(20)
+        kept, *others = self.cluster
+        for broker in self.cluster:
+            broker.kill()
+        for broker in (kept, others[0]):
+            self.run_here("weir recover --data /var/lib/weir --yes", broker)
+        self.cluster.start_all()
+        for broker in (kept, others[0]):
+            wait_until(lambda: "writes_refused" in (broker.status() or {}), 20, f"{broker.name} refuses", every_s=0.05)
+            wait_until(lambda: broker.metric("weir_raft_applied_index") > 20, 20, f"{broker.name} has read its log")
+        self.type_on(others[0], save.replace("https://10.0.0.2:7400", others[0].http_address))
+        for broker in others:
+            self.type_on(broker, empty)
+        self.type_on(kept, add)
+        self.agree()
+        self.publish(20)
 
     def test_a_backup_becomes_a_cluster_on_a_machine_of_the_old_one(self):
         _, restore = blocks("guides/backup.md", "Backup and restore")
