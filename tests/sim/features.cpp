@@ -34,6 +34,8 @@ constexpr std::array kFeatureRows{
     FeatureRow{Feature::bucket, "bucket", 55, FeatureKind::setting},
     FeatureRow{Feature::small_disks, "small_disks", 25, FeatureKind::setting},
     FeatureRow{Feature::endings, "endings", 50, FeatureKind::setting},
+    FeatureRow{Feature::odd_retention, "odd_retention", 25, FeatureKind::setting},
+    FeatureRow{Feature::other_cluster, "other_cluster", 25},
     FeatureRow{Feature::unordered_listing, "unordered_listing", 50, FeatureKind::other, Feature::bucket},
     FeatureRow{Feature::lost_objects, "lost_objects", 40, FeatureKind::other, Feature::bucket},
     FeatureRow{Feature::swapped_bucket, "swapped_bucket", 20, FeatureKind::other, Feature::bucket},

@@ -24,6 +24,9 @@ enum class Feature : std::uint8_t {
   bucket,
   small_disks,  ///< they have a size, and small log files
   endings,      ///< topics are closed, expire and are soon forgotten; keys have a time to live
+  // --- slips of operators
+  odd_retention,  ///< of three or more founders, one keeps far less than the others
+  other_cluster,  ///< its nodes call members, and respond in their place
   // --- the bucket
   unordered_listing,
   lost_objects,

@@ -83,6 +83,7 @@ Simulation::Simulation(const Settings& settings)
   if (has(Feature::endings)) { draw_ending_clients(); }
   if (has(Feature::transactions)) { transactions_.emplace(world_, dice_.split()); }
   if (has(Feature::disk_images)) { disk_images_.emplace(world_, dice_.split()); }
+  draw_slips();
 }
 
 std::string Simulation::setup() const {
@@ -134,6 +135,17 @@ void Simulation::draw_ending_clients() {
   }
 }
 
+/// The model keeps the retention of the others, so it notices whatever the odd member's deletes.
+void Simulation::draw_slips() {
+  // A made-up refusal would displace a true one of an image, and images may leave the odd member as the only voter.
+  if (has(Feature::disk_images)) { return; }
+  if (has(Feature::other_cluster)) { other_cluster_.emplace(world_, dice_.split()); }
+  if (!has(Feature::odd_retention) || founder_count_ < 3) { return; }
+  world_.adapt = [odd = world_.nodes[dice_.below(founder_count_)]->name()](broker::NodeConfig& config) {
+    if (config.name == odd) { config.retention = {.age_ms = 300, .bytes = 500, .count = 5, .remember_ms = 1}; }
+  };
+}
+
 Result Simulation::run() {
   world_.history.note("seed", world_.settings.seed, world_.nodes.size());
   for (const auto& node : world_.nodes) {
@@ -162,6 +174,7 @@ Result Simulation::run() {
     try_restores();
   }
   if (small_disks_) { small_disks_->start(); }
+  if (other_cluster_) { other_cluster_->start(); }
   run_faults();
   if (world_.checkers->verdict.holds()) { run_healed(); }
   return {Figures{.seed = world_.settings.seed,

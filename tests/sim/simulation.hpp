@@ -18,6 +18,7 @@
 #include "tests/sim/workload/latecomer.hpp"
 #include "tests/sim/workload/look_ups.hpp"
 #include "tests/sim/workload/operator.hpp"
+#include "tests/sim/workload/other_cluster.hpp"
 #include "tests/sim/workload/publisher.hpp"
 #include "tests/sim/workload/request_maker.hpp"
 #include "tests/sim/workload/scheduler.hpp"
@@ -56,6 +57,7 @@ class Simulation {
   void draw_key_clients();
   void draw_kafka_clients();
   void draw_ending_clients();
+  void draw_slips();
   void change_tokens();
   /// Now and then restores from the bucket.
   void try_restores();
@@ -119,6 +121,7 @@ class Simulation {
   std::optional<Seeker> ending_seeker_;
   std::optional<SmallDisks> small_disks_;
   std::optional<DiskImages> disk_images_;
+  std::optional<OtherCluster> other_cluster_;
   std::size_t open_reads_ = 0;
   raft::Index purged_to_;  ///< what was removed up to this entry is erased
 };

@@ -218,6 +218,7 @@ void ClientChecker::check_refused(const Attempt& attempt, const wire::Refused& r
       break;
     default:
       if (is_refused_claim(attempt, refused.kind) || is_refused_choice(attempt, refused.kind)) { break; }
+      if (refused.kind == wire::RefusalKind::unfit && world_.features.has(Feature::other_cluster)) { break; }
       // Its keys lead to other partitions than its expectation is of.
       if (refused.kind == wire::RefusalKind::conflict && request.expected && world_.has_kafka) { break; }
       fail(request, "a refusal no client should see: " + refused.detail);

@@ -26,7 +26,7 @@ namespace {
   if (refused == nullptr) { return true; }
   const wire::RefusalKind kind = refused->kind;
   return kind != outcome_unknown && kind != no_leader && kind != overloaded && kind != draining && kind != disk_full &&
-         kind != level_too_low;
+         kind != level_too_low && kind != unfit;
 }
 
 }  // namespace

@@ -125,6 +125,8 @@ bool Operator::is_safe(const Wish& wish, const std::vector<MemberStatus>& member
       lost += find(member.name)->incarnation() != member.incarnation ? 1U : 0U;
     }
   }
+  // As the only voter, a member may delete by its own retention.
+  if (world_.features.has(Feature::odd_retention) && voters_min_ > 1 && voters < 2) { return false; }
   return lost * 2 < voters;
 }
 

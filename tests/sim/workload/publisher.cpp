@@ -13,7 +13,7 @@ namespace {
   return refused != nullptr &&
          (refused->kind == wire::RefusalKind::no_leader || refused->kind == wire::RefusalKind::overloaded ||
           refused->kind == wire::RefusalKind::draining || refused->kind == wire::RefusalKind::disk_full ||
-          refused->kind == wire::RefusalKind::moved_on);
+          refused->kind == wire::RefusalKind::moved_on || refused->kind == wire::RefusalKind::unfit);
 }
 
 [[nodiscard]] std::uint64_t mark_of(const wire::Outcome& outcome) {
