@@ -1,7 +1,7 @@
 // A node's data folder: who may use it, and which of its generations is the current one.
 //
-//   <folder>/LOCK                 locked with flock while a store is open; names the process that holds it, or a clean
-//   stop <folder>/CREATING             exists while the first generation is created: unfinished files may be removed
+//   <folder>/LOCK                 locked with flock while a store is open; names its process, or a clean stop
+//   <folder>/CREATING             exists while the first generation is created: unfinished files may be removed
 //   <folder>/CURRENT              one line, the name of the generation in use
 //   <folder>/gen-000001/          state.mdb, segment-*.mdb, checkpoint-*.wck
 //   <folder>/gen-000002/          a leader's snapshot, until it is complete and CURRENT names it

@@ -1,4 +1,5 @@
-// The parts of the outgoing HTTP client that no test with real processes can reach (tests/cluster/encryption/outgoing_test.py).
+// The parts of the outgoing HTTP client that no test with real processes can reach
+// (tests/cluster/encryption/outgoing_test.py).
 #include <gtest/gtest.h>
 
 #include "tls/outgoing/timed_stream.hpp"
