@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "broker/core/history/shelf/local_state.hpp"
 #include "broker/core/reading/live_router.hpp"
@@ -31,7 +32,7 @@ class LiveChecker::Subscriber final : public broker::LiveRouter::Member {
     }
     const auto& events = checker_.model_.events();
     const std::string pattern(pattern_.empty() && !events.empty() ? topic_in(events.back().topic) : pattern_);
-    selector_ = std::make_shared<const broker::Selector>(broker::selector_of({pattern}));
+    selector_ = std::make_shared<const broker::Selector>(broker::selector_of(std::vector{pattern}));
     if (selector_->patterns.empty()) { return; }
     after_ = state.last_position();
     read_at_ = state.applied_index();
