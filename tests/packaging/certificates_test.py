@@ -107,8 +107,8 @@ class Certificates(unittest.TestCase):
             dev = subprocess.Popen(line, env=environment, stdout=log, stderr=log, preexec_fn=die_with_parent)
         self.addCleanup(dev.wait, 60)
         self.addCleanup(dev.send_signal, signal.SIGTERM)
-        wait_until((self.folder / "clients/dev/credentials/ca.pem").exists, 30, (self.folder / "log").read_text)
-        self.check("clients/dev/credentials/n1", "dev/credentials/ca.pem", "localhost", "127.0.0.1", "::1")
+        wait_until((self.folder / "dev/credentials/ca.pem").exists, 30, (self.folder / "log").read_text)
+        self.check("dev/credentials/n1", "dev/credentials/ca.pem", "localhost", "127.0.0.1", "::1")
 
     def test_a_renewal_keeps_the_ca_and_the_access_to_the_files(self):
         host = f"{'a' * 60}.example"  # too long for a common name

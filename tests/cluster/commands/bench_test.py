@@ -156,7 +156,7 @@ class Bench(unittest.TestCase):
         self.assertGreater(in_order[0], 0)
 
     def test_lines_for_people_name_what_was_measured(self):
-        code, out, words = bench(self.cluster, "pub", "--seconds", "0.3", "--warm-up", "0.1", "--rate", "500")
+        code, out, words = bench(self.cluster, "pub", "--seconds", "2", "--warm-up", "0.1", "--rate", "500")
         self.assertEqual(code, 0, words)
         self.assertEqual(words, "", "no live line without a terminal")
         self.assertRegex(
@@ -185,7 +185,7 @@ class Bench(unittest.TestCase):
                 self.assertEqual(read["totals"]["delivered"], 6000)
                 self.assertEqual(read["totals"]["undelivered"], 0)
                 seen = bench_json(
-                    self, self.cluster, "e2e", "--protocol", protocol, "--seconds", "0.5", "--warm-up", "0",
+                    self, self.cluster, "e2e", "--protocol", protocol, "--seconds", "2", "--warm-up", "0",
                     "--rate", "400", "--readers", "3",
                 )  # fmt: skip
                 self.assertEqual(seen["totals"]["delivered"], 3 * seen["totals"]["stored"])

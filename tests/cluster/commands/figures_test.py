@@ -56,7 +56,10 @@ class Figures(unittest.TestCase):
 
     def take(self, name, *arguments):
         """Returns what it printed, and the samples of the first binary as {table: {row: [figures]}}."""
-        done = self.finish(name, *arguments)
+        for longer in ([], ["--seconds", "2"], ["--seconds", "8"]):  # a busy machine may complete nothing in less
+            done = self.finish(name, *arguments, *longer)
+            if done.returncode == 0 or "raise --seconds" not in done.stderr:
+                break
         self.assertEqual(done.returncode, 0, done.stderr)
         self.result = json.loads((self.out / f"{name}.json").read_text())
         tables = self.result["samples"]["weir"].items()
@@ -78,7 +81,7 @@ class Figures(unittest.TestCase):
         self.assertEqual(len(self.result["runs"]), 4)
 
     def test_a_binary_that_fails_leaves_the_figures_of_the_other(self):
-        done = self.finish("standard", "--against", "/bin/false", "--only", "one outstanding")
+        done = self.finish("standard", "--against", "/bin/false", "--only", "one outstanding", "--seconds", "2")
         self.assertEqual(done.returncode, 1)
         self.assertRegex(done.stdout, r"\| events/s +\| [\d,.]+ +\| +\| +\|(?s:.*)Failed.*false.*ended by itself")
 

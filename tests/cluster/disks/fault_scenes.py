@@ -90,6 +90,7 @@ class Templates:
         members = self.three("diverged")
         leader = wait_until(lambda: next((m for m in members if m.status()["role"] == "leader"), None), BOUND_S, "one")
         others = [member for member in members if member is not leader]
+        store(leader, self.EVENTS[:1])  # a duplicate: the first request waits for a majority, to learn the tokens
         for member in others:
             member.freeze()  # a leader that knows of no majority would not take the event
         unknown = leader.client.publish_lines(f"{TOPIC}?timeout=1s", [event("never-acknowledged", LARGE)])
