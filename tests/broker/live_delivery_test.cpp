@@ -342,6 +342,12 @@ TEST_P(LiveProperty, EachSubscriberGetsEveryEventOnceAndInOrderOrAGap) {
     subscriber.drain();
   }
   run();
+  // A reader whose last read found no room continues after a pause.
+  while (thread->turns()->waiting() > 0) {
+    net.restart();
+    ASSERT_EQ(net.run_one(), 1U);
+    run();
+  }
   for (const Subscriber& subscriber : subscribers) {
     check_complete(subscriber);
     EXPECT_TRUE(subscriber.feed->is_live());
