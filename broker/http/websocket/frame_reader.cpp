@@ -63,7 +63,7 @@ WsInput FrameReader::read(std::span<char>& input, const Limits& limits) {
     }
     std::string_view payload = take_payload(input);
     const bool is_last_part = left_ == 0 && is_final();
-    std::string& buffer = is_control() ? control_ : message_;
+    const std::string& buffer = is_control() ? control_ : message_;
     if (!is_last_part || !buffer.empty()) {
       if (!append(payload, limits)) { return WsViolation{CloseCode::try_again_later, "no memory for this message"}; }
       payload = buffer;
