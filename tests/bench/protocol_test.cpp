@@ -192,7 +192,8 @@ TEST(BenchReading, AnswersPingsWithinABacklog) {
     const auto protocol = make_read_protocol(kind, kServer, "t", "earliest");
     const std::string other = frame(kind == Protocol::ws ? R"({"op":"event","data":"a"})" : R"({"op":"caught-up"})");
     std::string reply;
-    ASSERT_TRUE(protocol->take(other + frame("hi", '\x89') + other, kDeaf, reply));
+    const std::string ping_and_other = frame("hi", '\x89') + other;
+    ASSERT_TRUE(protocol->take(other + ping_and_other, kDeaf, reply));
     EXPECT_TRUE(reply.ends_with(std::string("\x8a\x82\0\0\0\0hi", 8)));
   }
 }

@@ -214,7 +214,7 @@ TEST(SignIn, EndsAtItsBoundOrTheDeadline) {
   EXPECT_TRUE(Client(options).publish("t", {}).error().needs_token());
   EXPECT_EQ(Client(options).publish("t", {}).error().text, "it is down");
   options.token_callback = []() -> std::string { throw std::runtime_error("it is down"); };
-  EXPECT_THROW(static_cast<void>(Client(options).publish("t", {})), std::runtime_error);
+  EXPECT_THROW(EXPECT_FALSE(Client(options).publish("t", {})), std::runtime_error);
   options.token_retry_for = std::chrono::hours(1);
   options.deadline = milliseconds(150);
   const Error late = Client(options).publish("t", {}).error();
