@@ -156,7 +156,7 @@ class Bench(unittest.TestCase):
         self.assertGreater(in_order[0], 0)
 
     def test_lines_for_people_name_what_was_measured(self):
-        code, out, words = bench(self.cluster, "pub", "--seconds", "2", "--warm-up", "0.1", "--rate", "500")
+        code, out, words = bench(self.cluster, "pub", "--seconds", "1", "--warm-up", "0.1", "--rate", "500")
         self.assertEqual(code, 0, words)
         self.assertEqual(words, "", "no live line without a terminal")
         self.assertRegex(
