@@ -60,6 +60,11 @@ def lone_broker(name, folder, data):
     return broker
 
 
+def copy_data(source, target):
+    """Without the lock files, of which a killed node may leave one as a named pipe."""
+    return shutil.copytree(source, target, ignore=shutil.ignore_patterns("*.mdb-lock"))
+
+
 def is_stored(broker, topic, new):
     with contextlib.suppress(Unreachable):
         return broker.client.publish_lines(f"{topic}?timeout=2s", [new]).status < 300
@@ -95,7 +100,7 @@ class Point:
 
     def mount(self, template=None, name="data"):
         if template:
-            shutil.copytree(template, self.root / name)
+            copy_data(template, self.root / name)
         self.disk = FailingDisk(self.root, self.dice)
 
     def own(self, broker):

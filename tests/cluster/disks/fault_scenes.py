@@ -9,7 +9,20 @@ import time
 from broker_client import bearer
 from cluster import Broker, wait_until
 from commands import weir
-from fault_point import BOUND_S, LARGE, PATIENCE_S, SETTINGS, SMALL, TOPIC, event, is_stored, lone_broker, purge, start
+from fault_point import (
+    BOUND_S,
+    LARGE,
+    PATIENCE_S,
+    SETTINGS,
+    SMALL,
+    TOPIC,
+    copy_data,
+    event,
+    is_stored,
+    lone_broker,
+    purge,
+    start,
+)
 
 
 def store(broker, events, topic=TOPIC):
@@ -174,7 +187,7 @@ def two_of_three(point, member, other, has_happened):
     point.acknowledged += Templates.EVENTS
     templates = member.data, other.data
     point.mount(member.data)
-    member.data, other.data = point.data, shutil.copytree(other.data, point.folder / "other")
+    member.data, other.data = point.data, copy_data(other.data, point.folder / "other")
     try:
         point.own(member), point.own(other)
         other.env = {}
@@ -251,7 +264,7 @@ def recover(point, templates):
 
 
 def give_up(point, templates):
-    shutil.copytree(templates.packed, point.data)
+    copy_data(templates.packed, point.data)
     (pack,) = point.data.glob("gen-*/pack-*.wpk")
     pack.unlink()
     point.mount()
