@@ -18,6 +18,8 @@ constexpr std::uint64_t kFewEntries = 16;
 /// is something else, and if it is too large to be a part of a page.
 constexpr std::size_t kUnusedShareMax = 16;
 constexpr std::size_t kKeptValueBytesMin = std::size_t{32} << 10U;
+/// A chunk gets a map if a read leaves this much of it unused, and takes at most a quarter.
+constexpr std::size_t kMappedBytesMin = std::size_t{32} << 10U;
 
 // What a read still wants. Each chunk takes its part off.
 struct Wanted {
@@ -25,6 +27,7 @@ struct Wanted {
   raft::Index last;
   raft::Index segment_last;  ///< of the segment that is being read; later entries in it were truncated
   std::size_t bytes_left;
+  ChunkMaps& maps;
   bool done = false;
 
   void take(raft::Index index, std::size_t data_size) {
@@ -34,29 +37,21 @@ struct Wanted {
   }
 };
 
-// Bytes [begin, end) of a chunk's body.
-struct Range {
+// Those of the records that are wanted.
+std::string_view take_records(const Records& records, Wanted& wanted) {
   std::size_t begin = 0;
   std::size_t end = 0;
-};
-
-// The chunk's records from `wanted.next` on.
-Range take_range(const ChunkView& chunk, Wanted& wanted) {
-  Range range;
-  std::size_t offset = 0;
-  const raft::Index end = std::min(chunk.last_index(), wanted.segment_last);
-  for (raft::Index index = chunk.header().first_index; index <= end && !wanted.done; index = index.next()) {
-    const RecordView record = record_at(chunk.body(), offset);
-    offset += record_size(record.data.size());
-    const std::size_t data_size = record.command == raft::Command::hollow ? kHollowBytes : record.data.size();
+  const raft::Index last = std::min(records.last, wanted.segment_last);
+  for (raft::Index index = records.first; index <= last && !wanted.done; index = index.next()) {
+    const RecordView record = record_at(records.bytes, end);
+    end += record_size(record.data.size());
     if (index < wanted.next) {
-      range.begin = offset;
-      continue;
+      begin = end;
+    } else {
+      wanted.take(index, record.command == raft::Command::hollow ? kHollowBytes : record.data.size());
     }
-    range.end = offset;
-    wanted.take(index, data_size);
   }
-  return range;
+  return records.bytes.substr(begin, end - begin);
 }
 
 raft::Bytes copy_of_records(std::string_view records) {
@@ -89,22 +84,35 @@ std::expected<ChunkView, Error> verify(const Row& row, const std::string& path, 
   return chunk;
 }
 
+// Verifies the wanted records of a row, and takes them off `wanted`.
+std::expected<std::string_view, Error> take_verified(const Segment& segment, const Row& row, Wanted& wanted) {
+  const std::uint64_t id = segment.record.segment_id;
+  if (const auto known = wanted.maps.find(id, index_of_key(row.key), row.value, wanted.next, wanted.last)) {
+    return take_records(*known, wanted);
+  }
+  const auto chunk = verify(row, segment.path(), id);
+  if (!chunk) { return std::unexpected(chunk.error()); }
+  if (chunk->header().first_index > wanted.next) {
+    return in_file(segment.path(),
+                   {Errc::damaged, "at index " + std::to_string(wanted.next.value) + ": a chunk is gone"});
+  }
+  const std::string_view body = chunk->body();
+  const std::string_view taken = take_records({chunk->header().first_index, chunk->last_index(), body}, wanted);
+  if (body.size() >= std::max(4 * taken.size(), taken.size() + kMappedBytesMin)) { wanted.maps.add(*chunk); }
+  return taken;
+}
+
 // Adds the wanted entries of a row. False: no later row has any. `kept` is the row's value if it may be kept, or empty.
 std::expected<bool, Error> read_row(const Segment& segment, const Row& row, const raft::Bytes& kept, Wanted& wanted,
                                     std::vector<raft::Entry>& entries) {
   if (index_of_key(row.key) == raft::Index{0}) { return true; }  // the head
-  const auto chunk = verify(row, segment.path(), segment.record.segment_id);
-  if (!chunk) { return std::unexpected(chunk.error()); }
   const raft::Index from = wanted.next;
-  if (chunk->header().first_index > from) {
-    return in_file(segment.path(), {Errc::damaged, "at index " + std::to_string(from.value) + ": a chunk is gone"});
-  }
-  if (const Range range = take_range(*chunk, wanted); range.end > range.begin) {
-    const std::size_t size = range.end - range.begin;
+  const auto records = take_verified(segment, row, wanted);
+  if (!records) { return std::unexpected(records.error()); }
+  if (const std::size_t size = records->size(); size > 0) {
     const bool keeps = kept.size() >= kKeptValueBytesMin && kept.size() - size <= size / kUnusedShareMax;
-    add_entries(keeps ? kept.slice(kChunkHeaderSize + range.begin, size)
-                      : copy_of_records(chunk->body().substr(range.begin, size)),
-                from, entries);
+    const auto place = static_cast<std::size_t>(records->data() - row.value.data());
+    add_entries(keeps ? kept.slice(place, size) : copy_of_records(*records), from, entries);
   }
   return !wanted.done && wanted.next <= wanted.segment_last;
 }
@@ -137,7 +145,7 @@ std::expected<void, Error> read_active(const Segment& segment, Wanted& wanted, s
 }
 
 std::expected<std::vector<raft::Entry>, Error> read_segments(const Segments& segments, raft::Index first,
-                                                             raft::Index last, std::size_t bytes_max) {
+                                                             raft::Index last, std::size_t bytes_max, ChunkMaps& maps) {
   const raft::Index first_index = first_index_of(segments.front());
   if (first < first_index) {
     return std::unexpected(Error{Errc::gone, "entry " + std::to_string(first.value) +
@@ -145,7 +153,7 @@ std::expected<std::vector<raft::Entry>, Error> read_segments(const Segments& seg
                                                  std::to_string(first_index.value)});
   }
   std::vector<raft::Entry> entries;
-  Wanted wanted{first, last, last, bytes_max};
+  Wanted wanted{first, last, last, bytes_max, maps};
   const auto after = std::ranges::upper_bound(segments, first, {}, first_index_of);
   for (auto segment = std::prev(after); segment != segments.end() && !wanted.done; ++segment) {
     const auto following = std::next(segment);
@@ -179,7 +187,7 @@ std::expected<std::vector<raft::Entry>, Error> EntryReader::read(raft::Index fir
   for (;;) {
     const std::uint64_t switches = files_.switches();
     // The list is held until the end, so a segment that is dropped meanwhile stays on disk.
-    auto entries = read_segments(*files_.segments(), first, last, bytes_max);
+    auto entries = read_segments(*files_.segments(), first, last, bytes_max, maps_);
     // Only the install of a snapshot removes files that somebody holds. The read then goes to the new log.
     if (entries || files_.switches() == switches) { return entries; }
   }

@@ -11,6 +11,7 @@
 #include "raft/entry.hpp"
 #include "storage/current_files.hpp"
 #include "storage/error.hpp"
+#include "storage/log/chunk_maps.hpp"
 #include "storage/log/segment_open.hpp"
 
 namespace weir::storage {
@@ -29,6 +30,7 @@ class EntryReader {
 
   const CurrentFiles& files_;
   mutable Slots slots_{kLogReadersMax};
+  mutable ChunkMaps maps_;
 };
 
 }  // namespace weir::storage
