@@ -75,7 +75,8 @@ Packing::Uses Node::Parts::for_packs(Disk& disk, PeerNetwork& network, const Clo
           .disk = disk,
           .network = network,
           .clock = clock,
-          .room = [this] { return writes.room(); }};
+          .room = [this] { return writes.room(); },
+          .has_busy_publishers = [this] { return fetching.pace.is_busy(); }};
 }
 
 Node::Parts::Fetching::Fetching(Parts& parts, Disk& disk, const Clock& clock)

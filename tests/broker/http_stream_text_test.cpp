@@ -207,7 +207,6 @@ TEST(Delivery, CursorsHaveNoNewPartBelowTheLevelThatDatesLosses) {
   removed.dates_losses = true;
   EXPECT_EQ(resume_cursor(delivery.take(std::make_shared<ReadBatch>(removed), kNowMs).gap.value(), "e7"), "e7.0~8cd");
   EXPECT_EQ(delivery.context().known_losses, removed.next.known_losses);
-  EXPECT_EQ(delivery.context_at_start(), CursorContext{});
 }
 
 TEST(StreamText, SseDataHasNoEventNameControlsDo) {

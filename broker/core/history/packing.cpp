@@ -28,8 +28,19 @@ Packer::Hooks Packing::packer_hooks() {
   return {.waits_for_room =
               [this] { return node_.trimming.has_packed_to_free() && node_.room() != storage::DiskSpace::enough; },
           .is_behind = [this] { return backlog_.is_behind(); },
+          .turn = [this] { return turn_to_build(); },
           .built = [this](const BuiltPack& pack) { comparison_.built(pack); },
           .trouble = trouble(Blocks::node)};
+}
+
+std::optional<BuildRota::Turn> Packing::turn_to_build() const {
+  if (!node_.has_busy_publishers() || backlog_.is_behind() || node_.room() != storage::DiskSpace::enough) {
+    return std::nullopt;
+  }
+  const std::vector<raft::NodeId>& voters = node_.replica.raft().configuration().voters;
+  const auto own = std::ranges::find(voters, node_.self.id());
+  if (own == voters.end()) { return BuildRota::Turn{}; }
+  return BuildRota::Turn{.place = static_cast<std::size_t>(own - voters.begin()), .count = voters.size()};
 }
 
 void Packing::report_lack() {

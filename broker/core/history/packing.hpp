@@ -37,6 +37,8 @@ class Packing {
     const Clock& clock;
     /// What the disk has for events.
     std::function<storage::DiskSpace()> room;
+    /// ReadPace::is_busy.
+    std::function<bool()> has_busy_publishers;
   };
   explicit Packing(const Uses& uses);
 
@@ -66,6 +68,7 @@ class Packing {
 
  private:
   [[nodiscard]] Packer::Hooks packer_hooks();
+  [[nodiscard]] std::optional<BuildRota::Turn> turn_to_build() const;
   /// What this node tells the leader.
   [[nodiscard]] wire::PackReport report() const;
 

@@ -119,14 +119,12 @@ std::expected<Pattern, std::string> Pattern::parse_stored(std::string_view text)
                              "; wildcards are '*' for one level and '**' for the rest");
     }
     if (pattern.is_topic_) { pattern.prefix_size_ += level.size() + (i + 1 < levels.size() ? 1 : 0); }
-    pattern.levels_.emplace_back(level);
   }
   return pattern;
 }
 
 Pattern Pattern::internal(std::string topic) {
   Pattern pattern;
-  for (const std::string_view level : split_levels(topic)) { pattern.levels_.emplace_back(level); }
   pattern.prefix_size_ = topic.size();
   pattern.is_topic_ = true;
   pattern.text_ = std::move(topic);
@@ -139,39 +137,49 @@ Pattern Pattern::partition(std::string_view topic, std::uint32_t number) {
   return pattern;
 }
 
+std::vector<std::string_view> Pattern::levels() const {
+  return split_levels(text_);
+}
+
 bool Pattern::covers(const Pattern& other) const {
-  for (std::size_t i = 0; i < levels_.size(); ++i) {
-    if (i == other.levels_.size()) { return false; }
-    const std::string& theirs = other.levels_[i];
-    if (is_rest(levels_[i])) { return true; }
-    if (is_rest(theirs) || (!is_any(levels_[i]) && theirs != levels_[i])) { return false; }
+  const auto own = levels();
+  const auto theirs = other.levels();
+  for (std::size_t i = 0; i < own.size(); ++i) {
+    if (i == theirs.size()) { return false; }
+    if (is_rest(own[i])) { return true; }
+    if (is_rest(theirs[i]) || (!is_any(own[i]) && theirs[i] != own[i])) { return false; }
   }
-  return levels_.size() == other.levels_.size();
+  return own.size() == theirs.size();
 }
 
 bool Pattern::overlaps(const Pattern& other) const {
   if (other.is_topic_) { return matches(other.text_); }
-  for (std::size_t i = 0; i < std::min(levels_.size(), other.levels_.size()); ++i) {
-    const std::string& theirs = other.levels_[i];
-    if (is_rest(levels_[i]) || is_rest(theirs)) { return true; }
-    if (!is_any(levels_[i]) && !is_any(theirs) && theirs != levels_[i]) { return false; }
+  const auto own = levels();
+  const auto theirs = other.levels();
+  for (std::size_t i = 0; i < std::min(own.size(), theirs.size()); ++i) {
+    if (is_rest(own[i]) || is_rest(theirs[i])) { return true; }
+    if (!is_any(own[i]) && !is_any(theirs[i]) && theirs[i] != own[i]) { return false; }
   }
-  return levels_.size() == other.levels_.size();
+  return own.size() == theirs.size();
 }
 
 bool Pattern::matches(std::string_view topic) const {
   if (!is_partition_) { topic = values::whole_topic(topic); }
   if (is_topic_) { return topic == text_; }
-  if (is_internal(topic) && prefix_size_ == 0) { return false; }
-  std::size_t begin = 0;
-  for (std::size_t i = 0; i < levels_.size(); ++i) {
-    if (begin > topic.size()) { return false; }
-    if (is_rest(levels_[i])) { return true; }
-    const std::size_t end = std::min(topic.find('/', begin), topic.size());
-    if (!is_any(levels_[i]) && topic.substr(begin, end - begin) != levels_[i]) { return false; }
-    begin = end + 1;
+  if ((is_internal(topic) && prefix_size_ == 0) || !topic.starts_with(prefix())) { return false; }
+  const auto take_level = [](std::string_view text, std::size_t& begin) {
+    const std::string_view level = text.substr(begin, text.find('/', begin) - begin);
+    begin += level.size() + 1;
+    return level;
+  };
+  std::size_t in_topic = prefix_size_;
+  for (std::size_t in_own = prefix_size_; in_own <= text_.size();) {
+    if (in_topic > topic.size()) { return false; }
+    const std::string_view own = take_level(text_, in_own);
+    if (is_rest(own)) { return true; }
+    if (take_level(topic, in_topic) != own && !is_any(own)) { return false; }
   }
-  return begin > topic.size();
+  return in_topic > topic.size();
 }
 
 }  // namespace weir::broker

@@ -41,7 +41,8 @@ class Pattern {
   [[nodiscard]] bool is_topic() const { return is_topic_; }
   [[nodiscard]] bool is_partition() const { return is_partition_; }
   [[nodiscard]] const std::string& text() const { return text_; }
-  [[nodiscard]] const std::vector<std::string>& levels() const { return levels_; }
+  /// They point into text(). A million subscriptions each have a pattern, so it keeps no list.
+  [[nodiscard]] std::vector<std::string_view> levels() const;
   [[nodiscard]] static bool is_any(std::string_view level) { return level == "*" || level == "+"; }
   [[nodiscard]] static bool is_rest(std::string_view level) { return level == "**" || level == "#"; }
   /// What all matching topics begin with.
@@ -50,7 +51,6 @@ class Pattern {
  private:
   Pattern() = default;
   std::string text_;
-  std::vector<std::string> levels_;
   std::size_t prefix_size_ = 0;
   bool is_topic_ = false;
   bool is_partition_ = false;

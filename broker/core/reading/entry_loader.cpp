@@ -5,8 +5,9 @@
 
 namespace weir::broker {
 
-void EntryLoader::fetch(std::vector<LogRange> ranges, Done done) {
-  pace_.ask([this, token = scope_.token(), ranges = std::move(ranges), done = std::move(done)]() mutable {
+void EntryLoader::fetch(FetchPlan plan, Done done) {
+  if (plan.is_small_rest) { return load_ranges(plan.ranges, std::move(done)); }
+  pace_.ask([this, token = scope_.token(), ranges = std::move(plan.ranges), done = std::move(done)]() mutable {
     token.is_cancelled() ? done(std::unexpected(ReadError::stopping)) : load_ranges(ranges, std::move(done));
   });
 }

@@ -31,8 +31,8 @@ class EntryLoader {
   [[nodiscard]] DecodedEntryPtr cached(raft::Index index) { return cache_.find(index); }
   /// Reads one entry at once.
   void load(raft::Index index, Done done) { load_ranges({{.first = index, .last = index}}, std::move(done)); }
-  /// Reads the ranges when ReadPace allows it.
-  void fetch(std::vector<LogRange> ranges, Done done);
+  /// Reads the ranges when ReadPace allows it, or at once if they are a small rest.
+  void fetch(FetchPlan plan, Done done);
 
  private:
   using Entries = std::expected<std::vector<raft::Entry>, storage::Error>;

@@ -12,21 +12,30 @@ constexpr std::size_t kPlannedRowsMin = 8;
 constexpr std::size_t kPlannedRowsMax = 64;
 /// Backward, no range can be left open for the disk to fill. A plan has as many rows as a page has events, up to this.
 constexpr std::size_t kPlannedRowsBackwardMax = 1024;
+/// What a subscriber may have missed during a reconnect.
+constexpr std::size_t kSmallRestRows = 16;
 /// Reading through a gap of this size costs about as much as another read.
 constexpr std::size_t kGapBytesMax = std::size_t{16} << 10U;
 /// The index knows only the size of bodies. These are estimates for the rest of an entry, and of an event.
 constexpr std::size_t kEntryFrameBytes = 256;
 constexpr std::size_t kEventFrameBytes = 64;
+/// The events of so many topics of a row stand for all of its events.
+constexpr std::size_t kSampledParts = 4;
 
 /// The estimated size of the events in rows [first, end). Counting stops once it has reached `enough`.
 [[nodiscard]] std::size_t estimated_bytes(const EventIndex& events, std::size_t first, std::size_t end,
                                           std::size_t enough) {
   std::size_t bytes = 0;
   for (std::size_t row = first; row < end && bytes < enough; ++row) {
-    for (std::size_t number = 0; number < events.part_count(row) && bytes < enough; ++number) {
+    std::size_t sampled_bytes = 0;
+    std::size_t sampled_count = 0;
+    for (std::size_t number = 0; number < std::min(events.part_count(row), kSampledParts); ++number) {
       const TopicPart part = events.part_of(row, number);
-      bytes += part.bytes + part.count * kEventFrameBytes;
+      sampled_bytes += part.bytes + part.count * kEventFrameBytes;
+      sampled_count += part.count;
     }
+    const std::size_t count = events.first_position(row + 1) - events.first_position(row);
+    bytes += sampled_bytes * count / std::max<std::size_t>(sampled_count, 1);
   }
   return bytes;
 }
@@ -78,20 +87,24 @@ class PlannedRanges {
 
 }  // namespace
 
-std::vector<LogRange> plan_fetch(const LocalState& state, RowSearch rows, std::size_t events_max, std::size_t looks) {
+FetchPlan plan_fetch(const LocalState& state, RowSearch rows, std::size_t events_max, std::size_t looks) {
   std::size_t rows_left = std::clamp(events_max, kPlannedRowsMin, kPlannedRowsMax);
   PlannedRanges planned(state.events());
-  do {
+  std::size_t count = 0;
+  RowSearch::Found found = RowSearch::Found::row;
+  while (found == RowSearch::Found::row) {
     planned.add(rows.row());
-  } while (--rows_left > 0 && planned.has_room() &&
-           rows.next(rows.row().first_position.prev() + rows.row().stored_count, looks) == RowSearch::Found::row);
+    ++count;
+    if (--rows_left == 0 || !planned.has_room()) { break; }
+    found = rows.next(rows.row().first_position.prev() + rows.row().stored_count, looks);
+  }
   std::vector<LogRange> ranges = std::move(planned).take();
   // All rows lie close together, so those that follow probably do too.
-  if (rows_left == 0 && ranges.size() == 1) { return {{.first = ranges.front().first, .last = state.applied_index()}}; }
-  return ranges;
+  if (rows_left == 0 && ranges.size() == 1) { ranges = {{.first = ranges.front().first, .last = state.applied_index()}}; }
+  return {.ranges = std::move(ranges), .is_small_rest = found == RowSearch::Found::nothing && count <= kSmallRestRows};
 }
 
-std::vector<LogRange> plan_fetch(const LocalState& state, ReverseRowSearch rows, std::size_t events_max,
+FetchPlan plan_fetch(const LocalState& state, ReverseRowSearch rows, std::size_t events_max,
                                  std::size_t looks, const std::function<bool(raft::Index)>& is_cached) {
   const raft::Index needed = rows.row().log_index;
   std::size_t rows_left = std::clamp(events_max, kPlannedRowsMin, kPlannedRowsBackwardMax);
@@ -103,7 +116,7 @@ std::vector<LogRange> plan_fetch(const LocalState& state, ReverseRowSearch rows,
   }
   std::vector<LogRange> ranges = std::move(planned).take();
   ranges.insert(ranges.begin(), {.first = needed, .last = needed});
-  return ranges;
+  return {.ranges = std::move(ranges)};
 }
 
 }  // namespace weir::broker

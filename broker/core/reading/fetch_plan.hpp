@@ -23,14 +23,20 @@ struct LogRange {
   std::size_t bytes_max = kFetchBytes;
 };
 
+struct FetchPlan {
+  std::vector<LogRange> ranges;
+  /// These few entries are all that the reader lacks, so it does not give way to publishers.
+  bool is_small_rest = false;
+};
+
 /// Ascending. The first range begins with the row that `rows` has just found. `events_max` is how many events the
 /// reader wants at a time, and `looks` bounds the search for further rows.
-[[nodiscard]] std::vector<LogRange> plan_fetch(const LocalState& state, RowSearch rows, std::size_t events_max,
+[[nodiscard]] FetchPlan plan_fetch(const LocalState& state, RowSearch rows, std::size_t events_max,
                                                std::size_t looks);
 
 /// The same backward, descending. The disk cuts a range short at its end, so the entry that is needed now is a range
 /// of its own. The plan ends at an entry that is cached.
-[[nodiscard]] std::vector<LogRange> plan_fetch(const LocalState& state, ReverseRowSearch rows, std::size_t events_max,
+[[nodiscard]] FetchPlan plan_fetch(const LocalState& state, ReverseRowSearch rows, std::size_t events_max,
                                                std::size_t looks, const std::function<bool(raft::Index)>& is_cached);
 
 }  // namespace weir::broker

@@ -21,6 +21,9 @@ constexpr std::int64_t kSavedUpUs = 20'000;
 constexpr std::size_t kReadBytesMin = std::size_t{8} << 10U;
 /// Most of a block is only decompressed. That costs this share of what it costs to send as much of the log.
 constexpr std::size_t kPackedCostShare = 8;
+/// Some reads do not ask. A storm of those holds up the others for a second after its end, or for as much as several
+/// fetches bring if the rate is low.
+constexpr std::int64_t kDebtBytesMin = std::int64_t{16} << 20U;
 constexpr std::int64_t kSecondUs = 1'000'000;
 
 }  // namespace
@@ -36,7 +39,9 @@ void ReadPace::ask(Fetch fetch) {
 
 void ReadPace::fetched(std::size_t bytes) {
   // Without publishers nothing is limited, so no debt may pile up for the time when they return.
-  if (busy_) { allowance_ -= static_cast<std::int64_t>(std::max(bytes, kReadBytesMin)); }
+  if (!busy_) { return; }
+  const std::int64_t debt_max = std::max(static_cast<std::int64_t>(bytes_per_s_), kDebtBytesMin);
+  allowance_ = std::max(allowance_ - static_cast<std::int64_t>(std::max(bytes, kReadBytesMin)), -debt_max);
 }
 
 void ReadPace::unpacked(std::size_t bytes) {

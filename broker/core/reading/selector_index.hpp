@@ -1,18 +1,19 @@
-// Finds the selectors that may want a topic. Each is known by a number. A search costs one lookup for the selectors
-// that name the topic, and one walk down a trie for those with wildcards. Deterministic; one thread at a time.
+// Finds the selectors that may want a topic. Each is known by a number. Patterns are grouped by their shape, which says
+// where their wildcards are, and known there by the hash of their other levels. So a pattern takes 48 bytes, and a
+// search one lookup for each shape that fits the topic's depth. Deterministic; one thread at a time.
 #pragma once
 
+#include <compare>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
+#include <map>
 #include <set>
-#include <string>
+#include <span>
 #include <string_view>
-#include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "broker/core/ports/reading.hpp"
-#include "broker/core/state/tables/topics/pattern_tree.hpp"
 
 namespace weir::broker {
 
@@ -20,17 +21,25 @@ class SelectorIndex {
  public:
   void add(const Selector& selector, std::uint64_t number);
   void remove(const Selector& selector, std::uint64_t number);
-  /// Replaces `found` by the selectors that match this topic or any of its partitions, each once and ascending.
+  /// Replaces `found` by the selectors that match this topic or any of its partitions, each once and ascending. Hashes
+  /// may collide, so there may be others among them.
   void find(std::string_view whole_topic, std::vector<std::uint64_t>& found) const;
 
  private:
-  struct NameHash : std::hash<std::string_view> {
-    using is_transparent = void;
-  };
+  struct Shape {
+    bool has_rest = false;       ///< `**` follows the levels
+    std::size_t depth = 0;       ///< the number of levels, without that
+    std::uint32_t any_mask = 0;  ///< a bit for each `*`
+    friend std::strong_ordering operator<=>(const Shape&, const Shape&) = default;
 
-  /// Most subscriptions name their topic, and a row here takes a fraction of the memory of a branch in the trie.
-  std::unordered_map<std::string, std::set<std::uint64_t>, NameHash, std::equal_to<>> by_name_;
-  PatternTree wildcards_;
+    /// `levels`: the hash of each; at least `depth`.
+    [[nodiscard]] std::uint64_t hash_of(std::span<const std::uint64_t> levels) const;
+  };
+  using Row = std::pair<std::uint64_t, std::uint64_t>;  ///< the hash of a pattern, and its selector
+
+  [[nodiscard]] static std::pair<Shape, Row> place_of(const Pattern& pattern, std::uint64_t number);
+
+  std::map<Shape, std::set<Row>> shapes_;
 };
 
 }  // namespace weir::broker

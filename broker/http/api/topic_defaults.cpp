@@ -18,7 +18,7 @@ std::expected<std::string, Failure> parse_topic_or_pattern(std::string_view name
   auto pattern = Pattern::parse(name);
   if (!pattern) { return std::unexpected(bad_request(std::move(pattern.error()))); }
   std::string text;
-  for (const std::string& level : pattern->levels()) {
+  for (const std::string_view level : pattern->levels()) {
     if (!text.empty()) { text += '/'; }
     if (Pattern::is_rest(level)) {
       text += "**";

@@ -22,6 +22,7 @@ std::shared_ptr<Feed> Feeds::add(std::uint64_t sid, std::optional<std::uint64_t>
 
 void Feeds::open(Feed& feed, std::shared_ptr<HttpSubscription> subscription) {
   feed.subscription_ = std::move(subscription);
+  feed.subscription_->forget_start();
   if (open_count_++ == 0) { thread_.live().add_subscriber(); }
   resume(feed);
 }

@@ -79,7 +79,7 @@ class Feeds {
 
   /// Takes the sid, which must be free. The feed sends nothing until it is open.
   std::shared_ptr<Feed> add(std::uint64_t sid, std::optional<std::uint64_t> credit);
-  /// Its first step is sent in a later turn.
+  /// Its first step is sent in a later turn. The subscription forgets its start.
   void open(Feed& feed, std::shared_ptr<HttpSubscription> subscription);
   void add_credit(Feed& feed, std::uint64_t count);
   /// Nothing more of it is sent. `feed` is destroyed unless the caller shares it.

@@ -170,7 +170,7 @@ Answer read_route(std::shared_ptr<Connection> connection, SharedRequest request,
   const auto topic = delivery.plan().single_topic();
   const bool needs_topic = mode != Mode::stream && mode != Mode::long_poll && delivery.plan().missing == Missing::error;
   if (topic && !(*subscription)->start().topic_exists && needs_topic) { co_return to_response(no_topic(*topic)); }
-  if (const auto& gap = delivery.gap_at_start()) { co_return to_response(gap_failure(*gap, (*subscription)->epoch())); }
+  if (const Gap* const gap = delivery.gap_at_start()) { co_return to_response(gap_failure(*gap, (*subscription)->epoch())); }
   Response response;
   if (mode == Mode::pull || mode == Mode::long_poll) {
     response = co_await pull(connection, *subscription);

@@ -54,7 +54,7 @@ void StreamBody::begin(StreamBeginning beginning) {
   const Delivery& delivery = subscription_->delivery();
   if (!beginning.behind) {
     text_.append_opening(beginning.text, subscription_->event_id());
-    if (const auto& gap = delivery.gap_at_start()) { append_gap(beginning.text, *gap, delivery.left()); }
+    if (const Gap* const gap = delivery.gap_at_start()) { append_gap(beginning.text, *gap, delivery.left()); }
   }
   write(std::move(beginning.text));
   if (beginning.behind) { send(*beginning.behind); }

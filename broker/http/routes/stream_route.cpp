@@ -50,7 +50,7 @@ void add_end_of_replay(Response& head, const HttpSubscription& subscription) {
   if (reaches_all) {
     head.add_header("Weir-Cursor", format_cursor(subscription.epoch(), start.last_position));
   } else if (until_cursor != nullptr) {
-    const CursorContext& context = subscription.delivery().context_at_start();
+    const CursorContext& context = subscription.context_at_start();
     head.add_header("Weir-Cursor", format_cursor(subscription.epoch(), until_cursor->position, context));
   }
   if (subscription.delivery().has_offsets() && (reaches_all || until != nullptr)) {
@@ -62,7 +62,7 @@ void add_end_of_replay(Response& head, const HttpSubscription& subscription) {
 
 /// The head is written before a gap that may have been found already.
 std::string head_cursor(const HttpSubscription& subscription) {
-  CursorContext context = subscription.delivery().context_at_start();
+  CursorContext context = subscription.context_at_start();
   // The JavaScript client of 92a7117 makes the cursor behind a gap of this one, by replacing its last digits. Without
   // any, it would meet the gap again and again. A reader that has come with known losses needs no copy of them.
   const Rendering& rendering = subscription.rendering();

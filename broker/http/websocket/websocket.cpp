@@ -26,6 +26,8 @@ constexpr std::size_t kSmallMessage = std::size_t{16} << 10U;
 constexpr std::size_t kEnvelopeBytes = std::size_t{64} << 10U;
 /// So many publishes take a net thread about half a millisecond.
 constexpr std::size_t kMessagesPerTurn = 64;
+/// Batches that arrive together should reach the core together, where they share an entry and its fsync.
+constexpr std::size_t kBytesPerTurn = std::size_t{256} << 10U;
 
 }  // namespace
 
@@ -123,20 +125,24 @@ std::size_t WebSocket::message_bytes_max() {
 }
 
 bool WebSocket::read_frames() {
-  if (reading_pauses()) { return true; }
-  // What is read beyond the current frame may have to wait outside the budget.
-  const std::size_t size = std::clamp<std::uint64_t>(reader_.bytes_left(), kSmallMessage, encoders_->input.size());
-  auto input = wire_->read(std::span(encoders_->input).first(size));
-  if (!input) { return false; }
-  if (!input->empty()) { liveness_.heard(Clock::now()); }
   FrameReader::Limits limits{
       .reserve = [this](std::size_t bytes) { return bytes <= kSmallMessage || message_share_.hold(bytes); }};
-  for (std::size_t count = 0; count < kMessagesPerTurn && !input->empty() && !reading_pauses(); ++count) {
-    limits.message_bytes_max = message_bytes_max();
-    std::visit([this](auto frame) { receive(frame); }, reader_.read(*input, limits));
+  std::size_t count = 0;
+  for (std::size_t bytes = 0; bytes < kBytesPerTurn && count < kMessagesPerTurn && !reading_pauses();) {
+    // What is read beyond the current frame may have to wait outside the budget.
+    const std::size_t size = std::min<std::uint64_t>(reader_.bytes_left() + kSmallMessage, encoders_->input.size());
+    auto input = wire_->read(std::span(encoders_->input).first(size));
+    if (!input) { return false; }
+    if (!input->empty()) { liveness_.heard(Clock::now()); }
+    bytes += input->size();
+    for (; count < kMessagesPerTurn && !input->empty() && !reading_pauses(); ++count) {
+      limits.message_bytes_max = message_bytes_max();
+      std::visit([this](auto frame) { receive(frame); }, reader_.read(*input, limits));
+    }
+    wire_->unread(*input);
+    reader_.release();
+    if (!wire_->may_have_more()) { break; }
   }
-  wire_->unread(*input);
-  reader_.release();
   return true;
 }
 

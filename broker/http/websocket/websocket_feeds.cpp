@@ -87,7 +87,7 @@ asio::awaitable<void> WebSocket::open_feed(std::shared_ptr<Feed> feed, WsSubscri
   }
   if (operation.rid) { add_last_member(subscribed, "rid", std::to_string(*operation.rid)); }
   answer(subscribed);
-  if (const auto& gap = subscription.delivery().gap_at_start()) {
+  if (const Gap* const gap = subscription.delivery().gap_at_start()) {
     answer(control_frame("gap", operation.sid, gap_members(*gap, subscription.epoch())));
   }
   feeds_.open(*feed, *std::move(opened));

@@ -36,6 +36,8 @@ class WsWire : public std::enable_shared_from_this<WsWire> {
   boost::asio::awaitable<bool> readable();
   /// Fills the front of `buffer` with what has arrived, which may be nothing. nullopt: the client has gone.
   [[nodiscard]] std::optional<std::span<char>> read(std::span<char> buffer);
+  /// False: the last read has emptied the socket.
+  [[nodiscard]] bool may_have_more() const { return may_have_more_; }
   /// The end of what read() gave, for the next call.
   void unread(std::span<const char> bytes) { unread_.insert(0, bytes.data(), bytes.size()); }
 

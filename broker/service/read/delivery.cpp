@@ -27,18 +27,17 @@ Delivery::Delivery(ReadPlan plan, const ReadStart& start)
       state_(start.state),
       baseline_(start.state.baseline),
       known_losses_(start.state.known_losses),
-      dates_losses_(start.dates_losses),
-      context_at_start_(context()),
       position_(start.state.after),
-      is_placed_(is_placed_at(start)),
       applied_at_start_(start.last_position),
       end_at_start_(start.next_offset),
       left_(plan_.limit),
+      lifecycle_(start.lifecycle),
+      client_position_(start.last_position),
+      dates_losses_(start.dates_losses),
+      is_placed_(is_placed_at(start)),
       single_(!plan_.is_backward() && plan_.single_topic() &&
               (start.partitions == 1 || plan_.selector->patterns.front().is_partition())),
-      has_holes_(baseline_.is_state),
-      lifecycle_(start.lifecycle),
-      client_position_(start.last_position) {
+      has_holes_(baseline_.is_state) {
   if (!std::holds_alternative<FromCursor>(plan_.from)) {
     wanted_after_ = lifecycle_.created_after;
   } else if (plan_.ends_with_topic() && lifecycle_.is_known && !lifecycle_.is_live) {
@@ -50,7 +49,7 @@ Delivery::Delivery(ReadPlan plan, const ReadStart& start)
     next_offset_ = std::max(from->offset, start.first_offset);
     next_is_known_ = true;
     if (from->offset < start.first_offset) {
-      gap_at_start_ = offsets_lost(from->offset, start.first_offset, start.loss);
+      gap_at_start_ = std::make_unique<Gap>(offsets_lost(from->offset, start.first_offset, start.loss));
       gap_at_start_->context = context_behind_gap();
     }
   } else if (std::holds_alternative<FromLatest>(plan_.from)) {

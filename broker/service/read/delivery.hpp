@@ -49,14 +49,13 @@ class Delivery {
   Delivery(ReadPlan plan, const ReadStart& start);
 
   /// The gap between the requested start and the first retained event, if it is known before anything is read.
-  [[nodiscard]] const std::optional<Gap>& gap_at_start() const { return gap_at_start_; }
+  /// Null if there is none.
+  [[nodiscard]] const Gap* gap_at_start() const { return gap_at_start_.get(); }
   /// How much to read next, at most `events` and `bytes`.
   [[nodiscard]] ReadLimits limits(std::uint64_t events, std::size_t bytes) const;
   [[nodiscard]] const ReadState& state() const { return state_; }
   /// For the cursors of the last step, and of position(). It counts the step's gap as reported.
   [[nodiscard]] CursorContext context() const;
-  /// For a cursor that may reach the reader before a gap does.
-  [[nodiscard]] const CursorContext& context_at_start() const { return context_at_start_; }
   [[nodiscard]] const ReadPlan& plan() const { return plan_; }
   /// The position for cursors: the reader has seen everything up to it. nullopt if no position can express what is
   /// still wanted: the read waits for a future offset or time, or began in the middle of a log entry.
@@ -114,28 +113,28 @@ class Delivery {
   CursorContext context_behind_gap() const;
   bool is_placed_at(const ReadStart& start) const;
 
+  // Idle subscriptions consist mostly of this object, so its flags stand together.
   ReadPlan plan_;
   ReadState state_;
   Baseline baseline_;
   wire::KnownLosses known_losses_;  ///< as in `state_`, which forgets them sooner
-  bool dates_losses_;               ///< the feature level allows them in cursors
-  CursorContext context_at_start_;
   Position position_;
-  bool is_placed_;             ///< see position()
   Position applied_at_start_;  ///< where a replay ends
   Offset next_offset_;
   Offset end_at_start_;     ///< the topic's next offset when the read began
   std::uint64_t left_ = 0;  ///< events until plan_.limit
+  std::unique_ptr<Gap> gap_at_start_;
+  TopicLifecycle lifecycle_;
+  Position wanted_after_;             ///< forgotten topics up to here had expired before the read began
+  Position client_position_;          ///< a client that has caught up has a cursor from here on
+  Position filtered_to_;              ///< of the last event that had another key
+  std::optional<LossCause> removal_;  ///< yet to be reported
+  bool dates_losses_;                 ///< the feature level allows them in cursors
+  bool is_placed_;                    ///< see position()
   bool single_ = false;
   bool next_is_known_ = false;  ///< next_offset_ must come next: a later offset means a gap
   bool has_holes_ = false;      ///< offsets may be missing without a gap
   bool finished_ = false;
-  std::optional<Gap> gap_at_start_;
-  TopicLifecycle lifecycle_;
-  std::optional<LossCause> removal_;  ///< yet to be reported
-  Position wanted_after_;             ///< forgotten topics up to here had expired before the read began
-  Position client_position_;          ///< a client that has caught up has a cursor from here on
-  Position filtered_to_;              ///< of the last event that had another key
 };
 
 }  // namespace weir::broker

@@ -40,16 +40,16 @@ struct ReadPlan {
   std::shared_ptr<const Selector> selector;
   From from;
   Until until;
-  Mode mode = Mode::pull;
   /// How many events to return in total, or kNoLimit.
   std::uint64_t limit = 0;
   std::size_t bytes_max = 0;
   std::uint32_t wait_ms = 0;
   std::uint32_t timeout_ms = 0;  ///< for linear reads
   std::optional<std::string> key;
+  std::optional<Position> min_position;
+  Mode mode = Mode::pull;
   Consistency consistency = Consistency::committed;
   Missing missing = Missing::error;
-  std::optional<Position> min_position;
   /// Backward, it is a pull that begins at `until`, or without one at the end of the log.
   Direction direction = Direction::forward;
   bool implies_until_last = false;  ///< for a single topic, besides any other `until`

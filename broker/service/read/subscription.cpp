@@ -116,13 +116,8 @@ asio::awaitable<std::expected<FromCursor, Failure>> find_group(std::shared_ptr<N
 std::size_t idle_bytes(const ReadPlan& plan) {
   constexpr std::size_t kAroundBytes = 512;
   constexpr std::size_t kPatternBytes = 256;
-  constexpr std::size_t kLevelBytes = 32;
-  constexpr std::size_t kTrieLevelBytes = 288;
   std::size_t bytes = sizeof(Subscription) + kAroundBytes + plan.key.value_or("").size();
-  for (const Pattern& pattern : plan.selector->patterns) {
-    const std::size_t level_bytes = pattern.is_topic() ? kLevelBytes : kTrieLevelBytes;
-    bytes += kPatternBytes + 3 * pattern.text().size() + pattern.levels().size() * level_bytes;
-  }
+  for (const Pattern& pattern : plan.selector->patterns) { bytes += kPatternBytes + pattern.text().size(); }
   return bytes;
 }
 
@@ -225,10 +220,10 @@ Subscription::Subscription(OpenedRead opened)
       goaways_at_start_(thread_->goaways()),
       memory_(std::move(opened.memory)),
       turn_(first_turn(opened.start)),
-      start_(std::move(opened.start)),
-      delivery_(std::move(opened.plan), start_),
+      delivery_(std::move(opened.plan), opened.start),
+      opening_(std::make_unique<const Opening>(Opening{.start = opened.start, .context = delivery_.context()})),
       epoch_(std::move(opened.epoch)),
-      applied_(start_.last_position) {}
+      applied_(opened.start.last_position) {}
 
 void Subscription::read(ReadTurns::Size size, BatchEnd end, FindRoom room, StepDone done) {
   size = thread_->turns()->size(size);

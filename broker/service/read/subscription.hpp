@@ -74,7 +74,12 @@ class Subscription : public std::enable_shared_from_this<Subscription> {
   [[nodiscard]] bool take_renewal() { return delivery_.take_renewal(); }
 
   [[nodiscard]] const Delivery& delivery() const { return delivery_; }
-  [[nodiscard]] const ReadStart& start() const { return start_; }
+  /// Both require that forget_start() was not called.
+  [[nodiscard]] const ReadStart& start() const { return opening_->start; }
+  /// For a cursor that may reach the reader before a gap does.
+  [[nodiscard]] const CursorContext& context_at_start() const { return opening_->context; }
+  /// Frees what only the head of a response needs.
+  void forget_start() { opening_.reset(); }
   [[nodiscard]] const std::string& epoch() const { return epoch_; }
   [[nodiscard]] Position applied() const { return applied_; }
   /// Empty if no cursor can express what is still wanted (Delivery::position).
@@ -84,6 +89,11 @@ class Subscription : public std::enable_shared_from_this<Subscription> {
   [[nodiscard]] bool is_sent_away() const { return thread_->draining() || thread_->goaways() != goaways_at_start_; }
 
  private:
+  struct Opening {
+    ReadStart start;
+    CursorContext context;
+  };
+
   [[nodiscard]] Step take(std::shared_ptr<const ReadBatch> batch, Room room);
   void count(const Step& step, ReadTurn next);
 
@@ -91,8 +101,8 @@ class Subscription : public std::enable_shared_from_this<Subscription> {
   const std::uint64_t goaways_at_start_;
   std::unique_ptr<PoolShare> memory_;
   ReadTurn turn_;
-  ReadStart start_;
   Delivery delivery_;
+  std::unique_ptr<const Opening> opening_;
   std::string epoch_;
   Position applied_;
   raft::Index read_at_;  ///< of the last batch

@@ -68,11 +68,14 @@ bool Packer::is_in_turn(std::uint64_t number) const {
 /// After a failure, drafts are likely to be in vain until a pack has been written.
 void Packer::begin_builds() {
   std::erase_if(without_input_, [this](const auto& each) { return !is_wanted(each.first); });
-  const std::size_t most = retry_.failures() == 0 ? builds_max_ : 1;
+  const auto turn = hooks_.turn();
+  const std::uint64_t now_us = clock_.steady_us();
+  const std::size_t most = retry_.failures() == 0 && !turn ? builds_max_ : 1;
   while (builds_.size() < most && !hooks_.waits_for_room()) {
     const PackJob* const job = next_job();
-    if (job == nullptr) { return; }
-    builds_.emplace(job->row.number, Build{.row = job->row});
+    if (job == nullptr) { return rota_.idle(now_us); }
+    if (!rota_.may_begin(turn, now_us)) { return; }
+    builds_.emplace(job->row.number, Build{.row = job->row, .began_us = now_us});
     copy_rules(*job);
   }
 }
@@ -214,7 +217,9 @@ void Packer::written(std::uint64_t number, PackResult<FinishedJob> finished) {
 
 std::optional<BuiltPack> Packer::shelve(Written done) {
   is_writing_ = false;
-  builds_.erase(done.number);
+  if (const auto build = builds_.extract(done.number)) {
+    rota_.built(hooks_.turn(), clock_.steady_us() - build.mapped().began_us, clock_.steady_us());
+  }
   if (!is_wanted(done.number)) {
     discard(done.number);
     return std::nullopt;

@@ -18,6 +18,7 @@
 #include "broker/core/consensus/life.hpp"
 #include "broker/core/history/checkpoints/checkpoints.hpp"
 #include "broker/core/history/objects/bucket_link.hpp"
+#include "broker/core/history/packer/build_rota.hpp"
 #include "broker/core/history/packer/pack_build.hpp"
 #include "broker/core/tasks/backoff.hpp"
 #include "broker/core/tasks/task.hpp"
@@ -32,6 +33,8 @@ class Packer : public Task {
     std::function<bool()> waits_for_room;
     /// Packing does not keep up with the publishers, so speed counts for more than size.
     std::function<bool()> is_behind;
+    /// Set while builds should be spread over time (BuildRota).
+    std::function<std::optional<BuildRota::Turn>()> turn;
     /// This pack was put on the shelf.
     std::function<void(const BuiltPack&)> built;
     PackTrouble trouble;
@@ -54,6 +57,7 @@ class Packer : public Task {
  private:
   struct Build {
     PackRow row;
+    std::uint64_t began_us = 0;
     std::optional<PackDraft> draft{};  ///< set while it waits to be written
   };
   struct Written {
@@ -108,6 +112,7 @@ class Packer : public Task {
   std::map<std::uint64_t, Build> builds_;  ///< by number; their stretches never overlap
   bool is_writing_ = false;                ///< a pack or the runs, until the shelf has the result
   std::optional<Written> written_;         ///< waits for a moment at which no entry is being applied
+  BuildRota rota_;
   bool lacks_room_ = false;
   std::map<std::uint64_t, Backoff> without_input_;  ///< these jobs wait, and the others go on
   std::uint64_t failed_job_ = 0;

@@ -130,7 +130,7 @@ bool PackWindows::begin_ahead(const Shelf& shelf, LookAhead& look) {
     look.from = std::max(look.from, pack->row.after);
     const auto known = find(pack->row.number, text, look.from.next());
     if (known == windows_.end()) {
-      auto begun = WindowBuild::begin(*pack, look.selector, look.from, Direction::forward, look.events);
+      auto begun = WindowBuild::begin(*pack, *blocks_, look.selector, look.from, Direction::forward, look.events);
       if (begun) { ahead_.emplace(*std::move(begun)); }
       return ahead_.has_value();
     }
@@ -161,7 +161,7 @@ PackResult<const PackWindow*> PackWindows::window(const BuiltPack& pack, const P
   }
   const bool is_begun = ahead_ && ahead_->window().has(pack.row.number, text, next);
   auto build =
-      is_begun ? *std::exchange(ahead_, std::nullopt) : WindowBuild::begin(pack, query.selector, from, query.direction);
+      is_begun ? *std::exchange(ahead_, std::nullopt) : WindowBuild::begin(pack, *blocks_, query.selector, from, query.direction);
   if (!build) { return std::unexpected(std::move(build.error())); }
   PackResult<bool> is_complete = false;
   while (is_complete && !*is_complete) { is_complete = build->step(); }
@@ -187,7 +187,15 @@ void PackWindows::keep(PackWindow window) {
   bytes_ += window.bytes;
   windows_.push_front(std::move(window));
   places_.emplace(key_of(windows_.front()), windows_.begin());
-  while (bytes_ > bytes_max_ && windows_.size() > 1) { forget(std::prev(windows_.end())); }
+  while (bytes_ + blocks_->bytes() > bytes_max_) {
+    if (windows_.size() > 1 && bytes_ >= blocks_->bytes()) {
+      forget(std::prev(windows_.end()));
+    } else if (blocks_->bytes() > 0) {
+      blocks_->drop_oldest();
+    } else {
+      break;
+    }
+  }
 }
 
 }  // namespace weir::broker

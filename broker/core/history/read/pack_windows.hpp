@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <list>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <tuple>
@@ -43,7 +44,7 @@ struct LookAhead {
 
 class PackWindows {
  public:
-  /// The newest window stays, even if it is larger than `bytes_max`.
+  /// Windows and blocks share `bytes_max`: whichever take more make way. The newest window stays, even if it is larger than `bytes_max`.
   explicit PackWindows(std::size_t bytes_max) : bytes_max_(bytes_max) {}
 
   /// Returns the next matching events, until the limits are reached or it has done a fair amount of work.
@@ -70,7 +71,8 @@ class PackWindows {
   std::size_t bytes_ = 0;
   std::list<PackWindow> windows_;  ///< most recently used first
   std::map<Key, Place> places_;
-  std::optional<WindowBuild> ahead_;
+  std::unique_ptr<DecodedBlocks> blocks_ = std::make_unique<DecodedBlocks>();
+  std::optional<WindowBuild> ahead_;  ///< points to `blocks_`
 };
 
 }  // namespace weir::broker

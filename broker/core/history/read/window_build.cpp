@@ -62,9 +62,9 @@ struct SliceEnds {
 
 }  // namespace
 
-PackResult<WindowBuild> WindowBuild::begin(const BuiltPack& pack, const Selector& selector, Position from,
+PackResult<WindowBuild> WindowBuild::begin(const BuiltPack& pack, DecodedBlocks& blocks, const Selector& selector, Position from,
                                            Direction direction, std::size_t events_wanted) {
-  auto open = OpenPack::open(pack);
+  auto open = OpenPack::open(pack, &blocks);
   if (!open) { return std::unexpected(std::move(open.error())); }
   auto slices = open->slices(selector);
   if (!slices) { return std::unexpected(std::move(slices.error())); }
@@ -114,7 +114,7 @@ PackResult<void> WindowBuild::read_block() {
                  std::ranges::upper_bound(*events, window_.last, {}, &PackedEvent::position));
   }
   blocks_.push_back(pack_.block());
-  window_.fetched_bytes += pack_.block().size();
+  window_.fetched_bytes = pack_.decompressed_bytes();
   return {};
 }
 

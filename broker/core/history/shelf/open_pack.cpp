@@ -8,6 +8,9 @@
 namespace weir::broker {
 namespace {
 
+/// What an event takes in a block besides its body.
+constexpr std::uint64_t kRowBytesGuess = 32;
+
 [[nodiscard]] PackResult<storage::packs::PackReader> open_built(const BuiltPack& pack) {
   auto reader = storage::open_pack(pack.file);
   if (!reader) { return failed_in(pack.file, std::move(reader.error())); }
@@ -26,12 +29,12 @@ storage::Error other_content() {
   return {storage::Errc::damaged, "the file has another content than was built"};
 }
 
-PackResult<OpenPack> OpenPack::open(const BuiltPack& pack) {
+PackResult<OpenPack> OpenPack::open(const BuiltPack& pack, DecodedBlocks* shared) {
   auto reader = open_built(pack);
   if (!reader) { return std::unexpected(std::move(reader.error())); }
   auto directory = reader->directory();
   if (!directory) { return failed_in(pack.file, std::move(directory.error())); }
-  return OpenPack(pack.file, *std::move(reader), *std::move(directory));
+  return OpenPack(pack.file, *std::move(reader), *std::move(directory), shared);
 }
 
 PackResult<storage::packs::SortedReader<storage::packs::Id>> open_ids(const BuiltPack& pack) {
@@ -42,6 +45,18 @@ PackResult<storage::packs::SortedReader<storage::packs::Id>> open_ids(const Buil
   return *std::move(ids);
 }
 
+PackResult<DecodedBlocks::Directory> OpenPack::directory_block(std::size_t number) const {
+  const storage::packs::BlockHandle& handle = directory_.handle(number);
+  if (shared_ != nullptr) {
+    if (const auto* const known = shared_->find<DecodedBlocks::Directory>(file_->number(), handle)) { return *known; }
+  }
+  auto rows = directory_.block(number);
+  if (!rows) { return failed_in(file_, std::move(rows.error())); }
+  auto block = std::make_shared<const Slices>(*std::move(rows));
+  if (shared_ != nullptr) { shared_->add(file_->number(), handle, block); }
+  return block;
+}
+
 template <class Wanted>
 PackResult<void> OpenPack::add_slices(std::string_view name, Name kind, Wanted wanted, Slices& found) const {
   const auto is_named = [name, kind](const Slice& slice) {
@@ -49,8 +64,9 @@ PackResult<void> OpenPack::add_slices(std::string_view name, Name kind, Wanted w
     return (kind == Name::topic ? values::whole_topic(slice.topic) : slice.topic) == name;
   };
   for (std::size_t number = directory_.block_from(name); number < directory_.block_count(); ++number) {
-    auto block = directory_.block(number);
-    if (!block) { return failed_in(file_, std::move(block.error())); }
+    const auto read = directory_block(number);
+    if (!read) { return std::unexpected(read.error()); }
+    const DecodedBlocks::Directory& block = *read;
     const std::size_t before = found.rows.size();
     auto slice = std::ranges::lower_bound(block->rows, name, {}, &Slice::topic);
     for (; slice != block->rows.end() && is_named(*slice); ++slice) {
@@ -110,12 +126,25 @@ PackResult<void> OpenPack::need(std::span<const Slice> slices) {
   return {};
 }
 
+PackResult<raft::Bytes> OpenPack::event_block(const Slice& slice) {
+  if (shared_ != nullptr) {
+    if (const auto* const known = shared_->find<raft::Bytes>(file_->number(), slice.block)) { return *known; }
+  }
+  if (auto needed = need({&slice, 1}); !needed) { return std::unexpected(std::move(needed.error())); }
+  auto block = eviction() ? storage::packs::decompress_block(slice.block, *needed_.at(slice.block.place))
+                          : reader_.raw_event_block(slice.block);
+  if (!block) { return failed_in(file_, std::move(block.error())); }
+  decompressed_bytes_ += block->size();
+  // The readers of a topic that fills its blocks share windows.
+  const bool has_others = 2 * (slice.body_bytes + slice.count * kRowBytesGuess) < block->size();
+  if (shared_ != nullptr && has_others) { shared_->add(file_->number(), slice.block, *block); }
+  return *std::move(block);
+}
+
 PackResult<std::span<const OpenPack::Event>> OpenPack::events(const Slice& slice) {
   if (handle_ != slice.block) {
-    if (auto needed = need({&slice, 1}); !needed) { return std::unexpected(std::move(needed.error())); }
-    auto block = eviction() ? storage::packs::decompress_block(slice.block, *needed_.at(slice.block.place))
-                            : reader_.raw_event_block(slice.block);
-    if (!block) { return failed_in(file_, std::move(block.error())); }
+    auto block = event_block(slice);
+    if (!block) { return std::unexpected(std::move(block.error())); }
     block_ = storage::packs::EventRows(*std::move(block));
     handle_ = slice.block;
   }

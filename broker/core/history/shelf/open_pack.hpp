@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/core/history/shelf/decoded_blocks.hpp"
 #include "broker/core/history/shelf/pack_work.hpp"
 #include "broker/core/ports/reading.hpp"
 
@@ -29,8 +30,9 @@ class OpenPack {
   using Event = storage::packs::Event;
   using Slices = storage::packs::Rows<Slice>;
 
-  /// Checks that the file is the pack that was built.
-  [[nodiscard]] static PackResult<OpenPack> open(const BuiltPack& pack);
+  /// Checks that the file is the pack that was built. `shared` outlives the result, which takes blocks from there and
+  /// adds those that others may want too.
+  [[nodiscard]] static PackResult<OpenPack> open(const BuiltPack& pack, DecodedBlocks* shared = nullptr);
 
   /// Those of each topic stand together, in order.
   [[nodiscard]] PackResult<Slices> slices(const Selector& selector) const;
@@ -47,10 +49,15 @@ class OpenPack {
   /// fastest in their order.
   [[nodiscard]] PackResult<std::span<const Event>> events(const Slice& slice);
   [[nodiscard]] const raft::Bytes& block() const { return block_.block(); }
+  /// How many bytes of events this object has decompressed.
+  [[nodiscard]] std::size_t decompressed_bytes() const { return decompressed_bytes_; }
 
  private:
-  OpenPack(storage::PackFilePtr file, storage::packs::PackReader reader, storage::packs::SortedReader<Slice> directory)
-      : file_(std::move(file)), reader_(std::move(reader)), directory_(std::move(directory)) {}
+  OpenPack(storage::PackFilePtr file, storage::packs::PackReader reader, storage::packs::SortedReader<Slice> directory, DecodedBlocks* shared)
+      : file_(std::move(file)), reader_(std::move(reader)), directory_(std::move(directory)), shared_(shared) {}
+
+  [[nodiscard]] PackResult<DecodedBlocks::Directory> directory_block(std::size_t number) const;
+  [[nodiscard]] PackResult<raft::Bytes> event_block(const Slice& slice);
 
   /// Adds the slices that are wanted among those whose topics are `name`, or begin with it if it is a prefix.
   enum class Name : std::uint8_t { partition = 1, topic = 2, prefix = 3 };
@@ -60,6 +67,8 @@ class OpenPack {
   storage::PackFilePtr file_;
   storage::packs::PackReader reader_;
   storage::packs::SortedReader<Slice> directory_;
+  DecodedBlocks* shared_;
+  std::size_t decompressed_bytes_ = 0;
   std::optional<storage::packs::BlockHandle> handle_;  ///< of block_
   storage::packs::EventRows block_{raft::Bytes()};
   std::map<std::uint64_t, storage::FetchedBlocks::Block> needed_;  ///< by their places

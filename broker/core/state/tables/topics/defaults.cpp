@@ -14,7 +14,7 @@ namespace {
 /// Lower is more specific: from the left, a literal level comes before `*`, and that before `**`.
 [[nodiscard]] std::pair<std::string, std::string_view> generality(const Defaults::Row& row) {
   std::string ranks;
-  for (const std::string& level : row.pattern.levels()) {
+  for (const std::string_view level : row.pattern.levels()) {
     const char of_wildcard = Pattern::is_rest(level) ? '2' : '1';
     ranks += Pattern::is_rest(level) || Pattern::is_any(level) ? of_wildcard : '0';
   }

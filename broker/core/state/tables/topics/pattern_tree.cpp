@@ -6,12 +6,12 @@ namespace weir::broker {
 
 void PatternTree::add(const Pattern& pattern, std::uint64_t number) {
   Node* node = &root_;
-  for (const std::string& level : pattern.levels()) {
+  for (const std::string_view level : pattern.levels()) {
     if (Pattern::is_rest(level)) {
       node->rest.insert(number);
       return;
     }
-    auto& next = Pattern::is_any(level) ? node->any_level : node->levels[level];
+    auto& next = Pattern::is_any(level) ? node->any_level : node->levels[std::string(level)];
     if (next == nullptr) { next = std::make_unique<Node>(); }
     node = next.get();
   }
@@ -23,7 +23,7 @@ void PatternTree::remove(const Pattern& pattern, std::uint64_t number) {
 }
 
 /// Also removes tree nodes that nobody needs any more. The recursion ends after at most 16 levels.
-void PatternTree::remove(Node& node, const std::vector<std::string>& levels, std::size_t level, std::uint64_t number) {
+void PatternTree::remove(Node& node, const std::vector<std::string_view>& levels, std::size_t level, std::uint64_t number) {
   if (level == levels.size()) {
     node.ending.erase(number);
   } else if (Pattern::is_rest(levels[level])) {

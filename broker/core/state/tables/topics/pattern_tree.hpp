@@ -33,7 +33,7 @@ class PatternTree {
       return levels.empty() && any_level == nullptr && ending.empty() && rest.empty();
     }
   };
-  static void remove(Node& node, const std::vector<std::string>& levels, std::size_t level, std::uint64_t number);
+  static void remove(Node& node, const std::vector<std::string_view>& levels, std::size_t level, std::uint64_t number);
   static void find(const Node& node, std::string_view topic, std::vector<std::uint64_t>& found);
 
   Node root_;
