@@ -317,8 +317,8 @@ bool SegmentFiles::make_files(std::unique_lock<std::mutex>& lock) {
   if (is_filled && is_untouched) { reserve_spent_at_.reset(); }
   const bool done = made && is_untouched;
   wanted_ = !done;
-  // A disk that cannot be written to is treated like a full one: in both cases new events have to wait.
-  lacks_room_.store(!done, std::memory_order_relaxed);
+  // Another error says nothing about room. If it lasts, the write that needs the file reports it.
+  lacks_room_.store(made ? !is_untouched : made.error().code == Errc::disk_full, std::memory_order_relaxed);
   changed_.notify_all();
   return done;
 }

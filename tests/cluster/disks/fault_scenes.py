@@ -1,6 +1,7 @@
 """What the fault sweep has weir do while a call fails, and what must hold afterwards. Each scene takes a Point, and the
 Templates of its process."""
 
+import contextlib
 import functools
 import shutil
 import ssl
@@ -9,6 +10,7 @@ import time
 from broker_client import bearer
 from cluster import Broker, wait_until
 from commands import weir
+from evicting import wait_until_safe
 from fault_point import (
     BOUND_S,
     LARGE,
@@ -23,6 +25,7 @@ from fault_point import (
     purge,
     start,
 )
+from s3_stand_in import StandIn
 
 
 def store(broker, events, topic=TOPIC):
@@ -38,15 +41,18 @@ class Templates:
     def __init__(self, folder):
         self.folder = folder
         self.brokers = []
+        self.servers = contextlib.ExitStack()
 
     def close(self):
+        self.servers.close()
         for broker in self.brokers:
             if broker.process:
                 broker.kill()
 
-    def lone(self, name):
+    def lone(self, name, *flags):
         (self.folder / name).mkdir()
         broker = lone_broker("n1", self.folder / name, self.folder / name / "data")
+        broker.extra += flags
         self.brokers.append(broker)
         start(broker)
         return broker
@@ -86,6 +92,19 @@ class Templates:
     @functools.cached_property
     def backup(self):
         return self.source and self.folder / "all.backup"
+
+    @functools.cached_property
+    def bucket(self):
+        """The flags of a bucket that has a pack and a log, and the id of their cluster."""
+        flags = self.servers.enter_context(StandIn()).flags
+        broker = self.lone("archived", *flags, "--bucket-tail-every", "200ms")
+        store(broker, self.EVENTS[:4])
+        wait_until(lambda: purge(broker, 1), BOUND_S, "it has packed its log")
+        store(broker, self.EVENTS[4:])
+        wait_until_safe([broker])
+        cluster_id = broker.status()["cluster_id"]
+        broker.kill()
+        return flags, cluster_id
 
     @functools.cached_property
     def packed(self):
@@ -226,12 +245,22 @@ def snapshot_sender(point, templates):
 
 
 def restore(point, templates):
+    restore_from(point, [templates.backup])
+
+
+def restore_from_bucket(point, templates):
+    flags, cluster_id = templates.bucket
+    restore_from(point, ["--from-bucket", *flags[1:], "--cluster", cluster_id], [*flags, "--bucket-read-only"])
+
+
+def restore_from(point, source, flags=()):
     point.mount()
     point.acknowledged += Templates.EVENTS
-    code, said = point.run_with_fault("restore", templates.backup, "--data", point.data, "--node", "n1")
+    code, said = point.run_with_fault("restore", *source, "--data", point.data, "--node", "n1")
     if code != 0 and {path.name for path in point.data.glob("*")} <= {"LOCK"}:
         return
     node = point.lone_node()
+    node.extra += flags
     if refusal := point.try_restart(node):
         assert code != 0 and "restore again" in refusal, f"{said}; then the start was refused: {refusal}"
         return
@@ -339,7 +368,8 @@ SCENES = {
     "truncation": (truncation, 4),
     "snapshot-receiver": (snapshot_receiver, 5),
     "snapshot-sender": (snapshot_sender, 2),
-    "restore": (restore, 4),
+    "restore": (restore, 2),
+    "restore-from-bucket": (restore_from_bucket, 2),
     "recover": (recover, 2),
     "give-up": (give_up, 2),
     "backup": (backup, 1),

@@ -3,7 +3,7 @@
 
 import unittest
 
-from fault_sweep import SCENE_OF_SEED, SCENES, Fault, Sweep
+from fault_sweep import FOR_GOOD, SCENE_OF_SEED, SCENES, Fault, Sweep
 
 
 class FaultSweep(unittest.TestCase):
@@ -29,6 +29,11 @@ class FaultSweep(unittest.TestCase):
 
     def test_a_flush_that_finds_no_room_is_not_repeated(self):
         self.check("two-flushes", "fdatasync", "begun.mdb", 4, "ENOSPC")
+
+    def test_a_next_file_that_cannot_be_mapped_is_no_full_disk(self):
+        point = self.sweep.run("one-flush", Fault("mmap", "next.mdb", 1, "ENOMEM", FOR_GOOD))
+        self.assertTrue(point.disk.is_hit)
+        self.assertGreater(len(point.acknowledged), 18)
 
     def test_a_failed_flush_stops_an_idle_node(self):
         last = self.sweep.calls_of("pause")["fdatasync", "segment.mdb"]
