@@ -185,19 +185,40 @@ void Raft::on(const Message& message, const RequestVoteReply& reply) {
 // --- time
 
 void Raft::restart_election_timer() {
-  election_elapsed_ = 0;
+  election_elapsed_ = disk_ticks_ = 0;
   election_timeout_ = random_.between(config_.election_ticks_min, config_.election_ticks_max);
 }
 
-/// Heartbeats wait behind a large message, which may take longer than an election timeout.
+void Raft::wait_for_disk() {
+  disk_ticks_ = std::min(disk_ticks_ + 2, config_.patience_ticks);
+}
+
+/// Thesis §9.2: candidates keep splitting the vote if an election takes about as long as its timeout.
+std::uint32_t Raft::backoff() const {
+  std::uint32_t count = 0;
+  while (settled_term_.value + count + 1 < current_term_.value &&
+         (std::uint64_t{config_.election_ticks_max} << (count + 1)) <= config_.patience_ticks) {
+    ++count;
+  }
+  return count;
+}
+
+std::uint32_t Raft::election_deadline() const {
+  return (election_timeout_ << backoff()) + disk_ticks_;
+}
+
+/// Heartbeats and their replies wait behind a large message, which may take longer than an election timeout.
 void Raft::receiving_from(NodeId from) {
   if (role_ == Role::follower && leader_ != kNobody && from == leader_) { election_elapsed_ = 0; }
+  if (Progress* follower = role_ == Role::leader ? find_follower(from) : nullptr) { follower->heard(); }
 }
 
 /// Check-quorum: a leader that no longer hears a majority must step down (FAULTS 9, 10).
 bool Raft::hears_majority() const {
+  // The first replies to a new leader take a whole round trip.
+  const std::uint32_t silence_max = config_.election_ticks_max << std::min(backoff(), 2U);
   const auto heard = std::ranges::count_if(leadership_->followers, [&](const Progress& follower) {
-    return is_voter(follower.node()) && follower.silent_ticks() < config_.election_ticks_max;
+    return is_voter(follower.node()) && follower.silent_ticks() < silence_max;
   });
   const std::size_t own = is_voter(config_.id) ? 1 : 0;
   return static_cast<std::size_t>(heard) + own >= majority(configuration().voters.size());
@@ -206,15 +227,13 @@ bool Raft::hears_majority() const {
 void Raft::tick_leader() {
   for (Progress& follower : leadership_->followers) { follower.tick(); }
   if (!hears_majority()) { return become_follower(current_term_, kNobody); }
-  if (leadership_->transfer && ++leadership_->transfer->ticks >= config_.election_ticks_max) {
-    leadership_->transfer.reset();
-  }
+  if (leadership_->transfer && --leadership_->transfer->ticks_left == 0) { leadership_->transfer.reset(); }
   if (++leadership_->heartbeat_ticks >= config_.heartbeat_ticks) {
     leadership_->heartbeat_ticks = 0;
     for (Progress& follower : leadership_->followers) {
       follower.require_heartbeat();
       follower.resume_catch_up();
-      follower.repeat_snapshot(config_.election_ticks_max);
+      repeat_lost_piece(follower);
     }
   }
 }
@@ -225,7 +244,8 @@ void Raft::transfer_leadership(NodeId to) {
   if (role_ != Role::leader || leadership_->transfer) { return; }
   const Progress* target = to == kNobody ? best_successor() : find_follower(to);
   if (target == nullptr || !is_voter(target->node())) { return; }
-  leadership_->transfer = Transfer{.to = target->node()};
+  const std::uint32_t round_ticks = std::min(target->last_round_ticks().value_or(0), config_.patience_ticks / 2);
+  leadership_->transfer = Transfer{.to = target->node(), .ticks_left = config_.election_ticks_max + (2 * round_ticks)};
   continue_transfer(*target);
 }
 

@@ -75,7 +75,9 @@ std::optional<ChangeError> Raft::defect_of_change(const Proposal& proposal) cons
   if (new_voter && member != config_.id) {
     const auto learner = std::ranges::find(leadership_->followers, member, &Progress::node);
     WEIR_CHECK(learner != leadership_->followers.end(), member);
-    if (!learner->is_caught_up(config_.election_ticks_min)) { return ChangeError::not_caught_up; }
+    if (!learner->is_caught_up(config_.election_ticks_min, config_.patience_ticks)) {
+      return ChangeError::not_caught_up;
+    }
   }
   return std::nullopt;
 }

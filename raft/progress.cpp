@@ -69,7 +69,7 @@ void Progress::become_snapshot() {
   state_ = ProgressState::snapshot;
   forget_inflight();
   snapshot_step_ = SnapshotStep::idle;
-  snapshot_number_ = snapshot_offset_ = 0;
+  snapshot_number_ = snapshot_offset_ = snapshot_size_ = 0;
 }
 
 bool Progress::snapshot_answered() {
@@ -78,14 +78,20 @@ bool Progress::snapshot_answered() {
   return true;
 }
 
-void Progress::snapshot_sent(std::uint64_t number) {
+void Progress::snapshot_sent(const InstallSnapshot& piece, std::uint64_t round) {
   snapshot_step_ = SnapshotStep::sent;
-  snapshot_number_ = number;
+  snapshot_number_ = piece.snapshot.number;
+  snapshot_offset_ = piece.offset;
+  snapshot_size_ = piece.snapshot.size;
+  snapshot_round_ = round;
   snapshot_ticks_ = 0;
+  const bool is_last = piece.offset + piece.data.size() == piece.snapshot.size;
+  sent_whole_ = is_last ? std::optional(piece.snapshot) : std::nullopt;
 }
 
 void Progress::snapshot_wanted(std::uint64_t number, std::uint64_t offset) {
-  if (state_ == ProgressState::snapshot && snapshot_step_ == SnapshotStep::sent && number == snapshot_number_) {
+  if (state_ == ProgressState::snapshot && snapshot_step_ == SnapshotStep::sent && number == snapshot_number_ &&
+      offset != snapshot_offset_) {
     snapshot_step_ = SnapshotStep::idle;
     snapshot_offset_ = offset;
   }
@@ -99,10 +105,14 @@ void Progress::snapshot_installed(Index index) {
   }
 }
 
-void Progress::repeat_snapshot(std::uint32_t ticks) {
-  if (state_ == ProgressState::snapshot && snapshot_step_ == SnapshotStep::sent && snapshot_ticks_ >= ticks) {
-    snapshot_step_ = SnapshotStep::idle;
-  }
+bool Progress::is_piece_unanswered(std::uint32_t ticks) const {
+  return state_ == ProgressState::snapshot && snapshot_step_ == SnapshotStep::sent && snapshot_ticks_ >= ticks &&
+         confirmed_round_ >= snapshot_round_;
+}
+
+std::optional<SnapshotProgress> Progress::snapshot_progress() const {
+  if (state_ != ProgressState::snapshot || snapshot_size_ == 0) { return std::nullopt; }
+  return SnapshotProgress{.offset = snapshot_offset_, .size = snapshot_size_};
 }
 
 void Progress::catch_up_requested() {
@@ -116,8 +126,15 @@ bool Progress::catch_up_answered(Index first) {
   return std::exchange(catch_up_first_, std::nullopt) == first;
 }
 
+bool Progress::is_caught_up(std::uint32_t ticks, std::uint32_t patience_ticks) const {
+  const std::uint32_t round_max = rounds_are_even_ ? std::max(ticks, patience_ticks / 2) : ticks;
+  return last_round_ticks_ && *last_round_ticks_ < round_max && round_ticks_ < round_max && silent_ticks_ < ticks;
+}
+
 void Progress::end_round(Index last_index) {
   if (match_index_ >= round_last_) {
+    rounds_are_even_ =
+        last_round_ticks_ && round_ticks_ >= *last_round_ticks_ / 4 * 3 && round_ticks_ / 2 <= *last_round_ticks_;
     last_round_ticks_ = std::exchange(round_ticks_, 0);
     round_last_ = last_index;
   }

@@ -22,6 +22,12 @@ namespace weir::raft {
 ///             piece at a time, and heartbeats. Afterwards it is back in replicate.
 enum class ProgressState : std::uint8_t { probe = 1, replicate = 2, snapshot = 3 };
 
+/// So many bytes of a snapshot have arrived.
+struct SnapshotProgress {
+  std::uint64_t offset = 0;
+  std::uint64_t size = 0;
+};
+
 /// A follower's progress, for people and metrics.
 struct ProgressView {
   NodeId node;
@@ -31,6 +37,7 @@ struct ProgressView {
   bool recently_active = false;
   bool is_learner = false;
   bool is_caught_up = false;  ///< a learner that may be promoted
+  std::optional<SnapshotProgress> snapshot = {};
 };
 
 /// The limits for unanswered messages to one follower.
@@ -81,13 +88,19 @@ class Progress {
   void snapshot_requested() { snapshot_step_ = SnapshotStep::reading; }
   /// The shell's answer has arrived. False if it is outdated.
   [[nodiscard]] bool snapshot_answered();
-  void snapshot_sent(std::uint64_t number);
-  /// The follower wants the content of this snapshot from `offset` on.
+  /// `round`: the first read round whose messages follow the piece.
+  void snapshot_sent(const InstallSnapshot& piece, std::uint64_t round);
+  /// The follower wants the content of this snapshot from `offset` on. Ignored if that piece is under way.
   void snapshot_wanted(std::uint64_t number, std::uint64_t offset);
   /// The follower has everything up to `index`, through a snapshot or otherwise.
   void snapshot_installed(Index index);
-  /// Lets the last piece be read and sent again if it has not been answered for `ticks`.
-  void repeat_snapshot(std::uint32_t ticks);
+  /// The follower has answered a later message, but for `ticks` not the piece.
+  [[nodiscard]] bool is_piece_unanswered(std::uint32_t ticks) const;
+  /// Lets that piece be read and sent again.
+  void repeat_piece() { snapshot_step_ = SnapshotStep::idle; }
+  /// Set if that piece was the last one.
+  [[nodiscard]] const std::optional<Snapshot>& snapshot_sent_whole() const { return sent_whole_; }
+  [[nodiscard]] std::optional<SnapshotProgress> snapshot_progress() const;
 
   // --- time
   /// One tick has passed; the follower counts as silent until heard().
@@ -99,10 +112,10 @@ class Progress {
   void heard() { silent_ticks_ = 0; }
   [[nodiscard]] std::uint32_t silent_ticks() const { return silent_ticks_; }
   /// Thesis §4.2.1: replication to a new member runs in rounds. Each brings all entries that the log had when it began.
-  /// The member has caught up if its last round took less than `ticks`, and the current one has so far.
-  [[nodiscard]] bool is_caught_up(std::uint32_t ticks) const {
-    return last_round_ticks_ < ticks && round_ticks_ < ticks && silent_ticks_ < ticks;
-  }
+  /// The member has caught up if its last round took less than `ticks`, and the current one has so far. Behind a slow
+  /// disk or link, it is enough that rounds no longer get shorter, and take less than half of `patience_ticks`.
+  [[nodiscard]] bool is_caught_up(std::uint32_t ticks, std::uint32_t patience_ticks) const;
+  [[nodiscard]] std::optional<std::uint32_t> last_round_ticks() const { return last_round_ticks_; }
   /// Ends the round if the follower has all of its entries. The next round brings everything up to `last_index`.
   void end_round(Index last_index);
   /// A message must leave this turn even if there are no entries to send.
@@ -143,11 +156,15 @@ class Progress {
   SnapshotStep snapshot_step_ = SnapshotStep::idle;
   std::uint64_t snapshot_number_ = 0;  ///< of the snapshot that is being sent; 0 = the newest
   std::uint64_t snapshot_offset_ = 0;  ///< of the next piece, or the one under way
-  std::uint32_t snapshot_ticks_ = 0;   ///< since the last piece was sent
+  std::uint64_t snapshot_size_ = 0;
+  std::uint64_t snapshot_round_ = 0;  ///< follows the piece under way
+  std::optional<Snapshot> sent_whole_;
+  std::uint32_t snapshot_ticks_ = 0;  ///< since the last piece was sent
   std::uint32_t silent_ticks_ = 0;
   Index round_last_;  ///< the last entry of the current round
   std::uint32_t round_ticks_ = 0;
-  std::uint32_t last_round_ticks_ = UINT32_MAX;  ///< of the last round that ended
+  std::optional<std::uint32_t> last_round_ticks_;  ///< of the last round that ended
+  bool rounds_are_even_ = false;                   ///< it took about as long as the one before
   bool heartbeat_due_ = false;
   Index told_commit_;                  ///< the highest leader_commit that was sent
   std::uint64_t confirmed_round_ = 0;  ///< never falls

@@ -18,7 +18,8 @@ Raft::Raft(Config config, Recovered recovered)
       commit_index_(recovered.snapshot_index),
       commit_reported_(recovered.snapshot_index),
       applied_index_(recovered.snapshot_index),
-      random_(seed_of_member(config_.seed, config_.id.value)) {
+      random_(seed_of_member(config_.seed, config_.id.value)),
+      settled_term_(current_term_) {
   WEIR_CHECK(config_.id != kNobody);
   WEIR_CHECK(config_.heartbeat_ticks > 0 && config_.heartbeat_ticks < config_.election_ticks_min,
              config_.heartbeat_ticks, config_.election_ticks_min);
@@ -52,7 +53,7 @@ void Raft::tick() {
   const bool starts_alone = ticks_ == 1 && decides_alone();
   if (role_ == Role::leader) {
     tick_leader();
-  } else if (election_elapsed_ >= election_timeout_ || starts_alone) {
+  } else if (election_elapsed_ >= election_deadline() || starts_alone) {
     campaign(VoteKind::pre_vote);
   }
 }
@@ -177,14 +178,15 @@ std::vector<ProgressView> Raft::progress() const {
                        .next_index = follower.next_index(),
                        .recently_active = follower.silent_ticks() < config_.election_ticks_max,
                        .is_learner = configuration().is_learner(follower.node()),
-                       .is_caught_up = follower.is_caught_up(config_.election_ticks_min)});
+                       .is_caught_up = follower.is_caught_up(config_.election_ticks_min, config_.patience_ticks),
+                       .snapshot = follower.snapshot_progress()});
     }
   }
   return views;
 }
 
 std::uint32_t Raft::election_ticks_left() const {
-  return role_ == Role::leader ? 0 : election_timeout_ - std::min(election_elapsed_, election_timeout_);
+  return role_ == Role::leader ? 0 : election_deadline() - std::min(election_elapsed_, election_deadline());
 }
 
 }  // namespace weir::raft

@@ -29,6 +29,8 @@ struct Config {
   std::uint32_t election_ticks_max = 30;
   /// Must be below election_ticks_min.
   std::uint32_t heartbeat_ticks = 5;
+  /// How far timeouts may grow to suit slow disks and links. 0 = they never grow.
+  std::uint32_t patience_ticks = 0;
   /// Seeds the only randomness, that of election timeouts.
   std::uint64_t seed = 1;
   /// The most bytes of entries in one AppendEntries; a single entry always fits.
@@ -110,7 +112,10 @@ class Raft {
   void step(Message message);
   /// One tick of time passed.
   void tick();
-  /// A message from `from` is arriving, and is not complete yet. If that is the leader, it is not silent.
+  /// A tick has passed in which this member's term or vote was on its way to the disk. An election waits for the
+  /// candidate's disk and then for a voter's, which may be as slow.
+  void wait_for_disk();
+  /// A message from `from` is arriving, and is not complete yet. So that member is not silent.
   void receiving_from(NodeId from);
   /// Leader only: appends one entry per proposal (at least one) and returns the index of the first. A leader that is
   /// handing over answers not_leader as well: nothing was appended, and another leader will follow.
@@ -135,20 +140,23 @@ class Raft {
   /// The state machine has applied up to `index`, so memory of the tail may be freed.
   void applied(Index index);
   /// Asks for a linear read. It is answered exactly once, in Output::read_states or reads_refused: at the latest when
-  /// leadership is lost or, on a follower, after an election timeout. `context.sequence` must rise from 1.
+  /// leadership is lost or, on a follower, after a timeout. `context.sequence` must rise from 1.
   void read_index(ReadContext context);
   /// A flush has hung for disk.stall_timeout_ms, or returned. A stalled member cannot lead or campaign (FAULTS 120).
   void disk_health(DiskHealth health);
   /// Leader only: hands over to the most up-to-date voter, or to `to` (thesis §3.10). Ignored on other members, and if
-  /// `to` is not another voter. Given up after an election timeout.
+  /// `to` is not another voter. Given up after an election timeout, plus what that voter needs for two writes.
   void transfer_leadership(NodeId to = kNobody);
 
   [[nodiscard]] Output take_output();
   [[nodiscard]] bool has_output() const;
 
   // --- observers
+  [[nodiscard]] NodeId id() const { return config_.id; }
   [[nodiscard]] Role role() const;
   [[nodiscard]] Term current_term() const;
+  /// The term has left in an Output, for the disk.
+  [[nodiscard]] bool is_term_written() const { return written_hard_state_.current_term == current_term_; }
   [[nodiscard]] NodeId voted_for() const;
   [[nodiscard]] NodeId leader() const;
   [[nodiscard]] Index commit_index() const;
@@ -165,6 +173,8 @@ class Raft {
   [[nodiscard]] Index configuration_index() const { return configurations_.latest_index(); }
   /// Leader: one per other member; others: empty.
   [[nodiscard]] std::vector<ProgressView> progress() const;
+  /// Of the snapshot that this member is receiving from its leader.
+  [[nodiscard]] std::optional<SnapshotProgress> snapshot_progress() const;
   /// Ticks until this member, hearing nothing, starts an election; 0 for a leader.
   [[nodiscard]] std::uint32_t election_ticks_left() const;
   /// One line for people and transcripts.
@@ -184,7 +194,7 @@ class Raft {
   };
   struct Transfer {
     NodeId to;
-    std::uint32_t ticks = 0;
+    std::uint32_t ticks_left = 0;
   };
   /// Figure 2, "volatile state on leaders", and everything else that lasts for one leadership.
   struct Leadership {
@@ -238,6 +248,9 @@ class Raft {
   void count_vote(NodeId voter, VoteAnswer answer);
   void tick_leader();
   void restart_election_timer();
+  /// How often timeouts are doubled: once for each term in a row that has committed nothing.
+  [[nodiscard]] std::uint32_t backoff() const;
+  [[nodiscard]] std::uint32_t election_deadline() const;
   [[nodiscard]] const Progress* best_successor() const;
   void continue_transfer(const Progress& follower);
   [[nodiscard]] bool may_campaign() const;
@@ -274,6 +287,8 @@ class Raft {
   [[nodiscard]] bool continues_log(const std::vector<Entry>& entries, Index first) const;
 
   // --- snapshot.cpp
+  void send_piece(Progress& follower, InstallSnapshot piece);
+  void repeat_lost_piece(Progress& follower);
   [[nodiscard]] bool is_wanted(const Snapshot& snapshot) const;
   void answer_snapshot(NodeId to, const Snapshot& snapshot, InstallAnswer answer, std::uint64_t offset);
   void install(const Snapshot& snapshot);
@@ -315,6 +330,8 @@ class Raft {
   std::uint64_t ticks_ = 0;             ///< since the start
   std::uint32_t election_elapsed_ = 0;  ///< ticks since the leader was heard, a vote granted, or an election started
   std::uint32_t election_timeout_ = 0;  ///< drawn anew for every election
+  std::uint32_t disk_ticks_ = 0;        ///< added to it by wait_for_disk()
+  Term settled_term_;                   ///< the latest that is known to have committed an entry, or that of the start
   bool withheld_vote_ = false;          ///< refused a candidate with an older log; has not led or heard a leader since
 
   Output output_;  ///< of this turn, without what take_output adds

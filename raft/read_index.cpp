@@ -21,7 +21,8 @@ void Raft::read_index(ReadContext context) {
     return;
   }
   // A lost message cannot be told from a slow one. The read therefore expires, so that it is answered in any case.
-  forwarded_reads_.push_back({.context = context, .give_up_at = ticks_ + config_.election_ticks_max});
+  const std::uint32_t ticks_max = std::max(config_.election_ticks_max, config_.patience_ticks);
+  forwarded_reads_.push_back({.context = context, .give_up_at = ticks_ + ticks_max});
   send_at_once(leader_, ReadIndexRequest{.context = context});
 }
 

@@ -53,6 +53,7 @@ void Raft::advance_commit() {
 void Raft::commit(Index index) {
   WEIR_CHECK(index >= commit_index_ && index <= log_.last_index(), index, commit_index_, log_.last_index());
   commit_index_ = index;
+  if (log_.term_at(index) == current_term_) { settled_term_ = current_term_; }
   configurations_.settle(index);
 }
 
@@ -167,7 +168,7 @@ bool Raft::follow_leader(const Message& message) {
   if (message.term > current_term_ || role_ != Role::follower || leader_ == kNobody) {
     become_follower(message.term, message.from);
   }
-  election_elapsed_ = 0;
+  election_elapsed_ = disk_ticks_ = 0;
   withheld_vote_ = false;
   return true;
 }

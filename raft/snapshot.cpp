@@ -27,10 +27,24 @@ void Raft::snapshot_read(SnapshotRead piece) {
     if (piece.snapshot.index != Index{}) { follower->become_snapshot(); }
     return follower->pause_catch_up();
   }
-  follower->snapshot_sent(piece.snapshot.number);
-  send_at_once(
-      follower->node(),
-      InstallSnapshot{.snapshot = std::move(piece.snapshot), .offset = piece.offset, .data = std::move(piece.data)});
+  send_piece(*follower, {.snapshot = std::move(piece.snapshot), .offset = piece.offset, .data = std::move(piece.data)});
+}
+
+/// The heartbeats behind the piece carry a new round. A reply to one of them shows that the piece is no longer on its
+/// way, however slow the link is.
+void Raft::send_piece(Progress& follower, InstallSnapshot piece) {
+  follower.snapshot_sent(piece, ++leadership_->read_round);
+  send_at_once(follower.node(), std::move(piece));
+}
+
+void Raft::repeat_lost_piece(Progress& follower) {
+  if (!follower.is_piece_unanswered(config_.election_ticks_max)) { return; }
+  // The last piece is answered only after the install. An empty piece asks whether it has arrived.
+  if (const auto& whole = follower.snapshot_sent_whole()) {
+    send_piece(follower, {.snapshot = *whole, .offset = whole->size, .data = {}});
+  } else {
+    follower.repeat_piece();
+  }
 }
 
 void Raft::on(const Message& message, const InstallSnapshotReply& reply) {
@@ -114,6 +128,11 @@ void Raft::install(const Snapshot& snapshot) {
   output_.install = snapshot;
   output_.events.emplace_back(SnapshotInstalled{.index = snapshot.index, .term = snapshot.term});
   output_.events.emplace_back(ConfigurationAdopted{.index = configuration_index(), .configuration = configuration()});
+}
+
+std::optional<SnapshotProgress> Raft::snapshot_progress() const {
+  if (!receiving_ || !is_wanted(receiving_->snapshot)) { return std::nullopt; }
+  return SnapshotProgress{.offset = receiving_->offset, .size = receiving_->snapshot.size};
 }
 
 // --- all members

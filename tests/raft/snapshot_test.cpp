@@ -60,6 +60,19 @@ class Sender : public testing::Test {
         2, 3,
         InstallSnapshotReply{.answer = InstallAnswer::more, .index = Index{5}, .number = number, .offset = offset});
   }
+  enum class Heartbeats : std::uint8_t { on_their_way, answered };
+  /// Until the leader does something about the snapshot. Follower 2 is heard all the time.
+  Output wait(int ticks, Heartbeats heartbeats) {
+    Output output;
+    for (; ticks > 0 && output.snapshot_requests.empty() && bodies<InstallSnapshot>(output.messages).empty(); --ticks) {
+      const auto sent = bodies<AppendEntries>(output.messages);
+      const bool confirms = heartbeats == Heartbeats::answered && !sent.empty();
+      node_.matched(3, 6);
+      node_.receive(2, 3, confirm(0, confirms ? sent.front().read_context : ReadContext{}));
+      output = node_.tick();
+    }
+    return output;
+  }
   ProgressView follower() { return node_.raft.progress().front(); }
 
   Solo node_{{.log = {1, 1, 2, 2, 2}}};
@@ -96,18 +109,33 @@ TEST_F(Sender, KeepsItsAuthorityMeanwhile) {
   read(snapshot_of(5, 2), 0, 4);
   EXPECT_THAT(bodies<AppendEntries>(node_.tick(5).messages), SizeIs(2));
 }
-TEST_F(Sender, RepeatsAPieceThatIsNotAnswered) {
+TEST_F(Sender, RepeatsAPieceOnlyOnceALaterMessageIsAnswered) {
   ask();
   read(snapshot_of(5, 2), 0, 4);
-  Output output;
-  for (std::uint32_t i = 0; i < 40 && output.snapshot_requests.empty(); ++i) {
-    node_.matched(3, 6);
-    node_.matched(2, 0);
-    output = node_.tick();
-  }
+  EXPECT_THAT(wait(200, Heartbeats::on_their_way).snapshot_requests, IsEmpty());
+  const Output output = wait(40, Heartbeats::answered);
   ASSERT_THAT(output.snapshot_requests, SizeIs(1));
   EXPECT_EQ(output.snapshot_requests.front().offset, 0U);
 }
+
+TEST_F(Sender, AsksWithoutDataWhetherTheLastPieceHasArrived) {
+  ask();
+  read(snapshot_of(5, 2), 0, 10);
+  const Output output = wait(40, Heartbeats::answered);
+  EXPECT_THAT(output.snapshot_requests, IsEmpty());
+  EXPECT_EQ(only<InstallSnapshot>(output.messages), piece(snapshot_of(5, 2), 10, 0));
+  EXPECT_THAT(wants(0).snapshot_requests, SizeIs(1));
+}
+
+TEST_F(Sender, ADuplicateReplyBreedsNothing) {
+  ask();
+  read(snapshot_of(5, 2), 0, 4);
+  wants(4);
+  read(snapshot_of(5, 2), 4, 4);
+  EXPECT_THAT(wants(4).snapshot_requests, IsEmpty());
+  EXPECT_EQ(follower().snapshot.value().offset, 4U);
+}
+
 TEST_F(Sender, GoesOnWithEntriesOnceTheSnapshotIsInstalled) {
   ask();
   read(snapshot_of(5, 2), 0, 10);
