@@ -1,6 +1,6 @@
-// The messages with which members detect copies of each other's data directories (docs/design/members.md#older-copies).
-// Only a node that knows Level::member_checks gets them. Each may be lost, so senders repeat them.
-// Values only: no thread rule.
+// The messages with which members detect copies of each other's data directories (docs/design/members.md#older-copies),
+// and say whether they serve clients. Only a node that knows Level::member_checks gets them. Each may be lost, so
+// senders repeat them. Values only: no thread rule.
 #pragma once
 
 #include <cstdint>
@@ -36,8 +36,21 @@ struct AckReport {
   friend bool operator==(const AckReport&, const AckReport&) = default;
 };
 
+/// What /readyz says. Numbers are on the wire.
+enum class Readiness : std::uint8_t {
+  ready = 1,
+  unready = 2,  ///< for another reason than the two below
+  lagging = 3,
+  stale = 4,
+};
+/// From each member to all others.
+struct ReadyReport {
+  Readiness readiness = Readiness::unready;
+  friend bool operator==(const ReadyReport&, const ReadyReport&) = default;
+};
+
 struct MemberCheck {
-  std::variant<Probe, ProbeReply, AckReport> body;
+  std::variant<Probe, ProbeReply, AckReport, ReadyReport> body;
   friend bool operator==(const MemberCheck&, const MemberCheck&) = default;
 };
 

@@ -1,5 +1,6 @@
 #include "wire/member_check_codec.hpp"
 
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -31,6 +32,10 @@ struct CheckEncoder {
     return fbs::CreateMemberCheck(builder, fbs::Check::AckReport,
                                   fbs::CreateAckReport(builder, builder.CreateVector(rows)).Union());
   }
+  flatbuffers::Offset<fbs::MemberCheck> operator()(const ReadyReport& report) const {
+    return fbs::CreateMemberCheck(builder, fbs::Check::ReadyReport,
+                                  fbs::CreateReadyReport(builder, std::to_underlying(report.readiness)).Union());
+  }
 
   flatbuffers::FlatBufferBuilder& builder;
 };
@@ -52,6 +57,13 @@ std::expected<MemberCheck, Error> decode_ack_report(const fbs::AckReport& table)
   return MemberCheck{std::move(report)};
 }
 
+/// A later release may have further reasons.
+MemberCheck decode_ready_report(const fbs::ReadyReport& table) {
+  const auto readiness = static_cast<Readiness>(table.readiness());
+  const bool is_known = readiness >= Readiness::ready && readiness <= Readiness::stale;
+  return {ReadyReport{is_known ? readiness : Readiness::unready}};
+}
+
 }  // namespace
 
 EncodedFrame encode_member_check(const MemberCheck& check) {
@@ -66,6 +78,7 @@ std::expected<MemberCheck, Error> decode_member_check(const Payload& payload) {
   if (const auto* probe = table->body_as_Probe()) { return MemberCheck{Probe{probe->number()}}; }
   if (const auto* reply = table->body_as_ProbeReply()) { return MemberCheck{ProbeReply{reply->number()}}; }
   if (const auto* report = table->body_as_AckReport()) { return decode_ack_report(*report); }
+  if (const auto* report = table->body_as_ReadyReport()) { return decode_ready_report(*report); }
   return malformed("MemberCheck: a body that this build does not know");
 }
 

@@ -54,6 +54,7 @@ TEST(PeerMessage, ARefusalSaysWhatBecameOfTheCallersData) {
 
 TEST(PeerMessage, AReportOfAcksHasPossibleNumbersForAtMost64Members) {
   const MemberAck ack{.node = raft::NodeId{2}, .term = raft::Term{5}};
+  EXPECT_TRUE(round_trip(MemberCheck{ReadyReport{Readiness::stale}}));
   EXPECT_TRUE(round_trip(MemberCheck{AckReport{}}));
   EXPECT_TRUE(round_trip(MemberCheck{AckReport{std::vector(64, ack)}}));
   EXPECT_FALSE(round_trip(MemberCheck{AckReport{std::vector(65, ack)}}));

@@ -5,6 +5,7 @@
 #include <stdexcept>
 
 #include "broker/core/state/tables/schedule/envelope.hpp"
+#include "values/event_marks.hpp"
 #include "wire/entry_checksum.hpp"
 
 namespace weir::broker::test {
@@ -24,6 +25,7 @@ raft::Bytes bytes_of(const Request& request) {
     view.source = event.source;
     view.key = event.key;
     view.body = event.body;
+    if (event.closes) { view.headers.push_back({values::kLastMark, ""}); }
     builder.add(event.due.empty() ? view : in_envelope(view, event.due));
     if (event.takes != 0) { builder.take(Position{event.takes}); }
   }
