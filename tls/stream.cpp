@@ -292,7 +292,12 @@ std::size_t Stream::read_now(asio::mutable_buffer buffer, Code& code) {
 }
 
 std::size_t Stream::write_now(asio::const_buffer buffer, Code& code) {
-  if (!is_encrypted()) { return socket_.write_some(asio::buffer(buffer), code); }
+  if (!is_encrypted()) {
+    // Once for each live delivery, so it bypasses Asio's layers.
+    const ssize_t sent = ::send(socket_.native_handle(), buffer.data(), buffer.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+    code = sent < 0 ? Code(errno, boost::system::system_category()) : Code();
+    return sent < 0 ? 0 : static_cast<std::size_t>(sent);
+  }
   const Attempt attempt = attempt_write({&buffer, buffer.size() > 0 ? std::size_t{1} : std::size_t{0}});
   code = attempt.code;
   return attempt.bytes;

@@ -20,6 +20,13 @@ Result<Addresses> ask_resolver(const values::Address& host) {
 
 }  // namespace
 
+std::shared_future<Result<Addresses>> begin_lookup(const values::Address& host) {
+  std::packaged_task<Result<Addresses>()> task([host] { return ask_resolver(host); });
+  auto result = task.get_future().share();
+  std::thread(std::move(task)).detach();
+  return result;
+}
+
 Result<Addresses> NameLookup::resolve(const Timer& timer) {
   boost::system::error_code is_name;
   const auto address = boost::asio::ip::make_address(host_.host, is_name);
@@ -47,10 +54,7 @@ void NameLookup::avoid(Addresses failed) {
 std::shared_future<Result<Addresses>> NameLookup::join_or_begin() {
   const std::scoped_lock lock(mutex_);
   if (!latest_.valid() || latest_.wait_for(std::chrono::seconds(0)) == std::future_status::ready) {
-    std::packaged_task<Result<Addresses>()> task([host = host_] { return ask_resolver(host); });
-    auto result = task.get_future().share();
-    std::thread(std::move(task)).detach();
-    latest_ = std::move(result);
+    latest_ = begin_lookup(host_);
   }
   return latest_;
 }

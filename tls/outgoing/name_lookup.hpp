@@ -16,6 +16,9 @@ namespace weir::outgoing {
 
 using Addresses = std::vector<boost::asio::ip::tcp::endpoint>;
 
+/// Asks the system's resolver, on a thread of its own.
+[[nodiscard]] std::shared_future<Result<Addresses>> begin_lookup(const values::Address& host);
+
 class NameLookup {
  public:
   explicit NameLookup(values::Address host) : host_(std::move(host)) {}
