@@ -4,10 +4,7 @@
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <csignal>
-#include <cstdio>
-#include <cstdlib>
 #include <memory>
 #include <optional>
 #include <stdexcept>
@@ -24,6 +21,7 @@
 #include "broker/app/restored_packs.hpp"
 #include "broker/app/ticker.hpp"
 #include "broker/config/encryption_files.hpp"
+#include "broker/process/exit_deadline.hpp"
 #include "broker/process/notify.hpp"
 #include "broker/process/process.hpp"
 #include "broker/process/process_memory.hpp"
@@ -102,6 +100,7 @@ class App {
 
   void tick();
   void watch_memory();
+  void watch_staleness();
   void on_phase(Phase phase, const std::string& why);
   void on_stop_signal(int signal);
   void on_other_signal(int signal);
@@ -111,9 +110,9 @@ class App {
   void stop_service();
   void stop_peers();
   void stop_disk();
-  [[nodiscard]] std::string goaway_address() const;
 
   // All parts in the order of construction: each uses only parts above it, and is destroyed before them.
+  std::optional<ExitDeadline> exit_deadline_;
   RunningSettings& settings_;
   TokenSettings& tokens_;  ///< with the keys as last read; a node that starts again must not return to older ones
   Config config_;          ///< the settings as this node uses them: ports that were chosen are filled in
@@ -135,7 +134,6 @@ class App {
   std::unique_ptr<ClientPorts> ports_;
   Ticker ticker_;
   ProcessSignals signals_;
-  asio::steady_timer patience_;
 
   std::optional<DataLoss> loss_;
   std::uint32_t ticks_to_weigh_ = 0;
@@ -152,8 +150,7 @@ App::App(RunningSettings& settings, TokenSettings& tokens, Hangup hangup)
       ticker_(core_.context.get_executor(), std::chrono::milliseconds(config_.node.tick_ms), [this] { tick(); }),
       signals_(core_.context, hangup,
                {.stop = [this](int signal) { on_stop_signal(signal); },
-                .other = [this](int signal) { on_other_signal(signal); }}),
-      patience_(core_.context) {}
+                .other = [this](int signal) { on_other_signal(signal); }}) {}
 
 App::~App() {
   // Also needed if run() ended with an exception.
@@ -346,12 +343,19 @@ void App::watch_memory() {
   node_->set_memory(left > config_.memory_max / 32 ? MemoryLeft::enough : MemoryLeft::none);
 }
 
+void App::watch_staleness() {
+  Service& service = ports_->service();
+  if (service.staleness() == Staleness::none && node_->staleness() == Staleness::none) { return; }
+  service.set_staleness(node_->staleness(), ready_members(node_->status()));
+}
+
 void App::tick() {
   notify_.tick();
   node_->tick(ticker_.is_making_up() ? TickKind::made_up : TickKind::timely);
   if (ticks_to_weigh_-- == 0) {
     watch_memory();
     ports_->service().set_backpressure(node_->backpressure());
+    watch_staleness();
   }
   arrival_->tick();
 }
@@ -363,7 +367,7 @@ void App::on_phase(Phase phase, const std::string& why) {
   if (phase == Phase::draining) {
     // A node that is stopping does this once its pending writes are answered.
     asio::post(core_.context, [this] {
-      if (stage_ == Stage::serving) { ports_->service().send_away(goaway_address()); }
+      if (stage_ == Stage::serving) { ports_->service().send_away(members_for_drain(node_->status())); }
     });
   }
   if (phase != Phase::failed) { return; }
@@ -408,13 +412,7 @@ void App::stop(int exit_code) {
     return;
   }
   stage_ = Stage::draining;
-  patience_.expires_after(kStopTimeout);
-  patience_.async_wait([](const boost::system::error_code& code) {
-    if (code) { return; }
-    // Not written through the log, as its thread may be what hangs.
-    static_cast<void>(std::fputs("weir: the stop took too long; what was acknowledged is on disk\n", stderr));
-    std::_Exit(1);
-  });
+  exit_deadline_.emplace(kStopTimeout);
   if (exit_code != 0) {
     stop_service();
     return;
@@ -426,7 +424,7 @@ void App::stop(int exit_code) {
 void App::stop_service() {
   if (std::exchange(stage_, Stage::closing_clients) == Stage::closing_clients) { return; }
   log_.info("stopping: closing clients");
-  ports_->service().stop(goaway_address(), kHttpStopTimeoutMs,
+  ports_->service().stop(members_for_drain(node_->status()), kHttpStopTimeoutMs,
                          [this] { asio::post(core_.context, [this] { stop_peers(); }); });
 }
 
@@ -439,17 +437,6 @@ void App::stop_peers() {
 void App::stop_disk() {
   log_.info("stopping: finishing writes");
   disk_->stop([this] { core_.context.stop(); });
-}
-
-/// Where clients can continue: at the leader if that is another node, else at any other member.
-std::string App::goaway_address() const {
-  const NodeStatus status = node_->status();
-  std::string address;
-  for (const MemberStatus& member : status.members) {
-    if (member.node == status.node) { continue; }
-    if (address.empty() || member.role == raft::Role::leader) { address = member.http_address; }
-  }
-  return address;
 }
 
 int live(RunningSettings& settings) {
@@ -488,7 +475,7 @@ int run_broker(RunningSettings settings) {
   try {
     return live(settings);
   } catch (const TransientFailure& failure) {
-    static_cast<void>(std::fputs(("weir: " + std::string(failure.what()) + "\n").c_str(), stderr));
+    write_briefly(STDERR_FILENO, "weir: " + std::string(failure.what()) + "\n");
     return 1;
   }
 }

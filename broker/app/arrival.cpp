@@ -1,8 +1,11 @@
 #include "broker/app/arrival.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
-#include <cstdio>
 #include <utility>
+
+#include "broker/runtime/standard_output.hpp"
 
 namespace weir::broker {
 namespace {
@@ -13,11 +16,7 @@ constexpr int kTicksPerLook = 5;
 }  // namespace
 
 void say(const std::string& line) {
-  static_cast<void>(std::fputs((line + "\n").c_str(), stdout));
-  static_cast<void>(std::fflush(stdout));
-  // A line that cannot be written (full disk, closed pipe) is lost. Left as it is, the error would become the exit
-  // code.
-  std::clearerr(stdout);
+  write_briefly(STDOUT_FILENO, line + "\n");
 }
 
 Arrival::Arrival(const Node& node, storage::LmdbLogStore& store, DiskThread& disk, Log& log, std::string console,

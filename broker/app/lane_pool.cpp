@@ -1,8 +1,12 @@
 #include "broker/app/lane_pool.hpp"
 
+#include <sched.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include <boost/asio/post.hpp>
+#include <cstdint>
 #include <utility>
 
 #include "storage/thread_start.hpp"
@@ -13,6 +17,27 @@ namespace {
 /// The kernel gives each thread its share. At this priority, two get as much as one other background thread.
 constexpr int kPoolNice = 8;
 
+/// The first version of the kernel's `sched_attr`, which the C library does not declare.
+struct SchedulingAttributes {
+  std::uint32_t size = sizeof(SchedulingAttributes);
+  std::uint32_t policy = 0;
+  std::uint64_t flags = 0;
+  std::int32_t nice = 0;
+  std::uint32_t priority = 0;
+  std::uint64_t runtime_ns = 0;
+  std::uint64_t deadline_ns = 0;
+  std::uint64_t period_ns = 0;
+};
+
+/// A thread that wakes waits until the running one has used its slice, so these ask for the shortest. Kernels before
+/// 6.12 ignore that.
+void give_way() {
+  static_cast<void>(::setpriority(PRIO_PROCESS, 0, kPoolNice));
+  const SchedulingAttributes attributes{
+      .policy = static_cast<std::uint32_t>(::sched_getscheduler(0)), .nice = kPoolNice, .runtime_ns = 100'000};
+  static_cast<void>(::syscall(SYS_sched_setattr, 0, &attributes, 0));
+}
+
 }  // namespace
 
 LanePool::LanePool(const char* name, std::size_t threads, Priority priority, const storage::LogStore& store,
@@ -21,7 +46,7 @@ LanePool::LanePool(const char* name, std::size_t threads, Priority priority, con
   while (threads_.size() < threads) {
     threads_.emplace_back([this, name, priority] {
       storage::begin_thread(name);
-      if (priority == Priority::low) { static_cast<void>(::setpriority(PRIO_PROCESS, 0, kPoolNice)); }
+      if (priority == Priority::low) { give_way(); }
       context_.run();
     });
   }

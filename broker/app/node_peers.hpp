@@ -20,7 +20,7 @@ class NodePeers final : public PeerHandler {
   void peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage message) override {
     node_.peer_message(peer, life, std::move(message));
   }
-  void peer_is_sending(raft::NodeId peer) override { node_.peer_is_sending(peer); }
+  void peer_is_sending(raft::NodeId peer, wire::FrameType type) override { node_.peer_is_sending(peer, type); }
 
  private:
   Node& node_;

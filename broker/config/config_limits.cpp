@@ -142,8 +142,8 @@ constexpr std::array kElections = row::section(
         row::ms<[](auto& c) -> auto& { return c.node.election_timeout_min_ms; }>(
             "raft.election_timeout_min_ms", "election-timeout-min-ms",
             {.help = "Shortest time without a leader's heartbeat after which a member calls an election",
-             .advice = "Raise both election timeouts and the heartbeat if members are far apart or often paused: use "
-                       "at least ten times the round trip. Writes then wait longer after a leader has failed."}),
+             .advice = "Raise both election timeouts and the heartbeat if members are often paused. Writes then wait "
+                       "longer after a leader has failed. Elections adapt to slow disks and links by themselves."}),
         row::ms<[](auto& c) -> auto& { return c.node.election_timeout_max_ms; }>(
             "raft.election_timeout_max_ms", "election-timeout-max-ms",
             {.help = "Longest time without a heartbeat after which a member calls an election. Each member "
@@ -154,6 +154,22 @@ constexpr std::array kElections = row::section(
             {.help = "A leader sends heartbeats this often. At most half of `raft.election_timeout_min_ms`"}),
         row::ms<[](auto& c) -> auto& { return c.node.tick_ms; }>(
             "raft.tick_ms", "tick-ms", {.help = "Resolution of these times. At most `raft.heartbeat_ms`"}),
+        row::other(
+            "raft.stale_after_ms", "stale-after-ms",
+            {.help = "A member that is behind or has no contact with a leader, and makes no progress for this long, is "
+                     "stale: it is not ready, and sends its subscribers to others. So is one that lags three times as "
+                     "far",
+             .values = "`off`, or `500ms` to `1h`",
+             .advice = "Keep it above the time that an election takes. With `off`, the subscribers of a member that is "
+                       "cut off wait without an error."},
+            [](Config& c, std::string_view t) {
+              return row::set_limit(c.node.cluster.stale_after_ms, t,
+                                    [](std::string_view text) { return values::parse_ms(text, 500, 3'600'000); });
+            },
+            [](const Config& c) {
+              return c.node.cluster.stale_after_ms == 0 ? std::string("off")
+                                                        : std::to_string(c.node.cluster.stale_after_ms);
+            }),
     });
 
 }  // namespace

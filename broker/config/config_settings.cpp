@@ -393,7 +393,7 @@ constexpr std::array kDisks = row::section(
                    [](const Config& c) { return std::string(c.if_damaged == IfDamaged::rejoin ? "rejoin" : "stop"); }),
         row::ms<[](auto& c) -> auto& { return c.node.disk_stall_timeout_ms; }>(
             "disk.stall_timeout_ms", "disk-stall-timeout-ms",
-            {.help = "A leader steps down when a disk write takes longer than this",
+            {.help = "A leader steps down when a disk write takes this much longer than the last ones suggest",
              .advice =
                  "Raise it if your disk pauses regularly and slow writes are better for you than a change of leader."}),
         row::other(

@@ -110,15 +110,20 @@ function showState() {
   const {name, term} = raft.leader ?? {name: cluster.leader, term: cluster.term};
   const leads = name === null ? `no leader in term ${count(term)}` : `${name} leads term ${count(term)}`;
   const isLost = name !== null && raft.nodes.get(cluster.node)?.leader !== name;
+  const unhealthy = cluster.members.filter(
+    (/** @type {any} */ member) => member.healthy === false && raft.nodes.get(member.node)?.away === null,
+  );
   const parts = [
     `${size - away} of ${things(size, "node")}`,
     leads,
     ...(isLost ? [`${cluster.node} does not hear it`] : []),
+    ...unhealthy.map((/** @type {any} */ member) => `${member.node} is not healthy`),
     things(cluster.position, "event") + " published",
     rate(weir.rate),
   ];
   if (own?.fsync_p99_us) parts.push(`flush ${duration(own.fsync_p99_us)}`);
-  put(element("state"), mark(name === null ? "bad" : away > 0 || isLost ? "warn" : "good"), parts.join(" · "));
+  const isWell = away === 0 && !isLost && unhealthy.length === 0;
+  put(element("state"), mark(name === null ? "bad" : isWell ? "good" : "warn"), parts.join(" · "));
   say(element("news"), leads);
 }
 /** @param {string} kind */

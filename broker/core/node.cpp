@@ -92,6 +92,8 @@ void Node::peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage mess
   } else if (const auto* founding = std::get_if<wire::FirstConfig>(&message)) {
     counters_.messages_refused += parts_->formation.receive(peer, *founding) ? 0 : 1;
   } else if (const auto* forward = std::get_if<wire::Forward>(&message)) {
+    // Its replies to heartbeats may wait behind many of these.
+    if (parts_->replica.leads()) { peer_is_sending(peer, wire::FrameType::forward); }
     if (parts_->writes.receive(peer, *forward)) { settle_soon(); }
   } else if (auto* reply = std::get_if<wire::ForwardReply>(&message)) {
     parts_->writes.receive(peer, std::move(*reply));
@@ -100,7 +102,7 @@ void Node::peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage mess
   } else if (const auto* backlog = std::get_if<wire::BacklogReport>(&message)) {
     parts_->writes.cluster_backlog().hear(peer, *backlog);
   } else if (const auto* check = std::get_if<wire::MemberCheck>(&message)) {
-    parts_->roster.receive(peer, life, *check);
+    receive(peer, life, *check);
   } else {
     if (const auto* report = std::get_if<wire::PackReport>(&message)) {
       parts_->writes.follower_room().hear(peer, report->lacks_room);
@@ -110,8 +112,25 @@ void Node::peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage mess
   settle_all();
 }
 
-void Node::peer_is_sending(raft::NodeId peer) {
-  if (parts_->replica.has_begun() && parts_->roster.is_current(peer)) { parts_->replica.receiving_from(peer); }
+void Node::peer_is_sending(raft::NodeId peer, wire::FrameType type) {
+  if (!parts_->replica.has_begun() || !parts_->roster.is_current(peer)) { return; }
+  parts_->packing.healing().receiving_from(peer, type);
+  if (peer == parts_->replica.raft().leader()) {
+    // A member that no longer leads may send other frames too, and must not put an election off for ever.
+    constexpr std::uint64_t kExcusedUs = 20'000'000;
+    if (type != wire::FrameType::raft && clock_.steady_us() - leader_heard_us_ > kExcusedUs) { return; }
+    parts_->chores.readiness.leader_is_sending();
+  }
+  parts_->replica.receiving_from(peer);
+}
+
+void Node::receive(raft::NodeId peer, const PeerLife& life, const wire::MemberCheck& check) {
+  if (const auto* report = std::get_if<wire::ReadyReport>(&check.body)) {
+    parts_->chores.readiness.hear(peer, *report);
+    parts_->writes.peer_heard(peer);
+  } else {
+    parts_->roster.receive(peer, life, check);
+  }
 }
 
 void Node::receive(raft::NodeId peer, const PeerLife& life, raft::Message message) {
@@ -319,6 +338,9 @@ void Node::is_spelt_with_plus(const wire::IdClaim& id, SpellingDone done) {
 }
 std::optional<wire::Refused> Node::refuse_below(wire::Level needed) const {
   return parts_->levels.refuse_below(needed);
+}
+Staleness Node::staleness() const {
+  return parts_->chores.readiness.staleness();
 }
 const LocalState& Node::state() const {
   return parts_->state;

@@ -85,8 +85,8 @@ class Node {
   void peer_down(raft::NodeId peer);
   /// A message from `peer`, over a connection whose handshake stated `life`.
   void peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage message);
-  /// More of a large Raft message from `peer` has arrived.
-  void peer_is_sending(raft::NodeId peer);
+  /// More of a large frame from `peer` has arrived.
+  void peer_is_sending(raft::NodeId peer, wire::FrameType type);
 
   // --- writing (on any node; followers forward to the leader)
   using OutcomeDone = std::move_only_function<void(wire::Outcome)>;
@@ -196,6 +196,8 @@ class Node {
   /// For checkers, which look after every step; null until the node has a log.
   [[nodiscard]] const raft::Raft* consensus() const;
   [[nodiscard]] NodeStatus status() const;
+  /// As in status(), at no cost.
+  [[nodiscard]] Staleness staleness() const;
   [[nodiscard]] Counters counters() const;
   /// Looks at no more topics than one turn of the core strand allows. A page may therefore be short, or even empty,
   /// without being the last.
@@ -222,6 +224,7 @@ class Node {
   };
 
   void receive(raft::NodeId peer, const PeerLife& life, raft::Message message);
+  void receive(raft::NodeId peer, const PeerLife& life, const wire::MemberCheck& check);
 
   // --- the loop
   /// Performs all duties until none is left: Raft's outputs, then a new entry if writes are waiting.
@@ -256,8 +259,7 @@ class Node {
   bool settling_ = false;
   bool unsettled_ = false;      ///< settle_all() was called from within itself, so it must run again
   bool settle_is_due_ = false;  ///< NodeEvents::unsettled was called, and settle() has not run yet
-  bool catching_up_ = false;    ///< the barrier that sets caught_up_ has been requested
-  bool caught_up_ = false;      ///< NodeStatus::caught_up
+  bool catching_up_ = false;    ///< the barrier for NodeStatus::caught_up has been requested
   std::uint64_t leader_heard_us_ = 0;
   std::optional<Drain> drain_;
   Counters counters_;  ///< those that no part keeps

@@ -73,7 +73,9 @@ void Node::settle_replica() {
     for (const auto& event : output->events) { happened(event); }
     if (output->commit_to) { parts_->applier.commit_to(*output->commit_to); }
     parts_->replica.serve_followers(*output);
-    for (const auto& confirmed : output->read_states) { parts_->reads.confirmed(confirmed); }
+    for (const auto& confirmed : output->read_states) {
+      if (!parts_->chores.readiness.take(confirmed)) { parts_->reads.confirmed(confirmed); }
+    }
   }
 }
 
@@ -114,6 +116,7 @@ void Node::happened(const raft::Event& event) {
   } else if (const auto* leader = std::get_if<raft::LeaderChanged>(&event)) {
     if (leader->leader != raft::kNobody) { ++counters_.leader_changes; }
     leader_heard_us_ = clock_.steady_us();
+    parts_->reads.leader_changed();
     parts_->writes.leader_is(leader->leader);
   } else if (const auto* adopted = std::get_if<raft::ConfigurationAdopted>(&event)) {
     configuration_adopted(adopted->index);
@@ -129,6 +132,7 @@ void Node::happened(const raft::Event& event) {
 /// Writes come last: their responses must not reach what a task has begun in its former role.
 void Node::role_changed(const raft::RoleChanged& changed) {
   parts_->tasks.role_changed();
+  if (changed.leader != raft::kNobody) { parts_->reads.leader_changed(); }
   if (changed.role == raft::Role::leader) {
     ++counters_.leader_changes;
     parts_->writes.leader_is(parts_->self.id());
@@ -144,7 +148,9 @@ void Node::role_changed(const raft::RoleChanged& changed) {
 /// an old one.
 void Node::catch_up() {
   if (std::exchange(catching_up_, true)) { return; }
-  parts_->reads.barrier(UINT64_MAX, [this](bool all_applied) { caught_up_ = all_applied; });
+  parts_->reads.barrier(UINT64_MAX, [this](bool all_applied) {
+    if (all_applied) { parts_->chores.readiness.caught_up(); }
+  });
   settle_all();
 }
 

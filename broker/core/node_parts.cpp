@@ -41,7 +41,7 @@ Node::Parts::Parts(Node& node, NodeConfig config, storage::Identity identity, ra
               .why_unfit = [this] { return why_writes_refused(); }}),
       dispatcher(state, replica, reads, turns, log_time, clock,
                  {.write = own_write(node), .give_back = [this](WriteJob job) { writes.give_back(std::move(job)); }}),
-      chores(*this, clock, own_write(node)),
+      chores(*this, network, clock, own_write(node)),
       backup(self, members, state, replica, agreement.digest(), disk, life),
       tiering(for_packs(disk, network, clock), packing, backup),
       tasks([this] { return stage(); }) {
@@ -100,8 +100,16 @@ EnvelopeCache::Uses Node::Parts::Fetching::for_envelopes(Parts& parts) {
   return {.state = parts.state, .log = log, .packs = packs, .pace = pace, .turns = parts.turns};
 }
 
-Node::Parts::Chores::Chores(Parts& parts, const Clock& clock, const OwnWrite& write)
-    : settings(parts.self, parts.members, parts.roster, parts.life),
+Node::Parts::Chores::Chores(Parts& parts, PeerNetwork& network, const Clock& clock, const OwnWrite& write)
+    : readiness({.self = parts.self,
+                 .members = parts.members,
+                 .roster = parts.roster,
+                 .replica = parts.replica,
+                 .state = parts.state,
+                 .network = network,
+                 .life = parts.life,
+                 .refuses_writes = [&parts] { return !parts.why_writes_refused().empty(); }}),
+      settings(parts.self, parts.members, parts.roster, parts.life),
       retention(parts.self, settings, parts.state, parts.replica, parts.fetching.packs, parts.packing.proposals(),
                 parts.packing.sweeps(), parts.log_time, clock),
       coordinator(parts.state, parts.replica, clock, parts.self.config().random.boot_nonce, write),

@@ -27,6 +27,7 @@
 #include "broker/core/members/levels.hpp"
 #include "broker/core/members/member_changes.hpp"
 #include "broker/core/members/member_settings.hpp"
+#include "broker/core/members/readiness.hpp"
 #include "broker/core/members/roster.hpp"
 #include "broker/core/node.hpp"
 #include "broker/core/reading/listings.hpp"
@@ -68,9 +69,10 @@ struct Node::Parts {
     TransactionWaits transactions;
   };
 
-  /// The tasks of a leader that others call. The list of tasks owns those that only have their row.
+  /// The tasks that others call. The list of tasks owns those that only have their row.
   struct Chores {
-    Chores(Parts& parts, const Clock& clock, const OwnWrite& write);
+    Chores(Parts& parts, PeerNetwork& network, const Clock& clock, const OwnWrite& write);
+    Readiness readiness;
     MemberSettings settings;
     RetentionProposals retention;
     Coordinator coordinator;

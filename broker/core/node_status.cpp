@@ -50,7 +50,7 @@ NodeStatus Node::status() const {
   status.cluster_id = parts_->self.cluster_id();
   status.applied_index = parts_->state.applied_index();
   status.position = parts_->state.last_position();
-  status.caught_up = caught_up_;
+  status.caught_up = parts_->chores.readiness.has_caught_up();
   status.compared_index = parts_->agreement.digest().compared_index();
   status.level = parts_->levels.status();
   status.writes_refused = parts_->why_writes_refused();
@@ -85,6 +85,9 @@ NodeStatus Node::status() const {
   status.last_index = raft.last_index();
   status.durable_index = raft.durable_index();
   if (raft.role() != raft::Role::leader) { status.contact.silent_ms = (clock_.steady_us() - leader_heard_us_) / 1000; }
+  status.contact.staleness = parts_->chores.readiness.staleness();
+  status.contact.lag_ms = parts_->chores.readiness.lag_ms();
+  status.contact.snapshot = raft.snapshot_progress();
   for (const auto& member : parts_->members.all()) { status.members.push_back(member_status(member)); }
   return status;
 }
@@ -100,7 +103,8 @@ MemberStatus Node::member_status(const wire::Member& member) const {
                       .match_index = std::nullopt,
                       .kind = member.kind,
                       .healthy = std::nullopt,
-                      .why = {}};
+                      .why = {},
+                      .readiness = parts_->chores.readiness.of(member.node)};
   const auto connected = parts_->roster.connected().find(member.node);
   if (connected != parts_->roster.connected().end() && connected->second.incarnation == member.incarnation) {
     status.http_address = connected->second.http_address;
@@ -111,6 +115,7 @@ MemberStatus Node::member_status(const wire::Member& member) const {
   if (member.node != parts_->self.id()) { status.connected = connected != parts_->roster.connected().end(); }
   if (member.node == parts_->self.id()) {
     status.role = raft.role();
+    status.snapshot = raft.snapshot_progress();
     status.http_address = parts_->self.config().http_address;
     status.raft_address = parts_->self.config().raft_address;
     status.kafka_address = parts_->self.config().clients.kafka;
@@ -138,6 +143,7 @@ MemberStatus Node::member_status(const wire::Member& member) const {
   const auto views = raft.progress();
   if (const auto view = std::ranges::find(views, member.node, &raft::ProgressView::node); view != views.end()) {
     status.match_index = view->match_index;
+    status.snapshot = view->snapshot;
     status.healthy = parts_->roster.is_heard(member.node);
   }
   return status;

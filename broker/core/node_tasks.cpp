@@ -93,6 +93,8 @@ void Node::Parts::list_member_tasks(Node& node) {
   tasks.add([this] { roster.warn_of_lost_majority(); }, kEvery200Ms, DependsOn::nothing);
   tasks.add(changes, kEvery200Ms, DependsOn::log);
   tasks.add(agreement, kEvery200Ms, DependsOn::log);
+  tasks.add([this] { chores.readiness.tick(); }, kEveryTick, DependsOn::log);
+  tasks.add([this] { chores.readiness.report(); }, kEvery200Ms, DependsOn::log);
   tasks.add(hand_over, kEvery200Ms, DependsOn::log);
 }
 

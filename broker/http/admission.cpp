@@ -54,6 +54,7 @@ std::optional<Decision> authorize_request(Connection& connection, Request& reque
       if (Decision allowed = authorize_place(request); !allowed) { return allowed; }
       return authorize_route(request.caller, match);
     case Authentication::refused:
+      if (match.route->is(kOpenStatus) && token_in(request).empty()) { return Decision{}; }
       return refusal_of(connection, request, transport);
     case Authentication::unsure:
       break;

@@ -87,7 +87,7 @@ std::span<const Route> route_table() {
       {"openapi", get, "/openapi.json", Needs::nothing, &kOpenapiOperation, kWithHead},
       {"asyncapi", get, "/asyncapi.json", Needs::nothing, &kAsyncapiOperation, kWithHead},
       {"healthz", get, "/healthz", Needs::nothing, &kHealthzOperation, kWithHead | kHealthCheck},
-      {"readyz", get, "/readyz", Needs::metrics, &kReadyzOperation, kWithHead | kHealthCheck},
+      {"readyz", get, "/readyz", Needs::metrics, &kReadyzOperation, kWithHead | kHealthCheck | kOpenStatus},
       {"metrics", get, "/metrics", Needs::metrics, &kMetricsOperation, kWithHead},
       {"root", get, "/", Needs::nothing, &kRootOperation, kWithHead},
       {"playground", get, "/ui/playground.json", Needs::token, &kPlaygroundOperation, kWithHead},

@@ -105,7 +105,7 @@ void log_change(const NetThread& thread, const Request& request, unsigned status
 /// write is done by then, and its answer says so.
 bool must_still_be_admitted(const Request& request, const Route& route) {
   const bool reads = request.method == Method::get || request.method == Method::head;
-  return route.needs != Needs::nothing && (reads || route.is(kReturnsEvents));
+  return route.needs != Needs::nothing && !route.is(kOpenStatus) && (reads || route.is(kReturnsEvents));
 }
 
 /// Returns the route's response, or what is sent in its place.
@@ -197,7 +197,7 @@ asio::awaitable<Next> serve_request(SharedConnection connection, SharedEncoders 
     auto decision = authorize_request(*connection, *request, *match, transport);
     if (!decision) { decision = co_await authorize_after_barrier(connection, request, *match, transport); }
     if (!*decision) { match = std::unexpected(problem_of(std::move(decision->error()))); }
-    connection->count_for(request->caller);
+    connection->begin_request(request->caller);
   }
   if (match && transport == Transport::websocket) {
     const auto protocol = check_upgrade(*request);

@@ -5,11 +5,13 @@
 #include <boost/asio/connect.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/write.hpp>
+#include <functional>
 #include <optional>
 #include <utility>
 #include <variant>
 
 #include "broker/runtime/hop.hpp"
+#include "broker/runtime/member_names.hpp"
 #include "wire/config_entry.hpp"
 
 namespace weir::broker {
@@ -34,7 +36,6 @@ PeerDialler::PeerDialler(std::shared_ptr<PeerPort> port, Peer peer, std::shared_
       peer_(std::move(peer)),
       id_(wire::node_id(peer_.name)),
       queued_bytes_(std::move(queued_bytes)),
-      resolver_(port_->io),
       pause_(port_->io),
       plain_time_(port_->io),
       jitter_(static_cast<std::minstd_rand::result_type>(port_->config.seed ^ id_.value)),
@@ -46,7 +47,6 @@ void PeerDialler::start() {
 }
 
 void PeerDialler::stop() {
-  resolver_.cancel();
   pause_.cancel();
   end_session("this node is stopping");
 }
@@ -71,7 +71,6 @@ void PeerDialler::end_plain() {
 void PeerDialler::move_to(const Endpoint& address) {
   if (peer_.raft == address) { return; }
   peer_.raft = address;
-  resolver_.cancel();
   if (socket_) { socket_->close("the member has moved to " + address.text()); }
   dial_now();
 }
@@ -118,23 +117,13 @@ asio::awaitable<std::string> PeerDialler::session(std::shared_ptr<PeerDialler> s
   co_return why;
 }
 
-asio::awaitable<std::expected<PeerDialler::Endpoints, std::string>> PeerDialler::resolve(
-    std::shared_ptr<PeerDialler> self) {
-  // An IP address needs no resolver, and Asio's starts a thread of its own when it is first used.
-  boost::system::error_code not_an_address;
-  const auto address = asio::ip::make_address(self->peer_.raft.host, not_an_address);
-  if (!not_an_address) { co_return Endpoints{tcp::endpoint(address, self->peer_.raft.port)}; }
-  const std::string service = std::to_string(self->peer_.raft.port);
-  const auto [code, results] = co_await self->resolver_.async_resolve(self->peer_.raft.host, service, kAwait);
-  if (code) { co_return std::unexpected("cannot resolve '" + self->peer_.raft.host + "': " + code.message()); }
-  Endpoints endpoints;
-  for (const auto& result : results) { endpoints.push_back(result.endpoint()); }
-  co_return endpoints;
-}
-
 asio::awaitable<std::expected<void, std::string>> PeerDialler::connect(std::shared_ptr<PeerDialler> self,
                                                                        std::shared_ptr<PeerSocket> socket) {
-  const auto endpoints = co_await resolve(self);
+  const Endpoint address = self->peer_.raft;
+  const std::function<bool()> is_wanted = [self, address] {
+    return !self->port_->stopping && self->peer_.raft == address;
+  };
+  const auto endpoints = co_await resolve_member(address, is_wanted);
   if (!endpoints) { co_return std::unexpected(endpoints.error()); }
   if (self->port_->stopping) { co_return std::unexpected("this node is stopping"); }
   // When all members restart at once, none has proved itself yet, and strangers could keep them apart.

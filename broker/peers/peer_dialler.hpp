@@ -40,7 +40,6 @@ class PeerDialler : public std::enable_shared_from_this<PeerDialler> {
   void send(const std::vector<OutboundMessage>& messages);
 
  private:
-  using Endpoints = std::vector<boost::asio::ip::tcp::endpoint>;
   struct QueuedFrame {
     wire::EncodedFrame frame;
     std::size_t cost = 0;
@@ -50,7 +49,6 @@ class PeerDialler : public std::enable_shared_from_this<PeerDialler> {
   static boost::asio::awaitable<void> run(std::shared_ptr<PeerDialler> self);
   /// Runs one connection from dialling to its end. Returns why it ended.
   static boost::asio::awaitable<std::string> session(std::shared_ptr<PeerDialler> self);
-  static boost::asio::awaitable<std::expected<Endpoints, std::string>> resolve(std::shared_ptr<PeerDialler> self);
   static boost::asio::awaitable<std::expected<void, std::string>> connect(std::shared_ptr<PeerDialler> self,
                                                                           std::shared_ptr<PeerSocket> socket);
   static boost::asio::awaitable<std::expected<void, std::string>> handshake(std::shared_ptr<PeerDialler> self,
@@ -89,7 +87,6 @@ class PeerDialler : public std::enable_shared_from_this<PeerDialler> {
   Peer peer_;
   const raft::NodeId id_;
   const std::shared_ptr<QueuedBytes> queued_bytes_;
-  boost::asio::ip::tcp::resolver resolver_;
   boost::asio::steady_timer pause_;
   boost::asio::steady_timer plain_time_;
   std::minstd_rand jitter_;

@@ -48,8 +48,8 @@ class PeerHandler {
   /// The connection that this node dialled is gone; without one, the last connection from the peer is gone.
   virtual void peer_down(raft::NodeId peer) = 0;
   virtual void peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage message) = 0;
-  /// More of a Raft message has arrived that is too large for one read.
-  virtual void peer_is_sending(raft::NodeId /*peer*/) {}
+  /// More of a frame has arrived that is too large for one read.
+  virtual void peer_is_sending(raft::NodeId /*peer*/, wire::FrameType /*type*/) {}
 };
 
 /// What this node does with members that do not prove that they are members.

@@ -222,9 +222,9 @@ asio::awaitable<std::expected<wire::Hello, PeerFault>> PeerListener::handshake(s
 asio::awaitable<PeerFault> PeerListener::receive(std::shared_ptr<PeerListener> self, std::shared_ptr<PeerSocket> socket,
                                                  wire::Hello peer) {
   const raft::NodeId id = wire::node_id(peer.node);
-  socket->on_raft_progress([port = self->port_, id] {
-    asio::dispatch(port->core, [port, id] {
-      if (port->handler != nullptr) { port->handler->peer_is_sending(id); }
+  socket->on_progress([port = self->port_, id](wire::FrameType type) {
+    asio::dispatch(port->core, [port, id, type] {
+      if (port->handler != nullptr) { port->handler->peer_is_sending(id, type); }
     });
   });
   std::vector<wire::PeerMessage> batch;

@@ -138,7 +138,7 @@ asio::awaitable<std::expected<wire::PeerMessage, PeerFault>> PeerSocket::read(st
   if (here < buffer.size) {
     // Asio's own conditions read at most 64 KiB at a time, which would mean 64 wake-ups for a large frame.
     const auto rest = [self, type = header->type](const boost::system::error_code& code, std::size_t) {
-      if (!code && type == wire::FrameType::raft && self->raft_progress_) { self->raft_progress_(); }
+      if (!code && self->progress_) { self->progress_(type); }
       return code ? 0 : kReadBytesMax;
     };
     const auto [code, count] =

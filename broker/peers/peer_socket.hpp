@@ -63,8 +63,8 @@ class PeerSocket : public std::enable_shared_from_this<PeerSocket> {
   /// Reads the next frame, of at most length_max. Allocates memory only after its header has passed every check.
   static boost::asio::awaitable<std::expected<wire::PeerMessage, PeerFault>> read(std::shared_ptr<PeerSocket> self,
                                                                                   std::size_t length_max);
-  /// From now on, read() calls `progress` whenever a Raft message has arrived only in part.
-  void on_raft_progress(std::function<void()> progress) { raft_progress_ = std::move(progress); }
+  /// From now on, read() calls `progress` whenever a frame has arrived only in part.
+  void on_progress(std::function<void(wire::FrameType)> progress) { progress_ = std::move(progress); }
   /// True if the next frame has arrived, so that read() will not wait.
   [[nodiscard]] bool has_frame() const;
   static boost::asio::awaitable<std::expected<void, PeerFault>> write(std::shared_ptr<PeerSocket> self,
@@ -77,7 +77,7 @@ class PeerSocket : public std::enable_shared_from_this<PeerSocket> {
   tls::Stream stream_;
   boost::asio::steady_timer deadline_;
   std::string closed_why_;
-  std::function<void()> raft_progress_;
+  std::function<void(wire::FrameType)> progress_;
 
   // Data that has arrived and is not consumed yet: staging_[begin_, end_). Small frames are read many at a time; of a
   // large frame, only the beginning passes through this buffer.

@@ -1,12 +1,17 @@
 #include "broker/runtime/log.hpp"
 
 #include <spdlog/async_logger.h>
+#include <spdlog/details/null_mutex.h>
 #include <spdlog/details/thread_pool.h>
-#include <spdlog/sinks/stdout_sinks.h>
+#include <spdlog/sinks/base_sink.h>
+#include <unistd.h>
 
 #include <array>
+#include <atomic>
+#include <chrono>
 #include <utility>
 
+#include "broker/runtime/standard_output.hpp"
 #include "storage/thread_start.hpp"
 #include "values/typed.hpp"
 #include "values/utf8.hpp"
@@ -129,14 +134,39 @@ void append_json_field(std::string& out, const LogField& field) {
   return format == LogFormat::json ? R"({"time":"%Y-%m-%dT%H:%M:%S.%eZ",%v})" : "%Y-%m-%dT%H:%M:%S.%eZ %v";
 }
 
+/// Only the log's thread writes. A line that cannot be written (full disk, closed pipe) is lost; the broker goes on
+/// (FAULTS 84).
+class StderrSink final : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
+ public:
+  using Clock = std::chrono::steady_clock;
+
+  /// Lines that stderr has not taken by then are lost. Any thread.
+  void give_up_at(Clock::time_point time) { until_ = time; }
+  [[nodiscard]] std::uint64_t lost() const { return lost_; }
+
+ private:
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    spdlog::memory_buf_t line;
+    formatter_->format(message, line);
+    if (!write_while(STDERR_FILENO, {line.data(), line.size()}, [this] { return Clock::now() < until_.load(); })) {
+      ++lost_;
+    }
+  }
+  void flush_() override {}
+
+  std::atomic<Clock::time_point> until_ = Clock::time_point::max();
+  std::atomic<std::uint64_t> lost_ = 0;
+};
+
 }  // namespace
 
 struct Log::Writer {
+  std::shared_ptr<StderrSink> sink = std::make_shared<StderrSink>();
   // Avoids spdlog's global registry: this pool and this logger belong to this Log alone.
   std::shared_ptr<spdlog::details::thread_pool> pool =
       std::make_shared<spdlog::details::thread_pool>(kQueuedLinesMax, 1, [] { storage::begin_thread("weir-log"); });
-  std::shared_ptr<spdlog::async_logger> logger = std::make_shared<spdlog::async_logger>(
-      "weir", std::make_shared<spdlog::sinks::stderr_sink_mt>(), pool, spdlog::async_overflow_policy::overrun_oldest);
+  std::shared_ptr<spdlog::async_logger> logger =
+      std::make_shared<spdlog::async_logger>("weir", sink, pool, spdlog::async_overflow_policy::overrun_oldest);
 };
 
 std::string_view to_string(LogLevel level) {
@@ -187,13 +217,17 @@ Log::Log(LogLevel level, LogFormat format, std::string node)
     : format_(format), node_(std::move(node)), writer_(std::make_unique<Writer>()) {
   set_level(level);
   writer_->logger->set_pattern(pattern(format), spdlog::pattern_time_type::utc);
-  // A line that cannot be written (full disk, closed pipe) is lost; the broker goes on (FAULTS 84).
   writer_->logger->set_error_handler([](const std::string&) {});
 }
 
 // Destroys the pool first: its thread writes the queued lines and ends, and then nobody else uses the logger.
 Log::~Log() {
+  writer_->sink->give_up_at(StderrSink::Clock::now() + std::chrono::seconds(1));
   writer_->pool.reset();
+}
+
+std::uint64_t Log::lost_lines() const {
+  return writer_->pool->overrun_counter() + writer_->sink->lost();
 }
 
 void Log::set_level(LogLevel level) {

@@ -44,7 +44,7 @@ inline constexpr std::size_t kLogValueBytesMax = 512;
 class Log {
  public:
   Log(LogLevel level, LogFormat format, std::string node);
-  /// Writes all queued lines first.
+  /// Writes the queued lines first, as far as stderr takes them within a second.
   ~Log();
   Log(const Log&) = delete;
   Log& operator=(const Log&) = delete;
@@ -57,6 +57,8 @@ class Log {
 
   /// From now on, only lines of this level and above are written.
   void set_level(LogLevel level);
+  /// Since the start.
+  [[nodiscard]] std::uint64_t lost_lines() const;
 
  private:
   struct Writer;

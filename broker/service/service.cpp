@@ -156,13 +156,23 @@ std::uint64_t Service::fit_memory(std::uint64_t in_use, std::uint64_t allowed) {
   return left;
 }
 
-void Service::send_away(const std::string& to) {
+void Service::set_staleness(Staleness staleness, const Destinations& ready) {
+  staleness_ = staleness;
+  for (const auto& thread : threads_) {
+    asio::post(thread->net(), [thread, staleness, ready] {
+      thread->departures().set_staleness(staleness, SteadyClock::now());
+      thread->departures().set_destinations(ready);
+    });
+  }
+}
+
+void Service::send_away(const Destinations& to) {
   for (const auto& thread : threads_) {
     asio::post(thread->net(), [thread, to] { thread->send_away(to); });
   }
 }
 
-void Service::stop(const std::string& to, std::uint32_t timeout_ms, std::move_only_function<void()> done) {
+void Service::stop(const Destinations& to, std::uint32_t timeout_ms, std::move_only_function<void()> done) {
   for (const auto& listener : listeners_) { listener->stop(); }
   auto goodbye = std::make_shared<Goodbye>(threads_.front()->net(), threads_.size(), std::move(done));
   goodbye->timer.expires_after(std::chrono::milliseconds(timeout_ms));

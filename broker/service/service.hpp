@@ -54,18 +54,21 @@ class Service {
   std::uint64_t fit_memory(std::uint64_t in_use, std::uint64_t allowed);
   /// From Node::backpressure(). Any thread.
   void set_backpressure(const Backpressure& backpressure) { state_->throttle.set(backpressure, SteadyClock::now()); }
-  /// For a node that is taken out of service: sends subscribers away, and continues to serve requests. `to`: another
-  /// member's address; may be empty.
-  void send_away(const std::string& to);
+  /// From Node::staleness(). Live subscribers of a stale node go to the members that are `ready`. One thread.
+  void set_staleness(Staleness staleness, const Destinations& ready);
+  [[nodiscard]] Staleness staleness() const { return staleness_; }
+  /// For a node that is taken out of service: sends subscribers away, and continues to serve requests.
+  void send_away(const Destinations& to);
   /// Stops accepting and drains all connections. `done` runs when they have ended, at the latest after timeout_ms, when
   /// the rest are cut off.
-  void stop(const std::string& to, std::uint32_t timeout_ms, std::move_only_function<void()> done);
+  void stop(const Destinations& to, std::uint32_t timeout_ms, std::move_only_function<void()> done);
 
  private:
   std::shared_ptr<ServiceState> state_;
   std::vector<std::shared_ptr<NetThread>> threads_;
   std::shared_ptr<CertificateWatch> certificate_watch_;  ///< null: there is no certificate
   std::vector<std::shared_ptr<Listener>> listeners_;
+  Staleness staleness_ = Staleness::none;
 };
 
 }  // namespace weir::broker

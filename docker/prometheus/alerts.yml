@@ -8,10 +8,20 @@ groups:
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} does not answer" }
       - alert: WeirNotReady
-        expr: weir_ready == 0
+        expr: weir_ready == 0 unless weir_draining == 1
         for: 1m
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} does not serve" }
+      - alert: WeirStale
+        expr: weir_stale == 1
+        for: 20s
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $labels.instance }} lacks recent events, and sends its subscribers away" }
+      - alert: WeirLeftDrained
+        expr: weir_draining == 1
+        for: 6h
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $labels.instance }} has been drained for hours" }
       - alert: WeirDataDiffers
         expr: weir_digest_dispute == 1
         labels: { severity: page }

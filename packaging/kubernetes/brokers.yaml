@@ -67,9 +67,8 @@ spec:
             httpGet: { path: /healthz, port: https, scheme: HTTPS }
             periodSeconds: 10
             timeoutSeconds: 5
-          # Not httpGet: /readyz wants a token, which must not stand here.
           readinessProbe:
-            exec: { command: [bash, /scripts/ready.sh, "localhost:7400"] }
+            httpGet: { path: /readyz, port: https, scheme: HTTPS }
             periodSeconds: 5
             timeoutSeconds: 5
           resources:

@@ -11,7 +11,7 @@ images:
 # Their names end in a digest, so a change restarts the brokers one after the other.
 configMapGenerator:
   - name: weir-scripts
-    files: [start.sh, ready.sh]
+    files: [start.sh]
 secretGenerator:
   - name: weir-credentials
     files: [admin.token, members.secret, weir.pem, weir.key]

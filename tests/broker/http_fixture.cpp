@@ -199,7 +199,7 @@ void TestBroker::on_core(std::function<void()> task) {
 
 void TestBroker::stop(const std::string& to, std::uint32_t timeout_ms) {
   std::promise<void> done;
-  service_->stop(to, timeout_ms, [&] { done.set_value(); });
+  service_->stop({to}, timeout_ms, [&] { done.set_value(); });
   done.get_future().get();
 }
 

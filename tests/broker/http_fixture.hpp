@@ -101,7 +101,8 @@ class TestBroker {
     server_->set_origins(origins);
   }
   /// As when an operator drains the node.
-  void send_away(const std::string& to) { service_->send_away(to); }
+  void send_away(const Destinations& to) { service_->send_away(to); }
+  void set_staleness(Staleness staleness, const Destinations& ready) { service_->set_staleness(staleness, ready); }
   /// Returns when every session has ended.
   void stop(const std::string& to = {}, std::uint32_t timeout_ms = 5000);
   /// Until this many connections are open, by the broker's own count.

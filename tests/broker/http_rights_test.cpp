@@ -93,7 +93,8 @@ TEST(HttpRights, EachRouteTakesOnlyTheTokensThatAllowIt) {
     const bool is_open = rule.needs == Needs::nothing;
     for (const std::string& headers : {std::string{}, wrong, bearer("nobody")}) {
       const unsigned status = ask(broker, line, headers).status;
-      EXPECT_EQ(status == 401U, !is_open) << line << ' ' << headers << ' ' << status;
+      EXPECT_EQ(status == 401U, !is_open && !(rule.is(kOpenStatus) && headers.empty()))
+          << line << ' ' << headers << ' ' << status;
     }
     for (const auto& [name, token] : usual_tokens()) {
       const unsigned status = ask(broker, line, bearer(name)).status;
@@ -102,6 +103,19 @@ TEST(HttpRights, EachRouteTakesOnlyTheTokensThatAllowIt) {
       EXPECT_EQ(status != 403U, is_allowed) << line << ' ' << name << ' ' << status;
     }
   }
+}
+
+TEST(HttpRights, ABalancerIsToldWhetherTheNodeIsReadyAndNothingElse) {
+  TestBroker broker;
+  broker.set_tokens(usual_tokens());
+  TestClient balancer(broker.port());
+  EXPECT_TRUE(balancer.request("GET /readyz", bearer("ops")).body.contains("leader"));
+  EXPECT_EQ(balancer.request("GET /readyz").body, "{\"ready\":true}\n");
+  broker.on_core([&] { broker.node().drain(0, [] {}); });
+  const Reply unready = balancer.request("GET /readyz");
+  EXPECT_EQ(unready.status, 503U);
+  EXPECT_EQ(member(unready.body, "type"), "urn:weir:problem:not-ready");
+  EXPECT_FALSE(unready.body.contains("shutting down"));
 }
 
 TEST(HttpRights, WhatIsNotInThePathIsJudgedToo) {

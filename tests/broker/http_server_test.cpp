@@ -428,7 +428,7 @@ TEST(HttpServer, ANodeOutOfServiceEndsItsStreamsAndServesRequests) {
   TestClient source(broker.port());
   source.send("GET /v1/events/a?from=earliest HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n\r\n");
   source.read_until("event: caught-up");
-  broker.send_away("n3:7400");
+  broker.send_away({"n3:7400"});
   const std::string last_line = lines.read_until("0\r\n\r\n");
   EXPECT_TRUE(last_line.contains(R"({"control":"goaway","to":"n3:7400","cursor":")")) << last_line;
   EXPECT_TRUE(last_line.contains(".1\"}\n")) << "the last event that was sent: " << last_line;

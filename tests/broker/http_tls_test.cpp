@@ -135,7 +135,7 @@ TEST_F(HttpTls, CarriesWebSocketsToTheirEnd) {
   const std::string large(300'000, 'x');
   socket.send_text(R"({"op":"pub","rid":2,"topic":"a","data":")" + large + "\"}");
   EXPECT_TRUE(comes("\"data\":\"" + large));
-  broker.send_away("https://other.example:7400");
+  broker.send_away({"https://other.example:7400"});
   EXPECT_TRUE(comes(R"("op":"goaway","to":"https://other.example:7400")"));
   EXPECT_EQ(socket.next_text(), "closed 1001");
   socket.send_frame(0x88, "\x03\xe9");

@@ -32,6 +32,7 @@ class Subscriber final : public FeedTransport {
     if (step.gap) { gaps.push_back(*step.gap); }
     for (const ReadEvent& event : step.events) { got.push_back(event.position); }
     if (step.renews_cursor) { ++caught_up_count; }
+    if (step.finished) { EXPECT_TRUE(delivery().is_closed() || removal_count > 0); }
     on_step();
   }
   void fail(const Feed& /*feed*/, const Failure& failure) override { ADD_FAILURE() << failure.detail; }
@@ -104,6 +105,7 @@ class LiveDelivery : public testing::Test {
       alone.tick();
       run_core();
     }
+    if (alone.outcomes.at(place).starts_with("topic_closed")) { return; }
     std::istringstream results(alone.outcomes.at(place));
     std::string result;
     for (const test::Event& event : events) {
@@ -126,6 +128,7 @@ class LiveDelivery : public testing::Test {
     opened.plan.mode = Mode::stream;
     opened.plan.limit = kNoLimit;
     opened.plan.key = std::move(key);
+    opened.plan.implies_until_last = opened.plan.single_topic().has_value();
     alone.node->start_read(*opened.plan.selector, opened.plan.from, [&](auto start) { opened.start = start.value(); });
     run_core();
     Subscriber& subscriber = subscribers.emplace_back(*thread);
@@ -136,13 +139,15 @@ class LiveDelivery : public testing::Test {
     return subscriber;
   }
 
-  /// It has got the matching events in order, each once, or else a gap that names it.
+  /// It has got the matching events in order, each once, or else a gap that names it. One that has ended has them up to
+  /// its place.
   void check_complete(const Subscriber& subscriber) {
-    const ReadPlan& plan = subscriber.delivery().plan();
+    const ReadScope& plan = subscriber.delivery().plan();
     auto got = subscriber.got.begin();
     for (const Stored& event : log) {
       const bool is_wanted = plan.selector->matches(event.topic) && plan.key.value_or(event.key) == event.key;
       if (event.position <= subscriber.start || !is_wanted) { continue; }
+      if (subscriber.feed->is_removed() && event.position > subscriber.delivery().state().after) { break; }
       if (got != subscriber.got.end() && *got == event.position) {
         ++got;
         continue;
@@ -276,6 +281,7 @@ class LiveProperty : public LiveDelivery, public testing::WithParamInterface<std
                .id = std::to_string(id),
                .body = std::string(id % 5 == 0 ? 6000 : 5, 'x'),
                .key = "k" + std::to_string(id % 3)};
+      event.closes = event.topic == "c" && id % 17 == 0;
     }
     publish(events);
   }
@@ -290,8 +296,13 @@ class LiveProperty : public LiveDelivery, public testing::WithParamInterface<std
   void disturb(Subscriber& subscriber) {
     const std::size_t what = below(12);
     if (what == 0) {
+      // As when its caller loses the right to the topic.
+      subscriber.feeds.remove(*subscriber.feed);
+      subscriber.on_step = [] { ADD_FAILURE() << "it has been removed"; };
       check_credit(subscriber);
-      subscribers.remove_if([&](const Subscriber& one) { return &one == &subscriber; });
+      if (below(2) == 0) {
+        subscribers.remove_if([&](const Subscriber& one) { return &one == &subscriber; });
+      }
     } else if (what < 3) {
       subscriber.stall();
     } else if (what < 7) {
@@ -301,7 +312,7 @@ class LiveProperty : public LiveDelivery, public testing::WithParamInterface<std
     }
   }
   static void give_credit(Subscriber& subscriber, std::uint64_t count) {
-    if (!subscriber.credit) { return; }
+    if (!subscriber.credit || subscriber.feed->is_removed()) { return; }
     check_credit(subscriber);
     *subscriber.credit += count;
     subscriber.feeds.add_credit(*subscriber.feed, count);
@@ -310,15 +321,25 @@ class LiveProperty : public LiveDelivery, public testing::WithParamInterface<std
     EXPECT_LE(subscriber.got.size(), subscriber.credit.value_or(kNoLimit));
   }
 
+  /// a/1 has partitions, a/2 keeps few events, b/1 expires, and c is closed now and then.
+  void configure() {
+    alone.write(wire::TopicChange{.topic = "a/1", .settings = {}, .partitions = 3});
+    wire::TopicChange retention{.topic = "a/2", .settings = {}};
+    retention.settings.count = {.kind = wire::Setting::Kind::value, .value = 5};
+    alone.write(retention);
+    wire::TopicChange expiry{.topic = "b/*", .settings = {}};
+    expiry.settings.expire_ms = 1'000;
+    alone.write(expiry);
+    run_core();
+  }
+
   const std::vector<std::string> kTopics{"a/1", "a/2", "b/1", "c"};
   std::mt19937_64 dice{test::seed_or(0) + GetParam()};
   std::size_t id_count = 0;
 };
 
 TEST_P(LiveProperty, EachSubscriberGetsEveryEventOnceAndInOrderOrAGap) {
-  wire::TopicChange retention{.topic = "a/2", .action = wire::TopicAction::put, .settings = {}};
-  retention.settings.count = {.kind = wire::Setting::Kind::value, .value = 5};
-  alone.write(retention);
+  configure();
   for (int step = 0; step < 600; ++step) {
     const std::size_t what = below(100);
     if (what < 35) {
@@ -328,7 +349,7 @@ TEST_P(LiveProperty, EachSubscriberGetsEveryEventOnceAndInOrderOrAGap) {
     } else if (what < 43) {
       remove(any_topic());
     } else if (what < 46) {
-      alone.tick(100);
+      alone.tick(150);
     } else if (what < 65) {
       disturb(*std::next(subscribers.begin(), static_cast<std::ptrdiff_t>(below(subscribers.size()))));
     } else if (what < 70) {
@@ -350,7 +371,7 @@ TEST_P(LiveProperty, EachSubscriberGetsEveryEventOnceAndInOrderOrAGap) {
   }
   for (const Subscriber& subscriber : subscribers) {
     check_complete(subscriber);
-    EXPECT_TRUE(subscriber.feed->is_live());
+    EXPECT_NE(subscriber.feed->is_live(), subscriber.feed->is_removed());
   }
   EXPECT_EQ(thread->live().router().held_events(), 0U);
   subscribers.clear();

@@ -65,7 +65,7 @@ class FakeNode final : public PeerHandler {
   void peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage message) override {
     received.push_back({peer, life.incarnation, std::move(message)});
   }
-  void peer_is_sending(raft::NodeId peer) override { sending.push_back(peer); }
+  void peer_is_sending(raft::NodeId peer, wire::FrameType type) override { sending.emplace_back(peer, type); }
   [[nodiscard]] raft::NodeId id() const { return wire::node_id(me.node); }
 
   wire::Hello me;
@@ -74,7 +74,7 @@ class FakeNode final : public PeerHandler {
   std::map<raft::NodeId, std::string> refusals;
   std::vector<raft::NodeId> downs;
   std::vector<Received> received;
-  std::vector<raft::NodeId> sending;
+  std::vector<std::pair<raft::NodeId, wire::FrameType>> sending;
 };
 
 inline wire::PeerMessage numbered(std::uint64_t number, std::size_t bytes = 16) {

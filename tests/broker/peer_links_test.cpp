@@ -109,7 +109,7 @@ TEST_F(PeerLinksTest, LargeEntriesArriveWhole) {
   ASSERT_TRUE(until([&] { return !b->node.received.empty(); }));
   EXPECT_TRUE(std::get<raft::Message>(b->node.received.front().message) == message);
   ASSERT_GE(b->node.sending.size(), 12U) << "each read shows that the sender is alive";
-  EXPECT_EQ(b->node.sending.back(), a->node.id());
+  EXPECT_EQ(b->node.sending.back(), std::pair(a->node.id(), wire::FrameType::raft));
 }
 
 TEST_F(PeerLinksTest, AReplyOfRaftOvertakesForwardedWritesEvenIfTheyFillTheQueue) {
@@ -132,7 +132,7 @@ TEST_F(PeerLinksTest, AReplyOfRaftOvertakesForwardedWritesEvenIfTheyFillTheQueue
   ASSERT_TRUE(until([&] { return b->node.received.size() == writes + 1; }));
   ASSERT_TRUE(std::holds_alternative<raft::Message>(b->node.received.front().message));
   for (std::uint64_t i = 1; i <= writes; ++i) { ASSERT_EQ(number_of(b->node.received[i]), i); }
-  EXPECT_TRUE(b->node.sending.empty()) << "only messages of Raft say that their sender leads";
+  EXPECT_EQ(b->node.sending.at(0).second, wire::FrameType::forward);
 }
 
 TEST_F(PeerLinksTest, AMemberThatReadsLateGetsEverythingInOrder) {

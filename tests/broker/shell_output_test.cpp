@@ -1,11 +1,14 @@
-// What a broker says on its standard output.
+// What a broker says on its standard output and error.
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <unistd.h>
 
+#include <array>
 #include <cstdio>
+#include <string>
 
 #include "broker/app/arrival.hpp"
+#include "broker/runtime/log.hpp"
 
 namespace weir::broker {
 namespace {
@@ -26,6 +29,22 @@ TEST(Output, ALineThatFindsAFullDiskIsNoErrorOfTheBroker) {  // FAULTS 84
   ::close(full);
   EXPECT_TRUE(is_flushed);
   EXPECT_FALSE(has_failed);
+}
+
+TEST(Output, AStuckReaderOfTheLogHoldsNobodyUpAndLostLinesAreCounted) {
+  std::array<int, 2> pipe{};
+  ASSERT_EQ(::pipe(pipe.data()), 0);
+  const int own = ::dup(STDERR_FILENO);
+  ASSERT_GE(::dup2(pipe[1], STDERR_FILENO), 0);
+  std::uint64_t lost = 0;
+  {
+    const Log log(LogLevel::info, LogFormat::text, "n1");
+    for (int line = 0; line < 5'000; ++line) { log.info(std::string(400, 'x')); }
+    lost = log.lost_lines();
+  }
+  ::dup2(own, STDERR_FILENO);
+  for (const int descriptor : {own, pipe[0], pipe[1]}) { ::close(descriptor); }
+  EXPECT_GT(lost, 1'000U);
 }
 
 }  // namespace

@@ -2,13 +2,10 @@
 """packaging/kubernetes/: its manifests are what Kubernetes takes, and its scripts make a cluster that grows.
 $WEIR_BINARY names the binary."""
 
-import http.server
 import os
 import shutil
-import ssl
 import subprocess
 import tempfile
-import threading
 import unittest
 from pathlib import Path
 
@@ -61,34 +58,6 @@ class Kubernetes(unittest.TestCase):
             return len(roles) == 5 and "learner" not in roles.values()
 
         wait_until(are_members, BOUND_S, pods.logs, every_s=0.2)
-
-    def test_readiness_shows_the_token_and_follows_the_answer(self):
-        shutil.copy(KUBERNETES / "credentials.sh", self.folder)
-        self.assertEqual(run(self.folder / "credentials.sh", env={**os.environ, "WEIR": str(BINARY)}).returncode, 0)
-        token = (self.folder / "admin.token").read_text().strip()
-        answers = [200, 503]
-
-        class Broker(http.server.BaseHTTPRequestHandler):
-            def do_GET(self):
-                shown = self.headers["Authorization"] == f"Bearer {token}" and self.path == "/readyz"
-                self.send_response(answers.pop(0) if shown else 401)
-                self.end_headers()
-
-            def log_message(self, *_):
-                pass
-
-        server = http.server.HTTPServer(("127.0.0.1", 0), Broker)
-        self.addCleanup(server.server_close)
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(self.folder / "weir.pem", self.folder / "weir.key")
-        server.socket = context.wrap_socket(server.socket, server_side=True)
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        self.addCleanup(server.shutdown)
-        environment = {**os.environ, "WEIR_TOKEN_FILE": str(self.folder / "admin.token")}
-        address = f"localhost:{server.server_port}"
-        self.assertEqual(run("bash", KUBERNETES / "ready.sh", address, env=environment).returncode, 0)
-        self.assertNotEqual(run("bash", KUBERNETES / "ready.sh", address, env=environment).returncode, 0)
-        self.assertEqual(answers, [])
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@
 
 #include <sstream>
 
+#include "storage/log/chunk_maps.hpp"
 #include "tests/storage/sample.hpp"
 #include "values/checksum.hpp"
 #include "values/little_endian.hpp"
@@ -252,6 +253,32 @@ TEST(Schema, KeysOrderAsTheirIndexes) {
   EXPECT_EQ(index_of_key(segment_key(Index{kNumberLimit})), Index{kNumberLimit});
   EXPECT_EQ(segment_file_name({Index{1}, 0xa1b2c3d4e5f60708}), "segment-00000000000000000001-a1b2c3d4e5f60708.mdb");
   EXPECT_EQ(segment_file_name_of_version_1(Index{1}), "segment-00000000000000000001.mdb");
+}
+
+TEST(ChunkMaps, APieceIsVerifiedAloneAndNoDamagedByteIsReturned) {
+  std::vector<raft::Entry> entries;
+  for (std::uint64_t index = 5; index < 25; ++index) {
+    const std::string data(5'000, static_cast<char>('a' + index));
+    entries.push_back({Index{index}, Term{2}, raft::Command::publish, 0, raft::Bytes::copy_of(data)});
+  }
+  std::string value = chunk_of({1, 3, Index{5}, Term{2}, 20, 0}, entries);
+  ChunkMaps maps(1);
+  const auto find = [&](std::uint64_t first, std::uint64_t last) {
+    return maps.find(3, Index{5}, value, Index{first}, Index{last});
+  };
+  EXPECT_FALSE(find(7, 7));
+  maps.add(ChunkView::verify(value).value());
+  const Records records = find(7, 8).value();
+  EXPECT_EQ(records.first, Index{7});
+  EXPECT_EQ(records.last, Index{8});
+  EXPECT_EQ(records.bytes.size(), 2 * record_size(5'000));
+  EXPECT_FALSE(find(5, 20)) << "for the most part, it is verified whole";
+  value[value.find(std::string(10, 'a' + 8))] ^= 1;
+  EXPECT_FALSE(find(7, 8));
+  EXPECT_TRUE(find(7, 7));
+  const std::string other = example_chunk();
+  maps.add(ChunkView::verify(other).value());
+  EXPECT_FALSE(find(7, 7)) << "another chunk has taken its place";
 }
 
 }  // namespace

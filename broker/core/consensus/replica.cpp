@@ -1,6 +1,7 @@
 #include "broker/core/consensus/replica.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "broker/core/state/entries/decoded_entry.hpp"
@@ -11,6 +12,10 @@ namespace weir::broker {
 namespace {
 
 constexpr std::size_t kRecentWrites = 512;
+/// Beyond this, the leader is asked for more of a snapshot only when the disk has taken some.
+constexpr std::size_t kPieceBytesMax = std::size_t{16} << 20U;
+/// The most fsyncs that one write needs in a row, besides the first.
+constexpr std::uint64_t kFurtherFlushes = 3;
 
 [[nodiscard]] std::string seconds_text(std::uint64_t us) {
   const std::uint64_t tenths = us / 100'000;
@@ -61,6 +66,7 @@ void Replica::tick() {
   const bool led = leads();
   // Time in which this node did not run says nothing about the leader. A leader owes the heartbeats of that time.
   if (!led && tick_kind_ == TickKind::made_up) { return; }
+  if (waits_for_hard_state()) { raft_->wait_for_disk(); }
   raft_->tick();
   // Time alone ends a leadership only if no majority is heard.
   if (led && !leads() && life_.observer()) { life_.observer()->quorum_lost(raft_->current_term()); }
@@ -92,6 +98,7 @@ std::expected<raft::Index, raft::ChangeError> Replica::change_membership(raft::P
 std::optional<raft::Output> Replica::next_output() {
   if (stopped_ || !raft_->has_output()) { return std::nullopt; }
   raft::Output output = raft_->take_output();
+  note_commit();
   // Before the messages leave that follow from these events.
   if (const auto& observer = life_.observer()) { show_output(*observer, output); }
   send(std::move(output.messages));
@@ -108,8 +115,12 @@ void Replica::serve_followers(raft::Output& output) {
 
 void Replica::write(raft::Output& output) {
   if (!output.hard_state && !output.install && !output.truncate_from && output.append.empty()) { return; }
-  Writing writing{
-      .turn = ++turn_, .since_us = clock_.steady_us(), .term = {}, .index = {}, .installs = output.install.has_value()};
+  Writing writing{.turn = ++turn_,
+                  .since_us = clock_.steady_us(),
+                  .term = {},
+                  .index = {},
+                  .installs = output.install.has_value(),
+                  .has_hard_state = output.hard_state.has_value()};
   if (output.install) {
     writing.term = output.install->term;
     writing.index = output.install->index;
@@ -137,7 +148,8 @@ void Replica::written(const std::expected<void, storage::Error>& result) {
   const Writing done = writing_.front();
   writing_.pop_front();
   ++disk_writes_;
-  const std::uint64_t took_us = clock_.steady_us() - done.since_us;
+  disk_done_us_ = clock_.steady_us();
+  const std::uint64_t took_us = disk_done_us_ - done.since_us;
   disk_write_us_ += took_us;
   recent_write_us_.push_back(took_us);
   if (recent_write_us_.size() > kRecentWrites) { recent_write_us_.pop_front(); }
@@ -147,21 +159,49 @@ void Replica::written(const std::expected<void, storage::Error>& result) {
   if (done.index != raft::Index{}) {
     has_no_room_for_snapshot_ = false;
     raft_->persisted(done.term, done.index);
+    judge_own_disk(done);
   }
   if (done.installs) { hooks_.installed(); }
   hooks_.woken();
 }
 
+void Replica::note_commit() {
+  if (!leads()) { return; }
+  for (Writing& writing : writing_) {
+    if (writing.index > raft_->commit_index()) { break; }
+    if (writing.committed_us == 0) { writing.committed_us = clock_.steady_us(); }
+  }
+}
+
+void Replica::judge_own_disk(const Writing& done) {
+  const std::uint64_t took_us = disk_done_us_ - done.since_us;
+  const std::uint64_t late_us = leads() && done.committed_us != 0 ? disk_done_us_ - done.committed_us : 0;
+  if (!slow_leader_.written(took_us, late_us, disk_done_us_)) { return; }
+  life_.notice("handing leadership over, as this disk is slow: a write took " + std::to_string(took_us / 1000) +
+               " ms, and " + std::to_string((took_us - late_us) / 1000) + " ms on a majority of the others");
+  raft_->transfer_leadership();
+}
+
+bool Replica::waits_for_hard_state() const {
+  return std::ranges::any_of(writing_, &Writing::has_hard_state);
+}
+
+bool Replica::waits_for_pieces() const {
+  return piece_bytes_ > kPieceBytesMax;
+}
+
 void Replica::hold_or_send(std::vector<raft::Message> messages) {
   if (messages.empty()) { return; }
   // FAULTS 121: even a turn without writes waits for the writes of all earlier turns.
-  if (writing_.empty()) {
+  if (writing_.empty() && !waits_for_pieces()) {
     send(std::move(messages));
     return;
   }
   for (const raft::Message& message : messages) {
     const bool is_reply = std::holds_alternative<raft::AppendEntriesReply>(message.body);
-    if (is_reply && write_under_way_us() >= repeat_after_us_) { repeat_acknowledgement(message.to); }
+    if (is_reply && (write_under_way_us() >= repeat_after_us_ || waits_for_pieces())) {
+      repeat_acknowledgement(message.to);
+    }
   }
   held_.push_back({.turn = turn_, .messages = std::move(messages)});
 }
@@ -169,13 +209,20 @@ void Replica::hold_or_send(std::vector<raft::Message> messages) {
 /// Shows the leader that this node hears it, while the real reply waits for an fsync or for the rest of a message.
 /// Otherwise check-quorum would end the leadership. To Raft this is a duplicate, such as any network may deliver.
 void Replica::repeat_acknowledgement(raft::NodeId to) {
-  if (!acknowledgement_ || stalled_ || to != raft_->leader()) { return; }
-  const auto& [message, sent_us] = *acknowledgement_;
-  const bool is_current = message.to == to && message.term == raft_->current_term();
-  if (is_current && clock_.steady_us() - sent_us >= repeat_after_us_) { send({message}); }
+  if (stalled_ || leads() || to != raft_->leader()) { return; }
+  const raft::Term term = raft_->current_term();
+  if (acknowledgement_ && acknowledgement_->message.to == to && acknowledgement_->message.term == term) {
+    if (clock_.steady_us() - acknowledgement_->sent_us >= repeat_after_us_) { send({acknowledgement_->message}); }
+  } else if (!waits_for_hard_state() && raft_->is_term_written()) {
+    // Nothing is acknowledged in this term yet, but all logs agree at index 0.
+    raft::AppendEntriesReply reply;
+    reply.answer = raft::AppendAnswer::matched;
+    send({{.from = raft_->id(), .to = to, .term = term, .body = reply}});
+  }
 }
 
 void Replica::release_held() {
+  if (waits_for_pieces()) { return; }
   while (!held_.empty() && (writing_.empty() || held_.front().turn < writing_.front().turn)) {
     send(std::move(held_.front().messages));
     held_.pop_front();
@@ -235,9 +282,15 @@ void Replica::read_snapshot(const raft::SnapshotRequest& request) {
 
 void Replica::receive(raft::SnapshotPiece piece) {
   raft::Snapshot snapshot = piece.snapshot;
-  disk_.receive(std::move(piece), scope().guard([this, snapshot = std::move(snapshot)](
+  const std::size_t bytes = piece.data.size();
+  piece_bytes_ += bytes;
+  disk_.receive(std::move(piece), scope().guard([this, bytes, snapshot = std::move(snapshot)](
                                                     const std::expected<storage::PieceAnswer, storage::Error>& answer) {
-    if (!stopped_) { received(snapshot, answer); }
+    if (stopped_) { return; }
+    piece_bytes_ -= bytes;
+    disk_done_us_ = clock_.steady_us();
+    release_held();
+    received(snapshot, answer);
   }));
 }
 
@@ -274,7 +327,7 @@ void Replica::compact(raft::Index index) {
 
 /// A leader whose flush hangs must not stay leader by heartbeats alone.
 void Replica::watch_disk() {
-  const bool stalled = !writing_.empty() && write_under_way_us() >= disk_stall_timeout_us_;
+  const bool stalled = hangs();
   if (stalled != stalled_) {
     stalled_ = stalled;
     const auto health = stalled ? raft::DiskHealth::stalled : raft::DiskHealth::flowing;
@@ -282,6 +335,18 @@ void Replica::watch_disk() {
     raft_->disk_health(health);
     report_stall();
   }
+}
+
+/// A disk that is slow all the time does not hang. A write may wait for those before it, and need several fsyncs.
+bool Replica::hangs() const {
+  if (writing_.empty()) { return false; }
+  constexpr std::size_t kWritesLookedAt = 3;
+  std::uint64_t usual_us = recent_write_us_.empty() ? 0 : disk_stall_timeout_us_;
+  for (const std::uint64_t took_us : recent_write_us_ | std::views::reverse | std::views::take(kWritesLookedAt)) {
+    usual_us = std::min(usual_us, took_us);
+  }
+  const std::uint64_t began_us = std::max(writing_.front().since_us, disk_done_us_);
+  return clock_.steady_us() - began_us >= disk_stall_timeout_us_ + (kFurtherFlushes * usual_us);
 }
 
 /// FAULTS 120. A write that waits for room on a full disk is not reported here: Node::tend_space does that.

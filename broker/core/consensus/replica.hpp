@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/core/consensus/life.hpp"
+#include "broker/core/consensus/slow_leader.hpp"
 #include "broker/core/ports/node_config.hpp"
 #include "broker/core/ports/ports.hpp"
 #include "broker/core/state/entries/log_time.hpp"
@@ -96,7 +97,7 @@ class Replica : public Task {
   [[nodiscard]] std::uint64_t disk_write_us() const { return disk_write_us_; }
   /// The 99th percentile of the latest writes, or the duration of the current one if that is longer.
   [[nodiscard]] std::uint64_t disk_write_us_p99() const;
-  /// The write under way has taken longer than Limits::disk_stall_timeout_ms.
+  /// The write under way has taken Limits::disk_stall_timeout_ms longer than the last ones suggest.
   [[nodiscard]] bool disk_is_stalled() const { return stalled_; }
   /// The disk has no room for the write under way, or had none for the last snapshot.
   [[nodiscard]] bool lacks_room_to_follow() const;
@@ -115,6 +116,8 @@ class Replica : public Task {
     raft::Term term;    ///< of the last entry written
     raft::Index index;  ///< 0 if no entry was written
     bool installs = false;
+    bool has_hard_state = false;
+    std::uint64_t committed_us = 0;  ///< when the followers alone had committed it; 0 = they have not
   };
 
   /// The latest reply that has told a leader how much of its log is durable here.
@@ -125,6 +128,10 @@ class Replica : public Task {
 
   void write(raft::Output& output);
   void written(const std::expected<void, storage::Error>& result);
+  void note_commit();
+  void judge_own_disk(const Writing& done);
+  [[nodiscard]] bool waits_for_hard_state() const;
+  [[nodiscard]] bool waits_for_pieces() const;
   void hold_or_send(std::vector<raft::Message> messages);
   void release_held();
   void repeat_acknowledgement(raft::NodeId to);
@@ -134,6 +141,7 @@ class Replica : public Task {
   void receive(raft::SnapshotPiece piece);
   void received(const raft::Snapshot& snapshot, const std::expected<storage::PieceAnswer, storage::Error>& answer);
   void watch_disk();
+  [[nodiscard]] bool hangs() const;
   void report_stall();
   [[nodiscard]] std::uint64_t write_under_way_us() const;
   void fail(const storage::Error& error);
@@ -150,9 +158,12 @@ class Replica : public Task {
   std::size_t snapshot_piece_bytes_;
   /// Turns that wrote, oldest first; the disk finishes them in this order.
   std::deque<Writing> writing_;
-  std::deque<Held> held_;   ///< ascending turns; empty whenever writing_ is
-  std::uint64_t turn_ = 0;  ///< the latest turn that wrote
+  std::deque<Held> held_;           ///< ascending turns
+  std::uint64_t turn_ = 0;          ///< the latest turn that wrote
+  std::size_t piece_bytes_ = 0;     ///< of a snapshot: received, and not stored yet
+  std::uint64_t disk_done_us_ = 0;  ///< when the disk last finished a write or a piece
   std::optional<Acknowledgement> acknowledgement_;
+  SlowLeader slow_leader_;
   TickKind tick_kind_ = TickKind::timely;
   bool stalled_ = false;
   bool has_no_room_for_snapshot_ = false;  ///< until the log moves on

@@ -17,6 +17,10 @@ raft::Config Self::raft_config() const {
   config.election_ticks_min = config_.election_timeout_min_ms / config_.tick_ms;
   config.election_ticks_max = config_.election_timeout_max_ms / config_.tick_ms;
   config.heartbeat_ticks = std::max(1U, config_.heartbeat_ms / config_.tick_ms);
+  // An election takes several writes in a row, and each may take almost as long as one that hangs.
+  constexpr std::uint64_t kWritesOfPatience = 5;
+  config.patience_ticks =
+      static_cast<std::uint32_t>(kWritesOfPatience * config_.disk_stall_timeout_ms / config_.tick_ms);
   config.seed = config_.random.seed;
   // An entry that Raft keeps for followers and the cache keeps for readers is in memory only once.
   config.tail_bytes_max = std::min(config.tail_bytes_max, config_.entry_cache_bytes);

@@ -54,6 +54,10 @@ bool MemberChanges::change(const MemberChange& change, std::uint32_t timeout_ms,
   const bool knows_level = replica_.is_in_own_term(state_.applied_index());
   auto next = changed(members_.config(), change, roster_.latest_hello(wire::node_id(change.node)),
                       roster_.members_without_data(), knows_level ? levels_.next() : self_.config().level_known);
+  const bool changes_voters = change.action == MemberAction::remove || change.action == MemberAction::promote;
+  if (auto defect = next && changes_voters && !change.is_forced ? defect_of_quorum(*next, reachable()) : std::nullopt) {
+    next = std::unexpected(*std::move(defect));
+  }
   if (!next) {
     done(std::unexpected(std::move(next.error())));
     return false;
@@ -68,6 +72,14 @@ bool MemberChanges::change(const MemberChange& change, std::uint32_t timeout_ms,
                      .deadline_us = clock_.deadline_us(timeout_ms),
                      .done = std::move(done)};
   return true;
+}
+
+std::set<raft::NodeId> MemberChanges::reachable() const {
+  std::set<raft::NodeId> nodes{self_.id()};
+  for (const wire::Member& member : members_.all()) {
+    if (roster_.is_heard(member.node)) { nodes.insert(member.node); }
+  }
+  return nodes;
 }
 
 void MemberChanges::answer() {

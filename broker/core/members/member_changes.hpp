@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <expected>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "broker/core/consensus/life.hpp"
@@ -65,6 +66,8 @@ class MemberChanges : public Task {
   };
 
   void abandon(const std::string& why);
+  /// Leader: itself, and the members that it hears.
+  [[nodiscard]] std::set<raft::NodeId> reachable() const;
   [[nodiscard]] std::optional<wire::ConfigEntry> with_own_address() const;
   [[nodiscard]] std::optional<wire::ConfigEntry> next_change() const;
 

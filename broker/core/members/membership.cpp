@@ -106,6 +106,23 @@ std::expected<wire::ConfigEntry, ChangeRefusal> changed(wire::ConfigEntry config
   return refuse_change(ChangeRefusalKind::conflict, "unknown change");
 }
 
+std::optional<ChangeRefusal> defect_of_quorum(const wire::ConfigEntry& config,
+                                              const std::set<raft::NodeId>& reachable) {
+  std::size_t voters = 0;
+  std::size_t absent = 0;
+  std::string names;
+  for (const wire::Member& member : config.members) {
+    if (member.kind != MemberKind::voter) { continue; }
+    ++voters;
+    if (!reachable.contains(member.node)) { names += (absent++ == 0 ? "'" : ", '") + member.name + "'"; }
+  }
+  if (absent * 2 < voters) { return std::nullopt; }
+  return ChangeRefusal{.kind = ChangeRefusalKind::conflict,
+                       .detail = "the cluster would stop: of the " + std::to_string(voters) +
+                                 " voters that it would have, the leader does not hear " + names +
+                                 "; bring those back or remove them first. A forced removal skips this check"};
+}
+
 std::optional<wire::ConfigEntry> next_step(const wire::ConfigEntry& config, raft::NodeId self, const Peers& peers,
                                            const std::set<raft::NodeId>& caught_up,
                                            const std::set<raft::NodeId>& older_copies) {

@@ -30,6 +30,7 @@ struct MemberChange {
   /// For a member that is added: the addresses that the operator expects; empty = whatever the member states.
   std::string raft_address = {};
   std::string http_address = {};
+  bool is_forced = false;  ///< even if the members that can be reached would be no quorum
 };
 
 enum class ChangeRefusalKind : std::uint8_t {
@@ -95,6 +96,10 @@ using ChangeDone = std::move_only_function<void(std::expected<raft::Index, Chang
                                                                       const wire::Hello* hello,
                                                                       const std::set<raft::NodeId>& lost,
                                                                       wire::Level level = wire::Level::first);
+
+/// Why the cluster would stop under `config`: too many of its voters are not `reachable`. nullopt if it would go on.
+[[nodiscard]] std::optional<ChangeRefusal> defect_of_quorum(const wire::ConfigEntry& config,
+                                                            const std::set<raft::NodeId>& reachable);
 
 /// The latest hello of each connected peer.
 using Peers = std::map<raft::NodeId, wire::Hello>;

@@ -60,6 +60,8 @@ class Roster {
   void receive(raft::NodeId from, const PeerLife& life, const wire::MemberCheck& check);
   /// Call five times a second. Repeats probes; the leader reports what the members have acknowledged.
   void check_members();
+  /// Both this node and the peer know wire::MemberCheck, whatever the cluster's level is.
+  [[nodiscard]] bool takes_checks(const wire::Hello& peer) const;
 
   // --- connected peers
   [[nodiscard]] const Peers& connected() const { return peers_; }
@@ -108,8 +110,6 @@ class Roster {
   void report_acks();
   void learn(raft::NodeId from, const PeerLife& life, const wire::AckReport& report);
   void disconnect_suspects();
-  /// Both this node and the peer know wire::MemberCheck, whatever the cluster's level is.
-  [[nodiscard]] bool takes_checks(const wire::Hello& peer) const;
   /// A member says that this node's data folder is an older copy.
   [[nodiscard]] bool is_doubted() const;
   /// The connected peer belongs to this cluster, though perhaps by entries that are not here yet.

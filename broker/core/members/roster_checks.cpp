@@ -105,8 +105,8 @@ void Roster::receive(raft::NodeId from, const PeerLife& life, const wire::Member
     }
   } else if (const auto* reply = std::get_if<wire::ProbeReply>(&check.body)) {
     if (duplicates_.responded(from, life, *reply)) { responded(from); }
-  } else {
-    learn(from, life, std::get<wire::AckReport>(check.body));
+  } else if (const auto* report = std::get_if<wire::AckReport>(&check.body)) {
+    learn(from, life, *report);
   }
 }
 

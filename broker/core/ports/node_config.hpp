@@ -110,10 +110,12 @@ struct ClientAddresses {
   std::string kafka = {};        ///< host:port at which Kafka clients reach it; empty = it has no such port
 };
 
-/// What a node checks its peers against.
+/// What a node checks its peers and itself against.
 struct ClusterSettings {
   wire::SharedSettings shared = {};
   std::vector<std::string> ignored = {};  ///< ids of other clusters that never make this node refuse writes
+  /// A member is stale once it has been behind, or out of contact, for this long without progress. 0 = never.
+  std::uint32_t stale_after_ms = 5000;
 };
 
 struct NodeConfig {

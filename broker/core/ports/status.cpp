@@ -20,6 +20,21 @@ std::string_view to_string(Phase phase) {
   return "unknown";
 }
 
+std::string staleness_text(Staleness staleness, std::uint64_t lag_ms) {
+  const std::string lag = values::show_rough_age(lag_ms);
+  return staleness == Staleness::stale
+             ? "stale: it may lack the events of the last " + lag + ", and gets none; check its disk and its links"
+             : "lagging: it is up to " + lag + " behind; check its disk, its links and its load";
+}
+
+std::string snapshot_text(const raft::SnapshotProgress& progress) {
+  const auto megabytes = [](std::uint64_t bytes) {
+    const std::uint64_t tenths = (bytes + 50'000) / 100'000;
+    return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10);
+  };
+  return "receiving a snapshot: " + megabytes(progress.offset) + " of " + megabytes(progress.size) + " MB";
+}
+
 std::string jump_warning(const ClockStatus& clock) {
   if (clock.jump_ms == 0) { return {}; }
   return "this node's clock has jumped ahead by " + values::show_rough_age(clock.jump_ms) +

@@ -11,9 +11,11 @@
 #include "broker/core/ports/backpressure.hpp"
 #include "broker/core/ports/transaction_info.hpp"
 #include "raft/output.hpp"
+#include "raft/progress.hpp"
 #include "raft/types.hpp"
 #include "wire/config_entry.hpp"
 #include "wire/level.hpp"
+#include "wire/member_check.hpp"
 
 namespace weir::broker {
 
@@ -26,6 +28,17 @@ enum class Phase : std::uint8_t {
   failed = 5,    ///< stopped by a disk error or by damaged data; serves nothing
 };
 [[nodiscard]] std::string_view to_string(Phase phase);
+
+/// Whether a member's readers may be missing committed events (docs/design/members.md#stale-members).
+enum class Staleness : std::uint8_t {
+  none = 1,
+  lagging = 2,  ///< it makes progress, but is far behind
+  stale = 3,    ///< it is behind or out of contact, and makes no progress
+};
+/// "stale: …". Requires some staleness.
+[[nodiscard]] std::string staleness_text(Staleness staleness, std::uint64_t lag_ms);
+/// "receiving a snapshot: 14.0 of 52.3 MB"
+[[nodiscard]] std::string snapshot_text(const raft::SnapshotProgress& progress);
 
 struct MemberStatus {
   raft::NodeId node;
@@ -42,6 +55,9 @@ struct MemberStatus {
   std::string http_listen = {};        ///< of connected members: wire::Hello::http_listen
   std::string kafka_address = {};      ///< of this node and connected members; empty = none
   bool is_foreign = false;             ///< a node of another cluster responds at its address
+  /// As it says itself. Empty for a connected member of a release that does not say.
+  std::optional<wire::Readiness> readiness = {};
+  std::optional<raft::SnapshotProgress> snapshot = {};  ///< that it receives; known to itself and to the leader
 };
 
 /// A member that holds the cluster back at its feature level, and why.
@@ -59,6 +75,9 @@ struct LevelStatus {
 struct LeaderContact {
   std::string missing_because;  ///< why this node has no leader; empty = it has one, or the reason is not known
   std::uint64_t silent_ms = 0;  ///< how long ago this node last heard from a leader; 0 on the leader
+  Staleness staleness = Staleness::none;
+  std::uint64_t lag_ms = 0;                             ///< all that was committed this long ago is applied here
+  std::optional<raft::SnapshotProgress> snapshot = {};  ///< that this node is receiving
 };
 
 /// What a node knows of its bucket (docs/design/bucket.md). All is 0 without one.
@@ -146,6 +165,12 @@ struct NodeStatus {
   NodeWarnings warnings;
   LeaderContact contact;
   BucketStatus bucket;
+
+  /// What /readyz says.
+  [[nodiscard]] bool is_ready() const {
+    return phase == Phase::running && leader && caught_up && writes_refused.empty() &&
+           contact.staleness == Staleness::none;
+  }
 };
 
 /// What a node's disk has done, and how large the log is.

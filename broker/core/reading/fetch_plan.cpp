@@ -100,12 +100,14 @@ FetchPlan plan_fetch(const LocalState& state, RowSearch rows, std::size_t events
   }
   std::vector<LogRange> ranges = std::move(planned).take();
   // All rows lie close together, so those that follow probably do too.
-  if (rows_left == 0 && ranges.size() == 1) { ranges = {{.first = ranges.front().first, .last = state.applied_index()}}; }
+  if (rows_left == 0 && ranges.size() == 1) {
+    ranges = {{.first = ranges.front().first, .last = state.applied_index()}};
+  }
   return {.ranges = std::move(ranges), .is_small_rest = found == RowSearch::Found::nothing && count <= kSmallRestRows};
 }
 
-FetchPlan plan_fetch(const LocalState& state, ReverseRowSearch rows, std::size_t events_max,
-                                 std::size_t looks, const std::function<bool(raft::Index)>& is_cached) {
+FetchPlan plan_fetch(const LocalState& state, ReverseRowSearch rows, std::size_t events_max, std::size_t looks,
+                     const std::function<bool(raft::Index)>& is_cached) {
   const raft::Index needed = rows.row().log_index;
   std::size_t rows_left = std::clamp(events_max, kPlannedRowsMin, kPlannedRowsBackwardMax);
   PlannedRanges planned(state.events());

@@ -31,12 +31,11 @@ struct FetchPlan {
 
 /// Ascending. The first range begins with the row that `rows` has just found. `events_max` is how many events the
 /// reader wants at a time, and `looks` bounds the search for further rows.
-[[nodiscard]] FetchPlan plan_fetch(const LocalState& state, RowSearch rows, std::size_t events_max,
-                                               std::size_t looks);
+[[nodiscard]] FetchPlan plan_fetch(const LocalState& state, RowSearch rows, std::size_t events_max, std::size_t looks);
 
 /// The same backward, descending. The disk cuts a range short at its end, so the entry that is needed now is a range
 /// of its own. The plan ends at an entry that is cached.
 [[nodiscard]] FetchPlan plan_fetch(const LocalState& state, ReverseRowSearch rows, std::size_t events_max,
-                                               std::size_t looks, const std::function<bool(raft::Index)>& is_cached);
+                                   std::size_t looks, const std::function<bool(raft::Index)>& is_cached);
 
 }  // namespace weir::broker

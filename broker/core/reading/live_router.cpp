@@ -8,6 +8,7 @@
 
 #include "raft/check.hpp"
 #include "values/partition_name.hpp"
+#include "values/prefetch.hpp"
 #include "wire/publish_columns.hpp"
 
 namespace weir::broker {
@@ -15,6 +16,8 @@ namespace {
 
 /// After so many members, other channels have their turn: the subscriber of a quiet topic does not wait for a crowd.
 constexpr std::size_t kServedInARow = 32;
+/// About the size of a member, with what its class adds.
+constexpr std::size_t kMemberBytes = 128;
 
 [[nodiscard]] std::span<const ReadEvent> events_after(std::span<const ReadEvent> events, Position after) {
   return {std::ranges::upper_bound(events, after, {}, &ReadEvent::position), events.end()};
@@ -190,6 +193,9 @@ void LiveRouter::serve_next() {
     Member& member = waiting.front();
     waiting.pop_front();
     channel.members.push_back(member);
+    auto next = waiting.begin();
+    for (int distance = 1; distance <= 2 && next != waiting.end(); ++distance) { next++->prefetch(distance); }
+    if (next != waiting.end()) { values::prefetch(&*next, kMemberBytes); }
     serve(channel, member);
   }
   if (!waiting.empty() && ++served_count_ < kServedInARow) { return; }

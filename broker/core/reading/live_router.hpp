@@ -45,6 +45,9 @@ class LiveRouter {
     /// Takes at least one event, if there is one, and returns the position that it has reached; or else leaves. It may
     /// make other members leave too.
     virtual Position push(const Pushed& pushed) = 0;
+    /// Its turn comes after so many others, 1 or 2. With thousands of members, most of the time outside the kernel is
+    /// spent waiting for memory, which can be fetched while those are served.
+    virtual void prefetch(int /*distance*/) const {}
     [[nodiscard]] bool is_live() const { return channel_ != nullptr; }
 
    private:

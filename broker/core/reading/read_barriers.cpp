@@ -7,8 +7,10 @@
 namespace weir::broker {
 namespace {
 
-/// A question or its answer may be lost. It is repeated after this time, which is two heartbeat intervals.
+/// A question or its answer may be lost, or only slow. It is repeated after two heartbeat intervals, and then after
+/// twice as long each time, up to a limit.
 constexpr std::uint64_t kAskAgainUs = 100'000;
+constexpr std::uint64_t kAskAgainUsMax = 1'000'000;
 
 }  // namespace
 
@@ -26,15 +28,21 @@ std::optional<raft::ReadContext> ReadBarriers::ask(std::uint64_t now_us) {
   bool any = false;
   ask_at_us_ = UINT64_MAX;
   for (auto& [number, barrier] : barriers_) {
-    if (!barrier.index && (barrier.sequence == 0 || now_us - barrier.asked_us >= kAskAgainUs)) {
+    if (!barrier.index && now_us >= barrier.ask_at_us) {
       barrier.sequence = barrier.sequence == 0 ? last_sequence_ + 1 : barrier.sequence;
-      barrier.asked_us = now_us;
+      barrier.pause_us = std::clamp(2 * barrier.pause_us, kAskAgainUs, kAskAgainUsMax);
+      barrier.ask_at_us = now_us + barrier.pause_us;
       any = true;
     }
-    if (!barrier.index) { ask_at_us_ = std::min(ask_at_us_, barrier.asked_us + kAskAgainUs); }
+    if (!barrier.index) { ask_at_us_ = std::min(ask_at_us_, barrier.ask_at_us); }
   }
   if (!any) { return std::nullopt; }
   return raft::ReadContext{.node = self_, .boot_nonce = boot_nonce_, .sequence = ++last_sequence_};
+}
+
+void ReadBarriers::ask_anew() {
+  ask_at_us_ = 0;
+  for (auto& [number, barrier] : barriers_) { barrier.ask_at_us = barrier.pause_us = 0; }
 }
 
 void ReadBarriers::confirmed(const raft::ReadContext& context, raft::Index index) {

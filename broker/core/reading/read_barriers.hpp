@@ -21,6 +21,8 @@ class ReadBarriers {
   void add(std::uint64_t deadline_us, Done done);
   /// The question to Raft, for all barriers that have not been asked for, or too long ago; empty if there are none.
   [[nodiscard]] std::optional<raft::ReadContext> ask(std::uint64_t now_us);
+  /// There is a new leader, which has had none of the questions.
+  void ask_anew();
   void confirmed(const raft::ReadContext& context, raft::Index index);
   /// Answers barriers whose index is applied, and those past their deadline.
   void settle(raft::Index applied, std::uint64_t now_us);
@@ -34,7 +36,8 @@ class ReadBarriers {
     /// question or to any later one confirms the barrier. It therefore cannot starve if the network is slower than the
     /// repeats.
     std::uint64_t sequence = 0;
-    std::uint64_t asked_us = 0;  ///< when the latest question was sent
+    std::uint64_t ask_at_us = 0;  ///< when the question is repeated
+    std::uint64_t pause_us = 0;   ///< before that
     std::optional<raft::Index> index;
     Done done;
   };

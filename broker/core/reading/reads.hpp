@@ -62,6 +62,7 @@ class Reads : public Task {
 
   // --- barriers, around each Replica::next_output()
   void ask();
+  void leader_changed() { barriers_.ask_anew(); }
   void confirmed(const raft::ReadConfirmed& state) { barriers_.confirmed(state.context, state.index); }
   /// Answers barriers that are reached, and those past their deadline.
   void settle_barriers();

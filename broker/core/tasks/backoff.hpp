@@ -29,6 +29,8 @@ class Backoff {
     pause_us_ = std::clamp(2 * pause_us_, limits_.first_us, limits_.longest_us);
     until_us_ = now_us + pause_us_;
   }
+  /// Begins the same pause again.
+  void postpone(std::uint64_t now_us) { until_us_ = now_us + pause_us_; }
   /// Ends the pause. The next one is the shortest again.
   void reset() { *this = Backoff(limits_); }
 

@@ -10,8 +10,8 @@
 namespace weir::broker {
 namespace {
 
-/// A live leader hears of its successor within a heartbeat, and then answers the writes that it had taken. If it has
-/// not answered after this time it has vanished, although its connection may seem to be up for seconds.
+/// A live leader hears of its successor within a heartbeat, and then answers the writes that it had taken. If it is
+/// silent for this time it has vanished, although its connection may seem to be up for seconds.
 constexpr std::uint64_t kLastWordsUs = 500'000;
 
 [[nodiscard]] raft::Bytes encode_request(const WriteJob& job) {
@@ -80,6 +80,13 @@ void Forwarder::leader_is(raft::NodeId leader) {
     }
   }
   dispatch();
+}
+
+void Forwarder::peer_heard(raft::NodeId peer) {
+  if (peer == leader_) { return; }
+  for (auto& [number, job] : jobs_) {
+    if (job.handed_to == peer && job.hopeless_at_us != 0) { job.hopeless_at_us = clock_.steady_us() + kLastWordsUs; }
+  }
 }
 
 void Forwarder::dispatch() {

@@ -32,6 +32,8 @@ class Forwarder {
   void leader_is(raft::NodeId leader);
   /// The connection to `peer` is gone. What was handed to it may be lost.
   void peer_lost(raft::NodeId peer);
+  /// `peer` is alive. If it is a former leader, it answers as soon as its disk lets it.
+  void peer_heard(raft::NodeId peer);
   void replied(raft::NodeId from, wire::ForwardReply reply);
   /// Tries waiting writes again, and answers those past their deadline. `why_no_leader` is added to such answers.
   using Why = std::function<std::string()>;

@@ -67,6 +67,7 @@ class Writes : public Task {
   void leader_is(raft::NodeId leader);
   void leadership_lost() { coalescer_.leadership_lost(); }
   void peer_down(raft::NodeId peer) { forwarder_.peer_lost(peer); }
+  void peer_heard(raft::NodeId peer) { forwarder_.peer_heard(peer); }
   /// Leader: proposes the waiting writes if it is time (Coalescer::flush). True: something was proposed.
   bool flush() { return coalescer_.flush(); }
 

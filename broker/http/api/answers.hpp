@@ -59,6 +59,8 @@ struct Tally {
 [[nodiscard]] std::string given_up_json(const GivenUp& given_up, GiveUp how);
 /// Returns 200, or 503 with the reasons. `warnings`: what operators must know besides; it is in both.
 [[nodiscard]] Response ready_response(const NodeStatus& status, const std::vector<std::string>& warnings = {});
+/// The same status, for a caller without a token.
+[[nodiscard]] Response bare_ready_response(const NodeStatus& status);
 /// The value of the Weir-Node header: `n2; leader=n1; term=3`.
 [[nodiscard]] std::string node_header(const NodeStatus& status);
 

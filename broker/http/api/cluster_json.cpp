@@ -9,6 +9,31 @@ namespace weir::broker::http {
 
 namespace {
 
+/// What a member says of itself, if that is trouble; empty otherwise.
+std::string_view complaint_of(const MemberStatus& member) {
+  if (member.readiness == wire::Readiness::stale) { return "it is stale: it gets no events"; }
+  return member.readiness == wire::Readiness::lagging ? "it is lagging far behind" : "";
+}
+
+/// Why a node that runs has no leader or lacks events, or why it does not run.
+std::string why_of(const NodeStatus& status) {
+  const LeaderContact& contact = status.contact;
+  std::string why = status.phase == Phase::running ? contact.missing_because : status.why;
+  const auto add = [&why](const std::string& more) { why += (why.empty() ? "" : "; ") + more; };
+  if (contact.staleness != Staleness::none) { add(staleness_text(contact.staleness, contact.lag_ms)); }
+  if (contact.snapshot) { add(snapshot_text(*contact.snapshot)); }
+  return why;
+}
+
+Response not_ready_response(std::string_view type, std::string detail) {
+  return to_response(Problem{.status = 503,
+                             .type = type,
+                             .title = "Not ready",
+                             .detail = std::move(detail),
+                             .retry = Retry::safe,
+                             .retry_after_ms = 1000});
+}
+
 /// Writes what this node knows of a member. It knows everything about itself, and about others what the leader has
 /// heard.
 void append_member(std::string& out, const MemberStatus& member, const NodeStatus& status, const Counters& counters) {
@@ -26,10 +51,15 @@ void append_member(std::string& out, const MemberStatus& member, const NodeStatu
   object.number_or_null("commit_index", own(status.commit_index.value));
   object.number_or_null("applied_index", own(status.applied_index.value));
   object.number_or_null("match_index", match);
-  const auto healthy = self ? std::optional(status.phase == Phase::running) : member.healthy;
+  auto healthy = self ? std::optional(status.phase == Phase::running) : member.healthy;
+  std::string why = member.why;
+  if (!complaint_of(member).empty()) { healthy = false; }
+  if (why.empty()) {
+    why = member.snapshot ? "it is " + snapshot_text(*member.snapshot) : std::string(complaint_of(member));
+  }
   object.raw("healthy", !healthy ? "null" : *healthy ? "true" : "false");
   if (member.connected) { object.raw("connected", *member.connected ? "true" : "false"); }
-  if (!member.why.empty()) { object.text("why", member.why); }
+  if (!why.empty()) { object.text("why", why); }
   object.text_or_null("http", member.http_address).text_or_null("raft", member.raft_address);
   if (!member.kafka_address.empty()) { object.text("kafka", member.kafka_address); }
   object.number_or_null("fsync_p99_us", own(counters.disk.write_us_p99));
@@ -115,7 +145,7 @@ std::string cluster_json(const NodeStatus& status, const Counters& counters) {
   object.text("node", status.name).text("role", raft::to_string(status.role)).number("term", status.term.value);
   object.text_or_null("leader", status.leader.value_or("")).text_or_null("epoch", status.epoch);
   object.text_or_null("cluster_id", status.cluster_id).text("phase", to_string(status.phase));
-  const std::string& why = status.phase == Phase::running ? status.contact.missing_because : status.why;
+  const std::string why = why_of(status);
   if (status.phase != Phase::running || !why.empty()) { object.text("why", why); }
   object.number("commit_index", status.commit_index.value).number("applied_index", status.applied_index.value);
   object.number("last_index", status.last_index.value).number("position", status.position.value);
@@ -196,14 +226,10 @@ Response ready_response(const NodeStatus& status, const std::vector<std::string>
   const auto not_ready = [&](std::string_view type, std::string detail) {
     if (!status.why.empty()) { detail += ": " + status.why; }
     if (!status.contact.missing_because.empty()) { detail += "; " + status.contact.missing_because; }
+    if (status.contact.snapshot) { detail += "; " + snapshot_text(*status.contact.snapshot); }
     if (!status.disk.empty()) { detail += "; " + status.disk; }
     for (const std::string& warning : warnings) { detail += "; " + warning; }
-    return to_response(Problem{.status = 503,
-                               .type = type,
-                               .title = "Not ready",
-                               .detail = std::move(detail),
-                               .retry = Retry::safe,
-                               .retry_after_ms = 1000});
+    return not_ready_response(type, std::move(detail));
   };
   switch (status.phase) {
     case Phase::forming:
@@ -229,6 +255,10 @@ Response ready_response(const NodeStatus& status, const std::vector<std::string>
     return not_ready("catching-up", "applying the log: at entry " + std::to_string(status.applied_index.value) +
                                         " of " + std::to_string(status.last_index.value));
   }
+  if (const Staleness staleness = status.contact.staleness; staleness != Staleness::none) {
+    return not_ready(staleness == Staleness::stale ? "stale" : "lagging",
+                     staleness_text(staleness, status.contact.lag_ms));
+  }
   Response response{.content_type = "application/json"};
   JsonObject object(response.body);
   object.raw("ready", "true").text("node", status.name).text("role", raft::to_string(status.role));
@@ -239,6 +269,11 @@ Response ready_response(const NodeStatus& status, const std::vector<std::string>
   object.end();
   response.body += '\n';
   return response;
+}
+
+Response bare_ready_response(const NodeStatus& status) {
+  if (status.is_ready()) { return {.content_type = "application/json", .body = "{\"ready\":true}\n"}; }
+  return not_ready_response("not-ready", "a token with the right metrics is told why");
 }
 
 std::string node_header(const NodeStatus& status) {

@@ -5,6 +5,7 @@
 #include <boost/asio/use_awaitable.hpp>
 #include <utility>
 
+#include "broker/http/connection/feeds.hpp"
 #include "broker/http/message/request_parser.hpp"
 
 namespace weir::broker::http {
@@ -53,7 +54,8 @@ bool Connection::comes_from_here() const {
              : peer.is_loopback();
 }
 
-void Connection::count_for(const Caller& caller) {
+void Connection::begin_request(const Caller& caller) {
+  is_sent_away_ = draining();
   fair().serves(caller);
   share_.belongs_to(fair().place());
   queued_.belongs_to(fair().place());
@@ -183,6 +185,7 @@ bool Connection::read_ahead() {
 
 void Connection::tick(Clock::time_point now) {
   if (visitor().has_to_leave(now)) { interrupted_.notify(); }
+  if (feeds_ != nullptr && feeds_->watch_staleness(now)) { send_away(); }
   if (now < deadline_) { return; }
   timed_out_ = true;
   // An encrypted connection waits for its socket several times within one operation. Between two of these waits there
@@ -190,6 +193,11 @@ void Connection::tick(Clock::time_point now) {
   if (!stream_.is_encrypted()) { deadline_ = Clock::time_point::max(); }
   Code ignored;
   stream_.socket().cancel(ignored);
+}
+
+void Connection::send_away() {
+  is_sent_away_ = true;
+  interrupted_.notify();
 }
 
 void Connection::drain() {

@@ -18,6 +18,8 @@
 
 namespace weir::broker::http {
 
+class Feeds;
+
 enum class ReadEnd : std::uint8_t { more = 1, closed = 2, timed_out = 3 };
 
 /// How a connection to a port that speaks HTTPS begins. `plain`: the client has sent something else than a handshake.
@@ -66,6 +68,10 @@ class Connection : public Client, public std::enable_shared_from_this<Connection
   [[nodiscard]] Signal& interrupted() { return interrupted_; }
   [[nodiscard]] bool gone() const { return gone_; }
   [[nodiscard]] bool draining() const { return thread_->draining(); }
+  /// Whether the stream that the present request has opened must end with a goaway.
+  [[nodiscard]] bool is_sent_away() const { return is_sent_away_; }
+  /// While they are set, these feeds are told of ticks. Null ends that.
+  void carry(Feeds* feeds) { feeds_ = feeds; }
   /// Who sent the request that is served.
   [[nodiscard]] Visitor& visitor() { return session_->visitor(); }
   /// True if the client is on this machine, or is a proxy there.
@@ -73,8 +79,8 @@ class Connection : public Client, public std::enable_shared_from_this<Connection
   /// Marks the connection as idle between requests: a draining server may then close it.
   void set_idle(bool idle);
 
-  /// Counts what this connection uses for the sender of the request that is served.
-  void count_for(const Caller& caller);
+  /// A request begins. What this connection uses is counted for its sender.
+  void begin_request(const Caller& caller);
   [[nodiscard]] FairClient& fair() { return session_->fair(); }
   /// What this connection holds of the memory budget: share() for its request, queued() for answers not yet taken.
   [[nodiscard]] BudgetShare& share() { return share_; }
@@ -88,7 +94,7 @@ class Connection : public Client, public std::enable_shared_from_this<Connection
   [[nodiscard]] tls::Stream release() { return std::move(stream_); }
 
   void tick(Clock::time_point now) override;
-  void send_away() override { interrupted_.notify(); }
+  void send_away() override;
   void drain() override;
   void kill() override;
 
@@ -110,6 +116,8 @@ class Connection : public Client, public std::enable_shared_from_this<Connection
   bool gone_ = false;
   bool watching_ = false;
   bool has_stream_ended_ = false;
+  bool is_sent_away_ = false;
+  Feeds* feeds_ = nullptr;
   Signal interrupted_;
 };
 

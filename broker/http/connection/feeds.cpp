@@ -4,7 +4,9 @@
 #include <utility>
 #include <vector>
 
+#include "broker/http/api/stream_text.hpp"
 #include "broker/runtime/decimal.hpp"
+#include "values/prefetch.hpp"
 
 namespace weir::broker::http {
 
@@ -12,6 +14,12 @@ Position Feed::push(const Pushed& pushed) {
   const auto self = shared_from_this();
   feeds_.push(*this, pushed);
   return subscription_->delivery().state().after;
+}
+
+void Feed::prefetch(int distance) const {
+  if (distance == 1) { return feeds_.transport_.prefetch(); }
+  values::prefetch(subscription_.get(), sizeof(HttpSubscription));
+  values::prefetch(&feeds_, sizeof(Feeds));
 }
 
 // --- the feeds of a connection
@@ -23,7 +31,11 @@ std::shared_ptr<Feed> Feeds::add(std::uint64_t sid, std::optional<std::uint64_t>
 void Feeds::open(Feed& feed, std::shared_ptr<HttpSubscription> subscription) {
   feed.subscription_ = std::move(subscription);
   feed.subscription_->forget_start();
-  if (open_count_++ == 0) { thread_.live().add_subscriber(); }
+  if (open_count_++ == 0) {
+    thread_.live().add_subscriber();
+    opened_at_ = SteadyClock::now();
+    is_stale_ = thread_.departures().is_stale();
+  }
   resume(feed);
 }
 
@@ -72,6 +84,26 @@ void Feeds::renew_cursors() {
     if (feed->is_removed_ || !transport_.queued().wants_more() || !feed->subscription_->take_renewal()) { continue; }
     send(*feed, {.gap = {}, .events = {}, .owner = nullptr, .caught_up = true, .renews_cursor = true});
   }
+}
+
+bool Feeds::watch_staleness(SteadyClock::time_point now) {
+  const Departures& departures = thread_.departures();
+  if (!is_stale_ && !departures.is_stale()) { return false; }
+  const auto has_caught_up = [](const auto& each) { return each.second->was_caught_up_; };
+  if (is_stale_ != departures.is_stale() && transport_.queued().wants_more()) {
+    is_stale_ = departures.is_stale();
+    keep_up();
+    const auto all = feeds_;  // sending may remove feeds
+    for (const auto& [sid, feed] : all) {
+      if (feed->is_removed_ || !feed->was_caught_up_) { continue; }
+      send(*feed, {.gap = {}, .events = {}, .owner = nullptr, .caught_up = true, .renews_cursor = true});
+    }
+  }
+  return departures.is_due(opened_at_, now) && std::ranges::any_of(feeds_, has_caught_up);
+}
+
+std::string Feeds::caught_up(std::string_view cursor) const {
+  return caught_up_members(cursor) + (is_stale_ ? R"(,"stale":true)" : "");
 }
 
 // --- reading by cursor
@@ -165,7 +197,7 @@ void Feeds::wait_for_bucket(Feed& feed) {
 void Feeds::wait_for_events(Feed& feed) {
   if (!feed.subscription_->delivery().may_be_pushed()) {
     // The watch ends with the feed, and its callback with the watch.
-    feed.watch_.emplace(feed.subscription_->watch([this, &feed] { resume(feed); }));
+    feed.watch_ = std::make_unique<Gateway::Watch>(feed.subscription_->watch([this, &feed] { resume(feed); }));
   } else if (!feed.subscription_->join(feed)) {
     enqueue(feed);
   }

@@ -11,6 +11,8 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
+#include <string_view>
 
 #include "broker/http/connection/http_subscription.hpp"
 
@@ -33,6 +35,8 @@ class FeedTransport {
   virtual void fail(const Feed& feed, const Failure& failure) = 0;
   /// Whether a feed keeps its place and tries again while the bucket does not give its next events.
   [[nodiscard]] virtual bool waits_for_bucket() { return true; }
+  /// A step is about to be sent (LiveRouter::Member::prefetch).
+  virtual void prefetch() const {}
 };
 
 /// One subscription of a connection.
@@ -49,12 +53,13 @@ class Feed final : public LiveRouter::Member, public std::enable_shared_from_thi
  private:
   friend class Feeds;
   Position push(const Pushed& pushed) override;
+  void prefetch(int distance) const override;
 
   Feeds& feeds_;  ///< gone once the feed is removed
   const std::uint64_t sid_;
   std::optional<std::uint64_t> credit_;  ///< events it may still send; none: only the queue limits it
   std::shared_ptr<HttpSubscription> subscription_;
-  std::optional<Gateway::Watch> watch_;               ///< if it has caught up, but events cannot be pushed to it
+  std::unique_ptr<Gateway::Watch> watch_;             ///< if it has caught up, but events cannot be pushed to it
   std::unique_ptr<boost::asio::steady_timer> pause_;  ///< while the bucket does not give the next events
   bool is_reading_ = false;
   bool is_queued_ = false;  ///< it is in Feeds::queue_
@@ -72,7 +77,7 @@ class Feeds {
 
   /// `thread` and `transport` outlive this object.
   Feeds(NetThread& thread, FeedTransport& transport, StepLimits limits)
-      : thread_(thread), transport_(transport), limits_(limits) {}
+      : thread_(thread), transport_(transport), limits_(limits), is_stale_(thread.departures().is_stale()) {}
   ~Feeds() { clear(); }
   Feeds(const Feeds&) = delete;
   Feeds& operator=(const Feeds&) = delete;
@@ -96,6 +101,11 @@ class Feeds {
   void keep_up();
   /// Call once a heartbeat. Repeats `caught-up` for those whose key filter has passed over events.
   void renew_cursors();
+  /// Call with each tick. Repeats `caught-up` when the node has turned stale or current. True: the client must be sent
+  /// away, as a feed waits for events that this node may lack.
+  [[nodiscard]] bool watch_staleness(SteadyClock::time_point now);
+  /// The members of `caught-up`, as JSON without braces.
+  [[nodiscard]] std::string caught_up(std::string_view cursor) const;
 
  private:
   friend class Feed;
@@ -124,6 +134,8 @@ class Feeds {
   std::list<Feed*> queue_;  ///< have more to read, and take turns to fill the client's queue
   std::size_t read_count_ = 0;
   std::size_t open_count_ = 0;
+  SteadyClock::time_point opened_at_;  ///< of the first of the open feeds
+  bool is_stale_;                      ///< as the client is told
 };
 
 }  // namespace weir::broker::http

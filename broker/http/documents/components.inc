@@ -140,6 +140,7 @@ R"json({
   "dry_run": {"name": "dry_run", "in": "query", "description": "Count the matching dead letters and replay none.", "schema": {"type": "boolean", "default": false}, "example": true},
   "purge_timeout": {"name": "timeout", "in": "query", "description": "How long to wait for the members: at most `60s`, which is the default.", "schema": {"type": "string"}, "example": "5s"},
   "purge_index": {"name": "index", "in": "query", "description": "Keep waiting for the purge that returned this index.", "schema": {"type": "integer", "minimum": 0}, "example": 1},
+  "remove_force": {"name": "force", "in": "query", "description": "Even if the members that can be reached would be no quorum.", "schema": {"type": "boolean", "default": false}, "example": false},
   "give_up_dry_run": {"name": "dry_run", "in": "query", "description": "Only report what would be lost.", "schema": {"type": "boolean", "default": false}, "example": true},
   "refer": {"name": "refer", "in": "query", "description": "Leave out the events that are only in the bucket.", "schema": {"type": "boolean"}, "example": false},
   "log_from": {"name": "from", "in": "query", "description": "A log index.", "schema": {"type": "integer"}, "example": 1},
@@ -182,6 +183,7 @@ R"json({
   }},
   "Control": {"type": "object", "description": "A line between the events of a stream.", "required": ["control"], "properties": {
     "control": {"enum": ["caught-up", "gap", "goaway", "finished", "removed"]}, "cursor": {"type": ["string", "null"]},
+    "stale": {"const": true, "description": "`caught-up`: this node may lack the latest events."},
     "to": {"type": ["string", "null"], "description": "`goaway`: the node on which to resume."},
     "missing": {"$ref": "#/components/schemas/Missing"}, "first": {"type": "integer"}, "topic": {"type": "string"}, "partition": {"$ref": "#/components/schemas/Partition"}, "cause": {"$ref": "#/components/schemas/GapCause"},
     "detail": {"type": "string"}, "resume": {"type": "string", "description": "`gap`: the cursor that continues behind it."}
@@ -385,7 +387,7 @@ R"json({
   "Cluster": {"type": "object", "required": ["node", "role", "term", "leader", "epoch", "commit_index", "applied_index", "position", "members"], "properties": {
     "node": {"type": "string"}, "role": {"type": "string"}, "term": {"type": "integer"}, "leader": {"type": ["string", "null"]}, "epoch": {"type": ["string", "null"]},
     "commit_index": {"type": "integer"}, "applied_index": {"type": "integer"}, "position": {"type": "integer"},
-    "cluster_id": {"type": ["string", "null"]}, "phase": {"type": "string"}, "why": {"type": "string", "description": "Why the node is not running, or has no leader."},
+    "cluster_id": {"type": ["string", "null"]}, "phase": {"type": "string"}, "why": {"type": "string", "description": "Why the node is not running, has no leader, or is behind."},
     "last_index": {"type": "integer"}, "compared_index": {"type": "integer"},
     "level": {"type": "integer", "description": "The feature level in force."}, "level_known": {"type": "integer"},
     "level_held_back": {"type": "array", "items": {"type": "object", "properties": {"node": {"type": "string"}, "why": {"type": "string"}}}},
@@ -437,7 +439,7 @@ R"json({
       "events": {"type": "array", "items": {"type": "object", "properties": {"topic": {"type": "string"}, "partition": {"$ref": "#/components/schemas/Partition"}, "offset": {"type": ["integer", "null"]}, "id": {"type": ["string", "null"]}, "duplicate": {"type": "boolean"}}}}
     }}}
   }},
-  "Ready": {"type": "object", "required": ["ready", "node"], "properties": {
+  "Ready": {"type": "object", "description": "Without a token, it has only `ready`.", "required": ["ready"], "properties": {
     "ready": {"const": true}, "node": {"type": "string"}, "role": {"type": "string"}, "leader": {"type": "string"}, "term": {"type": "integer"},
     "disk": {"type": "string"}, "warnings": {"type": "array", "items": {"type": "string"}}
   }},

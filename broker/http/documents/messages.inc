@@ -61,7 +61,8 @@ R"json({
     "headers": {"type": "object", "additionalProperties": {"type": "string"}}, "content_type": {"type": "string"}, "data": {}, "data_base64": {"type": "string"}
   }}},
   "caught-up": {"summary": "All existing events have been sent", "payload": {"type": "object", "required": ["op", "sid", "cursor"], "properties": {
-    "op": {"const": "caught-up"}, "sid": {"type": "integer"}, "cursor": {"type": ["string", "null"]}
+    "op": {"const": "caught-up"}, "sid": {"type": "integer"}, "cursor": {"type": ["string", "null"]},
+    "stale": {"const": true, "description": "This node may lack the latest events."}
   }}},
   "gap": {"summary": "Events were removed before they were sent", "payload": {"type": "object", "required": ["op", "sid", "missing", "topic", "cause", "detail", "resume"], "properties": {
     "op": {"const": "gap"}, "sid": {"type": "integer"}, "missing": {"$ref": "#/components/schemas/Missing"}, "first": {"type": "integer"},

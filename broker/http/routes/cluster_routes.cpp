@@ -76,6 +76,7 @@ void add_bucket_warnings(std::vector<std::string>& warnings, const BucketStatus&
 Answer ready_route(std::shared_ptr<Connection> connection, SharedRequest /*request*/, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
   const NodeStatus status = co_await thread->gateway().status();
+  if (!connection->visitor().is_admitted()) { co_return bare_ready_response(status); }
   std::vector<std::string> warnings = thread->server().config.warnings;
   std::string end = end_notice(thread->metrics().certificate_end_s, wall_clock_ms() / 1000);
   if (!end.empty()) { warnings.push_back(std::move(end)); }
@@ -91,7 +92,8 @@ Answer ready_route(std::shared_ptr<Connection> connection, SharedRequest /*reque
 
 Answer metrics_route(std::shared_ptr<Connection> connection, SharedRequest /*request*/, std::string /*name*/) {
   ServiceState& service = connection->thread().server();
-  Surroundings shell{service.config.data, service.config.flush_times, service.budget.held()};
+  Surroundings shell{service.config.data, service.config.flush_times, service.budget.held(),
+                     service.config.log == nullptr ? 0 : service.config.log->lost_lines()};
   const std::string of_service = co_await scrape_metrics(&service.gateway, &service.metrics, std::move(shell));
   co_return Response{.content_type = "text/plain; version=0.0.4; charset=utf-8",
                      .body = of_service + connection->http().metrics().text()};
@@ -133,6 +135,7 @@ constexpr Operation kReadyzOperation{
     .handle = ready_route,
     .description = R"json({
   "summary": "Can this node serve clients?",
+  "description": "Without a token, the response has the same status and no details.",
   "responses": {"200": {"description": "Yes.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Ready"}}}}}
 })json",
 };

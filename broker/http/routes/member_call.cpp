@@ -5,9 +5,11 @@
 #include <boost/asio/error.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/use_awaitable.hpp>
+#include <functional>
 #include <string>
 
 #include "broker/http/message/bearer.hpp"
+#include "broker/runtime/member_names.hpp"
 
 namespace weir::broker::http {
 
@@ -17,6 +19,8 @@ namespace {
 
 /// A member that is running accepts a connection at once.
 constexpr std::chrono::seconds kMemberConnectTimeout{2};
+/// The system's resolver asks the second name server after 5 s.
+constexpr std::chrono::seconds kMemberLookupTimeout{7};
 
 }  // namespace
 
@@ -34,16 +38,15 @@ MemberCall::MemberCall(asio::io_context& net) : stream_(asio::ip::tcp::socket(ne
 
 asio::awaitable<MemberCall::Code> MemberCall::connect(std::shared_ptr<MemberCall> call, WebAddress member,
                                                       std::shared_ptr<NetThread> thread) {
-  asio::ip::tcp::resolver resolver(call->stream_.get_executor());
-  const std::string port = std::to_string(member.endpoint.port);
-  const auto [unknown, found] =
-      co_await resolver.async_resolve(member.endpoint.host, port, asio::as_tuple(asio::use_awaitable));
-  if (unknown) { co_return unknown; }
+  call->end_after(kMemberLookupTimeout);
+  const std::function<bool()> is_wanted = [call] { return !call->has_ended_; };
+  const auto found = co_await resolve_member(member.endpoint, is_wanted);
   // Connecting would open the socket again.
   if (call->has_ended_) { co_return Code(asio::error::operation_aborted); }
+  if (!found) { co_return Code(asio::error::host_not_found); }
   call->end_after(kMemberConnectTimeout);
   const auto [refused, endpoint] =
-      co_await asio::async_connect(call->stream_.socket(), found, asio::as_tuple(asio::use_awaitable));
+      co_await asio::async_connect(call->stream_.socket(), *found, asio::as_tuple(asio::use_awaitable));
   if (refused || member.scheme == Scheme::http) { co_return refused; }
   call->stream_.encrypt_as_client(thread->member_trust(), member.endpoint.host);
   const auto [strange] = co_await call->stream_.async_handshake(asio::as_tuple(asio::use_awaitable));

@@ -72,8 +72,8 @@ Response node_response(std::string body, const NodeStatus& status) {
   return response;
 }
 
-Answer change(std::shared_ptr<NetThread> thread, SharedRequest request, MemberChange change) {
-  const auto timeout = timeout_of(*request, *thread);
+Answer change(std::shared_ptr<NetThread> thread, SharedRequest request, MemberChange change,
+              std::expected<std::uint32_t, Failure> timeout) {
   if (!timeout) { co_return to_response(timeout.error()); }
   const NodeStatus status = co_await thread->gateway().status();
   if (auto elsewhere = co_await pass_to_leader(thread, request, status)) { co_return *std::move(elsewhere); }
@@ -101,13 +101,19 @@ Answer member_add_route(std::shared_ptr<Connection> connection, SharedRequest re
   } else if (action != "add") {
     co_return to_response(bad_request("action is 'add', 'add-learner' or 'promote'"));
   }
-  co_return co_await change(thread, std::move(request), std::move(asked));
+  auto timeout = timeout_of(*request, *thread);
+  co_return co_await change(thread, std::move(request), std::move(asked), std::move(timeout));
 }
 
 Answer member_remove_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string node) {
   const auto& thread = connection->thread_ptr();
-  MemberChange asked{.action = MemberAction::remove, .node = std::move(node)};
-  co_return co_await change(thread, std::move(request), std::move(asked));
+  const auto query = Query::parse(request->query, {"timeout", "force"});
+  if (!query) { co_return to_response(bad_request(query.error())); }
+  const auto is_forced = values::parse_bool(query->get("force").value_or("false"));
+  if (!is_forced) { co_return to_response(bad_request("force must be " + is_forced.error())); }
+  auto timeout = parse_timeout(query->get("timeout"), thread->limits().publish_timeout_ms);
+  MemberChange asked{.action = MemberAction::remove, .node = std::move(node), .is_forced = *is_forced};
+  co_return co_await change(thread, std::move(request), std::move(asked), std::move(timeout));
 }
 
 Answer transfer_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
@@ -204,7 +210,7 @@ constexpr Operation kMemberRemoveOperation{
     .handle = member_remove_route,
     .description = R"json({
   "summary": "Remove a member",
-  "parameters": ["timeout"],
+  "parameters": ["timeout", "remove_force"],
   "responses": {"200": {"description": "The cluster.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Cluster"}}}}},
   "problems": [404, 409, 504]
 })json",

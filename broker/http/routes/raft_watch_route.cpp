@@ -91,11 +91,7 @@ class RaftWatch {
  public:
   RaftWatch(std::shared_ptr<Connection> connection, BodyWriter writer, const Request& request, WatchPlan plan,
             watch::Seat seat, const NodeStatus& status)
-      : connection_(std::move(connection)),
-        writer_(std::move(writer)),
-        plan_(plan),
-        seat_(std::move(seat)),
-        goaways_(connection_->thread().goaways()) {
+      : connection_(std::move(connection)), writer_(std::move(writer)), plan_(plan), seat_(std::move(seat)) {
     if (plan_.whole_cluster) {
       members_.emplace(connection_->thread_ptr(), RaftWatchRequest{.credentials = credentials_of(request),
                                                                    .since_us = plan_.since_us,
@@ -159,13 +155,13 @@ class RaftWatch {
 
   /// The last line, if the watch has to end.
   [[nodiscard]] std::string ending() const {
-    const NetThread& thread = connection_->thread();
     if (!connection_->visitor().is_admitted()) {
       const std::string failure = to_json(connection_->visitor().refusal());
       return R"({"control":"problem",)" + failure.substr(1) + '\n';
     }
-    if (!thread.draining() && thread.goaways() == goaways_) { return {}; }
-    return R"({"control":"goaway",)" + goaway_members(thread.goaway_to(), "") + "}\n";
+    if (!connection_->is_sent_away()) { return {}; }
+    return R"({"control":"goaway",)" + goaway_members(connection_->thread().departures().take_destination(), "") +
+           "}\n";
   }
 
   /// False: that was the last.
@@ -197,7 +193,6 @@ class RaftWatch {
   BodyWriter writer_;
   const WatchPlan plan_;
   const watch::Seat seat_;
-  const std::uint64_t goaways_;
   std::optional<RaftWatchMembers> members_;
   RaftWatchText text_;
   watch::Place place_;

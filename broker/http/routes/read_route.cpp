@@ -46,7 +46,7 @@ struct Page {
 asio::awaitable<std::expected<Page, Failure>> collect(std::shared_ptr<Connection> connection,
                                                       std::shared_ptr<HttpSubscription> subscription, PullBody* body) {
   QueuedText held(connection->queued(), body->text_bytes());
-  const ReadPlan& plan = subscription->delivery().plan();
+  const ReadScope& plan = subscription->delivery().plan();
   Page page(*subscription);
   for (int batch = 0; batch < kBatchesPerPullMax; ++batch) {
     const std::size_t left = plan.bytes_max - std::min(plan.bytes_max, body->bytes());
@@ -98,7 +98,7 @@ Response finished_pull(const HttpSubscription& subscription, PullBody& body, con
 }
 
 Answer pull(std::shared_ptr<Connection> connection, std::shared_ptr<HttpSubscription> subscription) {
-  const ReadPlan& plan = subscription->delivery().plan();
+  const ReadScope& plan = subscription->delivery().plan();
   const auto deadline = Clock::now() + std::chrono::milliseconds(plan.wait_ms);
   PullBody body(subscription->rendering(), subscription->epoch());
   auto page = co_await collect(connection, subscription, &body);
@@ -130,7 +130,7 @@ Answer pull(std::shared_ptr<Connection> connection, std::shared_ptr<HttpSubscrip
 /// this page becomes an ordinary response.
 Answer pull_then_stream(std::shared_ptr<Connection> connection, SharedRequest request,
                         std::shared_ptr<HttpSubscription> subscription) {
-  const ReadPlan& plan = subscription->delivery().plan();
+  const ReadScope& plan = subscription->delivery().plan();
   PullBody body(subscription->rendering(), subscription->epoch());
   auto page = co_await collect(connection, subscription, &body);
   if (!page) { co_return to_response(page.error()); }
@@ -170,7 +170,9 @@ Answer read_route(std::shared_ptr<Connection> connection, SharedRequest request,
   const auto topic = delivery.plan().single_topic();
   const bool needs_topic = mode != Mode::stream && mode != Mode::long_poll && delivery.plan().missing == Missing::error;
   if (topic && !(*subscription)->start().topic_exists && needs_topic) { co_return to_response(no_topic(*topic)); }
-  if (const Gap* const gap = delivery.gap_at_start()) { co_return to_response(gap_failure(*gap, (*subscription)->epoch())); }
+  if (const Gap* const gap = delivery.gap_at_start()) {
+    co_return to_response(gap_failure(*gap, (*subscription)->epoch()));
+  }
   Response response;
   if (mode == Mode::pull || mode == Mode::long_poll) {
     response = co_await pull(connection, *subscription);

@@ -57,6 +57,8 @@ inline constexpr Traits kHealthCheck = 32U;   ///< served beyond the limit of co
 inline constexpr Traits kReadsReplica = 64U;  ///< served from this node's replica, so `Weir-Min-Cursor` applies
 /// Reads this node's tables itself, so it waits until they are whole after a start. open_read() does so for events.
 inline constexpr Traits kReadsTables = 128U;
+/// Also served without a token. Its handler then says no more than the status.
+inline constexpr Traits kOpenStatus = 256U;
 
 struct Route {
   std::string_view name;  ///< the label in metrics, and the operationId

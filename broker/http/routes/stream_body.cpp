@@ -28,9 +28,12 @@ StreamBody::StreamBody(std::shared_ptr<Connection> connection, BodyWriter writer
       text_(subscription_->rendering().format, subscription_->epoch(), subscription_->rendering().data,
             subscription_->rendering().cursor),
       framed_(std::move(head)),
-      feeds_(connection_->thread(), *this, {.size = kPerWrite}) {}
+      feeds_(connection_->thread(), *this, {.size = kPerWrite}) {
+  connection_->carry(&feeds_);
+}
 
 StreamBody::~StreamBody() {
+  connection_->carry(nullptr);
   connection_->queued().remove(counted_);
 }
 
@@ -71,18 +74,19 @@ void StreamBody::send(const Step& step) {
   if (step.gap && is_bare()) { return end(Ending::cut); }
   std::string text;
   append_step(text, step);
-  const auto append_cursor_control = [&](std::string_view name) {
-    text_.append_control(text, name, caught_up_members(subscription_->cursor()), subscription_->event_id());
-  };
   if (is_replay()) {
     read_at_ = Clock::now();
   } else {
-    if (step.renews_cursor) { append_cursor_control("caught-up"); }
-    if (step.finished && subscription_->rendering().says_finished) { append_cursor_control("finished"); }
+    if (step.renews_cursor) {
+      text_.append_control(text, "caught-up", feeds_.caught_up(subscription_->cursor()), subscription_->event_id());
+    }
+    if (step.finished && subscription_->rendering().says_finished) {
+      text_.append_control(text, "finished", caught_up_members(subscription_->cursor()), subscription_->event_id());
+    }
   }
   write(std::move(text));
   if (step.finished) { end(Ending::whole); }
-  if (!std::exchange(has_read_, true) && subscription_->is_sent_away()) { connection_->interrupted().notify(); }
+  if (!std::exchange(has_read_, true) && connection_->is_sent_away()) { connection_->interrupted().notify(); }
 }
 
 /// `left`: how many events a bounded stream has yet to send.
@@ -133,9 +137,10 @@ void StreamBody::check() {
   if (!connection_->visitor().is_admitted()) { return end_with(connection_->visitor().refusal()); }
   if (is_replay()) { return; }
   std::string text;
-  if (has_read_ && subscription_->is_sent_away()) {
+  if (has_read_ && connection_->is_sent_away()) {
     feeds_.keep_up();
-    const std::string members = goaway_members(connection_->thread().goaway_to(), subscription_->cursor());
+    const std::string members =
+        goaway_members(connection_->thread().departures().take_destination(), subscription_->cursor());
     text_.append_control(text, "goaway", members, subscription_->event_id());
     write(std::move(text));
     return end(is_bare() ? Ending::cut : Ending::whole);

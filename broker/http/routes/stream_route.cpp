@@ -42,7 +42,7 @@ class OpenStream {
 /// Adds headers that say where a replay will end, as far as this is known before it is read.
 void add_end_of_replay(Response& head, const HttpSubscription& subscription) {
   const ReadStart& start = subscription.start();
-  const ReadPlan& plan = subscription.delivery().plan();
+  const ReadScope& plan = subscription.delivery().plan();
   const auto* const until = std::get_if<Offset>(&plan.until);
   const auto* const until_cursor = std::get_if<UntilCursor>(&plan.until);
   const bool reaches_all = !plan.has_until() || (until != nullptr && until->next() >= start.next_offset) ||
@@ -66,7 +66,7 @@ std::string head_cursor(const HttpSubscription& subscription) {
   // The JavaScript client of 92a7117 makes the cursor behind a gap of this one, by replacing its last digits. Without
   // any, it would meet the gap again and again. A reader that has come with known losses needs no copy of them.
   const Rendering& rendering = subscription.rendering();
-  const bool has_resumed = std::holds_alternative<FromCursor>(subscription.delivery().plan().from);
+  const bool has_resumed = subscription.delivery().has_resumed();
   if (rendering.format == Format::ndjson && rendering.cursor_form == CursorForm::plain && has_resumed) {
     context.known_losses = {};
   }
@@ -80,7 +80,7 @@ Response stream_head(Format format, const NodeStatus& status) {
 }
 
 Response stream_head(const HttpSubscription& subscription, const NodeStatus& status) {
-  const ReadPlan& plan = subscription.delivery().plan();
+  const ReadScope& plan = subscription.delivery().plan();
   Response head = stream_head(subscription.rendering().format, status);
   if (const auto partition = subscription.partition()) {
     head.add_header("Weir-Partition", std::to_string(*partition));

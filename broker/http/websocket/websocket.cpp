@@ -250,6 +250,8 @@ void WebSocket::tick(Clock::time_point now) {
     renewed_at_ = now;
     feeds_.renew_cursors();
   }
+  if (feeds_.watch_staleness(now)) { send_away(); }
+  if (wire_->is_finished()) { return; }
   const auto full_since = wire_->is_blocked() ? std::optional(wire_->last_sent()) : std::nullopt;
   const auto action = liveness_.check(now, limits, {.full_since = full_since, .is_read = !reading_pauses()});
   if (action == Liveness::Action::ping) {

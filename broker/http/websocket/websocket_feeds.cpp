@@ -5,6 +5,7 @@
 #include "broker/http/text/json_text.hpp"
 #include "broker/http/websocket/websocket_session.hpp"
 #include "broker/http/websocket/ws_bin.hpp"
+#include "values/prefetch.hpp"
 
 namespace weir::broker::http {
 
@@ -143,10 +144,17 @@ void WebSocket::send(const Feed& feed, const Step& step) {
                 is_alone ? WsWire::When::now : WsWire::When::with_others);
   }
   if (sends_cursor) {
-    answer(control_frame(step.finished ? "finished" : "caught-up", feed.sid(),
-                         caught_up_members(message_cursor(subscription))));
+    const std::string cursor = message_cursor(subscription);
+    answer(step.finished ? control_frame("finished", feed.sid(), caught_up_members(cursor))
+                         : control_frame("caught-up", feed.sid(), feeds_.caught_up(cursor)));
   }
   if (step.finished) { count_feeds(feeds_.open_count() - 1); }
+}
+
+void WebSocket::prefetch() const {
+  values::prefetch(this, sizeof(WebSocket));
+  values::prefetch(wire_.get(), sizeof(WsWire));
+  values::prefetch(session_.get(), sizeof(ClientSession));
 }
 
 void WebSocket::fail(const Feed& feed, const Failure& failure) {
@@ -191,7 +199,7 @@ std::string WebSocket::goaway_frame() {
   places.end();
   std::string frame;
   JsonObject object(frame);
-  object.text("op", "goaway").text_or_null("to", thread_->goaway_to());
+  object.text("op", "goaway").text_or_null("to", thread_->departures().take_destination());
   if (!feeds_.all().empty()) { object.raw("cursors", cursors); }
   object.end();
   return frame;

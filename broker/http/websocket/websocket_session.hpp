@@ -165,6 +165,7 @@ class WebSocket final : public Client, private FeedTransport, public std::enable
   [[nodiscard]] Room room_for(std::span<const ReadEvent> events) override;
   void send(const Feed& feed, const Step& step) override;
   void fail(const Feed& feed, const Failure& failure) override;
+  void prefetch() const override;
   /// The frames of these events: in `buffer`, or in a cache that other clients share, until the next call.
   [[nodiscard]] std::string_view encode(const Feed& feed, std::span<const ReadEvent> events, std::string& buffer);
   /// Names the cursor from which each subscription continues on another node.

@@ -46,7 +46,7 @@ std::expected<void, Failure> check_request(const wire::PublishView& request, con
   return {};
 }
 
-bool may_see_all(const wire::PublishView& entry, const ReadPlan& plan) {
+bool may_see_all(const wire::PublishView& entry, const ReadScope& plan) {
   return !plan.key &&
          std::ranges::all_of(entry.topics(), [&plan](std::string_view topic) { return plan.selector->matches(topic); });
 }
@@ -86,7 +86,7 @@ bool is_most(std::span<const ReadEvent> events) {
          entry.bytes().size() <= 2 * copied_bytes(events) + kAroundEntry;
 }
 
-void append_entry(std::string& out, std::uint64_t sid, std::span<const ReadEvent> events, const ReadPlan& plan) {
+void append_entry(std::string& out, std::uint64_t sid, std::span<const ReadEvent> events, const ReadScope& plan) {
   const wire::PublishView& entry = *events.front().entry;
   std::vector<wire::PlacedEvent> placed;
   placed.reserve(events.size());
@@ -143,7 +143,8 @@ BinAnswer answer_of(const wire::PublishMessage& message, const wire::Outcome& ou
   return answer;
 }
 
-void append_event_frames(std::string& out, std::uint64_t sid, std::span<const ReadEvent> events, const ReadPlan& plan) {
+void append_event_frames(std::string& out, std::uint64_t sid, std::span<const ReadEvent> events,
+                         const ReadScope& plan) {
   out.reserve(out.size() + event_frames_bytes(events));
   while (!events.empty()) {
     const std::span<const ReadEvent> part = first_entry(events);

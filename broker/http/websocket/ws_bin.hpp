@@ -36,7 +36,7 @@ struct BinAnswer {
 
 /// Appends one message for each log entry, each in a frame. An entry is sent as it is stored if the reader may see all
 /// of it and gets at least half; otherwise the reader's events are copied out.
-void append_event_frames(std::string& out, std::uint64_t sid, std::span<const ReadEvent> events, const ReadPlan& plan);
+void append_event_frames(std::string& out, std::uint64_t sid, std::span<const ReadEvent> events, const ReadScope& plan);
 /// About as many bytes as append_event_frames() appends for these events, or more.
 [[nodiscard]] std::size_t event_frames_bytes(std::span<const ReadEvent> events);
 

@@ -73,7 +73,7 @@ class Fetching {
   Served find_partitions() {
     const auto status = co_await call_.thread().status();
     if (status->bucket.is_configured) { call_.thread().turns()->expect_slow_reads(); }
-    bool is_fit = status->phase == Phase::running && status->leader;
+    bool is_fit = status->phase == Phase::running && status->leader && status->contact.staleness != Staleness::stale;
     if (is_fit) { places_ = co_await look_up(call_, std::move(places_.all)); }
     bool any_beyond = false;
     for (std::size_t i = 0; i < asked_.size(); ++i) { any_beyond = any_beyond || is_beyond(i); }

@@ -25,8 +25,12 @@ void add_node(MetricsText& out, const NodeStatus& status) {
   gauge("weir_raft_applied_index", "Last applied index.", status.applied_index.value);
   gauge("weir_position", "Position of the last event applied. The same on every node.", status.position.value);
   gauge("weir_members", "Members of the cluster. The same on every node.", status.members.size());
-  gauge("weir_ready", "1 while this node serves reads and writes.",
-        status.phase == Phase::running && status.leader && status.caught_up && status.writes_refused.empty() ? 1 : 0);
+  gauge("weir_ready", "1 while this node serves reads and writes.", status.is_ready() ? 1 : 0);
+  gauge("weir_draining", "1 while this node is drained or stops.", status.phase == Phase::draining ? 1 : 0);
+  gauge("weir_stale", "1 while this node is stale or lagging: its subscribers may be missing events.",
+        status.contact.staleness == Staleness::none ? 0 : 1);
+  gauge("weir_lag_seconds", "All events that were committed this long ago have reached this node.",
+        status.contact.lag_ms / 1000);
   gauge("weir_failed", "1 once this node has stopped because of a disk error or damaged data.",
         status.phase == Phase::failed ? 1 : 0);
   gauge("weir_cluster_level", "Feature level of the cluster. The same on every node.",
@@ -223,6 +227,8 @@ std::string ServiceMetrics::text(const Scrape& scrape) const {
   out.begin("weir_build_info", "gauge", "The version that this node runs.");
   out.sample(label("version", values::version()), 1);
   add_process(out, start_time_ms_);
+  out.counter("weir_logger_lines_lost_total", "Lines of this node's log that stderr did not take.",
+              scrape.shell.lost_lines);
   add_node(out, scrape.status);
   add_members(out, scrape.status);
   Counters counters = scrape.counters;

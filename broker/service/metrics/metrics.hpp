@@ -21,6 +21,7 @@ struct Surroundings {
   std::string data;                            ///< the directory of the node's data; empty: none is shown
   const FineHistogram* flush_times = nullptr;  ///< of durable writes
   std::size_t queued_bytes = 0;                ///< for clients
+  std::uint64_t lost_lines = 0;                ///< that stderr did not take
 };
 
 /// What is measured elsewhere, for one scrape.

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
+#include <utility>
 
 #include "broker/service/quota/fair_share.hpp"
 
@@ -113,6 +114,8 @@ class PoolShare {
  public:
   explicit PoolShare(FairPool& pool) : pool_(pool) {}
   ~PoolShare() { clear(); }
+  PoolShare(PoolShare&& other) noexcept
+      : pool_(other.pool_), client_(other.client_), held_(std::exchange(other.held_, 0)) {}
   PoolShare(const PoolShare&) = delete;
   PoolShare& operator=(const PoolShare&) = delete;
 

@@ -20,10 +20,18 @@ std::size_t text_bytes(const ReadEvent& event) {
   return kMembers + std::size_t{event.body_bytes} / 3 * 4;
 }
 
+bool is_placed_at(const From& from, const ReadStart& start) {
+  if (const auto* at = std::get_if<FromOffset>(&from)) {
+    return at->offset <= start.first_offset || at->offset == start.next_offset;
+  }
+  // All events of an entry have the same time, so if an entry was found, everything from it on is wanted.
+  return !std::holds_alternative<FromTime>(from) || start.state.after < start.last_position;
+}
+
 }  // namespace
 
-Delivery::Delivery(ReadPlan plan, const ReadStart& start)
-    : plan_(std::move(plan)),
+Delivery::Delivery(const ReadPlan& plan, const ReadStart& start)
+    : plan_(static_cast<const ReadScope&>(plan)),
       state_(start.state),
       baseline_(start.state.baseline),
       known_losses_(start.state.known_losses),
@@ -34,38 +42,32 @@ Delivery::Delivery(ReadPlan plan, const ReadStart& start)
       lifecycle_(start.lifecycle),
       client_position_(start.last_position),
       dates_losses_(start.dates_losses),
-      is_placed_(is_placed_at(start)),
+      is_placed_(is_placed_at(plan.from, start)),
+      has_resumed_(std::holds_alternative<FromCursor>(plan.from)),
+      has_one_topic_(plan.single_topic().has_value()),
       single_(!plan_.is_backward() && plan_.single_topic() &&
               (start.partitions == 1 || plan_.selector->patterns.front().is_partition())),
       has_holes_(baseline_.is_state) {
-  if (!std::holds_alternative<FromCursor>(plan_.from)) {
+  if (!has_resumed_) {
     wanted_after_ = lifecycle_.created_after;
   } else if (plan_.ends_with_topic() && lifecycle_.is_known && !lifecycle_.is_live) {
     // The reader may have been away at the removal, and waits for an end that will not come.
     removal_ = lifecycle_.removal;
   }
   if (!single_) { return; }
-  if (const auto* from = std::get_if<FromOffset>(&plan_.from)) {
+  if (const auto* from = std::get_if<FromOffset>(&plan.from)) {
     next_offset_ = std::max(from->offset, start.first_offset);
     next_is_known_ = true;
     if (from->offset < start.first_offset) {
       gap_at_start_ = std::make_unique<Gap>(offsets_lost(from->offset, start.first_offset, start.loss));
       gap_at_start_->context = context_behind_gap();
     }
-  } else if (std::holds_alternative<FromLatest>(plan_.from)) {
+  } else if (std::holds_alternative<FromLatest>(plan.from)) {
     next_offset_ = start.next_offset;
     next_is_known_ = true;
   } else {
     next_offset_ = start.first_offset;
   }
-}
-
-bool Delivery::is_placed_at(const ReadStart& start) const {
-  if (const auto* from = std::get_if<FromOffset>(&plan_.from)) {
-    return from->offset <= start.first_offset || from->offset == start.next_offset;
-  }
-  // All events of an entry have the same time, so if an entry was found, everything from it on is wanted.
-  return !std::holds_alternative<FromTime>(plan_.from) || start.state.after < start.last_position;
 }
 
 CursorContext Delivery::context() const {
@@ -193,7 +195,7 @@ Step Delivery::take(const Pushed& pushed, std::uint64_t now_ms, Room room) {
   batch.dates_losses = pushed.dates_losses;
   batch.stale_before = pushed.stale_before;
   batch.lifecycle = lifecycle_;
-  if (pushed.topic != nullptr && plan_.single_topic()) {
+  if (pushed.topic != nullptr && has_one_topic_) {
     batch.lifecycle = pushed.topic->lifecycle;
     batch.has_holes = pushed.topic->has_holes;
     batch.spans_partitions = pushed.topic->has_partitions && !plan_.selector->patterns.front().is_partition();

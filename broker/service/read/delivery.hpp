@@ -46,7 +46,7 @@ struct Step {
 
 class Delivery {
  public:
-  Delivery(ReadPlan plan, const ReadStart& start);
+  Delivery(const ReadPlan& plan, const ReadStart& start);
 
   /// The gap between the requested start and the first retained event, if it is known before anything is read.
   /// Null if there is none.
@@ -56,7 +56,9 @@ class Delivery {
   [[nodiscard]] const ReadState& state() const { return state_; }
   /// For the cursors of the last step, and of position(). It counts the step's gap as reported.
   [[nodiscard]] CursorContext context() const;
-  [[nodiscard]] const ReadPlan& plan() const { return plan_; }
+  [[nodiscard]] const ReadScope& plan() const { return plan_; }
+  /// The read began at a cursor.
+  [[nodiscard]] bool has_resumed() const { return has_resumed_; }
   /// The position for cursors: the reader has seen everything up to it. nullopt if no position can express what is
   /// still wanted: the read waits for a future offset or time, or began in the middle of a log entry.
   /// Backward, the reader has seen everything from it on.
@@ -111,10 +113,9 @@ class Delivery {
   std::optional<Gap> gap_below(const ReadBatch& batch) const;
   /// For the cursor that continues behind a gap.
   CursorContext context_behind_gap() const;
-  bool is_placed_at(const ReadStart& start) const;
 
   // Idle subscriptions consist mostly of this object, so its flags stand together.
-  ReadPlan plan_;
+  ReadScope plan_;
   ReadState state_;
   Baseline baseline_;
   wire::KnownLosses known_losses_;  ///< as in `state_`, which forgets them sooner
@@ -131,6 +132,8 @@ class Delivery {
   std::optional<LossCause> removal_;  ///< yet to be reported
   bool dates_losses_;                 ///< the feature level allows them in cursors
   bool is_placed_;                    ///< see position()
+  bool has_resumed_;
+  bool has_one_topic_;  ///< as the selector says, which a push then need not fetch from memory
   bool single_ = false;
   bool next_is_known_ = false;  ///< next_offset_ must come next: a later offset means a gap
   bool has_holes_ = false;      ///< offsets may be missing without a gap

@@ -34,15 +34,20 @@ std::expected<void, std::string> check_offsets(const ReadPlan& plan, Offset next
   return {};
 }
 
-Decision authorize(const Caller& caller, const ReadPlan& plan) {
+Decision authorize(const Caller& caller, const ReadScope& scope) {
   if (allows(caller, wire::Verb::admin, {})) { return {}; }
-  for (const Pattern& pattern : plan.selector->patterns) {
+  for (const Pattern& pattern : scope.selector->patterns) {
     if (auto decision = authorize(caller, wire::Verb::subscribe, values::whole_topic(pattern.text())); !decision) {
       return decision;
     }
   }
+  return {};
+}
+
+Decision authorize(const Caller& caller, const ReadPlan& plan) {
+  const Decision reads = authorize(caller, static_cast<const ReadScope&>(plan));
   const auto* group = std::get_if<FromGroup>(&plan.from);
-  return group == nullptr ? Decision{} : authorize(caller, wire::Verb::group, group->name);
+  return !reads || group == nullptr ? reads : authorize(caller, wire::Verb::group, group->name);
 }
 
 }  // namespace weir::broker

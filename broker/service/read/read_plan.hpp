@@ -36,19 +36,16 @@ struct UntilCursor {
 struct UntilLast {};
 using Until = std::variant<std::monostate, Offset, UntilCursor, UntilTime, UntilLast>;
 
-struct ReadPlan {
+/// What a reader wants, wherever it has begun. A subscription keeps only this.
+struct ReadScope {
   std::shared_ptr<const Selector> selector;
-  From from;
   Until until;
   /// How many events to return in total, or kNoLimit.
   std::uint64_t limit = 0;
   std::size_t bytes_max = 0;
-  std::uint32_t wait_ms = 0;
-  std::uint32_t timeout_ms = 0;  ///< for linear reads
   std::optional<std::string> key;
-  std::optional<Position> min_position;
+  std::uint32_t wait_ms = 0;
   Mode mode = Mode::pull;
-  Consistency consistency = Consistency::committed;
   Missing missing = Missing::error;
   /// Backward, it is a pull that begins at `until`, or without one at the end of the log.
   Direction direction = Direction::forward;
@@ -62,6 +59,13 @@ struct ReadPlan {
   [[nodiscard]] bool ends_with_topic() const { return implies_until_last || std::holds_alternative<UntilLast>(until); }
   [[nodiscard]] bool wants(const ReadEvent& event) const { return !key || event.entry->key(event.ordinal) == *key; }
   [[nodiscard]] std::optional<std::string_view> single_topic() const { return selector->single_topic(); }
+};
+
+struct ReadPlan : ReadScope {
+  From from;
+  std::optional<Position> min_position;
+  std::uint32_t timeout_ms = 0;  ///< for linear reads
+  Consistency consistency = Consistency::committed;
 };
 
 /// Tells whether the client has left. Only a long search for the start of a read calls it. It may be empty.
@@ -82,5 +86,7 @@ inline constexpr std::uint64_t kLastOfKeyMax = 100'000;
 
 /// A reader needs `sub:` for each pattern, and `group:` to begin where a group is.
 [[nodiscard]] Decision authorize(const Caller& caller, const ReadPlan& plan);
+/// For a read that has begun.
+[[nodiscard]] Decision authorize(const Caller& caller, const ReadScope& scope);
 
 }  // namespace weir::broker

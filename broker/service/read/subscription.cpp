@@ -217,10 +217,9 @@ ReadTurn first_turn(const ReadStart& start) {
 
 Subscription::Subscription(OpenedRead opened)
     : thread_(std::move(opened.thread)),
-      goaways_at_start_(thread_->goaways()),
-      memory_(std::move(opened.memory)),
+      memory_(opened.memory ? std::move(*opened.memory) : PoolShare(thread_->server().subscriptions)),
       turn_(first_turn(opened.start)),
-      delivery_(std::move(opened.plan), opened.start),
+      delivery_(opened.plan, opened.start),
       opening_(std::make_unique<const Opening>(Opening{.start = opened.start, .context = delivery_.context()})),
       epoch_(std::move(opened.epoch)),
       applied_(opened.start.last_position) {}

@@ -85,8 +85,6 @@ class Subscription : public std::enable_shared_from_this<Subscription> {
   /// Empty if no cursor can express what is still wanted (Delivery::position).
   [[nodiscard]] std::string cursor() const { return cursor(delivery_.context()); }
   [[nodiscard]] std::string cursor(const CursorContext& context) const;
-  /// True if this stream must end, because the node was taken out of service or stops.
-  [[nodiscard]] bool is_sent_away() const { return thread_->draining() || thread_->goaways() != goaways_at_start_; }
 
  private:
   struct Opening {
@@ -98,8 +96,7 @@ class Subscription : public std::enable_shared_from_this<Subscription> {
   void count(const Step& step, ReadTurn next);
 
   std::shared_ptr<NetThread> thread_;
-  const std::uint64_t goaways_at_start_;
-  std::unique_ptr<PoolShare> memory_;
+  PoolShare memory_;
   ReadTurn turn_;
   Delivery delivery_;
   std::unique_ptr<const Opening> opening_;

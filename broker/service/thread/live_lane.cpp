@@ -11,6 +11,8 @@ namespace {
 /// For how long subscribers are served before the thread does whatever else is ready, which costs one look at epoll. A
 /// request of another client waits this long for each of its steps.
 constexpr std::chrono::microseconds kServeTime{250};
+/// Subscribers between two looks at the clock, which are not free.
+constexpr int kServedPerLook = 8;
 
 }  // namespace
 
@@ -52,7 +54,9 @@ void LiveLane::drop(raft::Index last_index) {
 void LiveLane::serve() {
   if (is_turn_posted_ || !router_.has_work()) { return; }
   const auto turn_ends = std::chrono::steady_clock::now() + kServeTime;
-  do { router_.serve_next(); } while (router_.has_work() && std::chrono::steady_clock::now() < turn_ends);
+  do {
+    for (int count = 0; count < kServedPerLook && router_.has_work(); ++count) { router_.serve_next(); }
+  } while (router_.has_work() && std::chrono::steady_clock::now() < turn_ends);
   if (!router_.has_work()) { return; }
   is_turn_posted_ = true;
   boost::asio::post(net_, [self = shared_from_this()] {

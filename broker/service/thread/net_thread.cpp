@@ -37,6 +37,13 @@ std::chrono::milliseconds tick_interval(const HttpLimits& limits) {
   return std::chrono::milliseconds(std::clamp<std::uint32_t>(shortest / 4, 5, kTickMsMax));
 }
 
+/// Clients that are sent away connect elsewhere at once, so they are told in steps.
+constexpr std::chrono::milliseconds kLeavingStep{20};
+constexpr std::size_t kLeaversPerStepMin = 64;
+constexpr std::chrono::milliseconds kLeavingTimeOfDrain{10'000};
+/// A process that stops has little time.
+constexpr std::chrono::milliseconds kLeavingTimeOfStop{1'500};
+
 /// How far a thread may fall behind the core. Threads share the entries, with each other and with the entry cache.
 std::size_t live_bytes_max(const HttpLimits& limits) {
   constexpr std::size_t kMost = std::size_t{32} << 20U;
@@ -70,7 +77,8 @@ NetThread::NetThread(std::size_t number, asio::io_context& net, std::shared_ptr<
       live_(std::make_shared<LiveLane>(net.get_executor(), gateway().after_turn(), live_bytes_max(limits_))),
       turns_(std::make_shared<ReadTurns>(net.get_executor())),
       credentials_(server_->config.admin, server_->config.jwt),
-      ticker_(net) {
+      ticker_(net),
+      leaving_timer_(net) {
   gateway().follow(live_);
 }
 
@@ -81,6 +89,7 @@ void NetThread::add(Client* client) {
 
 void NetThread::remove(Client* client) {
   clients_.erase(client);
+  leaving_.erase(client);
   tell_if_empty();
 }
 
@@ -115,29 +124,41 @@ asio::awaitable<std::shared_ptr<const NodeStatus>> NetThread::status() {
   co_return status_;
 }
 
-void NetThread::send_away(std::string to) {
-  goaway_to_ = std::move(to);
-  ++goaways_;
-  tell_all(&Client::send_away);
+void NetThread::send_away(Destinations to) {
+  begin_leaving(std::move(to), kLeavingTimeOfDrain);
 }
 
-void NetThread::drain(std::string to, std::move_only_function<void()> empty) {
+void NetThread::drain(Destinations to, std::move_only_function<void()> empty) {
   draining_ = true;
-  goaway_to_ = std::move(to);
-  ++goaways_;
   empty_ = std::move(empty);
-  tell_all(&Client::drain);
+  begin_leaving(std::move(to), kLeavingTimeOfStop);
   tell_if_empty();
 }
 
-void NetThread::kill_all() {
-  tell_all(&Client::kill);
+void NetThread::begin_leaving(Destinations to, std::chrono::milliseconds within) {
+  departures_.set_destinations(std::move(to));
+  leaving_ = clients_;
+  leavers_per_step_ =
+      std::max(kLeaversPerStepMin, 1 + (leaving_.size() / static_cast<std::size_t>(within / kLeavingStep)));
+  tell_next_leavers();
 }
 
-/// None of these functions destroys another client.
-void NetThread::tell_all(void (Client::*what)()) {
+void NetThread::tell_next_leavers() {
+  for (std::size_t count = 0; count < leavers_per_step_ && !leaving_.empty(); ++count) {
+    Client* const client = leaving_.extract(leaving_.begin()).value();
+    draining_ ? client->drain() : client->send_away();
+  }
+  if (leaving_.empty()) { return; }
+  leaving_timer_.expires_after(kLeavingStep);
+  leaving_timer_.async_wait([weak = weak_from_this()](boost::system::error_code cancelled) {
+    if (const auto self = weak.lock(); self && !cancelled) { self->tell_next_leavers(); }
+  });
+}
+
+void NetThread::kill_all() {
+  // No client destroys another one.
   const std::vector<Client*> clients(clients_.begin(), clients_.end());
-  for (Client* const client : clients) { (client->*what)(); }
+  for (Client* const client : clients) { client->kill(); }
 }
 
 void NetThread::tell_if_empty() {

@@ -24,6 +24,7 @@
 #include "broker/service/quota/memory_budget.hpp"
 #include "broker/service/quota/rate_limiter.hpp"
 #include "broker/service/quota/throttle.hpp"
+#include "broker/service/thread/departures.hpp"
 #include "broker/service/thread/live_lane.hpp"
 #include "broker/service/thread/read_turns.hpp"
 #include "broker/service/thread/service_config.hpp"
@@ -112,19 +113,18 @@ class NetThread : public std::enable_shared_from_this<NetThread> {
   [[nodiscard]] std::shared_ptr<const NodeStatus> known_status() const;
 
   [[nodiscard]] bool draining() const { return draining_; }
-  /// Where clients should go instead; may be empty.
-  [[nodiscard]] const std::string& goaway_to() const { return goaway_to_; }
-  /// How often streams were sent away. A stream that sees this number change must end.
-  [[nodiscard]] std::uint64_t goaways() const { return goaways_; }
-  /// Ends the streams that are open now. Later requests are served as before.
-  void send_away(std::string to);
+  [[nodiscard]] Departures& departures() { return departures_; }
+  /// Ends the streams that are open now, a few at a time. Later requests are served as before.
+  void send_away(Destinations to);
   /// `empty` runs when no connection is left.
-  void drain(std::string to, std::move_only_function<void()> empty);
+  void drain(Destinations to, std::move_only_function<void()> empty);
   void kill_all();
 
  private:
   void arm();
-  void tell_all(void (Client::*what)());
+  /// Tells all present clients to leave, within this time.
+  void begin_leaving(Destinations to, std::chrono::milliseconds within);
+  void tell_next_leavers();
   void tell_if_empty();
 
   const std::size_t number_;
@@ -146,8 +146,10 @@ class NetThread : public std::enable_shared_from_this<NetThread> {
   std::shared_ptr<const NodeStatus> status_;
   SteadyClock::time_point status_at_;
   bool draining_ = false;
-  std::string goaway_to_;
-  std::uint64_t goaways_ = 0;
+  Departures departures_;
+  std::unordered_set<Client*> leaving_;  ///< of clients_; not told yet
+  std::size_t leavers_per_step_ = 0;
+  boost::asio::steady_timer leaving_timer_;
   std::move_only_function<void()> empty_;
 };
 

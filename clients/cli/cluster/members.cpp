@@ -167,7 +167,8 @@ ExitCode run_remove(const MemberOptions& options, const Invocation& invocation) 
   const auto how = client_options(invocation);
   if (!how) { return report(how.error()); }
   const auto removed = Client(*how).ask_leader(
-      request_of("DELETE", "/v1/cluster/members/" + client::percent_encode(options.name, client::Slash::escape)));
+      request_of("DELETE", "/v1/cluster/members/" + client::percent_encode(options.name, client::Slash::escape) +
+                               (options.force ? "?force=true" : "")));
   return removed ? answer(invocation, removed->body, options.name + " is removed") : fail(removed.error());
 }
 
@@ -344,6 +345,7 @@ void add_members(const Parents& parents, Invocation& invocation, MemberOptions& 
 
   auto& remove = add_verb(parents, invocation, "remove", "Remove a member");
   remove.add_option("name", options.name, "Name of the member")->required();
+  remove.add_flag("--force", options.force, "Even if the members that can be reached would be no quorum");
   remove.callback([&] { invocation.exit_code = run_remove(options, invocation); });
 
   auto& transfer = add_verb(parents, invocation, "transfer", "Hand leadership to another member");

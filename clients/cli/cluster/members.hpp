@@ -14,6 +14,7 @@ struct MemberOptions {
   std::string http;
   bool learner = false;  ///< --learner: the node stays a learner
   bool end = false;      ///< --end: put the node back into service
+  bool force = false;    ///< --force: remove a member although the cluster then stops
   double wait_s = 600;   ///< --wait: how long a purge may take
   std::uint64_t pack = 0;
   std::string data;  ///< --data: the folder of a stopped node

@@ -121,6 +121,11 @@ std::string complain_of_service(const MemberExam& member) {
   if (metric(member, "weir_disk_failing") == 1) { return "has a disk that is full or hangs; see weir cluster status"; }
   if (metric(member, "weir_digest_dispute") == 1) { return "takes no writes, as members' data differ; see its log"; }
   if (!member.standing.writes_refused.empty()) { return "takes no writes: " + member.standing.writes_refused; }
+  if (metric(member, "weir_stale") == 1) {
+    const auto lag_ms = static_cast<std::uint64_t>(metric(member, "weir_lag_seconds").value_or(0) * 1000);
+    return "may lack the events of the last " + values::show_rough_age(lag_ms) +
+           ": check its disk, and its links to the other members in both directions";
+  }
   return metric(member, "weir_ready") == 0 ? "does not serve; GET /readyz says why" : "";
 }
 

@@ -159,6 +159,7 @@ class Alerts(unittest.TestCase):
         self.wait_for_silence()
         self.change_leaders()
         self.wait_for_silence()
+        self.drain_one()
         self.leave_one_behind()
         self.lose_the_majority()
         self.assertEqual(self.seen, rules(), "each rule was tried")
@@ -247,6 +248,14 @@ class Alerts(unittest.TestCase):
             self.cluster.make_leader(self.cluster[name])
         self.wait_for_alerts("WeirLeaderChanges", also=["WeirNotReady"])
 
+    def drain_one(self):
+        """Planned work pages nobody."""
+        drained = self.cluster["n2"].client
+        self.assertEqual(drained.request("POST", "/v1/cluster/drain").status, 200)
+        self.wait_for_alerts("WeirLeftDrained", also=["WeirLeaderChanges"])
+        self.assertEqual(drained.request("DELETE", "/v1/cluster/drain").status, 200)
+        self.wait_for_silence()
+
     def leave_one_behind(self):
         leader = self.cluster.wait_for_leader()
         late = next(broker for broker in self.cluster if broker not in (leader, self.cluster["n1"]))
@@ -266,8 +275,13 @@ class Alerts(unittest.TestCase):
             self.assertIn(self.publish(timeout="10ms"), (503, 504))
             return "WeirRefusesWrites" in self.firing()
 
-        wait_until(refused, 40, lambda: f"refused publishes are seen: {self.firing()}", every_s=0.02)
-        self.wait_for_alerts("WeirNotReady", "WeirDown", "WeirRefusesWrites", also=["WeirLeaderChanges"])
+        wait_until(
+            lambda: refused() and "WeirStale" in self.firing(),
+            40,
+            lambda: f"refused publishes are seen: {self.firing()}",
+            every_s=0.02,
+        )
+        self.wait_for_alerts("WeirNotReady", "WeirStale", "WeirDown", "WeirRefusesWrites", also=["WeirLeaderChanges"])
 
 
 if __name__ == "__main__":

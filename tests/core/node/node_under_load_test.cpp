@@ -81,13 +81,13 @@ TEST_F(LoadedFollower, RepeatsNothingOfAnEarlierTerm) {
 TEST_F(LoadedFollower, WaitsForALargeMessageOfTheLeaderAndRepliesMeanwhile) {
   for (int i = 0; i < 20; ++i) {
     three_.tick(5);
-    three_.node->peer_is_sending(id_of("n2"));
+    three_.node->peer_is_sending(id_of("n2"), wire::FrameType::raft);
   }
   EXPECT_TRUE(follows());
   EXPECT_THAT(acknowledged(), testing::AllOf(SizeIs(20), Each(2U)));
   for (int i = 0; i < 7; ++i) {
     three_.tick(5);
-    three_.node->peer_is_sending(id_of("n3"));
+    three_.node->peer_is_sending(id_of("n3"), wire::FrameType::raft);
   }
   EXPECT_FALSE(follows()) << "what others send says nothing about the leader";
 }
@@ -110,6 +110,45 @@ TEST(LoadedLeader, SendsTheHeartbeatsOfTimeInWhichItDidNotRun) {
   three.network.sent.clear();
   for (int i = 0; i < 5; ++i) { three.node->tick(TickKind::made_up); }
   EXPECT_THAT(three.network.take<raft::Message>(), SizeIs(2));
+}
+
+TEST_F(LoadedFollower, ShowsANewLeaderThatItHearsItWhileItsFirstEntryIsWritten) {
+  three_.receive(
+      "n2", raft::Term{3},
+      raft::RequestVote{
+          .kind = raft::VoteKind::transfer_vote, .last_log_index = raft::Index{2}, .last_log_term = raft::Term{2}});
+  three_.disk.finish_all();
+  for (int i = 0; i < 4; ++i) {
+    three_.follow(raft::Term{3}, 2, 2);
+    three_.tick(5);
+  }
+  EXPECT_THAT(acknowledged(), testing::AllOf(SizeIs(3), Each(0U)));
+}
+
+TEST_F(LoadedFollower, TakesADiskThatIsAlwaysSlowForWorking) {
+  for (std::uint64_t index = 2; index < 5; ++index) {
+    three_.follow(raft::Term{2}, index, 2);
+    hear_leader(16);
+    three_.disk.finish_all();
+  }
+  three_.follow(raft::Term{2}, 5, 2);
+  hear_leader(40);
+  EXPECT_EQ(three_.node->status().disk, "");
+  hear_leader(40);
+  EXPECT_THAT(three_.node->status().disk, testing::HasSubstr("hangs"));
+}
+
+TEST_F(LoadedFollower, LetsOtherFramesExcuseItsLeaderOnlyForAWhile) {
+  const auto receive_for = [this](int seconds) {
+    for (int i = 0; i < 20 * seconds; ++i) {
+      three_.tick(5);
+      three_.node->peer_is_sending(id_of("n2"), wire::FrameType::pack_piece);
+    }
+  };
+  receive_for(19);
+  EXPECT_TRUE(follows());
+  receive_for(2);
+  EXPECT_FALSE(follows());
 }
 
 }  // namespace

@@ -98,5 +98,23 @@ TEST_F(WindowsAhead, EndBeforeTheyPushEachOtherOutOfTheCache) {
   EXPECT_TRUE(finish(tiny, {.selector = selector, .from = {}, .events = 4'000}));
 }
 
+TEST(PackedWindow, ReadersOfSmallTopicsShareTheirBlock) {
+  PackedNode one;
+  one.publish(to_topics_of_their_own(500, "user"));
+  one.pack_all();
+  const auto fetched_bytes = [&one](PackWindows& windows, const std::string& topic) {
+    const PackedEvents found =
+        windows.read(one.shelf(), {.selector = selector_of({topic}), .from = {}, .limits = {}}).value();
+    EXPECT_THAT(found.events, testing::SizeIs(1));
+    return found.fetched_bytes;
+  };
+  PackWindows roomy(std::size_t{64} << 20U);
+  EXPECT_GT(fetched_bytes(roomy, "user/1"), 0U);
+  EXPECT_EQ(fetched_bytes(roomy, "user/2"), 0U);
+  PackWindows full(1);
+  EXPECT_GT(fetched_bytes(full, "user/1"), 0U);
+  EXPECT_GT(fetched_bytes(full, "user/2"), 0U) << "blocks count against the same bound";
+}
+
 }  // namespace
 }  // namespace weir::broker::test

@@ -311,7 +311,7 @@ TEST_F(Reading, SaysDamagedWhenTheDiskGivesNothingOrWrongBytes) {
 }
 
 TEST_F(Reading, OfOldEventsWaitsForItsTurnWhilePublishersAreBusy) {
-  publish_each({"a", "a"});
+  publish_each(std::vector<std::string>(20, "a"));
   cache = EntryCache(0);
   std::uint64_t now_us = 1'000'000;
   const auto be_busy = [&](std::size_t bytes) {
@@ -326,9 +326,11 @@ TEST_F(Reading, OfOldEventsWaitsForItsTurnWhilePublishersAreBusy) {
   reader.read(a, {}, {}, [&](const std::expected<ReadBatch, ReadError>& result) { count = result->events.size(); });
   disk.finish_all();
   EXPECT_EQ(count, 0U);
+  EXPECT_THAT(read_once(a, {.after = Position{15}}, {}).events, testing::Not(IsEmpty()))
+      << "a small rest does not wait";
   be_busy(0);
   disk.finish_all();
-  EXPECT_EQ(count, 1U) << "the next is on the disk too";
+  EXPECT_GT(count, 0U);
 }
 
 TEST_F(Reading, AnswersStoppingWhenTheReaderIsGone) {

@@ -160,8 +160,8 @@ PackResult<const PackWindow*> PackWindows::window(const BuiltPack& pack, const P
     return &windows_.front();
   }
   const bool is_begun = ahead_ && ahead_->window().has(pack.row.number, text, next);
-  auto build =
-      is_begun ? *std::exchange(ahead_, std::nullopt) : WindowBuild::begin(pack, *blocks_, query.selector, from, query.direction);
+  auto build = is_begun ? *std::exchange(ahead_, std::nullopt)
+                        : WindowBuild::begin(pack, *blocks_, query.selector, from, query.direction);
   if (!build) { return std::unexpected(std::move(build.error())); }
   PackResult<bool> is_complete = false;
   while (is_complete && !*is_complete) { is_complete = build->step(); }

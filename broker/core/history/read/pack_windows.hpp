@@ -44,7 +44,8 @@ struct LookAhead {
 
 class PackWindows {
  public:
-  /// Windows and blocks share `bytes_max`: whichever take more make way. The newest window stays, even if it is larger than `bytes_max`.
+  /// Windows and blocks share `bytes_max`: whichever take more make way. The newest window stays, even if it is larger
+  /// than `bytes_max`.
   explicit PackWindows(std::size_t bytes_max) : bytes_max_(bytes_max) {}
 
   /// Returns the next matching events, until the limits are reached or it has done a fair amount of work.

@@ -62,8 +62,8 @@ struct SliceEnds {
 
 }  // namespace
 
-PackResult<WindowBuild> WindowBuild::begin(const BuiltPack& pack, DecodedBlocks& blocks, const Selector& selector, Position from,
-                                           Direction direction, std::size_t events_wanted) {
+PackResult<WindowBuild> WindowBuild::begin(const BuiltPack& pack, DecodedBlocks& blocks, const Selector& selector,
+                                           Position from, Direction direction, std::size_t events_wanted) {
   auto open = OpenPack::open(pack, &blocks);
   if (!open) { return std::unexpected(std::move(open.error())); }
   auto slices = open->slices(selector);

@@ -46,8 +46,9 @@ class WindowBuild {
  public:
   /// Reads the directory, and decides how far the window reaches from a place. Requires a place in the pack's stretch.
   /// It takes further blocks, up to a MiB of them, to have `events_wanted`. `blocks` outlives the build.
-  [[nodiscard]] static PackResult<WindowBuild> begin(const BuiltPack& pack, DecodedBlocks& blocks, const Selector& selector, Position from,
-                                                     Direction direction, std::size_t events_wanted = 1);
+  [[nodiscard]] static PackResult<WindowBuild> begin(const BuiltPack& pack, DecodedBlocks& blocks,
+                                                     const Selector& selector, Position from, Direction direction,
+                                                     std::size_t events_wanted = 1);
 
   /// Reads one block, or sorts, or makes one entry. True: the window is complete.
   [[nodiscard]] PackResult<bool> step();

@@ -9,8 +9,6 @@
 namespace weir::broker {
 namespace {
 
-/// A request or its answer may be lost.
-constexpr std::uint64_t kRepeatRequestUs = 1'000'000;
 /// A peer verifies all of its copy before it sends the first piece.
 constexpr std::uint64_t kPieceTimeoutUs = 20'000'000;
 /// Peers may be starting, or about to build the pack. Only after this many rounds is it taken that they have no copy.
@@ -90,7 +88,7 @@ void PackHealing::tick() {
   } else if (const auto& transfer = round_->transfer) {
     if (now_us >= transfer->deadline_us || !roster_.is_current(transfer->peer)) {
       peer_failed(transfer->peer, "does not answer");
-    } else if (now_us >= transfer->repeat_at_us) {
+    } else if (transfer->repeats.is_over(now_us)) {
       request_piece();
     }
   }
@@ -136,7 +134,7 @@ void PackHealing::ask_next_peer() {
 
 void PackHealing::request_piece() {
   Transfer& transfer = *round_->transfer;
-  transfer.repeat_at_us = clock_.steady_us() + kRepeatRequestUs;
+  transfer.repeats.fail(clock_.steady_us());
   const wire::PackRequest request{
       .pack = round_->pack.row.number, .transfer = transfer.number, .offset = transfer.bytes.size()};
   static_cast<void>(network_.send(transfer.peer, request));
@@ -168,11 +166,19 @@ void PackHealing::receive(raft::NodeId peer, const wire::PackPiece& piece) {
     transfer.bytes += piece.data.view();
     transfer.deadline_us = clock_.steady_us() + kPieceTimeoutUs;
     if (transfer.bytes.size() < transfer.size) {
+      transfer.repeats.reset();
       request_piece();
     } else {
       store_copy();
     }
   }
+}
+
+void PackHealing::receiving_from(raft::NodeId peer, wire::FrameType type) {
+  if (!round_ || !round_->transfer || round_->transfer->peer != peer) { return; }
+  Transfer& transfer = *round_->transfer;
+  transfer.repeats.postpone(clock_.steady_us());
+  if (type == wire::FrameType::pack_piece) { transfer.deadline_us = clock_.steady_us() + kPieceTimeoutUs; }
 }
 
 void PackHealing::store_copy() {

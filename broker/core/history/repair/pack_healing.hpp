@@ -40,6 +40,8 @@ class PackHealing : public Task {
   /// This copy cannot be read. Nothing happens if another has replaced it already.
   void found(const storage::PackFilePtr& file, const storage::Error& error, Blocks blocks);
   void receive(raft::NodeId peer, const wire::PackPiece& piece);
+  /// A large frame of `peer` is arriving. It may be the piece, or hold that up.
+  void receiving_from(raft::NodeId peer, wire::FrameType type);
   void tick() override;
   void reset() override;
 
@@ -61,7 +63,8 @@ class PackHealing : public Task {
     std::uint64_t number = 0;
     std::uint64_t size = 0;  ///< 0 until the first piece is here
     std::string bytes = {};
-    std::uint64_t repeat_at_us = 0;
+    /// A request or its answer may be lost.
+    Backoff repeats{Backoff::Limits{.first_us = 1'000'000, .longest_us = 4'000'000}};
     std::uint64_t deadline_us = 0;  ///< for the next piece
   };
   struct Round {

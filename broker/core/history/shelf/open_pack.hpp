@@ -53,7 +53,8 @@ class OpenPack {
   [[nodiscard]] std::size_t decompressed_bytes() const { return decompressed_bytes_; }
 
  private:
-  OpenPack(storage::PackFilePtr file, storage::packs::PackReader reader, storage::packs::SortedReader<Slice> directory, DecodedBlocks* shared)
+  OpenPack(storage::PackFilePtr file, storage::packs::PackReader reader, storage::packs::SortedReader<Slice> directory,
+           DecodedBlocks* shared)
       : file_(std::move(file)), reader_(std::move(reader)), directory_(std::move(directory)), shared_(shared) {}
 
   [[nodiscard]] PackResult<DecodedBlocks::Directory> directory_block(std::size_t number) const;

@@ -23,7 +23,8 @@ void PatternTree::remove(const Pattern& pattern, std::uint64_t number) {
 }
 
 /// Also removes tree nodes that nobody needs any more. The recursion ends after at most 16 levels.
-void PatternTree::remove(Node& node, const std::vector<std::string_view>& levels, std::size_t level, std::uint64_t number) {
+void PatternTree::remove(Node& node, const std::vector<std::string_view>& levels, std::size_t level,
+                         std::uint64_t number) {
   if (level == levels.size()) {
     node.ending.erase(number);
   } else if (Pattern::is_rest(levels[level])) {
