@@ -125,7 +125,11 @@ void DiskImages::come_back(const Image& image, SimNode& follower) {
   const bool were_expected = std::exchange(world_.alarms_expected, true);
   const bool takes_image = follower.node().judge(image.hello).has_value();
   world_.alarms_expected = were_expected;
-  const bool takes_member = follower.node().judge(image.of->node().hello()).has_value();
+  // The leader of a later term may have truncated the log.
+  wire::Hello truncated = image.hello;
+  truncated.started_term = raft::Term{kNumberLimit - 1};
+  const bool takes_member =
+      follower.node().judge(truncated).has_value() && follower.node().judge(image.of->node().hello()).has_value();
   if (takes_image || !takes_member) {
     world_.checkers->verdict.fail("FAULTS 25: " + follower.name() + " does not tell " + image.of->name() +
                                   " from an older image, although its leader could");

@@ -31,6 +31,8 @@ enum class Feature : std::uint8_t {
   unordered_listing,
   lost_objects,
   swapped_bucket,  ///< it is replaced by an empty one
+  // --- hardware
+  limping,  ///< before the run, a cluster of its own lives with slow disks, thin links and a one-way fault
   // --- operators
   disk_images,  ///< images of the members' disks are booted
   // --- clients

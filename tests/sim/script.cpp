@@ -17,6 +17,14 @@ Script::Script(std::size_t founder_count, Adapt adapt, std::size_t spare_count, 
   for (const auto& node : world.nodes) { node->start(); }
 }
 
+Script::Script(const Settings& settings, std::size_t founder_count, Adapt adapt)
+    : world(settings, {}, founder_count, Dice(settings.seed), 0) {
+  world.network->calm_down();
+  world.calm_disks = true;
+  world.adapt = std::move(adapt);
+  for (const auto& node : world.nodes) { node->start(); }
+}
+
 void Script::run_for(std::uint64_t us) {
   static_cast<void>(run_until([] { return false; }, us));
 }

@@ -206,8 +206,10 @@ void SimDiskThread::receive(Piece& piece) {
 }
 
 void SimDiskThread::report(std::deque<Job> jobs, const Result& result) {
-  hooks_.post([jobs = std::move(jobs), result]() mutable {
+  hooks_.post([this, jobs = std::move(jobs), result]() mutable {
     for (Job& job : jobs) {
+      if (is_write(job) || is_of_snapshot(job)) { reported_us_ = hooks_.steady_us(); }
+      if (is_write(job)) { last_write_us_ = reported_us_ - job.since_us; }
       if (auto* piece = std::get_if<Piece>(&job.what)) {
         piece->done(std::move(piece->answer));
       } else if (job.done) {
@@ -452,7 +454,7 @@ void SimDiskThread::stall(std::uint64_t us) {
 std::uint64_t SimDiskThread::hangs_for_us() const {
   for (const auto* jobs : {&flushing_, &waiting_}) {
     if (const auto oldest = std::ranges::find_if(*jobs, is_write); oldest != jobs->end()) {
-      return failed_ ? 0 : hooks_.steady_us() - oldest->since_us;
+      return failed_ ? 0 : hooks_.steady_us() - std::max(oldest->since_us, reported_us_);
     }
   }
   return 0;

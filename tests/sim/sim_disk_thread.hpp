@@ -121,8 +121,10 @@ class SimDiskThread final : public broker::Disk {
   [[nodiscard]] bool is_building() { return !queue_of(broker::Lane::building).empty(); }
   /// Cancels all faults that have not happened yet.
   void calm_down();
-  /// Returns how long the oldest write that is not durable has been waiting, by the node's own clock.
+  /// Returns how long the oldest write that is not durable has been waiting since the last result, by the node's clock.
   [[nodiscard]] std::uint64_t hangs_for_us() const;
+  /// From the order of the last write to its result.
+  [[nodiscard]] std::uint64_t last_write_us() const { return last_write_us_; }
   /// Ends the process: a prefix of the current flush becomes durable. Returns true if that was neither all nor nothing.
   bool crash();
 
@@ -219,6 +221,8 @@ class SimDiskThread final : public broker::Disk {
   std::uint64_t stalled_until_us_ = 0;
   std::uint64_t full_until_us_ = 0;
   std::uint64_t read_us_ = 0;
+  std::uint64_t reported_us_ = 0;  ///< when the core last got the result of a write or a piece
+  std::uint64_t last_write_us_ = 0;
   bool busy_ = false;
   bool fail_next_ = false;
   bool calm_ = false;  ///< no faults happen by themselves

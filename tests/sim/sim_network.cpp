@@ -19,6 +19,17 @@ constexpr std::uint64_t kHandshakeUs = 2 * kSecond;
 /// A cut is noticed within the silence that real connections allow.
 constexpr std::uint32_t kSilenceMaxMs = 5'000;
 
+/// About the time of a few packets on a thin link.
+constexpr std::uint64_t kTrickleUs = 20'000;
+
+[[nodiscard]] bool carries_data(const wire::PeerMessage& message) {
+  const auto* raft_message = std::get_if<raft::Message>(&message);
+  if (raft_message == nullptr) { return false; }
+  const auto* append = std::get_if<raft::AppendEntries>(&raft_message->body);
+  return append != nullptr ? !append->entries.empty()
+                           : std::holds_alternative<raft::InstallSnapshot>(raft_message->body);
+}
+
 [[nodiscard]] std::uint64_t mark_of(const wire::PeerMessage& message) {
   const auto* raft_message = std::get_if<raft::Message>(&message);
   return raft_message == nullptr ? message.index() : 16 + raft_message->body.index() + 32 * raft_message->term.value;
@@ -302,6 +313,9 @@ void SimNetwork::transmit(std::uint64_t number, wire::PeerMessage message) {
     connection.held.push_back(std::move(message));
     return;
   }
+  if (const auto line = wires_.find({connection.from, connection.to}); line != wires_.end()) {
+    return transmit_shaped(number, line->second, std::move(message));
+  }
   std::uint64_t arrival_us = world_.timeline.now_us() + delay_us();
   for (const std::size_t end : {connection.from, connection.to}) {
     const auto slow = slow_us_.find(end);
@@ -316,6 +330,38 @@ void SimNetwork::transmit(std::uint64_t number, wire::PeerMessage message) {
   world_.nodes[connection.to]->later(
       arrival_us - world_.timeline.now_us(),
       [this, number, message = std::move(message)]() mutable { deliver(number, std::move(message)); });
+}
+
+void SimNetwork::transmit_shaped(std::uint64_t number, Wire& line, wire::PeerMessage message) {
+  if (line.shape.swallows) { return; }
+  const std::uint64_t now_us = world_.timeline.now_us();
+  const std::uint64_t bytes = wire::encode(message).size;
+  line.data_bytes += carries_data(message) ? bytes : 0;
+  const std::uint64_t begin_us = std::max(now_us, line.free_at_us);
+  line.free_at_us = begin_us + (line.shape.bytes_per_s == 0 ? 0 : bytes * kSecond / line.shape.bytes_per_s);
+  const std::uint64_t arrival_us = line.free_at_us + line.shape.delay_us;
+  if (std::holds_alternative<raft::Message>(message)) {
+    trickle(number, begin_us + line.shape.delay_us + kTrickleUs - now_us, arrival_us);
+  }
+  world_.nodes[connections_.at(number).to]->later(
+      arrival_us - now_us,
+      [this, number, message = std::move(message)]() mutable { deliver(number, std::move(message)); });
+}
+
+void SimNetwork::trickle(std::uint64_t number, std::uint64_t after_us, std::uint64_t until_us) {
+  if (world_.timeline.now_us() + after_us >= until_us) { return; }
+  world_.nodes[connections_.at(number).to]->later(after_us, [this, number, until_us] {
+    const Connection& connection = connections_.at(number);
+    if (!connection.accepted) { return; }
+    world_.nodes[connection.to]->node().peer_is_sending(world_.nodes[connection.from]->id(), wire::FrameType::raft);
+    trickle(number, kTrickleUs, until_us);
+  });
+}
+
+std::uint64_t SimNetwork::data_bytes_to(std::size_t node) const {
+  std::uint64_t bytes = 0;
+  for (const auto& [way, line] : wires_) { bytes += way.second == node ? line.data_bytes : 0; }
+  return bytes;
 }
 
 void SimNetwork::deliver(std::uint64_t number, wire::PeerMessage message) {

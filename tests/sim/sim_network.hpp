@@ -19,6 +19,13 @@
 
 namespace weir::sim {
 
+/// What one direction between two nodes is like, for good.
+struct LinkShape {
+  std::uint64_t delay_us = 0;
+  std::uint64_t bytes_per_s = 0;  ///< 0 = no limit
+  bool swallows = false;          ///< nothing arrives, and the connection stays up
+};
+
 class SimNetwork {
  public:
   SimNetwork(World& world, Dice dice);
@@ -45,6 +52,10 @@ class SimNetwork {
   /// from and to `node`.
   void lose(std::uint32_t per_mille) { always_lost_per_mille_ = per_mille; }
   void slow_down(std::size_t node, std::uint64_t us) { slow_us_[node] = us; }
+  /// Takes the place of the drawn delays.
+  [[nodiscard]] LinkShape& shape(std::size_t from, std::size_t to) { return wires_[{from, to}].shape; }
+  /// The size of all frames that carried entries or a snapshot to this node, over links with a shape.
+  [[nodiscard]] std::uint64_t data_bytes_to(std::size_t node) const;
 
   broker::Sent send(std::size_t from, raft::NodeId to, wire::PeerMessage message);
   [[nodiscard]] bool reaches(std::size_t from, raft::NodeId to) const;
@@ -67,6 +78,12 @@ class SimNetwork {
     std::deque<wire::PeerMessage> held;
   };
 
+  struct Wire {
+    LinkShape shape;
+    std::uint64_t free_at_us = 0;  ///< when the last frame has left
+    std::uint64_t data_bytes = 0;
+  };
+
   void dial(std::size_t from, std::size_t to, std::uint64_t delay_us);
   void attempt(std::size_t from, std::size_t to);
   void accept(std::uint64_t number, const wire::Hello& caller);
@@ -77,6 +94,9 @@ class SimNetwork {
   void lose_caller(std::uint64_t number);
   void break_if_still_cut(Way way);
   void transmit(std::uint64_t number, wire::PeerMessage message);
+  void transmit_shaped(std::uint64_t number, Wire& line, wire::PeerMessage message);
+  /// Tells the receiver again and again that a frame is arriving.
+  void trickle(std::uint64_t number, std::uint64_t after_us, std::uint64_t until_us);
   void deliver(std::uint64_t number, wire::PeerMessage message);
   void spoil(wire::PeerMessage& message) const;
   [[nodiscard]] std::uint64_t delay_us();
@@ -93,6 +113,7 @@ class SimNetwork {
   std::map<std::size_t, std::uint64_t> slow_us_;  ///< by node
   std::set<Way> dialled_;                         ///< since the dialling process started
   std::map<Way, Link> links_;
+  std::map<Way, Wire> wires_;
   std::map<std::uint64_t, Connection> connections_;
   std::map<Way, std::size_t> callers_;  ///< accepted connections, by (caller, called)
   std::map<Way, std::uint64_t> cuts_;   ///< with the number of each cut

@@ -12,6 +12,7 @@
 #include "broker/core/state/tables/ids/known_ids.hpp"
 #include "raft/check.hpp"
 #include "tests/sim/checkers/checkers.hpp"
+#include "tests/sim/limping.hpp"
 #include "tests/sim/setup.hpp"
 #include "tests/sim/sim_bucket.hpp"
 #include "tests/sim/sim_network.hpp"
@@ -140,10 +141,10 @@ void Simulation::draw_slips() {
   // A made-up refusal would displace a true one of an image, and images may leave the odd member as the only voter.
   if (has(Feature::disk_images)) { return; }
   if (has(Feature::other_cluster)) { other_cluster_.emplace(world_, dice_.split()); }
-  if (!has(Feature::odd_retention) || founder_count_ < 3) { return; }
-  world_.adapt = [odd = world_.nodes[dice_.below(founder_count_)]->name()](broker::NodeConfig& config) {
-    if (config.name == odd) { config.retention = {.age_ms = 300, .bytes = 500, .count = 5, .remember_ms = 1}; }
-  };
+  if (has(Feature::odd_retention) && founder_count_ >= 3) {
+    SimNode& node = *world_.nodes[dice_.below(founder_count_)];
+    odd_member_.emplace(world_, node, dice_.split());
+  }
 }
 
 Result Simulation::run() {
@@ -175,6 +176,10 @@ Result Simulation::run() {
   }
   if (small_disks_) { small_disks_->start(); }
   if (other_cluster_) { other_cluster_->start(); }
+  if (odd_member_) { odd_member_->start(); }
+  if (has(Feature::limping) && world_.settings.mistake == Mistake::none) {
+    if (auto found = Limping(world_.settings).run(); !found.empty()) { world_.checkers->verdict.fail(found); }
+  }
   run_faults();
   if (world_.checkers->verdict.holds()) { run_healed(); }
   return {Figures{.seed = world_.settings.seed,

@@ -17,6 +17,7 @@
 #include "tests/sim/workload/key_clients.hpp"
 #include "tests/sim/workload/latecomer.hpp"
 #include "tests/sim/workload/look_ups.hpp"
+#include "tests/sim/workload/odd_member.hpp"
 #include "tests/sim/workload/operator.hpp"
 #include "tests/sim/workload/other_cluster.hpp"
 #include "tests/sim/workload/publisher.hpp"
@@ -122,6 +123,7 @@ class Simulation {
   std::optional<SmallDisks> small_disks_;
   std::optional<DiskImages> disk_images_;
   std::optional<OtherCluster> other_cluster_;
+  std::optional<OddMember> odd_member_;
   std::size_t open_reads_ = 0;
   raft::Index purged_to_;  ///< what was removed up to this entry is erased
 };

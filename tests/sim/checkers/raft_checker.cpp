@@ -11,9 +11,9 @@
 namespace weir::sim {
 namespace {
 
-/// Two virtual seconds: longer than several of the longest election timeouts, and than the latest messages.
-constexpr std::uint32_t kPastTicksMax = 200;
-/// disk.stall_timeout, by the node's own clock, and a tick.
+/// Three virtual seconds: longer than a new leader waits for replies, plus the delay of the latest messages.
+constexpr std::uint32_t kPastTicksMax = 300;
+/// disk.stall_timeout on a disk that was fast, by the node's own clock, and a tick.
 constexpr std::uint64_t kStallMaxUs = 1'011'000;
 
 [[nodiscard]] std::string at(raft::Index index, raft::Term term) {
@@ -259,7 +259,7 @@ void RaftChecker::ticked(SimNode& node) {
     verdict_.fail("check-quorum: " + node.name() + " still leads term " + std::to_string(status.term.value) +
                   " while there is a leader of term " + std::to_string(leaders_.rbegin()->first.value));
   }
-  if (leads && node.disk().hangs_for_us() > kStallMaxUs) {
+  if (leads && node.disk().hangs_for_us() > kStallMaxUs + 3 * std::min(node.disk().last_write_us(), kSecond)) {
     verdict_.fail("FAULTS 120: " + node.name() + " leads while its flush hangs");
   }
 }

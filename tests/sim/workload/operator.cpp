@@ -92,7 +92,8 @@ std::optional<Operator::Wish> Operator::draw(const std::vector<MemberStatus>& me
     return Wish{.change = {.action = action, .node = absent[dice_.below(absent.size())]}};
   }
   if (voters > voters_min_) {
-    return Wish{.change = {.action = MemberAction::remove, .node = members[dice_.below(members.size())].name}};
+    const std::string& name = members[dice_.below(members.size())].name;
+    return Wish{.change = {.action = MemberAction::remove, .node = name, .is_forced = kind % 2 == 0}};
   }
   return std::nullopt;
 }
