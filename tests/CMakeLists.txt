@@ -71,7 +71,7 @@ function(weir_starts_brokers test)
   # Twenty seconds or more.
   set(long clients_python_retries_test cluster_alerts_test cluster_figures_test cluster_repair_test
            cluster_small_btrfs_test cluster_small_ext4_test cluster_small_disk_test cluster_small_disk_packs_test
-           cluster_tls_test cluster_bucket_test cluster_bucket_edges_test
+           cluster_tls_test cluster_limping_test cluster_moving_subscribers_test cluster_bucket_test cluster_bucket_edges_test
            cluster_bucket_faults_test cluster_bucket_losses_test cluster_bucket_sweep_test)
   set(cost 20)
   if(test IN_LIST long)

@@ -115,6 +115,8 @@ BOUNDED_POLLS = {
     ("tests/clients_js/cluster.js", "waitUntil"),
     ("tests/e2e/broken_cluster.mjs", "until"),
 }
+# It makes a broker's system calls slow, and waits for nothing.
+SLOW_ON_PURPOSE = "tests/support/slow_machine.cpp"
 
 
 class Source:
@@ -421,7 +423,7 @@ JS_FUNCTION = re.compile(r"^(?:export )?(?:async )?function (\w+)\(.*?^\}", re.M
 
 def sleeping_tests(source):
     is_js = source.suffix in {".js", ".mjs"}
-    if source.folder != "tests" or not (is_js or source.suffix in CODE):
+    if source.folder != "tests" or not (is_js or source.suffix in CODE) or str(source.path) == SLOW_ON_PURPOSE:
         return
     allowed = set()
     if tree := source.python_tree():

@@ -1,6 +1,7 @@
 """Programs of Debian packages that would start a service if they were installed ([watch] in .ci/packages.txt)."""
 
 import fcntl
+import re
 import shutil
 import subprocess
 from pathlib import Path
@@ -35,3 +36,16 @@ def programs_of(package, *paths):
             if not place.exists():
                 unpack(place.name, unpacked)
     return places
+
+
+def libraries_of(package):
+    """An LD_LIBRARY_PATH with the libraries that an unpacked package needs and the machine lacks."""
+    unpacked = Path(binary()).parent / f"{package}-libraries"
+    with open(unpacked.with_suffix(".lock"), "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not unpacked.exists():
+            line = ["apt-get", "install", "--simulate", "--no-install-recommends", package]
+            planned = subprocess.run(line, capture_output=True, text=True, check=False).stdout
+            for library in re.findall(r"^Inst (lib\S+) \(", planned, re.M):
+                unpack(library, unpacked)
+    return ":".join(sorted({str(library.parent) for library in unpacked.rglob("*.so*")}))

@@ -1,0 +1,138 @@
+"""Three brokers whose disks and links can be made slow, and whose links can be cut in one direction."""
+
+import contextlib
+import mmap
+import queue
+import socket
+import struct
+import threading
+import time
+from pathlib import Path
+
+from broker_client import Unreachable
+from cluster import LOOPBACK, Cluster, binary, free_ports, wait_until
+
+DEFAULT_TIMEOUTS = ["--election-timeout-min-ms", "150", "--election-timeout-max-ms", "300"]
+
+
+def in_background(work, *arguments):
+    threading.Thread(target=work, args=arguments, daemon=True).start()
+
+
+class Wire:
+    """Carries what one member sends to another. Its attributes may change at any time."""
+
+    def __init__(self):
+        self.delay_s, self.bytes_per_s, self.is_cut = 0, 0, False
+        self.bytes = 0  # that have passed
+        self.closed = threading.Event()
+
+    def carry(self, source, target):
+        under_way = queue.SimpleQueue()
+        in_background(self.take, source, under_way)
+        with contextlib.suppress(OSError):
+            target.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while (piece := under_way.get())[1]:
+                self.closed.wait(max(0, piece[0] - time.monotonic()))
+                target.sendall(piece[1])
+        with contextlib.suppress(OSError):
+            target.shutdown(socket.SHUT_RDWR)
+
+    def take(self, source, under_way):
+        with contextlib.suppress(OSError):
+            while data := source.recv(4096 if self.bytes_per_s else 262_144):
+                while self.is_cut:
+                    if self.closed.wait(0.05):
+                        raise ConnectionAbortedError
+                if rate := self.bytes_per_s:
+                    self.closed.wait(len(data) / rate)
+                self.bytes += len(data)
+                under_way.put((time.monotonic() + self.delay_s, data))
+        under_way.put((0, b""))
+
+
+class SlowMachine:
+    """The delays of one broker (slow_machine.cpp). Make it before the broker starts."""
+
+    def __init__(self, broker):
+        path = broker.log.with_suffix(".delays")
+        path.write_bytes(bytes(16))
+        with path.open("r+b") as file:
+            self.shared = mmap.mmap(file.fileno(), 16)
+        broker.env |= {"LD_PRELOAD": str(Path(binary()).with_name("slow_machine.so")), "WEIR_SLOW_MACHINE": str(path)}
+
+    def delay_fsyncs(self, seconds):
+        struct.pack_into("q", self.shared, 0, int(seconds * 1e6))
+
+    def delay_lookups(self, seconds):
+        struct.pack_into("q", self.shared, 8, seconds)
+
+
+class WiredCluster(Cluster):
+    """`wires[sender, receiver]` lies between each two brokers. `flags`: more for each of them."""
+
+    def __init__(self, *flags):
+        super().__init__(3)
+        self.wires = {(one, other): Wire() for one in self for other in self.others(one)}
+        self.listeners = {broker: socket.create_server((LOOPBACK, *free_ports(1))) for broker in self}
+        self.advertised = {broker: "%s:%d" % listener.getsockname() for broker, listener in self.listeners.items()}
+        for broker, listener in self.listeners.items():
+            listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65_536)
+            in_background(self.accept, broker)
+            broker.peers = ",".join(f"{each.name}={address}" for each, address in self.advertised.items())
+            broker.extra = list(flags)
+
+    def __exit__(self, *failure):
+        super().__exit__(*failure)
+        for wire in self.wires.values():
+            wire.closed.set()
+        for listener in self.listeners.values():
+            listener.shutdown(socket.SHUT_RDWR)
+            listener.close()
+
+    def accept(self, receiver):
+        with contextlib.suppress(OSError):
+            while True:
+                in_background(self.relay, self.listeners[receiver].accept()[0], receiver)
+
+    def relay(self, caller, receiver):
+        """A caller's hello has its own address."""
+        with contextlib.suppress(OSError), caller, socket.create_connection((LOOPBACK, receiver.raft_port)) as callee:
+            hello = caller.recv(65_536, socket.MSG_PEEK)
+            for sender in self.others(receiver):
+                if self.advertised[sender].encode() in hello:
+                    in_background(self.wires[sender, receiver].carry, callee, caller)
+                    self.wires[sender, receiver].carry(caller, callee)
+
+    def shape(self, round_trip_s, bytes_per_s):
+        for wire in self.wires.values():
+            wire.delay_s, wire.bytes_per_s = round_trip_s / 2, bytes_per_s
+
+    def cut(self, senders, receivers):
+        """Heals all other wires."""
+        for (sender, receiver), wire in self.wires.items():
+            wire.is_cut = sender in senders and receiver in receivers
+
+    def bytes_to(self, broker):
+        return sum(self.wires[other, broker].bytes for other in self.others(broker))
+
+
+class LimpingCluster(WiredCluster):
+    """It also has `machines[broker]`, and the default election timeouts."""
+
+    def __init__(self, *flags):
+        super().__init__(*DEFAULT_TIMEOUTS, *flags)
+        self.machines = {broker: SlowMachine(broker) for broker in self}
+
+
+def store(broker, event_id, body="x", topic="t", bound_s=60):
+    def is_stored():
+        with contextlib.suppress(Unreachable):
+            return broker.client.publish(topic, body, str(event_id), "application/octet-stream").status < 300
+
+    wait_until(is_stored, bound_s, f"{broker.name} stores event {event_id}", 0.05)
+
+
+def is_ready(broker):
+    with contextlib.suppress(Unreachable):
+        return broker.client.get("/readyz").status == 200
