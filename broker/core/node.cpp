@@ -72,6 +72,7 @@ void Node::peer_up(const wire::Hello& peer) {
   parts_->roster.up(peer);
   if (!was_connected && parts_->life.observer()) { parts_->life.observer()->peer_is(peer.node, PeerLink::up); }
   parts_->levels.look_again();
+  parts_->keep_as_others_would();
   parts_->formation.peer_up(peer);
 }
 

@@ -53,6 +53,16 @@ std::string Node::Parts::why_writes_refused() {
   return agreement.digest().dispute() ? agreement.dispute_text() : formation.other_clusters().why_writes_refused();
 }
 
+void Node::Parts::keep_as_others_would() {
+  const PackLimits& own = self.config().packs;
+  if (const auto ms = chores.settings.longest_ms("compact.tombstones", own.tombstones_ms)) {
+    packing.proposals().keep_tombstones_for(*ms);
+  }
+  if (const auto ms = chores.settings.longest_ms("bucket.delete_after", own.bucket.delete_after_ms)) {
+    packing.bucket().keep_objects_for(*ms);
+  }
+}
+
 TaskList::Stage Node::Parts::stage() const {
   using enum TaskList::Stage;
   if (life.has_failed()) { return failed; }

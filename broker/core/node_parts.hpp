@@ -51,6 +51,8 @@ struct Node::Parts {
 
   /// NodeStatus::writes_refused.
   [[nodiscard]] std::string why_writes_refused();
+  /// One member's setting deletes no tombstone and no object that a connected voter would keep.
+  void keep_as_others_would();
 
   /// What gets events and listings from memory and from the disk.
   struct Fetching {

@@ -88,6 +88,7 @@ void Node::Parts::list_member_tasks(Node& node) {
   tasks.add([this] { formation.help_again(); }, kEvery200Ms, DependsOn::log);
   tasks.add([this] { formation.other_clusters().tick(); }, kEvery200Ms, DependsOn::nothing);
   tasks.add([this] { chores.settings.compare(); }, kEvery200Ms, DependsOn::nothing);
+  tasks.add([this] { keep_as_others_would(); }, kEvery200Ms, DependsOn::nothing);
   tasks.add(levels, kEvery200Ms, DependsOn::nothing);
   tasks.add([this] { roster.check_members(); }, kEvery200Ms, DependsOn::nothing);
   tasks.add([this] { roster.warn_of_lost_majority(); }, kEvery200Ms, DependsOn::nothing);

@@ -5,6 +5,8 @@
 #include <string_view>
 #include <utility>
 
+#include "values/quantity.hpp"
+
 namespace weir::broker {
 namespace {
 
@@ -66,8 +68,8 @@ void MemberSettings::compare() {
   warnings_ = std::move(found);
 }
 
-std::optional<RetentionLimits> MemberSettings::retention() const {
-  RetentionLimits limits = self_.config().retention;
+std::optional<std::vector<const wire::Hello*>> MemberSettings::hellos_of_majority() const {
+  std::vector<const wire::Hello*> hellos;
   std::size_t voters = 0;
   std::size_t present = 0;
   for (const wire::Member& member : members_.all()) {
@@ -75,13 +77,36 @@ std::optional<RetentionLimits> MemberSettings::retention() const {
     const wire::Hello* hello = hello_of(member);
     ++voters;
     present += member.node == self_.id() || hello != nullptr ? 1 : 0;
-    if (hello == nullptr || !hello->retention) { continue; }
+    if (hello != nullptr) { hellos.push_back(hello); }
+  }
+  return present * 2 > voters ? std::optional(std::move(hellos)) : std::nullopt;
+}
+
+std::optional<RetentionLimits> MemberSettings::retention() const {
+  const auto hellos = hellos_of_majority();
+  if (!hellos) { return std::nullopt; }
+  RetentionLimits limits = self_.config().retention;
+  for (const wire::Hello* hello : *hellos) {
+    if (!hello->retention) { continue; }
     limits = {.age_ms = laxer_limit(limits.age_ms, hello->retention->age_ms),
               .bytes = laxer_limit(limits.bytes, hello->retention->bytes),
               .count = laxer_limit(limits.count, hello->retention->count),
               .remember_ms = std::max(limits.remember_ms, hello->retention->remember_ms)};
   }
-  return present * 2 > voters ? std::optional(limits) : std::nullopt;
+  return limits;
+}
+
+std::optional<std::uint64_t> MemberSettings::longest_ms(const std::string& key, std::uint64_t own_ms) const {
+  const auto hellos = members_.are_known() ? hellos_of_majority() : std::nullopt;
+  if (!hellos) { return std::nullopt; }
+  std::uint64_t longest = own_ms;
+  for (const wire::Hello* hello : *hellos) {
+    const auto stated = hello->settings.find(key);
+    if (stated != hello->settings.end()) {
+      longest = std::max(longest, values::parse_span_ms(stated->second).value_or(0));
+    }
+  }
+  return longest;
 }
 
 }  // namespace weir::broker

@@ -29,10 +29,14 @@ class MemberSettings {
   /// a majority is connected: what a leader proposes meanwhile could be committed when the others are back.
   /// Requires that the members are known.
   [[nodiscard]] std::optional<RetentionLimits> retention() const;
+  /// The same for a duration among the settings that must be equal.
+  [[nodiscard]] std::optional<std::uint64_t> longest_ms(const std::string& key, std::uint64_t own_ms) const;
 
  private:
   /// Null for this node, and for a member that is not connected with the data directory that CONFIG names.
   [[nodiscard]] const wire::Hello* hello_of(const wire::Member& member) const;
+  /// Those of the other voters; empty unless a majority is connected.
+  [[nodiscard]] std::optional<std::vector<const wire::Hello*>> hellos_of_majority() const;
   [[nodiscard]] std::vector<std::string> differences() const;
 
   const Self& self_;

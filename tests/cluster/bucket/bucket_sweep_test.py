@@ -3,6 +3,7 @@
 
 import sys
 import unittest
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
@@ -121,6 +122,15 @@ class Sweep(BucketCase):
                 return {word for key in self.server.objects() for word in found_in(self.server.read(key), words)}
             except AssertionError as error:  # it was deleted meanwhile
                 self.assertIn("NoSuchKey", str(error))
+
+    def test_objects_stay_as_long_as_any_member_would_keep_them(self) -> None:
+        cluster = self.new_cluster(3, bucket_delete_after="7d")
+        hasty = cluster["n1"]
+        hasty.extra = self.flags(bucket_delete_after="1s")
+        self.start(cluster)
+        cluster.make_leader(hasty)
+        gone_by = datetime.fromisoformat(hasty.client.request("POST", "/v1/cluster/purge").json()["bucket_by"])
+        self.assertGreater(gone_by, datetime.now(UTC) + timedelta(days=6))
 
     def test_a_purge_reaches_the_bucket(self) -> None:
         cluster = self.started(3, bucket_delete_after="1s")

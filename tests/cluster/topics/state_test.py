@@ -103,6 +103,26 @@ class State(unittest.TestCase):
         self.assertEqual(self.client.get("/v1/events/t?key=a&from=-100001").status, 400)
         self.assertEqual(self.client.get("/v1/events/t?from=state&until=3").status, 400)
 
+    def test_a_tombstone_stays_until_all_members_would_drop_it(self):
+        def shorten(broker):
+            broker.terminate()
+            broker.extra = [*SOON, "--compact-tombstones", "1ms"]
+            broker.start()
+            self.cluster.make_leader(first)
+
+        self.start(3, *SOON)
+        first, *others = self.cluster
+        shorten(first)
+        self.client = first.client
+        self.change("PUT", "/v1/topics/t", {"compact": True})
+        self.put("t", ("a", 1), ("a", None))
+        for value in range(2):
+            self.put("t", *[("b", "old")] * 9, ("b", value))
+            self.wait_until_left("t", [("a", None), ("b", value)])
+        for broker in others:
+            shorten(broker)
+        self.wait_until_left("t", [("b", 1)])
+
     def test_holes_are_no_gap_but_a_missed_tombstone_is(self):
         self.start(1, *SOON, "--compact-tombstones", "1s")
         self.change("PUT", "/v1/topics/t", {"compact": True})

@@ -16,7 +16,8 @@ class BucketLink {
         bad_objects_(state, health_, disk, clock, life),
         fetches_(self.config().packs.bucket.cache_bytes, health_, bad_objects_, disk) {}
 
-  [[nodiscard]] const BucketLimits& limits() const { return self_.config().packs.bucket; }
+  [[nodiscard]] const BucketLimits& limits() const { return limits_; }
+  void keep_objects_for(std::uint64_t ms) { limits_.delete_after_ms = ms; }
   [[nodiscard]] ObjectKeys keys() const { return ObjectKeys(self_.cluster_id()); }
   /// The topic whose existence records that the bucket has another history under this cluster's id
   /// (docs/design/bucket.md#copied-disks).
@@ -33,6 +34,7 @@ class BucketLink {
 
  private:
   const Self& self_;
+  BucketLimits limits_ = self_.config().packs.bucket;
   const LocalState& state_;
   BucketHealth health_;
   BadObjects bad_objects_;

@@ -48,6 +48,11 @@ class PackProposals : public Task {
   /// ERASE entry. It is done when PackTable::erase_to() has reached it.
   void erase_to(raft::Index index) { wanted_.erase_to = std::max(wanted_.erase_to, index); }
 
+  /// Replaces PackLimits::tombstones_ms.
+  void keep_tombstones_for(std::uint64_t ms) {
+    if (std::exchange(limits_.tombstones_ms, ms) != ms) { compacted_.due_ms = 0; }
+  }
+
   // --- for retention
   /// Packs the log as far as each topic needs, and removes the values that its tombstones delete in other partitions.
   void clear_deletes(TopicPositions held) { wanted_.held.merge(held); }
