@@ -33,7 +33,7 @@ void PackChecker::after(SimNode& node) {
   const broker::LocalState& state = node.node().state();
   // Otherwise the state is about to be replaced by that of a checkpoint.
   const bool is_loaded = state.applied_index() >= std::max(node.image().covered(), raft::Index{1});
-  if (!is_loaded || state.applied_index() > model_.applied_index()) { return; }
+  if (!is_loaded || state.is_applying() || state.applied_index() > model_.applied_index()) { return; }
   if (const raft::Index first = model_.first_index(state.applied_index()); state.first_index() != first) {
     return verdict_.fail("after entry " + std::to_string(state.applied_index().value) + " the history of " +
                          node.name() + " begins with entry " + std::to_string(state.first_index().value) + ", not " +
