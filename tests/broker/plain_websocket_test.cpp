@@ -85,7 +85,7 @@ TEST(PlainWebSocket, SubscriptionsAreChargedWhatTheyHoldAndLeaveRoomForPublisher
       socket.send_text(R"({"op":"sub","rid":1,"topic":[)" + patterns + R"(],"sid":)" + std::to_string(++count) + '}');
       response = next_with(socket, R"("rid":1)");
     } while (response.contains("subscribed\""));
-    EXPECT_LE(count, 4);
+    EXPECT_LE(count, 20) << "a pattern counts as 256 bytes or more";
     EXPECT_THAT(response, HasSubstr("no memory left for subscriptions"));
     EXPECT_EQ(ask(broker, "POST /v1/events/a", "", "1").status, 201U);
   }

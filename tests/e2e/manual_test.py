@@ -62,7 +62,7 @@ class Manual(unittest.TestCase):
         for metric in set(re.findall(r"`(weir_\w+)`", pages)):
             self.assertIn(f'"{metric}"', code, f"there is no metric {metric}")
         reasons = {cell.strip("`") for cell in table("guides/monitoring.md") if re.fullmatch(r"`[a-z-]+`", cell)}
-        self.assertEqual(reasons, set(re.findall(r'not_ready\("([a-z-]+)"', code)))
+        self.assertEqual(reasons, set(re.findall(r'not_ready\w*\("([a-z-]+)"', code)))
 
     def test_the_page_says_what_each_alert_asks_of_people(self):
         alerts = re.findall(r"- alert: (\w+)", (ROOT / "docker/prometheus/alerts.yml").read_text())

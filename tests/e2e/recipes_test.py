@@ -21,6 +21,7 @@ from cluster import Cluster, binary, wait_until  # noqa: E402
 PAGE = (Path(__file__).resolve().parents[2] / "docs/recipes.md").read_text()
 ADDRESS = "localhost:7400"
 IN_PROXY_TEST = {"nginx in front of a cluster", "A web page with live events"}
+IN_MOVING_SUBSCRIBERS_TEST = {"HAProxy with health checks"}
 SDK = "cloudevents@10.0.0"
 # A second mode of the SDK, and how it reads what a broker returns.
 READ = """
@@ -70,7 +71,7 @@ class Recipes(unittest.TestCase):
         return events
 
     def test_every_recipe_is_tested(self):
-        for heading in recipes().keys() - IN_PROXY_TEST:
+        for heading in recipes().keys() - IN_PROXY_TEST - IN_MOVING_SUBSCRIBERS_TEST:
             name = "test_" + re.sub(r"\W+", "_", heading.lower())
             self.assertTrue(hasattr(self, name), f"{heading}: there is no {name}")
 

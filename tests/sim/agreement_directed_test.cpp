@@ -106,10 +106,11 @@ void let_in_again(broker::NodeConfig& config) {
 }
 
 /// A copy of its disk as it is; then it goes on.
-[[nodiscard]] SimDisk copy_of(SimNode& node) {
+[[nodiscard]] SimDisk copy_of(Script& script, SimNode& node) {
   node.crash();
   SimDisk copy = node.image();
   node.start();
+  EXPECT_TRUE(script.run_until([&] { return node.node().status().caught_up; }));
   return copy;
 }
 
@@ -118,7 +119,7 @@ TEST(Agreement, Fault025AMemberWithAnOldCopyGivesItUpAndIsLetInAgain) {
   script.world.alarms_expected = true;
   publish_many(script, "a", 3);
   SimNode& restored = script.follower();
-  const SimDisk old = copy_of(restored);
+  const SimDisk old = copy_of(script, restored);
   publish_many(script, "b", 5);
   script.run_for(kSecond);
   restored.crash();
@@ -147,7 +148,7 @@ TEST(Agreement, Fault025TwoOldCopiesAtOnceElectNobodyAndGiveNothingUp) {
   for (const auto& node : script.world.nodes) {
     if (node->place() != whole.place()) {
       restored.push_back(node.get());
-      old.push_back(copy_of(*node));
+      old.push_back(copy_of(script, *node));
       script.run_for(kSecond);
     }
   }
@@ -177,7 +178,7 @@ TEST(Agreement, Fault025AFollowerThatLagsElectsNobodyWithAnOldCopyWhileTheLeader
   SimNode& leader = script.leader();
   SimNode& restored = script.follower();
   SimNode& lagging = script.other_follower();
-  const SimDisk old = copy_of(restored);
+  const SimDisk old = copy_of(script, restored);
   publish_many(script, "b", 1);
   script.run_for(2 * kSecond);
   script.isolate(lagging);

@@ -261,7 +261,7 @@ TEST(ChunkMaps, APieceIsVerifiedAloneAndNoDamagedByteIsReturned) {
     const std::string data(5'000, static_cast<char>('a' + index));
     entries.push_back({Index{index}, Term{2}, raft::Command::publish, 0, raft::Bytes::copy_of(data)});
   }
-  std::string value = chunk_of({1, 3, Index{5}, Term{2}, 20, 0}, entries);
+  std::string value = chunk_of({3, 1, Index{5}, Term{2}, 20, 0}, entries);
   ChunkMaps maps(1);
   const auto find = [&](std::uint64_t first, std::uint64_t last) {
     return maps.find(3, Index{5}, value, Index{first}, Index{last});

@@ -23,6 +23,7 @@ struct Delays {
 
 const Delays& delays() {
   static const auto* const shared = static_cast<const Delays*>(
+      // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
       ::mmap(nullptr, sizeof(Delays), PROT_READ, MAP_SHARED, ::open(std::getenv("WEIR_SLOW_MACHINE"), O_RDONLY), 0));
   return *shared;
 }

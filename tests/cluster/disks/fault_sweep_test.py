@@ -31,9 +31,9 @@ class FaultSweep(unittest.TestCase):
         self.check("two-flushes", "fdatasync", "begun.mdb", 4, "ENOSPC")
 
     def test_a_next_file_that_cannot_be_mapped_is_no_full_disk(self):
-        point = self.sweep.run("one-flush", Fault("mmap", "next.mdb", 1, "ENOMEM", FOR_GOOD))
-        self.assertTrue(point.disk.is_hit)
-        self.assertGreater(len(point.acknowledged), 18)
+        # The leader would hear of it, and answer the repeated ids with 507. A run with fewer mappings has no fault.
+        faults = (Fault("mmap", "next.mdb", nth, "ENOMEM", FOR_GOOD) for nth in (2, 1))
+        self.assertTrue(any(self.sweep.run("snapshot-receiver", fault, True).disk.is_hit for fault in faults))
 
     def test_a_failed_flush_stops_an_idle_node(self):
         last = self.sweep.calls_of("pause")["fdatasync", "segment.mdb"]

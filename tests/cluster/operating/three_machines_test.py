@@ -215,10 +215,12 @@ class ThreeMachines(unittest.TestCase):
         stranger = self.machine(5)
         self.n1.give(stranger, "ca.pem")
         for member in self.members:
-            for path in ("v1/events/orders/new", "v1/topics", "v1/cluster", "readyz", "metrics", "v1/backup"):
+            for path in ("v1/events/orders/new", "v1/topics", "v1/cluster", "metrics", "v1/backup"):
                 said = stranger.run(f"curl -s --cacert ca.pem -w '%{{http_code}}' https://{member.address}:7400/{path}")
                 self.assertTrue(said.endswith("401"), f"{member.name} {path}: {said}")
                 self.assertNotIn(MARK, said)
+            ready = stranger.run(f"curl -s --cacert ca.pem https://{member.address}:7400/readyz")
+            self.assertEqual(ready.strip(), '{"ready":true}')
             plain = stranger.run(f"curl -s -w '%{{http_code}}' http://{member.address}:7400/v1/cluster")
             self.assertTrue("https://" in plain and plain.endswith("400"), plain)
             for scheme in ("http", "https"):

@@ -119,7 +119,7 @@ class State(unittest.TestCase):
         for value in range(2):
             self.put("t", *[("b", "old")] * 9, ("b", value))
             self.wait_until_left("t", [("a", None), ("b", value)])
-        for broker in others:
+        for broker in (*others, first):  # a leader keeps to the waits that it has begun
             shorten(broker)
         self.wait_until_left("t", [("b", 1)])
 
