@@ -7,26 +7,9 @@
 #include "broker/app/given_up_packs.hpp"
 #include "broker/core/state/tables/ids/known_ids.hpp"
 #include "raft/check.hpp"
+#include "storage/packs/pack_in_memory.hpp"
 
 namespace weir::broker {
-namespace {
-
-class StandInFile final : public storage::PackFile {
- public:
-  StandInFile(std::uint64_t number, std::string bytes) : number_(number), bytes_(std::move(bytes)) {}
-
-  [[nodiscard]] std::uint64_t number() const override { return number_; }
-  [[nodiscard]] std::uint64_t size() const override { return bytes_.size(); }
-  [[nodiscard]] std::expected<void, storage::Error> read_at(std::uint64_t offset, std::span<char> out) const override {
-    return storage::packs::reading(bytes_)(offset, out);
-  }
-
- private:
-  std::uint64_t number_;
-  std::string bytes_;
-};
-
-}  // namespace
 
 StandInPacks::~StandInPacks() {
   if (lacks_keys_) { store_->forget_runs_behind(raft::Index{}); }
@@ -35,7 +18,7 @@ StandInPacks::~StandInPacks() {
 std::expected<void, storage::Error> StandInPacks::stand_in_for(const PackRow& row) {
   auto bytes = empty_pack(row);
   if (!bytes) { return std::unexpected(std::move(bytes.error())); }
-  stand_ins_.put(row.number, std::make_shared<const StandInFile>(row.number, *std::move(bytes)));
+  stand_ins_.put(row.number, storage::pack_in_memory(row.number, *std::move(bytes)));
   return {};
 }
 

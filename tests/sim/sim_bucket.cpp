@@ -8,7 +8,7 @@
 #include "raft/check.hpp"
 #include "storage/packs/pack_writer.hpp"
 #include "tests/sim/checkers/checkers.hpp"
-#include "tests/sim/checkers/restored_copy.hpp"
+#include "tests/sim/pack_events.hpp"
 #include "tests/sim/sim_node.hpp"
 
 namespace weir::sim {

@@ -7,6 +7,8 @@
 
 #include "broker/core/history/archive/archive_format.hpp"
 #include "broker/core/history/archive/sweep.hpp"
+#include "storage/packs/pack_writer.hpp"
+#include "tests/sim/pack_events.hpp"
 #include "tests/support/core/bucket_node.hpp"
 
 namespace weir::broker::test {
@@ -66,6 +68,21 @@ wire::PackCopy store_unsaved_pack(BucketNode& one) {
     return !one.state().packs().stored().empty();
   });
   return one.state().packs().stored()[0].copy;
+}
+
+/// The events of a pack, as a pack with another number.
+std::string renumbered(std::string_view file, std::uint64_t number) {
+  const auto reader = storage::packs::PackReader::open(storage::packs::reading(file), file.size()).value();
+  storage::packs::PackName name = reader.trailer().name;
+  name.number = number;
+  std::string bytes;
+  storage::packs::PackWriter writer(name, [&bytes](std::string_view more) {
+    bytes += more;
+    return storage::packs::PackWriter::Done{};
+  });
+  sim::for_each_event(reader, [&writer](const storage::packs::Event& event) { EXPECT_TRUE(writer.add(event)); });
+  EXPECT_TRUE(writer.finish());
+  return bytes;
 }
 
 // --- eviction
@@ -366,6 +383,39 @@ TEST(WaitingMerges, ALostPackStopsNeitherDropsNorCompactionNorTheErasureOfOthers
   one.pass_until([&purged] { return purged.has_value(); });
   EXPECT_THAT(purged.value().erased, ElementsAre("n1"));
   EXPECT_THAT(purged.value().unreachable, IsEmpty());
+}
+
+TEST(WaitingMerges, TheCopyOfASkippedMergeReplacesTheInputsThatItHasMadeObsolete) {
+  BucketNode one(keep_packs_apart);
+  for (const char* topic : {"first", "first", "first", "first", "first", "second", "second", "stays"}) {
+    one.put(topic, 10'000);
+  }
+  one.evict_all();
+  const auto stays = one.read({"stays"});
+  const std::string input = one.key_of(0);
+  const PackRow row = one.shelf().packs[0].row;
+  const std::string whole = one.bucket->objects().extract(input).mapped();
+  one.restart();  // empties the cache
+  const auto merge_without = [&one](const char* topic) {
+    delete_topic(one, topic);
+    one.image.set_space(storage::DiskSpace::nearly_full);  // so a merge that waits is ordered again
+    one.pass_ms(5'000);
+    one.image.set_space(storage::DiskSpace::enough);
+    return one.state().local_packs().jobs().back().row.number;
+  };
+  const std::uint64_t skipped = merge_without("first");
+  const std::uint64_t later = merge_without("second");
+  ASSERT_LT(skipped, later);
+  ASSERT_EQ(one.state().local_packs().job(skipped), nullptr);
+
+  // What a member that had the input has stored meanwhile. A failed upload comes first.
+  const ObjectKeys keys("c");
+  const std::string merged = renumbered(whole, skipped);
+  one.bucket->objects()[keys.of(PackKey{skipped, row.first_index, raft::Index{skipped}, 1})] = merged.substr(1);
+  one.bucket->objects()[keys.of(PackKey{skipped, row.first_index, raft::Index{skipped}, 2})] = merged;
+  one.pass_until([&] { return one.shelf().packs.find(later) != nullptr; });
+  EXPECT_EQ(one.shelf().packs.events(), 1U);
+  EXPECT_TRUE(one.read({"stays"}) == stays);
 }
 
 TEST(WaitingMerges, APackIsDroppedWhileAMergeWaitsForRoom) {

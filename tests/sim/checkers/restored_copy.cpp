@@ -5,22 +5,9 @@
 
 #include "broker/core/history/objects/pack_objects.hpp"
 #include "storage/bucket/sealed_object.hpp"
+#include "tests/sim/pack_events.hpp"
 
 namespace weir::sim {
-
-void for_each_event(const storage::packs::PackReader& pack,
-                    const std::function<void(const storage::packs::Event&)>& take) {
-  const auto directory = pack.directory().value();
-  std::optional<storage::packs::BlockHandle> taken;
-  for (std::size_t number = 0; number < directory.block_count(); ++number) {
-    const auto slices = directory.block(number).value();
-    for (const storage::packs::Slice& slice : slices.rows) {
-      if (std::exchange(taken, slice.block) == slice.block) { continue; }
-      const auto events = pack.event_block(slice.block).value();
-      std::ranges::for_each(events.rows, take);
-    }
-  }
-}
 
 RestoredCopy::RestoredCopy(std::shared_ptr<Objects> objects, broker::ObjectKeys keys)
     : bucket_(std::move(objects)), keys_(std::move(keys)), store_(SimLogStore::open(image_, "restored").value()) {}

@@ -19,10 +19,6 @@
 
 namespace weir::sim {
 
-/// Requires a whole pack without damage.
-void for_each_event(const storage::packs::PackReader& pack,
-                    const std::function<void(const storage::packs::Event&)>& take);
-
 /// Errors are for people.
 class RestoredCopy {
  public:

@@ -5,11 +5,15 @@
 #include <utility>
 #include <vector>
 
+#include "broker/core/history/packer/skipped_merges.hpp"
 #include "broker/core/history/shelf/pack_keys.hpp"
 #include "raft/check.hpp"
 
 namespace weir::broker {
 namespace {
+
+/// A search for skipped merges lists all packs, so only one in this many attempts of a waiting job makes one.
+constexpr unsigned kAttemptsPerSearch = 4;
 
 /// Whatever is in a later pack is in an earlier one too, unless it was cut since.
 [[nodiscard]] std::vector<BuiltPack> packs_of_both(const Shelf& earlier, const Shelf& later) {
@@ -146,19 +150,44 @@ void Packer::draft(const PackRow& row, RuleCopy rules) {
   const bool takes_other_way = waiting != without_input_.end() && waiting->second.failures() % 2 == 1;
   const bool may_adopt = stored != nullptr && bucket_.keys().is_own(stored->copy.key) != takes_other_way;
   const Relief without_copy = has_bucket && !bucket_.is_read_only() ? Relief::eviction : Relief::none;
-  const int level = hooks_.is_behind() && !lacks_room_ ? storage::packs::kLightZstdLevel : storage::packs::kZstdLevel;
-  PackDrafting steps(row, *state_.shelf(), std::move(rules), may_adopt ? Relief::copy : without_copy, level);
   if (!may_adopt) {
-    bucket_.fetches().run<PackDraft>(
-        Lane::drafting, std::move(steps),
-        scope().guard([this, row](PackResult<PackDraft> made) { drafted(row.number, std::move(made)); }));
-    return;
+    // Objects of another history may have the same numbers.
+    const bool searches = has_bucket && !bucket_.is_fenced() && waiting != without_input_.end() &&
+                          waiting->second.failures() % kAttemptsPerSearch == kAttemptsPerSearch - 1;
+    return searches ? draft_from_skipped(row, std::move(rules), without_copy)
+                    : draft_from(*state_.shelf(), row, std::move(rules), without_copy);
   }
-  in_lane(disk_, Lane::drafting, std::move(steps),
+  in_lane(disk_, Lane::drafting, PackDrafting(row, *state_.shelf(), std::move(rules), Relief::copy, zstd_level()),
           scope().guard([this, row, copy = stored->copy](PackResult<PackDraft> made) {
             const bool has_missed = !made && made.error().error.code == storage::Errc::evicted;
             has_missed ? adopt(row, copy) : drafted(row.number, std::move(made));
           }));
+}
+
+void Packer::draft_from(const Shelf& shelf, const PackRow& row, RuleCopy rules, Relief relief) {
+  bucket_.fetches().run<PackDraft>(
+      Lane::drafting, PackDrafting(row, shelf, std::move(rules), relief, zstd_level()),
+      scope().guard([this, number = row.number](PackResult<PackDraft> made) { drafted(number, std::move(made)); }));
+}
+
+void Packer::draft_from_skipped(const PackRow& row, RuleCopy rules, Relief relief) {
+  in_lane(
+      disk_, Lane::transfers,
+      [keys = bucket_.keys(), shelf = state_.shelf(), row](storage::ObjectStore& bucket) {
+        return download_skipped_merges(bucket, keys, *shelf, row);
+      },
+      scope().guard([this, row, rules = std::move(rules), relief](BucketResult<std::vector<BuiltPack>> merges) mutable {
+        if (!merges) { return drafted(row.number, failed_in(nullptr, std::move(merges.error()))); }
+        if (!is_wanted(row.number)) {
+          builds_.erase(row.number);
+          return;
+        }
+        draft_from(shelf_with(*merges, state_.local_packs()), row, std::move(rules), relief);
+      }));
+}
+
+int Packer::zstd_level() const {
+  return hooks_.is_behind() && !lacks_room_ ? storage::packs::kLightZstdLevel : storage::packs::kZstdLevel;
 }
 
 void Packer::adopt(const PackRow& row, const wire::PackCopy& copy) {

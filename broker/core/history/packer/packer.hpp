@@ -76,8 +76,12 @@ class Packer : public Task {
   // --- drafting
   void copy_rules(const PackJob& job);
   void draft(const PackRow& row, RuleCopy rules);
+  void draft_from(const Shelf& shelf, const PackRow& row, RuleCopy rules, Relief relief);
+  /// Looks in the bucket for merges that this node has skipped, and takes them as inputs.
+  void draft_from_skipped(const PackRow& row, RuleCopy rules, Relief relief);
   /// Takes the directory and the ids of the pack's copy in the bucket, in place of building it.
   void adopt(const PackRow& row, const wire::PackCopy& copy);
+  [[nodiscard]] int zstd_level() const;
   void drafted(std::uint64_t number, PackResult<PackDraft> made);
   void forget_needless_drafts();
 
