@@ -34,6 +34,18 @@ constexpr std::uint64_t kResumingMaxUs = 60 * kSecond;
   return {.topic = std::move(topic), .action = wire::TopicAction::remove, .settings = {}};
 }
 
+[[nodiscard]] std::string usage_of(const World& world) {
+  std::string text;
+  for (const auto& node : world.nodes) {
+    if (!node->running()) { continue; }
+    const broker::LocalState& state = node->node().state();
+    text += " " + node->name() + " uses " + std::to_string(node->image().used_bytes()) + " of " +
+            std::to_string(node->image().size().bytes) + " bytes and has " +
+            std::to_string(state.local_packs().jobs().size()) + " packs to build;";
+  }
+  return text;
+}
+
 }  // namespace
 
 SmallDisks::SmallDisks(World& world, Dice dice) : world_(world), dice_(dice), bytes_(dice_.between(100'000, 400'000)) {}
@@ -98,7 +110,8 @@ void SmallDisks::fill_and_empty() {
     if (!repeat_until(is_removed, kResumingMaxUs, [this] { send(removal_of_topic(kBulkTopic)); })) {
       world_.checkers->verdict.fail("a topic cannot be removed from full disks");
     } else if (!repeat_until(has_resumed, kResumingMaxUs, [this] { publish_bulk(); })) {
-      world_.checkers->verdict.fail("publishing does not resume, though a third of what the disks hold was removed");
+      world_.checkers->verdict.fail("publishing does not resume, though a third of what the disks hold was removed:" +
+                                    usage_of(world_));
     }
     ++world_.history.coverage.emptied_disks;
   }

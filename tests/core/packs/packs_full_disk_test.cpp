@@ -66,6 +66,19 @@ TEST_F(FullDiskPacks, AreRewrittenForAThirdThatIsGoneOnlyOnceTheDiskIsFull) {
   EXPECT_EQ(one_.shelf().packs.events(), 10U);
 }
 
+TEST_F(FullDiskPacks, ThatFreeMostAreRewrittenFirst) {
+  share_packs({"a", "b", "c"});
+  for (const char* topic : {"a", "a", "a", "a", "a", "a", "b", "b", "b"}) { put(topic); }
+  one_.pack_all();
+  const std::size_t newest = one_.shelf().packs.size() - 1;
+  change("b", wire::TopicAction::remove);
+  one_.pass_ms(10'000);
+  fill();
+  one_.pass_ms(20'000);
+  ASSERT_EQ(one_.shelf().packs.events(), 16U);
+  EXPECT_LT(one_.shelf().packs[newest].row.number, one_.shelf().packs[0].row.number);
+}
+
 TEST_F(FullDiskPacks, AreNotCopiedForAFewEventsUnlessAPurgeAsksForIt) {
   share_packs({"a", "a", "a", "a", "a", "a", "a", "a", "a", "erased"});
   fill();

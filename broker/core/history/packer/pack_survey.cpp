@@ -1,6 +1,9 @@
 #include "broker/core/history/packer/pack_survey.hpp"
 
 #include <algorithm>
+#include <functional>
+#include <map>
+#include <span>
 #include <utility>
 
 #include "broker/core/history/shelf/open_pack.hpp"
@@ -66,6 +69,7 @@ PackResult<PackSurvey::Remains> PackSurvey::look_at(const BuiltPack& pack) {
   const bool makes_room = !open->eviction() && (kGoneShareOnFullDisk * (all - std::min(all, kept)) >= all ||
                                                 kGoneShareOnFullDisk * events.gone_bytes >= pack.file->size());
   return Remains{.weight = facts.weight * kept / all,
+                 .gone = facts.weight * (all - std::min(all, kept)) / all,
                  .is_empty = events.count == 0 && ids->kept == 0,
                  .has_only_keys = events.count == 0 && ids->kept == ids->loose_keys,
                  .is_worth_rewriting = 2 * kept <= all || ids_gone >= std::max(ids->kept, kIdsWorthFreeing) ||
@@ -128,9 +132,10 @@ std::size_t PackSurvey::merge_length(std::size_t first) const {
 }
 
 void PackSurvey::decide() {
+  std::multimap<std::uint64_t, wire::PackEntry, std::greater<>> merges;  // by what they free on a full disk
   const auto change = [this](wire::PackAction action, std::size_t first, std::size_t count) {
-    result_.changes.push_back(
-        {.action = action, .first = rows_[first].first_index, .last = rows_[first + count - 1].last_index});
+    return wire::PackEntry{
+        .action = action, .first = rows_[first].first_index, .last = rows_[first + count - 1].last_index};
   };
   for (std::size_t first = 0; first < count_;) {
     const auto goes = [first](const Remains& remains) { return first == 0 ? remains.has_only_keys : remains.is_empty; };
@@ -144,14 +149,17 @@ void PackSurvey::decide() {
     }
     const std::size_t merged = dropped > 0 ? 0 : merge_length(first);
     for (std::size_t done = 0; done < dropped; done += kChangedMax) {
-      change(wire::PackAction::drop, first + done, std::min(dropped - done, kChangedMax));
+      result_.changes.push_back(change(wire::PackAction::drop, first + done, std::min(dropped - done, kChangedMax)));
     }
-    if (merged > 0) { change(wire::PackAction::merge, first, merged); }
+    if (merged > 0) {
+      std::uint64_t gone = 0;
+      for (const Remains& each : std::span(remains_).subspan(first, merged)) { gone += each.gone; }
+      merges.emplace(rewrite_ == Rewrite::eighth_gone ? gone : 0, change(wire::PackAction::merge, first, merged));
+    }
     first += std::max<std::size_t>(dropped + merged, 1);
   }
-  // Drops need no room on the disk, and make some.
-  std::ranges::stable_partition(result_.changes,
-                                [](const wire::PackEntry& each) { return each.action == wire::PackAction::drop; });
+  // Drops need no room on the disk, and make some. Leadership moves while disks are full, and each leader begins anew.
+  for (const auto& [gone, merge] : merges) { result_.changes.push_back(merge); }
 }
 
 }  // namespace weir::broker

@@ -52,6 +52,7 @@ class PackSurvey {
  private:
   struct Remains {
     std::uint64_t weight = 0;  ///< of what is retained
+    std::uint64_t gone = 0;    ///< the weight of the rest
     bool is_empty = true;
     /// It retains no more than keys of batches that stored nothing. They last while anything before them does.
     bool has_only_keys = true;
