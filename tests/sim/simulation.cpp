@@ -27,6 +27,7 @@ constexpr std::uint64_t kProgressUs = 240 * kSecond;
 /// Once the clients have stopped, it must converge within this time.
 constexpr std::uint64_t kHealedUs = 60 * kSecond;
 /// How often the end of a wait is looked for. A look costs as much as dozens of steps.
+constexpr const char* kUnfinishedText = "the workers do not finish position ";
 constexpr std::uint64_t kLookUs = 20 * kMillisecond;
 /// Enough workers to compete for the same positions.
 constexpr std::size_t kWorkers = 3;
@@ -331,7 +332,16 @@ void Simulation::wait_until_none(const std::string& violation, const std::functi
 }
 
 void Simulation::finish_events() {
-  wait_until_none("after the healing, ", [this] { return event_left(); });
+  const std::uint64_t end_us = world_.timeline.now_us() + (5 * kHealedUs);
+  // Workers of an ordered group may need longer for their backlog, so each step of theirs begins another wait.
+  for (std::string left = event_left(); world_.checkers->verdict.holds() && !left.empty(); left = event_left()) {
+    const bool is_backlog = left.starts_with(kUnfinishedText);
+    wait_until_none("after the healing, ", [&] {
+      const std::string now = event_left();
+      return is_backlog && now != left ? std::string() : now;
+    });
+    if (world_.timeline.now_us() > end_us) { world_.checkers->verdict.fail("after the healing, " + left); }
+  }
 }
 
 std::string Simulation::event_left() const {
@@ -341,7 +351,7 @@ std::string Simulation::event_left() const {
     return "the delayed event '" + overdue->body + "' is not delivered";
   }
   if (const auto position = world_.checkers->groups.unfinished(model.log())) {
-    return "the workers do not finish position " + std::to_string(*position);
+    return kUnfinishedText + std::to_string(*position);
   }
   return model.ending_left();
 }
