@@ -303,6 +303,11 @@ std::size_t Stream::write_now(asio::const_buffer buffer, Code& code) {
   return attempt.bytes;
 }
 
+bool Stream::has_unread() const {
+  Code unknown;
+  return (is_encrypted() && SSL_has_pending(session_.get()) == 1) || socket_.available(unknown) > 0;
+}
+
 void Stream::end_sending() {
   if (is_encrypted() && socket_.is_open() && SSL_is_init_finished(session_.get()) != 0) {
     SSL_shutdown(session_.get());

@@ -85,6 +85,9 @@ class Stream {
   std::size_t read_now(boost::asio::mutable_buffer buffer, Code& code);
   std::size_t write_now(boost::asio::const_buffer buffer, Code& code);
 
+  /// Whether bytes have arrived that were not read yet.
+  [[nodiscard]] bool has_unread() const;
+
   /// Tells the other side that nothing more is sent. What it still sends can only be discarded: read it from socket().
   void end_sending();
 

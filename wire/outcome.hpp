@@ -50,6 +50,7 @@ struct Published {
   std::vector<EventResult> results;
   /// Of a record batch's partition. The node that the client asked fills it in, so it is never sent to a peer.
   Offset first_offset = {};
+  bool has_other_writer = false;  ///< likewise, of a staged batch: its offset is no forecast to rely on
   friend bool operator==(const Published&, const Published&) = default;
 };
 

@@ -168,6 +168,7 @@ void Node::write(WriteRequest request, std::uint32_t timeout_ms, OutcomeDone don
 void Node::produce(SharedPipeline pipeline, wire::PublishView batch, std::uint32_t timeout_ms, OutcomeDone done) {
   auto answer = [this, batch, done = std::move(done)](wire::Outcome outcome) mutable {
     add_first_offset(parts_->state, partition_of_batch(batch), outcome);
+    parts_->fetching.forecasts.review(parts_->state, batch, outcome);
     done(std::move(outcome));
   };
   if (parts_->writes.write(std::move(pipeline), std::move(batch), timeout_ms, std::move(answer))) { settle_soon(); }

@@ -14,6 +14,7 @@
 
 #include "broker/core/consensus/life.hpp"
 #include "broker/core/kafka/kafka_info.hpp"
+#include "broker/core/kafka/stamp_clock.hpp"
 #include "broker/core/members/membership.hpp"
 #include "broker/core/ports/evicted_pack.hpp"
 #include "broker/core/ports/node_config.hpp"
@@ -133,6 +134,8 @@ class Node {
   void is_spelt_with_plus(const wire::IdClaim& id, SpellingDone done);
 
   // --- Kafka's clients
+  /// May be read on any thread.
+  [[nodiscard]] const StampClock& stamps() const { return stamps_; }
   /// Only the leader serves the members of groups. A join or a sync waits for the rebalance.
   void coordinate(ConsumerCall call, ConsumerDone done);
   /// One step of a seek by timestamp. Repeat the call until the last one.
@@ -262,6 +265,7 @@ class Node {
   bool catching_up_ = false;    ///< the barrier for NodeStatus::caught_up has been requested
   std::uint64_t leader_heard_us_ = 0;
   std::optional<Drain> drain_;
+  StampClock stamps_;
   Counters counters_;  ///< those that no part keeps
   std::unique_ptr<Parts> parts_;
 };

@@ -16,6 +16,7 @@ namespace {
 
 void Node::tick(TickKind kind) {
   ++ticks_;
+  stamps_.advance(parts_->state.applied_index(), clock_.steady_us());
   parts_->replica.ticks_are(kind);
   parts_->fetching.pace.tick(clock_.steady_us());
   if (const auto& observer = parts_->life.observer()) { observer->tick(); }
@@ -135,9 +136,11 @@ void Node::role_changed(const raft::RoleChanged& changed) {
   if (changed.leader != raft::kNobody) { parts_->reads.leader_changed(); }
   if (changed.role == raft::Role::leader) {
     ++counters_.leader_changes;
+    stamps_.leads(parts_->replica.raft().last_index());
     parts_->writes.leader_is(parts_->self.id());
     return;
   }
+  stamps_.follows();
   if (changed.role == raft::Role::candidate) { ++counters_.elections_started; }
   parts_->writes.leader_is(changed.leader);
   parts_->writes.leadership_lost();
@@ -156,6 +159,7 @@ void Node::catch_up() {
 
 void Node::applied(const DecodedEntry& entry, Applied& applied) {
   ++counters_.entries_applied;
+  stamps_.advance(entry.index, clock_.steady_us());
   counters_.events_stored += applied.stored;
   counters_.events_duplicate += applied.duplicates;
   TransactionEnds& ends = counters_.tables.transactions.ends;

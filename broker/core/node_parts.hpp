@@ -21,6 +21,7 @@
 #include "broker/core/history/shelf/local_state.hpp"
 #include "broker/core/history/tiering.hpp"
 #include "broker/core/kafka/coordinator.hpp"
+#include "broker/core/kafka/offset_forecasts.hpp"
 #include "broker/core/kafka/transaction_waits.hpp"
 #include "broker/core/kafka/transaction_writer.hpp"
 #include "broker/core/members/formation.hpp"
@@ -69,6 +70,7 @@ struct Node::Parts {
     Listings listings;
     StandbyFeed standby;
     TransactionWaits transactions;
+    OffsetForecasts forecasts;
   };
 
   /// The tasks that others call. The list of tasks owns those that only have their row.

@@ -28,20 +28,26 @@ constexpr std::size_t kSlotsMax = 1024;
 /// Such responses are always queued, and share a write if they are ready together.
 constexpr std::size_t kSmallResponseBytes = std::size_t{16} << 10U;
 
+/// Far less than any client waits for a response.
+constexpr std::chrono::milliseconds kPromptWithin{20};
+
 [[nodiscard]] SteadyClock::time_point in_ms(std::uint32_t ms) {
   return SteadyClock::now() + std::chrono::milliseconds(ms);
 }
 
 }  // namespace
 
-Connection::Connection(asio::ip::tcp::socket socket, std::shared_ptr<ClientSession> session)
+Connection::Connection(asio::ip::tcp::socket socket, std::shared_ptr<ClientSession> session, std::shared_ptr<Port> port)
     : session_(std::move(session)),
+      port_(std::move(port)),
       stream_(std::move(socket)),
       share_(thread().server().budget),
       queued_(thread().server().budget, thread().limits().outbound_bytes_max),
       changed_(thread().executor()),
       has_output_(thread().executor()),
       read_deadline_(in_ms(session_->fair().header_timeout_ms())) {
+  arrival_.request = thread().gateway().stamps();
+  arrival_.connection = arrival_.request.applied;
   share_.belongs_to(session_->fair().place());
   queued_.belongs_to(session_->fair().place());
   thread().add(this);
@@ -61,6 +67,13 @@ std::string Connection::host() const {
 bool Connection::has_hung_up() {
   pollfd socket{.fd = stream_.socket().native_handle(), .events = POLLRDHUP, .revents = 0};
   return ::poll(&socket, 1, 0) > 0;
+}
+
+void Connection::log_refusal(std::string_view text, std::string_view subject, std::string_view why) {
+  const Log* const log = thread().log();
+  if (const auto left_out = log == nullptr ? std::nullopt : port_->refusals.admit()) {
+    log->warn(text, {{"request", subject}, {"from", host().substr(1)}, {"why", why}, {"lines_left_out", *left_out}});
+  }
 }
 
 void Connection::admit(const Caller& caller) {
@@ -135,7 +148,13 @@ asio::awaitable<bool> Connection::fill(std::size_t size) {
       if (wanted > kInputBytesMin && !share_.hold(wanted)) { co_return false; }
       input_.resize(wanted);
     }
+    // What has waited behind a slow request keeps the stamps of that one.
+    const bool is_prompt = SteadyClock::now() < prompt_at_ + kPromptWithin || !stream_.has_unread();
     const auto [failed, count] = co_await stream_.async_read_some(asio::buffer(input_) + end_, kAwait);
+    if (is_prompt) {
+      arrival_.request = thread().gateway().stamps();
+      prompt_at_ = SteadyClock::now();
+    }
     end_ += count;
     thread().metrics().bytes_received.fetch_add(count, std::memory_order_relaxed);
     if (failed) { co_return false; }

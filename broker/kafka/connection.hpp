@@ -15,6 +15,8 @@
 
 #include "broker/core/kafka/observed_stamps.hpp"
 #include "broker/core/writing/unconfirmed_batches.hpp"
+#include "broker/kafka/newest_connections.hpp"
+#include "broker/runtime/log_rate.hpp"
 #include "broker/runtime/signal.hpp"
 #include "broker/service/session/client_session.hpp"
 #include "tls/stream.hpp"
@@ -41,12 +43,18 @@ struct ClientState {
   bool has_logged_refusal = false;  ///< of invalid records: one line for a connection is enough
 };
 
+/// What the connections of the port share. Thread-safe.
+struct Port {
+  NewestConnections newest;
+  LogRate refusals;
+};
+
 class Connection : public Client, public std::enable_shared_from_this<Connection> {
  public:
   /// The place of a response among all others.
   using Slot = std::uint64_t;
 
-  Connection(boost::asio::ip::tcp::socket socket, std::shared_ptr<ClientSession> session);
+  Connection(boost::asio::ip::tcp::socket socket, std::shared_ptr<ClientSession> session, std::shared_ptr<Port> port);
   ~Connection() override;
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
@@ -58,6 +66,14 @@ class Connection : public Client, public std::enable_shared_from_this<Connection
   [[nodiscard]] std::string host() const;
   /// Whether the client has closed its side, even if requests are unread.
   [[nodiscard]] bool has_hung_up();
+  /// Records that this connection serves the purpose. False: a newer one has, so the request may be late.
+  [[nodiscard]] bool is_newest_for(std::initializer_list<std::string_view> purpose) {
+    return port_->newest.take(purpose, number_);
+  }
+  /// Of the request that is being served.
+  [[nodiscard]] ObservedStamps::Arrival arrival() { return has_hung_up() ? ObservedStamps::Arrival{} : arrival_; }
+  /// For a refusal whose reason the client cannot be told. Such lines have a bounded rate.
+  void log_refusal(std::string_view text, std::string_view subject, std::string_view why);
   /// From now on, it is served, and counted, as this principal.
   void admit(const Caller& caller);
 
@@ -114,7 +130,11 @@ class Connection : public Client, public std::enable_shared_from_this<Connection
   void expect_input(std::uint32_t within_ms);
 
   std::shared_ptr<ClientSession> session_;
+  std::shared_ptr<Port> port_;
+  std::uint64_t number_ = port_->newest.next_number();
   tls::Stream stream_;
+  ObservedStamps::Arrival arrival_;
+  SteadyClock::time_point prompt_at_;  ///< when arrival_ was last renewed
   ClientState state_;
   std::string input_;
   std::size_t begin_ = 0;  ///< of what is unread in input_

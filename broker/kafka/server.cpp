@@ -10,10 +10,18 @@
 namespace weir::broker::kafka {
 namespace {
 
+void log_unknown(Connection& connection, const RequestHeader& header, const std::string& why) {
+  connection.log_refusal("closed the connection of a Kafka client",
+                         "key " + std::to_string(header.key) + ", version " + std::to_string(header.version.number) +
+                             ", client " + header.client_id,
+                         why);
+}
+
 /// The protocol has no response for a request that cannot be read, or is not allowed yet: the connection is closed.
 Served serve_frame(std::shared_ptr<Connection> connection, std::string_view frame) {
   std::optional<RequestHeader> header = take_header(frame);
   const ApiRow* const row = header ? find_api(header->key) : nullptr;
+  if (header && row == nullptr) { log_unknown(*connection, *header, "weir does not offer this request"); }
   if (row == nullptr || (!row->is_open && !connection->session().visitor().is_admitted())) {
     co_return connection->leave();
   }
@@ -21,6 +29,11 @@ Served serve_frame(std::shared_ptr<Connection> connection, std::string_view fram
   Call call{.connection = connection, .header = *std::move(header)};
   if (!row->has(call.header.version.number)) {
     const bool negotiates = row->api.key == ApiVersionsRequest::kApi.key;
+    if (!negotiates) {
+      log_unknown(*connection, call.header,
+                  "weir has the versions " + std::to_string(row->api.oldest) + " to " +
+                      std::to_string(row->api.newest) + " of " + std::string(row->api.name));
+    }
     co_return negotiates ? respond_with_versions(std::move(call), Error::unsupported_version) : connection->leave();
   }
   // Only writes overlap. Anything else sees the effect of those before it.
@@ -72,9 +85,9 @@ Served serve_connection(std::shared_ptr<Connection> connection) {
 }  // namespace
 
 std::expected<std::uint16_t, std::string> open_port(Service& service, const Endpoint& address) {
-  const auto serve = [](boost::asio::ip::tcp::socket socket, std::shared_ptr<ClientSession> session) {
+  const auto serve = [port = std::make_shared<Port>()](boost::asio::ip::tcp::socket socket, std::shared_ptr<ClientSession> session) {
     const auto executor = session->thread()->executor();
-    spawn(executor, serve_connection(std::make_shared<Connection>(std::move(socket), std::move(session))));
+    spawn(executor, serve_connection(std::make_shared<Connection>(std::move(socket), std::move(session), port)));
   };
   return service.listen({.name = "kafka",
                          .address = address.host,

@@ -105,6 +105,8 @@ class Gateway {
   boost::asio::awaitable<std::optional<KafkaGroupInfo>> kafka_group(std::string name);
   /// All of them, in order of name.
   boost::asio::awaitable<std::vector<KafkaGroupInfo>> kafka_groups();
+  /// Takes no turn of the core strand.
+  [[nodiscard]] StampClock::Reading stamps() const { return node_.stamps().read(); }
   boost::asio::awaitable<std::optional<TransactionInfo>> transaction(std::string id);
   boost::asio::awaitable<TransactionPage> transactions(TransactionQuery query);
   /// Like Node::await_transactions, for any number of partitions.

@@ -2,115 +2,15 @@
 """Transactions, request by request (docs/design/transactions.md)."""
 
 import gzip
-import itertools
 import json
 import unittest
 
 import wire
 from cluster import wait_until
 from kafka_cluster import KafkaCluster
-from one_node import STEADY
-from wire import CONCURRENT, INVALID_TXN_STATE, LOADING, NOT_ENOUGH_REPLICAS, OLD_EPOCH, TRANSACTION_DENIED
+from transaction_case import HOUR_MS, Producer, TransactionCase
+from wire import FENCED, INVALID_TXN_STATE, NOT_ENOUGH_REPLICAS, OLD_EPOCH, TRANSACTION_DENIED
 from wire import Client, all_of, errors, one_partition
-
-NUMBERS = itertools.count()
-HOUR_MS = 3_600_000
-
-
-class Producer:
-    """Each request returns its error, and is not retried. `via` sends it on another connection."""
-
-    def __init__(self, client, name, topic, version=None):
-        self.client, self.name, self.topic, self.version = client, name, topic, version
-        self.who, self.sequences, self.last = {}, {}, None
-
-    def ask(self, request, via=None, **fields):
-        self.last = (via or self.client).ask(request, self.version, **{"transaction": self.name, **self.who, **fields})
-        return all_of("error", self.last)[0]
-
-    def init(self, timeout=HOUR_MS, **fields):
-        error = self.ask("InitProducerId", timeout=timeout, **fields)
-        if not error:
-            self.who, self.sequences = {key: self.last[key] for key in ("producer", "epoch")}, {}
-        return error
-
-    def add(self, *indexes, **fields):
-        return self.ask("AddPartitionsToTxn", topics=[{"name": self.topic, "partitions": indexes or [0]}], **fields)
-
-    def produce(self, batch, index=0, via=None, **fields):
-        fields = {"transaction": self.name, "topics": one_partition(self.topic, index=index, records=batch), **fields}
-        self.last = (via or self.client).ask("Produce", **fields)["topics"][0]["partitions"][0]
-        return self.last["error"]
-
-    def batch(self, *values, sequence=0, attributes=wire.TRANSACTIONAL):
-        return wire.batch(*values, sequence=sequence, attributes=attributes, **self.who)
-
-    def send(self, *values, index=0, **fields):
-        sequence = self.sequences.get(index, 0)
-        error = self.produce(self.batch(*values, sequence=sequence), index, **fields)
-        self.sequences[index] = sequence + (0 if error else len(values))
-        return error
-
-    def add_group(self, **fields):
-        return self.ask("AddOffsetsToTxn", **{"group": self.name, **fields})
-
-    def send_offset(self, offset, **fields):
-        topics = one_partition(self.topic, offset=offset, metadata="note")
-        return self.ask("TxnOffsetCommit", **{"group": self.name, "topics": topics, **fields})
-
-    def abort(self, **fields):
-        return self.ask("EndTxn", commit=False, **fields)
-
-    def commit(self, **fields):
-        """On a busy machine, the response may come before the records are published."""
-        error = self.ask("EndTxn", commit=True, **fields)
-        wait_until(lambda: error or self.described()["state"] == "CompleteCommit", 60, "the records are published")
-        return error
-
-    def described(self):
-        return self.client.ask("DescribeTransactions", ids=[self.name])["transactions"][0]
-
-
-class TransactionCase(unittest.TestCase):
-    """Each test has a topic with two partitions. Its transactional id and its group have the same name."""
-
-    NODES = 1
-
-    @classmethod
-    def setUpClass(cls):
-        flags = ["--limit-publish-timeout-ms", "20000", *STEADY]
-        cls.cluster = cls.enterClassContext(KafkaCluster(cls.NODES, tokens=True, flags=flags))
-        cls.cluster.create_token("root", "admin")  # the first token must be one
-
-    def setUp(self):
-        self.leader = self.cluster.wait_for_leader()
-        self.client = self.connect()
-        self.name = f"app{next(NUMBERS)}"
-        self.topic = f"{self.name}.t"
-        self.client.create(self.topic, 2)
-
-    def connect(self, token=None, broker=None):
-        return self.enterContext(Client(self.cluster.kafka_port(broker or self.leader), token or self.cluster.admin))
-
-    def connect_with(self, *rights, **limits):
-        body = json.dumps({"allow": rights, **limits})
-        return self.connect(self.leader.client.request("PUT", f"/v1/tokens/t{next(NUMBERS)}", body).json()["token"])
-
-    def succeed(self, *results):
-        self.assertEqual(results, (0,) * len(results))
-
-    def producer(self, client=None, name=None, **fields):
-        producer = Producer(client or self.connect(), name or self.name, self.topic)
-        self.succeed(producer.init(**fields))
-        return producer
-
-    def begun(self, *values, **options):
-        producer = self.producer(**options)
-        self.succeed(producer.add(), producer.send(*values))
-        return producer
-
-    def values(self, index=0):
-        return self.client.values(self.topic, index)
 
 
 class Outcomes(TransactionCase):
@@ -144,14 +44,27 @@ class Outcomes(TransactionCase):
         self.assertEqual(self.values(), [b"plain", b"fast", b"slow"])
 
     def test_the_only_writer_gets_the_final_offsets_also_for_a_retry(self):
-        self.client.produce(self.topic, wire.batch(b"0"), 1)
         producer = self.producer()
-        self.succeed(producer.add(1))
+        self.succeed(producer.add(1), producer.send(b"0", index=1), producer.commit(), producer.init(), producer.add(1))
         for sequence in 0, 2, 0, 2:
             self.succeed(producer.produce(producer.batch(b"x", b"y", sequence=sequence), 1))
             self.assertEqual(producer.last["offset"], 1 + sequence)
         self.succeed(producer.commit())
         self.assertEqual(self.values(1), [b"0", b"x", b"y", b"x", b"y"])
+
+    def test_a_partition_that_has_or_lately_had_another_writer_gives_no_offsets(self):
+        one, other = self.begun(b"a"), self.begun(b"b", b"c", name=self.name + "-other")
+        self.assertEqual([one.last["offset"], other.last["offset"]], [0, -2])
+        self.succeed(other.commit(), one.commit(), one.add(0, 1), one.send(b"d"))
+        self.assertEqual(one.last["offset"], -1)
+        self.succeed(one.send(b"e", index=1), one.commit())
+        self.succeed(self.client.produce(self.topic, wire.batch(b"plain"), 1)[0], one.add(1), one.send(b"f", index=1))
+        self.assertEqual(one.last["offset"], -1)
+
+    def test_a_changelog_gives_offsets_to_one_writer_after_the_other(self):
+        self.topic += "-changelog"
+        self.succeed(self.begun(b"a").commit())
+        self.assertEqual(self.begun(b"b", name=self.name + "-next").last["offset"], 1)
 
     def test_a_decision_can_be_retried_but_not_reversed(self):
         producer = self.begun(b"a")
@@ -162,7 +75,7 @@ class Outcomes(TransactionCase):
 
     def check_fenced(self, old):
         results = old.send(b"x"), old.add(), old.add_group(), old.send_offset(1), old.commit(), old.abort(), old.init()
-        self.assertEqual(results, (OLD_EPOCH,) * 7)
+        self.assertEqual(results, (OLD_EPOCH, FENCED, FENCED, OLD_EPOCH, FENCED, FENCED, FENCED))
 
     def test_a_new_producer_aborts_and_fences_the_old_one(self):
         old, new = self.begun(b"old"), self.begun(b"new")
@@ -184,41 +97,18 @@ class Outcomes(TransactionCase):
         self.succeed(producer.init(), producer.init(**first))
         self.assertEqual(producer.who, {**first, "epoch": 1})
 
-    def test_a_late_batch_does_not_join_the_next_transaction(self):
-        producer, stalled = self.begun(b"a"), self.connect()
-        self.succeed(producer.abort(), producer.add())
-        for sequence in 1, 2:
-            late = producer.batch(b"late", sequence=sequence)
-            self.assertEqual(producer.produce(late, via=stalled), NOT_ENOUGH_REPLICAS)
-        self.succeed(producer.send(b"b"), producer.commit())
-        self.assertEqual(self.values(), [b"b"])
+    def test_older_versions_get_the_older_code_for_fencing(self):
+        old = self.begun(b"old")
+        self.producer()
+        for old.version, error in (1, OLD_EPOCH), (2, FENCED):
+            self.assertEqual([old.add(), old.add_group(), old.abort()], [error] * 3)
+        old.version = 3
+        self.assertEqual(old.init(), OLD_EPOCH)
 
-    def test_a_late_decision_does_not_end_the_next_transaction(self):
-        producer = self.begun(b"a")
-        self.succeed(producer.commit(), producer.add(), producer.send(b"half"))
-        self.assertEqual([producer.commit(via=self.connect()), producer.abort(via=self.connect())], [LOADING] * 2)
-        self.assertEqual((producer.described()["state"], self.values()), ("Ongoing", [b"a"]))
-
-    def test_late_offsets_do_not_join_the_next_transaction(self):
-        producer = self.producer()
-        self.succeed(producer.add_group(), producer.abort(), producer.add_group())
-        self.assertEqual(producer.send_offset(9, via=self.connect()), LOADING)
-        self.succeed(producer.commit())
-        self.assertEqual(self.client.committed(self.name, self.topic), -1)
-
-    def test_after_reconnecting_each_request_succeeds_at_its_first_retry(self):
-        producer = self.begun(b"aborted")
-        self.succeed(producer.abort())
-        for request, error in [
-            (producer.add, CONCURRENT),
-            (lambda: producer.send(b"a"), NOT_ENOUGH_REPLICAS),
-            (producer.add_group, CONCURRENT),
-            (lambda: producer.send_offset(3), LOADING),
-            (producer.commit, LOADING),
-        ]:
-            producer.client = self.connect()
-            self.assertEqual([request(), request()], [error, 0])
-        self.assertEqual((self.values(), self.client.committed(self.name, self.topic)), ([b"a"], 3))
+    def test_the_producer_zero_gets_a_new_id_and_no_known_one(self):
+        first, second = (Producer(self.client, self.name, self.topic) for _ in range(2))
+        self.assertEqual([first.init(producer=0, epoch=0), second.init(producer=0, epoch=0)], [0, FENCED])
+        self.succeed(first.add(), first.send(b"a"), first.commit())
 
 
 class Offsets(TransactionCase):
@@ -252,7 +142,17 @@ class Offsets(TransactionCase):
         result = self.client.ask("ListOffsets", version, topics=topics, **fields)
         return list(zip(all_of("error", result), all_of("offset", result)))
 
+    def test_the_uncommitted_end_waits_only_where_state_is_restored_from(self):
+        producer = self.producer()
+        keyed = wire.sealed(wire.records([b"a"], [b"k"]), 1, wire.TRANSACTIONAL, sequence=0, **producer.who)
+        self.succeed(producer.add(), producer.produce(keyed), producer.add_group(), producer.send_offset(1))
+        self.assertEqual(self.ends(), [(0, 0), (0, 0)])
+        self.cluster.put_topic(f"{self.name}/t", compact=True)
+        self.assertEqual(self.ends(), [(wire.OFFSET_NOT_AVAILABLE, -1), (0, 0)])
+
     def test_the_uncommitted_end_waits_for_a_transaction_that_has_sent_offsets(self):
+        self.topic += "-changelog"
+        self.client.create(self.topic, 2)
         producer = self.begun(b"a", b"b")
         self.assertEqual(self.ends(), [(0, 0), (0, 0)])
         self.succeed(producer.add_group(), producer.send_offset(1))
@@ -374,7 +274,7 @@ class Limits(TransactionCase):
             {"transaction": "other"},
         ):
             self.assertEqual([producer.add(**wrong), producer.abort(**wrong)], [wire.WRONG_PRODUCER] * 2, wrong)
-        self.assertEqual([producer.add(producer=1), producer.abort(producer=1)], [wire.OLD_EPOCH] * 2)
+        self.assertEqual([producer.add(producer=1), producer.abort(producer=1)], [FENCED] * 2)
         for producer.name in "", "x" * 256, "a\0b":
             self.assertEqual([producer.init(), producer.add(), producer.send(b"a")], [wire.INVALID_REQUEST] * 3)
             self.assertIn("1 to 255 bytes", self.client.ask("FindCoordinator", 3, kind=1, key=producer.name)["text"])

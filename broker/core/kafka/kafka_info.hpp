@@ -101,6 +101,7 @@ struct FoundPartition {
   PartitionInfo info = {};
   TopicUuid topic = {};           ///< only if it exists
   bool keeps_copied_ids = false;  ///< as all do below Level::copied_ids
+  bool is_compacted = false;
 };
 struct FoundPartitions {
   std::vector<FoundPartition> partitions;  ///< in the order of the names

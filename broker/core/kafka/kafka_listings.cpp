@@ -24,7 +24,8 @@ namespace {
           .exists = true,
           .info = info,
           .topic = state.topics().uuid(*id),
-          .keeps_copied_ids = keeps_copied_ids};
+          .keeps_copied_ids = keeps_copied_ids,
+          .is_compacted = state.topics()[*id].settings.compact == true};
 }
 
 /// The log time of a retained event. If it is packed, a later time stands for it.

@@ -7,6 +7,7 @@
 #include <map>
 #include <string_view>
 
+#include "broker/core/kafka/stamp_clock.hpp"
 #include "wire/kafka.hpp"
 #include "wire/outcome.hpp"
 
@@ -20,19 +21,26 @@ class ObservedStamps {
     wire::Stamp observed = 0;    ///< what the request carries into the log
   };
 
+  /// What the node's clock showed. All is 0 for a request that its client may have given up.
+  struct Arrival {
+    wire::Stamp connection = 0;
+    StampClock::Reading request;
+  };
+
   /// Call one of them for each request in the order of arrival, but not for init_transactions and cancel_transaction.
-  [[nodiscard]] Ticket arrived(const wire::KafkaChange& change);
-  [[nodiscard]] Ticket arrived(const wire::ProducerBatch& batch, std::string_view partition);
+  [[nodiscard]] Ticket arrived(const wire::KafkaChange& change, const Arrival& arrival);
+  [[nodiscard]] Ticket arrived(const wire::ProducerBatch& batch, std::string_view partition, const Arrival& arrival);
   /// Call it before the client gets its response.
   void answered(const Ticket& ticket, const wire::Outcome& outcome);
 
  private:
   using Stamps = std::map<std::uint64_t, wire::Stamp>;
 
-  [[nodiscard]] Ticket ticket_for(std::uint64_t producer, std::uint64_t request);
+  [[nodiscard]] Ticket ticket_for(std::uint64_t producer, std::uint64_t request, const Arrival& arrival);
   static void raise(Stamps& stamps, std::uint64_t key, wire::Stamp stamp);
 
   Stamps observed_;  ///< by Ticket::producer
+  Stamps writing_;  ///< by Ticket::producer: not 0 if its batches come this way
   Stamps refused_;   ///< by Ticket::request: what a retry proves
 };
 

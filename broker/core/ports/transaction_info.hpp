@@ -20,6 +20,7 @@ struct TransactionInfo {
   std::uint16_t epoch = 0;
   TransactionState state = TransactionState::empty;
   std::uint32_t timeout_ms = 0;
+  wire::Stamp sent_offsets = 0;  ///< its last TxnOffsetCommit in this epoch
   // --- while it is open or publishing
   wire::Stamp number = 0;
   std::uint64_t begun_ms = 0;  ///< log time

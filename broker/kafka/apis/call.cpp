@@ -1,6 +1,7 @@
 #include "broker/kafka/apis/call.hpp"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "broker/runtime/hop.hpp"
@@ -14,6 +15,9 @@ namespace weir::broker::kafka {
 namespace asio = boost::asio;
 
 namespace {
+
+/// Monitors read these. An empty one would make them report that all is well.
+constexpr std::array<std::string_view, 5> kInternalToKafka{"__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata", "__remote_log_metadata"};
 
 [[nodiscard]] Error produce_error(FailureKind kind) {
   switch (kind) {
@@ -204,6 +208,8 @@ asio::awaitable<Places> look_up(Call call, std::vector<Place> places) {
     if (place.error != Error::none) { continue; }
     if (!next->exists) { place.error = is_current ? Error::unknown_topic_or_partition : Error::not_leader_or_follower; }
     place.keeps_copied_ids = next->keeps_copied_ids;
+    place.is_compacted = next->is_compacted;
+    place.has_topic = next->count > 0;
     place.info = (next++)->info;
   }
   Places all{.all = std::move(places), .applied = found.applied, .level = found.level};
@@ -216,6 +222,28 @@ asio::awaitable<std::vector<Place>> look_up_as_coordinator(Call call, std::vecto
     if (place.error == Error::not_leader_or_follower) { place.error = Error::coordinator_not_available; }
   }
   co_return std::move(found.all);
+}
+
+asio::awaitable<std::expected<std::uint32_t, Error>> open_topic(Call call, std::string topic) {
+  if (std::ranges::find(kInternalToKafka, topic) != kInternalToKafka.end()) {
+    call.connection->log_refusal("did not create a topic for a Kafka client", topic,
+                                 "weir has no such internal topic; ask for the offsets of groups with OffsetFetch");
+    co_return std::unexpected(Error::unknown_topic_or_partition);
+  }
+  wire::KafkaChange change{.action = wire::KafkaAction::open_topic, .name = topic};
+  const std::size_t partitions = call.thread().limits().kafka_partitions;
+  if (partitions > 1) { change.partitions = static_cast<std::uint16_t>(partitions); }
+  WriteRequest request(std::move(change));
+  const Written written = co_await write_request(call, std::move(request));
+  const auto* const by_cluster = written ? std::get_if<wire::Refused>(&*written) : nullptr;
+  if (written && by_cluster == nullptr) {
+    co_return std::max(1U, static_cast<std::uint32_t>(std::get<wire::KafkaChanged>(*written).number));
+  }
+  const Failure failure = written ? failure_of(*by_cluster, Retry::unsafe) : written.error();
+  if (failure.kind == FailureKind::no_topic) { co_return std::unexpected(Error::unknown_topic_or_partition); }
+  if (failure.kind >= FailureKind::rate_limited) { co_return std::unexpected(Error::leader_not_available); }
+  call.connection->log_refusal("did not create a topic for a Kafka client", topic, failure.detail);
+  co_return std::unexpected(Error::policy_violation);
 }
 
 void fail_remaining(std::vector<Place>& places, Error error) {

@@ -76,6 +76,8 @@ struct Place {
   Error error = Error::none;
   PartitionInfo info = {};
   bool keeps_copied_ids = false;
+  bool is_compacted = false;
+  bool has_topic = true;  ///< false if its whole topic was found missing
 };
 [[nodiscard]] Place place_of(const std::expected<std::string, Refusal>& topic, std::int32_t index);
 
@@ -89,6 +91,10 @@ struct Places {
 boost::asio::awaitable<Places> look_up(Call call, std::vector<Place> places);
 /// The same with COORDINATOR_NOT_AVAILABLE, on which the clients of groups and transactions retry.
 boost::asio::awaitable<std::vector<Place>> look_up_as_coordinator(Call call, std::vector<Place> places);
+/// Creates a missing topic as a first event would, and returns the number of its partitions. The error is
+/// LEADER_NOT_AVAILABLE if a retry may succeed, UNKNOWN_TOPIC_OR_PARTITION if topics are not created this way, and
+/// otherwise POLICY_VIOLATION, whose reason is logged.
+boost::asio::awaitable<std::expected<std::uint32_t, Error>> open_topic(Call call, std::string topic);
 /// Gives `error` to the places that have none.
 void fail_remaining(std::vector<Place>& places, Error error);
 

@@ -75,6 +75,19 @@ asio::awaitable<std::vector<Place>> look_up_for_group(const Call& call, std::str
   return commit;
 }
 
+/// Whether a newer connection has committed one of these offsets: for the same client, or after this one was closed.
+[[nodiscard]] bool is_overtaken(const Call& call, const OffsetCommitRequest& commit, const std::vector<Place>& places) {
+  bool by_same_client = false;
+  bool by_any = false;
+  for (const Place& place : places) {
+    if (place.error != Error::none) { continue; }
+    Connection& connection = *call.connection;
+    by_same_client |= !connection.is_newest_for({commit.group, place.name, commit.member_id, call.header.client_id});
+    by_any |= !connection.is_newest_for({commit.group, place.name});
+  }
+  return by_same_client || (by_any && call.connection->has_hung_up());
+}
+
 /// As in Kafka, a commit counts as a heartbeat: the member's own may wait behind many commits on the same connection.
 void extend_session(const Call& call, const OffsetCommitRequest& commit) {
   ConsumerCall heartbeat{.action = ConsumerAction::heartbeat, .group = commit.group};
@@ -178,7 +191,7 @@ Served serve(Call call, OffsetCommitRequest request) {
   const NodeStatus status = co_await call.gateway().status();
   std::vector<Place> places =
       co_await look_up_for_group(call, request.group, places_of(call, request.topics, wire::Verb::subscribe));
-  const bool may_be_late = status.term > call.connection->state().coordinator_term;
+  const bool may_be_late = status.term > call.connection->state().coordinator_term || is_overtaken(call, request, places);
   if (may_be_late) { fail_remaining(places, Error::not_coordinator); }
   wire::KafkaChange commit = commit_of(wire::KafkaAction::commit, request, places);
   commit.term = status.term;

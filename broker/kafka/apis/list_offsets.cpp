@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/core/names/changelog.hpp"
 #include "broker/kafka/apis/handlers.hpp"
 
 namespace weir::broker::kafka {
@@ -52,17 +53,19 @@ asio::awaitable<SoughtRecord> listed_offset(Call call, Place place, std::int64_t
   co_return co_await seek_record(call, seek, deadline);
 }
 
-/// A `read_uncommitted` end covers the transactions that may still commit (docs/design/transactions.md#publishing).
-/// Partitions in which one has not ended in time get an error that clients retry.
+/// Where state is restored from, a `read_uncommitted` end covers the transactions that may still commit
+/// (docs/design/transactions.md#publishing). Partitions in which one has not ended in time get an error that clients retry.
 asio::awaitable<std::vector<Place>> await_ends(Call call, std::vector<ListOffsetsRequest::Partition*> asked,
                                                std::vector<Place> places) {
   std::vector<Place*> ends;
   std::vector<std::string> names;
   for (std::size_t i = 0; i < places.size(); ++i) {
     if (places[i].error != Error::none || asked[i]->time_ms != ListOffsetsRequest::kLatest) { continue; }
+    if (!places[i].is_compacted && !is_changelog(places[i].name)) { continue; }
     ends.push_back(&places[i]);
     names.push_back(places[i].name);
   }
+  if (ends.empty()) { co_return places; }
   const std::vector<std::string> unsettled =
       co_await call.gateway().await_transactions(std::move(names), kAwaitTransactionsMs);
   const Error not_yet =
@@ -70,7 +73,8 @@ asio::awaitable<std::vector<Place>> await_ends(Call call, std::vector<ListOffset
   for (Place* place : ends) {
     if (std::ranges::binary_search(unsettled, place->name)) { place->error = not_yet; }
   }
-  co_return places;
+  Places found = co_await look_up(call, std::move(places));
+  co_return std::move(found.all);
 }
 
 }  // namespace
@@ -79,12 +83,12 @@ Served serve(Call call, ListOffsetsRequest request) {
   std::vector<Place> places = places_of(call, request.topics, std::nullopt);
   const bool is_current = co_await catch_up(call);
   const auto asked = in_a_row(request.topics);
-  if (is_current && request.isolation == ListOffsetsRequest::kReadUncommitted) {
-    places = co_await await_ends(call, asked, std::move(places));
-  }
   if (is_current) {
     Places found = co_await look_up(call, std::move(places));
     places = std::move(found.all);
+  }
+  if (is_current && request.isolation == ListOffsetsRequest::kReadUncommitted) {
+    places = co_await await_ends(call, asked, std::move(places));
   }
   ListOffsetsResponse response;
   response.topics = results_for<ListOffsetsResponse::Partition>(request.topics, places);

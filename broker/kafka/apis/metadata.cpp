@@ -92,19 +92,6 @@ struct ListedTopic {
 };
 using Listed = std::vector<ListedTopic>;
 
-/// A topic that is missing is created as a first event would create it. Returns the number of its partitions.
-using OpenedTopic = std::expected<std::uint32_t, Error>;
-asio::awaitable<OpenedTopic> open_topic(Call call, std::string topic) {
-  wire::KafkaChange change{.action = wire::KafkaAction::open_topic, .name = std::move(topic)};
-  const std::size_t partitions = call.thread().limits().kafka_partitions;
-  if (partitions > 1) { change.partitions = static_cast<std::uint16_t>(partitions); }
-  WriteRequest request(std::move(change));
-  const Changed opened = co_await write_change(call, std::move(request), Asked::produce);
-  if (opened) { co_return std::max(1U, static_cast<std::uint32_t>(std::get<wire::KafkaChanged>(*opened).number)); }
-  const Error error = opened.error().error;
-  co_return std::unexpected(error == Error::unknown_topic_or_partition ? error : Error::leader_not_available);
-}
-
 /// Has one for each topic of the request, whether that has a name or only an id.
 asio::awaitable<std::vector<NamedTopic>> asked_topics(Call call, const MetadataRequest& request) {
   std::vector<Uuid> ids;
@@ -142,8 +129,10 @@ asio::awaitable<Listed> list_named(Call call, const MetadataRequest& request) {
     const bool creates = request.may_create && (*request.topics)[i].name && call.allows(wire::Verb::publish, names[i]);
     topic.error = creates ? Error::leader_not_available : Error::unknown_topic_or_partition;
     if (!creates || creations_left == 0) { continue; }
-    const OpenedTopic opened = co_await open_topic(call, names[i]);
+    const auto opened = co_await open_topic(call, names[i]);
     topic.error = opened ? Error::none : opened.error();
+    // In Metadata, clients give up at no other code.
+    if (topic.error == Error::policy_violation) { topic.error = Error::invalid_topic; }
     topic.partitions = opened.value_or(0);
     if (opened) { topic.id = co_await id_of_topic(call, names[i]); }
     creations_left = topic.error == Error::leader_not_available ? 0 : creations_left - 1;

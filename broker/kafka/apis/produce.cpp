@@ -34,7 +34,9 @@ using ReadBatches = std::vector<std::expected<wire::PublishView, Refusal>>;
 }
 
 /// Also of batches that will turn out to be invalid: later ones must not pass those either.
-[[nodiscard]] Tickets note_arrival(ProduceRequest& request, const std::vector<Place>& places, ClientState& client) {
+[[nodiscard]] Tickets note_arrival(ProduceRequest& request, const std::vector<Place>& places, Connection& connection) {
+  ClientState& client = connection.state();
+  const auto arrival = request.transactional_id ? connection.arrival() : ObservedStamps::Arrival{};
   Tickets tickets;
   tickets.reserve(places.size());
   for (const ProduceRequest::Partition* partition : in_a_row(request.topics)) {
@@ -43,7 +45,12 @@ using ReadBatches = std::vector<std::expected<wire::PublishView, Refusal>>;
     tickets.emplace_back();
     if (place.error != Error::none || producer.id == 0) { continue; }
     BatchTicket ticket{.order = client.unconfirmed.arrived(producer, place.name)};
-    if (request.transactional_id) { ticket.stamp = client.stamps.arrived(producer, place.name); }
+    if (request.transactional_id) {
+      const std::string writer = std::to_string(producer.id) + '/' + std::to_string(producer.epoch);
+      const bool is_newest = connection.is_newest_for({"produce", writer, place.name});
+      ticket.stamp = client.stamps.arrived(producer, place.name, is_newest ? arrival : ObservedStamps::Arrival{});
+      ticket.records = static_cast<std::int64_t>(claims_of(partition->records.bytes).count);
+    }
     tickets.back() = ticket;
   }
   return tickets;
@@ -148,7 +155,7 @@ Served serve(Call call, ProduceRequest request) {
   Connection& connection = *call.connection;
   Incoming incoming{.request = std::move(request), .configs = call.thread().kafka_configs()};
   incoming.places = places_of(call, incoming.request.topics, wire::Verb::publish);
-  incoming.tickets = note_arrival(incoming.request, incoming.places, connection.state());
+  incoming.tickets = note_arrival(incoming.request, incoming.places, connection);
   incoming.of_all = check_produce(call, incoming.request);
   ReadBatches batches;
   if (const Decision admitted = announce_batches(incoming.request, connection.session()); !admitted) {

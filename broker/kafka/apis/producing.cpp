@@ -83,6 +83,8 @@ void Producing::written(std::size_t number, const wire::PublishView& batch, cons
   const auto& published = std::get<wire::Published>(*written);
   const auto base = base_offset(published.results, static_cast<std::uint16_t>(result.index));
   if (base) { result.base_offset = static_cast<std::int64_t>(base->value); }
+  // librdkafka counts up from any base offset, even from -1. This way no record gets one that exists.
+  if (is_staged && (!base || published.has_other_writer)) { result.base_offset = -ticket->records; }
   result.log_start_offset = static_cast<std::int64_t>(published.first_offset.value);
   // Staged records get their time when they are published.
   if (!is_staged) {

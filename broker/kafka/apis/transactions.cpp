@@ -1,10 +1,14 @@
 #include "broker/kafka/apis/transactions.hpp"
 
+#include <algorithm>
+#include <map>
 #include <optional>
+#include <random>
 #include <utility>
 #include <variant>
 
 #include "broker/kafka/apis/handlers.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker::kafka {
 
@@ -19,10 +23,17 @@ namespace {
   return begins ? Error::concurrent_transactions : Error::coordinator_load_in_progress;
 }
 
-[[nodiscard]] Error transaction_error(wire::RefusalKind kind, wire::KafkaAction action) {
+/// Clients that know PRODUCER_FENCED take the older code for one that they can recover from (KIP-588).
+[[nodiscard]] Error fenced(wire::KafkaAction action, int version) {
+  const int first_version = action == wire::KafkaAction::init_transactions ? 4 : 2;
+  const bool knows_it = action != wire::KafkaAction::stage_offsets && version >= first_version;
+  return knows_it ? Error::producer_fenced : Error::invalid_producer_epoch;
+}
+
+[[nodiscard]] Error transaction_error(wire::RefusalKind kind, wire::KafkaAction action, int version) {
   switch (kind) {
     case wire::RefusalKind::old_epoch:
-      return Error::invalid_producer_epoch;  // unlike PRODUCER_FENCED, all clients and versions take it for fencing
+      return fenced(action, version);
     case wire::RefusalKind::no_transactional_id:
       return Error::invalid_producer_id_mapping;
     case wire::RefusalKind::no_transaction:
@@ -48,20 +59,53 @@ namespace {
   }
 }
 
-[[nodiscard]] Changed transaction_outcome(Written written, wire::KafkaAction action) {
+[[nodiscard]] Changed transaction_outcome(Written written, wire::KafkaAction action, int version) {
   if (!written) {
     const bool is_forbidden = written.error().kind == FailureKind::forbidden;
     return refused(is_forbidden ? Error::transactional_id_authorization_failed : Error::coordinator_not_available,
                    std::move(written.error().detail));
   }
   if (const auto* const by_cluster = std::get_if<wire::Refused>(&*written)) {
-    return refused(transaction_error(by_cluster->kind, action), by_cluster->detail);
+    return refused(transaction_error(by_cluster->kind, action, version), by_cluster->detail);
   }
   return *std::move(written);
 }
 
 [[nodiscard]] bool is_possible_producer(std::int64_t id, std::int16_t epoch) {
   return id > 0 && std::cmp_less(id, kNumberLimit) && epoch >= 0;
+}
+
+/// Stands for the producer 0, which the log takes for none. As in Kafka, it gets a new transactional id, and is fenced
+/// from a known one. No two are equal, or the second would count as a retry and share the epoch of the first.
+[[nodiscard]] std::int64_t unused_producer_id() {
+  constexpr std::int64_t kBelowAllGiven = std::int64_t{1} << 48U;
+  std::random_device random;
+  return std::uniform_int_distribution<std::int64_t>(1, kBelowAllGiven)(random);
+}
+
+[[nodiscard]] bool is_maybe_late(const Written& written) {
+  const auto* const by_cluster = written ? std::get_if<wire::Refused>(&*written) : nullptr;
+  return by_cluster != nullptr && by_cluster->kind == wire::RefusalKind::maybe_late;
+}
+
+/// A topic may have expired since the client has asked for it. Clients retry UNKNOWN_TOPIC_OR_PARTITION here until
+/// their transaction times out, so a partition that cannot be made gets an error at which they abort.
+asio::awaitable<std::vector<Place>> open_missing_topics(Call call, std::vector<Place> places) {
+  std::map<std::string, std::expected<std::uint32_t, Error>> opened;
+  for (Place& place : places) {
+    if (place.has_topic || place.error != Error::unknown_topic_or_partition) { continue; }
+    const std::string topic(values::whole_topic(place.name));
+    if (!opened.contains(topic)) {
+      auto partitions = co_await open_topic(call, topic);
+      opened.emplace(topic, partitions);
+    }
+    const auto& partitions = opened.at(topic);
+    const bool exists = partitions && values::split_partition(place.name).number < *partitions;
+    const bool may_retry = !partitions && partitions.error() == Error::leader_not_available;
+    const Error failure = may_retry ? Error::coordinator_not_available : Error::policy_violation;
+    place.error = exists ? Error::none : failure;
+  }
+  co_return places;
 }
 
 [[nodiscard]] std::expected<wire::KafkaChange, Error> init_change(const Call& call,
@@ -78,8 +122,9 @@ namespace {
   }
   by.timeout_ms = static_cast<std::uint32_t>(request.transaction_timeout_ms);
   if (request.producer_id == -1 && request.epoch == -1) { return change; }
-  if (!is_possible_producer(request.producer_id, request.epoch)) { return std::unexpected(Error::invalid_request); }
-  by.producer_id = static_cast<std::uint64_t>(request.producer_id);
+  const std::int64_t id = request.producer_id == 0 ? unused_producer_id() : request.producer_id;
+  if (!is_possible_producer(id, request.epoch)) { return std::unexpected(Error::invalid_request); }
+  by.producer_id = static_cast<std::uint64_t>(id);
   by.epoch = static_cast<std::uint16_t>(request.epoch);
   return change;
 }
@@ -110,13 +155,22 @@ asio::awaitable<Changed> change_transaction(Call call, TransactionalProducer pro
                        .producer_id = static_cast<std::uint64_t>(producer.id),
                        .epoch = static_cast<std::uint16_t>(producer.epoch)};
   ObservedStamps& stamps = call.connection->state().stamps;
-  const ObservedStamps::Ticket ticket = stamps.arrived(change);
+  const ObservedStamps::Arrival arrival = call.connection->arrival();
+  const ObservedStamps::Ticket ticket = stamps.arrived(change, arrival);
   change.transactor.observed = ticket.observed;
-  const wire::KafkaAction action = change.action;
-  WriteRequest request(std::move(change));
+  WriteRequest request(change);
   Written written = co_await write_request(call, std::move(request));
+  // A connection for offsets may see no abort. Its arrival has to do, unless offsets have come another way since.
+  if (change.action == wire::KafkaAction::stage_offsets && is_maybe_late(written)) {
+    const auto known = co_await call.gateway().transaction(change.transactor.id);
+    if (known && known->sent_offsets <= ticket.observed && arrival.request.applied > ticket.observed) {
+      change.transactor.observed = arrival.request.applied;
+      WriteRequest again(change);
+      written = co_await write_request(call, std::move(again));
+    }
+  }
   if (written) { stamps.answered(ticket, *written); }
-  co_return transaction_outcome(std::move(written), action);
+  co_return transaction_outcome(std::move(written), change.action, call.version());
 }
 
 Served init_transactions(Call call, InitProducerIdRequest request) {
@@ -128,7 +182,7 @@ Served init_transactions(Call call, InitProducerIdRequest request) {
   }
   WriteRequest init(*std::move(change));
   Written written = co_await write_request(call, std::move(init));
-  if (const Changed changed = transaction_outcome(std::move(written), wire::KafkaAction::init_transactions)) {
+  if (const Changed changed = transaction_outcome(std::move(written), wire::KafkaAction::init_transactions, call.version())) {
     const auto& given = std::get<wire::KafkaChanged>(*changed);
     response.producer_id = static_cast<std::int64_t>(given.number);
     response.epoch = static_cast<std::int16_t>(given.epoch);
@@ -143,6 +197,8 @@ Served serve(Call call, AddPartitionsToTxnRequest request) {
   std::vector<Place> places = places_of(call, request.topics, wire::Verb::publish);
   fail_remaining(places, check_transactional_id(call, request.producer.transactional_id).error);
   places = co_await look_up_as_coordinator(call, std::move(places));
+  places = co_await open_missing_topics(call, std::move(places));
+  const bool has_stale_metadata = std::ranges::any_of(places, [](const Place& place) { return place.error == Error::policy_violation; });
   wire::KafkaChange extension{.action = wire::KafkaAction::extend_transaction};
   for (const Place& place : places) {
     if (place.error == Error::none) { extension.offsets.push_back({.partition = place.name}); }
@@ -156,6 +212,8 @@ Served serve(Call call, AddPartitionsToTxnRequest request) {
   TxnPartitionsResponse response;
   response.topics = results_for<PartitionError>(request.topics, places);
   call.respond(response);
+  // That makes clients ask for the topic again.
+  if (has_stale_metadata) { call.connection->leave(); }
 }
 
 /// Only opens the transaction: TxnOffsetCommit names the group again.

@@ -14,7 +14,7 @@ void TransactionLink::send_change(wire::KafkaChange change, OutcomeHandler done)
   if (change.action == wire::KafkaAction::init_transactions) {
     return write_checked(world_, *connection_.node, change, std::move(done));
   }
-  const broker::ObservedStamps::Ticket ticket = stamps_.arrived(change);
+  const broker::ObservedStamps::Ticket ticket = stamps_.arrived(change, {});
   change.transactor.observed = ticket.observed;
   write_checked(world_, *connection_.node, change,
                 [self = shared_from_this(), ticket, done = std::move(done)](const wire::Outcome& outcome) {
@@ -25,7 +25,7 @@ void TransactionLink::send_change(wire::KafkaChange change, OutcomeHandler done)
 }
 
 void TransactionLink::send_batch(TransactionBatch batch, OutcomeHandler done) {
-  const broker::ObservedStamps::Ticket stamp = stamps_.arrived(batch.producer, batch.partition);
+  const broker::ObservedStamps::Ticket stamp = stamps_.arrived(batch.producer, batch.partition, {});
   const broker::UnconfirmedBatches::Ticket order = unconfirmed_.arrived(batch.producer, batch.partition);
   batch.producer.follows = order.follows;
   const wire::PublishView records = record_batch(batch.producer, batch.partition, batch.records);
