@@ -38,6 +38,12 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # With code hoisting, g++ 12 confuses the value and the error of a std::expected, and frees a string that was moved.
   target_compile_options(weir_options INTERFACE -fno-code-hoisting)
 endif()
+if(PROJECT_IS_TOP_LEVEL AND NOT WEIR_SANITIZE)
+  # Debian's hardening flags. _FORTIFY_SOURCE needs optimisation, and some compilers define it already.
+  target_compile_options(weir_options INTERFACE -fstack-protector-strong -fstack-clash-protection -Werror=format-security
+                         "$<$<CONFIG:Release,RelWithDebInfo>:-U_FORTIFY_SOURCE;-D_FORTIFY_SOURCE=2>")
+  add_link_options(LINKER:-z,relro,-z,now,--build-id)
+endif()
 if(WEIR_SANITIZE)
   target_compile_options(weir_options INTERFACE -fsanitize=${WEIR_SANITIZE} -fno-omit-frame-pointer)
   target_link_options(weir_options INTERFACE -fsanitize=${WEIR_SANITIZE})

@@ -9,6 +9,7 @@
 #include <cstdio>
 #include <filesystem>
 #include <system_error>
+#include <tuple>
 #include <utility>
 
 #include "raft/check.hpp"
@@ -332,11 +333,11 @@ SegmentFiles::Done SegmentFiles::fill_reserve() const {
   const std::uint64_t bytes = reserve_bytes();
   // If the file system cannot allocate space ahead, there is no reserve.
   if (fallocate(file->descriptor(), 0, 0, static_cast<off_t>(bytes)) == 0 || errno == EOPNOTSUPP) {
-    if (*before > bytes) { static_cast<void>(ftruncate(file->descriptor(), static_cast<off_t>(bytes))); }
+    if (*before > bytes) { std::ignore = ftruncate(file->descriptor(), static_cast<off_t>(bytes)); }
     return {};
   }
   auto failed = failure_errno(path, "reserve disk space");
-  static_cast<void>(ftruncate(file->descriptor(), static_cast<off_t>(*before)));
+  std::ignore = ftruncate(file->descriptor(), static_cast<off_t>(*before));
   return failed;
 }
 

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <set>
 #include <system_error>
+#include <tuple>
 #include <utility>
 
 #include "storage/file.hpp"
@@ -132,7 +133,7 @@ std::expected<std::shared_ptr<const Segment>, Error> open_rolled_segment(const s
   const auto used = check_meta_pages(path);
   if (!used) { return std::unexpected(used.error()); }
   // Frees space that was allocated and not used. If that fails, it is freed when the file is dropped.
-  if (*used < *size) { static_cast<void>(::truncate(path.c_str(), static_cast<off_t>(*used))); }
+  if (*used < *size) { std::ignore = ::truncate(path.c_str(), static_cast<off_t>(*used)); }
   return std::make_shared<const Segment>(
       Segment{.record = record, .head = head, .file = std::make_shared<SharedFile>(path), .rolled_bytes = *used});
 }

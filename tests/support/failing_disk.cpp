@@ -234,6 +234,11 @@ int open(const char* path, int flags, ...) {
   return descriptor;
 }
 
+/// What _FORTIFY_SOURCE calls where the flags are no constant.
+int __open_2(const char* path, int flags) {  // NOLINT(bugprone-reserved-identifier,readability-identifier-naming)
+  return open(path, flags);
+}
+
 ssize_t pread(int descriptor, void* bytes, size_t size, off_t offset) {
   return Call("read", descriptor).make(SYS_pread64, descriptor, bytes, size, offset);
 }
