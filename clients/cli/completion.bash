@@ -10,19 +10,21 @@ _weir_listed() {
     esac
   done
   # shellcheck disable=SC2086  # the command that lists is more than one word
-  weir $1 --output ndjson --timeout 1 "${asked[@]}" 2>/dev/null </dev/null | sed -n 's/^{"[a-z]*":"\([^"]*\)".*/\1/p'
+  weir $1 --output ndjson --timeout 1 "${asked[@]}" 2>/dev/null </dev/null | sed -n 's/^{"[a-z]*":"\([^"\\]*\)".*/\1/p'
 }
 
-# Offers the words in $1 that continue $2. Bash replaces only $3, the part of $2 after a quote or one of : = @.
+# Offers the lines in $1 that continue $2. Bash replaces only $3, the part of $2 after a quote or one of : = @.
 _weir_offer() {
   local begun=${2#[\'\"]} name
   local kept=${begun%"$3"}
   local -a names
-  read -rd '' -a names <<<"$1"
+  # Clients choose the names of groups, and bash inserts a name as it is. Within quotes, some cannot be made safe.
+  # shellcheck disable=SC2016  # these are patterns for sed
+  local edit='/[!"$'\''`]/d'
+  [[ $begun == "$2" ]] && edit='s/[][ !"#$&'\''()*;<>?^`{|}]/\\&/g; s/^~/\\~/'
+  IFS=$'\n' read -rd '' -a names < <(LC_ALL=C sed "$edit" <<<"$1")
   COMPREPLY=()
   for name in "${names[@]}"; do
-    # Of the characters of a name, only | means something to the shell.
-    [[ $begun == "$2" ]] && name=${name//|/'\|'}
     [[ $name == "$begun"* ]] && COMPREPLY+=("${name#"$kept"}")
   done
   return 0
@@ -34,7 +36,7 @@ _weir() {
   local -a typed
   read -ra typed <<<"$line"
   [[ $line == *[[:blank:]] ]] && typed+=('')
-  local last=$((${#typed[@]} - 1)) command=weir arguments=0 offered='' i
+  local last=$((${#typed[@]} - 1)) command=weir arguments=0 offered='' listed='' i
   local word=${typed[last]} before=${typed[last - 1]}
   for ((i = 1; i < last; i++)); do
     if [[ " ${_weir_words[$command]-} " == *" ${typed[i]} "* ]]; then
@@ -50,9 +52,9 @@ _weir() {
   elif [[ -n ${_weir_words[$command]-} ]]; then
     offered=${_weir_words[$command]}
   elif [[ $before != -* && $arguments == 0 && -n ${_weir_listings[$command]-} ]]; then
-    offered=$(_weir_listed "${_weir_listings[$command]}")
+    listed=$(_weir_listed "${_weir_listings[$command]}")
   fi
-  _weir_offer "$offered" "$word" "${2-$word}"
+  _weir_offer "${offered// /$'\n'}$listed" "$word" "${2-$word}"
 }
 # Where nothing is known, the names of files.
 complete -o default -F _weir weir

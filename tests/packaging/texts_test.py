@@ -61,16 +61,17 @@ class Texts(unittest.TestCase):
         for key in self.settings():
             self.assertRegex(pages["weir.toml.5"], rf"(?m)^ +{re.escape(key)}\b")
 
-    def complete(self, line):
-        """What bash offers behind `line`. The broker, if one is asked, has the topic demo/hello."""
+    def complete(self, line, topic="demo/hello"):
+        """What bash offers behind `line`. The broker, if one is asked, has this topic."""
         script = """
             source "$1"
-            weir() { echo '{"topic":"demo/hello","asked":"'"$*"'"}'; }
+            weir() { echo '{"topic":"'"$topic"'","asked":"'"$*"'"}'; }
+            topic=$3
             COMP_LINE=$2 COMP_POINT=${#2}
             _weir
             echo "${COMPREPLY[*]}"
         """
-        return run("bash", "-c", script, "bash", self.folder / "weir.bash", line).stdout.split()
+        return run("bash", "-c", script, "bash", self.folder / "weir.bash", line, topic).stdout.split()
 
     def test_bash_completes_commands_options_and_topics(self):
         self.assertEqual(self.complete("weir ser"), ["serve"])
@@ -84,6 +85,13 @@ class Texts(unittest.TestCase):
         self.assertEqual(self.complete("weir key get d"), ["demo/hello"])
         self.assertEqual(self.complete("weir topic set a --com"), ["--compact"])
         self.assertEqual(self.complete("weir restore "), [])
+
+    def test_a_completed_name_stays_text(self):
+        for name in ("b$(echo${IFS}ran)", "b`id`;id&", "b'c", "b c|d", "b*"):
+            offered = " ".join(self.complete("weir group info b", name))
+            self.assertEqual(run("bash", "-c", f"printf '<%s>' {offered}").stdout, f"<{name}>")
+        for quote in "'\"":
+            self.assertEqual(self.complete(f"weir group info {quote}b", "b'$(id)"), [])
 
 
 if __name__ == "__main__":
