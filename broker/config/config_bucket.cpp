@@ -128,8 +128,10 @@ constexpr std::array kBucketRows = row::section(
             {.help = "File with the access key for the bucket, or with a credential_process that prints one",
              .values = "A file in the format of AWS's shared credentials file",
              .preset = "`AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and `AWS_SESSION_TOKEN`, else the file in "
-                       "`AWS_SHARED_CREDENTIALS_FILE`, else the web identity in `AWS_WEB_IDENTITY_TOKEN_FILE`",
-             .advice = "weir uses the profile in `AWS_PROFILE`, else `default`, else the only one. A changed key takes "
+                       "`AWS_SHARED_CREDENTIALS_FILE`, else the web identity in `AWS_WEB_IDENTITY_TOKEN_FILE`, else a "
+                       "container's agent",
+             .advice = "weir uses the profile in `AWS_PROFILE`, else `default`, else the only one of this file. A "
+                       "changed key takes "
                        "effect with the next request, and a changed command after a restart. weir never asks an "
                        "instance metadata service. See [temporary keys](guides/bucket.md#temporary-keys)."},
             [](Config& c, std::string_view t) { return set_bucket_file(c.bucket.credentials_file, t); },

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 namespace weir::broker {
@@ -21,5 +22,8 @@ struct BucketSettings {
   std::string encryption = {};  ///< of new objects, in S3's words; empty: the bucket's default
   std::string kms_key = {};
 };
+
+/// Told why a temporary access key cannot be renewed, whenever that changes; empty once it is. Runs on any thread.
+using RenewalReport = std::function<void(const std::string& why)>;
 
 }  // namespace weir::broker

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "broker/s3/bucket_address.hpp"
+#include "broker/s3/container_credentials.hpp"
 #include "broker/s3/credential_process.hpp"
 #include "broker/s3/key_renewal.hpp"
 #include "broker/s3/web_identity.hpp"
@@ -49,7 +50,7 @@ Profiles profiles_in(std::string_view text) {
     const std::string_view whole = text.substr(0, end);
     const std::string_view line = values::bare(without_comment(whole));
     text.remove_prefix(std::min(end + 1, text.size()));
-    if (line.starts_with('[')) { profile = profile_name(line); }
+    if (line.starts_with('[')) { profile = profiles.try_emplace(profile_name(line)).first->first; }
     const std::size_t equals = line.find('=');
     if (equals == std::string_view::npos) { continue; }
     const std::string name = values::lower(values::bare(line.substr(0, equals)));
@@ -59,6 +60,7 @@ Profiles profiles_in(std::string_view text) {
     if (name == "aws_session_token" || name == "aws_security_token") {
       profiles[profile].credentials.session_token = value;
     }
+    if ((name == "role_arn" || name.starts_with("sso_")) && !value.empty()) { profiles[profile].unsupported = name; }
     // Its quotes and comments are the shell's.
     if (name == "credential_process" && !value.empty()) {
       profiles[profile].command = whole.substr(whole.find('=') + 1);
@@ -67,10 +69,11 @@ Profiles profiles_in(std::string_view text) {
   return profiles;
 }
 
-std::expected<Profile, std::string> read_credentials(const std::string& file, const std::string& profile) {
+std::expected<Profile, std::string> read_credentials(const std::string& file, const std::string& profile,
+                                                     Sharing sharing) {
   const auto text = read_secret_file(file);
   if (!text) { return std::unexpected(text.error()); }
-  auto found = parse_credentials(*text, profile);
+  auto found = parse_credentials(*text, profile, sharing);
   if (!found) { return std::unexpected(file + ": " + found.error()); }
   return found;
 }
@@ -110,20 +113,30 @@ std::expected<std::string, std::string> read_secret_file(const std::string& file
   return text;
 }
 
-std::expected<Profile, std::string> parse_credentials(std::string_view text, const std::string& profile) {
+std::expected<Profile, std::string> parse_credentials(std::string_view text, const std::string& profile,
+                                                      Sharing sharing) {
   if (std::string why = values::foreign_encoding(text); !why.empty()) { return std::unexpected(std::move(why)); }
   const Profiles profiles = profiles_in(text.substr(values::mark_size(text)));
-  if (profiles.empty()) {
+  const auto is_blank = [](const Profiles::value_type& each) {
+    return each.second.credentials == Credentials{} && each.second.command.empty() && each.second.unsupported.empty();
+  };
+  if (std::ranges::all_of(profiles, is_blank)) {
     return std::unexpected("has no access key; write the lines aws_access_key_id = ID and aws_secret_access_key = KEY");
   }
   const std::string wanted = profile.empty() ? "default" : profile;
-  const auto found = profile.empty() && profiles.size() == 1 ? profiles.begin() : profiles.find(wanted);
+  const bool has_no_choice = profile.empty() && profiles.size() == 1 && sharing == Sharing::own;
+  const auto found = has_no_choice ? profiles.begin() : profiles.find(wanted);
   if (found == profiles.end()) {
     return std::unexpected("has no access key in a profile " + values::quoted(wanted) + "; AWS_PROFILE selects one");
   }
+  const std::string name = "the profile " + values::quoted(found->first);
+  if (!found->second.unsupported.empty()) {
+    return std::unexpected(
+        name + " has " + found->second.unsupported +
+        ", which weir does not follow; use credential_process, or AWS_ROLE_ARN with AWS_WEB_IDENTITY_TOKEN_FILE");
+  }
   const Credentials& credentials = found->second.credentials;
   if (credentials == Credentials{} && !found->second.command.empty()) { return found->second; }
-  const std::string name = "the profile " + values::quoted(found->first);
   if (credentials.key_id.empty()) { return std::unexpected(name + " has no aws_access_key_id"); }
   if (credentials.secret.empty()) { return std::unexpected(name + " has no aws_secret_access_key"); }
   if (!fits_headers(credentials)) {
@@ -136,26 +149,30 @@ CredentialSource::CredentialSource() = default;
 CredentialSource::~CredentialSource() = default;
 
 std::expected<std::unique_ptr<CredentialSource>, std::string> CredentialSource::open(
-    const BucketSettings& settings, const values::Environment& environment) {
+    const BucketSettings& settings, const values::Environment& environment, const RenewalReport& report) {
   auto source = std::make_unique<CredentialSource>();
   std::string file = settings.credentials_file;
   std::string origin = "bucket.credentials_file";
   if (file.empty() && aws_variable(environment, "AWS_ACCESS_KEY_ID").empty()) {
     origin = "AWS_SHARED_CREDENTIALS_FILE";
     file = aws_variable(environment, origin);
-    if (file.empty() && !aws_variable(environment, kIdentityFileVariable).empty()) {
-      auto issuer = web_identity(settings, environment);
+    source->sharing_ = Sharing::shared;
+    const bool has_identity = !aws_variable(environment, kIdentityFileVariable).empty();
+    if (file.empty() && (has_identity || names_container_agent(environment))) {
+      auto issuer = has_identity ? web_identity(settings, environment) : container_credentials(environment);
       if (!issuer) { return std::unexpected(issuer.error()); }
-      source->renewal_ = std::make_unique<KeyRenewal>(*std::move(issuer));
+      source->renewal_ = std::make_unique<KeyRenewal>(*std::move(issuer), report);
       return source;
     }
   }
   source->profile_ = aws_variable(environment, "AWS_PROFILE");
-  const auto profile = file.empty() ? credentials_in(environment) : read_credentials(file, source->profile_);
+  const auto profile =
+      file.empty() ? credentials_in(environment) : read_credentials(file, source->profile_, source->sharing_);
   if (!profile) { return std::unexpected((file.empty() ? "" : origin + ": ") + profile.error()); }
   if (!profile->command.empty()) {
     source->renewal_ = std::make_unique<KeyRenewal>(
-        [command = profile->command](const std::stop_token& stop) { return run_credential_process(command, stop); });
+        [command = profile->command](const std::stop_token& stop) { return run_credential_process(command, stop); },
+        report);
     return source;
   }
   source->credentials_ = profile->credentials;
@@ -168,7 +185,7 @@ Credentials CredentialSource::current() {
   if (renewal_) { return renewal_->current(); }
   const std::scoped_lock lock(mutex_);
   if (file_.empty()) { return credentials_; }
-  auto read = read_credentials(file_, profile_);
+  auto read = read_credentials(file_, profile_, sharing_);
   // Whoever only rotates keys in the file must not be able to run commands in a broker.
   if (read && !read->command.empty()) { read = std::unexpected(file_ + ": credential_process needs a restart"); }
   complaint_ = read ? "" : read.error();
@@ -178,6 +195,10 @@ Credentials CredentialSource::current() {
 
 bool CredentialSource::replace(const Credentials& unusable, const outgoing::Timer& timer) {
   return renewal_ ? renewal_->replace(unusable, timer) : current() != unusable;
+}
+
+void CredentialSource::renew_soon() {
+  if (renewal_) { renewal_->renew_soon(); }
 }
 
 std::string CredentialSource::complaint() const {

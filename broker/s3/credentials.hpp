@@ -1,7 +1,8 @@
-// The access key for the bucket, from AWS's credentials file, AWS's variables, a command or a web identity. No error
-// repeats a value. Any thread.
+// The access key for the bucket, from AWS's credentials file, AWS's variables, a command, a web identity or a
+// container's agent. No error repeats a value. Any thread.
 #pragma once
 
+#include <cstdint>
 #include <expected>
 #include <memory>
 #include <mutex>
@@ -28,10 +29,14 @@ struct Credentials {
 struct Profile {
   Credentials credentials = {};
   std::string command = {};
+  std::string unsupported = {};  ///< a line's name that would make AWS's tools use another key
 };
 
-/// Reads the text of a credentials file. An empty `profile` means `default`, or else the only one.
-[[nodiscard]] std::expected<Profile, std::string> parse_credentials(std::string_view text, const std::string& profile);
+/// Reads the text of a credentials file. An empty `profile` means `default`, or else the only one, unless the file is
+/// shared with other programs.
+enum class Sharing : std::uint8_t { own = 1, shared = 2 };
+[[nodiscard]] std::expected<Profile, std::string> parse_credentials(std::string_view text, const std::string& profile,
+                                                                    Sharing sharing = Sharing::own);
 /// Reads a file of at most 64 KiB. The error begins with its name.
 [[nodiscard]] std::expected<std::string, std::string> read_secret_file(const std::string& file);
 
@@ -41,7 +46,7 @@ class CredentialSource {
  public:
   /// Runs no command and makes no request.
   [[nodiscard]] static std::expected<std::unique_ptr<CredentialSource>, std::string> open(
-      const BucketSettings& settings, const values::Environment& environment);
+      const BucketSettings& settings, const values::Environment& environment, const RenewalReport& report = {});
   CredentialSource();
   ~CredentialSource();
 
@@ -50,6 +55,8 @@ class CredentialSource {
   [[nodiscard]] Credentials current();
   /// Tries to get another key than `unusable`, for as long as the timer runs. Returns whether current() has one.
   [[nodiscard]] bool replace(const Credentials& unusable, const outgoing::Timer& timer);
+  /// See KeyRenewal::renew_soon().
+  void renew_soon();
   /// Why there is no newer key; empty if nothing has failed.
   [[nodiscard]] std::string complaint() const;
 
@@ -57,6 +64,7 @@ class CredentialSource {
   std::unique_ptr<KeyRenewal> renewal_;  ///< only for temporary keys, which need none of the other members
   std::string file_;                     ///< empty: the credentials never change
   std::string profile_;
+  Sharing sharing_ = Sharing::own;
   mutable std::mutex mutex_;
   Credentials credentials_;
   std::string complaint_;

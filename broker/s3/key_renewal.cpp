@@ -16,6 +16,8 @@ using std::chrono::milliseconds;
 constexpr milliseconds kRenewalPauseMin{1000};
 /// After failures the pause doubles up to this, which is short against the 15 minutes that AWS's keys last at least.
 constexpr milliseconds kRenewalBackoffMax{30'000};
+/// A policy that denies one kind of request does so for ever, and must not keep the issuer busy.
+constexpr milliseconds kRenewalPauseInDoubt{15'000};
 /// Also for keys that never expire, as they may be rotated.
 constexpr milliseconds kRenewalPauseMax{3'600'000};
 
@@ -69,6 +71,12 @@ bool KeyRenewal::replace(const Credentials& unusable, const outgoing::Timer& tim
   return credentials_ != unusable;
 }
 
+void KeyRenewal::renew_soon() {
+  const std::scoped_lock lock(mutex_);
+  is_doubted_ = true;
+  changed_.notify_all();
+}
+
 void KeyRenewal::run(const std::stop_token& stop) {
   storage::begin_thread("weir-access-key");
   milliseconds backoff = kRenewalPauseMin;
@@ -79,14 +87,17 @@ void KeyRenewal::run(const std::stop_token& stop) {
     const Clock::time_point due = ended + pause.value_or(backoff);
     backoff = pause ? kRenewalPauseMin : std::min(2 * backoff, kRenewalBackoffMax);
 
+    const std::string why = key ? "" : key.error();
+    if (report_ && why != complaint() && !stop.stop_requested()) { report_(why); }
     std::unique_lock lock(mutex_);
-    complaint_ = key ? "" : key.error();
+    complaint_ = why;
     if (key) { credentials_ = std::move(key->credentials); }
     ++renewal_count_;
-    is_wanted_ = false;
+    is_wanted_ = is_doubted_ = false;
     changed_.notify_all();
     changed_.wait_until(lock, stop, ended + kRenewalPauseMin, [] { return false; });
-    changed_.wait_until(lock, stop, due, [this] { return is_wanted_; });
+    changed_.wait_until(lock, stop, std::min(due, ended + kRenewalPauseInDoubt), [this] { return is_wanted_; });
+    changed_.wait_until(lock, stop, due, [this] { return is_wanted_ || is_doubted_; });
   }
 }
 

@@ -33,12 +33,15 @@ using KeyIssuer = std::function<std::expected<IssuedKey, std::string>(const std:
 class KeyRenewal {
  public:
   /// It asks for no key before the first replace().
-  explicit KeyRenewal(KeyIssuer issuer) : issuer_(std::move(issuer)) {}
+  explicit KeyRenewal(KeyIssuer issuer, RenewalReport report = {})
+      : issuer_(std::move(issuer)), report_(std::move(report)) {}
 
   /// The latest key, also if it has expired: the server's clock decides. Empty before the first one.
   [[nodiscard]] Credentials current() const;
   /// Waits for one renewal, unless current() is another key than `unusable` already. Returns whether it is now.
   [[nodiscard]] bool replace(const Credentials& unusable, const outgoing::Timer& timer);
+  /// The key may have been revoked, so the next renewal comes within 15 s. It does not wait.
+  void renew_soon();
   /// Why the last renewal failed; empty if it did not.
   [[nodiscard]] std::string complaint() const;
 
@@ -48,12 +51,14 @@ class KeyRenewal {
   void run(const std::stop_token& stop);
 
   KeyIssuer issuer_;
+  RenewalReport report_;
   mutable std::mutex mutex_;
   std::condition_variable_any changed_;
   Credentials credentials_;
   std::string complaint_;
   std::uint64_t renewal_count_ = 0;  ///< of those that have ended, also failed ones
   bool is_wanted_ = false;           ///< a request waits for the next renewal
+  bool is_doubted_ = false;          ///< see renew_soon()
   std::jthread thread_;              ///< last, so that it ends first
 };
 

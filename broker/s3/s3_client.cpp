@@ -55,6 +55,11 @@ class Client final : public storage::ObjectStore {
         encryption_(std::move(encryption)),
         transport_(address_, std::move(server), std::move(credentials)) {}
 
+  std::string warning() const override {
+    const std::string why = transport_.complaint();
+    return why.empty() ? why : "the access key of the bucket cannot be renewed: " + why;
+  }
+
   Stored<void> put(const std::string& key, std::string_view bytes) override {
     const auto done =
         transport_.call({.method = "PUT", .path = path_of(key), .headers = encryption_, .body = bytes}, read_no_result);
@@ -184,11 +189,19 @@ class Client final : public storage::ObjectStore {
 }  // namespace
 }  // namespace s3
 
+RenewalReport log_renewals(const Log& log) {
+  return [&log](const std::string& why) {
+    why.empty() ? log.info("renewed the access key of the bucket")
+                : log.warn("the access key of the bucket cannot be renewed", {{"why", why}});
+  };
+}
+
 std::expected<std::shared_ptr<storage::ObjectStore>, std::string> open_bucket(const BucketSettings& settings,
-                                                                              const values::Environment& environment) {
+                                                                              const values::Environment& environment,
+                                                                              const RenewalReport& report) {
   auto address = s3::locate_bucket(settings, environment);
   if (!address) { return std::unexpected(address.error()); }
-  auto credentials = s3::CredentialSource::open(settings, environment);
+  auto credentials = s3::CredentialSource::open(settings, environment, report);
   if (!credentials) { return std::unexpected(credentials.error()); }
   const Endpoint& endpoint = address->server.endpoint;
   auto server = s3::server_for({.is_tls = address->server.scheme == Scheme::https,

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "broker/runtime/log.hpp"
 #include "broker/s3/bucket_settings.hpp"
 #include "storage/bucket/object_store.hpp"
 #include "values/source.hpp"
@@ -14,6 +15,9 @@ namespace weir::broker {
 
 /// Makes no request, and reads the environment only now. The error names the bad setting or file.
 [[nodiscard]] std::expected<std::shared_ptr<storage::ObjectStore>, std::string> open_bucket(
-    const BucketSettings& settings, const values::Environment& environment = values::process_environment);
+    const BucketSettings& settings, const values::Environment& environment = values::process_environment,
+    const RenewalReport& report = {});
+/// `log` outlives the bucket.
+[[nodiscard]] RenewalReport log_renewals(const Log& log);
 
 }  // namespace weir::broker

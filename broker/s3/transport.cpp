@@ -95,6 +95,8 @@ Failure Transport::read_failure(const Response& response, const outgoing::Timer&
   if (!document && is_transient(document.error())) { failure.cause = Cause::network; }
   if (failure.cause != Cause::refused) { return failure; }
   const bool is_stale = std::ranges::find(kStaleKeyCodes, error.code) != kStaleKeyCodes.end();
+  // AWS refuses a revoked session like any request that a policy denies. A response to HEAD has no code.
+  if (!is_stale && response.head.status == 403) { credentials_->renew_soon(); }
   if (is_stale && credentials_->replace(response.request.credentials, timer)) {
     failure.cause = Cause::server;
   } else if (const std::string complaint = credentials_->complaint(); !complaint.empty()) {

@@ -29,6 +29,7 @@ class Transport {
   [[nodiscard]] Attempted<void> call(Request request, const Reader& read, std::uint64_t response_bytes = 0);
   /// Calls in flight fail soon, and later ones at once.
   void close();
+  [[nodiscard]] std::string complaint() const { return credentials_->complaint(); }
 
  private:
   [[nodiscard]] Attempted<void> attempt(Request request, const Reader& read, outgoing::Timer& timer);

@@ -6,6 +6,7 @@
 
 #include "broker/s3/bucket_address.hpp"
 #include "broker/s3/documents.hpp"
+#include "broker/s3/key_service.hpp"
 #include "broker/s3/signature.hpp"
 #include "tls/outgoing/client.hpp"
 #include "values/typed.hpp"
@@ -14,10 +15,6 @@
 namespace weir::broker::s3 {
 namespace {
 
-/// STS may have to ask the identity provider first.
-constexpr std::chrono::seconds kStsTimeout{15};
-/// A session token has a few KiB.
-constexpr std::size_t kStsResponseBytesMax = std::size_t{64} << 10U;
 constexpr std::size_t kStsCodeBytesMax = 64;
 
 struct Role {
@@ -71,18 +68,14 @@ std::expected<IssuedKey, std::string> assume_role(const Role& role, const std::s
     return std::unexpected("web identity at " + role.server.authority + " has failed: " + why);
   };
   const std::string body = role.form + "&WebIdentityToken=" + encode_value(*token);
-  outgoing::Client client(role.server, 0);
-  outgoing::Timer timer({.total = kStsTimeout}, stop);
-  auto response = client.send({.method = "POST",
-                               .target = role.target,
-                               .headers = {{"Content-Type", "application/x-www-form-urlencoded"}},
-                               .body = body},
-                              timer);
-  if (!response) { return failed(response.error().text); }
-  const auto document = response->read_all(kStsResponseBytesMax);
-  if (!document) { return failed(document.error().text); }
-  if (response->head().status != 200) { return failed(sts_refusal(response->head().status, *document)); }
-  const RoleDocument given = parse_role(*document).value_or(RoleDocument{});
+  const outgoing::Request request{.method = "POST",
+                                  .target = role.target,
+                                  .headers = {{"Content-Type", "application/x-www-form-urlencoded"}},
+                                  .body = body};
+  const auto document = ask_key_service(role.server, request, stop);
+  if (!document) { return failed(document.error()); }
+  if (document->status != 200) { return failed(sts_refusal(document->status, document->text)); }
+  const RoleDocument given = parse_role(document->text).value_or(RoleDocument{});
   auto key = issued_key({.key_id = given.key_id, .secret = given.secret, .session_token = given.session_token},
                         given.expiration);
   if (!key) { return failed("its output " + key.error()); }

@@ -46,6 +46,8 @@ class ObjectStore {
   [[nodiscard]] virtual std::expected<ObjectPage, Error> list(const std::string& prefix, const std::string& after) = 0;
   /// Calls in flight end soon with `bucket_down`, and later ones at once.
   virtual void close() {}
+  /// What will make calls fail unless somebody mends it; empty if nothing is known. It does not block.
+  [[nodiscard]] virtual std::string warning() const { return {}; }
 };
 
 }  // namespace weir::storage

@@ -53,6 +53,21 @@ TEST(Credentials, TheProfileIsTheNamedOneOrDefaultOrTheOnlyOne) {
   EXPECT_THAT(parsed("[a]\n" + key_lines("A"), "c"), HasSubstr("AWS_PROFILE"));
 }
 
+TEST(Credentials, NeverComeFromAProfileThatNobodyHasSelected) {
+  const std::string other = "[admin]\n" + key_lines("A");
+  EXPECT_THAT(parsed("[default]\nrole_arn = r\n" + other), HasSubstr("has role_arn"));
+  EXPECT_THAT(parsed("[default]\nsso_session = s\n" + key_lines("D")), HasSubstr("has sso_session"));
+  EXPECT_THAT(parsed("[default]\nregion = x\n" + other), HasSubstr("no aws_access_key_id"));
+  EXPECT_THAT(parsed("[work]\nregion = x\n" + other), HasSubstr("AWS_PROFILE"));
+  EXPECT_THAT(parse_credentials(other, "", Sharing::shared).error(), HasSubstr("AWS_PROFILE"));
+}
+
+TEST(Credentials, AnAgentOnAnotherMachineNeedsTls) {
+  EXPECT_THAT(opened("", {{"AWS_CONTAINER_CREDENTIALS_FULL_URI", "http://agent.example/key"}}),
+              HasSubstr("unencrypted"));
+  EXPECT_THAT(opened("", {{"AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "@agent.example/"}}), HasSubstr("begin with /"));
+}
+
 TEST(Credentials, AnErrorNamesWhatIsMissingAndRepeatsNoValue) {
   const auto says = [](const char* text) { return AllOf(HasSubstr(text), Not(HasSubstr("hush"))); };
   EXPECT_THAT(parsed(""), says("has no access key"));
