@@ -87,7 +87,7 @@ class Scanner {
 
 }  // namespace
 
-std::optional<JsonMembers> json_members(std::string_view text) {
+std::optional<JsonMembers> json_members(std::string_view text, std::size_t count_max) {
   Scanner scanner(text);
   constexpr std::size_t kMembersUsual = 8;
   JsonMembers members;
@@ -100,12 +100,13 @@ std::optional<JsonMembers> json_members(std::string_view text) {
     const auto value = scanner.take_value();
     if (!value) { return std::nullopt; }
     members.emplace_back(name->substr(1, name->size() - 2), *value);
+    if (members.size() == count_max) { return members; }
   } while (scanner.take(','));
   if (!scanner.take('}') || !scanner.at_end()) { return std::nullopt; }
   return members;
 }
 
-std::optional<std::vector<std::string_view>> json_items(std::string_view text) {
+std::optional<std::vector<std::string_view>> json_items(std::string_view text, std::size_t count_max) {
   Scanner scanner(text);
   std::vector<std::string_view> items;
   if (!scanner.take('[')) { return std::nullopt; }
@@ -114,6 +115,7 @@ std::optional<std::vector<std::string_view>> json_items(std::string_view text) {
     const auto value = scanner.take_value();
     if (!value) { return std::nullopt; }
     items.push_back(*value);
+    if (items.size() == count_max) { return items; }
   } while (scanner.take(','));
   if (!scanner.take(']') || !scanner.at_end()) { return std::nullopt; }
   return items;

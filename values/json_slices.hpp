@@ -3,6 +3,8 @@
 // that needs valid JSON checks it first. Pure: no thread rule.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -13,10 +15,13 @@ namespace weir::values {
 /// Names, without quotes and with their escapes as written, and values, without spaces around them.
 using JsonMembers = std::vector<std::pair<std::string_view, std::string_view>>;
 
+// Both stop at `count_max`, and do not look at the rest.
+
 /// The members of an object in their order. Returns nullopt if `text` is not one object.
-[[nodiscard]] std::optional<JsonMembers> json_members(std::string_view text);
+[[nodiscard]] std::optional<JsonMembers> json_members(std::string_view text, std::size_t count_max = SIZE_MAX);
 
 /// The items of an array in their order. Returns nullopt if `text` is not one array.
-[[nodiscard]] std::optional<std::vector<std::string_view>> json_items(std::string_view text);
+[[nodiscard]] std::optional<std::vector<std::string_view>> json_items(std::string_view text,
+                                                                      std::size_t count_max = SIZE_MAX);
 
 }  // namespace weir::values

@@ -75,7 +75,7 @@ Taken add_event(BatchRequest& batch, wire::PublishBuilder& builder, std::expecte
   } else if (batch.atomic == Atomic::yes) {
     return std::unexpected(std::move(event.error()).at("publish[" + std::to_string(batch.ids.size()) + "]: "));
   } else {
-    batch.invalid.push_back({.number = batch.ids.size(), .failure = std::move(event.error())});
+    add_invalid(batch.invalid, batch.ids.size(), std::move(event.error()));
     event.emplace();
   }
   batch.topics.push_back(std::move(event->topic));
@@ -184,9 +184,9 @@ std::expected<BatchRequest, Failure> without_events(BatchRequest batch, std::vec
 
 /// The elements of `publish`, if the body has no other member. Their JSON may be invalid.
 std::optional<std::vector<std::string_view>> events_of_body(std::string_view body) {
-  const auto members = values::json_members(body);
+  const auto members = values::json_members(body, 2);
   if (!members || members->size() != 1 || members->front().first != "publish") { return std::nullopt; }
-  return values::json_items(members->front().second);
+  return values::json_items(members->front().second, kJsonListedMax);
 }
 
 std::expected<BatchRequest, Failure> non_atomic_batch(std::string_view body, const EventInput& shared,

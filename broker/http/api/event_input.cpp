@@ -438,6 +438,7 @@ std::expected<JsonEvent, Failure> event_from_json(std::string_view object, const
 
 std::expected<JsonEvent, Failure> event_from_members(std::span<const JsonMember> members, const HttpLimits& limits,
                                                      std::span<const std::string_view> others, EventInput shared) {
+  if (members.size() >= kJsonListedMax) { return refuse("the event has too many members"); }
   auto record = record_input(members);
   if (!record) { return refuse(std::move(record.error())); }
   if (record->headers) {

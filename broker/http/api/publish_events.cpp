@@ -244,10 +244,12 @@ Added EventAdder::finish() {
   return {};
 }
 
+static_assert(wire::kBatchEventsMax < kJsonListedMax);
+
 Added EventAdder::reject(std::uint32_t line, Failure failure) {
   if (publish_.atomic == Atomic::yes) { return std::unexpected(in_line(line, std::move(failure))); }
   release_held();
-  publish_.invalid.push_back({.number = publish_.ids.size(), .failure = std::move(failure)});
+  add_invalid(publish_.invalid, publish_.ids.size(), std::move(failure));
   return count({}, line);
 }
 
@@ -285,7 +287,7 @@ Added EventAdder::for_each_element(const Elements& elements, std::optional<std::
 }
 
 std::optional<EventAdder::Elements> EventAdder::unchecked_elements(std::string_view array) const {
-  return publish_.atomic == Atomic::no ? values::json_items(array) : std::nullopt;
+  return publish_.atomic == Atomic::no ? values::json_items(array, kJsonListedMax) : std::nullopt;
 }
 
 Added EventAdder::add_line(std::string_view line, std::uint32_t number) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/http/text/json_text.hpp"
+#include "values/json_slices.hpp"
 #include "values/secret.hpp"
 #include "values/typed.hpp"
 #include "values/utf8.hpp"
@@ -89,14 +90,18 @@ std::expected<IdPlace, std::string> parse_place(std::string_view text) {
 
 std::optional<std::string_view> child_of(std::string_view value, const std::string& step) {
   if (json_kind(value) == JsonKind::array) {
-    const auto elements = json_elements(value);
     const auto number = parse_unsigned(step);
-    return number && *number < elements.size() ? std::optional(elements[*number]) : std::nullopt;
+    if (!number) { return std::nullopt; }
+    const auto elements = values::json_items(value, *number + 1).value();
+    return *number < elements.size() ? std::optional(elements[*number]) : std::nullopt;
   }
   if (json_kind(value) != JsonKind::object) { return std::nullopt; }
-  const auto members = json_members(value);
-  const auto found = std::ranges::find(members, step, &JsonMember::name);
-  return found == members.end() ? std::nullopt : std::optional(found->value);
+  // A payload may have more members than json_members() lists. Only its own size bounds them.
+  const values::JsonMembers members = values::json_members(value).value();
+  for (const auto& [name, child] : members) {
+    if (name.contains('\\') ? json_unquoted('"' + std::string(name) + '"') == step : name == step) { return child; }
+  }
+  return std::nullopt;
 }
 
 /// The text of the value to which `steps` lead. Empty if there is none, or it is null.

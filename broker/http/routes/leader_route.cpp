@@ -57,7 +57,8 @@ Asked handed_on(const Request& request, const std::string& address, const std::s
   asked.target(target_of(request));
   asked.version(11);
   for (const Field& field : request.fields) {
-    if (std::ranges::find(kOwn, field.name) == kOwn.end()) { asked.insert(field.name, field.value); }
+    const bool fits = std::max(field.name.size(), field.value.size()) <= kMemberFieldBytesMax;
+    if (fits && std::ranges::find(kOwn, field.name) == kOwn.end()) { asked.insert(field.name, field.value); }
   }
   for (const Field& field : credentials_of(request)) { asked.set(field.name, field.value); }
   asked.set("host", address);

@@ -30,7 +30,7 @@ Scheme own_scheme(const NetThread& thread) {
 
 std::vector<Field> credentials_of(const Request& request) {
   const std::string token = token_in(request);
-  if (token.empty()) { return {}; }
+  if (token.empty() || token.size() > kMemberFieldBytesMax) { return {}; }
   return {{.name = "authorization", .value = "Bearer " + token}};
 }
 

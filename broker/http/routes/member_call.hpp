@@ -18,6 +18,9 @@
 
 namespace weir::broker::http {
 
+/// Beast throws at a longer name or value of a header. No valid token is that long.
+inline constexpr std::size_t kMemberFieldBytesMax = 65'000;
+
 /// Of this node's own port.
 [[nodiscard]] Scheme own_scheme(const NetThread& thread);
 /// The header that sends the request's token on to a member, whether it came in a header or in a cookie.

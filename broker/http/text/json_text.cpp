@@ -205,15 +205,16 @@ JsonKind json_kind(std::string_view value) {
 }
 
 std::vector<JsonMember> json_members(std::string_view object) {
-  const auto slices = values::json_members(object).value();
+  const auto slices = values::json_members(object, kJsonListedMax).value();
   std::vector<JsonMember> members;
   members.reserve(slices.size());
   for (const auto& [name, value] : slices) { members.push_back({unescaped(name), value}); }
+  if (members.size() == kJsonListedMax) { members.back() = {"(more than 65536 members)", "0"}; }
   return members;
 }
 
 std::vector<std::string_view> json_elements(std::string_view array) {
-  return values::json_items(array).value();
+  return values::json_items(array, kJsonListedMax).value();
 }
 
 std::string json_unquoted(std::string_view string) {

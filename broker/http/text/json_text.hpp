@@ -24,9 +24,12 @@ struct JsonMember {
 
 /// The type of a checked JSON value.
 [[nodiscard]] JsonKind json_kind(std::string_view value);
-/// The members of a checked object, in their order. Requires json_kind(object) == object.
+/// One more than any list in a request may have. A list costs several times its text, so no more are listed.
+inline constexpr std::size_t kJsonListedMax = 65'537;
+/// The members of a checked object, in their order. Requires json_kind(object) == object. The last of kJsonListedMax
+/// has a name that says so, and that no request knows.
 [[nodiscard]] std::vector<JsonMember> json_members(std::string_view object);
-/// The elements of a checked array. Requires json_kind(array) == array.
+/// The first kJsonListedMax elements of a checked array. Requires json_kind(array) == array.
 [[nodiscard]] std::vector<std::string_view> json_elements(std::string_view array);
 /// The text of a checked string. Requires json_kind(string) == string.
 [[nodiscard]] std::string json_unquoted(std::string_view string);

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <utility>
 #include <vector>
 
 #include "broker/service/failure.hpp"
@@ -24,5 +25,12 @@ struct InvalidEvent {
 };
 /// By ascending number.
 using InvalidEvents = std::vector<InvalidEvent>;
+
+/// A reason may quote the request or a setting, so reasons for all events could be far larger than the request.
+inline void add_invalid(InvalidEvents& invalid, std::size_t number, Failure failure) {
+  constexpr std::size_t kReasonsMax = 1000;
+  if (invalid.size() >= kReasonsMax) { std::string("see the first 1000 refusals").swap(failure.detail); }
+  invalid.push_back({.number = number, .failure = std::move(failure)});
+}
 
 }  // namespace weir::broker
