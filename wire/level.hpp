@@ -54,6 +54,7 @@ enum class Level : std::uint16_t {
   many_groups = 6,      ///< up to 10,000 groups; an operator retries, dead-letters or skips a waiting event
   transactions = 6,     ///< Kafka's transactions, and Verb::transaction
   member_checks = 7,    ///< the frame MemberCheck: probes, and the leader's reports of what members have acknowledged
+  revocations = 7,      ///< revocations of JWTs, Verb::revoke, and version 11 of the saved state
 };
 
 /// The highest level that this build knows.

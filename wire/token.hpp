@@ -5,6 +5,7 @@
 #include <array>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "wire/level.hpp"
@@ -14,6 +15,11 @@ namespace weir::wire {
 inline constexpr std::size_t kTokenNameBytesMax = 32;  ///< [a-z0-9-]
 inline constexpr std::size_t kGrantsMax = 32;
 inline constexpr std::size_t kTokensMax = 10'000;
+inline constexpr std::size_t kRevocationsMax = 250'000;
+/// Of a JWT, as in OpenID Connect.
+inline constexpr std::size_t kSubjectBytesMax = 255;
+/// TokenChange::name of a revocation.
+inline constexpr std::string_view kRevocationName = "jwt";
 
 /// What a token may do. Numbers are in the log: never re-used.
 enum class Verb : std::uint8_t {
@@ -25,11 +31,16 @@ enum class Verb : std::uint8_t {
   admin = 6,         ///< everything
   publish_self = 7,  ///< `pub-self:PATTERN`, from Level::self_publish on
   transaction = 8,   ///< `txn:ID` or `txn:BEGIN*`, from Level::transactions on
+  revoke = 9,        ///< revocations, from Level::revocations on
 };
+
+[[nodiscard]] constexpr bool takes_pattern(Verb verb) {
+  return verb != Verb::metrics && verb != Verb::admin && verb != Verb::revoke;
+}
 
 struct Grant {
   Verb verb = Verb::subscribe;
-  std::string pattern;  ///< of topics, group names or transactional ids; empty for metrics and admin
+  std::string pattern;  ///< of topics, group names or transactional ids; empty unless the verb takes one
   friend bool operator==(const Grant&, const Grant&) = default;
 };
 
@@ -52,6 +63,9 @@ enum class TokenAction : std::uint8_t {
   create = 1,
   create_first = 2,  ///< the same, if there has never been a token; otherwise refused
   remove = 3,        ///< refused if no admin that never expires would be left
+  revoke = 4,        ///< until `expires_ms`, refuses the subject's JWTs that were issued up to `asked_ms`
+  ban = 5,           ///< the same for all of its JWTs
+  lift = 6,          ///< ends both
 };
 
 struct TokenChange {
@@ -62,10 +76,14 @@ struct TokenChange {
   std::uint64_t expires_ms = 0;  ///< ms since 1970, by log time; 0 = never
   bool in_url = false;           ///< it is accepted as `?access_token=`
   PublishRate rate{};
+  std::string subject{};       ///< of a revocation
+  std::uint64_t asked_ms = 0;  ///< of a revocation, by the clock of the node that was asked
   friend bool operator==(const TokenChange&, const TokenChange&) = default;
 
+  [[nodiscard]] bool is_revocation() const { return action >= TokenAction::revoke; }
   /// The level from which on all members understand the change.
   [[nodiscard]] Level level() const {
+    if (is_revocation() || std::ranges::count(grants, Verb::revoke, &Grant::verb) > 0) { return Level::revocations; }
     if (std::ranges::count(grants, Verb::transaction, &Grant::verb) > 0) { return Level::transactions; }
     if (rate.is_limited() || std::ranges::count(grants, Verb::publish_self, &Grant::verb) > 0) {
       return Level::self_publish;

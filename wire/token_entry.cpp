@@ -19,10 +19,9 @@ constexpr std::size_t kGroupPatternBytesMax = kGroupBytesMax + 1;
 
 Grant decode_grant(const fbs::Grant& table, std::string_view pattern, Rules& rules) {
   const auto verb = static_cast<Verb>(table.verb());
-  const bool has_pattern = verb != Verb::metrics && verb != Verb::admin;
   const std::size_t size_max = verb == Verb::group ? kGroupPatternBytesMax : kTopicBytesMax;
-  rules.that(verb >= Verb::publish && verb <= Verb::transaction, "verb: a known one");
-  rules.that(has_pattern != pattern.empty(), "pattern: of publish, subscribe, group and topic alone");
+  rules.that(verb >= Verb::publish && verb <= Verb::revoke, "verb: a known one");
+  rules.that(takes_pattern(verb) != pattern.empty(), "pattern: of publish, subscribe, group and topic alone");
   rules.that(pattern.size() <= size_max, "pattern: at most 255 bytes, or 65 of a group");
   if (!rules.hold()) { return {}; }
   return {.verb = verb, .pattern = std::string(pattern)};
@@ -49,6 +48,9 @@ TokenChange decode_change(const fbs::TokenChange& table, std::size_t& bytes_left
   rules.short_name(name, "name: 1 to 32 of [a-z0-9-]");
   rules.that(table.grants() == nullptr || table.grants()->size() <= kGrantsMax, "grants: at most 32");
   rules.number(table.expires_ms(), "expiry: below 2^62");
+  rules.number(table.asked_ms(), "asked: below 2^62");
+  const auto subject = take(text_of(table.subject()));
+  rules.that(subject.size() <= kSubjectBytesMax, "subject: at most 255 bytes");
   if (!rules.hold()) { return {}; }
   TokenChange change{.name = std::string(name),
                      .action = static_cast<TokenAction>(table.action()),
@@ -56,19 +58,24 @@ TokenChange decode_change(const fbs::TokenChange& table, std::size_t& bytes_left
                      .grants = {},
                      .expires_ms = table.expires_ms(),
                      .in_url = table.in_url(),
-                     .rate = {.events_per_s = table.events_per_s(), .bytes_per_s = table.bytes_per_s()}};
+                     .rate = {.events_per_s = table.events_per_s(), .bytes_per_s = table.bytes_per_s()},
+                     .subject = std::string(subject),
+                     .asked_ms = table.asked_ms()};
   if (table.grants() != nullptr) {
     for (const auto* grant : *table.grants()) {
       change.grants.push_back(decode_grant(*grant, take(text_of(grant->pattern())), rules));
     }
   }
-  const bool removes = change.action == TokenAction::remove;
-  rules.that(change.action >= TokenAction::create && change.action <= TokenAction::remove, "action: a known one");
-  rules.that(removes == (change.digest == TokenDigest{}), "digest: of a new token");
-  rules.that(removes == change.grants.empty(), "grants: of a new token, at least one");
-  rules.that(!removes || change.expires_ms == 0, "expiry: of a new token");
-  rules.that(!removes || !change.in_url, "in_url: of a new token");
-  rules.that(!removes || !change.rate.is_limited(), "rates: of a new token");
+  const bool creates = change.action == TokenAction::create || change.action == TokenAction::create_first;
+  const bool revokes = change.action == TokenAction::revoke || change.action == TokenAction::ban;
+  rules.that(change.action >= TokenAction::create && change.action <= TokenAction::lift, "action: a known one");
+  rules.that(creates != (change.digest == TokenDigest{}), "digest: of a new token");
+  rules.that(creates != change.grants.empty(), "grants: of a new token, at least one");
+  rules.that(creates || revokes == (change.expires_ms != 0), "expiry: of a new token or a revocation");
+  rules.that(creates || !change.in_url, "in_url: of a new token");
+  rules.that(creates || !change.rate.is_limited(), "rates: of a new token");
+  rules.that(change.is_revocation() != change.subject.empty(), "subject: of a revocation");
+  rules.that(change.is_revocation() == (change.asked_ms != 0), "asked: of a revocation");
   return change;
 }
 
@@ -88,9 +95,10 @@ raft::Bytes encode(const TokenEntry& entry) {
     const auto digest =
         change.digest == TokenDigest{} ? 0 : builder.CreateVector(change.digest.data(), change.digest.size());
     const auto list = grants.empty() ? 0 : builder.CreateVector(grants);
+    const auto subject = change.subject.empty() ? 0 : builder.CreateString(change.subject);
     changes.push_back(fbs::CreateTokenChange(builder, name, static_cast<fbs::TokenAction>(change.action), digest, list,
                                              change.expires_ms, change.in_url, change.rate.events_per_s,
-                                             change.rate.bytes_per_s));
+                                             change.rate.bytes_per_s, subject, change.asked_ms));
   }
   builder.Finish(fbs::CreateTokenEntry(builder, entry.time_ms, builder.CreateVector(changes)));
   return release(builder);

@@ -103,6 +103,7 @@ void Node::joined(wire::ConfigEntry config, raft::Recovered recovered) {
   if (parts_->life.has_failed()) { return; }
   parts_->log_time.at_least(parts_->state.time_ms(), clock_.steady_us());
   parts_->life.tokens_are(parts_->state.tokens());
+  parts_->life.revoked_are(parts_->state.revoked());
   parts_->life.senders_are(parts_->state.senders());
   parts_->life.kafka_configs_are(parts_->state.kafka().notes.in_effect());
   if (parts_->life.phase() != Phase::draining) { parts_->changes.take_part(); }
@@ -187,6 +188,9 @@ void Node::applied(const DecodedEntry& entry, Applied& applied) {
   if (entry.token() != nullptr && std::ranges::any_of(applied.outcomes, changes_tokens)) {
     parts_->life.tokens_are(parts_->state.tokens());
   }
+  if (entry.token() != nullptr && std::ranges::any_of(entry.token()->changes, &wire::TokenChange::is_revocation)) {
+    parts_->life.revoked_are(parts_->state.revoked());
+  }
   if (entry.topic() != nullptr || !applied.removed.empty()) { parts_->life.senders_are(parts_->state.senders()); }
   parts_->life.kafka_configs_are(parts_->state.kafka().notes.in_effect());
   // This comes before any answer, because a client that is answered may call again at once.
@@ -238,6 +242,7 @@ void Node::members_changed() {
 void Node::skipped(raft::Index reached, raft::Entry config) {
   parts_->log_time.at_least(parts_->state.time_ms(), clock_.steady_us());
   parts_->life.tokens_are(parts_->state.tokens());
+  parts_->life.revoked_are(parts_->state.revoked());
   parts_->life.senders_are(parts_->state.senders());
   parts_->life.kafka_configs_are(parts_->state.kafka().notes.in_effect());
   parts_->writes.skipped(reached);

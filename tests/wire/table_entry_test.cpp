@@ -368,6 +368,24 @@ TEST(TokenEntry, ComesBackAsItWasMade) {
   }
 }
 
+TEST(TokenEntry, ARevocationHasASubjectAndItsTimes) {
+  const TokenChange ban{
+      .name = "jwt", .action = TokenAction::ban, .expires_ms = 9, .subject = std::string(255, 's'), .asked_ms = 5};
+  const auto decoded = [&ban](auto tell) {
+    TokenEntry entry{1, {ban}};
+    tell(entry.changes[0]);
+    return decode_token(encode(entry));
+  };
+  EXPECT_EQ(decoded([](auto&) {}).value().changes[0], ban);
+  EXPECT_EQ(ban.level(), Level::revocations);
+  EXPECT_FALSE(decoded([](auto& told) { told.subject += 's'; }));
+  EXPECT_FALSE(decoded([](auto& told) { told.subject = ""; }));
+  EXPECT_FALSE(decoded([](auto& told) { told.asked_ms = 0; }));
+  EXPECT_FALSE(decoded([](auto& told) { told.expires_ms = 0; }));
+  EXPECT_FALSE(decoded([](auto& told) { told.action = TokenAction::lift; })) << "it has no expiry";
+  EXPECT_FALSE(decoded([](auto& told) { told.grants = {{Verb::admin, ""}}; }));
+}
+
 TEST(TokenEntry, TheLargestGrantsFit) {
   TokenEntry largest = token();
   largest.changes[0].name = std::string(32, 'n');
@@ -389,12 +407,12 @@ TEST(TokenEntry, Fault088LiesAreRefused) {
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].name = "Admin"; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].name = "a_b"; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].action = TokenAction{0}; }));
-  EXPECT_TRUE(refused([](auto& e) { e.changes[0].action = TokenAction{4}; }));
+  EXPECT_TRUE(refused([](auto& e) { e.changes[0].action = TokenAction{7}; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].digest = {}; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants = {}; })) << "a token that allows nothing";
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants.resize(kGrantsMax + 1, {Verb::metrics, ""}); }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants[0].verb = Verb{0}; }));
-  EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants[0].verb = Verb{9}; }));
+  EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants[0].verb = Verb{10}; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants[0].pattern = "**"; })) << "an admin may do everything";
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants[1].pattern = "**"; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[1].grants[0].pattern = ""; }));

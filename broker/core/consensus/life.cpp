@@ -46,6 +46,10 @@ void Life::tokens_are(const Tokens& tokens) const {
   if (events_.tokens) { events_.tokens(tokens.table()); }
 }
 
+void Life::revoked_are(const RevokedSubjects& revoked) const {
+  if (events_.revoked) { events_.revoked(revoked); }
+}
+
 void Life::senders_are(const Senders& senders) {
   if (!events_.senders || senders_ == senders.table() || (!senders_ && senders.empty())) { return; }
   senders_ = senders.table();

@@ -11,6 +11,7 @@
 #include "broker/core/ports/observer.hpp"
 #include "broker/core/ports/status.hpp"
 #include "broker/core/state/tables/kafka/kafka_configs.hpp"
+#include "broker/core/state/tables/revocations.hpp"
 #include "broker/core/state/tables/tokens.hpp"
 #include "broker/core/state/tables/topics/senders.hpp"
 #include "raft/output.hpp"
@@ -39,7 +40,9 @@ struct NodeEvents {
   /// anybody is answered. After a start, changes in the log behind the newest checkpoint follow until
   /// NodeStatus::caught_up.
   std::function<void(std::shared_ptr<const TokenTable>)> tokens = {};
-  /// The settings of topics for senders, at the same times.
+  /// The revocations, at the same times.
+  std::function<void(const RevokedSubjects&)> revoked = {};
+  /// The settings of topics for senders, likewise.
   std::function<void(std::shared_ptr<const SenderTable>)> senders = {};
   /// Kafka's configs of topics, likewise.
   std::function<void(std::shared_ptr<const KafkaConfigTable>)> kafka_configs = {};
@@ -81,6 +84,7 @@ class Life {
   void happened(const raft::Event& event) const;
   // --- for those who serve clients
   void tokens_are(const Tokens& tokens) const;
+  void revoked_are(const RevokedSubjects& revoked) const;
   /// Passes them on if they have changed.
   void senders_are(const Senders& senders);
   void kafka_configs_are(const std::shared_ptr<const KafkaConfigTable>& configs);

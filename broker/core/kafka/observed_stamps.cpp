@@ -28,7 +28,8 @@ ObservedStamps::Ticket ObservedStamps::arrived(const wire::KafkaChange& change, 
 }
 
 /// A connection for batches sees no abort. If it is the one that the producer uses, the arrival has to do.
-ObservedStamps::Ticket ObservedStamps::arrived(const wire::ProducerBatch& batch, std::string_view partition, const Arrival& arrival) {
+ObservedStamps::Ticket ObservedStamps::arrived(const wire::ProducerBatch& batch, std::string_view partition,
+                                               const Arrival& arrival) {
   const std::uint64_t producer = hash_with(batch.id, batch.epoch);
   Ticket ticket = ticket_for(producer, xxh3(partition, hash_with(producer, batch.sequence)), arrival);
   if (batch.sequence == 0 || writing_.contains(producer)) {
@@ -39,7 +40,8 @@ ObservedStamps::Ticket ObservedStamps::arrived(const wire::ProducerBatch& batch,
 }
 
 /// A refusal alone proves nothing: other late requests may stand behind the refused one.
-ObservedStamps::Ticket ObservedStamps::ticket_for(std::uint64_t producer, std::uint64_t request, const Arrival& arrival) {
+ObservedStamps::Ticket ObservedStamps::ticket_for(std::uint64_t producer, std::uint64_t request,
+                                                  const Arrival& arrival) {
   if (const auto retried = refused_.extract(request); !retried.empty()) {
     raise(observed_, producer, retried.mapped());
   }

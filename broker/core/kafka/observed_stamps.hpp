@@ -40,7 +40,7 @@ class ObservedStamps {
   static void raise(Stamps& stamps, std::uint64_t key, wire::Stamp stamp);
 
   Stamps observed_;  ///< by Ticket::producer
-  Stamps writing_;  ///< by Ticket::producer: not 0 if its batches come this way
+  Stamps writing_;   ///< by Ticket::producer: not 0 if its batches come this way
   Stamps refused_;   ///< by Ticket::request: what a retry proves
 };
 

@@ -12,7 +12,7 @@ namespace {
                        .epoch = row.producer.epoch,
                        .state = row.state,
                        .timeout_ms = row.timeout_ms,
-.sent_offsets = row.sent_offsets};
+                       .sent_offsets = row.sent_offsets};
   if (!row.is_active()) { return info; }
   const StagedSize size = tables.staged_batches.index().size_of(row.opened);
   info.number = row.opened;

@@ -135,7 +135,7 @@ struct WriteJob {
       return bytes;
     }
     if (const auto* change = std::get_if<wire::TokenChange>(&request)) {
-      std::size_t bytes = kTokenChangeBytes + change->name.size();
+      std::size_t bytes = kTokenChangeBytes + change->name.size() + change->subject.size();
       for (const auto& grant : change->grants) { bytes += kGrantBytes + grant.pattern.size(); }
       return bytes;
     }

@@ -15,7 +15,7 @@ constexpr std::uint64_t kGrowthSteps = 2;
     return group->action == wire::GroupAction::remove;
   }
   if (const auto* token = std::get_if<wire::TokenChange>(&request)) {
-    return token->action == wire::TokenAction::remove;
+    return token->action == wire::TokenAction::remove || token->is_revocation();
   }
   if (const auto* kafka = std::get_if<wire::KafkaChange>(&request)) {
     using enum wire::KafkaAction;

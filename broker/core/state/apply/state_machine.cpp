@@ -121,7 +121,8 @@ Applied StateMachine::apply_at_once(const DecodedEntry& entry, const Past& past)
     for (const auto& asked : group_entry->changes) { applied.outcomes.push_back(change(asked)); }
   } else if (const auto* token_entry = entry.token()) {
     for (const auto& asked : token_entry->changes) {
-      applied.outcomes.push_back(change_making_room(tables_.tokens, asked, time_ms_, level()));
+      applied.outcomes.push_back(asked.is_revocation() ? change_revocations(tables_.revocations, asked)
+                                                       : change_making_room(tables_.tokens, asked, time_ms_, level()));
     }
   } else if (const auto* kafka_entry = entry.kafka()) {
     for (const auto& asked : kafka_entry->changes) {

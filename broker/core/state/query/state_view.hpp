@@ -25,6 +25,7 @@ class StateView {
   [[nodiscard]] const Groups& groups() const { return tables_.groups; }
   [[nodiscard]] const Schedule& schedule() const { return tables_.schedule; }
   [[nodiscard]] const Tokens& tokens() const { return tables_.tokens; }
+  [[nodiscard]] const RevokedSubjects& revoked() const { return tables_.revocations.index().subjects; }
   [[nodiscard]] const Senders& senders() const { return tables_.senders; }
   [[nodiscard]] const KafkaState& kafka() const { return tables_.kafka; }
   [[nodiscard]] const PackTable& packs() const { return tables_.packs; }

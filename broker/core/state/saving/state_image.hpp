@@ -8,7 +8,7 @@
 //
 // WSTM holds the small tables, whole. It has version 5, version 6 from feature level 2 on, version 7 once there is a
 // token, and version 8 while a group has dead letters or events that were given back or handed out alone, an id is
-// claimed with a lease, or a topic has settings for senders. Feature level 5 has version 9, and level 6 version 10.
+// claimed with a lease, or a topic has settings for senders. Levels 5 to 7 have versions 9 to 11.
 // Older versions can be read: 1 has no settings, 1 and 2 have no groups, 1 to 3 have no ids that outlive their events.
 //
 //     16 applied index u64      24 log time u64, ms         32 last position u64
@@ -100,6 +100,9 @@
 //     behind a delayed event whose payload bytes have + 2^31, the hash of its topic, source and key: 2 u64
 //     behind a token whose size of the name has + 16384: events per second u64, bytes per second u64
 //
+// Version 11 has all that 10 has, and at the end, count of revocations u32, then so many {size u16, subject; issued to,
+// until, banned until: a u64 each (ms since 1970)}.
+//
 // A reader refuses later versions and left-over bytes.
 #pragma once
 
@@ -126,7 +129,8 @@ inline constexpr std::uint16_t kVersionWithTokens = 7;
 inline constexpr std::uint16_t kVersionWithDeliveries = 8;
 inline constexpr std::uint16_t kVersionWithPacks = 9;
 inline constexpr std::uint16_t kVersionOfLevel6 = 10;
-inline constexpr std::uint16_t kStateVersion = kVersionOfLevel6;  ///< the newest that can be read
+inline constexpr std::uint16_t kVersionOfLevel7 = 11;
+inline constexpr std::uint16_t kStateVersion = kVersionOfLevel7;  ///< the newest that can be read
 inline constexpr std::uint16_t kDeltaVersion = 5;
 
 /// The size of what both kinds begin with.

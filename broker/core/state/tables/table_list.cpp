@@ -235,6 +235,7 @@ constexpr auto kSectionsByTag = [] {
 }  // namespace
 
 std::uint16_t version_for(const Tables& tables) {
+  if (tables.levels.level() >= wire::Level::revocations) { return kVersionOfLevel7; }
   if (tables.levels.level() >= wire::Level::saved_state_10) { return kVersionOfLevel6; }
   if (tables.levels.level() >= wire::Level::packs) { return kVersionWithPacks; }
   if (tables.groups.has_deliveries() || !tables.leased_ids.empty() || !tables.senders.empty()) {

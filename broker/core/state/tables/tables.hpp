@@ -8,6 +8,7 @@
 #include "broker/core/state/tables/kafka/kafka_state.hpp"
 #include "broker/core/state/tables/level_raises.hpp"
 #include "broker/core/state/tables/pack_table.hpp"
+#include "broker/core/state/tables/revocations.hpp"
 #include "broker/core/state/tables/schedule/key_timers.hpp"
 #include "broker/core/state/tables/schedule/schedule.hpp"
 #include "broker/core/state/tables/tokens.hpp"

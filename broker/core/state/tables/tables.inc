@@ -28,3 +28,4 @@ WEIR_TABLE(TransactionalIds, transactional_ids, table<&Tables::transactional_ids
 WEIR_TABLE(TransactionPartitions, transaction_partitions, table<&Tables::transaction_partitions>(kVersionOfLevel6, 31))
 WEIR_TABLE(StagedOffsets, staged_offsets, table<&Tables::staged_offsets>(kVersionOfLevel6, 32))
 WEIR_TABLE(StagedBatches, staged_batches, table<&Tables::staged_batches>(kVersionOfLevel6, 33))
+WEIR_TABLE(Revocations, revocations, table<&Tables::revocations>(kVersionOfLevel7, 34))
