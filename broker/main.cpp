@@ -8,6 +8,7 @@
 #include "broker/app/copy_commands.hpp"
 #include "broker/app/serve_command.hpp"
 #include "broker/config/config.hpp"
+#include "broker/config/config_show.hpp"
 #include "broker/config/member_credential.hpp"
 #include "broker/process/process.hpp"
 #include "broker/runtime/endpoint.hpp"
@@ -49,6 +50,14 @@ std::expected<std::string, std::string> try_bucket(const weir::broker::Config& c
   return probed ? config.bucket.url + ": " + *probed : probed;
 }
 
+/// Secrets are in files, but the query of a URL may hold one.
+std::string settings_to_share(weir::broker::LoadedConfig loaded) {
+  for (auto& setting : loaded.settings) {
+    if (setting.value.contains("://")) { setting.value = setting.value.substr(0, setting.value.find('?')); }
+  }
+  return weir::broker::settings_table(loaded);
+}
+
 /// For `weir doctor`, which knows nothing of the broker's settings.
 std::expected<LocalBroker, std::string> local_broker(const std::string& config_file) {
   std::map<std::string, std::string, std::less<>> flags;
@@ -63,6 +72,7 @@ std::expected<LocalBroker, std::string> local_broker(const std::string& config_f
                      .admin_token_file = config.tokens.admin_file,
                      .secrets = {},
                      .certificates = {}};
+  broker.settings = settings_to_share(*loaded);
   const auto& clients = config.certificate;
   const auto& members = config.member_files;
   for (const std::string& file : {config.tokens.admin_file, config.tokens.jwt_secret_file, members.secret, members.key,

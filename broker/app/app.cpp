@@ -21,6 +21,7 @@
 #include "broker/app/restored_packs.hpp"
 #include "broker/app/ticker.hpp"
 #include "broker/config/encryption_files.hpp"
+#include "broker/process/crash_report.hpp"
 #include "broker/process/exit_deadline.hpp"
 #include "broker/process/notify.hpp"
 #include "broker/process/process.hpp"
@@ -95,7 +96,7 @@ class App {
   void open_peer_port();
   void open_store(std::shared_ptr<storage::ObjectStore> bucket);
   void build_node();
-  void open_client_ports(std::shared_ptr<Certificates> certificates);
+  void open_client_ports(std::shared_ptr<Certificates> certificates, const std::weak_ptr<storage::ObjectStore>& bucket);
   void start();
 
   void tick();
@@ -163,12 +164,14 @@ App::~App() {
 int App::run() {
   auto certificates = open_certificates(config_, log_);
   member_credential_ = open_member_credential(config_, log_);
-  auto bucket = config_.bucket.url.empty() ? nullptr : open_bucket(config_.bucket);
+  auto bucket = config_.bucket.url.empty()
+                    ? nullptr
+                    : open_bucket(config_.bucket, values::process_environment, log_renewals(log_));
   if (!bucket) { throw std::runtime_error(bucket.error()); }
   open_peer_port();
-  open_store(*std::move(bucket));
+  open_store(*bucket);
   build_node();
-  open_client_ports(std::move(certificates));
+  open_client_ports(std::move(certificates), *bucket);
   start();
   core_.run();
   log_.info("stopped", {{"exit_code", exit_code_}});
@@ -254,6 +257,7 @@ void App::build_node() {
   events.notice = [this](const std::string& text) { node_log_.notice(text); };
   events.progress = [this](const std::string& text) { node_log_.progress(text); };
   events.tokens = [this](const std::shared_ptr<const TokenTable>& table) { ports_->service().set_tokens(table); };
+  events.revoked = [this](const RevokedSubjects& revoked) { ports_->service().set_revoked(revoked); };
   events.senders = [this](const std::shared_ptr<const SenderTable>& table) { ports_->service().set_senders(table); };
   events.kafka_configs = [this](const auto& table) { ports_->service().set_kafka_configs(table); };
   events.unsettled = [this] { asio::post(core_.context, [this] { node_->settle(); }); };
@@ -276,7 +280,8 @@ void App::build_node() {
 }
 
 /// `certificates`: null if clients' connections are not encrypted.
-void App::open_client_ports(std::shared_ptr<Certificates> certificates) {
+void App::open_client_ports(std::shared_ptr<Certificates> certificates,
+                            const std::weak_ptr<storage::ObjectStore>& bucket) {
   config_.tokens = tokens_;
   ServiceConfig config{.limits = config_.limits,
                        .admin = config_.admin,
@@ -286,6 +291,10 @@ void App::open_client_ports(std::shared_ptr<Certificates> certificates) {
                        .member_credential = member_credential_,
                        .data = config_.data,
                        .flush_times = &disk_->flush_times()};
+  config.bucket_warning = [bucket] {
+    const auto open = bucket.lock();
+    return open ? open->warning() : std::string();
+  };
   std::vector<asio::io_context*> contexts;
   contexts.reserve(config_.net_threads);
   for (std::uint32_t i = 0; i < config_.net_threads; ++i) {
@@ -470,6 +479,7 @@ int live(RunningSettings& settings) {
 
 int run_broker(RunningSettings settings) {
   fill_standard_descriptors();
+  report_crashes();
   std::signal(SIGPIPE, SIG_IGN);
   wake_without_haste();
   try {

@@ -24,6 +24,7 @@ const kViews = [
   {name: "cluster", title: "Cluster", isFor: () => true},
   {name: "live", title: "Raft", isFor: (rights) => rights.isAdmin},
   {name: "timeline", title: "Timeline", isFor: (rights) => rights.isAdmin},
+  {name: "clients", title: "Clients", isFor: (rights) => rights.isAdmin},
   {name: "tokens", title: "Tokens", isFor: (rights) => rights.isAdmin},
   {name: "playground", title: "Playground", isFor: (rights) => rights.isAdmin && hasPlayground},
 ];
@@ -52,11 +53,7 @@ async function show() {
     weir.access === "login" ? "login" : ((views.find((view) => view.name === wanted) ?? views[0])?.name ?? "");
   for (const link of nav.children) {
     if (link.getAttribute("href") !== "#" + name) link.removeAttribute("aria-current");
-    else {
-      link.setAttribute("aria-current", "page");
-      // On a phone not all of them are in sight.
-      link.scrollIntoView({block: "nearest", inline: "center"});
-    }
+    else link.setAttribute("aria-current", "page");
   }
   if (name === shown) return;
   shown = name;

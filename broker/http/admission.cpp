@@ -23,8 +23,7 @@ Decision authorize_route(const Caller& caller, const Match& match) {
   const std::optional<wire::Verb> verb = verb_of(match.route->needs);
   if (!verb) { return {}; }
   if (verb == wire::Verb::publish) { return authorize_publisher(caller, match.name); }
-  const bool is_named = verb != wire::Verb::admin && verb != wire::Verb::metrics;
-  return authorize(caller, *verb, is_named ? std::string_view(match.name) : std::string_view());
+  return authorize(caller, *verb, wire::takes_pattern(*verb) ? std::string_view(match.name) : std::string_view());
 }
 
 /// URLs end up in logs and histories, so a token that lives long must be meant for them.

@@ -5,6 +5,7 @@
 #include "broker/http/routes/backup_route.hpp"
 #include "broker/http/routes/batch_route.hpp"
 #include "broker/http/routes/claim_routes.hpp"
+#include "broker/http/routes/client_list_routes.hpp"
 #include "broker/http/routes/cluster_routes.hpp"
 #include "broker/http/routes/console.hpp"
 #include "broker/http/routes/group_routes.hpp"
@@ -16,6 +17,7 @@
 #include "broker/http/routes/raft_watch_route.hpp"
 #include "broker/http/routes/read_route.hpp"
 #include "broker/http/routes/standby_route.hpp"
+#include "broker/http/routes/token_revocation_routes.hpp"
 #include "broker/http/routes/token_routes.hpp"
 #include "broker/http/routes/topic_delayed_route.hpp"
 #include "broker/http/routes/topic_match_route.hpp"
@@ -26,75 +28,85 @@
 
 namespace weir::broker::http {
 
+namespace route_rows {
+
+using enum Method;
+constexpr auto kRoutes = std::to_array<Route>({
+    {"publish", post, "/v1/events/{topic}", Needs::publish, &kPublishOperation, kByLeader | kStoresEvents},
+    {"read", get, "/v1/events/{topic}", Needs::token, &kReadOperation, kUpgrades | kReadsReplica},
+    {"head", head, "/v1/events/{topic}", Needs::token, &kHeadOperation, kReadsReplica},
+    {"read", get, "/v1/events", Needs::token, &kReadOperation, kUpgrades | kReadsReplica},
+    {"head", head, "/v1/events", Needs::token, &kHeadOperation, kReadsReplica},
+    {"batch", post, "/v1/batch", Needs::token, &kBatchOperation, kByLeader | kStoresEvents},
+    {"key", get, "/v1/keys/{topic}", Needs::subscribe, &kKeyOperation, kReadsReplica},
+    {"key_delete", delete_, "/v1/keys/{topic}", Needs::publish, &kKeyDeleteOperation, kByLeader | kStoresEvents},
+    {"id_find", get, "/v1/ids/{topic}", Needs::subscribe, &kIdFindOperation},
+    {"id_claim", put, "/v1/ids/{topic}", Needs::publish, &kIdClaimOperation, kByLeader},
+    {"id_release", delete_, "/v1/ids/{topic}", Needs::publish, &kIdReleaseOperation, kByLeader},
+    {"groups", get, "/v1/groups", Needs::token, &kGroupsOperation, kWithHead},
+    {"group_claim", post, "/v1/groups/{group}/claim", Needs::group, &kGroupClaimOperation, kByLeader | kReturnsEvents},
+    {"group_commit", post, "/v1/groups/{group}/commit", Needs::group, &kGroupCommitOperation, kByLeader},
+    {"group_renew", post, "/v1/groups/{group}/renew", Needs::group, &kGroupRenewOperation, kByLeader},
+    {"group_nack", post, "/v1/groups/{group}/nack", Needs::group, &kGroupNackOperation, kByLeader},
+    {"group_replay", post, "/v1/groups/{group}/replay", Needs::group, &kGroupReplayOperation, kByLeader | kAudited},
+    {"group_waiting", post, "/v1/groups/{group}/waiting", Needs::group, &kGroupWaitingOperation, kByLeader | kAudited},
+    {"group", get, "/v1/groups/{group}", Needs::group, &kGroupOperation, kWithHead},
+    {"group_put", put, "/v1/groups/{group}", Needs::group, &kGroupPutOperation, kByLeader | kAudited},
+    {"group_remove", delete_, "/v1/groups/{group}", Needs::group, &kGroupRemoveOperation, kByLeader | kAudited},
+    {"topics", get, "/v1/topics", Needs::token, &kTopicsOperation, kWithHead | kReadsReplica | kReadsTables},
+    {"topics_remove", delete_, "/v1/topics", Needs::token, &kTopicsRemoveOperation, kByLeader | kAudited},
+    {"topic", get, "/v1/topics/{topic}", Needs::token, &kTopicOperation, kWithHead | kReadsReplica | kReadsTables},
+    {"topic_put", put, "/v1/topics/{topic}", Needs::topic, &kTopicPutOperation, kByLeader | kAudited},
+    {"topic_change", patch, "/v1/topics/{topic}", Needs::topic, &kTopicChangeOperation, kByLeader | kAudited},
+    {"topic_remove", delete_, "/v1/topics/{topic}", Needs::topic, &kTopicRemoveOperation, kByLeader | kAudited},
+    {"defaults", get, "/v1/defaults", Needs::token, &kDefaultsOperation, kWithHead},
+    {"usage", get, "/v1/usage/{pattern}", Needs::token, &kUsageOperation},
+    {"delayed", get, "/v1/delayed/{topic}", Needs::subscribe, &kDelayedOperation},
+    {"standby", get, "/v1/standby/{topic}", Needs::token, &kStandbyOperation},
+    {"transactions", get, "/v1/transactions", Needs::token, &kTransactionsOperation},
+    {"transaction", get, "/v1/transaction", Needs::token, &kTransactionOperation},
+    {"transaction_abort", delete_, "/v1/transaction", Needs::token, &kTransactionAbortOperation, kByLeader | kAudited},
+    {"cluster", get, "/v1/cluster", Needs::token, &kClusterOperation, kWithHead},
+    {"member_add", post, "/v1/cluster/members", Needs::admin, &kMemberAddOperation, kByLeader | kAudited},
+    {"member_remove", delete_, "/v1/cluster/members/{node}", Needs::admin, &kMemberRemoveOperation,
+     kByLeader | kAudited},
+    {"transfer", post, "/v1/cluster/transfer", Needs::admin, &kTransferOperation, kByLeader | kAudited},
+    {"verify", post, "/v1/cluster/verify", Needs::admin, &kVerifyOperation, kByLeader | kAudited},
+    {"purge", post, "/v1/cluster/purge", Needs::admin, &kPurgeOperation, kByLeader | kAudited},
+    {"give_up", post, "/v1/cluster/packs/{pack}/give-up", Needs::admin, &kGiveUpOperation, kByLeader | kAudited},
+    {"drain", post, "/v1/cluster/drain", Needs::admin, &kDrainOperation, kAudited},
+    {"drain_end", delete_, "/v1/cluster/drain", Needs::admin, &kDrainEndOperation, kAudited},
+    {"raft_log", get, "/v1/raft/log", Needs::admin, &kRaftLogOperation, kWithHead},
+    {"raft_watch", get, "/v1/raft/watch", Needs::admin, &kRaftWatchOperation},
+    {"backup", get, "/v1/backup", Needs::admin, &kBackupOperation, kAudited},
+    {"tokens", get, "/v1/tokens", Needs::admin, &kTokensOperation, kWithHead},
+    {"token_put", put, "/v1/tokens/{name}", Needs::admin, &kTokenPutOperation, kByLeader | kAudited},
+    {"token_remove", delete_, "/v1/tokens/{name}", Needs::admin, &kTokenRemoveOperation, kByLeader | kAudited},
+    {"revocations", get, "/v1/revocations", Needs::revoke, &kRevocationsOperation},
+    {"revocation_put", put, "/v1/revocations", Needs::revoke, &kRevocationPutOperation, kByLeader | kAudited},
+    {"revocation_lift", delete_, "/v1/revocations", Needs::revoke, &kRevocationLiftOperation, kByLeader | kAudited},
+    {"connections", get, "/v1/connections", Needs::admin, &kConnectionsOperation},
+    {"connection_close", delete_, "/v1/connections/{connection}", Needs::admin, &kConnectionCloseOperation, kAudited},
+    {"session", get, "/v1/session", Needs::token, &kSessionOperation},
+    {"session_begin", post, "/v1/session", Needs::nothing, &kSessionBeginOperation},
+    {"session_end", delete_, "/v1/session", Needs::nothing, &kSessionEndOperation},
+    {"websocket", get, "/v1/ws", Needs::nothing, &kWebsocketOperation, kUpgrades},
+    {"schema", get, "/v1/schema/{file}", Needs::nothing, &kSchemaOperation, kWithHead},
+    {"openapi", get, "/openapi.json", Needs::nothing, &kOpenapiOperation, kWithHead},
+    {"asyncapi", get, "/asyncapi.json", Needs::nothing, &kAsyncapiOperation, kWithHead},
+    {"healthz", get, "/healthz", Needs::nothing, &kHealthzOperation, kWithHead | kHealthCheck},
+    {"readyz", get, "/readyz", Needs::metrics, &kReadyzOperation, kWithHead | kHealthCheck | kOpenStatus},
+    {"metrics", get, "/metrics", Needs::metrics, &kMetricsOperation, kWithHead},
+    {"root", get, "/", Needs::nothing, &kRootOperation, kWithHead},
+    {"playground", get, "/ui/playground.json", Needs::token, &kPlaygroundOperation, kWithHead},
+    {"console", get, "/ui/{file}", Needs::nothing, &kConsoleOperation, kWithHead},
+    {"preflight", options, "*", Needs::nothing, &kPreflightOperation},
+});
+
+}  // namespace route_rows
+
 std::span<const Route> route_table() {
-  using enum Method;
-  static constexpr auto kRoutes = std::to_array<Route>({
-      {"publish", post, "/v1/events/{topic}", Needs::publish, &kPublishOperation, kByLeader | kStoresEvents},
-      {"read", get, "/v1/events/{topic}", Needs::token, &kReadOperation, kUpgrades | kReadsReplica},
-      {"head", head, "/v1/events/{topic}", Needs::token, &kHeadOperation, kReadsReplica},
-      {"read", get, "/v1/events", Needs::token, &kReadOperation, kUpgrades | kReadsReplica},
-      {"head", head, "/v1/events", Needs::token, &kHeadOperation, kReadsReplica},
-      {"batch", post, "/v1/batch", Needs::token, &kBatchOperation, kByLeader | kStoresEvents},
-      {"key", get, "/v1/keys/{topic}", Needs::subscribe, &kKeyOperation, kReadsReplica},
-      {"key_delete", delete_, "/v1/keys/{topic}", Needs::publish, &kKeyDeleteOperation, kByLeader | kStoresEvents},
-      {"id_find", get, "/v1/ids/{topic}", Needs::subscribe, &kIdFindOperation},
-      {"id_claim", put, "/v1/ids/{topic}", Needs::publish, &kIdClaimOperation, kByLeader},
-      {"id_release", delete_, "/v1/ids/{topic}", Needs::publish, &kIdReleaseOperation, kByLeader},
-      {"groups", get, "/v1/groups", Needs::token, &kGroupsOperation, kWithHead},
-      {"group_claim", post, "/v1/groups/{group}/claim", Needs::group, &kGroupClaimOperation,
-       kByLeader | kReturnsEvents},
-      {"group_commit", post, "/v1/groups/{group}/commit", Needs::group, &kGroupCommitOperation, kByLeader},
-      {"group_renew", post, "/v1/groups/{group}/renew", Needs::group, &kGroupRenewOperation, kByLeader},
-      {"group_nack", post, "/v1/groups/{group}/nack", Needs::group, &kGroupNackOperation, kByLeader},
-      {"group_replay", post, "/v1/groups/{group}/replay", Needs::group, &kGroupReplayOperation, kByLeader},
-      {"group_waiting", post, "/v1/groups/{group}/waiting", Needs::group, &kGroupWaitingOperation, kByLeader},
-      {"group", get, "/v1/groups/{group}", Needs::group, &kGroupOperation, kWithHead},
-      {"group_put", put, "/v1/groups/{group}", Needs::group, &kGroupPutOperation, kByLeader},
-      {"group_remove", delete_, "/v1/groups/{group}", Needs::group, &kGroupRemoveOperation, kByLeader},
-      {"topics", get, "/v1/topics", Needs::token, &kTopicsOperation, kWithHead | kReadsReplica | kReadsTables},
-      {"topics_remove", delete_, "/v1/topics", Needs::token, &kTopicsRemoveOperation, kByLeader},
-      {"topic", get, "/v1/topics/{topic}", Needs::token, &kTopicOperation, kWithHead | kReadsReplica | kReadsTables},
-      {"topic_put", put, "/v1/topics/{topic}", Needs::topic, &kTopicPutOperation, kByLeader},
-      {"topic_change", patch, "/v1/topics/{topic}", Needs::topic, &kTopicChangeOperation, kByLeader},
-      {"topic_remove", delete_, "/v1/topics/{topic}", Needs::topic, &kTopicRemoveOperation, kByLeader},
-      {"defaults", get, "/v1/defaults", Needs::token, &kDefaultsOperation, kWithHead},
-      {"usage", get, "/v1/usage/{pattern}", Needs::token, &kUsageOperation},
-      {"delayed", get, "/v1/delayed/{topic}", Needs::subscribe, &kDelayedOperation},
-      {"standby", get, "/v1/standby/{topic}", Needs::token, &kStandbyOperation},
-      {"transactions", get, "/v1/transactions", Needs::token, &kTransactionsOperation},
-      {"transaction", get, "/v1/transaction", Needs::token, &kTransactionOperation},
-      {"transaction_abort", delete_, "/v1/transaction", Needs::token, &kTransactionAbortOperation, kByLeader},
-      {"cluster", get, "/v1/cluster", Needs::token, &kClusterOperation, kWithHead},
-      {"member_add", post, "/v1/cluster/members", Needs::admin, &kMemberAddOperation, kByLeader},
-      {"member_remove", delete_, "/v1/cluster/members/{node}", Needs::admin, &kMemberRemoveOperation, kByLeader},
-      {"transfer", post, "/v1/cluster/transfer", Needs::admin, &kTransferOperation, kByLeader},
-      {"verify", post, "/v1/cluster/verify", Needs::admin, &kVerifyOperation, kByLeader},
-      {"purge", post, "/v1/cluster/purge", Needs::admin, &kPurgeOperation, kByLeader},
-      {"give_up", post, "/v1/cluster/packs/{pack}/give-up", Needs::admin, &kGiveUpOperation, kByLeader},
-      {"drain", post, "/v1/cluster/drain", Needs::admin, &kDrainOperation},
-      {"drain_end", delete_, "/v1/cluster/drain", Needs::admin, &kDrainEndOperation},
-      {"raft_log", get, "/v1/raft/log", Needs::admin, &kRaftLogOperation, kWithHead},
-      {"raft_watch", get, "/v1/raft/watch", Needs::admin, &kRaftWatchOperation},
-      {"backup", get, "/v1/backup", Needs::admin, &kBackupOperation},
-      {"tokens", get, "/v1/tokens", Needs::admin, &kTokensOperation, kWithHead},
-      {"token_put", put, "/v1/tokens/{name}", Needs::admin, &kTokenPutOperation, kByLeader},
-      {"token_remove", delete_, "/v1/tokens/{name}", Needs::admin, &kTokenRemoveOperation, kByLeader},
-      {"session", get, "/v1/session", Needs::token, &kSessionOperation},
-      {"session_begin", post, "/v1/session", Needs::nothing, &kSessionBeginOperation},
-      {"session_end", delete_, "/v1/session", Needs::nothing, &kSessionEndOperation},
-      {"websocket", get, "/v1/ws", Needs::nothing, &kWebsocketOperation, kUpgrades},
-      {"schema", get, "/v1/schema/{file}", Needs::nothing, &kSchemaOperation, kWithHead},
-      {"openapi", get, "/openapi.json", Needs::nothing, &kOpenapiOperation, kWithHead},
-      {"asyncapi", get, "/asyncapi.json", Needs::nothing, &kAsyncapiOperation, kWithHead},
-      {"healthz", get, "/healthz", Needs::nothing, &kHealthzOperation, kWithHead | kHealthCheck},
-      {"readyz", get, "/readyz", Needs::metrics, &kReadyzOperation, kWithHead | kHealthCheck | kOpenStatus},
-      {"metrics", get, "/metrics", Needs::metrics, &kMetricsOperation, kWithHead},
-      {"root", get, "/", Needs::nothing, &kRootOperation, kWithHead},
-      {"playground", get, "/ui/playground.json", Needs::token, &kPlaygroundOperation, kWithHead},
-      {"console", get, "/ui/{file}", Needs::nothing, &kConsoleOperation, kWithHead},
-      {"preflight", options, "*", Needs::nothing, &kPreflightOperation},
-  });
-  return kRoutes;
+  return route_rows::kRoutes;
 }
 
 }  // namespace weir::broker::http

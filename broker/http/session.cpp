@@ -13,6 +13,7 @@
 #include "broker/http/message/origin.hpp"
 #include "broker/http/message/request_id.hpp"
 #include "broker/http/message/response.hpp"
+#include "broker/http/request_audit.hpp"
 #include "broker/http/router.hpp"
 #include "broker/http/routes/leader_route.hpp"
 #include "broker/http/routes/min_cursor.hpp"
@@ -20,7 +21,6 @@
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/http/websocket/websocket.hpp"
 #include "broker/runtime/hop.hpp"
-#include "broker/runtime/log.hpp"
 #include "broker/service/quota/fair_refusal.hpp"
 
 namespace weir::broker::http {
@@ -67,10 +67,12 @@ std::size_t body_bytes_max(const Request& request, const std::expected<Match, Pr
 }
 
 /// Checks Host, Origin and Content-Encoding, then finds the route.
-std::expected<Match, Problem> admit(Request& request, const AccessRules& access) {
+std::expected<Match, Problem> admit(Request& request, Connection& connection) {
+  const AccessRules& access = connection.http().access();
   take_url_token(request);
   drop_foreign_cookies(request, access);
   if (auto allowed = check_access(request, access); !allowed) {
+    connection.visitor().leave();  // the audit trail must not name whoever sent the last request
     return std::unexpected(problem_of(forbidden(std::move(allowed.error()))));
   }
   if (has_invalid_request_id(request)) { return std::unexpected(problem_of(bad_request(std::string(kRequestIdRule)))); }
@@ -82,25 +84,6 @@ std::expected<Match, Problem> admit(Request& request, const AccessRules& access)
 
 enum class Next : std::uint8_t { request = 1, close = 2 };
 
-/// Changes of settings, groups, members and tokens, and all else that only admins may do.
-bool is_logged(const Request& request, const Route& route) {
-  if (request.method == Method::get || request.method == Method::head) { return false; }
-  if (route.needs == Needs::admin) { return true; }
-  return request.method != Method::post && (route.needs == Needs::topic || route.needs == Needs::group);
-}
-
-void log_change(const NetThread& thread, const Request& request, unsigned status) {
-  constexpr unsigned kOutcomeUnknown = 504;
-  const Log* log = thread.log();
-  if (log == nullptr || (status >= 300 && status != kOutcomeUnknown)) { return; }
-  const auto passed_on_by = request.field(kForwardedBy);
-  log->info(passed_on_by ? "changed for a client of " + std::string(*passed_on_by) : "changed for a client",
-            {{"request", request.method_text + ' ' + request.path},
-             {"body", request.body},
-             {"status", status},
-             {"by", request.caller ? request.caller->name : "anybody"}});
-}
-
 /// What waited for events, or for this node to catch up, is not given to somebody whose token has ended meanwhile. A
 /// write is done by then, and its answer says so.
 bool must_still_be_admitted(const Request& request, const Route& route) {
@@ -110,8 +93,8 @@ bool must_still_be_admitted(const Request& request, const Route& route) {
 
 /// Returns the route's response, or what is sent in its place.
 Response checked_answer(Connection& connection, const Request& request, const Route& route, Response response) {
+  audit_request(connection, request, &route, response);
   if (response.after == After::already_sent) { return response; }
-  if (is_logged(request, route)) { log_change(connection.thread(), request, response.status); }
   const bool is_withheld = must_still_be_admitted(request, route) && !connection.visitor().is_admitted();
   if (is_withheld) { return to_response(connection.visitor().refusal()); }
   return response;
@@ -191,7 +174,7 @@ asio::awaitable<void> give_up_body(SharedConnection connection, std::shared_ptr<
 asio::awaitable<Next> serve_request(SharedConnection connection, SharedEncoders encoders,
                                     std::shared_ptr<RequestParser> parser) {
   const std::shared_ptr<Request> request(parser, &parser->request());
-  auto match = admit(*request, connection->http().access());
+  auto match = admit(*request, *connection);
   const Transport transport = transport_of(*request, match);
   if (match) {
     auto decision = authorize_request(*connection, *request, *match, transport);
@@ -207,6 +190,7 @@ asio::awaitable<Next> serve_request(SharedConnection connection, SharedEncoders 
     }
     match = std::unexpected(protocol.error());
   }
+  if (!match) { audit_request(*connection, *request, nullptr, to_response(match.error())); }
   if (!match && request->framing != BodyCoding::none) {
     co_await refuse_and_close(connection, request, std::move(match.error()));
     co_return Next::close;
@@ -255,8 +239,7 @@ asio::awaitable<Next> serve_request(SharedConnection connection, SharedEncoders 
   bool sent = sent_now == answer.size();
   if (!sent) { sent = co_await connection->write(std::move(answer), sent_now); }
   if (sent && after != After::keep_alive) { co_await connection->linger(); }
-  const Next next = sent && after == After::keep_alive ? Next::request : Next::close;
-  co_return next;
+  co_return sent&& after == After::keep_alive ? Next::request : Next::close;
 }
 
 bool asks_for_health(const Request& request) {

@@ -64,6 +64,12 @@ std::string Connection::host() const {
   return '/' + stream_.socket().remote_endpoint(unknown).address().to_string();
 }
 
+ConnectionInfo Connection::describe() const {
+  ConnectionInfo info = session_->describe("kafka", queued_.bytes());
+  info.subscriptions = state_.fetched;
+  return info;
+}
+
 bool Connection::has_hung_up() {
   pollfd socket{.fd = stream_.socket().native_handle(), .events = POLLRDHUP, .revents = 0};
   return ::poll(&socket, 1, 0) > 0;
@@ -157,6 +163,7 @@ asio::awaitable<bool> Connection::fill(std::size_t size) {
     }
     end_ += count;
     thread().metrics().bytes_received.fetch_add(count, std::memory_order_relaxed);
+    session_->traffic().bytes_in += count;
     if (failed) { co_return false; }
   }
   co_return !is_leaving_;
@@ -213,6 +220,7 @@ asio::awaitable<void> Connection::write_responses(std::shared_ptr<Connection> se
       const auto [failed, count] = co_await self->stream_.async_write_some(asio::buffer(bytes) + sent, kAwait);
       sent += count;
       self->thread().metrics().bytes_sent.fetch_add(count, std::memory_order_relaxed);
+      self->session_->traffic().bytes_out += count;
       if (failed) { self->kill(); }
     }
     self->write_deadline_ = SteadyClock::time_point::max();

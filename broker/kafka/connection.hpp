@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "broker/core/kafka/observed_stamps.hpp"
 #include "broker/core/writing/unconfirmed_batches.hpp"
@@ -37,6 +38,7 @@ struct ClientState {
   std::string mechanism;            ///< of the SASL exchange in progress; empty = none is
   bool expects_bare_token = false;  ///< after SaslHandshake 0, the next frame is no request
   std::map<std::string, FetchCursor, std::less<>> cursors;
+  std::vector<SubscriptionInfo> fetched;  ///< the partitions of the last Fetch, for the list of connections
   UnconfirmedBatches unconfirmed;
   ObservedStamps stamps;
   raft::Term coordinator_term;      ///< the first in which the client can have taken this node for its coordinator
@@ -68,7 +70,7 @@ class Connection : public Client, public std::enable_shared_from_this<Connection
   [[nodiscard]] bool has_hung_up();
   /// Records that this connection serves the purpose. False: a newer one has, so the request may be late.
   [[nodiscard]] bool is_newest_for(std::initializer_list<std::string_view> purpose) {
-    return port_->newest.take(purpose, number_);
+    return port_->newest.take(purpose, number());
   }
   /// Of the request that is being served.
   [[nodiscard]] ObservedStamps::Arrival arrival() { return has_hung_up() ? ObservedStamps::Arrival{} : arrival_; }
@@ -112,6 +114,8 @@ class Connection : public Client, public std::enable_shared_from_this<Connection
   void send_away() override { wake(); }
   void drain() override { leave(); }
   void kill() override;
+  [[nodiscard]] std::uint64_t number() const override { return session_->number(); }
+  [[nodiscard]] ConnectionInfo describe() const override;
 
  private:
   struct Response {
@@ -131,7 +135,6 @@ class Connection : public Client, public std::enable_shared_from_this<Connection
 
   std::shared_ptr<ClientSession> session_;
   std::shared_ptr<Port> port_;
-  std::uint64_t number_ = port_->newest.next_number();
   tls::Stream stream_;
   ObservedStamps::Arrival arrival_;
   SteadyClock::time_point prompt_at_;  ///< when arrival_ was last renewed

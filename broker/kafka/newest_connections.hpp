@@ -3,7 +3,6 @@
 #pragma once
 
 #include <algorithm>
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
@@ -18,9 +17,6 @@ namespace weir::broker::kafka {
 
 class NewestConnections {
  public:
-  /// The number of a connection that has just been accepted.
-  [[nodiscard]] std::uint64_t next_number() { return ++last_number_; }
-
   /// Records that the connection serves this purpose. False: a newer one has done so.
   [[nodiscard]] bool take(std::initializer_list<std::string_view> purpose, std::uint64_t connection) {
     std::uint64_t key = 0;
@@ -37,7 +33,6 @@ class NewestConnections {
   /// Two generations take about 8 MiB. A purpose is forgotten if it goes unused for a whole one.
   static constexpr std::size_t kPurposesMax = 100'000;
 
-  std::atomic<std::uint64_t> last_number_ = 0;
   std::mutex mutex_;
   std::unordered_map<std::uint64_t, std::uint64_t> newest_;
   std::unordered_map<std::uint64_t, std::uint64_t> older_;

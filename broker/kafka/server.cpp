@@ -85,7 +85,8 @@ Served serve_connection(std::shared_ptr<Connection> connection) {
 }  // namespace
 
 std::expected<std::uint16_t, std::string> open_port(Service& service, const Endpoint& address) {
-  const auto serve = [port = std::make_shared<Port>()](boost::asio::ip::tcp::socket socket, std::shared_ptr<ClientSession> session) {
+  const auto serve = [port = std::make_shared<Port>()](boost::asio::ip::tcp::socket socket,
+                                                       std::shared_ptr<ClientSession> session) {
     const auto executor = session->thread()->executor();
     spawn(executor, serve_connection(std::make_shared<Connection>(std::move(socket), std::move(session), port)));
   };

@@ -28,7 +28,7 @@ class ExitDeadline {
     }
     // Even this write hangs if stderr is a file on the disk that hangs.
     std::thread([] {
-      write_briefly(STDERR_FILENO, "weir: the stop took too long; what was acknowledged is on disk\n");
+      write_briefly(STDERR_FILENO, "weir: the stop took too long; exiting without waiting for the disk\n");
     }).detach();
     std::this_thread::sleep_for(std::chrono::milliseconds(250));
     std::_Exit(1);

@@ -90,6 +90,7 @@ Service::Service(ServiceConfig config, Gateway& gateway, const std::vector<asio:
     : state_(std::make_shared<ServiceState>(std::move(config), gateway)) {
   for (asio::io_context* const net : nets) {
     threads_.push_back(std::make_shared<NetThread>(threads_.size(), *net, state_));
+    state_->threads.emplace_back(threads_.back());
   }
   if (state_->config.certificates || state_->config.member_credential) {
     certificate_watch_ = std::make_shared<CertificateWatch>(state_, threads_);
@@ -109,6 +110,12 @@ std::expected<std::uint16_t, std::string> Service::listen(Port port) {
 void Service::set_tokens(const std::shared_ptr<const TokenTable>& table) {
   for (const auto& thread : threads_) {
     asio::post(thread->net(), [thread, table] { thread->credentials().set(table); });
+  }
+}
+
+void Service::set_revoked(const RevokedSubjects& revoked) {
+  for (const auto& thread : threads_) {
+    asio::post(thread->net(), [thread, revoked] { thread->credentials().set_revoked(revoked); });
   }
 }
 

@@ -34,6 +34,8 @@ class Service {
 
   /// The tokens in force, from NodeEvents::tokens. Any thread.
   void set_tokens(const std::shared_ptr<const TokenTable>& table);
+  /// From NodeEvents::revoked. Any thread.
+  void set_revoked(const RevokedSubjects& revoked);
   /// See Credentials::set_jwt(). Any thread, one at a time.
   void set_jwt(const JwtRules& rules, const KeyRequest& request_key);
   /// The settings of topics for senders, from NodeEvents::senders. Any thread.

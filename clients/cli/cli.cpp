@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "clients/cli/access/certificate.hpp"
+#include "clients/cli/access/clients.hpp"
 #include "clients/cli/access/secret.hpp"
 #include "clients/cli/access/token.hpp"
 #include "clients/cli/base/invocation.hpp"
@@ -60,6 +61,7 @@ struct Command {
   GroupOptions groups;
   TransactionOptions transactions;
   TokenOptions tokens;
+  ClientListOptions clients;
   RaftLogOptions raft_log;
   RaftWatchOptions raft_watch;
   MemberOptions members;
@@ -91,6 +93,9 @@ void add_verbs(CLI::App& root, Command& command, const ServerCommands& server) {
   add_purge(root, command.invocation, command.members);
   add_give_up(root, command.invocation, command.members, server);
   add_tokens(add_parent(root, "token", "Tokens: who may do what"), command.invocation, command.tokens);
+  add_connections(add_parent(root, "connection", "The connections of clients"), command.invocation, command.clients);
+  add_revocations(add_parent(root, "revocation", "Users who are signed out or banned"), command.invocation,
+                  command.clients);
   add_secrets(add_parent(root, "secret", "The secret that members share"), command.exit_code);
   add_certificates(add_parent(root, "certificate", "TLS certificates"), command.exit_code);
   add_doctor(root, command.invocation, command.doctor, server);
@@ -107,10 +112,13 @@ const CLI::App& last_verb(const CLI::App& root) {
 
 /// Whether the command that was called changes a cluster or a file, and prints only a report of that.
 bool makes_change(const CLI::App& root) {
-  constexpr auto kVerbs = std::to_array<std::string_view>(
-      {"abort",   "add",    "backup", "create",  "dead-letter", "drain", "give-up", "promote", "pub",  "purge",
-       "recover", "remove", "replay", "restore", "retry",       "rm",    "seek",    "set",     "skip", "transfer"});
+  constexpr auto kVerbs =
+      std::to_array<std::string_view>({"abort",   "add",     "backup", "close", "create",  "dead-letter", "drain",
+                                       "give-up", "promote", "pub",    "purge", "recover", "remove",      "replay",
+                                       "restore", "retry",   "rm",     "seek",  "set",     "skip",        "transfer"});
   const CLI::App& verb = last_verb(root);
+  const CLI::Option* const dry_run = verb.get_option_no_throw("--dry-run");
+  if (dry_run != nullptr && dry_run->count() > 0) { return false; }
   const CLI::Option* const cancel = verb.get_option_no_throw("--cancel");
   return std::ranges::find(kVerbs, verb.get_name()) != kVerbs.end() || (cancel != nullptr && cancel->count() > 0);
 }

@@ -32,6 +32,7 @@ struct LocalBroker {
   /// The files that only the broker's user may be able to read.
   std::vector<std::string> secrets;
   std::vector<Certificate> certificates;
+  std::string settings = {};  ///< as `weir config show` prints them
   /// Makes requests to the broker's bucket, and says in one line what works or what is wrong. Null: there is no bucket.
   std::function<std::expected<std::string, std::string>()> try_bucket = {};
 };

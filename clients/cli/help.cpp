@@ -24,8 +24,9 @@ constexpr std::array kHelpGroups{
     HelpGroup{.heading = "Commands for running brokers", .commands = "dev serve config"},
     HelpGroup{.heading = "Commands for events", .commands = "pub sub get key id push mirror"},
     HelpGroup{.heading = "Commands for topics and groups", .commands = "topic group txn"},
-    HelpGroup{.heading = "Commands for operating a cluster", .commands = "cluster health doctor purge raft bench"},
-    HelpGroup{.heading = "Commands for access", .commands = "token certificate secret"},
+    HelpGroup{.heading = "Commands for operating a cluster",
+              .commands = "cluster connection health doctor purge raft bench"},
+    HelpGroup{.heading = "Commands for access", .commands = "token revocation certificate secret"},
     HelpGroup{.heading = "Commands for backup and recovery", .commands = "backup restore recover give-up storage"},
 };
 constexpr std::string_view kHelpForTheRest = "Commands for other purposes";

@@ -103,6 +103,27 @@ Result<DefaultsAnswer> defaults_answer(Client& client, std::string_view pattern,
   return DefaultsAnswer{.defaults = *std::move(view), .json = std::move(response->body)};
 }
 
+/// Older brokers refuse the parameter, as they do all that they do not know.
+Result<DryRun> dry_run(Client& client, HttpRequest request) {
+  add_parameter(request.target, "dry_run", "true");
+  const auto response = client.ask_twice(request);
+  if (!response) { return std::unexpected(response.error()); }
+  const auto all = json_object(response->body).value_or(boost::json::object());
+  if (json_bool(all, "dry_run") != true) { return failure(errc::bad_answer, "the response is not that of a dry run"); }
+  DryRun found{.topics = json_u64(all, "topics").value_or(0),
+               .events = json_u64(all, "events").value_or(0),
+               .json = response->body};
+  const auto items = json_items(json_member(response->body, "losses").value_or(""));
+  for (const std::string_view item : items.value_or(std::vector<std::string_view>())) {
+    const auto loss = json_object(item).value_or(boost::json::object());
+    found.losses.push_back({.topic = text_or(loss, "topic"),
+                            .events = json_u64(loss, "events").value_or(0),
+                            .of = json_u64(loss, "of").value_or(0),
+                            .is_removed = json_bool(loss, "removed") == true});
+  }
+  return found;
+}
+
 }  // namespace
 
 Result<TopicAnswer> create_topic(Client& client, std::string_view topic, const TopicSettings& settings) {
@@ -170,6 +191,21 @@ Result<std::uint64_t> remove_topics(Client& client, std::string_view pattern,
     if (on_progress) { on_progress(total); }
   } while (!after.empty());
   return total;
+}
+
+Result<DryRun> dry_run_change(Client& client, std::string_view name, const TopicSettings& settings) {
+  return dry_run(client, settings_request("PATCH", name, body_of(settings)));
+}
+
+Result<DryRun> dry_run_remove(Client& client, std::string_view name) {
+  return dry_run(client, settings_request("DELETE", name));
+}
+
+Result<DryRun> dry_run_remove_topics(Client& client, std::string_view pattern) {
+  if (!is_pattern(pattern)) { return failure(errc::bad_argument, std::string(pattern) + " has neither * nor **"); }
+  HttpRequest request{.method = "DELETE", .target = "/v1/topics"};
+  add_parameter(request.target, "match", pattern);
+  return dry_run(client, std::move(request));
 }
 
 Result<UsageView> quota_usage(Client& client, std::string_view pattern, const UsageOptions& options) {

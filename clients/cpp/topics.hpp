@@ -95,6 +95,24 @@ struct DefaultsAnswer {
 [[nodiscard]] Result<std::uint64_t> remove_topics(Client& client, std::string_view pattern,
                                                   const std::function<void(std::uint64_t)>& on_progress = {});
 
+/// What a change would delete now (docs/api/topics.md#dry-runs).
+struct DryRun {
+  struct Loss {
+    std::string topic;
+    std::uint64_t events = 0;
+    std::uint64_t of = 0;
+    bool is_removed = false;
+  };
+  std::uint64_t topics = 0;
+  std::uint64_t events = 0;
+  std::vector<Loss> losses = {};  ///< of the first topics
+  std::string json = {};
+};
+/// These change nothing. The first two take a topic, or a pattern for its defaults.
+[[nodiscard]] Result<DryRun> dry_run_change(Client& client, std::string_view name, const TopicSettings& settings);
+[[nodiscard]] Result<DryRun> dry_run_remove(Client& client, std::string_view name);
+[[nodiscard]] Result<DryRun> dry_run_remove_topics(Client& client, std::string_view pattern);
+
 struct UsageOptions {
   std::string tenant = {};  ///< only this one
   std::string from = {};    ///< UsageView::next

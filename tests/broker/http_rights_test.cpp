@@ -67,6 +67,7 @@ std::vector<std::string> served(Needs needs) {
     case Needs::group:
       return {"worker"};
     case Needs::topic:
+    case Needs::revoke:
     case Needs::admin:
       break;
   }
@@ -280,7 +281,8 @@ TEST(HttpRights, ChangesAreLoggedWithWhoAskedForThem) {
   const std::string lines = ::testing::internal::GetCapturedStderr();
   EXPECT_THAT(lines, HasSubstr(R"(request="PUT /v1/topics/t" body="{\"dedup\":\"1h\"}" status=201 by=anybody)"));
   EXPECT_THAT(lines, HasSubstr(R"(request="DELETE /v1/topics/t" body="" status=200 by=ops)"));
-  EXPECT_EQ(std::ranges::count(lines, '\n'), 2) << lines;
+  EXPECT_THAT(lines, HasSubstr(R"(request="DELETE /v1/topics/t" status=403 by=reader from=127.0.0.1:)"));
+  EXPECT_EQ(std::ranges::count(lines, '\n'), 3) << lines;
 }
 
 TEST(WebSocketRights, EachFrameIsJudged) {

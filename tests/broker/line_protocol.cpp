@@ -67,6 +67,8 @@ class Peer : public Client, public std::enable_shared_from_this<Peer> {
     send(error_line(unauthenticated()));
     drain();
   }
+  [[nodiscard]] std::uint64_t number() const override { return session_->number(); }
+  [[nodiscard]] ConnectionInfo describe() const override { return session_->describe("lines", queued_.bytes()); }
   void send_away() override { drain(); }
   void drain() override {
     leaves_ = true;

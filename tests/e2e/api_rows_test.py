@@ -120,6 +120,7 @@ class Conversation:
     def learn(self, members):
         if isinstance(members, dict):
             self.known |= {name: value for name, value in members.items() if isinstance(value, (str, int))}
+            self.learn(next(iter(members.get("connections", [])), None))
 
     def agrees(self, expected):
         status, _, text = self.filled(expected).partition(" ")

@@ -18,7 +18,7 @@ import npm  # noqa: E402  (the path comes first)
 from browser import Browser  # noqa: E402  (the path comes first)
 from cluster import Cluster, wait_until  # noqa: E402
 
-VIEWS = ["live", "timeline", "topics", "groups", "cluster", "tokens"]
+VIEWS = ["live", "timeline", "topics", "groups", "cluster", "clients", "tokens"]
 ADDRESSES = {"groups": "groups/billing"}
 SIZES = {"desk": (1280, 800), "phone": (390, 844)}
 SCHEMES = ["light", "dark"]

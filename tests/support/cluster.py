@@ -138,7 +138,7 @@ class Broker:
         line += ["--http", self.http_address, "--raft", self.raft_address, "--peers", self.peers]
         return line + self.extra
 
-    def give_secrets(self, texts):
+    def give_secrets(self, texts: dict[str, str]) -> None:
         """Takes {flag: text}. Writes each text to a private file, which that flag names."""
         for flag, text in texts.items():
             file = self.log.with_name(f"{self.name}{flag}")

@@ -1,5 +1,5 @@
 """A mock on loopback that issues temporary access keys for a StandIn: as STS does for a web identity, and as JSON for
-a `credential_process`."""
+a `credential_process` or as a container's agent."""
 
 import http.server
 import json
@@ -26,10 +26,18 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         if self.server.is_refusing:
             return self.respond(403, "")
+        if self.path == "/agent":
+            if self.headers["authorization"] != self.server.token:
+                return self.respond(401, "")
+            key = self.server.issue()
+            return self.respond(200, json.dumps({"Token": key.pop("SessionToken"), **key}))
         self.respond(200, json.dumps({"Version": 1, **self.server.issue()}))
 
     def do_POST(self) -> None:
         form = dict(parse_qsl(self.rfile.read(int(self.headers["content-length"])).decode()))
+        if self.server.busy_count > 0:
+            self.server.busy_count -= 1
+            return self.respond(503, "")
         expected = {"Action": "AssumeRoleWithWebIdentity", "Version": "2011-06-15", "RoleArn": ROLE}
         expected |= {"RoleSessionName": "weir", "WebIdentityToken": self.server.token}
         if self.server.is_refusing or form != expected:
@@ -55,6 +63,7 @@ class KeyIssuer(http.server.HTTPServer):
         self.bucket = bucket
         self.lifetime_s = 3600.0
         self.is_refusing = False
+        self.busy_count = 0
         self.keys: dict[str, dict[str, Any]] = {}
         self.token_file = bucket.folder / "identity"
         self.rotate_token()

@@ -4,12 +4,15 @@ import base64
 import itertools
 import json
 import re
+import signal
 import string
 import time
+from pathlib import Path
 
 import jwt
 from cluster import LOOPBACK, TIME_FACTOR, wait_until
 from forgetting import wait_until_forgotten
+from secrets_in_output import new_secret
 from stream_cutter import PLACES, WAYS, Cut, Cutter
 
 from faulty_server import FaultyServer  # noqa: E402  (the path comes first)
@@ -216,6 +219,14 @@ class Scene:
         self.expires = int(time.time() + seconds * TIME_FACTOR)
         self.jwts.append(jwt.encode({"sub": "ann", "exp": self.expires}, self.test.jwt_secret, "HS256"))
         self.write_file(self.jwts[-1])
+
+    def rotate_key(self):
+        """Replaces the broker's secret, and the JWT in $file before that takes effect."""
+        broker = self.cluster["n1"]
+        self.test.jwt_secret = new_secret()
+        Path(broker.extra[broker.extra.index("--jwt-secret-file") + 1]).write_text(self.test.jwt_secret)
+        self.new_jwt()
+        broker.process.send_signal(signal.SIGHUP)
 
     def jwt_ends(self):
         """Waits for the last moments of the latest JWT."""

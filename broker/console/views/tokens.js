@@ -129,6 +129,7 @@ function creation(weir, created) {
     html("button", {}, "Create"),
   );
   const note =
-    "Rights are pub:PATTERN, pub-self:PATTERN, sub:PATTERN, topic:PATTERN, group:NAME, txn:ID, metrics and admin.";
+    "Rights are pub:PATTERN, pub-self:PATTERN, sub:PATTERN, topic:PATTERN, group:NAME, txn:ID, metrics, revoke " +
+    "and admin.";
   return card("New token", note, form, said);
 }

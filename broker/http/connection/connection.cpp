@@ -88,6 +88,7 @@ asio::awaitable<ReadEnd> Connection::read() {
   const auto [ec, count] = co_await stream_.async_read_some(room, asio::as_tuple(asio::use_awaitable));
   input_.commit(count);
   thread_->metrics().bytes_received.fetch_add(count, std::memory_order_relaxed);
+  session_->traffic().bytes_in += count;
   if (!ec) { co_return ReadEnd::more; }
   co_return timed_out_ ? ReadEnd::timed_out : ReadEnd::closed;
 }
@@ -98,10 +99,15 @@ void Connection::set_idle(bool idle) {
   if (idle && input_.size() == 0 && input_.capacity() > kReadBytes) { input_.shrink_to_fit(); }
 }
 
+void Connection::count_sent(std::size_t bytes) {
+  thread_->metrics().bytes_sent.fetch_add(bytes, std::memory_order_relaxed);
+  session_->traffic().bytes_out += bytes;
+}
+
 std::size_t Connection::write_now(std::string_view bytes) {
   Code ignored;  // write() is told again
   const std::size_t sent = stream_.write_now(asio::buffer(bytes), ignored);
-  thread_->metrics().bytes_sent.fetch_add(sent, std::memory_order_relaxed);
+  count_sent(sent);
   return sent;
 }
 
@@ -113,7 +119,7 @@ asio::awaitable<bool> Connection::write(std::string bytes, std::size_t sent) {
     const auto [ec, count] = co_await stream_.async_write_some(asio::buffer(bytes.data() + sent, bytes.size() - sent),
                                                                asio::as_tuple(asio::use_awaitable));
     sent += count;
-    thread_->metrics().bytes_sent.fetch_add(count, std::memory_order_relaxed);
+    count_sent(count);
     if (ec) {
       gone_ = true;
       co_return false;
@@ -211,6 +217,16 @@ void Connection::kill() {
   interrupted_.notify();
   Code ignored;
   stream_.socket().close(ignored);
+}
+
+ConnectionInfo Connection::describe() const {
+  ConnectionInfo info = session_->describe("http", queued_.bytes());
+  if (feeds_ != nullptr) {
+    info.subscriptions = feeds_->describe();
+  } else if (const auto pull = pull_.lock()) {
+    info.subscriptions.push_back(pull->describe(pull->turn() == ReadTurn::none));
+  }
+  return info;
 }
 
 }  // namespace weir::broker::http

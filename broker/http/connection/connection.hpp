@@ -19,6 +19,7 @@
 namespace weir::broker::http {
 
 class Feeds;
+class HttpSubscription;
 
 enum class ReadEnd : std::uint8_t { more = 1, closed = 2, timed_out = 3 };
 
@@ -72,6 +73,8 @@ class Connection : public Client, public std::enable_shared_from_this<Connection
   [[nodiscard]] bool is_sent_away() const { return is_sent_away_; }
   /// While they are set, these feeds are told of ticks. Null ends that.
   void carry(Feeds* feeds) { feeds_ = feeds; }
+  /// For the list of connections, as long as this read lasts.
+  void note_pull(const std::shared_ptr<HttpSubscription>& pull) { pull_ = pull; }
   /// Who sent the request that is served.
   [[nodiscard]] Visitor& visitor() { return session_->visitor(); }
   /// True if the client is on this machine, or is a proxy there.
@@ -97,8 +100,11 @@ class Connection : public Client, public std::enable_shared_from_this<Connection
   void send_away() override;
   void drain() override;
   void kill() override;
+  [[nodiscard]] std::uint64_t number() const override { return session_->number(); }
+  [[nodiscard]] ConnectionInfo describe() const override;
 
  private:
+  void count_sent(std::size_t bytes);
   void watch_once();
   /// Takes what the client sends while it is served. False, and notifies, if it has closed or sends without end.
   bool read_ahead();
@@ -118,6 +124,7 @@ class Connection : public Client, public std::enable_shared_from_this<Connection
   bool has_stream_ended_ = false;
   bool is_sent_away_ = false;
   Feeds* feeds_ = nullptr;
+  std::weak_ptr<HttpSubscription> pull_;
   Signal interrupted_;
 };
 

@@ -69,6 +69,15 @@ Feed* Feeds::find(std::uint64_t sid) const {
   return found == feeds_.end() ? nullptr : found->second.get();
 }
 
+std::vector<SubscriptionInfo> Feeds::describe() const {
+  std::vector<SubscriptionInfo> open;
+  open.reserve(open_count_);
+  for (const auto& [sid, feed] : feeds_) {
+    if (feed->subscription_) { open.push_back(feed->subscription_->describe(feed->is_live() || feed->watch_)); }
+  }
+  return open;
+}
+
 void Feeds::keep_up() {
   for (const auto& [sid, feed] : feeds_) {
     if (feed->is_live()) { feed->subscription_->keep_up(*feed); }

@@ -13,6 +13,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "broker/http/connection/http_subscription.hpp"
 
@@ -94,6 +95,7 @@ class Feeds {
   [[nodiscard]] Feed* find(std::uint64_t sid) const;
   [[nodiscard]] const std::map<std::uint64_t, std::shared_ptr<Feed>>& all() const { return feeds_; }
   [[nodiscard]] std::size_t open_count() const { return open_count_; }
+  [[nodiscard]] std::vector<SubscriptionInfo> describe() const;
 
   /// Continues with the feeds that wait for room.
   void resume();

@@ -72,9 +72,10 @@ std::string reference(std::string_view kind, std::string_view name) {
 
 /// The verb that a token's right must have (docs/api/access.md#rights). A broker without tokens asks for none.
 std::string security_of(Needs needs) {
-  constexpr std::array<std::pair<Needs, std::string_view>, 7> kVerbs = {{{Needs::token, ""},
+  constexpr std::array<std::pair<Needs, std::string_view>, 8> kVerbs = {{{Needs::token, ""},
                                                                          {Needs::admin, "\"admin\""},
                                                                          {Needs::metrics, "\"metrics\""},
+                                                                         {Needs::revoke, "\"revoke\""},
                                                                          {Needs::publish, "\"pub\""},
                                                                          {Needs::subscribe, "\"sub\""},
                                                                          {Needs::group, "\"group\""},

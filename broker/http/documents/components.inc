@@ -116,6 +116,17 @@ R"json({
   "usage_from": {"name": "from", "in": "query", "description": "`next` of the page before.", "schema": {"type": "string"}, "example": "acme"},
   "match": {"name": "match", "in": "query", "required": true, "description": "The pattern of the topics to remove.", "schema": {"type": "string"}, "example": "jobs/**"},
   "match_after": {"name": "after", "in": "query", "description": "`next` of the step before.", "schema": {"type": "string"}, "example": "jobs/17"},
+  "topic_dry_run": {"name": "dry_run", "in": "query", "description": "Change nothing, and respond with a DryRun: what would be deleted.", "schema": {"type": "boolean"}, "example": false},
+  "page_limit": {"name": "limit", "in": "query", "schema": {"type": "integer", "minimum": 1, "maximum": 1000}, "example": 100},
+  "principal": {"name": "principal", "in": "query", "description": "A token's name, or `jwt:` and a subject.", "schema": {"type": "string"}, "example": "jwt:ann"},
+  "receives_topic": {"name": "topic", "in": "query", "description": "Only those that would get this topic's events.", "schema": {"type": "string"}, "example": "orders"},
+  "connections_sort": {"name": "sort", "in": "query", "description": "By id, or the greatest first.", "schema": {"enum": ["id", "events", "events_in", "events_out", "bytes", "bytes_in", "bytes_out", "behind"]}, "example": "behind"},
+  "connections_after": {"name": "after", "in": "query", "description": "`next` of the page before.", "schema": {"type": "string"}, "example": "0.n1-1798761600000042"},
+  "all_connections": {"name": "all", "in": "query", "description": "Ask every member.", "schema": {"type": "boolean"}, "example": true},
+  "connection": {"name": "connection", "in": "path", "required": true, "description": "Its `id` in the list.", "schema": {"type": "string"}, "example": "n1-1798761600000042"},
+  "subject": {"name": "subject", "in": "query", "required": true, "description": "The claim `sub` of the user's JWTs.", "schema": {"type": "string"}, "example": "ann"},
+  "revoked_subject": {"name": "subject", "in": "query", "description": "Only this one.", "schema": {"type": "string"}, "example": "ann"},
+  "revocations_from": {"name": "from", "in": "query", "description": "`next` of the page before.", "schema": {"type": "string"}, "example": "0"},
   "delayed_after": {"name": "after", "in": "query", "description": "`next` of the page before.", "schema": {"type": "string"}, "example": "4"},
   "transactions_from": {"name": "from", "in": "query", "description": "`next` of the page before.", "schema": {"type": "string"}, "example": "YmlsbGluZy0x"},
   "transactions_limit": {"name": "limit", "in": "query", "schema": {"type": "integer", "minimum": 1, "maximum": 1000}, "example": 100},
@@ -444,6 +455,23 @@ R"json({
     "disk": {"type": "string"}, "warnings": {"type": "array", "items": {"type": "string"}}
   }},
   "TopicRemoved": {"type": "object", "required": ["removed"], "properties": {"topic": {"type": "string"}, "pattern": {"type": "string"}, "removed": {"enum": [true, "defaults"], "description": "`true` for a topic. A pattern loses only its defaults."}, "topics_removed": {"const": 0}, "next_offset": {"type": "integer"}}},
+  "DryRun": {"type": "object", "required": ["dry_run", "topics", "events", "losses"], "properties": {
+    "dry_run": {"const": true}, "topics": {"type": "integer"}, "events": {"type": "integer"},
+    "losses": {"type": "array", "description": "Of the first 100 topics.", "items": {"type": "object", "properties": {"topic": {"type": "string"}, "events": {"type": "integer"}, "of": {"type": "integer"}, "removed": {"type": "boolean"}}}}
+  }},
+  "Connections": {"type": "object", "required": ["connections", "total"], "properties": {
+    "connections": {"type": "array", "items": {"$ref": "#/components/schemas/Connection"}}, "total": {"type": "integer"}, "next": {"type": "string"},
+    "unreachable": {"type": "array", "description": "With `all`: the members that did not respond.", "items": {"type": "string"}}
+  }},
+  "Connection": {"type": "object", "required": ["id", "node", "protocol", "address", "principal", "since", "subscriptions"], "properties": {
+    "id": {"type": "string"}, "node": {"type": "string"}, "protocol": {"enum": ["http", "websocket", "kafka"]}, "address": {"type": "string"}, "principal": {"type": ["string", "null"]}, "since": {"type": "string"},
+    "events_in": {"type": "integer"}, "events_out": {"type": "integer"}, "bytes_in": {"type": "integer"}, "bytes_out": {"type": "integer"}, "queued_bytes": {"type": "integer"}, "behind": {"type": "integer"},
+    "subscription_count": {"type": "integer"}, "cursor": {"type": "string"},
+    "subscriptions": {"type": "array", "description": "At most 64, the most behind first.", "items": {"type": "object", "properties": {"topics": {"type": "array", "items": {"type": "string"}}, "partition": {"type": "integer"}, "behind": {"type": "integer"}}}}
+  }},
+  "Revocation": {"type": "object", "required": ["subject", "issued_before", "until", "ban"], "properties": {
+    "subject": {"type": "string"}, "issued_before": {"type": "string"}, "until": {"type": "string"}, "ban": {"type": "boolean"}, "banned_until": {"type": "string"}
+  }},
   "Token": {"type": "object", "required": ["name", "allow", "created", "expires"], "properties": {
     "rate": {"type": "string"}, "byte_rate": {"type": "string"},
     "name": {"type": "string"}, "allow": {"type": "array", "items": {"type": "string"}}, "created": {"type": "string"}, "expires": {"type": ["string", "null"]}, "in_url": {"const": true}, "token": {"type": "string"}

@@ -25,6 +25,8 @@ struct Response {
   std::string body = {};
   After after = After::keep_alive;
   Caching caching = Caching::never;
+  std::string outcome = {};  ///< for the audit trail: what was done, if the status does not say it
+  bool is_dry_run = false;
 
   /// Adds a header line. Bytes that could end the line, or are not printable ASCII, become '?' (FAULTS 94, 114).
   Response& add_header(std::string_view name, std::string_view value);

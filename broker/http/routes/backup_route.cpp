@@ -145,7 +145,8 @@ asio::awaitable<std::shared_ptr<const raft::Index>> wait_for_hold(std::shared_pt
   co_return hold;
 }
 
-asio::awaitable<void> write_backup(std::shared_ptr<Backup> backup, storage::SnapshotData snapshot) {
+/// False: it was cut off.
+asio::awaitable<bool> write_backup(std::shared_ptr<Backup> backup, storage::SnapshotData snapshot) {
   std::string begin =
       backup->writer.head(backup_head(backup->head)) + backup->writer.piece(backup->text.head(backup->head));
   bool whole = co_await backup->writer.write(std::move(begin));
@@ -157,10 +158,10 @@ asio::awaitable<void> write_backup(std::shared_ptr<Backup> backup, storage::Snap
   backup->hold.reset();
   if (whole) { whole = co_await write_packs(backup); }
   if (!whole) {
-    co_return;  // without the end mark, nobody accepts it as a backup
+    co_return false;  // without the end mark, nobody accepts it as a backup
   }
   std::string end = backup->writer.piece(backup->text.end()) + backup->writer.end();
-  co_await backup->writer.write(std::move(end));
+  co_return co_await backup->writer.write(std::move(end));
 }
 
 Answer backup_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
@@ -199,9 +200,11 @@ Answer backup_route(std::shared_ptr<Connection> connection, SharedRequest reques
                                                 .evicted = *std::move(evicted),
                                                 .hold = std::move(hold)});
   connection->watch();
-  co_await write_backup(backup, *std::move(snapshot));
+  const bool is_whole = co_await write_backup(backup, *std::move(snapshot));
   connection->end_watch();
-  co_return already_sent();
+  Response sent = already_sent();
+  sent.outcome = is_whole ? "whole" : "cut off";
+  co_return sent;
 }
 
 }  // namespace

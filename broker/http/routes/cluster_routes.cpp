@@ -85,6 +85,8 @@ Answer ready_route(std::shared_ptr<Connection> connection, SharedRequest /*reque
   if (const std::string& keys = thread->credentials().jwt().key_server_warning; !keys.empty()) {
     warnings.push_back(keys);
   }
+  const auto& bucket_warning = thread->server().config.bucket_warning;
+  if (std::string key = bucket_warning ? bucket_warning() : ""; !key.empty()) { warnings.push_back(std::move(key)); }
   add_node_warnings(warnings, status.warnings);
   add_bucket_warnings(warnings, status.bucket);
   co_return ready_response(status, warnings);

@@ -48,6 +48,7 @@ asio::awaitable<std::expected<Page, Failure>> collect(std::shared_ptr<Connection
   QueuedText held(connection->queued(), body->text_bytes());
   const ReadScope& plan = subscription->delivery().plan();
   Page page(*subscription);
+  connection->note_pull(subscription);
   for (int batch = 0; batch < kBatchesPerPullMax; ++batch) {
     const std::size_t left = plan.bytes_max - std::min(plan.bytes_max, body->bytes());
     if (left == 0) { break; }
@@ -67,6 +68,7 @@ asio::awaitable<std::expected<Page, Failure>> collect(std::shared_ptr<Connection
     }
     const CursorContext context = subscription->event_context();
     for (const ReadEvent& event : step->events) { body->add(event, context); }
+    connection->session()->traffic().events_out += step->events.size();
     held.grow_to(body->text_bytes());
     page.end_here(*subscription);
     page.up_to_date = step->caught_up;

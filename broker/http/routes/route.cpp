@@ -17,6 +17,8 @@ std::optional<wire::Verb> verb_of(Needs needs) {
       return wire::Verb::group;
     case Needs::topic:
       return wire::Verb::topic;
+    case Needs::revoke:
+      return wire::Verb::revoke;
     case Needs::admin:
       break;
   }

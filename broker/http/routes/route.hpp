@@ -42,6 +42,7 @@ enum class Needs : std::uint8_t {
   subscribe,
   group,
   topic,
+  revoke,
 };
 /// nullopt: no particular right is needed.
 [[nodiscard]] std::optional<wire::Verb> verb_of(Needs needs);
@@ -59,6 +60,7 @@ inline constexpr Traits kReadsReplica = 64U;  ///< served from this node's repli
 inline constexpr Traits kReadsTables = 128U;
 /// Also served without a token. Its handler then says no more than the status.
 inline constexpr Traits kOpenStatus = 256U;
+inline constexpr Traits kAudited = 512U;  ///< administrative, so the audit trail has a line for it
 
 struct Route {
   std::string_view name;  ///< the label in metrics, and the operationId

@@ -74,6 +74,7 @@ void StreamBody::send(const Step& step) {
   if (step.gap && is_bare()) { return end(Ending::cut); }
   std::string text;
   append_step(text, step);
+  connection_->session()->traffic().events_out += step.events.size();
   if (is_replay()) {
     read_at_ = Clock::now();
   } else {

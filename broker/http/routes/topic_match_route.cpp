@@ -8,6 +8,7 @@
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/publish_request.hpp"
 #include "broker/http/routes/route_parts.hpp"
+#include "broker/http/routes/topic_dry_run.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/runtime/hop.hpp"
 #include "broker/service/access/authorize.hpp"
@@ -23,7 +24,7 @@ constexpr std::size_t kStepRemovalsMax = 1000;
 struct RemovalStep {
   Pattern pattern;
   std::string after;
-  std::uint32_t timeout_ms = 0;
+  ChangeOptions options;
 };
 
 struct MatchingTopics {
@@ -49,16 +50,19 @@ struct RemovalTally {
 
 std::expected<RemovalStep, Failure> parse_removal(const Request& request, const HttpLimits& limits) {
   if (!request.body.empty()) { return refuse("this route takes no body"); }
-  const auto query = Query::parse(request.query, {"match", "after", "timeout"});
+  const auto query = Query::parse(request.query, {"match", "after", "timeout", "dry_run"});
   if (!query) { return refuse(query.error()); }
   const auto match = query->get("match");
   if (!match) { return refuse("name the topics to remove with a pattern: ?match=jobs/**"); }
   auto pattern = Pattern::parse(*match);
   if (!pattern) { return refuse("match: " + pattern.error()); }
-  const auto timeout = parse_timeout(query->get("timeout"), limits.publish_timeout_ms);
-  if (!timeout) { return std::unexpected(timeout.error()); }
+  const auto options = change_options(*query, limits);
+  if (!options) { return std::unexpected(options.error()); }
+  if (options->is_dry_run && query->get("after")) {
+    return refuse("a dry run covers all topics, and takes no `after`");
+  }
   return RemovalStep{
-      .pattern = *std::move(pattern), .after = std::string(query->get("after").value_or("")), .timeout_ms = *timeout};
+      .pattern = *std::move(pattern), .after = std::string(query->get("after").value_or("")), .options = *options};
 }
 
 /// Reads a page in each turn of the core. It stops only at a match, as the caller may have no right to see other names.
@@ -107,16 +111,25 @@ Answer topics_remove_route(std::shared_ptr<Connection> connection, SharedRequest
   if (!step) { co_return to_response(step.error()); }
   const auto allowed = authorize(request->caller, wire::Verb::topic, step->pattern.text());
   if (!allowed) { co_return to_response(allowed.error()); }
-  const auto passed = co_await pass_barrier(thread, step->timeout_ms);
+  const std::uint32_t timeout_ms = step->options.timeout_ms;
+  if (step->options.is_dry_run) { co_return co_await dry_run_removal(thread, step->pattern, timeout_ms); }
+  const auto passed = co_await pass_barrier(thread, timeout_ms);
   if (!passed) { co_return to_response(passed.error()); }
   const MatchingTopics found = co_await find_matching(thread, *step);
   RemovalTally tally;
-  if (!found.names.empty()) { tally = co_await remove_together(*connection->session(), found.names, step->timeout_ms); }
-  if (tally.failure) { co_return to_response(std::move(*tally.failure).with("removed", tally.removed)); }
+  if (!found.names.empty()) { tally = co_await remove_together(*connection->session(), found.names, timeout_ms); }
+  const std::string outcome = "removed " + std::to_string(tally.removed) + " topics" +
+                              (found.names.empty() ? "" : " from " + found.names.front() + " to " + found.names.back());
+  if (tally.failure) {
+    Response failed = to_response(std::move(*tally.failure).with("removed", tally.removed));
+    failed.outcome = outcome + ", and has failed for others";
+    co_return failed;
+  }
   // The next request to this node then sees the removals, which are committed even if the barrier times out.
-  static_cast<void>(co_await pass_barrier(thread, step->timeout_ms));
+  static_cast<void>(co_await pass_barrier(thread, timeout_ms));
   const auto status = co_await thread->status();
   Response response = json_response({});
+  response.outcome = outcome;
   JsonObject object(response.body);
   object.number("removed", tally.removed);
   if (!found.next.empty()) { object.text("next", found.next); }
@@ -133,9 +146,9 @@ constexpr Operation kTopicsRemoveOperation{
     .description = R"json({
   "summary": "Remove up to 1,000 topics that match a pattern",
   "description": "Repeat it with `after` while the response has `next`. The pattern's defaults stay.",
-  "parameters": ["match", "match_after", "timeout"],
+  "parameters": ["match", "match_after", "timeout", "topic_dry_run"],
   "headers": ["Weir-Durability"],
-  "responses": {"200": {"description": "One step is done.", "content": {"application/json": {"schema": {"type": "object", "required": ["removed"], "properties": {"removed": {"type": "integer"}, "next": {"type": "string"}}}}}}},
+  "responses": {"200": {"description": "One step is done.", "content": {"application/json": {"schema": {"anyOf": [{"type": "object", "required": ["removed"], "properties": {"removed": {"type": "integer"}, "next": {"type": "string"}}}, {"$ref": "#/components/schemas/DryRun"}]}}}}},
   "problems": [504, 507]
 })json",
 };

@@ -14,13 +14,13 @@
 #include "broker/http/connection/body_writer.hpp"
 #include "broker/http/message/query.hpp"
 #include "broker/http/routes/route_parts.hpp"
+#include "broker/http/routes/topic_dry_run.hpp"
+#include "broker/http/routes/topic_json.hpp"
 #include "broker/http/routes/topic_write.hpp"
 #include "broker/http/text/json_text.hpp"
-#include "broker/runtime/time_text.hpp"
 #include "broker/service/access/authorize.hpp"
 #include "broker/service/access/visible_topics.hpp"
 #include "broker/service/metrics/topic_counts.hpp"
-#include "broker/service/read/kafka_name.hpp"
 #include "broker/service/read/read_plan.hpp"
 #include "broker/service/session/barrier.hpp"
 
@@ -36,45 +36,6 @@ namespace asio = boost::asio;
 constexpr std::uint64_t kTopicsLimitMax = 10'000;
 /// The entries of a level wait in memory until its totals are known, so a level always has a limit.
 constexpr std::uint64_t kLevelLimitDefault = 1000;
-
-/// A list of topics leaves out the offsets of their partitions.
-enum class TopicDetail : std::uint8_t { row = 1, whole = 2 };
-
-std::string with_partitions(std::string settings, const TopicInfo& topic) {
-  if (!topic.partitions.empty()) { add_last_member(settings, "partitions", std::to_string(topic.partitions.size())); }
-  return settings;
-}
-
-std::string topic_json(const TopicInfo& topic, const wire::SenderSettings& senders, const NetThread& thread,
-                       TopicDetail detail) {
-  const Defaults& defaults = thread.senders().defaults;
-  std::string json;
-  JsonObject object(json);
-  object.text("topic", topic.name).number("first_offset", topic.first_offset.value);
-  object.number("next_offset", topic.next_offset.value).number("events", retained_events(topic));
-  object.text_or_null("last_time", topic.last_time_ms == 0 ? std::string{} : format_time(topic.last_time_ms));
-  std::string own = with_partitions(settings_json(topic.settings, senders), topic);
-  own = with_kafka_configs(std::move(own), thread.kafka_configs()->of(topic.name));
-  object.number("bytes", topic.bytes).raw("settings", own);
-  // Senders' settings are repeated only where a pattern adds to them.
-  const wire::SenderSettings all = defaults.in_force(topic.name, senders);
-  std::string in_force = in_force_json(defaults.in_force(topic.name, topic.settings), thread.limits().retention,
-                                       all == senders ? wire::SenderSettings{} : all);
-  object.raw("in_force", with_partitions(std::move(in_force), topic));
-  object.text_or_null("kafka_name", kafka_name(topic.name).value_or(""));
-  if (topic.is_closed) { object.raw("closed", "true"); }
-  if (topic.delayed != 0) { object.number("delayed", topic.delayed); }
-  if (!topic.partitions.empty()) {
-    object.number("published", published_events(topic));
-    if (detail == TopicDetail::whole) { object.raw("partitions", partitions_json(topic.partitions)); }
-  }
-  object.end();
-  return json;
-}
-
-std::string topic_json(const TopicInfo& topic, const NetThread& thread, TopicDetail detail) {
-  return topic_json(topic, thread.senders().own(topic.name), thread, detail);
-}
 
 /// Builds the text of a list of topics, page by page.
 class TopicsText {
@@ -304,18 +265,19 @@ Answer change(std::shared_ptr<Connection> connection, SharedRequest request, wir
   auto name = parse_topic_or_pattern(asked.topic);
   if (!name) { co_return to_response(name.error()); }
   asked.topic = *std::move(name);
-  const auto timeout = timeout_of(*request, *thread);
-  if (!timeout) { co_return to_response(timeout.error()); }
-  const auto added = co_await add_kafka_configs(thread, request->body, asked, *timeout);
+  const auto options = change_options(*request, thread->limits());
+  if (!options) { co_return to_response(options.error()); }
+  const auto added = co_await add_kafka_configs(thread, request->body, asked, options->timeout_ms);
   if (!added) { co_return to_response(added.error()); }
-  const auto settled = co_await settle_quota(connection, asked, *timeout);
+  if (options->is_dry_run) { co_return co_await dry_run_change(thread, asked, options->timeout_ms); }
+  const auto settled = co_await settle_quota(connection, asked, options->timeout_ms);
   if (!settled) { co_return to_response(settled.error()); }
-  const Written written = co_await write_topic_change(connection, asked, *timeout);
+  const Written written = co_await write_topic_change(connection, asked, options->timeout_ms);
   if (!written) { co_return to_response(written.error()); }
   const wire::Outcome& outcome = *written;
   if (!std::holds_alternative<wire::Refused>(outcome)) {
     // The next request to this node then sees the change, which is committed even if the barrier times out.
-    static_cast<void>(co_await pass_barrier(thread, *timeout));
+    static_cast<void>(co_await pass_barrier(thread, options->timeout_ms));
   }
   const auto known = co_await thread->gateway().topic(asked.topic);
   const auto status = co_await thread->status();
@@ -462,11 +424,11 @@ constexpr Operation kTopicPutOperation{
     .description = R"json({
   "summary": "Create a topic, or replace its settings",
   "description": "With a pattern in place of the name, this and the other methods refer to the defaults of all topics that match.",
-  "parameters": ["timeout", "if_none_match"],
+  "parameters": ["timeout", "topic_dry_run", "if_none_match"],
   "requestBody": {"content": {"application/json": {"schema": {"$ref": "#/components/schemas/TopicSettings"}, "example": {"retention": {"age": "7d"}}}}},
   "headers": ["Weir-Durability"],
   "responses": {
-    "200": {"description": "The topic existed.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/TopicOrDefaults"}}}},
+    "200": {"description": "The topic existed.", "content": {"application/json": {"schema": {"anyOf": [{"$ref": "#/components/schemas/TopicOrDefaults"}, {"$ref": "#/components/schemas/DryRun"}]}}}},
     "201": {"description": "Created.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/TopicOrDefaults"}}}}
   },
   "problems": [409, 504, 507]
@@ -477,10 +439,10 @@ constexpr Operation kTopicChangeOperation{
     .handle = topic_change_route,
     .description = R"json({
   "summary": "Change some settings of a topic",
-  "parameters": ["timeout"],
+  "parameters": ["timeout", "topic_dry_run"],
   "requestBody": {"required": true, "content": {"application/json": {"schema": {"$ref": "#/components/schemas/TopicSettings"}, "example": {"dedup": "12h"}}}},
   "headers": ["Weir-Durability"],
-  "responses": {"200": {"description": "Changed.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/TopicOrDefaults"}}}}},
+  "responses": {"200": {"description": "Changed.", "content": {"application/json": {"schema": {"anyOf": [{"$ref": "#/components/schemas/TopicOrDefaults"}, {"$ref": "#/components/schemas/DryRun"}]}}}}},
   "problems": [404, 409, 504, 507]
 })json",
 };
@@ -489,9 +451,9 @@ constexpr Operation kTopicRemoveOperation{
     .handle = topic_remove_route,
     .description = R"json({
   "summary": "Remove a topic with its events and ids; of a pattern, only the defaults",
-  "parameters": ["timeout"],
+  "parameters": ["timeout", "topic_dry_run"],
   "headers": ["Weir-Durability"],
-  "responses": {"200": {"description": "Removed.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/TopicRemoved"}}}}},
+  "responses": {"200": {"description": "Removed.", "content": {"application/json": {"schema": {"anyOf": [{"$ref": "#/components/schemas/TopicRemoved"}, {"$ref": "#/components/schemas/DryRun"}]}}}}},
   "problems": [404, 409, 504, 507]
 })json",
 };

@@ -303,6 +303,14 @@ void WebSocket::end() {
   may_read_.notify();
 }
 
+ConnectionInfo WebSocket::describe() const {
+  ConnectionInfo info = session_->describe("websocket", wire_->queued().bytes());
+  info.traffic.bytes_in += wire_->bytes_in();
+  info.traffic.bytes_out += wire_->bytes_out();
+  info.subscriptions = feeds_.describe();
+  return info;
+}
+
 void start_websocket(Connection& connection, std::shared_ptr<Encoders> encoders, const Request& request,
                      Subprotocol subprotocol, const std::optional<std::string>& name) {
   std::make_shared<WebSocket>(connection, std::move(encoders), subprotocol)->start(request, name);

@@ -136,6 +136,7 @@ void WebSocket::send(const Feed& feed, const Step& step) {
   if (step.gap) { answer(control_frame("gap", feed.sid(), gap_members(*step.gap, subscription.epoch()))); }
   const bool sends_cursor = step.renews_cursor || step.finished;
   if (!step.events.empty()) {
+    session_->traffic().events_out += step.events.size();
     std::string own;
     std::string pinged;
     // The other subscriptions may have events in this turn too.

@@ -5,6 +5,7 @@
 #include "broker/http/websocket/websocket_session.hpp"
 #include "broker/http/websocket/ws_bin.hpp"
 #include "broker/runtime/wall_clock.hpp"
+#include "broker/service/session/audit.hpp"
 #include "broker/service/session/authentication.hpp"
 #include "broker/service/session/offload.hpp"
 #include "values/partition_name.hpp"
@@ -57,6 +58,7 @@ void WebSocket::handle_binary(raft::Bytes message) {
 }
 
 void WebSocket::handle(const WsRefused& operation) {
+  audit_if_denied(*session_, "WebSocket read", operation.failure);
   std::string frame = error_frame(operation.rid, operation.sid, operation.failure);
   if (operation.sid) { add_last_member(frame, "active", feeds_.find(*operation.sid) != nullptr ? "true" : "false"); }
   answer(frame);
@@ -71,6 +73,7 @@ ClientSession::Done WebSocket::responder(Operation operation) {
     } else if (written.error().kind == FailureKind::unauthenticated) {
       self->turn_out();
     } else {
+      audit_if_denied(*self->session_, "WebSocket write", written.error());
       self->answer(error_frame(operation.rid, std::nullopt, written.error()));
     }
     self->leave_if_answered();
@@ -167,6 +170,7 @@ asio::awaitable<void> WebSocket::sign_in(WsAuth operation) {
     check_feeds();
     follow_url();
   } else {
+    audit_if_denied(*session_, "WebSocket auth", owner.error());
     answer(error_frame(operation.rid, std::nullopt, owner.error()));
     close(owner.error().is_transient() ? CloseCode::try_again_later : CloseCode::policy_error, {});
   }
@@ -186,7 +190,9 @@ void WebSocket::check_visitor(Clock::time_point now) {
 
 void WebSocket::turn_out() {
   if (is_closing()) { return; }
-  answer(error_frame(std::nullopt, std::nullopt, visitor().refusal()));
+  const Failure refusal = visitor().refusal();
+  audit_if_denied(*session_, "WebSocket", refusal);
+  answer(error_frame(std::nullopt, std::nullopt, refusal));
   close(CloseCode::policy_error, {});
 }
 

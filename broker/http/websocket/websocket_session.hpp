@@ -64,6 +64,8 @@ class WebSocket final : public Client, private FeedTransport, public std::enable
   void send_away() override;
   void drain() override { send_away(); }
   void kill() override { end(); }
+  [[nodiscard]] std::uint64_t number() const override { return session_->number(); }
+  [[nodiscard]] ConnectionInfo describe() const override;
 
  private:
   enum class Stage : std::uint8_t {

@@ -53,6 +53,7 @@ std::optional<std::span<char>> WsWire::read(std::span<char> buffer) {
   // The end of an encrypted stream may have left the socket already.
   may_have_more_ = count == buffer.size() || (count > 0 && stream_.is_encrypted());
   thread_->metrics().bytes_received.fetch_add(count, std::memory_order_relaxed);
+  bytes_in_ += count;
   return buffer.first(count);
 }
 
@@ -105,8 +106,13 @@ void WsWire::close() {
 std::size_t WsWire::write_now(std::string_view bytes) {
   tls::Stream::Code later;  // an error shows again when the rest is written
   const std::size_t count = stream_.write_now(asio::buffer(bytes), later);
-  thread_->metrics().bytes_sent.fetch_add(count, std::memory_order_relaxed);
+  count_sent(count);
   return count;
+}
+
+void WsWire::count_sent(std::size_t bytes) {
+  thread_->metrics().bytes_sent.fetch_add(bytes, std::memory_order_relaxed);
+  bytes_out_ += bytes;
 }
 
 void WsWire::append(std::string_view frames, Content content) {
@@ -163,7 +169,7 @@ void WsWire::write_when_ready() {
                            [self = shared_from_this()](tls::Stream::Code code, std::size_t count) {
                              self->is_writing_ = false;
                              self->sent_ += count;
-                             self->thread_->metrics().bytes_sent.fetch_add(count, std::memory_order_relaxed);
+                             self->count_sent(count);
                              code ? self->close() : self->flush();
                              if (self->changed_) { self->changed_(); }
                            });

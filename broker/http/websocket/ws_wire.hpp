@@ -58,6 +58,8 @@ class WsWire : public std::enable_shared_from_this<WsWire> {
   /// Counts everything that waits for this client.
   [[nodiscard]] QueueShare& queued() { return queued_; }
   [[nodiscard]] std::size_t response_bytes() const { return response_bytes_; }
+  [[nodiscard]] std::uint64_t bytes_in() const { return bytes_in_; }
+  [[nodiscard]] std::uint64_t bytes_out() const { return bytes_out_; }
   /// The socket is full.
   [[nodiscard]] bool is_blocked() const { return is_writing_; }
   [[nodiscard]] bool is_finished() const { return is_finishing_ && chunks_.empty(); }
@@ -72,6 +74,7 @@ class WsWire : public std::enable_shared_from_this<WsWire> {
   };
 
   [[nodiscard]] std::size_t write_now(std::string_view bytes);
+  void count_sent(std::size_t bytes);
   void append(std::string_view frames, Content content);
   void flush_later();
   /// Writes until the queue is empty or the socket is full.
@@ -87,6 +90,8 @@ class WsWire : public std::enable_shared_from_this<WsWire> {
   std::list<Chunk> chunks_;  ///< bounded: events by `queued_`, responses because reading pauses
   std::size_t sent_ = 0;     ///< of the first chunk
   std::size_t response_bytes_ = 0;
+  std::uint64_t bytes_in_ = 0;
+  std::uint64_t bytes_out_ = 0;
   Clock::time_point last_sent_ = Clock::now();
   bool may_have_more_ = true;  ///< to read, without a wait for the socket
   bool is_writing_ = false;    ///< the first chunk must not change

@@ -8,6 +8,7 @@
 #include "broker/service/access/authorize.hpp"
 #include "broker/service/access/visible_topics.hpp"
 #include "broker/service/read/kafka_name.hpp"
+#include "broker/service/session/audit.hpp"
 #include "values/partition_name.hpp"
 
 namespace weir::broker::kafka {
@@ -17,7 +18,8 @@ namespace asio = boost::asio;
 namespace {
 
 /// Monitors read these. An empty one would make them report that all is well.
-constexpr std::array<std::string_view, 5> kInternalToKafka{"__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata", "__remote_log_metadata"};
+constexpr std::array<std::string_view, 5> kInternalToKafka{
+    "__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata", "__remote_log_metadata"};
 
 [[nodiscard]] Error produce_error(FailureKind kind) {
   switch (kind) {
@@ -113,7 +115,17 @@ constexpr std::array<std::string_view, 5> kInternalToKafka{"__consumer_offsets",
   return names;
 }
 
+void audit_kafka_denial(const Call& call, const Failure& failure) {
+  audit_if_denied(call.connection->session(), "Kafka API " + std::to_string(call.header.key), failure);
+}
+
 }  // namespace
+
+bool Call::authorizes(wire::Verb verb, std::string_view what) const {
+  const Decision allowed = authorize(caller(), verb, what);
+  if (!allowed) { audit_kafka_denial(*this, allowed.error()); }
+  return allowed.has_value();
+}
 
 bool Call::allows(wire::Verb verb, std::string_view what) const {
   return broker::allows(caller(), verb, what);
@@ -157,7 +169,9 @@ Refusal refusal_of(const Written& refused, Asked asked) {
 asio::awaitable<Written> write_request(Call call, WriteRequest request) {
   const WriteOptions options{.timeout_ms = call.thread().limits().publish_timeout_ms};
   WriteContent content(std::move(request));
-  co_return co_await result_of(call.connection->session(), &ClientSession::write, std::move(content), options);
+  Written written = co_await result_of(call.connection->session(), &ClientSession::write, std::move(content), options);
+  if (!written) { audit_kafka_denial(call, written.error()); }
+  co_return written;
 }
 
 asio::awaitable<Changed> write_change(Call call, WriteRequest request, Asked asked) {
@@ -166,11 +180,18 @@ asio::awaitable<Changed> write_change(Call call, WriteRequest request, Asked ask
   co_return std::unexpected(refusal_of(written, asked));
 }
 
-void log_change(const Call& call, std::string_view request, std::string_view what) {
-  if (const Log* const log = call.thread().log()) {
-    log->info("changed for a client", {{"request", std::string(request) + ' ' + std::string(what)},
-                                       {"by", call.caller() ? call.caller()->name : "anybody"}});
+void audit_change(const Call& call, std::string_view request, std::string_view what, const Refusal& outcome,
+                  std::string_view details) {
+  // A denial has its line already.
+  if (outcome.error == Error::topic_authorization_failed || outcome.error == Error::group_authorization_failed) {
+    return;
   }
+  const std::string target = std::string(request) + ' ' + std::string(what);
+  const std::string status = std::to_string(std::to_underlying(outcome.error));
+  const std::string text = outcome.text.value_or("");
+  const Audited line{.request = target, .status = status, .body = details, .outcome = text};
+  ClientSession& session = call.connection->session();
+  outcome.error == Error::none ? audit_done(session, kChangedForClient, line) : audit_failure(session, line);
 }
 
 asio::awaitable<bool> catch_up(const Call& call) {
@@ -185,8 +206,9 @@ std::expected<std::string, Refusal> topic_for(const Call& call, std::string_view
                    "a topic's name has 1 to 16 levels of A-Z a-z 0-9 _ -, split by single dots, and 249 bytes at most");
   }
   Decision allowed = verb ? authorize(call.caller(), *verb, *topic) : authorize_topic(call.caller(), *topic);
-  if (!allowed) { return refused(Error::topic_authorization_failed, std::move(allowed.error().detail)); }
-  return *std::move(topic);
+  if (allowed) { return *std::move(topic); }
+  audit_kafka_denial(call, allowed.error());
+  return refused(Error::topic_authorization_failed, std::move(allowed.error().detail));
 }
 
 Place place_of(const std::expected<std::string, Refusal>& topic, std::int32_t index) {

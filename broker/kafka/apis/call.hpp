@@ -29,6 +29,8 @@ struct Call {
   [[nodiscard]] Gateway& gateway() const { return thread().gateway(); }
   [[nodiscard]] const Caller& caller() const { return connection->session().caller(); }
   [[nodiscard]] bool allows(wire::Verb verb, std::string_view what) const;
+  /// The same for a right that the request needs, so a refusal goes into the audit trail.
+  [[nodiscard]] bool authorizes(wire::Verb verb, std::string_view what) const;
   /// Whoever may publish to a topic, read it or manage it may know of it.
   [[nodiscard]] bool may_see(std::string_view topic) const;
 
@@ -58,8 +60,9 @@ boost::asio::awaitable<Written> write_request(Call call, WriteRequest request);
 using Changed = std::expected<wire::Outcome, Refusal>;
 /// The same, with Kafka's errors. The value is never a wire::Refused.
 boost::asio::awaitable<Changed> write_change(Call call, WriteRequest request, Asked asked);
-/// Logs what an operator has changed.
-void log_change(const Call& call, std::string_view request, std::string_view what);
+/// For the audit trail: one item of an administrative request, and what has come of it.
+void audit_change(const Call& call, std::string_view request, std::string_view what, const Refusal& outcome,
+                  std::string_view details = {});
 
 /// Longer than an election. After that, the client had better ask another node.
 inline constexpr std::uint32_t kCatchUpMs = 1000;

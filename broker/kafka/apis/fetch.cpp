@@ -177,6 +177,7 @@ Served serve(Call call, FetchRequest request) {
   for (const auto& topic : request.topics) { partitions += topic.partitions.size(); }
   if (!call.reserve(partitions * sizeof(PartitionRead))) { co_return; }
   const std::vector<NamedTopic> topics = co_await fetched_topics(call, request);
+  call.connection->state().fetched.clear();
   Fetching fetching(std::move(call), std::move(request), topics);
   co_await fetching.run();
 }

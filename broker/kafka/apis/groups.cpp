@@ -49,7 +49,7 @@ asio::awaitable<Error> change_group(Call call, wire::KafkaChange change) {
 
 asio::awaitable<std::vector<Place>> look_up_for_group(const Call& call, std::string_view group,
                                                       std::vector<Place> places) {
-  if (!call.allows(wire::Verb::group, group)) {
+  if (!call.authorizes(wire::Verb::group, group)) {
     for (Place& place : places) { place.error = Error::group_authorization_failed; }
   }
   return look_up_as_coordinator(call, std::move(places));
@@ -110,7 +110,7 @@ void extend_session(const Call& call, const OffsetCommitRequest& commit) {
 /// A group that does not exist has no members and no offsets. `is_current`: this node has caught up.
 using FoundGroup = std::expected<std::optional<KafkaGroupInfo>, Error>;
 asio::awaitable<FoundGroup> find_group(Call call, std::string name, bool is_current) {
-  if (!call.allows(wire::Verb::group, name)) { co_return std::unexpected(Error::group_authorization_failed); }
+  if (!call.authorizes(wire::Verb::group, name)) { co_return std::unexpected(Error::group_authorization_failed); }
   if (!is_current || call.connection->is_leaving()) { co_return std::unexpected(Error::not_coordinator); }
   std::optional<KafkaGroupInfo> group = co_await call.gateway().kafka_group(std::move(name));
   if (group && !call.reserve(bytes_of(*group))) { co_return std::unexpected(Error::coordinator_not_available); }
@@ -191,7 +191,8 @@ Served serve(Call call, OffsetCommitRequest request) {
   const NodeStatus status = co_await call.gateway().status();
   std::vector<Place> places =
       co_await look_up_for_group(call, request.group, places_of(call, request.topics, wire::Verb::subscribe));
-  const bool may_be_late = status.term > call.connection->state().coordinator_term || is_overtaken(call, request, places);
+  const bool may_be_late =
+      status.term > call.connection->state().coordinator_term || is_overtaken(call, request, places);
   if (may_be_late) { fail_remaining(places, Error::not_coordinator); }
   wire::KafkaChange commit = commit_of(wire::KafkaAction::commit, request, places);
   commit.term = status.term;
@@ -251,10 +252,8 @@ Served serve(Call call, OffsetDeleteRequest request) {
   }
   OffsetDeleteResponse response;
   response.error = co_await change_group(call, std::move(forget));
-  if (response.error == Error::none) {
-    response.topics = results_for<PartitionError>(request.topics, places);
-    log_change(call, OffsetDeleteRequest::kApi.name, request.group);
-  }
+  audit_change(call, OffsetDeleteRequest::kApi.name, request.group, {.error = response.error});
+  if (response.error == Error::none) { response.topics = results_for<PartitionError>(request.topics, places); }
   call.respond(response);
 }
 
@@ -294,7 +293,7 @@ Served serve(Call call, DeleteGroupsRequest request) {
     if (call.connection->is_leaving()) { co_return; }
     wire::KafkaChange removal{.action = wire::KafkaAction::remove_group, .name = name};
     const Error error = co_await change_group(call, std::move(removal));
-    if (error == Error::none) { log_change(call, DeleteGroupsRequest::kApi.name, name); }
+    audit_change(call, DeleteGroupsRequest::kApi.name, name, {.error = error});
     response.groups.push_back({name, error});
   }
   call.respond(response);

@@ -53,7 +53,7 @@ struct Coordinated {
 
 asio::awaitable<Coordinated> coordinate(Call call, ConsumerCall asked) {
   Coordinated result;
-  if (!call.allows(wire::Verb::group, asked.group)) {
+  if (!call.authorizes(wire::Verb::group, asked.group)) {
     result.error = Error::group_authorization_failed;
     co_return result;
   }

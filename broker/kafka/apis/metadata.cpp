@@ -177,7 +177,7 @@ asio::awaitable<Listed> list_all(Call call) {
 [[nodiscard]] Refusal check_coordinator_key(const Call& call, const LevelStatus& level, std::int8_t kind,
                                             const std::string& key) {
   if (kind == FindCoordinatorRequest::kOfGroup) {
-    return {.error = call.allows(wire::Verb::group, key) ? Error::none : Error::group_authorization_failed};
+    return {.error = call.authorizes(wire::Verb::group, key) ? Error::none : Error::group_authorization_failed};
   }
   if (kind != FindCoordinatorRequest::kOfTransaction) {
     return {.error = Error::invalid_request, .text = "only groups and transactions have coordinators"};
@@ -262,7 +262,7 @@ Served serve(Call call, DescribeClusterRequest request) {
 /// Sizes are those of the retained payloads, which all members have alike.
 Served serve(Call call, DescribeLogDirsRequest request) {
   DescribeLogDirsResponse response;
-  if (!call.allows(wire::Verb::metrics, {})) {
+  if (!call.authorizes(wire::Verb::metrics, {})) {
     response.error = Error::cluster_authorization_failed;
     co_return call.respond(response);
   }

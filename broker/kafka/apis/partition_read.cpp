@@ -16,6 +16,7 @@ namespace {
 
 /// About 100 KiB for a connection. One that reads more partitions has some of their offsets searched anew.
 constexpr std::size_t kCursorsMax = 256;
+constexpr std::size_t kDescribedPartitionsMax = 1024;
 /// For one turn of the core strand, and of the net thread.
 constexpr std::size_t kEventsPerRead = 4096;
 constexpr std::size_t kBytesPerRead = std::size_t{1} << 20U;
@@ -63,6 +64,10 @@ PartitionRead::PartitionRead(Call call, std::string partition, Offset from, std:
     cursor_ = known->second;
   }
   cursor_.next = from;
+  if (auto& fetched = call_.connection->state().fetched;
+      !partition_.empty() && fetched.size() < kDescribedPartitionsMax) {
+    fetched.push_back({.selector = nullptr, .partition = partition_, .next = from});
+  }
 }
 
 asio::awaitable<Error> PartitionRead::read(Offset end, Limits limits, wire::Level level) {
@@ -139,6 +144,7 @@ Error PartitionRead::take(const ReadBatch& batch, Offset end, Limits limits) {
     ++taken;
   }
   call_.thread().metrics().events_delivered.fetch_add(taken, std::memory_order_relaxed);
+  call_.connection->session().traffic().events_out += taken;
   if (taken > 0) {
     has_records_ = true;
     cursor_.record_bytes = (records_.size() - before) / taken;

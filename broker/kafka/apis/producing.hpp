@@ -13,7 +13,7 @@ namespace weir::broker::kafka {
 struct BatchTicket {
   UnconfirmedBatches::Ticket order;
   std::optional<ObservedStamps::Ticket> stamp = {};  ///< in a transaction
-  std::int64_t records = 0;  ///< likewise
+  std::int64_t records = 0;                          ///< likewise
 };
 /// One for each batch of a request. Empty unless its producer is idempotent.
 using Tickets = std::vector<std::optional<BatchTicket>>;

@@ -5,6 +5,7 @@
 
 #include "broker/kafka/apis/handlers.hpp"
 #include "broker/runtime/wall_clock.hpp"
+#include "broker/service/session/audit.hpp"
 #include "broker/service/session/authentication.hpp"
 
 namespace weir::broker::kafka {
@@ -28,7 +29,10 @@ constexpr std::string_view kBearer = "OAUTHBEARER";
 boost::asio::awaitable<Decision> sign_in(std::shared_ptr<Connection> connection, std::string message) {
   std::string token(token_in(std::exchange(connection->state().mechanism, {}), message));
   auto owner = co_await find_owner(connection->session().thread(), std::move(token));
-  if (!owner) { co_return std::unexpected(std::move(owner.error())); }
+  if (!owner) {
+    audit_if_denied(connection->session(), "Kafka SASL", owner.error());
+    co_return std::unexpected(std::move(owner.error()));
+  }
   connection->admit(*owner);
   co_return Decision();
 }

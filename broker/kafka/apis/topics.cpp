@@ -75,6 +75,15 @@ asio::awaitable<Refusal> make_changes(Call call, ConfigChange change, bool has_n
   return edits;
 }
 
+/// For the audit trail.
+[[nodiscard]] std::string edits_text(const std::vector<ConfigEdit>& edits) {
+  std::string text;
+  for (const ConfigEdit& edit : edits) {
+    text += (text.empty() ? "" : " ") + edit.config.name + '=' + edit.config.value.value_or("");
+  }
+  return text;
+}
+
 [[nodiscard]] Refusal too_many_partitions(std::size_t least) {
   return {.error = Error::invalid_partitions,
           .text = "the topic can have " + std::to_string(least) + " to " + std::to_string(values::kPartitionsMax) +
@@ -100,9 +109,7 @@ asio::awaitable<Refusal> create_topic(Call call, CreateTopicsRequest::Topic aske
   settings.action = wire::TopicAction::create;
   settings.unsets_compact = false;
   settings.partitions = static_cast<std::uint16_t>(partitions);
-  const Refusal refusal = co_await make_changes(call, *std::move(change), false);
-  if (refusal.error == Error::none) { log_change(call, CreateTopicsRequest::kApi.name, topic->name); }
-  co_return refusal;
+  co_return co_await make_changes(call, *std::move(change), false);
 }
 
 asio::awaitable<Refusal> add_partitions(Call call, CreatePartitionsRequest::Topic asked, bool only_validates) {
@@ -120,7 +127,6 @@ asio::awaitable<Refusal> add_partitions(Call call, CreatePartitionsRequest::Topi
                                         .partitions = static_cast<std::uint16_t>(asked.count)});
   Refusal refusal = co_await make_change(call, std::move(change));
   if (refusal.error == Error::topic_already_exists) { refusal.error = Error::invalid_partitions; }
-  if (refusal.error == Error::none) { log_change(call, CreatePartitionsRequest::kApi.name, topic->name); }
   co_return refusal;
 }
 
@@ -133,15 +139,16 @@ asio::awaitable<Refusal> alter_topic(Call call, ResourceWith<ConfigEdit> asked, 
   const std::size_t voters = co_await count_voters(call);
   auto change = change_configs(*topic, asked.configs, others, call.thread().limits(), voters);
   if (!change || only_validates) { co_return change ? Refusal() : change.error(); }
-  const Refusal refusal = co_await make_changes(call, *std::move(change), !topic->kafka_configs.empty());
-  if (refusal.error == Error::none) { log_change(call, AlterConfigsRequest::kApi.name, topic->name); }
-  co_return refusal;
+  co_return co_await make_changes(call, *std::move(change), !topic->kafka_configs.empty());
 }
 
 Served alter_topics(Call call, IncrementalAlterConfigsRequest request, Others others) {
   AlterConfigsResponse response;
   for (const ResourceWith<ConfigEdit>& asked : request.resources) {
     Refusal refusal = co_await alter_topic(call, asked, others, request.only_validates);
+    if (!request.only_validates) {
+      audit_change(call, AlterConfigsRequest::kApi.name, asked.name, refusal, edits_text(asked.configs));
+    }
     response.resources.push_back({refusal.error, std::move(refusal.text), asked.kind, asked.name});
   }
   call.respond(response);
@@ -163,6 +170,9 @@ Served serve(Call call, CreateTopicsRequest request) {
   CreateTopicsResponse response;
   for (const CreateTopicsRequest::Topic& asked : request.topics) {
     Refusal refusal = co_await create_topic(call, asked, request.only_validates);
+    if (!request.only_validates) {
+      audit_change(call, CreateTopicsRequest::kApi.name, asked.name, refusal, edits_text(edits_of(asked.configs)));
+    }
     CreateTopicsResponse::Topic& result = response.topics.emplace_back(asked.name);
     result.error = refusal.error;
     result.text = std::move(refusal.text);
@@ -195,7 +205,7 @@ Served serve(Call call, DeleteTopicsRequest request) {
       WriteRequest removal(wire::TopicChange{.topic = *topic, .action = wire::TopicAction::remove, .settings = {}});
       refusal = co_await make_change(call, std::move(removal));
     }
-    if (refusal.error == Error::none) { log_change(call, DeleteTopicsRequest::kApi.name, *topic); }
+    audit_change(call, DeleteTopicsRequest::kApi.name, topic ? *topic : asked.name.value_or(""), refusal);
     response.topics.push_back(
         {topic ? kafka_name(*topic) : asked.name, refusal.error, std::move(refusal.text), asked.id});
   }
@@ -206,6 +216,9 @@ Served serve(Call call, CreatePartitionsRequest request) {
   CreatePartitionsResponse response;
   for (const CreatePartitionsRequest::Topic& asked : request.topics) {
     Refusal refusal = co_await add_partitions(call, asked, request.only_validates);
+    if (!request.only_validates) {
+      audit_change(call, CreatePartitionsRequest::kApi.name, asked.name, refusal, std::to_string(asked.count));
+    }
     response.topics.push_back({asked.name, refusal.error, std::move(refusal.text)});
   }
   call.respond(response);
@@ -233,9 +246,10 @@ Served serve(Call call, DeleteRecordsRequest request) {
                              .name = std::string(values::whole_topic(place.name))};
     change.offsets.push_back({.partition = place.name, .offset = before});
     const Changed changed = co_await write_change(call, std::move(change), Asked::admin);
+    audit_change(call, DeleteRecordsRequest::kApi.name, place.name, changed ? Refusal() : changed.error(),
+                 "before " + std::to_string(before.value));
     if (changed) {
       results[i]->first_offset = static_cast<std::int64_t>(std::get<wire::KafkaChanged>(*changed).number);
-      log_change(call, DeleteRecordsRequest::kApi.name, place.name);
     } else {
       error = changed.error().error == Error::not_controller ? Error::not_leader_or_follower : changed.error().error;
     }

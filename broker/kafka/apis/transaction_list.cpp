@@ -70,7 +70,7 @@ Served serve(Call call, DescribeTransactionsRequest request) {
   const bool is_current = co_await catch_up(call);
   DescribeTransactionsResponse response;
   for (const std::string& id : request.ids) {
-    if (!call.allows(wire::Verb::transaction, id)) {
+    if (!call.authorizes(wire::Verb::transaction, id)) {
       response.transactions.push_back({.error = Error::transactional_id_authorization_failed, .id = id});
     } else if (!is_current) {
       response.transactions.push_back({.error = Error::not_coordinator, .id = id});

@@ -140,7 +140,7 @@ Refusal check_transactional_id(const Call& call, std::string_view id) {
   if (id.empty() || id.size() > wire::kKafkaNameBytesMax || id.contains('\0')) {
     return {.error = Error::invalid_request, .text = "a transactional id has 1 to 255 bytes, and no zero byte"};
   }
-  if (call.allows(wire::Verb::transaction, id)) { return {}; }
+  if (call.authorizes(wire::Verb::transaction, id)) { return {}; }
   return {.error = Error::transactional_id_authorization_failed,
           .text = "the token does not allow txn:" + std::string(id)};
 }
@@ -182,7 +182,8 @@ Served init_transactions(Call call, InitProducerIdRequest request) {
   }
   WriteRequest init(*std::move(change));
   Written written = co_await write_request(call, std::move(init));
-  if (const Changed changed = transaction_outcome(std::move(written), wire::KafkaAction::init_transactions, call.version())) {
+  if (const Changed changed =
+          transaction_outcome(std::move(written), wire::KafkaAction::init_transactions, call.version())) {
     const auto& given = std::get<wire::KafkaChanged>(*changed);
     response.producer_id = static_cast<std::int64_t>(given.number);
     response.epoch = static_cast<std::int16_t>(given.epoch);
@@ -198,7 +199,8 @@ Served serve(Call call, AddPartitionsToTxnRequest request) {
   fail_remaining(places, check_transactional_id(call, request.producer.transactional_id).error);
   places = co_await look_up_as_coordinator(call, std::move(places));
   places = co_await open_missing_topics(call, std::move(places));
-  const bool has_stale_metadata = std::ranges::any_of(places, [](const Place& place) { return place.error == Error::policy_violation; });
+  const bool has_stale_metadata =
+      std::ranges::any_of(places, [](const Place& place) { return place.error == Error::policy_violation; });
   wire::KafkaChange extension{.action = wire::KafkaAction::extend_transaction};
   for (const Place& place : places) {
     if (place.error == Error::none) { extension.offsets.push_back({.partition = place.name}); }
@@ -219,7 +221,7 @@ Served serve(Call call, AddPartitionsToTxnRequest request) {
 /// Only opens the transaction: TxnOffsetCommit names the group again.
 Served serve(Call call, AddOffsetsToTxnRequest request) {
   TxnResponse response;
-  if (call.allows(wire::Verb::group, request.group)) {
+  if (call.authorizes(wire::Verb::group, request.group)) {
     wire::KafkaChange extension{.action = wire::KafkaAction::extend_transaction};
     const Changed changed = co_await change_transaction(call, request.producer, std::move(extension));
     if (!changed) { response.error = changed.error().error; }

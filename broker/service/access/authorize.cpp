@@ -55,7 +55,9 @@ struct WriteRights {
   }
   Decision operator()(const wire::TopicChange& change) const { return authorize(caller, Verb::topic, change.topic); }
   Decision operator()(const wire::GroupChange& change) const { return authorize(caller, change); }
-  Decision operator()(const wire::TokenChange& /*change*/) const { return authorize(caller, Verb::admin, {}); }
+  Decision operator()(const wire::TokenChange& change) const {
+    return authorize(caller, change.is_revocation() ? Verb::revoke : Verb::admin, {});
+  }
   Decision operator()(const wire::KafkaChange& change) const { return authorize(caller, change); }
 };
 

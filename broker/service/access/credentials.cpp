@@ -30,6 +30,16 @@ void Credentials::set(std::shared_ptr<const TokenTable> table) {
   ++version_;
 }
 
+void Credentials::set_revoked(RevokedSubjects revoked) {
+  revoked_ = std::move(revoked);
+  ++version_;
+}
+
+bool Credentials::is_revoked(const Identity& signed_in, std::uint64_t now_ms) const {
+  const Revocation* const row = revoked_.find(std::string_view(signed_in.name).substr(kSubjectPrefix.size()));
+  return row != nullptr && row->refuses(signed_in.issued_ms, now_ms);
+}
+
 void Credentials::set_jwt(JwtRules jwt, KeyRequest request_key) {
   jwt_ = std::move(jwt);
   request_key_ = std::move(request_key);
@@ -37,7 +47,10 @@ void Credentials::set_jwt(JwtRules jwt, KeyRequest request_key) {
 }
 
 Caller Credentials::owner_of(std::string_view token, std::uint64_t now_ms) const {
-  if (is_jwt(token)) { return verify_jwt(token, jwt_, now_ms).value_or(nullptr); }
+  if (is_jwt(token)) {
+    const Caller signed_in = verify_jwt(token, jwt_, now_ms).value_or(nullptr);
+    return signed_in && !is_revoked(*signed_in, now_ms) ? signed_in : nullptr;
+  }
   constexpr wire::TokenDigest kNobodys{};
   const auto name = values::token_name(token);
   const wire::TokenDigest digest = values::sha256(token);
@@ -65,7 +78,7 @@ Failure Credentials::refusal_of(std::string_view token, std::uint64_t now_ms) co
       return behind("this node has not fetched the key of the signed token yet; retry");
     }
     auto verified = verify_jwt(token, jwt_, now_ms);
-    return verified ? invalid_token() : std::move(verified.error());
+    return verified ? lapse_of(**verified, now_ms) : std::move(verified.error());
   }
   // At time 0 no token has expired, so this only checks the secret.
   const Caller owner = owner_of(token, 0);
@@ -75,10 +88,23 @@ Failure Credentials::refusal_of(std::string_view token, std::uint64_t now_ms) co
 bool Credentials::admits(const Caller& caller, std::uint64_t now_ms) const {
   if (caller == nullptr) { return !needed_; }
   if (caller == admin_) { return true; }
-  if (caller->is_signed) { return !is_over(caller->expires_ms, now_ms); }
+  if (caller->is_signed) {
+    return !is_over(caller->expires_ms, now_ms) && jwt_.has_key(caller->digest) && !is_revoked(*caller, now_ms);
+  }
   const auto found = table_->find(caller->name);
   return found != table_->end() && found->second.digest == caller->digest && found->second.grants == caller->grants &&
          found->second.rate == caller->rate && !is_over(found->second.expires_ms, now_ms);
+}
+
+Failure Credentials::lapse_of(const Identity& caller, std::uint64_t now_ms) const {
+  if (is_over(caller.expires_ms, now_ms)) { return expired_token(caller.expires_ms); }
+  Failure failure = invalid_token();
+  if (caller.is_signed && is_revoked(caller, now_ms)) {
+    failure.detail = "the signed token is revoked";
+  } else if (caller.is_signed && !jwt_.has_key(caller.digest)) {
+    failure.detail = "the key of the signed token was withdrawn; get a new token";
+  }
+  return failure;
 }
 
 }  // namespace weir::broker

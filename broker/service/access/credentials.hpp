@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "broker/core/state/tables/revocations.hpp"
 #include "broker/core/state/tables/tokens.hpp"
 #include "broker/service/access/jwt.hpp"
 #include "broker/service/access/rights.hpp"
@@ -32,10 +33,13 @@ class Credentials {
   /// Takes the tokens of the cluster, as far as this node has applied them.
   void set(std::shared_ptr<const TokenTable> table);
   [[nodiscard]] const std::shared_ptr<const TokenTable>& table() const { return table_; }
-  /// Replaces the keys of signed tokens. Callers who were admitted stay until their tokens expire.
+  /// The same for revocations.
+  void set_revoked(RevokedSubjects revoked);
+  [[nodiscard]] const RevokedSubjects& revoked() const { return revoked_; }
+  /// Replaces the keys of signed tokens.
   void set_jwt(JwtRules jwt, KeyRequest request_key);
   [[nodiscard]] const JwtRules& jwt() const { return jwt_; }
-  /// Changes with each set() and set_jwt().
+  /// Changes with each of these three.
   [[nodiscard]] std::uint64_t version() const { return version_; }
 
   /// False while there are no keys for JWTs and has never been a token: then anybody may do everything.
@@ -52,11 +56,16 @@ class Credentials {
   [[nodiscard]] Failure refusal_of(std::string_view token, std::uint64_t now_ms) const;
   /// Whether the caller still has the rights with which they came.
   [[nodiscard]] bool admits(const Caller& caller, std::uint64_t now_ms) const;
+  /// Why not.
+  [[nodiscard]] Failure lapse_of(const Identity& caller, std::uint64_t now_ms) const;
 
  private:
+  [[nodiscard]] bool is_revoked(const Identity& signed_in, std::uint64_t now_ms) const;
+
   std::shared_ptr<const TokenTable> table_ = std::make_shared<const TokenTable>();
   Caller admin_;  ///< from AdminToken; null if there is none
   JwtRules jwt_;
+  RevokedSubjects revoked_;
   KeyRequest request_key_;  ///< may be null
   std::uint64_t version_ = 0;
   bool needed_;

@@ -12,8 +12,6 @@
 namespace weir::broker {
 namespace {
 
-/// As in OpenID Connect. Each connection keeps its subject.
-constexpr std::size_t kSubjectBytesMax = 255;
 /// Without jwt.leeway, the issuer's clock may be this far ahead, so that a token that was just made is not refused.
 constexpr std::uint64_t kClockSkewMs = 5000;
 /// Of a claim in a refusal. Issuers often differ only at their end.
@@ -74,11 +72,13 @@ std::vector<const JwtKey*> keys_named_by(const JwtClaims& header, const JwtRules
   return named;
 }
 
-bool is_signed_jwt(const JwtParts& token, const JwtRules& rules) {
+/// Null if no key has signed it.
+const JwtKey* signer_of(const JwtParts& token, const JwtRules& rules) {
   const std::string algorithm = token.header.text("alg");
-  return std::ranges::any_of(keys_named_by(token.header, rules), [&](const JwtKey* key) {
-    return key->verifies(algorithm, token.message, token.signature);
-  });
+  for (const JwtKey* const key : keys_named_by(token.header, rules)) {
+    if (key->verifies(algorithm, token.message, token.signature)) { return key; }
+  }
+  return nullptr;
 }
 
 bool has_other_issuer(const JwtClaims& claims, const JwtRules& rules) {
@@ -124,7 +124,7 @@ std::expected<void, Failure> check_claims(const JwtClaims& claims, const JwtRule
   if (has_other_issuer(claims, rules)) {
     return refuse_jwt("has the issuer " + shown_claim(claims.text("iss")) + ", not " + shown_claim(rules.issuer));
   }
-  if (claims.text("sub").size() > kSubjectBytesMax) { return refuse_jwt("has a subject above 255 bytes"); }
+  if (claims.text("sub").size() > wire::kSubjectBytesMax) { return refuse_jwt("has a subject above 255 bytes"); }
   for (const RequiredClaim& required : rules.required) {
     if (required.value.empty() ? !claims.has_value(required.path) : !claims.has_value(required.path, required.value)) {
       return refuse_jwt("needs the claim " + required.text() + " (jwt.require)");
@@ -149,6 +149,12 @@ std::expected<std::uint64_t, Failure> check_lifetime(const JwtClaims& claims, co
 
 }  // namespace
 
+bool JwtRules::has_key(const wire::TokenDigest& fingerprint) const {
+  const auto is_it = [&fingerprint](const JwtKey& key) { return key.fingerprint() == fingerprint; };
+  return (secret && is_it(*secret)) || std::ranges::any_of(keys, is_it) ||
+         (fetched && std::ranges::any_of(*fetched, is_it));
+}
+
 bool is_jwt(std::string_view token) {
   // A header begins with `{`, which is `ey` or, before a line break, `ew`.
   return (token.starts_with("ey") || token.starts_with("ew")) && std::ranges::count(token, '.') == 2;
@@ -163,7 +169,8 @@ std::string jwt_type(std::string_view text) {
 std::expected<Caller, Failure> verify_jwt(std::string_view token, const JwtRules& rules, std::uint64_t now_ms) {
   const auto parts = split_jwt(token, rules);
   if (!parts) { return std::unexpected(parts.error()); }
-  if (!is_signed_jwt(*parts, rules)) {
+  const JwtKey* const signer = signer_of(*parts, rules);
+  if (signer == nullptr) {
     return refuse_jwt("is not signed with a key of this broker: " + why_unsigned(*parts, rules));
   }
   const JwtClaims& claims = parts->claims;
@@ -171,14 +178,14 @@ std::expected<Caller, Failure> verify_jwt(std::string_view token, const JwtRules
   if (const auto checked = check_claims(claims, rules); !checked) { return std::unexpected(checked.error()); }
   const auto expires_ms = check_lifetime(claims, rules, now_ms);
   if (!expires_ms) { return std::unexpected(expires_ms.error()); }
-  // No stored token has a colon in its name, so a subject never takes from the share of one.
-  Identity identity{.name = "jwt:" + claims.text("sub"),
-                    .digest = {},
+  Identity identity{.name = std::string(kSubjectPrefix) + claims.text("sub"),
+                    .digest = signer->fingerprint(),
                     .grants = {},
                     .expires_ms = *expires_ms,
                     .is_signed = true,
                     .rate = rules.rate,
-                    .burst = rules.burst};
+                    .burst = rules.burst,
+                    .issued_ms = claims.time_ms("iat").value_or(0)};
   grant_rights(identity, claims, rules);
   return std::make_shared<const Identity>(std::move(identity));
 }
@@ -190,7 +197,7 @@ std::optional<std::string> unknown_key_id(std::string_view token, const JwtRules
   const JwtKeyType type = key_type_for(parts->header.text("alg"));
   if (type == JwtKeyType::unusable || type == JwtKeyType::secret) { return std::nullopt; }
   // A known id proves nothing, as a provider may replace a key and keep its id.
-  if (is_signed_jwt(*parts, rules)) { return std::nullopt; }
+  if (signer_of(*parts, rules) != nullptr) { return std::nullopt; }
   return parts->header.text("kid");
 }
 

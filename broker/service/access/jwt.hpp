@@ -17,6 +17,9 @@
 
 namespace weir::broker {
 
+/// Before the subject, in the name of a JWT's owner. No stored token has a colon in its name.
+inline constexpr std::string_view kSubjectPrefix = "jwt:";
+
 /// The most for jwt.token_bytes: it fits into the 32 KiB that a Kafka client may send before it is authenticated.
 inline constexpr std::size_t kJwtBytesMax = std::size_t{28} << 10U;
 
@@ -47,6 +50,7 @@ struct JwtRules {
 
   /// Whether there is a source of keys, even if it has none at the moment.
   [[nodiscard]] bool has_keys() const { return secret || has_keys_file || fetched; }
+  [[nodiscard]] bool has_key(const wire::TokenDigest& fingerprint) const;
 };
 
 /// Whether the text has the form of a JWT. No stored token has it.

@@ -4,6 +4,7 @@
 #include <openssl/err.h>
 #include <openssl/hmac.h>
 #include <openssl/rsa.h>
+#include <openssl/x509.h>
 
 #include <algorithm>
 #include <array>
@@ -100,6 +101,13 @@ bool is_signature_of(const JwtAlgorithm& algorithm, EVP_PKEY* key, std::string_v
   return EVP_DigestVerify(context.get(), octets_of(sent), sent.size(), octets_of(message), message.size()) == 1;
 }
 
+wire::TokenDigest fingerprint_of(const EVP_PKEY& key) {
+  std::string der(static_cast<std::size_t>(std::max(0, i2d_PUBKEY(&key, nullptr))), '\0');
+  auto* end = reinterpret_cast<unsigned char*>(der.data());
+  if (!der.empty()) { i2d_PUBKEY(&key, &end); }
+  return values::sha256(der);
+}
+
 }  // namespace
 
 JwtKeyType key_type_for(std::string_view algorithm) {
@@ -117,6 +125,7 @@ std::expected<JwtKey, std::string> JwtKey::of_secret(std::string_view secret) {
   JwtKey key;
   key.type_ = JwtKeyType::secret;
   key.secret_ = secret;
+  key.fingerprint_ = values::sha256(secret);
   return key;
 }
 
@@ -140,6 +149,7 @@ JwtKey JwtKey::of_public(evp_pkey_st* key, std::string id, std::string_view algo
     result.only_algorithm_ = named->name;
   }
   result.id_ = std::move(id);
+  result.fingerprint_ = fingerprint_of(*key);
   return result;
 }
 

@@ -11,6 +11,8 @@
 #include <string_view>
 #include <vector>
 
+#include "wire/token.hpp"
+
 struct evp_pkey_st;
 
 namespace weir::broker {
@@ -42,6 +44,8 @@ class JwtKey {
   [[nodiscard]] static std::expected<std::vector<JwtKey>, std::string> published_keys(std::string_view text);
 
   [[nodiscard]] const std::string& id() const { return id_; }
+  /// The same for the same secret or public key, whatever its id.
+  [[nodiscard]] const wire::TokenDigest& fingerprint() const { return fingerprint_; }
   [[nodiscard]] bool is_usable() const { return type_ != JwtKeyType::unusable; }
   /// Why it is unusable, as a sentence that names it.
   [[nodiscard]] std::string flaw() const;
@@ -58,6 +62,7 @@ class JwtKey {
   std::string_view flaw_;            ///< a literal
   std::string id_;
   std::string secret_;
+  wire::TokenDigest fingerprint_{};
   std::shared_ptr<evp_pkey_st> public_;  ///< null for a secret
 };
 

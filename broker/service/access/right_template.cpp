@@ -70,6 +70,7 @@ std::expected<RightTemplate, std::string> RightTemplate::parse(std::string_view 
   auto grant = parse_grant(sample + right.end_);
   if (!grant) { return std::unexpected(std::move(grant.error())); }
   if (grant->verb == wire::Verb::admin) { return std::unexpected("a signed token is never an admin"); }
+  if (grant->verb == wire::Verb::revoke) { return std::unexpected("only a stored token may revoke"); }
   return right;
 }
 

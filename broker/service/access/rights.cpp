@@ -15,17 +15,18 @@ namespace {
 using wire::Grant;
 using wire::Verb;
 
-constexpr std::array<std::pair<Verb, std::string_view>, 8> kVerbs = {{{Verb::publish, "pub"},
+constexpr std::array<std::pair<Verb, std::string_view>, 9> kVerbs = {{{Verb::publish, "pub"},
                                                                       {Verb::publish_self, "pub-self"},
                                                                       {Verb::subscribe, "sub"},
                                                                       {Verb::group, "group"},
                                                                       {Verb::transaction, "txn"},
                                                                       {Verb::topic, "topic"},
                                                                       {Verb::metrics, "metrics"},
+                                                                      {Verb::revoke, "revoke"},
                                                                       {Verb::admin, "admin"}}};
 constexpr std::string_view kForms =
     "; a right is pub:PATTERN, pub-self:PATTERN, sub:PATTERN, topic:PATTERN, group:NAME, group:BEGIN*, txn:ID, "
-    "txn:BEGIN*, metrics or admin";
+    "txn:BEGIN*, metrics, revoke or admin";
 
 bool covers_name(std::string_view granted, std::string_view name) {
   if (granted.ends_with('*')) { return name.starts_with(granted.substr(0, granted.size() - 1)); }
@@ -53,7 +54,7 @@ bool covers_topics(std::string_view granted, std::string_view what) {
 bool is_about(Verb verb, const Grant& grant, std::string_view what) {
   if (grant.verb == Verb::admin) { return true; }
   if (grant.verb != verb && (grant.verb != Verb::publish || verb != Verb::publish_self)) { return false; }
-  if (verb == Verb::metrics) { return true; }
+  if (!wire::takes_pattern(verb)) { return true; }
   return verb == Verb::group || verb == Verb::transaction ? covers_name(grant.pattern, what)
                                                           : covers_topics(grant.pattern, values::whole_topic(what));
 }
@@ -102,7 +103,7 @@ std::expected<Grant, std::string> parse_grant(std::string_view text) {
   const std::string quoted = "'" + std::string(text) + "'";
   const auto* const found = std::ranges::find(kVerbs, word, &std::pair<Verb, std::string_view>::second);
   if (found == kVerbs.end()) { return std::unexpected(quoted + " is no right" + std::string(kForms)); }
-  const bool takes_pattern = found->first != Verb::metrics && found->first != Verb::admin;
+  const bool takes_pattern = wire::takes_pattern(found->first);
   if (takes_pattern != (colon != std::string_view::npos)) {
     return std::unexpected(quoted + (takes_pattern ? " names no pattern" : " takes no pattern") + std::string(kForms));
   }

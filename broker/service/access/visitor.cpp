@@ -26,9 +26,13 @@ std::chrono::steady_clock::time_point end_of(const Caller& caller) {
 
 bool Visitor::sign_in(std::string_view token) {
   // A proxy may send requests of several clients over one connection, so this comparison must not help to guess.
-  const bool is_known =
-      token_owner_ && token_version_ == credentials_->version() && values::is_same_secret(token, token_);
-  if (!is_known || has_ended(*token_owner_)) {
+  const bool is_known = token_owner_ && values::is_same_secret(token, token_);
+  // A signature is not verified again after each revocation of somebody else.
+  if (is_known && token_version_ != credentials_->version() && token_owner_->is_signed &&
+      credentials_->admits(token_owner_, wall_clock_ms())) {
+    token_version_ = credentials_->version();
+  }
+  if (!is_known || token_version_ != credentials_->version() || has_ended(*token_owner_)) {
     leave();
     Caller owner = credentials_->owner_of(token, wall_clock_ms());
     if (!owner) { return false; }
@@ -58,7 +62,7 @@ void Visitor::look_again() {
 Failure Visitor::refusal() const {
   // A proxy's connection may have served another client before, whose token is none of this one's business.
   if (!has_lapsed_ || !caller_) { return unauthenticated(); }
-  return has_ended(*caller_) ? expired_token(caller_->expires_ms) : invalid_token();
+  return credentials_->lapse_of(*caller_, wall_clock_ms());
 }
 
 }  // namespace weir::broker

@@ -29,6 +29,8 @@ class Visitor {
     if (admitted_ && version_ != credentials_->version()) { look_again(); }
     return admitted_;
   }
+  /// Whether caller() is that of the present request, even if their token has ended since.
+  [[nodiscard]] bool was_admitted() const { return admitted_ || has_lapsed_; }
   /// True if the caller was admitted at the last look and no longer is: their token was removed or has run out. Cheap
   /// enough for each tick.
   [[nodiscard]] bool has_to_leave(std::chrono::steady_clock::time_point now) {

@@ -92,6 +92,7 @@ asio::awaitable<Claimed> read_claimed(const Claim& claim, wire::GroupChanged lea
   asked.events_max = std::max<std::size_t>(asked.events_max, lease.deliveries > 0 ? 1 : claim.asked.events_max);
   auto range = co_await read_lease(claim.thread(), std::move(asked));
   if (range && !claim.has_left()) {
+    claim.claimant.session->traffic().events_out += range->events.size();
     Leased leased{.lease = std::move(lease), .range = *std::move(range)};
     co_return leased;
   }

@@ -252,6 +252,15 @@ Step Subscription::take(const Pushed& offered, Room room) {
   return step;
 }
 
+SubscriptionInfo Subscription::describe(bool is_waiting) const {
+  SubscriptionInfo info{.selector = delivery_.plan().selector, .is_live = is_waiting, .after = delivery_.state().after};
+  if (!is_waiting && delivery_.has_offsets()) {
+    info.partition = info.selector->patterns.front().text();
+    info.next = delivery_.next_offset();
+  }
+  return info;
+}
+
 void Subscription::count(const Step& step, ReadTurn next) {
   turn_ = step.caught_up ? ReadTurn::none : next;
   if (step.full && step.events.empty()) { turn_ = ReadTurn::room; }

@@ -73,6 +73,8 @@ class Subscription : public std::enable_shared_from_this<Subscription> {
   void leave(LiveRouter::Member& member);
   [[nodiscard]] bool take_renewal() { return delivery_.take_renewal(); }
 
+  /// `is_waiting`: it has caught up, and is told of new events.
+  [[nodiscard]] SubscriptionInfo describe(bool is_waiting) const;
   [[nodiscard]] const Delivery& delivery() const { return delivery_; }
   /// Both require that forget_start() was not called.
   [[nodiscard]] const ReadStart& start() const { return opening_->start; }

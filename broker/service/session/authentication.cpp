@@ -40,7 +40,7 @@ Authentication authenticate(Visitor& visitor, const Credentials& credentials, st
   if (credentials.are_needed()) {
     if (token.empty()) { return Authentication::refused; }
     if (visitor.sign_in(token)) { return Authentication::admitted; }
-    // The log knows nothing of signed tokens.
+    // The log can only revoke signed tokens.
     return is_jwt(token) ? Authentication::refused : Authentication::unsure;
   }
   if (!credentials.are_complete() && (!token.empty() || purpose == Purpose::writing)) { return Authentication::unsure; }

@@ -9,6 +9,7 @@
 
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "broker/runtime/hop.hpp"
+#include "broker/runtime/wall_clock.hpp"
 #include "broker/service/access/authorize.hpp"
 #include "broker/service/access/self_publish.hpp"
 #include "broker/service/session/authentication.hpp"
@@ -40,10 +41,25 @@ std::size_t quota_bytes(const WriteRequest& request) {
 }  // namespace
 
 ClientSession::ClientSession(std::shared_ptr<NetThread> thread, const boost::asio::ip::tcp::socket& socket)
-    : thread_(std::move(thread)), visitor_(thread_->credentials()), fair_(thread_->server(), socket) {}
+    : thread_(std::move(thread)), visitor_(thread_->credentials()), fair_(thread_->server(), socket) {
+  boost::system::error_code gone;
+  origin_ = {.number = thread_->server().connection_numbers.fetch_add(1, std::memory_order_relaxed),
+             .since_ms = wall_clock_ms(),
+             .address = socket.remote_endpoint(gone)};
+}
 
 ClientSession::~ClientSession() {
   thread_->metrics().connections_open.fetch_sub(1, std::memory_order_relaxed);
+}
+
+ConnectionInfo ClientSession::describe(std::string_view protocol, std::uint64_t queued_bytes) const {
+  return {.number = origin_.number,
+          .protocol = protocol,
+          .address = origin_.address,
+          .principal = visitor_.was_admitted() ? caller() : nullptr,
+          .since_ms = origin_.since_ms,
+          .traffic = traffic_,
+          .queued_bytes = queued_bytes};
 }
 
 void ClientSession::write(WriteContent content, WriteOptions options, Done done) {
@@ -57,6 +73,9 @@ void ClientSession::write(WriteContent content, WriteOptions options, Done done)
     content = *std::move(events);
   }
   auto& request = std::get<WriteRequest>(content);
+  if (const auto* const events = std::get_if<wire::PublishView>(&request)) {
+    traffic_.events_in += events->event_count();
+  }
   if (must_defer() || may_lack_keys(request)) {
     defer({std::move(request), options, std::move(done)});
   } else {
@@ -74,6 +93,7 @@ void ClientSession::publish(const wire::EventView& event, std::optional<Offset> 
     return;
   }
   ++in_flight_;
+  ++traffic_.events_in;
   if (auto admitted = admit(event); !admitted) {
     fail(std::move(admitted.error()), std::move(done));
     return;
@@ -95,9 +115,9 @@ bool ClientSession::merges(const wire::EventView& event) {
   return merger_ && !must_defer() && merger_->wants(event, in_flight_);
 }
 
-/// A node that has just started may not know all tokens yet, so it must not take their absence for permission.
+/// A node that has just started may not know all tokens and revocations yet, so their absence is no permission.
 bool ClientSession::must_defer() const {
-  return !deferred_.empty() || (!caller() && !thread_->credentials().are_complete());
+  return !deferred_.empty() || ((!caller() || caller()->is_signed) && !thread_->credentials().are_complete());
 }
 
 void ClientSession::defer(Deferred write) {

@@ -40,6 +40,13 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   [[nodiscard]] const Caller& caller() const { return visitor_.caller(); }
   [[nodiscard]] FairClient& fair() { return fair_; }
 
+  [[nodiscard]] std::uint64_t number() const { return origin_.number; }
+  [[nodiscard]] const boost::asio::ip::tcp::endpoint& address() const { return origin_.address; }
+  /// The session counts the events that come in, and the protocol the rest.
+  [[nodiscard]] Traffic& traffic() { return traffic_; }
+  /// `protocol` is a literal. The protocol adds its subscriptions.
+  [[nodiscard]] ConnectionInfo describe(std::string_view protocol, std::uint64_t queued_bytes) const;
+
   /// Authenticates the principal, authorizes the write, takes its quota, and hands it to the lane. Writes reach the log
   /// in the order of the calls; record batches do so even while the leader changes. `done` runs later, and need not
   /// keep this object alive.
@@ -91,6 +98,11 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   static boost::asio::awaitable<void> wait_for_turn(std::weak_ptr<ClientSession> session);
 
  private:
+  struct Origin {
+    std::uint64_t number = 0;
+    std::uint64_t since_ms = 0;
+    boost::asio::ip::tcp::endpoint address = {};
+  };
   struct Deferred {
     WriteRequest request;
     WriteOptions options;
@@ -132,6 +144,8 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
 
   std::shared_ptr<NetThread> thread_;
   Visitor visitor_;
+  Traffic traffic_;
+  Origin origin_;
   FairClient fair_;
   std::size_t reserved_bytes_ = 0;  ///< 0: nothing is reserved
   Throttle::Account account_;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/process/processors.hpp"
+#include "broker/runtime/wall_clock.hpp"
 #include "storage/thread_start.hpp"
 
 namespace weir::broker {
@@ -57,6 +58,7 @@ ServiceState::ServiceState(ServiceConfig service_config, Gateway& node)
       gateway(node),
       budget(config.limits.bodies_bytes_max),
       subscriptions(config.subscription_bytes_max),
+      connection_numbers(wall_clock_ms() * 1000),
       offload(apart_count()) {
   // Each thread gets one of these tasks, because none ends before all have begun.
   const auto begun = std::make_shared<std::latch>(static_cast<std::ptrdiff_t>(apart_count()));

@@ -2,6 +2,7 @@
 // the node's status. Everything runs on that net thread, except the constructor.
 #pragma once
 
+#include <atomic>
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -17,6 +18,7 @@
 
 #include "broker/core/state/tables/kafka/kafka_configs.hpp"
 #include "broker/core/state/tables/topics/senders.hpp"
+#include "broker/runtime/log_rate.hpp"
 #include "broker/service/access/credentials.hpp"
 #include "broker/service/certificates.hpp"
 #include "broker/service/gateway.hpp"
@@ -24,6 +26,7 @@
 #include "broker/service/quota/memory_budget.hpp"
 #include "broker/service/quota/rate_limiter.hpp"
 #include "broker/service/quota/throttle.hpp"
+#include "broker/service/thread/connection_info.hpp"
 #include "broker/service/thread/departures.hpp"
 #include "broker/service/thread/live_lane.hpp"
 #include "broker/service/thread/read_turns.hpp"
@@ -32,6 +35,8 @@
 namespace weir::broker {
 
 using SteadyClock = std::chrono::steady_clock;
+
+class NetThread;
 
 /// One for the whole service; outlives all threads.
 struct ServiceState {
@@ -43,7 +48,12 @@ struct ServiceState {
   FairPool subscriptions;  ///< the memory that open streams hold while nothing is queued for them
   Throttle throttle;
   RateLimiter rates;
-  boost::asio::thread_pool offload{1};  ///< see offload.hpp
+  LogRate failure_lines;  ///< see audit.hpp
+  LogRate denial_lines;
+  /// Begins at the time of day in µs, so that no number is used again after a restart.
+  std::atomic<std::uint64_t> connection_numbers;
+  std::vector<std::weak_ptr<NetThread>> threads;  ///< complete before a port is open
+  boost::asio::thread_pool offload{1};            ///< see offload.hpp
 };
 
 /// A connection, as its thread sees it, in whatever protocol.
@@ -58,6 +68,8 @@ class Client {
   virtual void drain() = 0;
   /// End now.
   virtual void kill() = 0;
+  [[nodiscard]] virtual std::uint64_t number() const = 0;
+  [[nodiscard]] virtual ConnectionInfo describe() const = 0;
 };
 
 class NetThread : public std::enable_shared_from_this<NetThread> {
@@ -81,6 +93,7 @@ class NetThread : public std::enable_shared_from_this<NetThread> {
   void add(Client* client);
   /// Called by the client's destructor.
   void remove(Client* client);
+  [[nodiscard]] const std::unordered_set<Client*>& clients() const { return clients_; }
   /// Runs `task` after each tick of the clients.
   void on_tick(std::function<void()> task) { tick_tasks_.push_back(std::move(task)); }
 

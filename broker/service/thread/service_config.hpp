@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,7 +25,8 @@ struct ServiceConfig {
   std::shared_ptr<Certificates> certificates = nullptr;
   /// Reloaded together with `certificates`; its expiry is reported. Null: members do not authenticate.
   std::shared_ptr<ReloadedCredential> member_credential = nullptr;
-  std::vector<std::string> warnings = {};  ///< what readiness checks report besides the node's state
+  std::vector<std::string> warnings = {};            ///< what readiness checks report besides the node's state
+  std::function<std::string()> bucket_warning = {};  ///< likewise; see ObjectStore::warning()
   /// For what all streams and subscriptions hold while they are idle: 429 beyond a client's share, or 503.
   std::size_t subscription_bytes_max = std::size_t{256} << 20U;
   // For metrics:

@@ -9,6 +9,7 @@
 
 #include "clients/cli/base/read.hpp"
 #include "clients/cli/base/token_file.hpp"
+#include "clients/cli/doctor/bundle.hpp"
 #include "clients/cli/doctor/doctor_machine.hpp"
 #include "clients/cli/doctor/doctor_members.hpp"
 #include "values/source.hpp"
@@ -82,6 +83,12 @@ ExitCode run_doctor(const DoctorOptions& options, const Invocation& invocation, 
   } else {
     print_json(findings_json(findings), "checks", invocation.output());
   }
+  if (!options.bundle.empty()) {
+    if (const auto written = write_bundle(options.bundle, findings, broker, *how); !written) {
+      return refuse(written.error());
+    }
+    say("wrote " + escape(options.bundle) + "; it has names and addresses, but no secrets or payloads");
+  }
   return exit_code_of(findings);
 }
 
@@ -91,6 +98,8 @@ void add_doctor(CLI::App& root, Invocation& invocation, DoctorOptions& options, 
   auto* doctor = root.add_subcommand("doctor", "Look for what will cause trouble, here and on all members");
   doctor->add_option("--config", options.config_file,
                      "The settings of this machine's broker. Default: WEIR_CONFIG, else /etc/weir/weir.toml");
+  doctor->add_option("--bundle", options.bundle, "Also write what a bug report needs into this new file")
+      ->check(check_not_empty, "", "");
   add_shared_options(*doctor, invocation);
   doctor->footer("Each line is ok or says what to do. Exit code 1: something needs care.");
   doctor->callback(

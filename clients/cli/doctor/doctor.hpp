@@ -8,6 +8,7 @@ namespace weir::cli {
 
 struct DoctorOptions {
   std::string config_file;  ///< --config; empty: not given
+  std::string bundle;
 };
 
 /// Adds `doctor`, which looks for what will cause trouble: on this machine, and on all members.

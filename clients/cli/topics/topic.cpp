@@ -150,6 +150,23 @@ void add_settings(CLI::App& verb, TopicOptions& options) {
   verb.footer(kDefault);
 }
 
+ExitCode run_dry(const Invocation& invocation, const auto& ask) {
+  auto options = client_options(invocation);
+  if (!options) { return report(options.error()); }
+  Client broker(std::move(*options));
+  const client::Result<client::DryRun> found = ask(broker);
+  if (!found) { return report(found.error()); }
+  using enum Table::Align;
+  Table table({{"TOPIC", left}, {"LOSES", right}, {"OF", right}, {"REMOVED", left}});
+  for (const auto& [topic, events, of, is_removed] : found->losses) {
+    table.add({escape(topic), std::to_string(events), std::to_string(of), is_removed ? "yes" : "no"});
+  }
+  const std::string sum = "nothing was changed; this would delete " + std::to_string(found->events) + " events of " +
+                          std::to_string(found->topics) + " topics\n";
+  print_data(invocation.output() != Format::table ? found->json : found->losses.empty() ? sum : table.text() + sum);
+  return ExitCode::ok;
+}
+
 ExitCode run_topic_create(const TopicOptions& options, const Invocation& invocation) {
   return run_topic_verb(options.topic, invocation, TopicChange::none, client::create_topic, client::create_defaults,
                         options.settings);
@@ -164,11 +181,19 @@ ExitCode run_topic_set(const TopicOptions& options, const Invocation& invocation
     say("weir: name at least one setting to change; see weir topic set --help");
     return ExitCode::usage;
   }
+  if (options.is_dry_run) {
+    return run_dry(invocation,
+                   [&](Client& broker) { return client::dry_run_change(broker, options.topic, options.settings); });
+  }
   return run_topic_verb(options.topic, invocation, TopicChange::none, client::change_topic, client::change_defaults,
                         options.settings);
 }
 
 ExitCode run_topic_rm(const TopicOptions& options, const Invocation& invocation) {
+  if (options.is_dry_run) {
+    const auto ask = options.removes_matching ? client::dry_run_remove_topics : client::dry_run_remove;
+    return run_dry(invocation, [&](Client& broker) { return ask(broker, options.topic); });
+  }
   if (options.removes_matching) { return run_topic_rm_matching(options, invocation); }
   return run_topic_verb(options.topic, invocation, TopicChange::removal, client::remove_topic, client::remove_defaults);
 }
@@ -203,6 +228,10 @@ void add_topics(const Parents& parents, Invocation& invocation, TopicOptions& op
   add_settings(add("set", "Change the settings that are given", run_topic_set), options);
   add("rm", "Remove a topic with all its events and ids; of a pattern, only the defaults", run_topic_rm)
       .add_flag("--match", options.removes_matching, "Remove all topics that match the pattern, and keep its defaults");
+  for (const char* const verb : {"set", "rm"}) {
+    parents.topic.get_subcommand(verb)->add_flag("--dry-run", options.is_dry_run,
+                                                 "Change nothing; show how many events this would delete");
+  }
 
   CLI::App& usage = add("usage", "Show how much of a pattern's quota is used", run_topic_usage);
   usage.get_option("TOPIC")->description("The pattern that has the quota");

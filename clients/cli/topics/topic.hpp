@@ -13,6 +13,7 @@ struct TopicOptions {
   std::string topic;  ///< or a pattern, for its defaults
   client::TopicSettings settings;
   bool removes_matching = false;
+  bool is_dry_run = false;
   std::string tenant;
   std::uint64_t count = 0;  ///< of delayed events to list; 0: all
 };

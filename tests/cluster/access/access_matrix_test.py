@@ -105,6 +105,11 @@ GET    /v1/tokens                              401     401    401      403      
 HEAD   /v1/tokens                              401     401    401      403        403     403     200    403
 PUT    /v1/tokens/there                        401     401    401      403        403     403     200    403
 DELETE /v1/tokens/there                        401     401    401      403        403     403     204    403
+GET    /v1/revocations                         401     401    401      403        403     403     200    403
+PUT    /v1/revocations?subject=there           401     401    401      403        403     403     201    403
+DELETE /v1/revocations?subject=there           401     401    401      403        403     403     204    403
+GET    /v1/connections                         401     401    401      403        403     403     200    403
+DELETE /v1/connections/there-7                 401     401    401      403        403     403     404    403
 GET    /v1/session                             401     401    401      200        200     200     200    200
 POST   /v1/session                             401     401    401      204        204     204     204    204
 DELETE /v1/session                             204     204    204      204        204     204     204    204
@@ -141,6 +146,7 @@ BODIES = {
     "POST /v1/groups/billing-there/nack": '{"lease":"L9999"}',
     "POST /v1/groups/billing-there/waiting": '{"cursor":"CURSOR","action":"skip"}',
     "POST /v1/cluster/members": '{"node":"there"}',
+    "PUT /v1/revocations?subject=there": '{"for":"1h"}',
     "PUT /v1/tokens/there": json.dumps({"allow": ["metrics"], "digest": "1" * 64}),
 }
 
@@ -222,6 +228,11 @@ token ls                                          401     401    401      403   
 token create there --allow metrics                401     401    401      403        403     403     1      403
 token create there --allow metrics --in-url       401     401    401      403        403     403     1      403
 token rm there                                    401     401    401      403        403     403     0      403
+revocation add there --for 1h                     401     401    401      403        403     403     0      403
+revocation ls                                     401     401    401      403        403     403     0      403
+revocation rm there                               401     401    401      403        403     403     0      403
+connection ls                                     401     401    401      403        403     403     0      403
+connection close there-7                          401     401    401      403        403     403     1      403
 bench pub --events 1 --warm-up 0                  401     401    401      403        403     403     0      403
 bench sub --events 1                              401     401    401      403        403     403     0      403
 bench e2e --events 1 --warm-up 0                  401     401    401      403        403     403     0      403

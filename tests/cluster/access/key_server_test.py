@@ -74,7 +74,7 @@ class FetchedKeys(KeysCase):
         self.assertEqual(head[0], "GET /realm/jwks.json?tenant=1 HTTP/1.1")
         self.assertIn(f"host: {LOOPBACK}:{self.port}", [line.lower() for line in head])
 
-    def test_keys_rotate_without_a_lost_stream(self) -> None:
+    def test_keys_rotate_without_ending_a_connection_that_renews(self) -> None:
         server = self.serve(OLD)
         self.start("--jwt-keys-url", self.url, "--jwt-keys-refresh", "1s")
         self.wait_for_status(token(OLD), 200)
@@ -84,11 +84,15 @@ class FetchedKeys(KeysCase):
             server.reply = response(key_set(OLD, NEW))
             self.wait_for_status(token(NEW), 200)
             self.publish("both")
+            for events in (stream.take(2), socket.events(2)):
+                self.assertEqual([event["data"] for event in events], ["old", "both"])
+            socket.send_json({"op": "auth", "rid": 1, "token": token(NEW)})
+            socket.next_op("ack")
             server.reply = response(key_set(NEW))
             self.wait_for_status(token(OLD), 401)
             self.publish("new")
-            for events in (stream.take(3), socket.events(3)):
-                self.assertEqual([event["data"] for event in events], ["old", "both", "new"])
+            self.assertEqual(socket.events(1)[0]["data"], "new")
+            self.assertRaises(Unreachable, stream.next_event)
 
     def test_a_new_key_is_fetched_when_a_token_names_it(self) -> None:
         self.start_with(OLD).reply = response(key_set(OLD, NEW))
@@ -305,13 +309,13 @@ class KeyFiles(KeysCase):
             self.reload(lambda: "nothing has changed" in self.broker.log_text())
             self.assertEqual([self.session(token(kid)).status for kid in (OLD, NEW)], [200, 401])
 
-            keys.write_bytes(key_set(NEW))
+            keys.write_bytes(key_set(NEW, OLD))
             secret.write_text(new_secret())
             self.broker.process.send_signal(signal.SIGHUP)
             for sent, status in (
                 (token(NEW), 200),
                 (jwt.encode(claims(), secret.read_text()), 200),
-                (token(OLD), 401),
+                (token(OLD), 200),
                 (signed("HS256"), 401),
             ):
                 self.wait_for_status(sent, status)

@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-from cluster import wait_until
+from cluster import Cluster, wait_until
 from s3_driven import BucketDown, Client
 from s3_key_issuer import KeyIssuer
 from s3_stand_in import StandIn
@@ -87,6 +87,52 @@ class CredentialProcess(WebIdentity):
 
     def client(self) -> Client:
         return self.enterContext(self.running(self.issuer.command))
+
+
+class ContainerCredentials(WebIdentity):
+    REFUSAL = "container credentials at .* status 403"
+
+    def client(self) -> Client:
+        agent = {**self.issuer.variables, "AWS_WEB_IDENTITY_TOKEN_FILE": ""}
+        agent["AWS_CONTAINER_CREDENTIALS_FULL_URI"] = self.issuer.url + "agent"
+        agent["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"] = str(self.issuer.token_file)
+        return self.enterContext(Client(self.server, credentials_file="", **agent))
+
+
+class Renewals(Case):
+    def client(self) -> Client:
+        return self.enterContext(Client(self.server, credentials_file="", **self.issuer.variables))
+
+    def test_a_busy_token_service_fails_no_request(self) -> None:
+        self.issuer.busy_count = 2
+        self.assertEqual(self.client().get("pack", 0, 9), DATA[:9])
+
+    def test_a_key_that_is_denied_is_replaced(self) -> None:
+        client = self.client()
+        client.get("pack", 0, 1)
+        self.server.deny("GET")
+        self.assertIn("AccessDenied", self.failure_of(client))
+        wait_until(lambda: len(self.issuer.keys) == 2, 30, "a second key", every_s=0.1)
+
+    def test_a_broker_says_that_they_fail_while_its_key_holds(self) -> None:
+        self.issuer.lifetime_s = 8
+        with Cluster(1, start=False) as cluster:
+            broker = cluster["n1"]
+            flags = list(self.server.flags)
+            del flags[(at := flags.index("--bucket-credentials-file")) : at + 2]
+            broker.extra, broker.env = flags, self.issuer.variables
+            cluster.start_all()
+            cluster.wait_for_leader()
+            wait_until(lambda: self.issuer.keys, 30, "a key")
+
+            def is_shown() -> bool:
+                return b"cannot be renewed: web identity" in broker.client.get("/readyz").body
+
+            self.issuer.is_refusing = True
+            wait_until(is_shown, 30, "/readyz warns", every_s=0.1)
+            wait_until(lambda: "of the bucket cannot be renewed" in broker.log_text(), 30, "the log warns")
+            self.issuer.is_refusing = False
+            wait_until(lambda: not is_shown(), 40, "/readyz no longer warns", every_s=0.1)
 
 
 class BadCommands(Case):

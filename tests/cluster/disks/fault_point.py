@@ -81,7 +81,8 @@ def check_events(broker, acknowledged):
     if not acknowledged:
         return
     names = {each["id"] for each in acknowledged}
-    found = [{"id": each["id"], "data": each["data"]} for each in broker.client.events(TOPIC) if each["id"] in names]
+    events = broker.client.events(TOPIC, consistency="linear")  # a follower may acknowledge before it has applied
+    found = [{"id": each["id"], "data": each["data"]} for each in events if each["id"] in names]
     assert found == acknowledged, f"of {len(acknowledged)} acknowledged events, it has {[e['id'] for e in found]}"
     repeated = broker.client.publish_lines(TOPIC, acknowledged)
     assert repeated.status == 200, f"not all ids are known: {repeated!r}"

@@ -1,0 +1,50 @@
+#include "broker/http/request_audit.hpp"
+
+#include <string>
+
+#include "broker/http/routes/leader_route.hpp"
+#include "broker/http/text/json_text.hpp"
+#include "broker/service/session/audit.hpp"
+#include "values/json_slices.hpp"
+
+namespace weir::broker::http {
+namespace {
+
+[[nodiscard]] std::string problem_detail(const Response& response) {
+  if (response.content_type != "application/problem+json" || !response.body.starts_with('{')) { return {}; }
+  const auto members = values::json_members(response.body);
+  for (const auto& [name, value] : members.value_or(values::JsonMembers{})) {
+    if (name == "detail" && value.starts_with('"')) { return json_unquoted(value); }
+  }
+  return {};
+}
+
+}  // namespace
+
+void audit_request(Connection& connection, const Request& request, const Route* route, const Response& response) {
+  constexpr unsigned kOutcomeUnknown = 504;
+  const bool is_denied = response.status == 401 || response.status == 403;
+  const bool is_redirected = response.status / 100 == 3;
+  if (!is_denied && (route == nullptr || !route->is(kAudited) || is_redirected || response.is_dry_run)) { return; }
+  ClientSession& session = *connection.session();
+  const bool is_done = response.status < 300 || response.status == kOutcomeUnknown || !response.outcome.empty();
+  // A query that was not accepted may hold a token under any name.
+  const std::string target =
+      request.method_text + ' ' + request.path + (is_done && !request.query.empty() ? '?' + request.query : "");
+  const std::string status = std::to_string(response.status);
+  const std::string outcome = response.outcome.empty() ? problem_detail(response) : response.outcome;
+  const Audited what{.request = target,
+                     .status = status,
+                     .body = request.body,
+                     .outcome = outcome,
+                     .via = request.field(kForwardedBy).value_or("")};
+  if (is_denied) {
+    audit_denial(session, what);
+  } else if (is_done) {
+    audit_done(session, request.method == Method::get ? "sent to a client" : kChangedForClient, what);
+  } else {
+    audit_failure(session, what);
+  }
+}
+
+}  // namespace weir::broker::http

@@ -1,0 +1,11 @@
+// Lists the connections of clients, and closes one (docs/api/clients.md).
+#pragma once
+
+#include "broker/http/routes/route.hpp"
+
+namespace weir::broker::http {
+
+extern const Operation kConnectionsOperation;
+extern const Operation kConnectionCloseOperation;
+
+}  // namespace weir::broker::http

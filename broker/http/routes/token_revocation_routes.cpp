@@ -1,0 +1,189 @@
+#include "broker/http/routes/token_revocation_routes.hpp"
+
+#include <utility>
+
+#include "broker/http/api/json_body.hpp"
+#include "broker/http/api/publish_request.hpp"
+#include "broker/http/message/query.hpp"
+#include "broker/http/routes/route_parts.hpp"
+#include "broker/runtime/time_text.hpp"
+#include "broker/runtime/wall_clock.hpp"
+#include "broker/service/session/barrier.hpp"
+#include "values/quantity.hpp"
+
+namespace weir::broker::http {
+
+namespace {
+
+constexpr std::uint64_t kListedRevocationsMax = 1000;
+constexpr std::uint64_t kRevokedForMsMax = std::uint64_t{10} * 366 * 24 * 60 * 60 * 1000;
+
+struct RevocationAsked {
+  wire::TokenChange change;
+  std::uint32_t timeout_ms = 0;
+};
+
+std::expected<RevocationAsked, Failure> parse_subject(const Request& request, const HttpLimits& limits) {
+  const auto query = Query::parse(request.query, {"subject", "timeout"});
+  if (!query) { return refuse(query.error()); }
+  const std::string_view subject = query->get("subject").value_or("");
+  if (subject.empty() || subject.size() > wire::kSubjectBytesMax) {
+    return refuse("name the user with ?subject=NAME: the claim `sub` of its tokens, 1 to 255 bytes");
+  }
+  const auto timeout = parse_timeout(query->get("timeout"), limits.publish_timeout_ms);
+  if (!timeout) { return std::unexpected(timeout.error()); }
+  RevocationAsked asked{.change = {.name = std::string(wire::kRevocationName), .action = wire::TokenAction::lift},
+                        .timeout_ms = *timeout};
+  asked.change.subject = subject;
+  asked.change.asked_ms = wall_clock_ms();
+  return asked;
+}
+
+Decision take_revocation(wire::TokenChange& change, std::string_view body) {
+  const auto members = members_of_body(body, 1);
+  if (!members) { return refuse(members.error()); }
+  change.action = wire::TokenAction::revoke;
+  for (const auto& [name, value] : *members) {
+    if (name == "for") {
+      const auto ms = values::parse_age(json_kind(value) == JsonKind::string ? json_unquoted(value) : "");
+      if (!ms || *ms == 0 || *ms > kRevokedForMsMax) {
+        return refuse("'for' must be a duration such as \"24h\", up to ten years");
+      }
+      change.expires_ms = change.asked_ms + *ms;
+    } else if (name != "ban") {
+      return refuse("a revocation has only 'for' and 'ban'");
+    } else if (json_kind(value) != JsonKind::boolean) {
+      return refuse("'ban' must be true or false");
+    } else {
+      change.action = value == "true" ? wire::TokenAction::ban : wire::TokenAction::revoke;
+    }
+  }
+  if (change.expires_ms == 0) { return refuse(R"(say for how long, at least the life of a token: {"for":"24h"})"); }
+  return {};
+}
+
+void append_revocation(std::string& json, std::string_view subject, const Revocation& row, std::uint64_t now_ms) {
+  const bool is_banned = row.banned_until_ms > now_ms;
+  JsonObject object(json);
+  object.text("subject", subject).text("issued_before", format_time(row.issued_to_ms));
+  object.text("until", format_time(row.until_ms)).raw("ban", is_banned ? "true" : "false");
+  if (is_banned) { object.text("banned_until", format_time(row.banned_until_ms)); }
+  object.end();
+}
+
+/// Lets this node catch up, so that the next request to it sees the change.
+Answer change_revocation(std::shared_ptr<Connection> connection, RevocationAsked asked) {
+  const Written written = co_await write_for(*connection, asked.change, asked.timeout_ms);
+  if (!written) { co_return to_response(written.error()); }
+  if (const auto* refused = std::get_if<wire::Refused>(&*written)) {
+    co_return to_response(failure_of(*refused, Retry::safe));
+  }
+  static_cast<void>(co_await pass_barrier(connection->thread_ptr(), asked.timeout_ms));
+  const wire::TokenChange& change = asked.change;
+  if (change.action == wire::TokenAction::lift) { co_return Response{.status = 204}; }
+  Revocation row{.issued_to_ms = change.asked_ms,
+                 .until_ms = change.expires_ms,
+                 .banned_until_ms = change.action == wire::TokenAction::ban ? change.expires_ms : 0};
+  const Revocation* const stored = connection->thread().credentials().revoked().find(change.subject);
+  if (stored != nullptr && stored->until_ms >= row.until_ms) { row = *stored; }
+  Response response = json_response({});
+  append_revocation(response.body, change.subject, row, change.asked_ms);
+  response.body += '\n';
+  response.status = std::get<wire::TokenChanged>(*written).what == wire::TokenWhat::created ? 201 : 200;
+  co_return response;
+}
+
+Answer revocation_put_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
+  auto asked = parse_subject(*request, connection->thread().limits());
+  if (!asked) { co_return to_response(asked.error()); }
+  if (const auto taken = take_revocation(asked->change, request->body); !taken) {
+    co_return to_response(taken.error());
+  }
+  co_return co_await change_revocation(connection, *asked);
+}
+
+Answer revocation_lift_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
+  const auto asked = parse_subject(*request, connection->thread().limits());
+  if (!asked) { co_return to_response(asked.error()); }
+  if (!request->body.empty()) { co_return to_response(bad_request("this route takes no body")); }
+  co_return co_await change_revocation(connection, *asked);
+}
+
+/// Looks at `count` subjects from the hash `from` on. Those that have ended leave the page short.
+std::string revocations_json(const RevokedSubjects& revoked, std::uint64_t from, std::uint64_t count) {
+  const auto& buckets = revoked.buckets();
+  const std::uint64_t now_ms = wall_clock_ms();
+  std::size_t place = buckets.partition_point([from](const auto& bucket) { return bucket.hash >> 2U < from; });
+  std::string rows;
+  for (; place < buckets.size() && count > 0; ++place, --count) {
+    for (const auto& [subject, row] : buckets[place].rows) {
+      if (row.until_ms > now_ms) { append_revocation(rows += rows.empty() ? "" : ",", subject, row, now_ms); }
+    }
+  }
+  std::string json;
+  JsonObject object(json);
+  object.raw("revocations", '[' + rows + ']');
+  if (place < buckets.size()) { object.text("next", std::to_string(buckets[place].hash >> 2U)); }
+  object.end();
+  return json + '\n';
+}
+
+Answer revocations_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
+  const auto& thread = connection->thread_ptr();
+  const auto query = Query::parse(request->query, {"subject", "limit", "from"});
+  if (!query) { co_return to_response(bad_request(query.error())); }
+  const std::uint64_t limit = parse_unsigned(query->get("limit").value_or("100")).value_or(0);
+  if (limit == 0 || limit > kListedRevocationsMax) {
+    co_return to_response(bad_request("limit must be a number from 1 to 1000"));
+  }
+  const auto from = values::parse_count(query->get("from").value_or("0"), 0, kNumberLimit);
+  if (!from) { co_return to_response(bad_request("from must be the `next` of a page")); }
+  const auto passed = co_await pass_barrier(thread, thread->limits().publish_timeout_ms);
+  if (!passed) { co_return to_response(passed.error()); }
+  RevokedSubjects revoked = thread->credentials().revoked();
+  if (const auto subject = query->get("subject")) {
+    const RevokedSubjects all = std::exchange(revoked, {});
+    if (const Revocation* const row = all.find(*subject)) { revoked.add(std::string(*subject), *row); }
+  }
+  co_return json_response(revocations_json(revoked, *from, limit));
+}
+
+}  // namespace
+
+constexpr Operation kRevocationsOperation{
+    .handle = revocations_route,
+    .description = R"json({
+  "summary": "List the users who are signed out or banned",
+  "parameters": ["revoked_subject", "page_limit", "revocations_from"],
+  "responses": {"200": {"description": "One page, in no particular order.", "content": {"application/json": {"schema": {"type": "object", "required": ["revocations"], "properties": {"revocations": {"type": "array", "items": {"$ref": "#/components/schemas/Revocation"}}, "next": {"type": "string"}}}}}}}
+})json",
+};
+
+constexpr Operation kRevocationPutOperation{
+    .handle = revocation_put_route,
+    .description = R"json({
+  "summary": "Sign a user out everywhere, or ban the user",
+  "parameters": ["subject", "timeout"],
+  "requestBody": {"required": true, "content": {"application/json": {"schema": {"type": "object", "required": ["for"], "properties": {
+    "for": {"type": "string", "description": "For how long the subject's JWTs that were issued until now, or have no `iat`, are refused."},
+    "ban": {"type": "boolean", "description": "Refuse new ones too."}
+  }}, "example": {"for": "24h"}}}},
+  "responses": {
+    "200": {"description": "It has extended an earlier revocation.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Revocation"}}}},
+    "201": {"description": "Revoked.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Revocation"}}}}
+  },
+  "problems": [504, 507]
+})json",
+};
+
+constexpr Operation kRevocationLiftOperation{
+    .handle = revocation_lift_route,
+    .description = R"json({
+  "summary": "Lift a revocation",
+  "parameters": ["subject", "timeout"],
+  "responses": {"204": {"description": "Lifted."}},
+  "problems": [404, 504, 507]
+})json",
+};
+
+}  // namespace weir::broker::http

@@ -1,0 +1,158 @@
+#include "broker/http/routes/topic_dry_run.hpp"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+#include <vector>
+
+#include "broker/http/api/publish_request.hpp"
+#include "broker/http/routes/route_parts.hpp"
+#include "broker/http/text/json_text.hpp"
+#include "broker/runtime/wall_clock.hpp"
+#include "broker/service/metrics/topic_counts.hpp"
+#include "broker/service/session/barrier.hpp"
+#include "values/partition_name.hpp"
+#include "values/typed.hpp"
+
+namespace weir::broker::http {
+
+namespace asio = boost::asio;
+
+namespace {
+
+constexpr std::size_t kDryRunTopicsListed = 100;
+
+/// The retention that a topic would have. Empty: it would be removed.
+using RetentionAfter = std::function<std::optional<RetentionLimits>(const TopicInfo&)>;
+using WouldLose = std::expected<std::uint64_t, Failure>;
+
+struct DryRunLosses {
+  std::uint64_t topics = 0;
+  std::uint64_t events = 0;
+  std::string listed;
+
+  void add(const TopicInfo& topic, std::uint64_t lost, bool is_removed) {
+    events += lost;
+    if (++topics > kDryRunTopicsListed) { return; }
+    JsonObject object(listed += listed.empty() ? "" : ",");
+    object.text("topic", topic.name).number("events", lost).number("of", retained_events(topic));
+    object.raw("removed", is_removed ? "true" : "false").end();
+  }
+};
+
+/// Of the first event that was stored at `time_ms` or later; `end` if there is none.
+asio::awaitable<std::expected<Offset, Failure>> offset_at(std::shared_ptr<NetThread> thread, std::string partition,
+                                                          std::uint64_t time_ms, Offset end) {
+  const auto [topic, number] = values::split_partition(partition);
+  const auto selector = std::make_shared<const Selector>(Selector{.patterns = {Pattern::partition(topic, number)}});
+  const From from = FromTime{.time_ms = time_ms};
+  const auto start = co_await thread->gateway().start_read(selector, from);
+  if (!start) { co_return std::unexpected(failure_of(start.error())); }
+  for (ReadState state = start->state;;) {
+    auto read = [&](auto done) {
+      thread->gateway().read(selector, state, ReadLimits{.events_max = 1}, thread->executor(), std::move(done));
+    };
+    const auto batch = co_await call_and_wait<std::expected<ReadBatch, ReadError>>(std::move(read));
+    if (!batch) { co_return std::unexpected(failure_of(batch.error())); }
+    if (!batch->events.empty()) { co_return batch->events.front().offset; }
+    if (batch->up_to_date) { co_return end; }
+    state = batch->next;
+  }
+}
+
+/// Each partition has the limits for itself. That of bytes is applied as if all events had the same size.
+asio::awaitable<WouldLose> beyond_retention(std::shared_ptr<NetThread> thread, TopicInfo topic,
+                                            RetentionLimits limits) {
+  const std::uint64_t oldest_ms = limits.age_ms == 0 ? 0 : wall_clock_ms() - std::min(wall_clock_ms(), limits.age_ms);
+  if (topic.last_time_ms < oldest_ms) { co_return retained_events(topic); }
+  if (topic.partitions.empty()) { topic.partitions.push_back({topic.first_offset, topic.next_offset, topic.bytes}); }
+  std::uint64_t lost = 0;
+  for (std::uint32_t number = 0; number < topic.partitions.size(); ++number) {
+    const PartitionInfo partition = topic.partitions[number];
+    const std::uint64_t count = partition.next_offset - partition.first_offset;
+    std::uint64_t kept = limits.count == 0 ? count : std::min(count, limits.count);
+    if (limits.bytes != 0 && partition.bytes > limits.bytes) {
+      const double share = static_cast<double>(limits.bytes) / static_cast<double>(partition.bytes);
+      kept = std::min(kept, static_cast<std::uint64_t>(share * static_cast<double>(count)));
+    }
+    if (oldest_ms != 0 && kept > 0) {
+      std::string name = values::partition_name(topic.name, number);
+      const auto first = co_await offset_at(thread, std::move(name), oldest_ms, partition.next_offset);
+      if (!first) { co_return std::unexpected(first.error()); }
+      kept = std::min(kept, partition.next_offset - std::min(*first, partition.next_offset));
+    }
+    lost += count - kept;
+  }
+  co_return lost;
+}
+
+Answer tally_losses(std::shared_ptr<NetThread> thread, Pattern pattern, RetentionAfter retention_of) {
+  DryRunLosses losses;
+  TopicQuery query{.prefix = std::string(pattern.prefix())};
+  do {
+    TopicPage page = co_await thread->gateway().topics(query);
+    for (const TopicInfo& topic : page.topics) {
+      if (!pattern.matches(topic.name)) { continue; }
+      const std::optional<RetentionLimits> limits = retention_of(topic);
+      WouldLose lost = retained_events(topic);
+      if (limits) { lost = co_await beyond_retention(thread, topic, *limits); }
+      if (!lost) { co_return to_response(lost.error()); }
+      if (*lost > 0 || !limits) { losses.add(topic, *lost, !limits); }
+    }
+    query.after = std::move(page.next_after);
+  } while (!query.after.empty());
+  Response response = json_response({});
+  JsonObject object(response.body);
+  object.raw("dry_run", "true").number("topics", losses.topics).number("events", losses.events);
+  object.raw("losses", '[' + losses.listed + ']').end();
+  response.body += '\n';
+  response.is_dry_run = true;
+  co_return response;
+}
+
+}  // namespace
+
+std::expected<ChangeOptions, Failure> change_options(const Query& query, const HttpLimits& limits) {
+  const auto timeout = parse_timeout(query.get("timeout"), limits.publish_timeout_ms);
+  if (!timeout) { return std::unexpected(timeout.error()); }
+  const auto is_dry_run = values::parse_bool(query.get("dry_run").value_or("false"));
+  if (!is_dry_run) { return refuse("dry_run must be " + is_dry_run.error()); }
+  return ChangeOptions{.timeout_ms = *timeout, .is_dry_run = *is_dry_run};
+}
+
+std::expected<ChangeOptions, Failure> change_options(const Request& request, const HttpLimits& limits) {
+  const auto query = Query::parse(request.query, {"timeout", "dry_run"});
+  if (!query) { return refuse(query.error()); }
+  return change_options(*query, limits);
+}
+
+Answer dry_run_change(std::shared_ptr<NetThread> thread, wire::TopicChange asked, std::uint32_t timeout_ms) {
+  const auto passed = co_await pass_barrier(thread, timeout_ms);
+  if (!passed) { co_return to_response(passed.error()); }
+  Defaults defaults = thread->senders().defaults;
+  if (asked.is_of_pattern()) {
+    const wire::Outcome outcome = defaults.change(asked);
+    if (const auto* refused = std::get_if<wire::Refused>(&outcome)) {
+      co_return to_response(failure_of(*refused, Retry::safe));
+    }
+  } else if (asked.action == wire::TopicAction::remove || asked.action == wire::TopicAction::change) {
+    const auto known = co_await thread->gateway().topic(asked.topic);
+    if (!known) { co_return to_response(not_found("topic '" + asked.topic + "' not found")); }
+  }
+  const RetentionAfter retention_of = [&](const TopicInfo& topic) -> std::optional<RetentionLimits> {
+    if (!asked.is_of_pattern() && asked.action == wire::TopicAction::remove) { return std::nullopt; }
+    const bool keeps_own = asked.is_of_pattern() || asked.action == wire::TopicAction::create;
+    const wire::TopicSettings own = keeps_own ? topic.settings : asked.applied_to(topic.settings);
+    return limits_of(thread->limits().retention, defaults.in_force(topic.name, own));
+  };
+  co_return co_await tally_losses(thread, Pattern::parse(asked.topic).value(), retention_of);
+}
+
+Answer dry_run_removal(std::shared_ptr<NetThread> thread, Pattern pattern, std::uint32_t timeout_ms) {
+  const auto passed = co_await pass_barrier(thread, timeout_ms);
+  if (!passed) { co_return to_response(passed.error()); }
+  const RetentionAfter removes_all = [](const TopicInfo& /*topic*/) { return std::nullopt; };
+  co_return co_await tally_losses(thread, pattern, removes_all);
+}
+
+}  // namespace weir::broker::http

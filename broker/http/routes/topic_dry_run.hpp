@@ -1,0 +1,31 @@
+// `dry_run=true`: what a removal of topics, or a change of settings, would delete now (docs/api/topics.md#dry-runs).
+// Runs on the connection's net thread.
+#pragma once
+
+#include <expected>
+#include <memory>
+#include <optional>
+
+#include "broker/core/names/topic.hpp"
+#include "broker/http/message/query.hpp"
+#include "broker/http/routes/route.hpp"
+#include "wire/topic.hpp"
+
+namespace weir::broker::http {
+
+struct ChangeOptions {
+  std::uint32_t timeout_ms = 0;
+  bool is_dry_run = false;
+};
+/// The parameters `timeout` and `dry_run`.
+[[nodiscard]] std::expected<ChangeOptions, Failure> change_options(const Query& query, const HttpLimits& limits);
+/// For a request that has no others.
+[[nodiscard]] std::expected<ChangeOptions, Failure> change_options(const Request& request, const HttpLimits& limits);
+
+/// For a change of one topic, or of the defaults of a pattern.
+[[nodiscard]] Answer dry_run_change(std::shared_ptr<NetThread> thread, wire::TopicChange asked,
+                                    std::uint32_t timeout_ms);
+/// For the removal of all topics that match.
+[[nodiscard]] Answer dry_run_removal(std::shared_ptr<NetThread> thread, Pattern pattern, std::uint32_t timeout_ms);
+
+}  // namespace weir::broker::http
