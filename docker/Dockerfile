@@ -23,9 +23,11 @@ RUN cmake --preset release -DWEIR_BUILD_TESTS=OFF -DWEIR_WERROR=OFF \
  && strip build/release/weir
 
 FROM debian:12-slim
-# One package for each shared library of the binary, and openssl, which the scripts of compose and Kubernetes use.
+# One package for each shared library of the binary, the public authorities for buckets and key servers, and openssl,
+# which the scripts of compose and Kubernetes use.
 RUN apt-get update \
  && apt-get install -y --no-install-recommends \
+      ca-certificates \
       libc6 \
       libgcc-s1 \
       libjemalloc2 \

@@ -55,7 +55,7 @@ install(SCRIPT install_service.cmake COMPONENT broker)
 
 include(standalone.cmake)
 
-# --- `make package`: weir and weir-dev for Debian, and everything as a tarball.
+# --- `make package`: weir, weir-dbgsym and weir-dev for Debian, and everything as a tarball.
 set(CPACK_GENERATOR DEB TGZ)
 set(CPACK_PACKAGE_VENDOR weir)
 set(CPACK_PACKAGE_CONTACT "weir <weir@localhost>")
@@ -76,7 +76,8 @@ and read over HTTP, server-sent events and WebSocket.
 .
 This package has the broker, the commands of its clients, and a service for
 systemd.")
-set(CPACK_DEBIAN_BROKER_PACKAGE_DEPENDS "passwd")
+set(CPACK_DEBIAN_BROKER_PACKAGE_DEPENDS "ca-certificates, passwd")
+set(CPACK_DEBIAN_BROKER_DEBUGINFO_PACKAGE ON)
 set(CPACK_DEBIAN_BROKER_PACKAGE_RECOMMENDS "systemd")
 set(debian ${CMAKE_CURRENT_SOURCE_DIR}/debian)
 set(CPACK_DEBIAN_BROKER_PACKAGE_CONTROL_EXTRA ${debian}/conffiles ${debian}/postinst ${debian}/postrm ${debian}/prerm

@@ -6,6 +6,8 @@ if(CPACK_GENERATOR STREQUAL DEB)
   # Settings are in /etc, outside the prefix.
   set(CPACK_SET_DESTDIR ON)
   set(CPACK_INSTALL_PREFIX /usr)
+  # The binary is stripped later, once weir-dbgsym has its symbols.
+  set(CPACK_STRIP_FILES OFF)
 else()
   # The tarball: what `make install` installs, and then the component that replaces its binary (standalone.cmake).
   list(GET CPACK_INSTALL_CMAKE_PROJECTS 0 build)

@@ -82,6 +82,10 @@ groups:
         for: 5m
         labels: { severity: page }
         annotations: { summary: "A restore from the bucket would lose the last {{ $value | humanizeDuration }}" }
+      - alert: WeirKafkaGroupStuck
+        expr: max by (group) (weir_kafka_group_waiting_seconds) > 600
+        labels: { severity: ticket }
+        annotations: { summary: "The Kafka group {{ $labels.group }} has a lag, and has not moved for {{ $value | humanizeDuration }}" }
       # The oldest unfinished event stays the same, and the group is not just working through a burst.
       - alert: WeirGroupStuck
         expr: max by (group) (deriv(weir_group_oldest_unfinished_seconds[5m]) > 0.9 and delta(weir_group_lag[5m]) >= 0)
@@ -135,6 +139,11 @@ groups:
         expr: weir_tls_member_certificate_expires_seconds - time() < 14 * 86400
         labels: { severity: ticket }
         annotations: { summary: "The member certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}" }
+      - alert: WeirKeyServerFails
+        expr: weir_jwt_key_server_trouble == 1
+        for: 10m
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $labels.instance }} cannot fetch the keys of signed tokens; /readyz says why" }
       - alert: WeirClockWrong
         expr: abs(weir_clock_seconds - timestamp(weir_clock_seconds)) > 5
         for: 5m

@@ -1,4 +1,4 @@
-# Three members survive the loss of one, five the loss of two. `kubectl scale statefulset weir --replicas 5` adds two.
+# Three members survive the loss of one, five the loss of two. kustomization.yaml has their number.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -6,7 +6,6 @@ metadata:
   labels: { app: weir }
 spec:
   serviceName: weir
-  replicas: 3
   # The first three wait for each other. Updates go one by one all the same.
   podManagementPolicy: Parallel
   selector:
@@ -47,6 +46,8 @@ spec:
             - { name: WEIR_DATA, value: /var/lib/weir }
             - { name: WEIR_HTTP, value: "0.0.0.0:7400" }
             - { name: WEIR_RAFT, value: "0.0.0.0:7401" }
+            # Without a limit of CPU, a broker would start a thread for each core of the machine.
+            - { name: WEIR_NET_THREADS, value: "2" }
             - { name: WEIR_ADMIN_TOKEN_FILE, value: /etc/weir/admin.token }
             - { name: WEIR_RAFT_SECRET_FILE, value: /etc/weir/members.secret }
             - { name: WEIR_HTTP_TLS_CERT, value: /etc/weir/weir.pem }

@@ -15,4 +15,5 @@ random() {
 [ -e admin.token ] || echo "weir_admin_$(random)" >admin.token
 [ -e members.secret ] || random >members.secret
 [ -e weir.pem ] || ${WEIR:-weir} certificate create --force --days 3650 \
-  weir-clients "weir-clients.$namespace.svc" "*.weir.$namespace.svc" localhost
+  weir-clients "weir-clients.$namespace.svc" "*.weir.$namespace.svc" \
+  "weir-clients.$namespace" "weir-clients.$namespace.svc.cluster.local" "*.weir.$namespace.svc.cluster.local" localhost

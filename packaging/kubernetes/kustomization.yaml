@@ -3,6 +3,9 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [services.yaml, brokers.yaml]
+# Change the number of members here. The next apply would undo `kubectl scale`.
+replicas:
+  - { name: weir, count: 3 }
 # The image that docker/Dockerfile builds, in a registry that your cluster reaches.
 images:
   - name: weir

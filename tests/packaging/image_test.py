@@ -101,6 +101,8 @@ class Image(unittest.TestCase):
         return self.stages[-1].command(*words, user=of_kind("USER")[0], variables=variables_of_the_image())
 
     def test_steps_make_an_image_that_serves(self):
+        authorities = run(*self.in_container("cat", "/etc/ssl/certs/ca-certificates.crt"))
+        self.assertGreater(authorities.count("BEGIN CERTIFICATE"), 100)
         entry = json.loads(of_kind("ENTRYPOINT")[0])
         alone = subprocess.run(
             self.in_container(*entry, *json.loads(of_kind("CMD")[0])),

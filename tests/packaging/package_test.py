@@ -5,6 +5,7 @@ $WEIR_BUILD is a build folder in which everything is built."""
 import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -14,6 +15,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.append(str(ROOT / "tests/support"))
 import skips  # noqa: E402  (the path comes first)
+from cluster import Cluster  # noqa: E402
 from package_tools import BUILD, run
 
 PACKAGING = ROOT / "packaging"
@@ -77,8 +79,31 @@ class Package(unittest.TestCase):
     def test_broker_depends_on_its_libraries(self):
         depends = run("dpkg-deb", "--field", self.broker, "Depends")
         self.assertIn("libssl3", depends)
+        self.assertIn("ca-certificates", depends)
         self.assertNotIn("-dev", depends)
         self.assertNotRegex(depends, "boost|fmt|spdlog|simdjson", "their names differ in each release of Debian")
+
+    def test_the_binary_is_hardened(self):
+        run("dpkg-deb", "--extract", self.broker, self.folder / "hardened")
+        facts = run("readelf", "--wide", "--dynamic", "--segments", "--dyn-syms", self.folder / "hardened/usr/bin/weir")
+        for sign in ("Flags: NOW PIE", "GNU_RELRO", "__stack_chk_fail", r"__\w+_chk@"):
+            self.assertRegex(facts, sign)
+
+    def test_the_trace_of_a_crash_resolves_with_the_debug_package(self):
+        root = self.folder / "debugged"
+        for package in (self.broker, next(self.folder.glob("weir-dbgsym_*deb"))):
+            run("dpkg-deb", "--extract", package, root)
+        with Cluster(1, weir=str(root / "usr/bin/weir")) as cluster:
+            broker = cluster["n1"]
+            broker.stopped_by_us = True
+            broker.process.send_signal(signal.SIGSEGV)
+            self.assertEqual(broker.process.wait(60), -signal.SIGSEGV)
+            said = broker.log_text()
+        version = run(BUILD / "weir", "version").split()[1]
+        build_id = re.search(rf"crashed with SIGSEGV; version {re.escape(version)}, build id (\w+)", said)[1]
+        symbols = root / f"usr/lib/debug/.build-id/{build_id[:2]}/{build_id[2:]}.debug"
+        lines = run("addr2line", "-e", symbols, *re.findall(r"/weir\(\+(0x\w+)\)", said))
+        self.assertRegex(lines, r"broker/app/app\.cpp:\d+")
 
     def test_packages_have_the_version_of_the_binary(self):
         version = run(BUILD / "weir", "version").split()[1]

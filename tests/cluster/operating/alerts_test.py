@@ -43,6 +43,8 @@ STATES = {
     "WeirMemoryShort": ("weir_memory_bytes", lambda: 10**15),
     "WeirCertificateEnds": ("weir_tls_certificate_expires_seconds", lambda: int(time.time()) + 86_400),
     "WeirMemberCertificateEnds": ("weir_tls_member_certificate_expires_seconds", lambda: int(time.time()) + 86_400),
+    "WeirKafkaGroupStuck": ("weir_kafka_group_waiting_seconds", lambda: 3600),
+    "WeirKeyServerFails": ("weir_jwt_key_server_trouble", lambda: 1),
     "WeirClockWrong": ("weir_clock_seconds", lambda: time.time() - 60),
     "WeirClockJumped": ("weir_clock_jump_seconds", lambda: 86_400),
     "WeirLogTimeAhead": ("weir_log_time_ahead_seconds", lambda: 3600),
@@ -165,12 +167,12 @@ class Alerts(unittest.TestCase):
         self.assertEqual(self.seen, rules(), "each rule was tried")
 
     def check_double(self):
-        """What it changes are metrics of real brokers. For those of certificates, http_tls_test.cpp and
-        certificate_files_test.py make sure."""
+        """What it changes are metrics of real brokers. For those of certificates, key servers and Kafka's groups, the
+        tests of these make sure."""
         self.cluster.wait_for_level()
         page = self.cluster.wait_for_leader().client.get("/metrics").body.decode()
         for alert, (name, _) in STATES.items():
-            if not alert.endswith("CertificateEnds"):
+            if not alert.endswith(("CertificateEnds", "KeyServerFails", "KafkaGroupStuck")):
                 self.assertRegex(page, rf"(?m)^{name} ")
 
     def answer_questions(self):
