@@ -20,7 +20,7 @@ WEIR, FLOOR, NATS, JETSTREAM, NCHAN, BUN = SYSTEMS = ("weir", "floor", "nats", "
 # The first level of the topics that are measured, and of those of everybody else.
 MEASURED, OTHER = "u", "other"
 # Above what any row opens.
-CONNECTIONS_MAX, SUBSCRIPTIONS_MAX = 16_000, 128
+CONNECTIONS_MAX, SUBSCRIPTIONS_MAX = 17_500, 128  # weir leaves a tenth of the connections to other addresses
 
 BUN_PACKAGE = f"@oven/bun-linux-{platform.machine().replace('x86_64', 'x64')}@1.5.0"
 NO_TELEMETRY = {"DO_NOT_TRACK": "1", "BUN_ENABLE_CRASH_REPORTING": "0"}
