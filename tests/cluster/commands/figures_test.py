@@ -111,6 +111,11 @@ class Figures(unittest.TestCase):
         rows = self.take("users", "--users", "50", "--seconds", "0.1")[1]["users"]
         self.assertEqual([one["subscribers"] for (one,) in rows.values()], [50, 50, 50])
 
+    def test_accounting(self):
+        tables = self.take("accounting", "--connections", "20", "--revocations", "400", "--seconds", "0.5")[1]
+        self.assertGreater(tables["listing"]["while listed"][0]["a listing, ms"], 0)
+        self.assertGreater(tables["revocations"]["400"][0]["revocations/s"], 0)
+
     def test_expiry(self):
         rest = ["--seconds", str(TIME_FACTOR)]
         first, last = self.take("expiry", "--topics", "100", "--starts", "1", *rest)[1]["expiry"].values()
