@@ -7,6 +7,7 @@
 
 #include "broker/core/history/archive/archive_format.hpp"
 #include "broker/core/history/archive/sweep.hpp"
+#include "broker/core/history/packer/skipped_merges.hpp"
 #include "storage/packs/pack_writer.hpp"
 #include "tests/sim/pack_events.hpp"
 #include "tests/support/core/bucket_node.hpp"
@@ -416,6 +417,28 @@ TEST(WaitingMerges, TheCopyOfASkippedMergeReplacesTheInputsThatItHasMadeObsolete
   one.pass_until([&] { return one.shelf().packs.find(later) != nullptr; });
   EXPECT_EQ(one.shelf().packs.events(), 1U);
   EXPECT_TRUE(one.read({"stays"}) == stays);
+}
+
+TEST(WaitingMerges, TheCopyOfAMergeIsNoInputOnceNothingIsLeftOfItsStretch) {
+  BucketNode one(keep_packs_apart);
+  for (const char* topic : {"gone", "stays"}) {
+    one.put(topic, 50'000);
+    one.pack_all();
+  }
+  one.evict_all();
+  Shelf shelf = one.shelf();
+  ASSERT_EQ(shelf.packs.size(), 2U);
+  const PackRow gone = shelf.packs[0].row;
+  const std::uint64_t earlier = shelf.packs[1].row.number + 1;
+  PackRow later = shelf.packs[1].row;
+  later.number = earlier + 1;
+  later.first_index = gone.first_index;
+  const ObjectKeys keys("c");
+  const std::string merged = renumbered(one.bucket->objects().at(one.key_of(0)), earlier);
+  one.bucket->objects()[keys.of(PackKey{earlier, gone.first_index, raft::Index{earlier}, 1})] = merged;
+  EXPECT_EQ(download_skipped_merges(*one.bucket, keys, shelf, later).value().size(), 1U);
+  shelf.packs.remove(gone.first_index, gone.last_index);
+  EXPECT_EQ(download_skipped_merges(*one.bucket, keys, shelf, later).value().size(), 0U);
 }
 
 TEST(WaitingMerges, APackIsDroppedWhileAMergeWaitsForRoom) {

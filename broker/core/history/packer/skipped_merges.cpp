@@ -22,6 +22,13 @@ namespace {
          shelf.packs[place].row.number < key.number;
 }
 
+/// If the shelf has nothing there, the stretch was dropped since, or a later merge has left nothing of it. What that
+/// one has compacted would come back.
+[[nodiscard]] bool replaces_a_pack(const PackRow& merge, const Shelf& shelf) {
+  const std::size_t place = shelf.packs.first_with(&PackRow::last_index, merge.first_index);
+  return shelf.packs[place].row.lies_in(merge.first_index, merge.last_index);
+}
+
 /// Empty if the object is not a whole pack of that number: an upload may have failed, and another one has followed.
 [[nodiscard]] BucketResult<std::optional<BuiltPack>> download(storage::ObjectStore& bucket, std::uint64_t number,
                                                               const storage::ObjectInfo& object) {
@@ -62,7 +69,9 @@ BucketResult<std::vector<BuiltPack>> download_skipped_merges(storage::ObjectStor
     if (std::ranges::any_of(merges, has_it)) { continue; }
     auto pack = download(bucket, number, object);
     if (!pack) { return std::unexpected(std::move(pack.error())); }
-    if (*pack && (*pack)->row.lies_in(row.first_index, row.last_index)) { merges.push_back(**std::move(pack)); }
+    if (*pack && (*pack)->row.lies_in(row.first_index, row.last_index) && replaces_a_pack((*pack)->row, shelf)) {
+      merges.push_back(**std::move(pack));
+    }
   }
   return merges;
 }
