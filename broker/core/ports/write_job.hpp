@@ -160,11 +160,10 @@ struct WriteJob {
   }
 
  private:
-  /// A claim that can end may have done so by the time at which another node takes the write.
+  /// Nothing about ids is final: the other node may have stored the write while its id was free.
   [[nodiscard]] static bool is_final(const wire::Refused& refused) {
-    if (refused.kind == wire::RefusalKind::id_claimed) { return !refused.may_end; }
-    return refused.kind == wire::RefusalKind::id_reuse || refused.kind == wire::RefusalKind::too_large ||
-           refused.kind == wire::RefusalKind::malformed || refused.kind == wire::RefusalKind::lease_lost;
+    return refused.kind == wire::RefusalKind::too_large || refused.kind == wire::RefusalKind::malformed ||
+           refused.kind == wire::RefusalKind::lease_lost;
   }
 };
 

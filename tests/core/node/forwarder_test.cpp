@@ -226,7 +226,8 @@ TEST_F(Forwarding, ToldNotLeaderByAllIsRefusedAtItsDeadline) {
 
 // FAULTS 65: what an earlier leader was handed may still be stored, whatever a later one says.
 TEST_F(Forwarding, Fault065ARefusalIsUnknownWhileAnEarlierHandOverIsOpen) {
-  for (const auto kind : {wire::RefusalKind::overloaded, wire::RefusalKind::expectation_failed}) {
+  for (const auto kind : {wire::RefusalKind::overloaded, wire::RefusalKind::expectation_failed,
+                          wire::RefusalKind::id_reuse, wire::RefusalKind::id_claimed}) {
     forwarder.leader_is(kSecondNode);
     submit(kWithId);
     forwarder.peer_lost(kSecondNode);
@@ -237,14 +238,14 @@ TEST_F(Forwarding, Fault065ARefusalIsUnknownWhileAnEarlierHandOverIsOpen) {
   }
 }
 
-TEST_F(Forwarding, Fault065ContentThatDiffersStaysRefusedWhateverIsOpen) {
+TEST_F(Forwarding, Fault065WhatIsTooLargeStaysRefusedWhateverIsOpen) {
   forwarder.leader_is(kSecondNode);
   submit(kWithId);
   forwarder.peer_lost(kSecondNode);
   forwarder.leader_is(kThirdNode);
   receivers();
-  reply(kThirdNode, last_number, refusal(wire::RefusalKind::id_reuse));
-  EXPECT_THAT(outcomes, ElementsAre("id_reuse(0)"));
+  reply(kThirdNode, last_number, refusal(wire::RefusalKind::too_large));
+  EXPECT_THAT(outcomes, ElementsAre("too_large(0)"));
 }
 
 TEST_F(Forwarding, Fault065WhatWasHandedOverIsUnknownAlsoWhenThisNodeLeadsNow) {

@@ -158,6 +158,10 @@ void EndingWriter::submit(SimNode& node, const std::shared_ptr<Request>& request
   auto done = [this, attempt = world_.checkers->clients.begin(request)](const wire::Outcome& outcome) {
     const auto* const refused = std::get_if<wire::Refused>(&outcome);
     if (refused != nullptr && !is_unknown(outcome)) { ++attempt.request->refused; }
+    world_.history.say([&] {
+      return "request " + std::to_string(attempt.request->number) + ": " +
+             (refused != nullptr ? refused->detail : "done");
+    });
     // The node may not have applied the LEVEL entry yet.
     if (refused != nullptr && refused->kind == wire::RefusalKind::level_too_low) { return; }
     world_.checkers->clients.answered(attempt, outcome);
