@@ -54,8 +54,8 @@ LAYERS = {
     "broker/core/state/": "apply/ query/ tables/ saving/ entries/",
     "broker/service/": "service,listener groups/ read/ session/ thread/ metrics/ quota/ access/ gateway,certificates"
     " write/ failure,limits",
-    "broker/http/": "server,session,admission,request_audit,route_table,router documents/ websocket/ routes/ connection/ api/"
-    " message/ text/",
+    "broker/http/": "server,session,admission,request_audit,route_table,router documents/ websocket/ routes/"
+    " connection/ api/ message/ text/",
     "broker/kafka/": "server,api_table apis/ connection,newest_connections records/ protocol/",
 }
 # Clients' writes take one way: ClientSession, its thread's lane, the node.

@@ -163,7 +163,7 @@ function revocationList(weir) {
   };
   const buttons = [
     html("button", {}, "Search"),
-    action("Sign out…", "Sign this subject out", () => revoke(subject.value, false)),
+    action("Sign out…", "Sign out this subject", () => revoke(subject.value, false)),
     action("Ban…", "Ban this subject", () => revoke(subject.value, true)),
   ];
   const form = html("form", {onsubmit: search}, subject, duration, ...buttons);
