@@ -85,8 +85,12 @@ void Progress::snapshot_sent(const InstallSnapshot& piece, std::uint64_t round) 
   snapshot_size_ = piece.snapshot.size;
   snapshot_round_ = round;
   snapshot_ticks_ = 0;
-  const bool is_last = piece.offset + piece.data.size() == piece.snapshot.size;
-  sent_whole_ = is_last ? std::optional(piece.snapshot) : std::nullopt;
+  last_byte_.reset();
+  if (piece.offset + piece.data.size() != piece.snapshot.size) { return; }
+  const std::size_t before = piece.data.empty() ? 0 : piece.data.size() - 1;
+  last_byte_ = InstallSnapshot{.snapshot = piece.snapshot,
+                               .offset = piece.offset + before,
+                               .data = Bytes::copy_of(piece.data.view().substr(before))};
 }
 
 void Progress::snapshot_wanted(std::uint64_t number, std::uint64_t offset) {

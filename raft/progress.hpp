@@ -98,8 +98,8 @@ class Progress {
   [[nodiscard]] bool is_piece_unanswered(std::uint32_t ticks) const;
   /// Lets that piece be read and sent again.
   void repeat_piece() { snapshot_step_ = SnapshotStep::idle; }
-  /// Set if that piece was the last one.
-  [[nodiscard]] const std::optional<Snapshot>& snapshot_sent_whole() const { return sent_whole_; }
+  /// If that piece was the last one: its last byte, as a piece.
+  [[nodiscard]] const std::optional<InstallSnapshot>& last_byte() const { return last_byte_; }
   [[nodiscard]] std::optional<SnapshotProgress> snapshot_progress() const;
 
   // --- time
@@ -158,7 +158,7 @@ class Progress {
   std::uint64_t snapshot_offset_ = 0;  ///< of the next piece, or the one under way
   std::uint64_t snapshot_size_ = 0;
   std::uint64_t snapshot_round_ = 0;  ///< follows the piece under way
-  std::optional<Snapshot> sent_whole_;
+  std::optional<InstallSnapshot> last_byte_;
   std::uint32_t snapshot_ticks_ = 0;  ///< since the last piece was sent
   std::uint32_t silent_ticks_ = 0;
   Index round_last_;  ///< the last entry of the current round

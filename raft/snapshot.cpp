@@ -39,9 +39,9 @@ void Raft::send_piece(Progress& follower, InstallSnapshot piece) {
 
 void Raft::repeat_lost_piece(Progress& follower) {
   if (!follower.is_piece_unanswered(config_.election_ticks_max)) { return; }
-  // The last piece is answered only after the install. An empty piece asks whether it has arrived.
-  if (const auto& whole = follower.snapshot_sent_whole()) {
-    send_piece(follower, {.snapshot = *whole, .offset = whole->size, .data = {}});
+  // The last piece is answered only after the install. Its last byte asks whether it has arrived.
+  if (const auto& last_byte = follower.last_byte()) {
+    send_piece(follower, *last_byte);
   } else {
     follower.repeat_piece();
   }

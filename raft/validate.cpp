@@ -95,7 +95,7 @@ const char* defect(const InstallSnapshot& request, Term term) {
       request.data.size() > snapshot.size - request.offset) {
     return "InstallSnapshot with a piece beyond its end";
   }
-  if (request.data.empty() && request.offset < snapshot.size) { return "InstallSnapshot with an empty piece"; }
+  if (request.data.empty() && snapshot.size > 0) { return "InstallSnapshot with an empty piece"; }
   if (snapshot.config.index > snapshot.index || !snapshot.config.configuration ||
       !snapshot.config.configuration->is_well_formed()) {
     return "InstallSnapshot without a configuration";

@@ -118,12 +118,12 @@ TEST_F(Sender, RepeatsAPieceOnlyOnceALaterMessageIsAnswered) {
   EXPECT_EQ(output.snapshot_requests.front().offset, 0U);
 }
 
-TEST_F(Sender, AsksWithoutDataWhetherTheLastPieceHasArrived) {
+TEST_F(Sender, AsksWithOneByteWhetherTheLastPieceHasArrived) {
   ask();
   read(snapshot_of(5, 2), 0, 10);
   const Output output = wait(40, Heartbeats::answered);
   EXPECT_THAT(output.snapshot_requests, IsEmpty());
-  EXPECT_EQ(only<InstallSnapshot>(output.messages), piece(snapshot_of(5, 2), 10, 0));
+  EXPECT_EQ(only<InstallSnapshot>(output.messages), piece(snapshot_of(5, 2), 9, 1));
   EXPECT_THAT(wants(0).snapshot_requests, SizeIs(1));
 }
 

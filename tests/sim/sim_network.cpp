@@ -49,6 +49,19 @@ constexpr std::uint64_t kTrickleUs = 20'000;
   return kNames[message.index()];
 }
 
+/// A real member hangs up on a frame that breaks a rule of the codec. Appends and their replies are too many to try.
+void check_is_decodable(const wire::PeerMessage& message) {
+  const auto* const of_raft = std::get_if<raft::Message>(&message);
+  if (of_raft == nullptr || std::holds_alternative<raft::AppendEntries>(of_raft->body) ||
+      std::holds_alternative<raft::AppendEntriesReply>(of_raft->body)) {
+    return;
+  }
+  std::string frame;
+  for (const raft::Bytes& part : wire::encode(message).parts) { frame += part.view(); }
+  const wire::FrameHeader header = wire::decode_header(frame, wire::kFrameBytesMax).value();
+  WEIR_CHECK(wire::decode(header, raft::Bytes::own(frame.substr(wire::kFrameHeaderBytes))).has_value());
+}
+
 }  // namespace
 
 SimNetwork::SimNetwork(World& world, Dice dice)
@@ -309,6 +322,7 @@ broker::Sent SimNetwork::send(std::size_t from, raft::NodeId to_node, wire::Peer
 void SimNetwork::transmit(std::uint64_t number, wire::PeerMessage message) {
   Connection& connection = connections_.at(number);
   if (connection.broken) { return; }
+  check_is_decodable(message);
   if (is_cut(connection.from, connection.to)) {
     connection.held.push_back(std::move(message));
     return;
