@@ -42,6 +42,9 @@ if(PROJECT_IS_TOP_LEVEL AND NOT WEIR_SANITIZE)
   # Debian's hardening flags. _FORTIFY_SOURCE needs optimisation, and some compilers define it already.
   target_compile_options(weir_options INTERFACE -fstack-protector-strong -fstack-clash-protection -Werror=format-security
                          "$<$<CONFIG:Release,RelWithDebInfo>:-U_FORTIFY_SOURCE;-D_FORTIFY_SOURCE=2>")
+  if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+    target_compile_options(weir_options INTERFACE -fcf-protection)
+  endif()
   add_link_options(LINKER:-z,relro,-z,now,--build-id)
 endif()
 if(WEIR_SANITIZE)
