@@ -304,6 +304,15 @@ TEST(WsMessage, Fault95BadFramesAreAnsweredWithTheirNumbers) {
                   .starts_with(R"({"op":"error","rid":9,"problem":{"type":"urn:weir:problem:bad-request")"));
 }
 
+TEST(WsMessage, APayloadIsNoDeeperThanOverHttp) {
+  const auto frame = [](std::size_t depth) {
+    return R"({"op":"pub","rid":9,"topic":"a","data":)" + std::string(depth, '[') + std::string(depth, ']') + "}";
+  };
+  const std::size_t depth_max = HttpLimits{}.json_depth_max;
+  EXPECT_TRUE(std::holds_alternative<WsPublish>(parse_operation(frame(depth_max), {}, kNowMs)));
+  EXPECT_EQ(operation<WsRefused>(frame(depth_max + 1)).rid, 9U);
+}
+
 TEST(WsMessage, FramesAreThoseOfTheContract) {
   EXPECT_EQ(subscribed_frame(1, "e7.90213", "n2"), R"({"op":"subscribed","sid":1,"cursor":"e7.90213","node":"n2"})");
   std::string event;

@@ -313,8 +313,14 @@ ReadQuery websocket_plan(const HttpLimits& limits) {
 
 WsOperation parse_operation(std::string_view frame_text, const HttpLimits& limits, std::uint64_t now_ms,
                             const Lineage& lineage, wire::Level level) {
-  const auto frame = take_apart(frame_text, limits.json_depth_max + kLevelsAboveData);
-  if (!frame) { return frame.error(); }
+  auto frame = take_apart(frame_text, limits.json_depth_max + 1);
+  if (!frame) {
+    // Only a batch may be deeper.
+    const Failure too_deep = frame.error().failure;
+    frame = take_apart(frame_text, limits.json_depth_max + kLevelsAboveData);
+    if (!frame) { return frame.error(); }
+    if (const auto op = text_of(*frame, "op"); op && *op == "pub") { return frame->refuse(too_deep); }
+  }
   const auto op = text_of(*frame, "op");
   if (!op || !*op) {
     return frame->refuse(
