@@ -30,6 +30,16 @@ TEST(BinaryMarks, MustBeKnownWellFormedAndSingle) {
   for (const wire::Header& mark : wrong) { EXPECT_FALSE(are_valid_marks({mark})) << mark.name << ' ' << mark.value; }
 }
 
+TEST(DeadLetterHeaders, TakeNoRoomOnceEach) {
+  std::vector<wire::Header> headers(kKeptHeadersMax, wire::Header{"name", "value"});
+  for (const std::string_view name : {kLetterGroup, kLetterTopic, kLetterReason}) {
+    headers.push_back({name, "value"});
+  }
+  EXPECT_TRUE(check_header_room(headers).has_value());
+  headers.push_back({kLetterGroup, "again"});
+  EXPECT_FALSE(check_header_room(headers).has_value());
+}
+
 TEST(BinaryMarks, TakeNoRoomFromHeaders) {
   std::vector<wire::Header> headers(kKeptHeadersMax, wire::Header{"name", "value"});
   headers.push_back({values::kLastMark, ""});

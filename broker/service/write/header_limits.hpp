@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/core/state/tables/groups/dead_letter.hpp"
 #include "broker/service/limits.hpp"
 #include "values/event_marks.hpp"
 #include "values/mirror_headers.hpp"
@@ -23,10 +24,11 @@ inline constexpr std::string_view kDataContentTypeHeader = "ce-datacontenttype";
 /// It is a header because deduplication ignores those: an event is the same with it and without.
 inline constexpr std::string_view kCloudTypesHeader = "weir-ce-types";
 
-/// A mirror adds the first two to an event, and a Kafka fetch the third. One of each takes no room, so that every event
-/// can be copied.
-inline constexpr std::array<std::string_view, 3> kAddedHeaders = {values::kMirrorCreatedHeader,
-                                                                  values::kMirrorRouteHeader, "content-type"};
+/// A mirror adds the first two to an event, a Kafka fetch the third, and a dead letter the others. One of each takes no
+/// room, so that every event can be copied.
+inline constexpr auto kAddedHeaders = std::to_array<std::string_view>(
+    {values::kMirrorCreatedHeader, values::kMirrorRouteHeader, "content-type", kLetterGroup, kLetterTopic,
+     kLetterPartition, kLetterOffset, kLetterId, kLetterSource, kLetterDeliveries, kLetterReason});
 
 /// Checks the number of headers and their total size. `headers`: pairs, or wire::Header. What the broker notes of a
 /// CloudEvent or a Kafka record takes no room from the event's attributes, and has a limit of its own. Marks take none.
@@ -36,12 +38,12 @@ std::expected<void, std::string> check_header_room(const auto& headers) {
   std::size_t bytes = 0;
   std::size_t note_bytes = 0;
   std::size_t notes = 0;
-  std::array<bool, kAddedHeaders.size()> is_free = {true, true, true};
+  std::array<bool, kAddedHeaders.size()> is_taken{};
   for (const auto& [name, value] : headers) {
     if (values::is_mark(name)) { continue; }
     const auto added = static_cast<std::size_t>(std::ranges::find(kAddedHeaders, name) - kAddedHeaders.begin());
-    if (added < is_free.size() && value.size() <= values::kMirrorHeaderBytesMax &&
-        std::exchange(is_free.at(added), false)) {
+    if (added < is_taken.size() && value.size() <= values::kMirrorHeaderBytesMax &&
+        !std::exchange(is_taken.at(added), true)) {
       continue;
     }
     const bool is_note = name == kCloudTypesHeader || name == kDataContentTypeHeader ||
