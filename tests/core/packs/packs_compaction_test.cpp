@@ -5,6 +5,7 @@
 #include <map>
 #include <random>
 
+#include "broker/core/state/tables/groups/dead_letter.hpp"
 #include "tests/support/core/packed_node.hpp"
 
 namespace weir::broker::test {
@@ -79,6 +80,25 @@ TEST_F(Compaction, LeavesTheLatestEventOfEachKeyAndNoGap) {
     one.restart();
   }
   EXPECT_EQ(put("a", "4"), "7@11");
+}
+
+TEST_F(Compaction, ReplacesNoDeadLetterButATombstoneDeletesThem) {
+  for (const char* const key : {"a", "a", "erased", "a"}) {
+    wire::PublishBuilder builder;
+    builder.add({.topic = "t", .key = key, .headers = {{kLetterGroup, "g"}}, .body = "letter"});
+    one.write(to_write_request(builder.finish().value()).value());
+  }
+  for (int i = 0; i < 10; ++i) { put("b", "replaced"); }
+  put("erased", "");
+  let_it_compact();
+  one.pass_ms(2 * kTombstonesMs);
+  const Lines lines = one.read({"t"});
+  const auto count = [&lines](const char* text) {
+    return std::ranges::count_if(lines, [text](const std::string& line) { return line.contains(text); });
+  };
+  EXPECT_EQ(count("|a|"), 3);
+  EXPECT_EQ(count("|b|"), 1);
+  EXPECT_EQ(count("|erased|"), 0);
 }
 
 TEST_F(Compaction, ALateRetryBringsNoOldValueBack) {

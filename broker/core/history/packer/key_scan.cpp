@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/core/history/shelf/open_pack.hpp"
+#include "broker/core/state/tables/groups/dead_letter.hpp"
 #include "values/checksum.hpp"
 #include "values/little_endian.hpp"
 #include "values/partition_name.hpp"
@@ -56,16 +57,18 @@ std::optional<KeyScan::Event> KeyScan::meet(const storage::packs::Event& event, 
   little_endian::append(name_, static_cast<SeriesNumber>((2U * partition) + (has_empty_key ? 1U : 0U)));
   const auto [series, is_new] = series_.try_emplace(name_);
   bytes_ += is_new ? kScannedSeriesBytes + name_.size() : 0;
+  const bool is_letter = event.headers.contains(kLetterGroup) && has_stored_header(event, kLetterGroup);
   return Event{.position = event.position,
                .time_ms = event.time_ms,
                .weight = weight_of(event),
-               .kind = scanned_kind(event),
+               .kind = is_letter ? Kind::value : scanned_kind(event),
+               .is_letter = is_letter,
                .configs = &configs,
                .series = &*series};
 }
 
 KeyScan::Fate KeyScan::take(const Event& event, std::size_t pack) {
-  Fate fate{.replaced_ms = std::exchange(event.series->second, event.time_ms)};
+  Fate fate{.replaced_ms = event.is_letter ? std::nullopt : std::exchange(event.series->second, event.time_ms)};
   const std::string_view key = without_series(event.series->first);
   const auto known = deletions_.empty() ? deletions_.end() : deletions_.find(key);
   if (known != deletions_.end()) { take_older(event, known->second, fate); }

@@ -35,6 +35,7 @@ class KeyScan {
     std::uint64_t time_ms = 0;
     std::uint64_t weight = 0;
     Kind kind = Kind::value;
+    bool is_letter = false;  ///< a dead letter: a value that neither replaces nor is replaced
     const KafkaConfigs* configs = nullptr;
     SeriesTimes::value_type* series = nullptr;
 
