@@ -163,6 +163,26 @@ bool Pattern::overlaps(const Pattern& other) const {
   return own.size() == theirs.size();
 }
 
+std::string Pattern::next_candidate(std::string_view name) const {
+  const std::string_view topic = values::whole_topic(name);
+  std::size_t in_topic = prefix_size_;
+  for (std::size_t in_own = prefix_size_; !is_topic_ && in_own < text_.size() && in_topic < topic.size();) {
+    const std::string_view own = std::string_view(text_).substr(in_own, text_.find('/', in_own) - in_own);
+    const std::string_view level = topic.substr(in_topic, topic.find('/', in_topic) - in_topic);
+    if (is_rest(own)) { break; }
+    if (level != own && !is_any(own)) {
+      std::string candidate = std::string(topic.substr(0, in_topic)).append(own);
+      if (name < candidate) { return candidate; }
+      // Some characters sort before the slash, and the slash just before '0'.
+      candidate += '/';
+      return name < candidate ? candidate : std::string(topic.substr(0, in_topic - 1)) + '0';
+    }
+    in_own += own.size() + 1;
+    in_topic += level.size() + 1;
+  }
+  return {};
+}
+
 bool Pattern::matches(std::string_view topic) const {
   if (!is_partition_) { topic = values::whole_topic(topic); }
   if (is_topic_) { return topic == text_; }

@@ -33,6 +33,8 @@ class Pattern {
   [[nodiscard]] static Pattern partition(std::string_view topic, std::uint32_t number);
 
   [[nodiscard]] bool matches(std::string_view topic) const;
+  /// Requires a name with prefix(). No name between it and the result matches; empty = nothing is known.
+  [[nodiscard]] std::string next_candidate(std::string_view name) const;
   /// Every topic that matches `other` matches this too.
   [[nodiscard]] bool covers(const Pattern& other) const;
   /// Some topic matches both.

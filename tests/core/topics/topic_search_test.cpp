@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 
 #include "broker/core/state/query/loss_search.hpp"
 #include "raft/random.hpp"
@@ -139,6 +140,29 @@ class SearchModel : public testing::Test {
   Applying log;
 };
 
+TEST(NextCandidate, PassesOverNoNameThatMatches) {
+  std::set<std::string> names;
+  const std::array levels{"a", "a-b", "a0", "b", "b,", "bb", "c"};
+  for (const std::string first : levels) {
+    for (const std::string second : levels) {
+      const std::string two = "p/" + first + "/" + second;
+      names.insert({"p/" + first, two, two + "$1"});
+      for (const char* const third : levels) { names.insert(two + "/" + third); }
+    }
+  }
+  std::size_t passed = 0;
+  for (const char* const text : {"p/*/b", "p/*/b/*", "p/*/a/**", "*/a/*/b", "p/*/*/a", "p/**"}) {
+    const Pattern pattern = Pattern::parse(text).value();
+    for (auto name = names.begin(); name != names.end(); ++name) {
+      const std::string next = pattern.next_candidate(*name);
+      for (auto between = std::next(name); between != names.end() && *between < next; ++between, ++passed) {
+        ASSERT_FALSE(pattern.matches(*between)) << text << " after " << *name << ": " << *between;
+      }
+    }
+  }
+  EXPECT_GT(passed, names.size());
+}
+
 TEST_F(SearchModel, Fault072SaysWhatALookAtEverythingWouldHoweverSmallTheSteps) {
   SCOPED_TRACE("WEIR_SEED=" + std::to_string(seed_or(72)));
   const std::vector<Selector> selectors{
@@ -215,9 +239,13 @@ TEST_F(ManyTopics, Fault072WhatWasRemovedOfOthersIsNotLookedThrough) {
   EXPECT_LT(looks_of(LossSearch(state(), none, {})), 500U);
 }
 
+TEST_F(ManyTopics, AWildcardInTheMiddleCostsItsValuesAndNotAllTopics) {
+  EXPECT_LT(looks_of(CountSearch(state(), selector_of({"*/12345"}), {})), 500U);
+}
+
 TEST_F(ManyTopics, Fault072AWalkThatIsLongEndsWithItsLooks) {
   std::size_t looks = 1'000;
-  EXPECT_FALSE(LastSearch(state(), selector_of({"*/x", "*/y"}), 1).go_on(looks).has_value());
+  EXPECT_FALSE(LastSearch(state(), selector_of({"*/*/x", "*/*/y"}), 1).go_on(looks).has_value());
   EXPECT_EQ(looks, 0U);
 }
 

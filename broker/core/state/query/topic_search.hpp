@@ -32,6 +32,8 @@ class TopicWalk {
   bool go_on(const StateView& state, const Selector& selector, std::size_t& looks, Found found);
 
  private:
+  static constexpr std::size_t kMismatchesBeforeSeeking = 4;
+
   std::size_t pattern_ = 0;
   std::optional<std::string> after_;  ///< the last name that was looked at for this pattern
 };
@@ -222,7 +224,8 @@ bool TopicWalk::go_on(const StateView& state, const Selector& selector, std::siz
     const Pattern& pattern = selector.patterns[pattern_];
     auto place = after_ ? names.upper_bound(*after_) : names.lower_bound(pattern.prefix());
     std::string_view last;
-    for (; place != names.end() && place->first.starts_with(pattern.prefix()); ++place) {
+    std::size_t mismatches = 0;
+    while (place != names.end() && place->first.starts_with(pattern.prefix())) {
       if (looks == 0) {
         if (!last.empty()) { after_ = last; }
         return false;
@@ -232,11 +235,20 @@ bool TopicWalk::go_on(const StateView& state, const Selector& selector, std::siz
       last = place->first;
       const auto matches = [last](const Pattern& one) { return one.matches(last); };
       const auto before = selector.patterns.begin() + static_cast<std::ptrdiff_t>(pattern_);
-      if (matches(pattern) && values::whole_topic(last) != selector.except &&
+      const bool is_match = matches(pattern);
+      if (is_match && values::whole_topic(last) != selector.except &&
           std::none_of(selector.patterns.begin(), before, matches)) {
         found(place->second);
       }
       if (pattern.is_partition()) { break; }
+      ++place;
+      // Seeking costs more than a step, so it waits until mismatches come in a row.
+      mismatches = is_match ? 0 : mismatches + 1;
+      if (mismatches < kMismatchesBeforeSeeking || place == names.end()) { continue; }
+      mismatches = 0;
+      if (const std::string next = pattern.next_candidate(last); place->first < next) {
+        place = names.lower_bound(std::string_view(next));
+      }
     }
   }
   return true;
