@@ -25,7 +25,10 @@ std::expected<UsagePage, wire::Refused> QuotaBook::usage(const UsageQuery& query
     return std::unexpected(
         wire::refusal(wire::RefusalKind::no_topic, "the pattern '" + query.pattern + "' has no quota"));
   }
-  if (uncounted_ || defaults_digest_ != defaults.digest()) {
+  const auto is_counting = [&query](const Row& each) {
+    return each.uncounted && each.defaults.pattern.text() == query.pattern;
+  };
+  if (defaults_digest_ != defaults.digest() || std::ranges::any_of(rows_, is_counting)) {
     return std::unexpected(
         wire::refusal(wire::RefusalKind::overloaded, "this node is still counting its topics; retry"));
   }
@@ -50,11 +53,24 @@ void QuotaBook::applied(const Applied& applied) {
 
 void QuotaBook::tick() {
   follow_defaults();
-  for (std::size_t looks = looks_; uncounted_ && looks > 0; --looks) {
-    const TopicId topic = *uncounted_;
-    count(topic);
-    uncounted_ = state_.topics().first_from(topic.next());
+  std::size_t budget = looks_;
+  for (Row& row : rows_) { count_more(row, budget); }
+}
+
+void QuotaBook::count_more(Row& row, std::size_t& budget) {
+  if (!row.uncounted) { return; }
+  const Pattern& pattern = row.defaults.pattern;
+  const auto& names = state_.topics().by_name();
+  for (auto each = names.lower_bound(std::string_view(*row.uncounted));
+       each != names.end() && each->first.starts_with(pattern.prefix()); ++each, --budget) {
+    *row.uncounted = each->first;
+    if (budget == 0) { return; }
+    if (!pattern.matches(each->first)) { continue; }
+    const std::uint64_t now = count(each->second);
+    counted_.set(each->second, now);
+    book(row, each->first, 0, now);
   }
+  row.uncounted.reset();
 }
 
 void QuotaBook::reset() {
@@ -62,40 +78,55 @@ void QuotaBook::reset() {
   rows_.clear();
   used_.clear();
   counted_ = {};
-  uncounted_.reset();
 }
 
 void QuotaBook::follow_defaults() {
   const Defaults& defaults = state_.topics().defaults();
   if (defaults_digest_ == defaults.digest()) { return; }
-  std::vector<Defaults::Row> rows;
-  std::ranges::copy_if(defaults.rows(), std::back_inserter(rows), &wire::Quota::is_set, &Defaults::Row::quota);
-  const auto shape = [](const Defaults::Row& row) { return std::pair(row.pattern.text(), row.quota.tenant_level); };
-  if (!std::ranges::equal(rows, rows_, {}, shape, shape)) {
-    reset();
-    rows_ = std::move(rows);
-    uncounted_ = state_.topics().first_from({});
+  std::map<std::string, Row> before;
+  for (Row& row : std::exchange(rows_, {})) {
+    before.emplace(std::string(row.defaults.pattern.text()), std::move(row));
   }
+  for (const Defaults::Row& row : defaults.rows()) {
+    if (!row.quota.is_set()) { continue; }
+    const auto known = before.find(row.pattern.text());
+    if (known != before.end() && known->second.defaults.quota.tenant_level == row.quota.tenant_level) {
+      rows_.push_back(std::move(before.extract(known).mapped()));
+    } else {
+      rows_.push_back({.defaults = row, .uncounted = std::string(row.pattern.prefix())});
+    }
+  }
+  for (const auto& [pattern, row] : before) {
+    used_.erase(used_.lower_bound({pattern, ""}), used_.lower_bound({pattern + '\0', ""}));
+  }
+  if (rows_.empty()) { counted_ = {}; }
   defaults_digest_ = defaults.digest();
 }
 
 /// A topic is removed, and so taken out here, by an earlier entry than the one that forgets its name.
-void QuotaBook::count(TopicId id) {
+std::uint64_t QuotaBook::count(TopicId id) {
   const Topic topic = state_.topics()[id];
   const std::uint64_t before = counted_[id];
   const std::uint64_t waiting =
       state_.schedule().payload_of(id) + state_.tables().staged_batches.index().size_of(id).bytes;
   const std::uint64_t now = topic.removed ? 0 : topic.bytes + waiting + 1;
-  if (now == before) { return; }
-  const std::uint64_t more_live = std::min<std::uint64_t>(now, 1) - std::min<std::uint64_t>(before, 1);  // may wrap
-  for (const Defaults::Row& row : rows_) {
-    if (!row.pattern.matches(topic.name)) { continue; }
-    const auto account = used_.try_emplace(account_of(row, topic.name)).first;
-    account->second.bytes += now - before - more_live;
-    account->second.topics += values::is_later_partition(topic.name) ? 0 : more_live;
-    if (account->second == QuotaUsage{}) { used_.erase(account); }
-    counted_.set(id, now);
+  if (now == before) { return now; }
+  bool has_quota = false;
+  for (const Row& row : rows_) {
+    if ((row.uncounted && topic.name >= *row.uncounted) || !row.defaults.pattern.matches(topic.name)) { continue; }
+    book(row, topic.name, before, now);
+    has_quota = true;
   }
+  counted_.set(id, has_quota ? now : 0);
+  return now;
+}
+
+void QuotaBook::book(const Row& row, std::string_view topic, std::uint64_t before, std::uint64_t now) {
+  const std::uint64_t more_live = std::min<std::uint64_t>(now, 1) - std::min<std::uint64_t>(before, 1);  // may wrap
+  const auto account = used_.try_emplace(account_of(row.defaults, topic)).first;
+  account->second.bytes += now - before - more_live;
+  account->second.topics += values::is_later_partition(topic) ? 0 : more_live;
+  if (account->second == QuotaUsage{}) { used_.erase(account); }
 }
 
 }  // namespace weir::broker

@@ -37,17 +37,25 @@ class QuotaBook : public Task {
   void reset() override;
 
  private:
-  /// Begins to count again if the quotas have other patterns or tenants.
+  struct Row {
+    Defaults::Row defaults;
+    /// The topics from this name on are not counted for it yet; empty = all are.
+    std::optional<std::string> uncounted;
+  };
+
+  /// Drops the accounts of quotas that are gone, and begins to count for new ones.
   void follow_defaults();
-  void count(TopicId id);
+  void count_more(Row& row, std::size_t& budget);
+  /// Returns what counted_ has for a topic with a quota.
+  std::uint64_t count(TopicId id);
+  void book(const Row& row, std::string_view topic, std::uint64_t before, std::uint64_t now);
 
   const StateView& state_;
   std::size_t looks_;
   std::uint64_t defaults_digest_ = 0;
-  std::vector<Defaults::Row> rows_;  ///< those with a quota
+  std::vector<Row> rows_;  ///< those with a quota
   std::map<Account, QuotaUsage> used_;
   TopicMap<std::uint64_t> counted_;  ///< of each live topic that has a quota: its bytes + 1
-  std::optional<TopicId> uncounted_;
 };
 
 }  // namespace weir::broker
