@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
 #include <utility>
 
 #include "broker/core/state/query/id_search.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
+#include "broker/core/state/tables/transactions/staging.hpp"
+#include "values/event_marks.hpp"
 #include "wire/publish_columns.hpp"
 
 namespace weir::broker {
@@ -30,6 +33,27 @@ namespace {
   return wire::refusal(wire::RefusalKind::quota_exceeded,
                        std::string(name) + " of '" + account.first + "' allows " + std::to_string(limit) + tenant +
                            "; nothing was stored: remove topics or events, or raise the quota");
+}
+
+/// The largest event that passes a full quota.
+constexpr std::size_t kPassingBytesMax = 4096;
+
+/// Whether it is a tombstone, a staged batch of those, the last event of a topic that exists, or a dead letter.
+[[nodiscard]] bool ends_something(const StateView& state, const wire::PublishView& events, std::uint32_t ordinal) {
+  const auto is_tombstone = [](const wire::EventView& each) {
+    return wire::is_tombstone(each.content_type, each.body);
+  };
+  const wire::EventView event = events.event(ordinal);
+  if (const auto staged = event.topic == kStagingTopic ? open_staged(event) : std::nullopt) {
+    return std::ranges::all_of(std::views::iota(0U, staged->records.event_count()),
+                               [&](std::uint32_t record) { return is_tombstone(staged->records.event(record)); });
+  }
+  const auto has_its_letters_there = [&](const wire::GroupPosition& commit) {
+    const Group* const group = state.groups().find(commit.group);
+    return group != nullptr && group->dead_letters.topic == destination(event);
+  };
+  return is_tombstone(event) || (events.mark(ordinal, values::kLastMark) && state.topics().find_live(event.topic)) ||
+         (events.event_count() == 1 && std::ranges::any_of(events.request(0).commits, has_its_letters_there));
 }
 
 /// False only if the request was not stored before.
@@ -90,7 +114,7 @@ std::optional<wire::Refused> QuotaGate::add(const WriteRequest& request, Growths
   const auto* const events = std::get_if<wire::PublishView>(&request);
   if (events == nullptr) {
     const std::string_view topic = topic_created_by(request, state_.topics());
-    return topic.empty() ? std::nullopt : add(topic, 0, growths);
+    return topic.empty() ? std::nullopt : add(topic, {.bytes = 0, .needs_room = false}, growths);
   }
   // A delayed event has counted since it was scheduled, and a transaction's since it was staged.
   if (events->has_takes()) { return std::nullopt; }
@@ -101,13 +125,13 @@ std::optional<wire::Refused> QuotaGate::add(const WriteRequest& request, Growths
     for (; next < events->event_count() && destination(*events, next) == topic; ++next) {
       bytes += events->body_size(next);
     }
-    refused = add(topic, bytes, growths);
+    refused = add(topic, {.bytes = bytes}, growths);
   }
   if (!refused) { return std::nullopt; }
-  // Counting them one by one is slower, but finds the event to blame.
+  // Counting them one by one is slower, but finds the event to blame, and those that need no room.
   release(std::exchange(growths, {}));
   for (std::uint32_t event = 0; event < events->event_count(); ++event) {
-    refused = add(destination(*events, event), events->body_size(event), growths);
+    refused = add(destination(*events, event), demand_of(*events, event), growths);
     if (!refused) { continue; }
     refused->event = event;
     break;
@@ -115,7 +139,31 @@ std::optional<wire::Refused> QuotaGate::add(const WriteRequest& request, Growths
   return refused;
 }
 
-std::optional<wire::Refused> QuotaGate::add(std::string_view topic, std::uint64_t bytes, Growths& growths) {
+QuotaGate::Demand QuotaGate::demand_of(const wire::PublishView& events, std::uint32_t ordinal) const {
+  const wire::EventView event = events.event(ordinal);
+  if (event.body.size() <= kPassingBytesMax && ends_something(state_, events, ordinal)) {
+    return {.bytes = event.body.size(), .needs_room = false};
+  }
+  const auto delayed = events.mark(ordinal, values::kReplaceMark) ? open_envelope(event, 0) : std::nullopt;
+  const Schedule::Row* const replaced = delayed ? state_.schedule().find(Schedule::key_of(delayed->event)) : nullptr;
+  if (replaced == nullptr) { return {.bytes = event.body.size()}; }
+  const std::uint64_t more =
+      event.body.size() - std::min<std::uint64_t>(event.body.size(), replaced->second.payload_bytes);
+  return {.bytes = more, .needs_room = more > 0};
+}
+
+/// Retention follows within about a second. Until then, the account may use twice its quota.
+bool QuotaGate::retention_makes_room(std::string_view topic, std::uint64_t used, std::uint64_t limit) const {
+  const auto id = state_.topics().find_live(topic);
+  if (!id) { return false; }
+  const Topic own = state_.topics()[*id];
+  const std::uint64_t kept = own.settings.bytes.value;
+  const std::uint64_t others = used - std::min(used, own.bytes);
+  return kept != 0 && own.partitions == 1 && others + kept <= limit;
+}
+
+std::optional<wire::Refused> QuotaGate::add(std::string_view topic, Demand demand, Growths& growths) {
+  const std::uint64_t bytes = demand.bytes;
   for (const Defaults::Row& row : state_.topics().defaults().rows()) {
     if (!row.quota.is_set() || !row.pattern.matches(topic)) { continue; }
     const QuotaBook::Account account = QuotaBook::account_of(row, topic);
@@ -124,7 +172,10 @@ std::optional<wire::Refused> QuotaGate::add(std::string_view topic, std::uint64_
     Growth& all = pending_[account];
     own.bytes += bytes;
     all.bytes += bytes;
-    if (row.quota.bytes != 0 && bytes > 0 && used.bytes + all.bytes > row.quota.bytes) {
+    const std::uint64_t limit = row.quota.bytes;
+    const std::uint64_t needed = used.bytes + all.bytes + (bytes == 0 ? 1 : 0);
+    if (limit != 0 && demand.needs_room && needed > limit &&
+        (needed > 2 * limit || !retention_makes_room(topic, used.bytes, limit))) {
       return over_quota(account, "quota.bytes", row.quota.bytes);
     }
     if (row.quota.topics == 0 || state_.topics().find_live(topic)) { continue; }

@@ -33,8 +33,16 @@ class QuotaGate {
   using Growths = std::map<QuotaBook::Account, Growth>;
 
   [[nodiscard]] std::optional<wire::Refused> add(const WriteRequest& request, Growths& growths);
+  /// What a write does to `quota.bytes`.
+  struct Demand {
+    std::uint64_t bytes = 0;
+    bool needs_room = true;  ///< false: it passes a full quota
+  };
+  [[nodiscard]] Demand demand_of(const wire::PublishView& events, std::uint32_t ordinal) const;
+  /// Whether the topic's own retention will bring the account back within `limit`.
+  [[nodiscard]] bool retention_makes_room(std::string_view topic, std::uint64_t used, std::uint64_t limit) const;
   /// Counts into `pending_` at once.
-  [[nodiscard]] std::optional<wire::Refused> add(std::string_view topic, std::uint64_t bytes, Growths& growths);
+  [[nodiscard]] std::optional<wire::Refused> add(std::string_view topic, Demand demand, Growths& growths);
   void release(const Growths& growths);
 
   const StateView& state_;
