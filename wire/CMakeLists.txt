@@ -1,7 +1,7 @@
 # flatc writes the headers at build time; nothing generated is kept.
 set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
 set(headers "")
-foreach(schema raft entry client)
+foreach(schema raft entry client state)
   add_custom_command(
     OUTPUT ${generated}/wire/${schema}_generated.h
     COMMAND flatc --cpp --scoped-enums --cpp-std c++17 -o ${generated}/wire ${CMAKE_CURRENT_SOURCE_DIR}/${schema}.fbs
@@ -29,6 +29,7 @@ list(REMOVE_ITEM sources ${client_sources})
 add_library(weir_wire STATIC ${sources})
 weir_compile_in_groups(weir_wire)
 add_dependencies(weir_wire weir_wire_schemas)
-target_include_directories(weir_wire SYSTEM PRIVATE ${generated})
+# The core reads and writes the rows of state.fbs itself.
+target_include_directories(weir_wire SYSTEM PUBLIC ${generated})
 target_link_libraries(weir_wire PUBLIC weir_raft weir_client_codec weir_checksum)
 weir_use_headers(standard weir_wire)

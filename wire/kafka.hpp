@@ -96,6 +96,8 @@ enum class KafkaAction : std::uint8_t {
   abort_transaction = 13,
   cancel_transaction = 14,  ///< a timeout or an operator aborts it, and fences its producer
   revoke_producer = 15,     ///< a restore aborts what is open, and fences every epoch of the producer id
+  // --- from Level::lifecycle on
+  keep_name = 16,  ///< a consumer still uses the name of this expired topic, so it is not forgotten for a while
 };
 
 /// The place of a KafkaChange in the log. Later ones have higher stamps; 0 lies before all.
@@ -140,7 +142,9 @@ struct KafkaChange {
   [[nodiscard]] bool is_of_group() const {
     return action >= KafkaAction::rebalance && action <= KafkaAction::remove_group;
   }
-  [[nodiscard]] bool is_of_transaction() const { return action >= KafkaAction::init_transactions; }
+  [[nodiscard]] bool is_of_transaction() const {
+    return action >= KafkaAction::init_transactions && action <= KafkaAction::revoke_producer;
+  }
   /// At least what it takes in an entry.
   [[nodiscard]] std::size_t bytes() const;
   /// The first rule of the format that it breaks, or nullptr. An entry with such a change could not be decoded.

@@ -196,9 +196,7 @@ const char* KafkaChange::broken_rule() const {
   const auto all_valid = [](const auto& rows) {
     return std::ranges::all_of(rows, [](const auto& row) { return is_valid(row); });
   };
-  if (action < KafkaAction::new_producer || action > KafkaAction::revoke_producer) {
-    return "the action is a known one";
-  }
+  if (action < KafkaAction::new_producer || action > KafkaAction::keep_name) { return "the action is a known one"; }
   const bool has_name =
       is_of_transaction() ? action == KafkaAction::stage_offsets : action != KafkaAction::new_producer;
   if (name.empty() == has_name) { return "a group or a topic has a name"; }

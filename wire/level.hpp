@@ -55,6 +55,13 @@ enum class Level : std::uint16_t {
   transactions = 6,     ///< Kafka's transactions, and Verb::transaction
   member_checks = 7,    ///< the frame MemberCheck: probes, and the leader's reports of what members have acknowledged
   revocations = 7,      ///< revocations of JWTs, Verb::revoke, and version 11 of the saved state
+  whole_transactions = 7,  ///< a transaction reserves its ids, and commits all of its records or none
+  outliving_ids = 7,       ///< a `dedup` duration outlives retention
+  lifecycle = 7,           ///< what depends on a topic keeps it alive, or survives its expiry
+  incarnations = 7,        ///< an ETag tells a topic from a forgotten one of the same name
+  stuck_events = 7,        ///< an operator skips an event while a worker holds it for the third time
+  deleted_keys = 7,        ///< the table DeletedKeys
+  lost_envelopes = 7,      ///< a floor above the envelope of a delayed event or a staged batch drops that
 };
 
 /// The highest level that this build knows.

@@ -179,9 +179,8 @@ void restore(const RestoreCall& call, const std::function<void(int exit_code)>& 
                   (call.refers ? ", and --bucket-read-only" : "") + "; cursors of the old cluster behind position " +
                   std::to_string(life->before.position.value) + " are refused (410 epoch-changed)");
   say(stderr,
-      "soon after this start, events that are older than their retention are deleted; "
-      "to keep them, start with --retention-age off "
-      "(this does not change topics that have a retention age of their own)");
+      "soon after this start, events that are older than their retention are deleted, and idle topics and keys with "
+      "a ttl expire; to keep them all, start with --retention-paused");
 }
 
 void add_restore(CLI::App& root, const std::function<void(int exit_code)>& report) {

@@ -38,6 +38,12 @@ struct TopicTrail {
   return Offset{placed->part.first_offset.value + (is_packed ? placed->part.count : 0)};
 }
 
+[[nodiscard]] std::string_view name_for_people(std::string_view topic) {
+  if (topic == kScheduleTopic) { return "delayed events (those that still wait are never published)"; }
+  return topic == kStagingTopic ? "batches of transactions (an open one is aborted, a committed one lacks them)"
+                                : topic;
+}
+
 /// The sizes of the events are lost with them, so each counts the topic's average.
 [[nodiscard]] wire::Floor floor_of_trail(const Topic& topic, Offset next_offset, const TopicTrail& trail) {
   return {.topic = std::string(topic.name),
@@ -95,14 +101,15 @@ BucketResult<std::vector<wire::Floor>> floors_behind_empty_packs(const LocalStat
     const Topic topic = topics[id];
     trail.reach(first_offset_in_log(state, id), lost_to);
     if (trail.first_offset <= topic.first_offset) { continue; }
-    if (topic.name == kScheduleTopic && state.schedule().size() > 0) {
-      return std::unexpected(storage::Error{storage::Errc::bad_object,
-                                            "a lost pack may have delayed events that wait, and cannot be given up"});
-    }
-    const auto& staged = state.tables().staged_batches.rows();
-    if (topic.name == kStagingTopic && !staged.empty() && staged.begin()->second.offset < trail.first_offset) {
+    const bool has_waiting = topic.name == kScheduleTopic
+                                 ? state.schedule().size() > 0
+                                 : topic.name == kStagingTopic && !state.tables().staged_batches.rows().empty() &&
+                                       state.tables().staged_batches.rows().begin()->second.offset < trail.first_offset;
+    if (has_waiting && state.level() < wire::Level::lost_envelopes) {
       return std::unexpected(storage::Error{
-          storage::Errc::bad_object, "a lost pack has records of an unfinished transaction, and cannot be given up"});
+          storage::Errc::bad_object,
+          "a lost pack may have delayed events or records of an unfinished transaction, and cannot be given up below "
+          "feature level 7; put it back, or restore an earlier backup"});
     }
     floors.push_back(floor_of_trail(topic, state.events().next_offset(id), trail));
   }
@@ -127,7 +134,9 @@ std::string loss_text(const std::vector<wire::Floor>& floors) {
   std::string names;
   for (std::size_t place = 0; place < floors.size(); ++place) {
     events += floors[place].first_offset - floors[place].from;
-    if (place < kGivenUpTopicsNamed) { names.append(place == 0 ? ": " : ", ").append(floors[place].topic); }
+    if (place < kGivenUpTopicsNamed) {
+      names.append(place == 0 ? ": " : ", ").append(name_for_people(floors[place].topic));
+    }
   }
   return std::to_string(events) + " events of " + std::to_string(floors.size()) +
          (floors.size() == 1 ? " topic" : " topics") + names + (floors.size() > kGivenUpTopicsNamed ? ", ..." : "");

@@ -40,6 +40,12 @@ constexpr std::array kRetention = row::section(
             [](const Config& c) {
               return row::show_limit(c.node.retention.count, [](std::uint64_t n) { return std::to_string(n); });
             }),
+        row::toggle<[](auto& c) -> auto& { return c.node.retention.is_paused; }>(
+            "retention.paused", "retention-paused", SettingShape::toggle,
+            {.help = "Nothing is removed automatically: no event by retention or compaction, no idle topic, and no key "
+                     "whose `ttl` is over",
+             .advice = "For the first start after a restore. One member that has it pauses the cluster. The disk fills "
+                       "up meanwhile, and a purge may have to wait."}),
         row::other(
             "expire.remember", "expire-remember",
             {.help = "How long an expired topic keeps its offsets. Then its name is forgotten, and costs no memory",

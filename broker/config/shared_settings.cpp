@@ -39,6 +39,7 @@ constexpr auto kSharedRows = std::to_array<SharedRow>({
     {"retention.age"},
     {"retention.bytes"},
     {"retention.count"},
+    {"retention.paused"},
     {"expire.remember"},
     {"pack.after"},
     {"pack.log_bytes"},

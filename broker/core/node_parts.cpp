@@ -55,6 +55,7 @@ std::string Node::Parts::why_writes_refused() {
 
 void Node::Parts::keep_as_others_would() {
   const PackLimits& own = self.config().packs;
+  packing.proposals().pause_compaction(chores.settings.is_retention_paused());
   if (const auto ms = chores.settings.longest_ms("compact.tombstones", own.tombstones_ms)) {
     packing.proposals().keep_tombstones_for(*ms);
   }

@@ -69,7 +69,8 @@ void Node::Parts::list_tasks(Node& node, Disk& disk, const Clock& clock) {
   tasks.add(chores.retention, kEverySecond, DependsOn::role);
   tasks.add(std::make_unique<ExpiryProposals>(chores.settings, state, replica, log_time, clock), kEvery200Ms,
             DependsOn::role);
-  tasks.add(std::make_unique<KeyExpiry>(state, replica, log_time, clock, own_write(node)), kEvery50Ms, DependsOn::role);
+  tasks.add(std::make_unique<KeyExpiry>(chores.settings, state, replica, log_time, clock, own_write(node)), kEvery50Ms,
+            DependsOn::role);
   tasks.add(std::make_unique<DeadLetterWriter>(state, replica, fetching.log, log_time, clock, life, own_write(node)),
             kEveryTick, DependsOn::state);
   tasks.add([this] { dispatcher.wake_due(); }, kEveryTick, DependsOn::nothing);

@@ -74,6 +74,7 @@ TEST(Cursor, RefusesEverythingElse) {
 
 TEST(EntityTag, IsEpochAndNextOffsetInQuotes) {
   EXPECT_EQ(format_etag("e7", Offset{42}), "\"e7-42\"");
+  EXPECT_EQ(parse_etag(format_etag("e7", Offset{42}, raft::Index{9})), (EntityTag{"e7", Offset{42}, raft::Index{9}}));
   EXPECT_EQ(parse_etag("\"e7-42\""), (EntityTag{"e7", Offset{42}}));
   for (const char* text : {"", "*", "e7-42", "\"e7\"", "\"e7-\"", "W/\"e7-42\"", "\"e7-1\", \"e7-2\""}) {
     EXPECT_FALSE(parse_etag(text)) << text;

@@ -4,6 +4,7 @@
 import json
 import unittest
 
+from confluent_kafka import KafkaException, Producer
 from confluent_kafka.admin import AdminClient, ConfigResource
 from kafka_cluster import KafkaCluster
 
@@ -36,6 +37,25 @@ class Ending(unittest.TestCase):
     def test_producers_give_up_at_a_quota(self):
         self.cluster.put_topic("limited/*", quota={"bytes": 100})
         self.assertEqual([self.error_of("limited.a", value="x" * 100) for _ in range(2)], [None, "POLICY_VIOLATION"])
+
+    def test_a_commit_fails_whole_if_a_topic_was_closed_and_the_producer_continues(self):
+        for topic in ("debit", "credit"):
+            self.cluster.put_topic(topic)
+        producer = Producer({"bootstrap.servers": self.cluster.bootstrap, "transactional.id": "transfers"})
+        producer.init_transactions(60)
+        producer.begin_transaction()
+        for topic in ("debit", "credit"):
+            producer.produce(topic, b"lost")
+        producer.flush(60)
+        self.assertEqual(self.http.request("POST", "/v1/events/credit?last=1", "0").status, 201)
+        with self.assertRaises(KafkaException) as failed:
+            producer.commit_transaction(60)
+        self.assertTrue(failed.exception.args[0].txn_requires_abort())
+        producer.abort_transaction(60)
+        producer.begin_transaction()
+        producer.produce("debit", b"kept")
+        producer.commit_transaction(60)
+        self.assertEqual([one.value() for one in self.kafka.fetch("debit")], [b"kept"])
 
     def test_replacing_all_configs_leaves_expire(self):
         self.cluster.put_topic("idle", expire="1h")

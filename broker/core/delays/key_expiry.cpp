@@ -23,6 +23,7 @@ void KeyExpiry::tick() {
   if (!replica_.leads() || !replica_.is_in_own_term(state_.applied_index())) { return; }
   if (!open_since_us_) { open_since_us_ = clock_.steady_us(); }
   if (is_writing_ || state_.is_applying() || (state_.tables().key_timers.empty() && !is_behind())) { return; }
+  if (settings_.is_retention_paused()) { return reset(); }
   wire::PublishBuilder builder = tombstones((clock_.steady_us() - *open_since_us_) / 1000);
   if (builder.event_count() == 0) { return; }
   is_writing_ = true;

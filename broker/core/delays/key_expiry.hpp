@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/core/consensus/replica.hpp"
+#include "broker/core/members/member_settings.hpp"
 #include "broker/core/ports/write_job.hpp"
 #include "broker/core/state/entries/log_time.hpp"
 #include "broker/core/state/query/state_view.hpp"
@@ -17,8 +18,14 @@ namespace weir::broker {
 
 class KeyExpiry : public Task {
  public:
-  KeyExpiry(const StateView& state, const Replica& replica, const LogTime& log_time, const Clock& clock, OwnWrite write)
-      : state_(state), replica_(replica), log_time_(log_time), clock_(clock), write_(std::move(write)) {}
+  KeyExpiry(const MemberSettings& settings, const StateView& state, const Replica& replica, const LogTime& log_time,
+            const Clock& clock, OwnWrite write)
+      : settings_(settings),
+        state_(state),
+        replica_(replica),
+        log_time_(log_time),
+        clock_(clock),
+        write_(std::move(write)) {}
 
   void tick() override;
   [[nodiscard]] bool is_behind() const override { return next_ != KeyTimers::Queue::key_type{}; }
@@ -28,6 +35,7 @@ class KeyExpiry : public Task {
   /// `open_ms`: for how long this leader has taken writes.
   [[nodiscard]] wire::PublishBuilder tombstones(std::uint64_t open_ms);
 
+  const MemberSettings& settings_;
   const StateView& state_;
   const Replica& replica_;
   const LogTime& log_time_;

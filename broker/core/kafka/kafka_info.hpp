@@ -102,6 +102,8 @@ struct FoundPartition {
   TopicUuid topic = {};           ///< only if it exists
   bool keeps_copied_ids = false;  ///< as all do below Level::copied_ids
   bool is_compacted = false;
+  /// Of a topic that has expired and will be forgotten: when Kafka's clients last kept its name; 0 = never.
+  std::optional<std::uint64_t> name_kept_ms = {};
 };
 struct FoundPartitions {
   std::vector<FoundPartition> partitions;  ///< in the order of the names

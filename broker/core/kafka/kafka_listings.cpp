@@ -15,6 +15,10 @@ namespace {
   const auto [topic, number] = values::split_partition(name);
   const auto id = state.topics().find_live(topic);
   const std::uint32_t count = id ? state.topics()[*id].partitions : 0U;
+  const auto expired = id || state.level() < wire::Level::lifecycle ? std::nullopt : state.topics().find_expired(name);
+  if (expired && state.topics()[*expired].may_be_forgotten()) {
+    return {.name_kept_ms = state.topics()[*expired].used_ms};
+  }
   if (number >= count) { return {.count = count}; }
   PartitionInfo info = state.topics().partition(name);
   info.first_offset = std::max(info.first_offset, state.kafka().notes.deleted_before(name));

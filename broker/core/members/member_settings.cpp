@@ -82,9 +82,19 @@ std::optional<std::vector<const wire::Hello*>> MemberSettings::hellos_of_majorit
   return present * 2 > voters ? std::optional(std::move(hellos)) : std::nullopt;
 }
 
+bool MemberSettings::is_retention_paused() const {
+  const auto has_paused = [this](const wire::Member& member) {
+    const wire::Hello* const hello = hello_of(member);
+    return hello != nullptr && hello->settings.contains("retention.paused") &&
+           hello->settings.at("retention.paused") == "true";
+  };
+  return self_.config().retention.is_paused ||
+         (members_.are_known() && std::ranges::any_of(members_.all(), has_paused));
+}
+
 std::optional<RetentionLimits> MemberSettings::retention() const {
   const auto hellos = hellos_of_majority();
-  if (!hellos) { return std::nullopt; }
+  if (!hellos || is_retention_paused()) { return std::nullopt; }
   RetentionLimits limits = self_.config().retention;
   for (const wire::Hello* hello : *hellos) {
     if (!hello->retention) { continue; }

@@ -29,6 +29,8 @@ class MemberSettings {
   /// a majority is connected: what a leader proposes meanwhile could be committed when the others are back.
   /// Requires that the members are known.
   [[nodiscard]] std::optional<RetentionLimits> retention() const;
+  /// Whether this member, or one that is connected, has `retention.paused`. retention() is then empty.
+  [[nodiscard]] bool is_retention_paused() const;
   /// The same for a duration among the settings that must be equal.
   [[nodiscard]] std::optional<std::uint64_t> longest_ms(const std::string& key, std::uint64_t own_ms) const;
 

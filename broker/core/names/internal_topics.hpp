@@ -17,6 +17,9 @@ inline constexpr std::array kEnvelopeTopics{kScheduleTopic, kStagingTopic};
 /// With a group's name behind it: the dead letters that were replayed to it (docs/design/groups.md#replay).
 inline constexpr std::string_view kReplayPrefix = "$replay/";
 
+/// No topic. An expectation with this name is for the incarnation of the topic that the one before it names.
+inline constexpr std::string_view kIncarnationName = "$incarnation";
+
 /// Sorts behind all of their names, and before all others.
 inline constexpr std::string_view kBehindInternal = "%";
 

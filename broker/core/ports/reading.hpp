@@ -143,6 +143,7 @@ struct ReadStart {
   TopicLifecycle lifecycle = {};
   /// The offset to start from lies beyond the topic's end, and may be one of a forgotten topic of the same name.
   bool may_be_stale_offset = false;
+  raft::Index incarnation = {};  ///< StateView::incarnation of a single topic
 };
 
 /// Where a batch may end at its limits.

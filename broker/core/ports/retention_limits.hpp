@@ -15,6 +15,7 @@ struct RetentionLimits {
   std::uint64_t count = 0;   ///< events
   /// How long an expired topic keeps its row.
   std::uint64_t remember_ms = std::uint64_t{60} * 60 * 1000;
+  bool is_paused = false;  ///< nothing is removed automatically, whatever a topic's settings
   [[nodiscard]] bool none() const { return age_ms == 0 && bytes == 0 && count == 0; }
   friend bool operator==(const RetentionLimits&, const RetentionLimits&) = default;
 };

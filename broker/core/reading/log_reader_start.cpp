@@ -164,6 +164,7 @@ ReadStart LogReader::started(const Starting& starting) const {
   if (const auto name = starting.selector.single_topic()) {
     topic = state_.topics().find(*name);
     const PartitionInfo info = state_.topics().partition(*name);
+    start.incarnation = state_.incarnation(values::whole_topic(*name));
     start.topic_exists = state_.topics().has_partition(*name);
     start.first_offset = info.first_offset;
     start.next_offset = info.next_offset;

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/core/state/apply/topic_ends.hpp"
+#include "broker/core/state/apply/topic_lifecycle.hpp"
 
 namespace weir::broker {
 namespace {
@@ -26,6 +26,7 @@ void ExpiryProposals::tick() {
   if (!replica_.leads() || state_.applied_index() < proposed_ || !replica_.is_in_own_term(state_.applied_index())) {
     return;
   }
+  if (settings_.is_retention_paused()) { return reset(); }
   if (!leads_since_us_) { leads_since_us_ = clock_.steady_us(); }
   const std::uint64_t now_ms = log_time_.now(state_.time_ms(), clock_);
   Topics::Timed next_forgotten;

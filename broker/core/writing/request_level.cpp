@@ -28,6 +28,7 @@ struct LevelOfRequest {
                                           (change.dead_letters && is_wide(change.dead_letters->topic)));
   }
   Level operator()(const wire::KafkaChange& change) const {
+    if (change.action == wire::KafkaAction::keep_name) { return Level::lifecycle; }
     if (change.is_of_transaction()) { return Level::transactions; }
     if (!std::ranges::all_of(change.offsets, &wire::KafkaOffset::is_in_range)) { return Level::kafka_commits; }
     return change.partitions == 0 ? Level::kafka : Level::topic_configs;

@@ -18,7 +18,7 @@ void RetentionProposals::applied(const DecodedEntry& entry, const Applied& appli
   }
   if (const auto* changed = entry.topic()) {
     for (const auto& change : changed->changes) {
-      if (change.is_of_pattern()) { watch_.begin_anew(); }
+      if (change.is_of_pattern()) { watch_.changed_under(change.topic.substr(0, change.topic.find('*'))); }
       watch_.changed_whole(change.topic);
     }
     // Replayed dead letters follow the settings of the dead-letter topic.

@@ -6,6 +6,7 @@
 
 #include "broker/core/state/query/group_start.hpp"
 #include "broker/core/state/query/partitioning.hpp"
+#include "broker/core/state/query/staging_checks.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "broker/core/writing/request_level.hpp"
 
@@ -118,7 +119,7 @@ Writes::Writes(const Self& self, const LocalState& state, Replica& replica, cons
       coalescer_(
           replica, log_time, clock,
           {.give_back = [this](WriteJob job) { give_back(std::move(job)); },
-           .answer = [this](WriteJob& job, wire::Outcome& outcome) { own_repeats_.answer(job, outcome); },
+           .answer = [this](WriteJob& job, wire::Outcome& outcome) { answer(job, outcome); },
            .level = [this] { return levels_.next(); },
            .knows_log_time = [this] { return replica_.is_in_own_term(state_.applied_index()); },
            .appended = [this](const std::vector<WriteJob>& jobs, raft::Index index) { show_appended(jobs, index); }}),
@@ -298,13 +299,16 @@ std::optional<wire::Refused> Writes::refuse_unknown_topic(const WriteJob& job) c
     return refusal(wire::RefusalKind::no_topic, "topics are not created by publishing here");
   }
   const auto* events = std::get_if<wire::PublishView>(&job.request);
-  if (events == nullptr) { return std::nullopt; }
+  const auto* claim = std::get_if<wire::IdClaim>(&job.request);
+  const bool claim_creates = claim != nullptr && claim->action == wire::ClaimAction::claim && claim->lease_ms == 0 &&
+                             state_.topics().is_created_by_claim(claim->topic);
+  if (events == nullptr && !claim_creates) { return std::nullopt; }
   std::string_view last;
   const auto is_known = [this, &last](std::string_view topic) {
     last = topic;
     return is_internal(topic) || state_.topics().find_live(topic);
   };
-  if (all_destinations(*events, is_known)) { return std::nullopt; }
+  if (claim_creates ? is_known(claim->topic) : all_destinations(*events, is_known)) { return std::nullopt; }
   const std::string name(last);
   if (!replica_.is_in_own_term(state_.applied_index())) {
     return refusal(wire::RefusalKind::overloaded, "the leader is new and does not know yet whether topic '" + name +
@@ -339,6 +343,30 @@ void Writes::submit(WriteJob job) {
     coalescer_.submit(std::move(job));
   } else {
     give_back(std::move(job));
+  }
+}
+
+/// Kafka's clients retry by themselves, and in order.
+void Writes::answer(WriteJob& job, wire::Outcome& outcome) {
+  const auto* const refused = std::get_if<wire::Refused>(&outcome);
+  const auto* const events = std::get_if<wire::PublishView>(&job.request);
+  if (refused != nullptr && refused->kind == wire::RefusalKind::transaction_busy &&
+      (events != nullptr ? !events->has_producers() : std::holds_alternative<wire::IdClaim>(job.request))) {
+    behind_commits_.push_back(std::move(job));
+  } else {
+    own_repeats_.answer(job, outcome);
+  }
+}
+
+void Writes::retry_behind_commits() {
+  for (WriteJob& job : std::exchange(behind_commits_, {})) {
+    if (job.deadline_us <= clock_.steady_us()) {
+      job.refuse(wire::RefusalKind::overloaded, commit_is_in_the_way().detail);
+    } else if (replica_.leads()) {
+      coalescer_.submit(std::move(job));
+    } else {
+      give_back(std::move(job));
+    }
   }
 }
 
@@ -424,11 +452,13 @@ void Writes::leader_is(raft::NodeId leader) {
 void Writes::tick() {
   const Forwarder::Why why_no_leader = [this] { return roster_.unreached_text(); };
   forwarder_.tick(why_no_leader);
+  retry_behind_commits();
   coalescer_.expire(clock_.steady_us());
   pipelines_.tick(why_no_leader);
 }
 
 void Writes::stop(const std::string& why) {
+  for (WriteJob& job : std::exchange(behind_commits_, {})) { job.refuse(wire::RefusalKind::no_leader, why); }
   coalescer_.abandon(why);
   forwarder_.abandon(why);
   pipelines_.abandon(why);  // last, as the others give writes back to it

@@ -84,7 +84,7 @@ class Writes : public Task {
 
   // --- resources
   [[nodiscard]] std::size_t pending() const {
-    return pipelines_.pending() + forwarder_.pending() + coalescer_.pending();
+    return pipelines_.pending() + forwarder_.pending() + coalescer_.pending() + behind_commits_.size();
   }
   [[nodiscard]] std::size_t pending_bytes() const { return pending_bytes_; }
   /// Whether the disk has room. If writes were refused for want of it, there must be room for the smallest of them.
@@ -120,6 +120,9 @@ class Writes : public Task {
   [[nodiscard]] Done shown(TraceId trace, Done done) const;
   void show_appended(const std::vector<WriteJob>& jobs, raft::Index index) const;
   void submit(WriteJob job);
+  /// Apply has decided.
+  void answer(WriteJob& job, wire::Outcome& outcome);
+  void retry_behind_commits();
   /// For Pipelines: gives the write to the leader, which may be this node.
   void attempt(WriteJob job);
   /// Leader: gives each event its partition, unless its client has. Returns the refusal if that is not possible.
@@ -147,7 +150,8 @@ class Writes : public Task {
   Forwarder forwarder_;
   Coalescer coalescer_;
   Pipelines pipelines_;
-  std::size_t pending_bytes_ = 0;  ///< of writes that were taken and are not answered
+  std::vector<WriteJob> behind_commits_;  ///< they wait until a transaction is published
+  std::size_t pending_bytes_ = 0;         ///< of writes that were taken and are not answered
   SeenRoom seen_;
   std::uint64_t refused_ = 0;
   std::uint32_t partition_turn_ = 0;  ///< for requests whose events have neither keys nor ids

@@ -5,8 +5,9 @@
 
 namespace weir::broker::http {
 
-std::string format_etag(std::string_view epoch, Offset next) {
-  return '"' + std::string(epoch) + '-' + std::to_string(next.value) + '"';
+std::string format_etag(std::string_view epoch, Offset next, raft::Index incarnation) {
+  const std::string of_topic = incarnation == raft::Index{} ? "" : '.' + std::to_string(incarnation.value);
+  return '"' + std::string(epoch) + '-' + std::to_string(next.value) + of_topic + '"';
 }
 
 std::optional<EntityTag> parse_etag(std::string_view text) {
@@ -14,9 +15,12 @@ std::optional<EntityTag> parse_etag(std::string_view text) {
   text = text.substr(1, text.size() - 2);
   const auto dash = text.find('-');
   if (dash == std::string_view::npos || !is_epoch(text.substr(0, dash))) { return std::nullopt; }
-  const auto next = parse_unsigned(text.substr(dash + 1));
-  if (!next) { return std::nullopt; }
-  return EntityTag{std::string(text.substr(0, dash)), Offset{*next}};
+  const std::string_view numbers = text.substr(dash + 1);
+  const auto dot = numbers.find('.');
+  const auto next = parse_unsigned(numbers.substr(0, dot));
+  const auto incarnation = parse_unsigned(dot == std::string_view::npos ? "0" : numbers.substr(dot + 1));
+  if (!next || !incarnation) { return std::nullopt; }
+  return EntityTag{std::string(text.substr(0, dash)), Offset{*next}, raft::Index{*incarnation}};
 }
 
 }  // namespace weir::broker::http

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "broker/core/names/internal_topics.hpp"
 #include "broker/core/names/topic.hpp"
 #include "broker/http/api/entity_tag.hpp"
 #include "broker/http/api/publish_events.hpp"
@@ -25,25 +26,32 @@ Failure other_life(std::string_view tag) {
       .facts = {{"next", {}}}};
 }
 
+struct ExpectedEnd {
+  Offset next;
+  std::optional<raft::Index> incarnation = {};
+};
+
 /// If-Match succeeds if any of its tags matches (RFC 9110 §13.1.1). Tags of another epoch never match.
-std::expected<std::optional<Offset>, Failure> offset_of_tags(std::string_view tags, std::string_view epoch) {
-  std::optional<Offset> next;
+std::expected<std::optional<ExpectedEnd>, Failure> offset_of_tags(std::string_view tags, std::string_view epoch) {
+  std::optional<EntityTag> own;
   for (std::string_view rest = tags; !rest.empty();) {
     const auto comma = rest.find(',');
     const auto tag = parse_etag(trim(rest.substr(0, comma)));
     rest.remove_prefix(comma == std::string_view::npos ? rest.size() : comma + 1);
-    if (!tag || (next && tag->epoch == epoch && tag->next != *next)) {
+    if (!tag || (own && tag->epoch == epoch && tag != own)) {
       return std::unexpected(bad_request("If-Match must be one ETag as HEAD returns it, with its quotes"));
     }
-    if (tag->epoch == epoch) { next = tag->next; }
+    if (tag->epoch == epoch) { own = tag; }
   }
-  if (!next) { return std::unexpected(other_life(tags)); }
-  return next;
+  if (!own) { return std::unexpected(other_life(tags)); }
+  // A topic that does not exist yet has such a tag.
+  if (own->next == Offset{} && own->incarnation == raft::Index{}) { return ExpectedEnd{.next = Offset{}}; }
+  return ExpectedEnd{.next = own->next, .incarnation = own->incarnation};
 }
 
 /// The next offset that `expect`, If-Match or If-None-Match requires the topic to have.
-std::expected<std::optional<Offset>, Failure> parse_expectation(const Request& request, const Query& query,
-                                                                std::string_view epoch) {
+std::expected<std::optional<ExpectedEnd>, Failure> parse_expectation(const Request& request, const Query& query,
+                                                                     std::string_view epoch) {
   const auto expect = query.get("expect");
   const auto match = request.list("if-match");
   const auto none_match = request.list("if-none-match");
@@ -53,14 +61,19 @@ std::expected<std::optional<Offset>, Failure> parse_expectation(const Request& r
   if (expect) {
     const auto next = parse_unsigned(*expect);
     if (!next) { return std::unexpected(bad_request("expect must be an offset: a whole number below 2^53")); }
-    return Offset{*next};
+    return ExpectedEnd{.next = Offset{*next}};
   }
   if (none_match) {
     if (*none_match != "*") { return std::unexpected(bad_request("the only supported If-None-Match is *")); }
-    return Offset{0};
+    return ExpectedEnd{.next = Offset{0}};
   }
   if (!match) { return std::nullopt; }
   return offset_of_tags(*match, epoch);
+}
+
+void expect_end(wire::PublishBuilder& builder, std::string_view partition, const ExpectedEnd& end) {
+  builder.expect(partition, end.next);
+  if (end.incarnation) { builder.expect(kIncarnationName, Offset{end.incarnation->value}); }
 }
 
 std::expected<std::uint16_t, std::string> expected_partition(const Query& query, bool expects) {
@@ -155,7 +168,7 @@ std::expected<PublishRequest, Failure> parse_publish(const Request& request, std
   publish.atomic = *atomic;
   publish.topic = topic;
   publish.ack = *ack;
-  publish.expected_next = *expected_next;
+  publish.expected_next = expected_next->transform([](const ExpectedEnd& end) { return end.next; });
   publish.expected_partition = *partition;
   publish.timeout_ms = *timeout;
   publish.wants_200 = senders->has(wire::SenderFlag::status_200);
@@ -166,7 +179,7 @@ std::expected<PublishRequest, Failure> parse_publish(const Request& request, std
     if (*expected_next) { return std::unexpected(bad_request("a batch without events cannot expect an offset")); }
     return publish;
   }
-  if (*expected_next) { builder.expect(values::partition_name(topic, *partition), **expected_next); }
+  if (*expected_next) { expect_end(builder, values::partition_name(topic, *partition), **expected_next); }
   auto bytes = builder.finish();
   if (!bytes) { return std::unexpected(too_large(std::move(bytes.error().text))); }
   publish.bytes = std::move(*bytes);

@@ -207,7 +207,7 @@ Answer head_route(std::shared_ptr<Connection> connection, SharedRequest request,
   if (subscription.delivery().has_offsets()) {
     response.add_header("Weir-First", std::to_string(start.first_offset.value));
     response.add_header("Weir-Next", std::to_string(start.next_offset.value));
-    response.add_header("ETag", format_etag(subscription.epoch(), start.next_offset));
+    response.add_header("ETag", format_etag(subscription.epoch(), start.next_offset, start.incarnation));
   }
   response.add_header("Weir-Cursor", format_cursor(subscription.epoch(), start.last_position));
   if (start.lifecycle.is_closed()) { response.add_header("Weir-Closed", "true"); }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/runtime/hop.hpp"
+#include "broker/runtime/wall_clock.hpp"
 #include "broker/service/access/authorize.hpp"
 #include "broker/service/access/visible_topics.hpp"
 #include "broker/service/read/kafka_name.hpp"
@@ -191,7 +192,10 @@ void audit_change(const Call& call, std::string_view request, std::string_view w
   const std::string text = outcome.text.value_or("");
   const Audited line{.request = target, .status = status, .body = details, .outcome = text};
   ClientSession& session = call.connection->session();
-  outcome.error == Error::none ? audit_done(session, kChangedForClient, line) : audit_failure(session, line);
+  // These codes also stand for an unknown outcome, whose line must never be left out.
+  const bool may_be_done = outcome.error == Error::none || outcome.error == Error::request_timed_out ||
+                           outcome.error == Error::not_controller || outcome.error == Error::coordinator_not_available;
+  may_be_done ? audit_done(session, kChangedForClient, line) : audit_failure(session, line);
 }
 
 asio::awaitable<bool> catch_up(const Call& call) {
@@ -218,12 +222,27 @@ Place place_of(const std::expected<std::string, Refusal>& topic, std::int32_t in
   return {.name = values::partition_name(*topic, number)};
 }
 
+asio::awaitable<void> keep_names(Call call, const std::vector<std::string>& names, const FoundPartitions& found) {
+  constexpr std::uint64_t kRenewalMs = std::uint64_t{24} * 60 * 60 * 1000;
+  // Clients ask again and again, so the rest follows.
+  std::size_t writes_left = 16;
+  for (std::size_t i = 0; i < names.size() && writes_left > 0; ++i) {
+    const std::optional<std::uint64_t> kept_ms = found.partitions[i].name_kept_ms;
+    if (!kept_ms || *kept_ms + kRenewalMs > wall_clock_ms()) { continue; }
+    WriteRequest request(wire::KafkaChange{.action = wire::KafkaAction::keep_name, .name = names[i]});
+    const Written written = co_await write_request(call, std::move(request));
+    writes_left = written && std::holds_alternative<wire::KafkaChanged>(*written) ? writes_left - 1 : 0;
+  }
+}
+
 asio::awaitable<Places> look_up(Call call, std::vector<Place> places) {
   FoundPartitions found = co_await call.gateway().partitions(names_of(places));
   bool is_current = true;
   if (!std::ranges::all_of(found.partitions, &FoundPartition::exists)) {
     is_current = co_await catch_up(call);
-    found = co_await call.gateway().partitions(names_of(places));
+    const std::vector<std::string> names = names_of(places);
+    found = co_await call.gateway().partitions(names);
+    co_await keep_names(call, names, found);
   }
   auto next = found.partitions.begin();
   for (Place& place : places) {

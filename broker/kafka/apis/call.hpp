@@ -92,6 +92,9 @@ struct Places {
 /// Fills in the places, or their errors. A node may be behind, so it catches up before it says that there is no such
 /// partition. If it cannot, the error is NOT_LEADER_OR_FOLLOWER.
 boost::asio::awaitable<Places> look_up(Call call, std::vector<Place> places);
+/// Keeps the names of expired topics from being forgotten. Their offsets would begin again at 0, and the client would
+/// skip events. `found` is the result for `names`.
+boost::asio::awaitable<void> keep_names(Call call, const std::vector<std::string>& names, const FoundPartitions& found);
 /// The same with COORDINATOR_NOT_AVAILABLE, on which the clients of groups and transactions retry.
 boost::asio::awaitable<std::vector<Place>> look_up_as_coordinator(Call call, std::vector<Place> places);
 /// Creates a missing topic as a first event would, and returns the number of its partitions. The error is

@@ -120,6 +120,7 @@ asio::awaitable<Listed> list_named(Call call, const MetadataRequest& request) {
     names.push_back(topic.value_or(""));
   }
   const FoundPartitions found = co_await call.gateway().partitions(names);
+  co_await keep_names(call, names, found);
   std::size_t creations_left = kCreatedPerRequest;
   for (std::size_t i = 0; i < listed.size(); ++i) {
     ListedTopic& topic = listed[i];

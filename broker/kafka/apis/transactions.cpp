@@ -38,6 +38,9 @@ namespace {
       return Error::invalid_producer_id_mapping;
     case wire::RefusalKind::no_transaction:
       return Error::invalid_txn_state;
+    case wire::RefusalKind::id_reuse:
+    case wire::RefusalKind::topic_closed:
+      return Error::transaction_abortable;
     case wire::RefusalKind::transaction_busy:
     case wire::RefusalKind::maybe_late:
       return retry_here(action);

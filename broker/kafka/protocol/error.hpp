@@ -68,6 +68,7 @@ enum class Error : std::int16_t {
   producer_fenced = 90,
   unknown_topic_id = 100,
   transactional_id_not_found = 105,
+  transaction_abortable = 120,
 };
 
 }  // namespace weir::broker::kafka

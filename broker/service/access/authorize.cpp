@@ -105,6 +105,7 @@ Decision authorize(const Caller& caller, const wire::PublishView& request) {
   for (std::uint32_t number = 0; number < request.request_count(); ++number) {
     const wire::RequestView part = request.request(number);
     for (const wire::Expectation& expected : part.expectations) {
+      if (expected.topic == kIncarnationName) { continue; }
       if (auto decision = authorize_publisher(caller, expected.topic); !decision) { return decision; }
     }
     for (const wire::GroupPosition& commit : part.commits) {
@@ -135,6 +136,7 @@ Decision authorize(const Caller& caller, const wire::KafkaChange& change) {
     return publishes ? Decision{} : not_allowed(caller, "pub: for any topic");
   }
   if (change.action == wire::KafkaAction::open_topic) { return authorize(caller, Verb::publish, change.name); }
+  if (change.action == wire::KafkaAction::keep_name) { return authorize_topic(caller, change.name); }
   if (change.is_of_transaction()) { return authorize_transaction(caller, change); }
   return change.is_of_group() ? authorize_offsets(caller, change) : authorize(caller, Verb::topic, change.name);
 }

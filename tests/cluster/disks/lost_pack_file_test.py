@@ -46,6 +46,18 @@ class LostPackFile(unittest.TestCase):
         self.across.check_served(self.node, 10)
         self.assertEqual(problem_of(self.across.read_page(self.node, 7)), "gap")
 
+    def test_a_delayed_event_is_given_up_with_its_pack(self):
+        self.assertEqual(self.node.client.request("POST", "/v1/events/later?delay=1d", "1").status, 202)
+        weir("purge", "--server", self.node.http_address)
+        (self.lost,) = set(files(self.node, "pack-*.wpk")) - set(self.files)
+        self.number = int(re.match(r"pack-(\d+)", self.lost.name)[1])
+        self.node.kill()
+        self.lost.unlink()
+        self.assertIn("delayed events", self.give_up("--yes"))
+        self.start()
+        self.across.check_served(self.node)
+        self.assertEqual(self.node.metric("weir_scheduled_events"), 0)
+
     def test_a_start_names_the_way_on_and_a_dry_run_changes_nothing(self):
         self.after.publish(self.node, 2)
         cursor = self.node.client.pull("after").headers["weir-cursor"]

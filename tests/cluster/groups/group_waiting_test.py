@@ -52,6 +52,16 @@ class Waiting(CommandCase):
         self.resolve(last, "retry")
         self.assertEqual(self.drained(), [2, 3])
 
+    def test_an_event_that_kills_its_workers_is_listed_and_skipped(self) -> None:
+        self.create()
+        self.publish(["poison", "next"])
+        for lease in ("100ms", "100ms", "1h"):
+            wait_until(lambda: not self.shown()["leases"], 30, "the worker's lease has expired", 0.02)
+            (event,) = self.claim(max=1, lease=lease)["events"]
+        self.assert_has(self.shown()["oldest_waiting"][0], first_cursor=event["cursor"], deliveries=2)
+        self.resolve(event["cursor"], "skip")
+        self.assertEqual(self.drained(), ["next"])
+
     def test_retry_wakes_a_worker_and_then_the_event_is_its_own(self) -> None:
         (cursor,) = self.hold_up([1])
         socket = self.socket()

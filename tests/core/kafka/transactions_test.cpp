@@ -1,5 +1,6 @@
 // The bounds of Kafka's transactions, and what they do to ids, quotas and expiry, on one node. The simulator has their
 // faults.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "broker/core/kafka/transaction_plan.hpp"
@@ -12,6 +13,7 @@ namespace weir::broker::test {
 namespace {
 
 using enum wire::KafkaAction;
+using testing::StartsWith;
 
 constexpr wire::Stamp kObservedAll = kNumberLimit - 1;
 
@@ -69,14 +71,78 @@ TEST_F(Transactions, ASequenceNumberOfAnAbortedBatchIsNotAcknowledgedAgain) {
   EXPECT_EQ(stage(by, 0, {""}), "out_of_sequence(0)");
 }
 
-TEST_F(Transactions, AKnownIdIsADuplicateWhateverItsContent) {
+TEST_F(Transactions, AnIdWithTheSameContentIsStoredOnce) {
+  on.publish({.events = {{.id = "before"}}});
   const auto by = begin("a");
-  stage(by, 0, {"same", "other", "claimed", "new", "new"});
-  on.publish({.events = {{.id = "same"}, {.id = "other", .body = "differs"}}});
-  on.write(wire::IdClaim{.topic = "t", .source = "", .id = "claimed"});
+  stage(by, 0, {"before", "meanwhile", "new", "new"});
+  on.publish({.events = {{.id = "meanwhile"}}});
   EXPECT_EQ(ask(by, commit_transaction), "done");
   EXPECT_EQ(end_of("t"), 3U);
-  EXPECT_EQ(on.node->counters().events_duplicate, 4U);
+  EXPECT_EQ(on.node->counters().events_duplicate, 3U);
+  EXPECT_TRUE(on.state().tables().staged_ids.rows().empty());
+}
+
+TEST_F(Transactions, ABatchIsRefusedForAnIdThatIsTakenAlsoInAPack) {
+  on.publish({.events = {{.id = "other", .body = "differs"}, {.id = "late", .body = "differs", .due = "+3600000000"}}});
+  on.write(wire::IdClaim{.topic = "t", .source = "", .id = "claimed"});
+  on.pack_all();
+  on.write(wire::IdClaim{.topic = "t", .source = "", .id = "leased", .lease_ms = 60'000});
+  const auto by = begin("a");
+  EXPECT_THAT(stage(by, 0, {"free", "other"}), StartsWith("id_reuse(1"));
+  EXPECT_THAT(stage(by, 0, {"late"}), StartsWith("id_reuse(0"));
+  EXPECT_EQ(stage(by, 0, {"claimed"}), "id_claimed(0)");
+  EXPECT_EQ(stage(by, 0, {"leased"}), "id_claimed(0)");
+  EXPECT_TRUE(on.state().tables().staged_batches.rows().empty());
+}
+
+TEST_F(Transactions, TwoOfThemCannotHaveOneIdWithOtherContent) {
+  const auto first = begin("a");
+  const auto second = begin("b");
+  const auto keyed = record_batch("t", {.id = second.producer_id, .epoch = second.epoch}, {"x"}, "another key");
+  const auto stage_keyed = [&] { return places_of(on.write(staging_request(keyed, "b", kObservedAll).value())); };
+  stage(first, 0, {"x"});
+  EXPECT_THAT(stage_keyed(), StartsWith("id_reuse(0"));
+  ask(first, abort_transaction);
+  EXPECT_EQ(stage_keyed(), "0:0");
+}
+
+TEST_F(Transactions, WhatTakesAnIdOrClosesTheTopicFailsTheCommit) {
+  on.write(with_partitions("debit", 1));
+  const std::vector<std::pair<WriteRequest, std::string>> rivals{
+      {view_of({.events = {{.id = "0", .body = "differs"}}}), "id_reuse(0"},
+      {view_of({.events = {{.id = "1", .due = "+3600000000"}}}), "id_reuse(0"},
+      {wire::IdClaim{.topic = "t", .source = "", .id = "2"}, "id_reuse(0"},
+      {wire::IdClaim{.topic = "t", .source = "", .id = "3", .lease_ms = 60'000}, "id_reuse(0"},
+      {view_of({.events = {{.closes = true}}}), "topic_closed(0"}};
+  for (std::size_t number = 0; number < rivals.size(); ++number) {
+    const auto by = begin(std::to_string(number));
+    ask(by, extend_transaction, {{"debit"}});
+    stage(by, 0, {""}, "debit");
+    stage(by, 0, {std::to_string(number)});
+    EXPECT_FALSE(std::holds_alternative<wire::Refused>(on.write(rivals[number].first))) << number;
+    on.pack_all();
+    on.restart();
+    EXPECT_THAT(ask(by, commit_transaction), StartsWith(rivals[number].second)) << number;
+    EXPECT_EQ(ask(by, abort_transaction), "done");
+    EXPECT_EQ(end_of("debit"), 0U) << number;
+  }
+  EXPECT_TRUE(on.state().tables().staged_ids.rows().empty());
+}
+
+TEST_F(Transactions, RivalsOfACommittedOneWaitForItsRecords) {
+  const auto by = begin("a");
+  stage(by, 0, {"x", "y"});
+  std::vector<std::string> outcomes(4);
+  const auto send = [&](std::size_t number, WriteRequest request) {
+    on.node->write(std::move(request), 5'000,
+                   [&, number](const wire::Outcome& got) { outcomes[number] = text_of(got); });
+  };
+  send(0, wire::KafkaChange{.action = commit_transaction, .transactor = by});
+  send(1, view_of({.events = {{.id = "x", .body = "differs"}}}));
+  send(2, view_of({.events = {{.closes = true}}}));
+  send(3, wire::IdClaim{.topic = "t", .source = "", .id = "y"});
+  on.pass_ms(500);
+  EXPECT_THAT(outcomes, testing::ElementsAre("done", StartsWith("id_reuse(0"), "2@4", "published_before 1@3"));
 }
 
 TEST_F(Transactions, RecordsAndOffsetsOfARemovedTopicStayOutOfItsSuccessor) {

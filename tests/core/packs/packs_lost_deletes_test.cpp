@@ -60,6 +60,16 @@ class LostDeletes : public testing::Test {
   int keys = 0;
 };
 
+TEST_F(LostDeletes, TheLostDeleteOfAnotherKeyHidesNoValue) {
+  grow_to(2);
+  const std::string live = key_in({{2, 0}, {3, 1}});
+  put(live);
+  grow_to(3);
+  erase(key_in({{3, 1}}));
+  flush(1);
+  EXPECT_TRUE(is_live(live));
+}
+
 TEST_F(LostDeletes, AKeyStaysDeletedWhenALimitTakesItsTombstoneBeforeItsValue) {
   const std::string moved = key_in({{3, 1}});
   const std::string settled = key_in({{3, 0}});

@@ -1,4 +1,5 @@
 // Topics that close, expire and are forgotten, keys with a time to live, and quotas, on one node.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <random>
@@ -111,6 +112,115 @@ TEST_F(TopicEnds, ALeaseKeepsItsTopic) {
   EXPECT_TRUE(topics().find_live("a"));
   on.pass_ms(1'000);
   EXPECT_FALSE(topics().find_live("a"));
+}
+
+TEST_F(TopicEnds, AClaimCountsAsUse) {
+  change(expiring("a"));
+  on.pass_ms(kExpireMs - 1'000);
+  const wire::IdClaim claim{.topic = "a", .source = "", .id = "1"};
+  on.write(claim);
+  on.pass_ms(kExpireMs - 1'000);
+  EXPECT_EQ(text_of(on.write(claim)), "claimed_before");
+  on.pass_ms(2'000);
+  EXPECT_FALSE(topics().find_live("a"));
+}
+
+TEST_F(TopicEnds, AKeyWithATimeToLiveKeepsItsTopicUntilItsTombstone) {
+  change(expiring("a"));
+  send({.topic = "a", .key = "k", .headers = {{values::kTtlMark, "15000"}}, .body = "v"});
+  on.pass_ms(16'000);
+  EXPECT_EQ(bodies("a"), "v -");
+}
+
+TEST_F(TopicEnds, ALateWriteExpiresLikeItsTopic) {
+  change(expiring("a"));
+  on.pass_ms(kExpireMs + 500);
+  ASSERT_FALSE(topics().find_live("a"));
+  on.pack_all();
+  send({.topic = "a", .body = "late"});
+  EXPECT_EQ(on.node->topic("a")->settings.expire_ms, kExpireMs);
+}
+
+TEST_F(TopicEnds, KafkasOffsetsAndConsumersKeepAnExpiredNameForAWeek) {
+  change(expiring("a/*"));
+  for (const char* const topic : {"a/committed", "a/polled", "a/unused"}) { send({.topic = topic, .body = "x"}); }
+  on.write(
+      wire::KafkaChange{.action = wire::KafkaAction::commit, .name = "g", .offsets = {{"a/committed", Offset{1}}}});
+  on.pass_ms(kExpireMs + 500);
+  on.write(wire::KafkaChange{.action = wire::KafkaAction::keep_name, .name = "a/polled"});
+  pass_until_forgotten("a/unused");
+  on.pack_all();
+  on.restart();
+  on.pass_ms(5'000);
+  EXPECT_EQ(on.state().kafka().groups.offsets("g").size(), 1U);
+  EXPECT_EQ(send({.topic = "a/committed"}), "1@4");
+  const Topic polled = topics()[topics().find_expired("a/polled").value()];
+  EXPECT_EQ(polled.remembered_from_ms(), polled.used_ms + kUsedNameKeptMs);
+}
+
+TEST_F(TopicEnds, ReplayedLettersSurviveTheirDeadLetterTopic) {
+  on.write(wire::GroupChange{.group = "g",
+                             .action = wire::GroupAction::create,
+                             .patterns = {"jobs"},
+                             .dead_letters = wire::DeadLetters{.max_deliveries = 1, .topic = "dead"}});
+  send({.topic = "dead", .body = "x"});
+  send({.topic = "$replay/g", .id = "1", .body = "x"});
+  change({.topic = "dead", .action = wire::TopicAction::remove, .settings = {}});
+  EXPECT_TRUE(topics().retains("$replay/g", Offset{0}, Position{2}));
+  on.write(wire::GroupChange{.group = "g", .action = wire::GroupAction::remove});
+  EXPECT_FALSE(topics().find_live("$replay/g"));
+}
+
+TEST_F(TopicEnds, AForgottenTopicIsNoGapForItsNeighbours) {
+  send({.topic = "shop/orders/eu", .body = "1"});
+  change(expiring("shop/scratch"));
+  send({.topic = "shop/scratch", .body = "x"});
+  pass_until_forgotten("shop/scratch");
+  send({.topic = "shop/orders/eu", .body = "2"});
+  EXPECT_EQ(bodies("shop/orders/*", after(1)), "2");
+  EXPECT_EQ(bodies("shop/**", after(1)), "gap 2");
+}
+
+TEST_F(TopicEnds, TheTagOfAForgottenTopicDoesNotMatchItsSuccessor) {
+  change(expiring("a/*"));
+  send({.topic = "a/1", .body = "x"});
+  const auto if_match = [this](raft::Index incarnation) {
+    return on.publish({.events = {{.topic = "a/1"}},
+                       .expectations = {{"a/1", 1}, {std::string(kIncarnationName), incarnation.value}}});
+  };
+  const raft::Index first = on.state().incarnation("a/1");
+  pass_until_forgotten("a/1");
+  send({.topic = "a/1", .body = "y"});
+  EXPECT_THAT(if_match(first), testing::StartsWith("expectation_failed"));
+  EXPECT_EQ(if_match(on.state().incarnation("a/1")), "1@3");
+}
+
+TEST_F(TopicEnds, APurgeTakesTheTimersOfRemovedEvents) {
+  wire::TopicChange last_one{.topic = "a", .settings = {}};
+  last_one.settings.count = {wire::Setting::Kind::value, 1};
+  change(last_one);
+  for (const char* const key : {"secret", "kept"}) {
+    send({.topic = "a", .key = key, .headers = {{values::kTtlMark, "86400000"}}, .body = "v"});
+  }
+  on.pass_ms(2'000);
+  on.node->purge(on.state().applied_index(), 60'000, [](const auto&) {});
+  on.pass_ms(10'000);
+  EXPECT_FALSE(on.state().save().contains("secret"));
+  EXPECT_TRUE(on.state().save().contains("kept"));
+}
+
+TEST_F(TopicEnds, APauseHoldsEveryAutomaticRemoval) {
+  PackedNode paused{[](NodeConfig& config) { config.retention.is_paused = true; }};
+  wire::TopicChange strict = expiring("a");
+  strict.settings.count = {wire::Setting::Kind::value, 1};
+  paused.write(strict);
+  paused.write(expiring("idle"));
+  for (const char* const key : {"1", "2"}) {
+    paused.write(request_of({{.topic = "a", .key = key, .headers = {kLivesTwoSeconds}, .body = "v"}}));
+  }
+  paused.pass_ms(2 * kExpireMs);
+  EXPECT_EQ(paused.read({"a"}).size(), 2U);
+  EXPECT_EQ(paused.state().topics().live_count(), 2U);
 }
 
 TEST_F(TopicEnds, ANewLeaderGivesWritersTimeToComeBack) {
@@ -251,8 +361,43 @@ TEST_F(TopicEnds, EachTenantHasItsQuotaAndRetriesAndRemovalsPass) {
 TEST_F(TopicEnds, ARefusalNamesTheEventThatExceedsTheQuota) {
   change({.topic = "t/*/**", .settings = {}, .quota = wire::Quota{.bytes = 10, .topics = 1, .tenant_level = 2}});
   const wire::EventView half{.topic = "t/x/1", .body = "12345"};
-  EXPECT_EQ(text_of(on.write(request_of({half, half, {.topic = "t/x/1"}, half, half}))), "quota_exceeded(3)");
+  const wire::EventView tombstone{.topic = "t/x/1", .key = "k", .content_type = wire::kTombstoneType};
+  EXPECT_EQ(text_of(on.write(request_of({half, half, tombstone, half, half}))), "quota_exceeded(3)");
   EXPECT_EQ(text_of(on.write(request_of({half, half}))), "0@1 1@2");
+}
+
+TEST_F(TopicEnds, AFullQuotaPassesOnlyWhatEndsOrReplacesSomething) {
+  change({.topic = "t/*/**", .settings = {}, .quota = wire::Quota{.bytes = 10, .tenant_level = 2}});
+  const wire::EventView timer{.topic = "t/x/1", .key = "k", .headers = {kReplaces}, .body = "1234567890"};
+  send(in_envelope(timer, "+60000"));
+  EXPECT_EQ(send({.topic = "t/x/1", .headers = {{"large", "header"}}}), "quota_exceeded(0)");
+  EXPECT_NE(send(in_envelope(timer, "+90000")), "quota_exceeded(0)");
+  EXPECT_EQ(usage(), "x:1,10 ");
+  EXPECT_EQ(send({.topic = "t/x/2", .headers = {kCloses}, .body = "end"}), "quota_exceeded(0)");
+  EXPECT_EQ(send({.topic = "t/x/1", .headers = {kCloses}, .body = "end"}), "0@3");
+}
+
+TEST_F(TopicEnds, AQuotaAsLargeAsTheRetentionDoesNotJam) {
+  wire::TopicChange both{.topic = "t/*/**", .settings = {}, .quota = wire::Quota{.bytes = 100, .tenant_level = 2}};
+  both.settings.bytes = {wire::Setting::Kind::value, 100};
+  change(both);
+  const std::string body(40, 'x');
+  for (int i = 0; i < 6; ++i) {
+    EXPECT_NE(send({.topic = "t/x/1", .body = body}), "quota_exceeded(0)") << i;
+    on.pass_ms(1'500);
+  }
+  EXPECT_EQ(usage(), "x:1,80 ");
+}
+
+TEST_F(TopicEnds, ANewQuotaLeavesTheCountsOfOthers) {
+  change({.topic = "t/*/**", .settings = {}, .quota = wire::Quota{.bytes = 1'000'000, .tenant_level = 2}});
+  on.publish(to_topics_of_their_own(20'000, "t/x/"));
+  on.pass_ms(500);
+  const std::string before = usage();
+  change({.topic = "t/x/**", .settings = {}, .quota = wire::Quota{.topics = 20'000}});
+  EXPECT_EQ(usage(), before);
+  on.pass_ms(500);
+  EXPECT_EQ(send({.topic = "t/x/more"}), "quota_exceeded(0)");
 }
 
 TEST_F(TopicEnds, WritesInFlightCountTowardsAQuota) {

@@ -65,14 +65,30 @@ KnownId* IdModel::add_event(const Id& id, std::uint64_t position) {
   return &known;
 }
 
+KnownId* IdModel::add_key(const std::string& topic) {
+  KnownId& known = keys_.emplace_back(KnownId{.since = index_, .is_release = true});
+  topics_[topic].by_time.emplace(time_ms_, &known);
+  return &known;
+}
+
 void IdModel::remove_event(const std::string& topic, KnownId& known) {
-  part(topics_.at(topic), known);
+  known.is_in_window = outlives_retention(topic);
+  known.is_in_window ? topics_.at(topic).in_window.push_back(&known) : part(topics_.at(topic), known);
+}
+
+bool IdModel::outlives_retention(const std::string& topic) const {
+  const auto known = topics_.find(topic);
+  return level_ >= wire::Level::outliving_ids && known != topics_.end() &&
+         known->second.dedup.kind == wire::Setting::Kind::value;
 }
 
 void IdModel::set_dedup(const std::string& topic, wire::Setting dedup) {
   Topic& changed = topics_[topic];
   follow_window(changed);
   changed.dedup = dedup;
+  if (dedup.kind != wire::Setting::Kind::value) {
+    for (KnownId* const known : std::exchange(changed.in_window, {})) { forget(*known); }
+  }
   if (dedup.kind != wire::Setting::Kind::forever) {
     changed.forever_from.reset();
     for (KnownId* const known : std::exchange(changed.outlived, {})) { forget(*known); }

@@ -24,6 +24,7 @@ struct KnownId {
   std::uint64_t position = 0;          ///< position of the event; 0 = the id was only claimed
   raft::Index since;                   ///< the entry that added it
   std::optional<raft::Index> to = {};  ///< the entry that removed it, or the first one after its lease or its window
+  bool is_in_window = false;           ///< retention has removed its event, and left it to its window
   // --- of a claim
   std::string owner = {};
   std::uint64_t expires_ms = 0;  ///< 0 = it has no lease
@@ -40,6 +41,8 @@ class IdModel {
   void begin(raft::Index index, std::uint64_t time_ms);
   /// Returns null if the topic remembers no ids.
   KnownId* add_event(const Id& id, std::uint64_t position);
+  /// The same for the key of a batch, as far as one of its events decides how long that is known.
+  KnownId* add_key(const std::string& topic);
   /// The event of `known` is removed.
   void remove_event(const std::string& topic, KnownId& known);
   /// A claim is as old as its entry says. Returns true if something was noted that lasts for good.
@@ -52,6 +55,8 @@ class IdModel {
 
   // --- questions
   [[nodiscard]] bool remembers_ids(const std::string& topic) const;
+  /// Whether an id that retention passes now stays until its window ends.
+  [[nodiscard]] bool outlives_retention(const std::string& topic) const;
   [[nodiscard]] const KnownId* find(const Id& id) const;
   /// Whether it is known, and will outlive its event.
   [[nodiscard]] bool is_permanent(const Id& id) const;
@@ -69,6 +74,7 @@ class IdModel {
     wire::Setting dedup;
     std::optional<raft::Index> forever_from;         ///< ids added from this entry on outlive their events
     std::vector<KnownId*> outlived;                  ///< ids that have outlived their events
+    std::vector<KnownId*> in_window;                 ///< likewise, by a duration
     std::vector<KnownId*> claims;                    ///< for good, and releases
     std::multimap<std::uint64_t, KnownId*> by_time;  ///< all but leases, until a window has passed them
     raft::Index off_until;                           ///< the last entry that found its dedup off
@@ -93,6 +99,7 @@ class IdModel {
   std::uint64_t time_ms_ = 0;
   std::map<Id, std::list<KnownId>> ids_;  ///< oldest first; only the last may still be known
   std::map<Id, std::list<KnownId>> releases_;
+  std::list<KnownId> keys_;
   std::map<Id, raft::Index> refused_;  ///< by which entry last
   std::set<Id> leased_;                ///< claimed with a lease
   std::map<std::string, Topic> topics_;

@@ -57,6 +57,7 @@ void Model::apply_content(const raft::Entry& entry) {
       level_ = std::max(level_, level->level);
       groups_.raise(level_);
       ids_.raise(level_);
+      transactions_.raise(level_);
     }
   }
 }
@@ -83,6 +84,8 @@ void Model::apply(const wire::DedupEntry& entry) {
     if (!ids_.apply(claim, entry.time_ms)) { continue; }
     claim_entries_.push_back(applied_index_);
     if (default_expire_ms_ != 0 && claim.topic.starts_with(kEndingPrefix)) { open_topic(claim.topic); }
+    const auto used = level_ >= wire::Level::lifecycle ? topics_.find(claim.topic) : topics_.end();
+    if (used != topics_.end() && expire_ms(used->first, used->second) != 0) { used->second.since_ms = time_ms_; }
   }
 }
 

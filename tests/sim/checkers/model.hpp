@@ -98,10 +98,10 @@ class Model {
   [[nodiscard]] std::string topic_beyond_limits() const;
   [[nodiscard]] const IdModel& ids() const { return ids_; }
   [[nodiscard]] const ScheduleModel& schedule() const { return schedule_; }
-  /// Whether the event's id was still remembered after this entry.
+  /// Whether a pack that this entry has ordered has the event's id.
   [[nodiscard]] bool has_known_id(const ModelEvent& event, raft::Index as_of) const {
     const KnownId* const known = event_ids_[event.position - 1];
-    return known != nullptr && (!known->to || *known->to > as_of);
+    return known != nullptr && (!known->to || *known->to > as_of) && (known->is_in_window || !event.is_gone(as_of));
   }
   /// Oldest first.
   [[nodiscard]] std::vector<BatchAnswer> answers_after(const std::string& key, raft::Index index) const;
@@ -269,7 +269,7 @@ class Model {
   }
   void raise_floor(Topic& topic, std::uint64_t first_offset);
   void apply(const wire::TopicEntry& entry);
-  void remove_topic(const std::string& name, Topic& topic);
+  void remove_topic(const std::string& name, Topic& topic, broker::LossCause cause);
   void apply(const wire::PackEntry& entry);
   void cut(raft::Index last);
   void follow_floors();
@@ -298,7 +298,9 @@ class Model {
   std::uint64_t time_ms_ = 0;
   wire::Level level_ = wire::Level::first;
   std::vector<ModelEvent> events_;
-  std::vector<KnownId*> event_ids_;  ///< like events_; null = no id was remembered
+  std::vector<KnownId*> event_ids_;            ///< like events_; null = no id was remembered
+  std::map<std::uint64_t, KnownId*> key_ids_;  ///< of the events of batches with keys, by position
+  std::set<std::string> with_outlived_ids_;    ///< topics
   Keys keys_;
   IdModel ids_;
   std::map<std::string, Topic, std::less<>> topics_;

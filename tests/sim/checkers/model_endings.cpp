@@ -35,6 +35,7 @@ void Model::follow_marks(const wire::EventView& event, Topic& topic) {
   if (!has_header_named(event, values::kLastMark)) { return; }
   ++coverage_.closed_topics;
   topic.is_closed = true;
+  transactions_.close_topic(std::string(event.topic));
   topic.timers.clear();
   schedule_.cancel_topic(std::string(event.topic), applied_index_);
 }
@@ -77,11 +78,13 @@ void Model::end_topics(const wire::RetainEntry& entry) {
     const std::uint64_t idle_ms = expire_ms(name, topic);
     const bool is_leased =
         std::ranges::any_of(ids_.leases(), [&](const auto& each) { return each.first.topic == known->first; });
-    if (idle_ms == 0 || is_leased || topic.since_ms + idle_ms > time_ms_ || schedule_.count_of(name) > 0) {
+    const bool has_timers = level_ >= wire::Level::lifecycle && !topic.timers.empty();
+    if (idle_ms == 0 || is_leased || has_timers || transactions_.has_batches_in(name) ||
+        topic.since_ms + idle_ms > time_ms_ || schedule_.count_of(name) > 0) {
       ++coverage_.overtaken_expiries;
     } else {
       ++coverage_.expired_topics;
-      remove_topic(name, topic);
+      remove_topic(name, topic, broker::LossCause::expired);
     }
   }
 }
@@ -97,6 +100,7 @@ void Model::forget(std::uint32_t number) {
   std::uint64_t& last = forgotten_[name];
   if (!topic.positions.empty()) { last = topic.positions.back(); }
   forgotten_to_ = std::max(forgotten_to_, last);
+  if (level_ >= wire::Level::lifecycle) { consumers_.forget_topic(name); }
   names_.erase(number);
   topics_.erase(known);
 }

@@ -80,6 +80,7 @@ std::vector<std::uint64_t> Model::apply(const wire::PublishView& entry, const wi
     }
     coverage_.packed_duplicates += known != nullptr && known->since <= packed_to_ ? 1 : 0;
     batch.stored.push_back(known == nullptr ? store(event) : 0);
+    if (known == nullptr && !key.empty()) { key_ids_[batch.stored.back()] = ids_.add_key(std::get<0>(id_of(event))); }
     answer.positions.push_back(known == nullptr ? batch.stored.back() : known->position);
   }
   if (!key.empty()) {
@@ -134,7 +135,11 @@ bool Model::accepts(const wire::PublishView& entry, const wire::RequestView& req
       too_late_[std::string(event.body)] = applied_index_;
       return false;
     }
-    if (has_header_named(event, values::kLastMark)) { closing.insert(event.topic); }
+    if (!has_header_named(event, values::kLastMark)) { continue; }
+    if (level_ >= wire::Level::whole_transactions && transactions_.is_publishing_to(std::string(event.topic))) {
+      return false;
+    }
+    closing.insert(event.topic);
   }
   return !any_new || meets_expectations(entry, request);
 }
@@ -158,7 +163,7 @@ const Model::Batch* Model::find_batch(const std::string& key) const {
   const Batch& batch = known->second;
   bool stored_any = false;
   for (const std::uint64_t position : batch.stored) {
-    if (position != 0 && !events_[position - 1].removed_by) { return &batch; }
+    if (position != 0 && (!events_[position - 1].removed_by || !key_ids_.at(position)->to)) { return &batch; }
     stored_any = stored_any || position != 0;
   }
   return !stored_any && batch.index >= first_index_ ? &batch : nullptr;

@@ -95,9 +95,12 @@ void Model::raise_floor(Topic& topic, std::uint64_t first_offset) {
   for (; topic.first_offset < first_offset; ++topic.first_offset) {
     ModelEvent& event = events_[topic.positions[topic.first_offset] - 1];
     event.removed_by = event.removed_by.value_or(applied_index_);
-    if (KnownId* const known = event_ids_[event.position - 1]) {
-      ids_.remove_event(std::string(topic_in(event.topic)), *known);
+    const std::string name(topic_in(event.topic));
+    if (KnownId* const known = event_ids_[event.position - 1]) { ids_.remove_event(name, *known); }
+    if (const auto key = key_ids_.find(event.position); key != key_ids_.end()) {
+      ids_.remove_event(name, *key->second);
     }
+    if (ids_.outlives_retention(name)) { with_outlived_ids_.insert(name); }
   }
 }
 
@@ -114,16 +117,18 @@ void Model::apply(const wire::TopicEntry& entry) {
       if (change.settings.expire_ms) { topic.expire_ms = change.settings.expire_ms; }
       topic.settings.push_back(change.settings);
       ids_.set_dedup(change.topic, change.settings.dedup_ms);
+      if (!ids_.outlives_retention(change.topic)) { with_outlived_ids_.erase(change.topic); }
     } else if (const auto known = topics_.find(change.topic); known != topics_.end() && !known->second.is_removed) {
       ++coverage_.topic_removals;
       known->second.is_pinned = true;
-      remove_topic(change.topic, known->second);
+      remove_topic(change.topic, known->second, broker::LossCause::deleted);
       follow_floors();
     }
   }
 }
 
-void Model::remove_topic(const std::string& name, Topic& topic) {
+void Model::remove_topic(const std::string& name, Topic& topic, broker::LossCause cause) {
+  const bool has_survivors = cause == broker::LossCause::expired && level_ >= wire::Level::lifecycle;
   for (auto& [each, partition] : topics_) {
     if (topic_in(each) == name) { raise_floor(partition, partition.positions.size()); }
   }
@@ -132,11 +137,12 @@ void Model::remove_topic(const std::string& name, Topic& topic) {
   topic.is_closed = false;
   topic.since_ms = time_ms_;
   topic.settings.emplace_back();
-  topic.expire_ms.reset();
+  if (!has_survivors) { topic.expire_ms.reset(); }
+  with_outlived_ids_.erase(name);
   topic.timers.clear();
   ids_.remove_topic(name);
   producers_.remove_topic(name);
-  if (level_ >= wire::Level::kafka_commits) { consumers_.forget_topic(name); }
+  if (level_ >= wire::Level::kafka_commits && !has_survivors) { consumers_.forget_topic(name); }
   schedule_.cancel_topic(name, applied_index_);
   transactions_.remove_topic(name, wire::stamp_of(applied_index_));
 }
@@ -196,6 +202,7 @@ void Model::follow_floors() {
       first = std::min(first, events_[topic.positions[topic.first_offset] - 1].log_index);
     }
   }
+  if (!with_outlived_ids_.empty()) { first = packed_to_.next(); }
   first_index_ = std::max(first_index_, packs_.empty() ? first : packs_.front().first);
 }
 

@@ -13,7 +13,21 @@ wire::Outcome Model::stage_batch(const wire::EventView& envelope, const wire::Pr
   const broker::StagedRecords staged = broker::open_staged(envelope).value();
   if (auto outcome = transactions_.decide(batch, staged)) { return *outcome; }
   if (is_closed(partition)) { return wire::refusal(wire::RefusalKind::topic_closed, {}); }
-  const Offset first{next_offset(partition) + transactions_.stage(batch, staged, store(envelope))};
+  const std::string topic(topic_in(partition));
+  std::map<std::string, std::string> reserved;
+  for (std::uint32_t i = 0; level_ >= wire::Level::whole_transactions && i < staged.records.event_count(); ++i) {
+    const wire::EventView record = staged.records.event(i);
+    const std::string id(record.id);
+    if (id.empty() || !ids_.remembers_ids(topic)) { continue; }
+    const KnownId* const known = ids_.find({topic, "", id});
+    if ((known != nullptr && events_[known->position - 1].body != record.body) ||
+        reserved.try_emplace(id, record.body).first->second != record.body ||
+        transactions_.has_other_body(topic, id, record.body)) {
+      ++coverage_.staged_duplicates;
+      return wire::refusal(wire::RefusalKind::id_reuse, {});
+    }
+  }
+  const Offset first{next_offset(partition) + transactions_.stage(batch, staged, store(envelope), std::move(reserved))};
   wire::Published expected;
   for (std::uint32_t i = 0; i < staged.records.event_count(); ++i) {
     expected.results.push_back({.offset = first + i, .position = {}, .partition = partition_in(partition)});
@@ -29,7 +43,9 @@ void Model::take_staged(const wire::PublishView& entry, const wire::RequestView&
   coverage_.packed_batches += events_[request.takes.front().position.value - 1].log_index <= packed_to_ ? 1U : 0U;
   for (std::uint32_t i = 0; i < request.event_count; ++i) {
     const wire::EventView record = entry.event(request.first_event + i);
-    if (ids_.find({std::string(topic_in(record.topic)), "", std::string(record.id)}) != nullptr) {
+    const KnownId* const known = ids_.find({std::string(topic_in(record.topic)), "", std::string(record.id)});
+    if (known != nullptr &&
+        (level_ < wire::Level::whole_transactions || events_[known->position - 1].body == record.body)) {
       ++coverage_.staged_duplicates;
     } else if (!is_closed(record.topic)) {
       store(record);

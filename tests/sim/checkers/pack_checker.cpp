@@ -80,8 +80,7 @@ void PackChecker::check_pack(const SimNode& node, const broker::BuiltPack& pack)
   std::uint64_t events = 0;
   std::uint64_t ids = 0;
   for (const ModelEvent& event : model_.events_in(row.first_index, row.last_index)) {
-    if (event.is_gone(raft::Index{row.number})) { continue; }
-    ++events;
+    events += event.is_gone(raft::Index{row.number}) ? 0 : 1;
     ids += model_.has_known_id(event, raft::Index{row.number}) ? 1 : 0;
   }
   if (events != pack.facts.events || ids != pack.facts.ids - pack.facts.other_ids) {

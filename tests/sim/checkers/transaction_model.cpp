@@ -130,7 +130,7 @@ std::optional<wire::Outcome> TransactionModel::decide(const wire::ProducerBatch&
   }
   auto earlier = producers_.decide(batch, partition, staged.records.event_count(), wire::Level::transactions);
   if (earlier && std::holds_alternative<wire::Refused>(*earlier)) { return earlier; }
-  const auto [first, records] = row.content.partitions.at(partition);
+  const auto [first, records, is_closed] = row.content.partitions.at(partition);
   const bool is_own = earlier ? batch.sequence >= first && batch.sequence < first + records
                               : records == 0 || batch.sequence == first + records;
   if (!is_own) { return refused_as(wire::RefusalKind::out_of_sequence); }
@@ -139,11 +139,14 @@ std::optional<wire::Outcome> TransactionModel::decide(const wire::ProducerBatch&
 }
 
 std::uint32_t TransactionModel::stage(const wire::ProducerBatch& batch, const broker::StagedRecords& staged,
-                                      std::uint64_t envelope) {
+                                      std::uint64_t envelope, std::map<std::string, std::string> reserved) {
   Row& row = rows_.at(std::string(staged.transactional_id));
   const std::string name(staged.records.topics().front());
   intents_.took_effect(intents_.intent_of_record(staged.records.event(0).body), row.opened, "batch");
-  row.content.batches.push_back({.envelope = envelope, .partition = name, .bytes = staged.records.bytes().size()});
+  row.content.batches.push_back({.envelope = envelope,
+                                 .partition = name,
+                                 .bytes = staged.records.bytes().size(),
+                                 .reserved = std::move(reserved)});
   owners_[envelope] = &row;
   Partition& partition = row.content.partitions.at(name);
   if (partition.records == 0) { partition.first_sequence = batch.sequence; }
@@ -156,6 +159,13 @@ void TransactionModel::move(std::uint64_t envelope, std::uint64_t to) {
   owners_[to] = row;
   std::ranges::find(row->content.batches, envelope, &Batch::envelope)->envelope = to;
   ++coverage_.moved_batches;
+}
+
+void TransactionModel::close_topic(const std::string& topic) {
+  for (Row& row : rows_ | std::views::values) {
+    const auto written = row.content.partitions.find(topic);
+    if (written != row.content.partitions.end()) { written->second.is_closed = written->second.records > 0; }
+  }
 }
 
 void TransactionModel::remove_topic(const std::string& topic, wire::Stamp now) {
@@ -187,7 +197,9 @@ wire::Outcome TransactionModel::end(Row& row, const wire::KafkaChange& change, w
   if (row.decided != 0 && change.transactor.observed < row.opened) { return refused_as(wire::RefusalKind::maybe_late); }
   intents_.took_effect(intent_of(change.transactor), row.opened, "EndTxn");
   row.decided = now;
-  if (commits) {
+  const bool is_refused = commits && level_ >= wire::Level::whole_transactions &&
+                          std::ranges::any_of(row.content.partitions | std::views::values, &Partition::is_closed);
+  if (commits && !is_refused) {
     std::size_t bytes = 0;
     for (const Batch& batch : row.content.batches) { bytes += batch.bytes; }
     row.content.is_small = bytes <= whole_bytes_;
@@ -199,6 +211,7 @@ wire::Outcome TransactionModel::end(Row& row, const wire::KafkaChange& change, w
     row.aborted = now;
     become_idle(row, State::aborted);
   }
+  if (is_refused) { return refused_as(wire::RefusalKind::topic_closed); }
   return wire::KafkaChanged{.number = now};
 }
 
@@ -252,6 +265,27 @@ void TransactionModel::complete_if_published(Row& row) {
 }
 
 // --- questions
+
+bool TransactionModel::has_other_body(std::string_view topic, const std::string& id, std::string_view body) const {
+  const auto differs = [&](const Batch& batch) {
+    return topic_in(batch.partition) == topic && batch.reserved.contains(id) && batch.reserved.at(id) != body;
+  };
+  return std::ranges::any_of(rows_ | std::views::values,
+                             [&differs](const Row& row) { return std::ranges::any_of(row.content.batches, differs); });
+}
+
+bool TransactionModel::has_batches_in(const std::string& partition) const {
+  return std::ranges::any_of(rows_ | std::views::values, [&partition](const Row& row) {
+    return std::ranges::count(row.content.batches, partition, &Batch::partition) > 0;
+  });
+}
+
+bool TransactionModel::is_publishing_to(const std::string& partition) const {
+  return std::ranges::any_of(rows_ | std::views::values, [&partition](const Row& row) {
+    const auto written = row.content.partitions.find(partition);
+    return row.state == State::publishing && written != row.content.partitions.end() && written->second.records > 0;
+  });
+}
 
 std::string TransactionModel::active_id() const {
   const auto active = std::ranges::find_if(rows_, [](const auto& named) { return named.second.is_active(); });

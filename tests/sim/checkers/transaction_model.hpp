@@ -41,7 +41,10 @@ class TransactionModel {
                                                     const broker::StagedRecords& staged);
   /// Returns how many records its transaction has staged in that partition before.
   [[nodiscard]] std::uint32_t stage(const wire::ProducerBatch& batch, const broker::StagedRecords& staged,
-                                    std::uint64_t envelope);
+                                    std::uint64_t envelope, std::map<std::string, std::string> reserved);
+  /// From now on, a transaction with records there cannot commit.
+  void close_topic(const std::string& topic);
+  void raise(wire::Level level) { level_ = level; }
   /// False: the leader's request is out of date, and changes nothing.
   [[nodiscard]] bool publish(const wire::PublishView& entry, const wire::RequestView& request);
   void move(std::uint64_t envelope, std::uint64_t to);
@@ -55,6 +58,10 @@ class TransactionModel {
   [[nodiscard]] bool waits_up_to(std::uint64_t position) const {
     return !owners_.empty() && owners_.begin()->first <= position;
   }
+  [[nodiscard]] bool has_other_body(std::string_view topic, const std::string& id, std::string_view body) const;
+  [[nodiscard]] bool has_batches_in(const std::string& partition) const;
+  /// Whether a committed transaction has records there, and is not complete.
+  [[nodiscard]] bool is_publishing_to(const std::string& partition) const;
   /// An id whose transaction is open or being published; empty if there is none.
   [[nodiscard]] std::string active_id() const;
   [[nodiscard]] bool has_rows_of(const broker::LocalState& state) const;
@@ -65,10 +72,12 @@ class TransactionModel {
     std::uint64_t envelope = 0;
     std::string partition;
     std::size_t bytes = 0;
+    std::map<std::string, std::string> reserved = {};  ///< bodies, by id
   };
   struct Partition {
     std::uint32_t first_sequence = 0;
     std::uint32_t records = 0;
+    bool is_closed = false;  ///< since the records were staged
   };
   struct Content {
     std::map<std::string, Partition> partitions = {};
@@ -109,6 +118,7 @@ class TransactionModel {
   ConsumerModel& consumers_;
   std::size_t whole_bytes_ = broker::PendingLimits{}.transaction_bytes;
   std::uint64_t time_ms_ = 0;
+  wire::Level level_ = wire::Level::first;
   std::map<std::string, Row> rows_;
   std::map<std::uint64_t, Row*> owners_;             ///< by envelope
   std::map<std::string, wire::Stamp> offsets_sent_;  ///< by partition: when the stored offset was sent

@@ -84,10 +84,11 @@ void TransactionalProducer::plan_batches(Sequences& sequences) {
         .producer = {.id = self_.producer_id, .epoch = self_.epoch, .sequence = sequences[partition]},
         .partition = partition};
     for (std::uint32_t left = dice_.between(1, 3); left > 0; --left, ++sequences[partition]) {
-      batch.records.push_back(
-          {.topic = partition,
-           .id = dice_.chance(1, 6) ? "staged " + std::to_string(dice_.below(kStagedIds)) : std::string(),
-           .body = intents_.add_record(intent_, partition)});
+      batch.records.push_back({.topic = partition,
+                               .id = dice_.chance(1, 16) && !is_healed()
+                                         ? "staged " + std::to_string(dice_.below(kStagedIds))
+                                         : std::string(),
+                               .body = intents_.add_record(intent_, partition)});
     }
     added.push_back({.partition = partition});
     step.emplace(number, std::move(batch));
@@ -231,7 +232,7 @@ void TransactionalProducer::refused(const TransactionRequest& request, wire::Ref
     sleep_up_to(4'000);
   } else if (kind == no_transaction) {
     steps_.clear();
-  } else if (kind == out_of_sequence || kind == no_topic || kind == topic_closed) {
+  } else if (kind == out_of_sequence || kind == no_topic || kind == topic_closed || kind == id_reuse) {
     plan_abort();
     plan_init();
   }

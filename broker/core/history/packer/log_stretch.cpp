@@ -27,8 +27,9 @@ struct EntryEffect {
   /// False if the deltas alone show that nothing of it is retained. A batch that stored nothing has its key kept.
   [[nodiscard]] bool may_retain(const PackRules& rules) const {
     if (!row || (!row->skipped.empty() && !ids.empty())) { return true; }
-    return std::ranges::any_of(row->topics, [&rules](const TopicPart& part) {
-      return part.first_offset + part.count > rules.first_offset(part.topic);
+    return std::ranges::any_of(row->topics, [this, &rules](const TopicPart& part) {
+      const TopicRule rule = rules.rule(part.topic);
+      return part.first_offset + part.count > (ids.empty() ? rule.first_offset : rule.first_id_offset());
     });
   }
 };

@@ -318,7 +318,7 @@ void PackProposals::surveyed(PackResult<SurveyResult> result, raft::Index erases
 // --- compaction
 
 bool PackProposals::is_compaction_due() const {
-  if (!state_.topics().has_compacted() || state_.shelf()->packs.empty() ||
+  if (next_compaction_.is_paused || !state_.topics().has_compacted() || state_.shelf()->packs.empty() ||
       clock_.steady_us() < next_compaction_.at_us) {
     return false;
   }

@@ -48,6 +48,8 @@ class PackProposals : public Task {
   /// ERASE entry. It is done when PackTable::erase_to() has reached it.
   void erase_to(raft::Index index) { wanted_.erase_to = std::max(wanted_.erase_to, index); }
 
+  /// A purge still compacts.
+  void pause_compaction(bool is_paused) { next_compaction_.is_paused = is_paused; }
   /// Replaces PackLimits::tombstones_ms.
   void keep_tombstones_for(std::uint64_t ms) {
     if (std::exchange(limits_.tombstones_ms, ms) != ms) { compacted_.due_ms = 0; }
@@ -92,6 +94,7 @@ class PackProposals : public Task {
   struct NextCompaction {
     std::uint64_t at_us = 0;
     bool follows_failure = false;
+    bool is_paused = false;
   };
   struct MadeRoom {
     std::uint64_t again_at_us = 0;

@@ -55,7 +55,7 @@ PackResult<PackSurvey::Remains> PackSurvey::look_at(const BuiltPack& pack) {
   if (!slices) { return std::unexpected(slices.error()); }
   result_.rows += kRowsToOpen + slices->rows.size();
   const KeptEvents events = count_events(slices->rows);
-  const bool has_ids_left = ids_alone > 0 || (facts.ids > 0 && events.count > 0);
+  const bool has_ids_left = ids_alone > 0 || (facts.ids > 0 && (events.count > 0 || events.ids_may_outlive));
   PackResult<IdCounts> ids = IdCounts{.kept = has_ids_left ? facts.ids : 0};
   if (has_ids_left && (ids_alone > 0 || events.ids_may_be_gone)) { ids = count_ids(pack); }
   if (!ids) { return std::unexpected(ids.error()); }
@@ -88,6 +88,8 @@ PackSurvey::KeptEvents PackSurvey::count_events(std::span<const storage::packs::
     kept.weight += weight * count / slice.count;
     kept.count += count;
     kept.gone_bytes += gone_bodies * slice.block.stored_size / std::max<std::uint64_t>(slice.block.raw_size, 1);
+    const TopicRule& rule = rules_->rule(slice.topic);
+    kept.ids_may_outlive = kept.ids_may_outlive || (rule.outlived != 0 && slice.last_offset >= rule.first_id_offset());
     kept.ids_may_be_gone =
         kept.ids_may_be_gone || count < slice.count || slice.first_time_ms < rules_->ids_from(slice.topic);
   }

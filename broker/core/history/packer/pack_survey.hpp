@@ -67,6 +67,7 @@ class PackSurvey {
     std::uint64_t count = 0;
     std::uint64_t gone_bytes = 0;  ///< about what the others take in the file
     bool ids_may_be_gone = false;
+    bool ids_may_outlive = false;  ///< their events
   };
   [[nodiscard]] KeptEvents count_events(std::span<const storage::packs::Slice> slices) const;
   struct IdCounts {

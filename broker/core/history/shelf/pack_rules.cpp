@@ -57,10 +57,10 @@ bool PackRules::is_compacted(std::string_view topic) const {
   return found != by_name_.end() && found->second->is_compacted;
 }
 
-Offset PackRules::first_offset(TopicId topic) const {
+TopicRule PackRules::rule(TopicId topic) const {
   const auto found = std::ranges::lower_bound(copy_.rules_, topic, {}, &RuleCopy::Named::topic);
-  if (found != copy_.rules_.end() && found->topic == topic) { return found->rule.first_offset; }
-  return Offset{has_forgotten() ? kNumberLimit : 0};
+  if (found != copy_.rules_.end() && found->topic == topic) { return found->rule; }
+  return {.first_offset = Offset{has_forgotten() ? kNumberLimit : 0}};
 }
 
 Offset PackRules::first_offset(std::string_view topic, Position position) const {
@@ -75,13 +75,13 @@ bool PackRules::keeps(const storage::packs::Id& id) const {
     const auto results = decode_batch_results(id.detail);
     const auto is_retained = [this, &id](const auto& last) {
       const TopicRule& own = rule(last.first);
-      return id.log_index >= own.created_at && last.second >= own.first_offset;
+      return id.log_index >= own.created_at && own.knows_event(last.second, id.time_ms, copy_.horizon_.time_ms);
     };
     return results && (results->last_offsets.empty() || std::ranges::any_of(results->last_offsets, is_retained));
   }
   const TopicRule& own = rule(id.topic);
   if (id.kind != storage::packs::IdKind::event) { return keeps_claim(id, own); }
-  return id.log_index >= own.created_at && id.offset >= own.first_offset &&
+  return id.log_index >= own.created_at && id.offset >= own.first_id_offset() &&
          id.time_ms >= own.ids_from(copy_.horizon_.time_ms);
 }
 

@@ -63,7 +63,8 @@ class PackRules {
   PackRules& operator=(const PackRules&) = delete;
   ~PackRules() = default;
 
-  [[nodiscard]] Offset first_offset(TopicId topic) const;
+  [[nodiscard]] TopicRule rule(TopicId topic) const;
+  [[nodiscard]] Offset first_offset(TopicId topic) const { return rule(topic).first_offset; }
   /// For the topic that had this name at that position. A pack never has two topics of one name.
   [[nodiscard]] Offset first_offset(std::string_view topic, Position position) const;
   [[nodiscard]] Offset first_offset(const storage::packs::Slice& slice) const {

@@ -2,8 +2,11 @@
 #include <algorithm>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "broker/core/state/apply/state_machine.hpp"
+#include "broker/core/state/apply/topic_lifecycle.hpp"
+#include "broker/core/state/query/staging_checks.hpp"
 
 namespace weir::broker {
 namespace {
@@ -41,7 +44,13 @@ wire::Outcome StateMachine::claim(const wire::IdClaim& asked, storage::IdPlace p
   claimed.original.time_ms = time_ms_;
   if (asked.action == wire::ClaimAction::release) {
     claimed.state = wire::ClaimState::unclaimed;
-  } else if (asked.lease_ms == 0) {
+    return claimed;
+  }
+  const std::vector<StagedId::Key> reservations = reservations_of(tables_, hash);
+  if (std::ranges::any_of(reservations, [this](const StagedId::Key& key) { return is_committed(tables_, key); })) {
+    return commit_is_in_the_way();
+  }
+  if (asked.lease_ms == 0) {
     if (auto refused = claim_for_good(asked, hash, place, past)) { return *std::move(refused); }
   } else {
     if (!tables_.leased_ids.make_room(asked, time_ms_)) {
@@ -55,6 +64,7 @@ wire::Outcome StateMachine::claim(const wire::IdClaim& asked, storage::IdPlace p
         hash, asked,
         {.owner = asked.owner, .log_index = place.log_index, .claimed_ms = time_ms_, .expires_ms = claimed.expires_ms});
   }
+  for (const StagedId::Key& key : reservations) { scope().transactions.overtake(key); }
   return claimed;
 }
 

@@ -8,9 +8,10 @@
 
 #include "broker/core/names/internal_topics.hpp"
 #include "broker/core/state/apply/expired_tokens.hpp"
-#include "broker/core/state/apply/publish_pass.hpp"
+#include "broker/core/state/apply/kafka_commits.hpp"
+#include "broker/core/state/apply/publishing/publish_pass.hpp"
 #include "broker/core/state/apply/reason_erasure.hpp"
-#include "broker/core/state/apply/topic_ends.hpp"
+#include "broker/core/state/apply/topic_lifecycle.hpp"
 #include "broker/core/state/query/group_start.hpp"
 #include "raft/check.hpp"
 #include "values/partition_name.hpp"
@@ -66,9 +67,15 @@ void StateMachine::begin(const DecodedEntryPtr& entry, const IdHashes& hashes, E
   WEIR_CHECK(entry->command != raft::Command::hollow, entry->index);
   is_applying_ = true;
   applying_ = std::make_unique<Applying>(TransactionRules(*this, tables_), entry, std::move(earlier), places, packed);
-  if (entry->publish() != nullptr) {
-    applying_->events.emplace(*this, tables_, applying_->transactions, delta_, entry, hashes, applying_->past);
-  }
+  if (entry->publish() != nullptr) { applying_->events.emplace(scope(), delta_, entry, hashes, applying_->past); }
+}
+
+EntryScope StateMachine::scope() {
+  return {.state = *this,
+          .tables = tables_,
+          .transactions = applying_->transactions,
+          .reasons = applying_->reasons,
+          .removed = removed_};
 }
 
 std::optional<Applied> StateMachine::go_on(std::size_t looks) {
@@ -78,7 +85,7 @@ std::optional<Applied> StateMachine::go_on(std::size_t looks) {
   const std::uint64_t time_before = std::exchange(time_ms_, std::max(time_ms_, entry.time_ms()));
   tables_.topics.set_time(time_ms_);
   if (!applying_->events && !applying_->done) { applying_->done = apply_at_once(entry, applying_->past); }
-  if (applying_->events ? !applying_->events->go_on(looks) : !follow_up(looks)) {
+  if (applying_->events ? !applying_->events->resume(looks) : !follow_up(looks)) {
     applied_index_ = index_before;
     time_ms_ = time_before;
     return std::nullopt;
@@ -99,8 +106,8 @@ bool StateMachine::follow_up(std::size_t looks) {
   return tables_.topics.follow_defaults(
              {.index = applied_index_, .time_ms = time_ms_, .packed_to = tables_.packs.last_position()}, looks,
              forget_forever) &&
-         tables_.key_timers.drop_cancelled(looks) && applying_->transactions.go_on(looks) &&
-         applying_->reasons.go_on(*this, tables_.groups, looks);
+         tables_.key_timers.drop_cancelled(looks) && tables_.key_timers.drop_erased(tables_.topics, looks) &&
+         applying_->transactions.go_on(looks) && applying_->reasons.go_on(*this, tables_.groups, looks);
 }
 
 Applied StateMachine::apply(const DecodedEntryPtr& entry, const IdHashes& hashes, EntrySource earlier,
@@ -161,7 +168,7 @@ wire::Outcome StateMachine::change(const wire::TopicChange& asked) {
     const TopicId topic = *tables_.topics.find(asked.topic);
     if (tables_.topics[topic].forever_from == raft::Index{}) { tables_.ids.forget_forever(topic); }
     if (changed->what == wire::TopicWhat::removed) {
-      follow_removal(topic);
+      follow_removal(scope(), topic);
       note_removal();
       follow_floors();
     }
@@ -227,7 +234,10 @@ wire::Outcome StateMachine::change(const wire::GroupChange& asked) {
     case wire::GroupAction::remove:
       break;
   }
-  remove_replays(asked.group);
+  if (remove_replays(scope(), asked.group)) {
+    note_removal();
+    follow_floors();
+  }
   return tables_.groups.remove(asked.group);
 }
 
@@ -264,26 +274,18 @@ wire::Outcome StateMachine::change(const wire::KafkaChange& asked, raft::Term te
     return wire::KafkaChanged{.number = tables_.kafka.producers.new_id(time_ms_)};
   }
   if (asked.action == wire::KafkaAction::open_topic) { return open_topic(asked); }
+  if (asked.action == wire::KafkaAction::keep_name) {
+    if (const auto topic = tables_.topics.find_expired(asked.name)) { tables_.topics.note_use(*topic); }
+    return wire::KafkaChanged{};
+  }
   if (!asked.is_of_group() && !asked.is_of_transaction()) { return tables_.kafka.notes.change(asked, tables_.topics); }
   if (tables_.groups.find(asked.name) != nullptr) { return name_is_taken(asked.name, "one of weir's own groups"); }
   if (asked.is_of_transaction()) { return applying_->transactions.change(asked, stamp); }
-  wire::Outcome outcome = change_kafka_group(asked, term);
+  wire::Outcome outcome = change_kafka_group(tables_, asked, {.term = term, .time_ms = time_ms_, .level = level()});
   if (!tables_.staged_offsets.rows().empty() && outcome == wire::Outcome(wire::KafkaChanged{})) {
     for (const auto& each : asked.offsets) { applying_->transactions.supersede({asked.name, each.partition}, stamp); }
   }
   return outcome;
-}
-
-wire::Outcome StateMachine::change_kafka_group(const wire::KafkaChange& asked, raft::Term term) {
-  const KafkaGroups::When when{.term = term, .time_ms = time_ms_, .level = level()};
-  const auto is_gone = [this](const wire::KafkaOffset& each) { return !tables_.topics.has_partition(each.partition); };
-  if (level() < wire::Level::kafka_commits || std::ranges::none_of(asked.offsets, is_gone)) {
-    return tables_.kafka.groups.change(asked, when);
-  }
-  // A commit that the removal of its topic has overtaken counts as one from before it.
-  wire::KafkaChange rest = asked;
-  std::erase_if(rest.offsets, is_gone);
-  return tables_.kafka.groups.change(rest, when);
 }
 
 wire::Outcome StateMachine::open_topic(const wire::KafkaChange& asked) {
@@ -300,31 +302,6 @@ wire::Outcome StateMachine::open_topic(const wire::KafkaChange& asked) {
   return wire::KafkaChanged{.number = tables_.topics.partition_count(topic)};
 }
 
-void StateMachine::follow_removal(TopicId topic) {
-  const std::string name(tables_.topics[topic].name);
-  std::vector<TopicId> partitions = tables_.topics.later_partitions(name);
-  partitions.insert(partitions.begin(), topic);
-  for (const TopicId each : partitions) {
-    removed_.push_back(each);
-    applying_->transactions.follow_removal(each);
-  }
-  tables_.leased_ids.forget(name);
-  tables_.kafka.notes.forget(name);
-  tables_.key_deletes.erase(name);
-  if (level() >= wire::Level::kafka_commits) { tables_.kafka.groups.forget_topic(name); }
-  tables_.schedule.cancel(topic, last_position());
-  tables_.key_timers.cancel(topic);
-  for (const std::string& group : tables_.groups.with_dead_letters_in(name)) { remove_replays(group); }
-}
-
-void StateMachine::remove_replays(std::string_view group) {
-  const wire::TopicChange removal{.topic = replay_topic(group), .action = wire::TopicAction::remove, .settings = {}};
-  if (!tables_.topics.find_live(removal.topic)) { return; }
-  static_cast<void>(tables_.topics.change(removal, {.index = applied_index_, .time_ms = time_ms_}));
-  note_removal();
-  follow_floors();
-}
-
 void StateMachine::raise_level(wire::Level level) {
   // Below Level::kafka there was no Kafka port, and so no program that relies on its copies being deduplicated.
   if (this->level() >= wire::Level::kafka && this->level() < wire::Level::copied_ids &&
@@ -334,6 +311,7 @@ void StateMachine::raise_level(wire::Level level) {
   const bool erased_all = this->level() >= wire::Level::erased_reasons;
   tables_.levels.raise(level, applied_index_);
   tables_.groups.raise(level);
+  tables_.topics.set_level(level);
   if (level_since(wire::Level::expiry) == applied_index_) { tables_.topics.allow_expiry(applied_index_); }
   if (level_since(wire::Level::dated_losses) == applied_index_) {
     tables_.topics.date_earlier_losses(applied_index_, tables_.packs.last_position());
@@ -362,9 +340,10 @@ void StateMachine::retain(const wire::RetainEntry& entry) {
       tables_.topics.raise_floor(*topic, std::min(floor.first_offset, events().next_offset(*topic)), applied_index_);
     }
   }
-  if (level() >= wire::Level::expiry) {
-    for (const TopicId topic : end_topics(tables_, entry, applied_index_, time_ms_)) { follow_removal(topic); }
+  if (level() >= wire::Level::lost_envelopes && std::ranges::any_of(entry.floors, has_envelopes, &wire::Floor::topic)) {
+    drop_lost_envelopes(scope());
   }
+  if (level() >= wire::Level::expiry) { end_topics(scope(), entry); }
   tables_.ids.forget_claims_before(std::min(entry.claims_before, applied_index_));
   if (has_packs) { tables_.ids.forget_claims_before_ms(std::min(entry.claims_before_ms, time_ms_)); }
   note_removal();
@@ -373,7 +352,10 @@ void StateMachine::retain(const wire::RetainEntry& entry) {
 
 /// While there is a pack, the oldest one says where everything begins: members that have built it no longer know more.
 void StateMachine::follow_floors() {
-  if (tables_.packs.rows().empty()) {
+  if (tables_.packs.rows().empty() && tables_.topics.has_outlived_ids()) {
+    // The log keeps them until they are packed.
+    first_index_ = std::max(first_index_, tables_.packs.packed_to().next());
+  } else if (tables_.packs.rows().empty()) {
     const raft::Index claims = tables_.ids.first_claims().value_or(applied_index_.next());
     first_index_ = std::max(first_index_, std::min(claims, events().first_kept().value_or(claims)));
   } else {
@@ -431,7 +413,7 @@ void StateMachine::pack(const wire::PackEntry& entry, raft::Term term) {
       break;
     case wire::PackAction::erase:
       tables_.packs.erase(entry.last, applied_index_, time_ms_);
-      if (level() >= wire::Level::erased_reasons) { applying_->reasons.add_all(*this); }
+      follow_erasure(scope());
       return;
     case wire::PackAction::store:
       tables_.packs.store(entry.first, {.copy = entry.copy, .stored_at = applied_index_});

@@ -21,6 +21,8 @@
 
 namespace weir::broker {
 
+struct EntryScope;
+
 class StateMachine : public StateView {
  public:
   explicit StateMachine(std::unique_ptr<BuiltHistory> built);
@@ -82,7 +84,6 @@ class StateMachine : public StateView {
   /// The small tables on their way into an image.
   struct Saving {
     ImageWriter image;
-    std::uint16_t version = kVersionOfFirstLevel;
     TablesSaving tables;
   };
 
@@ -97,6 +98,8 @@ class StateMachine : public StateView {
   std::optional<wire::Refused> claim_for_good(const wire::IdClaim& asked, storage::IdHash hash, storage::IdPlace place,
                                               const Past& past);
 
+  /// Requires that an entry is being applied.
+  [[nodiscard]] EntryScope scope();
   /// Applies an entry that has no events.
   Applied apply_at_once(const DecodedEntry& entry, const Past& past);
   /// The part of such an entry that may take several steps. True: it is finished.
@@ -109,12 +112,7 @@ class StateMachine : public StateView {
   wire::Outcome put_group(const wire::GroupChange& asked);
   wire::Outcome give_back(const wire::GroupChange& asked);
   wire::Outcome change(const wire::KafkaChange& asked, raft::Term term, wire::Stamp stamp);
-  wire::Outcome change_kafka_group(const wire::KafkaChange& asked, raft::Term term);
   wire::Outcome open_topic(const wire::KafkaChange& asked);
-  /// Takes a topic that was just removed out of the other tables.
-  void follow_removal(TopicId topic);
-  /// Removes the dead letters that were replayed to this group, if there are any.
-  void remove_replays(std::string_view group);
   void retain(const wire::RetainEntry& entry);
   void raise_level(wire::Level level);
   /// This entry has removed events or claims.

@@ -153,7 +153,7 @@ wire::Outcome TransactionRules::stage_offsets(const wire::KafkaChange& asked, Tr
   if (auto refused = check_parts(asked, row.parts)) { return *std::move(refused); }
   if (auto refused = tables_.kafka.groups.prepare_commit(asked, when())) { return *std::move(refused); }
   for (const wire::KafkaOffset& each : asked.offsets) {
-    if (!tables_.topics.has_partition(each.partition)) { continue; }
+    if (!takes_commits(tables_, each.partition)) { continue; }
     tables_.staged_offsets.put(
         key_for(each),
         {.offset = each.offset, .metadata = each.metadata, .leader_epoch = each.leader_epoch, .sent = now});
@@ -178,7 +178,20 @@ std::uint64_t TransactionRules::stage(const Staging& batch, TopicId partition, c
                                                  .partition = partition,
                                                  .records = records.event_count(),
                                                  .bytes = static_cast<std::uint32_t>(records.bytes().size())});
+  const auto is_own = [&](const StagedId::Key& each) {
+    return tables_.staged_ids.find(each)->transaction == key.first;
+  };
+  for (const auto& [hash, content] : batch.ids) {
+    if (std::ranges::any_of(reservations_of(tables_, hash), is_own)) { continue; }
+    tables_.staged_ids.put({envelope.position, hash}, {.transaction = key.first, .content = content});
+  }
   return before.records;
+}
+
+void TransactionRules::overtake(const StagedId::Key& reservation) {
+  StagedId row = *tables_.staged_ids.find(reservation);
+  row.is_overtaken = true;
+  tables_.staged_ids.put(reservation, row);
 }
 
 void TransactionRules::moved(Position position, const wire::EventResult& envelope) {
@@ -205,7 +218,9 @@ wire::Outcome TransactionRules::decide(const wire::KafkaChange& asked, Transacti
   }
   if (row.decided != 0 && asked.transactor.observed < row.opened) { return maybe_late(now); }
   row.decided = now;
-  if (commits) {
+  const bool is_checked = commits && state_.level() >= wire::Level::whole_transactions;
+  auto refused = is_checked ? check_commit(tables_, row.opened) : std::nullopt;
+  if (commits && !refused) {
     row.state = TransactionState::publishing;
     for (const TransactionPartition::Key& key : keys_of_transaction(tables_.transaction_partitions, row.opened)) {
       TransactionPartition partition = *tables_.transaction_partitions.find(key);
@@ -220,6 +235,7 @@ wire::Outcome TransactionRules::decide(const wire::KafkaChange& asked, Transacti
   }
   tables_.transactional_ids.put(asked.transactor.id, row);
   complete(row.opened);
+  if (refused) { return *std::move(refused); }
   return wire::KafkaChanged{.number = now};
 }
 
@@ -232,8 +248,26 @@ void TransactionRules::discard(wire::Stamp number) {
 void TransactionRules::take(Position position) {
   const StagedBatch batch = *tables_.staged_batches.find(position);
   tables_.staged_batches.erase(position);
+  const auto& ids = tables_.staged_ids.rows();
+  for (auto id = ids.lower_bound(StagedId::Key(batch.order, {})); id != ids.end() && id->first.first == batch.order;) {
+    tables_.staged_ids.erase(StagedId::Key((id++)->first));
+  }
   unstaged_.insert(batch.partition);
   complete(batch.transaction);
+}
+
+void TransactionRules::lose_batches_before(Offset first_kept) {
+  const auto& rows = tables_.staged_batches.rows();
+  while (!rows.empty() && rows.begin()->second.offset < first_kept) {
+    const auto [position, batch] = *rows.begin();
+    const TransactionalId* const owner = owner_of_transaction(tables_, batch.transaction);
+    if (owner != nullptr && owner->state == TransactionState::open) {
+      cancel({.id = tables_.transactional_ids.index().active.at(batch.transaction)});
+    } else if (owner != nullptr) {
+      count_dropped(batch.records);
+    }
+    take(position);
+  }
 }
 
 void TransactionRules::complete(wire::Stamp number) {
@@ -254,10 +288,12 @@ void TransactionRules::complete(wire::Stamp number) {
 /// It goes with its group or its topic, as it would have if it had been stored when it was sent.
 void TransactionRules::store_offset(const StagedOffset::Subject& subject, const StagedOffset& staged) {
   const auto& [group, partition] = subject;
-  const auto id = tables_.topics.find_live(values::whole_topic(partition));
+  const auto id = tables_.topics.find(values::whole_topic(partition));
   if (staged.sent == 0 || !id || tables_.kafka.groups.find(group) == nullptr) { return; }
   const Topic topic = tables_.topics[*id];
-  if (staged.sent < wire::stamp_of(std::max(topic.claims_before, topic.created_at))) { return; }
+  const bool survives = topic.expired && state_.level() >= wire::Level::lifecycle;
+  if (!survives && (topic.removed || staged.sent < wire::stamp_of(topic.claims_before))) { return; }
+  if (staged.sent < wire::stamp_of(topic.created_at)) { return; }
   tables_.kafka.groups.store_offset(group, {partition, staged.offset, staged.metadata, staged.leader_epoch}, when());
   supersede(subject, staged.sent);
 }
@@ -283,20 +319,27 @@ bool TransactionRules::go_on(std::size_t looks) {
   const StagedBatch::Index& staged = tables_.staged_batches.index();
   for (; !discarded_.empty(); discarded_.pop_back()) {
     while (staged.size_of(discarded_.back()).batches > 0) {
-      if (looks-- == 0) { return false; }
-      take(starting_with(staged.in_order, discarded_.back()).front().second);
+      if (!drop(starting_with(staged.in_order, discarded_.back()).front().second, looks)) { return false; }
     }
   }
   for (; !removed_.empty(); removed_.pop_back()) {
     while (staged.size_of(removed_.back()).batches > 0) {
-      if (looks-- == 0) { return false; }
+      if (looks == 0) { return false; }
       const Position position = starting_with(staged.by_partition, removed_.back()).front().second;
       const StagedBatch& batch = *tables_.staged_batches.find(position);
       count_dropped(batch.records);
       tables_.transaction_partitions.put({batch.transaction, std::string(tables_.topics[batch.partition].name)}, {});
-      take(position);
+      static_cast<void>(drop(position, looks));
     }
   }
+  return true;
+}
+
+bool TransactionRules::drop(Position position, std::size_t& budget) {
+  if (budget == 0) { return false; }
+  const std::size_t ids_before = tables_.staged_ids.rows().size();
+  take(position);
+  budget -= std::min(budget, 1 + ids_before - tables_.staged_ids.rows().size());
   return true;
 }
 

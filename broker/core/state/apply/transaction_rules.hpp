@@ -30,7 +30,11 @@ class TransactionRules {
   void moved(Position position, const wire::EventResult& envelope);
   /// The batch is published, or must go.
   void take(Position position);
+  /// A claim or an event takes an id of an open transaction.
+  void overtake(const StagedId::Key& reservation);
   void count_dropped(std::uint64_t records) { ends_.dropped_records += records; }
+  /// Their envelopes are lost. An open transaction is aborted, and a committed one is published without them.
+  void lose_batches_before(Offset first_kept);
   /// The partition is removed. go_on() drops its batches.
   void follow_removal(TopicId partition) { removed_.push_back(partition); }
 
@@ -56,6 +60,8 @@ class TransactionRules {
   void complete(wire::Stamp number);
   void store_offset(const StagedOffset::Subject& subject, const StagedOffset& staged);
   void erase_parts(wire::Stamp number);
+  /// Takes the batch, unless `budget` is used up.
+  [[nodiscard]] bool drop(Position position, std::size_t& budget);
   [[nodiscard]] KafkaGroups::When when() const {
     return {.term = {}, .time_ms = state_.time_ms(), .level = state_.level()};
   }

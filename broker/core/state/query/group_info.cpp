@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/core/state/tables/groups/group.hpp"
+#include "broker/core/state/tables/groups/stuck_range.hpp"
 
 namespace weir::broker {
 namespace {
@@ -43,17 +44,19 @@ void add_leases(GroupInfo& info, const Group& group, std::uint64_t now_ms) {
 }
 
 void add_waiting(GroupInfo& info, const Group& group, const GroupRange& range, std::uint64_t now_ms) {
-  if (!group.is_waiting(range, now_ms)) { return; }
+  const bool is_stuck = is_stuck_with_worker(group, range, now_ms);
+  if (!is_stuck && !group.is_waiting(range, now_ms)) { return; }
   const std::uint64_t blocked = group.is_ordered() ? queued_behind(group, range) : 0;
   info.blocked += blocked;
   if (info.oldest_waiting.size() == kOldestWaitingMax) { return; }
   const std::uint64_t due_ms = range.due_ms() == 0 ? now_ms : range.due_ms();
-  info.oldest_waiting.push_back({.part = range.part(),
-                                 .events = range.events(),
-                                 .deliveries = range.deliveries,
-                                 .reason = range.why_waiting(),
-                                 .due_ms = group.ranges.is_last_delivery(range) ? std::nullopt : std::optional(due_ms),
-                                 .blocked = blocked});
+  info.oldest_waiting.push_back(
+      {.part = range.part(),
+       .events = range.events(),
+       .deliveries = range.deliveries,
+       .reason = is_stuck ? "a worker holds it again" : range.why_waiting(),
+       .due_ms = group.ranges.is_last_delivery(range) && !is_stuck ? std::nullopt : std::optional(due_ms),
+       .blocked = blocked});
 }
 
 }  // namespace

@@ -2,10 +2,12 @@
 
 #include <algorithm>
 
+#include "broker/core/names/internal_topics.hpp"
 #include "broker/core/state/query/sibling_ids.hpp"
 #include "broker/core/state/query/state_view.hpp"
 #include "broker/core/state/query/stored_entry.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
+#include "broker/core/state/tables/transactions/staging.hpp"
 #include "raft/check.hpp"
 #include "values/partition_name.hpp"
 
@@ -129,6 +131,7 @@ bool IdSearch::go_on(const DecodedEntry& entry, const IdHashes& hashes, const Ru
       const EventId id{.source = events->source(i), .id = events->id(i)};
       if (!id.id.empty()) { look_up_id(hashes[i], destination(*events, i), id, now_ms, places, lookups); }
     }
+    if (events->has_producers()) { look_up_staged(*events, now_ms, places, lookups); }
   } else if (const auto* dedup = entry.dedup()) {
     for (const auto& claim : dedup->claims) {
       look_up_id(hash_of(claim.topic, id_of(claim)), claim.topic, id_of(claim), now_ms, places, lookups);
@@ -144,6 +147,25 @@ Lookups IdSearch::lookups_for(const wire::IdClaim& id, const RunPlaces& places) 
   Lookups lookups;
   look_up_id(hash_of(id.topic, id_of(id)), id.topic, id_of(id), state_.time_ms(), places, lookups);
   return lookups;
+}
+
+void IdSearch::look_up_staged(const wire::PublishView& events, std::uint64_t now_ms, const RunPlaces& places,
+                              Lookups& lookups) const {
+  if (state_.level() < wire::Level::whole_transactions ||
+      std::ranges::find(events.topics(), kStagingTopic) == events.topics().end()) {
+    return;
+  }
+  for (std::uint32_t number = 0; number < events.request_count(); ++number) {
+    const wire::RequestView request = events.request(number);
+    if (!request.takes.empty() || topic_of(events, request.first_event) != kStagingTopic) { continue; }
+    const auto staged = open_staged(events.event(request.first_event));
+    for (std::uint32_t i = 0; staged && i < staged->records.event_count(); ++i) {
+      const EventId id{.source = staged->records.source(i), .id = staged->records.id(i)};
+      if (id.id.empty()) { continue; }
+      const std::string_view topic = values::whole_topic(staged->records.topics().front());
+      look_up_id(hash_of(topic, id), topic, id, now_ms, places, lookups);
+    }
+  }
 }
 
 void IdSearch::look_up_id(storage::IdHash hash, std::string_view topic, const EventId& id, std::uint64_t now_ms,
@@ -331,7 +353,7 @@ bool IdSearch::is_kept(const PackedId& packed) const {
   const Topics& topics = state_.topics();
   const auto is_retained = [&](std::string_view name, Offset offset) {
     const auto topic = topics.find_as_of(packed.row.log_index, name);
-    return topic && offset >= topics[*topic].first_offset;
+    return topic && topics[*topic].rule().knows_event(offset, packed.row.time_ms, state_.time_ms());
   };
   if (packed.row.log_index < state_.first_index()) { return false; }
   switch (packed.kind) {
@@ -364,7 +386,7 @@ bool IdSearch::is_claim_kept(std::string_view topic, raft::Index index, std::uin
 
 /// Where the event stands in its entry matters only if the floor lies among the entry's events of this topic.
 bool IdSearch::is_above_floor(const IdMatch& match, TopicId topic) const {
-  const Offset first = state_.topics()[topic].first_offset;
+  const Offset first = state_.topics()[topic].rule().first_id_offset();
   if (first == Offset{}) { return true; }
   const auto stored = state_.events().part_in(match.place.log_index, topic);
   WEIR_CHECK(stored.has_value(), match.place.log_index, topic);
@@ -392,7 +414,9 @@ bool IdSearch::is_batch_kept(const IdMatch& match) const {
     if (!given) { continue; }
     stored_any = true;
     const auto topic = state_.topics().find_as_of(match.entry->index, topic_of(events, i));
-    if (topic && given->offset >= state_.topics()[*topic].first_offset) { return true; }
+    if (topic && state_.topics()[*topic].rule().knows_event(given->offset, given->time_ms, state_.time_ms())) {
+      return true;
+    }
   }
   return !stored_any;
 }

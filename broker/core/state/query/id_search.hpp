@@ -95,6 +95,15 @@ struct IdMatch {
 /// Why an event with this id is refused: who has claimed it, and until when. `now_ms` is no later than that.
 [[nodiscard]] std::string claimed_text(const wire::Claimed& claimed, std::uint64_t now_ms);
 
+/// For the event with this number in its request, if what has its id is no stored event.
+[[nodiscard]] inline wire::Refused id_reuse_without_event(std::uint32_t number, std::string detail) {
+  return {.kind = wire::RefusalKind::id_reuse,
+          .event = number,
+          .offset = {},
+          .detail = std::move(detail),
+          .names_no_event = true};
+}
+
 class IdSearch {
  public:
   explicit IdSearch(const StateView& state) : state_(state) {}
@@ -124,7 +133,7 @@ class IdSearch {
   [[nodiscard]] bool has_ids_in_memory() const;
   /// How often this id was claimed for good and then released, as far as the log still says so (id_claims.cpp).
   [[nodiscard]] std::size_t releases(storage::IdHash hash, const wire::IdClaim& claim, const Past& past) const;
-  /// A batch is remembered by its key as long as one of its events is retained.
+  /// A batch is remembered by its key as long as one of its events is retained, or has its id remembered.
   [[nodiscard]] std::optional<IdMatch> match_batch(std::string_view key, const Past& past) const;
   [[nodiscard]] wire::Claimed describe(const IdMatch& match) const;
   /// Offset, position and time of the event that has this id.
@@ -139,6 +148,9 @@ class IdSearch {
   /// Adds what has to be fetched for this hash. `topic` and `now_ms` say how far back that goes.
   void look_up(storage::IdHash hash, std::string_view topic, const EventId& id, std::uint64_t now_ms,
                const RunPlaces& places, Lookups& lookups) const;
+  /// For the records of batches that the entry stages.
+  void look_up_staged(const wire::PublishView& events, std::uint64_t now_ms, const RunPlaces& places,
+                      Lookups& lookups) const;
   /// Like look_up(), but needs nothing if there is a row.
   void look_up_id(storage::IdHash hash, std::string_view topic, const EventId& id, std::uint64_t now_ms,
                   const RunPlaces& places, Lookups& lookups) const;

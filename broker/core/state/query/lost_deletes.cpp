@@ -37,6 +37,9 @@ bool may_have_lost_delete(const Tables& tables, const ReadEvent& event) {
     const auto other = topics.find(values::partition_name(own.topic, partition));
     return partition != own.number && other && topics[*other].removed_to > event.position;
   };
+  const DeletedKey* const exact =
+      tables.deleted_keys.find(deleted_key(*topics.find(own.topic), event.entry->key(event.ordinal)));
+  if (exact != nullptr && exact->position > event.position && has_lost_later(exact->partition)) { return true; }
   const auto has_any_lost_later = [&] {
     std::uint32_t partition = 0;
     while (partition < topic.partitions && !has_lost_later(partition)) { ++partition; }

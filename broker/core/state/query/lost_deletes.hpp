@@ -3,6 +3,7 @@
 #pragma once
 
 #include <optional>
+#include <string_view>
 
 #include "broker/core/ports/reading.hpp"
 #include "broker/core/state/tables/tables.hpp"
@@ -13,6 +14,11 @@ namespace weir::broker {
 /// The row of the event's topic once the event is stored. Empty unless it deletes a key from several partitions.
 [[nodiscard]] std::optional<TopicDeletes> deletes_after(const Tables& tables, const wire::EventView& event,
                                                         Position position);
+
+/// The row in DeletedKeys for this key of a whole topic.
+[[nodiscard]] inline DeletedKey::Key deleted_key(TopicId topic, std::string_view key) {
+  return {topic, wire::id_hash({}, {}, key)};
+}
 
 /// Such an event is no part of its topic's state.
 [[nodiscard]] bool may_have_lost_delete(const Tables& tables, const ReadEvent& event);

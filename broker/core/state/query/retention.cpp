@@ -53,6 +53,17 @@ void RetentionWatch::changed(TopicId topic) {
   if (!std::exchange(known(topic).queued, true)) { queue_.push_back(topic); }
 }
 
+void RetentionWatch::changed_under(std::string_view prefix) {
+  constexpr std::size_t kQueuedAtOnce = 4096;
+  const auto& names = state_.topics().by_name();
+  std::size_t left = kQueuedAtOnce;
+  for (auto each = names.lower_bound(prefix); each != names.end() && each->first.starts_with(prefix); ++each) {
+    if (left-- == 0) { return begin_anew(); }
+    changed(each->second);
+    is_behind_ = true;
+  }
+}
+
 void RetentionWatch::changed_whole(std::string_view topic) {
   if (const auto first = state_.topics().find(topic)) { changed(*first); }
   for (const TopicId each : state_.topics().later_partitions(topic)) { changed(each); }
@@ -85,6 +96,7 @@ void RetentionWatch::keep_envelopes_from(std::string_view topic, Offset offset) 
 }
 
 /// The copy of a replayed dead letter is what keeps it from being replayed again, so it must outlive the letter.
+/// A short retention of the letters must not take it from its group either.
 RetentionLimits RetentionWatch::limits_for(TopicId topic) const {
   const Topics& topics = state_.topics();
   if (!is_internal(topics[topic].name)) { return limits_of(limits_, topics[topic].settings); }
@@ -92,7 +104,8 @@ RetentionLimits RetentionWatch::limits_for(TopicId topic) const {
   if (!name) { return {}; }
   const Group* const group = state_.groups().find(*name);
   const auto letters = group == nullptr ? std::nullopt : topics.find(group->dead_letters.topic);
-  return {.age_ms = letters ? limits_of(limits_, topics[*letters].settings).age_ms : limits_.age_ms};
+  const std::uint64_t letters_ms = letters ? limits_of(limits_, topics[*letters].settings).age_ms : limits_.age_ms;
+  return {.age_ms = letters_ms == 0 || limits_.age_ms == 0 ? 0 : std::max(letters_ms, limits_.age_ms)};
 }
 
 std::uint64_t RetentionWatch::aged_before_ms(std::uint64_t age_ms) const {

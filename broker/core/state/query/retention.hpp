@@ -59,6 +59,8 @@ class RetentionWatch {
   void clear();
   /// This topic got events, was removed, or has other settings.
   void changed(TopicId topic);
+  /// The same for all topics whose names begin so.
+  void changed_under(std::string_view prefix);
   /// The envelopes below this offset may go. `topic` is one of kEnvelopeTopics.
   void keep_envelopes_from(std::string_view topic, Offset offset);
   /// Events may be younger than log time says, by these.

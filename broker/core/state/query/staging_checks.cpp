@@ -99,6 +99,58 @@ std::expected<const Producers::Batch*, wire::Refused> check_staging(const Tables
   return nullptr;
 }
 
+bool takes_commits(const Tables& tables, std::string_view partition) {
+  return tables.topics.has_partition(partition) ||
+         (tables.levels.level() >= wire::Level::lifecycle && tables.topics.find_expired(partition));
+}
+
+std::vector<StagedId::Key> reservations_of(const Tables& tables, storage::IdHash hash) {
+  const auto& reserved = tables.staged_ids.index().reserved;
+  std::vector<StagedId::Key> keys;
+  for (auto each = reserved.lower_bound({hash, Position{}}); each != reserved.end() && each->first == hash; ++each) {
+    keys.emplace_back(each->second, hash);
+  }
+  return keys;
+}
+
+bool is_committed(const Tables& tables, const StagedId::Key& reservation) {
+  const TransactionalId* const owner = owner_of_transaction(tables, tables.staged_ids.find(reservation)->transaction);
+  return owner != nullptr && owner->state == TransactionState::publishing;
+}
+
+bool has_committed_records(const Tables& tables, std::string_view partition) {
+  const auto& writers = tables.transaction_partitions.index().writers;
+  const auto decided = writers.lower_bound({std::string(partition), 1, 0});
+  return decided != writers.end() && std::get<0>(*decided) == partition;
+}
+
+wire::Refused commit_is_in_the_way() {
+  return wire::refusal(wire::RefusalKind::transaction_busy,
+                       "a committed transaction is still being published, and this write has to follow it; nothing "
+                       "was stored, retry");
+}
+
+std::optional<wire::Refused> check_room_for_ids(const Tables& tables, const Staging& batch) {
+  if (tables.staged_ids.rows().size() + batch.ids.size() <= kStagedIdsMax) { return std::nullopt; }
+  return wire::refusal(wire::RefusalKind::quota_exceeded,
+                       "all transactions together have at most 1,000,000 records with ids; abort this one, and commit "
+                       "more often");
+}
+
+std::optional<wire::Refused> check_commit(const Tables& tables, wire::Stamp number) {
+  if (tables.staged_ids.index().overtaken.contains(number)) {
+    return wire::refusal(wire::RefusalKind::id_reuse,
+                         "a claim or another event has taken the id of a record, so the transaction is aborted");
+  }
+  for (const auto& [key, partition] : starting_with(tables.transaction_partitions.rows(), number)) {
+    if (partition.records > 0 && tables.topics.is_closed(key.second)) {
+      return wire::refusal(wire::RefusalKind::topic_closed,
+                           "topic '" + key.second + "' was closed, so the transaction is aborted");
+    }
+  }
+  return std::nullopt;
+}
+
 wire::Stamp predecessor_of(const Tables& tables, const StagedBatch& batch) {
   const auto& writers = tables.transaction_partitions.index().writers;
   const std::string partition(tables.topics[batch.partition].name);

@@ -3,8 +3,10 @@
 #pragma once
 
 #include <expected>
+#include <map>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "broker/core/state/tables/tables.hpp"
 #include "broker/core/state/tables/transactions/staging.hpp"
@@ -26,6 +28,7 @@ namespace weir::broker {
 struct Staging {
   wire::ProducerBatch producer;
   StagedRecords content;
+  std::map<storage::IdHash, wire::Hash128> ids = {};  ///< that it reserves, with their content
 
   [[nodiscard]] std::string_view partition() const { return content.records.topics().front(); }
 };
@@ -33,6 +36,29 @@ struct Staging {
 /// The refusal, or the batch if this transaction has it already, or null if it is to be staged by the entry at `index`.
 [[nodiscard]] std::expected<const Producers::Batch*, wire::Refused> check_staging(
     const Tables& tables, const Staging& batch, std::optional<Producers::Partition> partition, raft::Index index);
+
+[[nodiscard]] inline Producers::Partition producers_partition(const Topics& topics, TopicId id) {
+  return {.id = id, .removed_at = topics[id].claims_before};
+}
+
+/// Whether Kafka's groups can have an offset there. From Level::lifecycle on, offsets outlive an expired topic.
+[[nodiscard]] bool takes_commits(const Tables& tables, std::string_view partition);
+
+// --- all or nothing (docs/design/transactions.md#all-or-nothing)
+
+/// One for each transaction that has reserved this id.
+[[nodiscard]] std::vector<StagedId::Key> reservations_of(const Tables& tables, storage::IdHash hash);
+/// Whether the transaction of this reservation is being published.
+[[nodiscard]] bool is_committed(const Tables& tables, const StagedId::Key& reservation);
+/// Whether a transaction that has records in this partition is being published.
+[[nodiscard]] bool has_committed_records(const Tables& tables, std::string_view partition);
+/// For a write that has to wait for such a transaction. The leader retries it.
+[[nodiscard]] wire::Refused commit_is_in_the_way();
+[[nodiscard]] std::optional<wire::Refused> check_room_for_ids(const Tables& tables, const Staging& batch);
+/// The refusal if not all records of this open transaction could be stored.
+[[nodiscard]] std::optional<wire::Refused> check_commit(const Tables& tables, wire::Stamp number);
+
+// --- the order of publishing
 
 /// The transaction that has to be published before this batch, being the last of its partition that was decided
 /// earlier; 0 = none. Requires a batch of a decided transaction.

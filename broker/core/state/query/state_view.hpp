@@ -55,6 +55,14 @@ class StateView {
   /// Whether all members agree on the entry of each loss, so that a cursor can name one.
   [[nodiscard]] bool dates_losses() const { return level() >= wire::Level::dated_losses; }
 
+  /// The entry that created the topic, which tells it from a forgotten one of the same name. 0 if there is none, or if
+  /// that was below Level::incarnations.
+  [[nodiscard]] raft::Index incarnation(std::string_view topic) const {
+    const auto since = level_since(wire::Level::incarnations);
+    const auto known = since ? topics().find(topic) : std::nullopt;
+    return known && topics()[*known].created_at >= *since ? topics()[*known].created_at : raft::Index{};
+  }
+
   // --- what retention left
   /// No event and no claim before this entry is retained, in the log or in a pack.
   [[nodiscard]] raft::Index first_index() const { return first_index_; }

@@ -1,6 +1,7 @@
 // An ordered table of the replicated state that keeps its own digest and size, and can be saved in steps. A Row has
-// `void save(ImageWriter&, const Key&) const`, whose bytes members compare, and `Key restore(ImageReader&)`.
-// Runs on the core strand. Deterministic.
+// `void save(ImageWriter&, const Key&) const`, whose bytes members compare, and `Key restore(ImageReader&)`. If it is
+// saved as a FlatBuffer, whose bytes may differ between builds, it has `compared` for the former, with the same
+// parameters. Runs on the core strand. Deterministic.
 #pragma once
 
 #include <cstddef>
@@ -28,8 +29,10 @@ class SavedTable {
   }
   /// 0 while it is empty.
   [[nodiscard]] std::uint64_t digest() const { return totals_.digest(); }
-  /// What save() writes, without the count.
-  [[nodiscard]] std::size_t saved_bytes() const { return totals_.bytes(); }
+  /// What save() writes, without the count. For FlatBuffers, never less than that.
+  [[nodiscard]] std::size_t saved_bytes() const {
+    return totals_.bytes() + (kHasSchema ? rows_.size() * kSchemaBytesMax : 0);
+  }
 
   void put(const Key& key, Row row) {
     erase(key);
@@ -42,7 +45,10 @@ class SavedTable {
     const auto row = rows_.find(key);
     if (row == rows_.end()) { return; }
     totals_.take_out(saved(key, row->second).content());
-    saving_.before_change(key, [&](ImageWriter& image) { row->second.save(image, key); });
+    saving_.before_change(key, [&](ImageWriter& image) {
+      image = ImageWriter::of_version(saved_version_);
+      row->second.save(image, key);
+    });
     saving_.removed(key);
     rows_.erase(row);
   }
@@ -53,7 +59,10 @@ class SavedTable {
     for (const auto& [key, row] : rows_) { row.save(image, key); }
   }
   /// Saves in steps. The result is that of save() at this moment, whatever changes before the last step.
-  void begin_saving() { saving_.begin(rows_.size()); }
+  void begin_saving(std::uint16_t version = kStateVersion) {
+    saved_version_ = version;
+    saving_.begin(rows_.size());
+  }
   /// True = nothing is left to write.
   [[nodiscard]] bool go_on_saving(std::size_t& looks, ImageWriter& image) {
     return saving_.go_on(rows_, looks, image, [](ImageWriter& to, const typename Rows::value_type& row) {
@@ -74,15 +83,25 @@ class SavedTable {
   }
 
  private:
+  static constexpr bool kHasSchema =
+      requires(const Row& row, ImageWriter& image, const Key& key) { row.compared(image, key); };
+  /// Sizes, offsets and padding of a row.
+  static constexpr std::size_t kSchemaBytesMax = 64;
+
   [[nodiscard]] static ImageWriter saved(const Key& key, const Row& row) {
     ImageWriter image;
-    row.save(image, key);
+    if constexpr (kHasSchema) {
+      row.compared(image, key);
+    } else {
+      row.save(image, key);
+    }
     return image;
   }
 
   Rows rows_;
   RowTotals totals_;
   TableSaving<Key> saving_;
+  std::uint16_t saved_version_ = kStateVersion;
 };
 
 }  // namespace weir::broker

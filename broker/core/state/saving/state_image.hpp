@@ -100,8 +100,10 @@
 //     behind a delayed event whose payload bytes have + 2^31, the hash of its topic, source and key: 2 u64
 //     behind a token whose size of the name has + 16384: events per second u64, bytes per second u64
 //
-// Version 11 has all that 10 has, and at the end, count of revocations u32, then so many {size u16, subject; issued to,
-// until, banned until: a u64 each (ms since 1970)}.
+// Version 11 has the same head. Then come sections, each behind its tag, a u16: its place in tables.inc, from 1. Tags
+// rise, and a table without a section is empty. A section is what version 10 has for its table, except:
+//     each topic, each earlier rule and each of the KeyTimers is a row of wire/state.fbs, behind its size u32
+//     the tables that came with this version are a count u32 and so many such rows
 //
 // A reader refuses later versions and left-over bytes.
 #pragma once
@@ -151,6 +153,8 @@ class ImageReader {
   [[nodiscard]] std::string_view text(std::size_t size);
   /// Reads the count of things of at least `size` bytes each. It is 0 if so many cannot follow.
   [[nodiscard]] std::uint32_t count(std::size_t size);
+  /// What was read makes no sense.
+  void fail() { broken_ = true; }
   [[nodiscard]] bool at_end() const { return rest_.empty() || broken_; }
   [[nodiscard]] std::uint16_t version() const { return version_; }
   /// Whether everything that was read was there, and nothing is left.
@@ -172,6 +176,14 @@ class ImageWriter {
   explicit ImageWriter(std::string before = {}) : begin_(before.size()), image_(std::move(before)) {
     image_.resize(begin_ + kImageHeadBytes);
   }
+  /// For rows whose form depends on the version that is being saved.
+  [[nodiscard]] static ImageWriter of_version(std::uint16_t version, std::string before = {}) {
+    ImageWriter image(std::move(before));
+    image.version_ = version;
+    return image;
+  }
+  [[nodiscard]] std::uint16_t version() const { return version_; }
+
   void reserve(std::size_t bytes) { image_.reserve(begin_ + kImageHeadBytes + bytes); }
   template <class T>
   void number(T value) {
@@ -195,6 +207,7 @@ class ImageWriter {
   std::size_t begin_;
   std::string image_;
   std::unique_ptr<Xxh3> checksum_;
+  std::uint16_t version_ = kStateVersion;
   std::size_t summed_ = 0;  ///< where in `image_` it has got to
 };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/core/state/saving/schema_row.hpp"
 #include "values/checksum.hpp"
 
 namespace weir::broker {
@@ -19,15 +20,23 @@ void remove_ended(Revocations& table, std::uint64_t now_ms) {
 
 }  // namespace
 
-void Revocation::save(ImageWriter& image, const std::string& subject) const {
+void Revocation::compared(ImageWriter& image, const std::string& subject) const {
   image.sized_text(subject);
   for (const std::uint64_t each : {issued_to_ms, until_ms, banned_until_ms}) { image.number(each); }
 }
 
+void Revocation::save(ImageWriter& image, const std::string& subject) const {
+  RowWriter writer;
+  const auto text = writer.text(subject);
+  writer.finish(schema::CreateRevocation(writer.builder(), text, issued_to_ms, until_ms, banned_until_ms), image);
+}
+
 std::string Revocation::restore(ImageReader& image) {
-  std::string subject(image.text(image.u16()));
-  for (std::uint64_t* const each : {&issued_to_ms, &until_ms, &banned_until_ms}) { *each = image.u64(); }
-  return subject;
+  RowReader reader;
+  const auto* const row = reader.read<schema::Revocation>(image);
+  if (row == nullptr) { return {}; }
+  *this = {.issued_to_ms = row->issued_to_ms(), .until_ms = row->until_ms(), .banned_until_ms = row->banned_until_ms()};
+  return std::string(text_in_row(row->subject()));
 }
 
 const Revocation* RevokedSubjects::find(std::string_view subject) const {

@@ -28,6 +28,7 @@ struct Revocation {
   [[nodiscard]] bool refuses(std::uint64_t issued_ms, std::uint64_t now_ms) const {
     return now_ms < banned_until_ms || (now_ms < until_ms && issued_ms <= issued_to_ms);
   }
+  void compared(ImageWriter& image, const std::string& subject) const;
   void save(ImageWriter& image, const std::string& subject) const;
   std::string restore(ImageReader& image);
 };

@@ -61,7 +61,11 @@ template <auto kTable>
   return {.since = since,
           .save = [](const Tables& tables, const BuiltHistory&, ImageWriter& image) { (tables.*kTable).save(image); },
           .begin_saving = [](Tables& tables, const BuiltHistory&) -> SavedPart {
-            (tables.*kTable).begin_saving();
+            if constexpr (requires { (tables.*kTable).begin_saving(kStateVersion); }) {
+              (tables.*kTable).begin_saving(version_for(tables));
+            } else {
+              (tables.*kTable).begin_saving();
+            }
             return {.bytes = (tables.*kTable).saved_bytes(),
                     .go_on = [](Tables& now, std::size_t& looks, ImageWriter& to) {
                       return (now.*kTable).go_on_saving(looks, to);
@@ -219,7 +223,7 @@ constexpr Section kLossDatesSection{
 // --- the list
 
 constexpr std::array kSections{
-#define WEIR_TABLE(Class, member, section) section,
+#define WEIR_TABLE(Class, member, section, lifecycle) section,
 #define WEIR_SECTION(section) section,
 #include "broker/core/state/tables/tables.inc"
 #undef WEIR_SECTION
@@ -231,6 +235,11 @@ constexpr auto kSectionsByTag = [] {
   std::ranges::sort(sections, {}, &Section::tag);
   return sections;
 }();
+
+/// From version 11 on, it stands before the section.
+[[nodiscard]] std::uint16_t place_of(const Section& section) {
+  return static_cast<std::uint16_t>(1 + (&section - kSections.data()));
+}
 
 }  // namespace
 
@@ -248,7 +257,9 @@ std::uint16_t version_for(const Tables& tables) {
 void save_tables(const Tables& tables, const BuiltHistory& built, ImageWriter& image) {
   const std::uint16_t version = version_for(tables);
   for (const Section& section : kSections) {
-    if (section.since <= version) { section.save(tables, built, image); }
+    if (section.since > version) { continue; }
+    if (version >= kVersionOfLevel7) { image.number(place_of(section)); }
+    section.save(tables, built, image);
   }
 }
 
@@ -256,10 +267,16 @@ TablesSaving::TablesSaving(Tables& tables, const BuiltHistory& built) {
   const std::uint16_t version = version_for(tables);
   for (const Section& section : kSections) {
     if (section.since > version) { continue; }
+    if (version >= kVersionOfLevel7) {
+      parts_.push_back({.go_on = [place = place_of(section)](Tables&, std::size_t&, ImageWriter& image) {
+        image.number(place);
+        return true;
+      }});
+    }
     if (section.begin_saving != nullptr) {
       parts_.push_back(section.begin_saving(tables, built));
     } else {
-      ImageWriter whole;
+      ImageWriter whole = ImageWriter::of_version(version);
       section.save(tables, built, whole);
       RowSaving rows;
       rows.add(whole);
@@ -276,8 +293,18 @@ bool TablesSaving::go_on(Tables& tables, std::size_t looks, ImageWriter& image) 
 
 bool restore_tables(ImageReader& image, Position last_position, Tables& tables, BuiltHistory& built) {
   const RestoreTarget to{.tables = tables, .built = built, .last_position = last_position};
-  return std::ranges::all_of(
-      kSections, [&](const Section& section) { return section.since > image.version() || section.restore(image, to); });
+  if (image.version() < kVersionOfLevel7) {
+    return std::ranges::all_of(kSections, [&](const Section& section) {
+      return section.since > image.version() || section.restore(image, to);
+    });
+  }
+  for (std::size_t last = 0; !image.at_end();) {
+    const std::size_t place = image.u16();
+    if (place <= std::exchange(last, place) || place > kSections.size() || !kSections[place - 1].restore(image, to)) {
+      return false;
+    }
+  }
+  return true;
 }
 
 void digest_tables(const Tables& tables, std::string& numbers) {

@@ -21,7 +21,7 @@
 namespace weir::broker {
 
 struct Tables {
-#define WEIR_TABLE(Class, member, section) Class member;
+#define WEIR_TABLE(Class, member, section, lifecycle) Class member;
 #define WEIR_SECTION(section)
 #include "broker/core/state/tables/tables.inc"
 #undef WEIR_SECTION

@@ -1,4 +1,5 @@
 #include "broker/core/state/tables/groups/groups.hpp"
+#include "broker/core/state/tables/groups/stuck_range.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -148,6 +149,16 @@ wire::Outcome Groups::remove(std::string_view name) {
   return removed;
 }
 
+namespace {
+
+[[nodiscard]] bool takes_from_worker(const Group& group, const GroupRange& range, const wire::GroupChange& asked,
+                                     Groups::Now now) {
+  return now.level >= wire::Level::stuck_events && asked.action == wire::GroupAction::skip &&
+         is_stuck_with_worker(group, range, now.time_ms);
+}
+
+}  // namespace
+
 /// The node that was asked has read the event. Its part still fits only if nobody has got or finished it since.
 wire::Outcome Groups::resolve(const wire::GroupChange& asked, Now now) {
   if (now.level < asked.level()) {
@@ -159,7 +170,7 @@ wire::Outcome Groups::resolve(const wire::GroupChange& asked, Now now) {
   const wire::GroupPart& part = asked.parts.front();
   const GroupRange* const range = before.ranges.next(part.lane, before.is_ordered() ? Position{} : part.from);
   if (asked.order != before.order || range == nullptr || range->from != part.from || range->to < part.to ||
-      !before.is_waiting(*range, now.time_ms)) {
+      !(before.is_waiting(*range, now.time_ms) || takes_from_worker(before, *range, asked, now))) {
     return group_conflict(asked, "has leased or finished that event meanwhile; nothing was changed");
   }
   if (asked.action == wire::GroupAction::dead_letter) {

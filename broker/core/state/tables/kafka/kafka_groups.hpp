@@ -71,6 +71,8 @@ class KafkaGroups {
   /// group, or returns its outcome. The second requires that the group exists.
   [[nodiscard]] std::optional<wire::Outcome> prepare_commit(const wire::KafkaChange& asked, When when);
   void store_offset(const std::string& group, const wire::KafkaOffset& offset, When when);
+  [[nodiscard]] bool has_offsets_of(std::string_view topic) const { return topic_counts_.contains(topic); }
+  void forget_offset(const std::string& group, const std::string& partition);
   /// Forgets what all groups have committed in the partitions of a topic.
   void forget_topic(std::string_view topic);
   /// Removes one group whose time is over.
@@ -93,7 +95,6 @@ class KafkaGroups {
   [[nodiscard]] std::optional<wire::Refused> check_room(const std::string& name, std::size_t more_bytes) const;
   void put(const std::string& name, Group group);
   void count_offset(std::string_view group, std::string_view partition);
-  void forget_offset(const std::string& group, const std::string& partition);
   void remove(const std::string& name);
 
   SavedTable<std::string, Group> groups_;

@@ -1,6 +1,21 @@
 #include "broker/core/state/tables/schedule/key_timers.hpp"
 
+#include "broker/core/state/saving/schema_row.hpp"
+#include "broker/core/state/tables/topics/topics.hpp"
+#include "values/partition_name.hpp"
+
 namespace weir::broker {
+namespace {
+
+[[nodiscard]] bool has_lost_its_event(const Topics& topics, const KeyTimers::Row& row) {
+  const Topic whole = topics[row.first.first];
+  const KeyTimers::Timer& timer = row.second;
+  if (!timer.partition && whole.partitions > 1) { return false; }
+  const auto partition = topics.find(values::partition_name(whole.name, timer.partition.value_or(0)));
+  return partition && timer.position <= topics[*partition].removed_to;
+}
+
+}  // namespace
 
 bool KeyTimers::has_any_of(TopicId topic) const {
   const auto row = table_.rows().lower_bound(Key(topic, ""));
@@ -46,13 +61,47 @@ bool KeyTimers::drop_cancelled(std::size_t looks) {
   return true;
 }
 
-void KeyTimers::Timer::save(ImageWriter& image, const Key& key) const {
+bool KeyTimers::drop_erased(const Topics& topics, std::size_t budget) {
+  if (!erasure_from_) { return true; }
+  for (auto row = table_.rows().lower_bound(*erasure_from_); row != table_.rows().end();) {
+    if (budget-- == 0) {
+      erasure_from_ = row->first;
+      return false;
+    }
+    if (const Row& seen = *row++; has_lost_its_event(topics, seen)) { erase(Key(seen.first)); }
+  }
+  erasure_from_.reset();
+  return true;
+}
+
+/// Without a partition, it is the row of version 10.
+void KeyTimers::Timer::compared(ImageWriter& image, const Key& key) const {
   image.number(static_cast<std::uint32_t>(key.first.value));
   image.sized_text(key.second);
   for (const std::uint64_t each : {position.value, stored_ms, ttl_ms}) { image.number(each); }
+  if (partition) { image.number(*partition); }
+}
+
+void KeyTimers::Timer::save(ImageWriter& image, const Key& key) const {
+  if (image.version() < kVersionOfLevel7) { return compared(image, key); }
+  RowWriter writer;
+  const auto text = writer.text(key.second);
+  writer.finish(schema::CreateKeyTimer(writer.builder(), static_cast<std::uint32_t>(key.first.value), text,
+                                       position.value, stored_ms, ttl_ms, partition),
+                image);
 }
 
 KeyTimers::Key KeyTimers::Timer::restore(ImageReader& image) {
+  if (image.version() >= kVersionOfLevel7) {
+    RowReader reader;
+    const auto* const row = reader.read<schema::KeyTimer>(image);
+    if (row == nullptr) { return {}; }
+    *this = {.position = Position{row->position()},
+             .stored_ms = row->stored_ms(),
+             .ttl_ms = row->ttl_ms(),
+             .partition = row->partition()};
+    return {TopicId{row->topic()}, std::string(text_in_row(row->key()))};
+  }
   const TopicId topic{image.u32()};
   Key key(topic, image.text(image.u16()));
   for (std::uint64_t* const each : {&position.value, &stored_ms, &ttl_ms}) { *each = image.u64(); }

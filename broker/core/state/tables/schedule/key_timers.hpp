@@ -17,6 +17,8 @@
 
 namespace weir::broker {
 
+class Topics;
+
 /// All nodes decide by this, so it cannot be a setting of a node. It holds 500,000 keys of 64 bytes.
 inline constexpr std::uint64_t kKeyTimerBytesMax = std::uint64_t{128} << 20U;
 /// Clients have this limit for all keys but those of Kafka's records.
@@ -30,8 +32,10 @@ class KeyTimers {
     Position position;  ///< of the event
     std::uint64_t stored_ms = 0;
     std::uint64_t ttl_ms = 0;
+    std::optional<std::uint16_t> partition = {};  ///< of the event; known from Level::lifecycle on
 
     [[nodiscard]] std::uint64_t due_ms() const { return stored_ms + ttl_ms; }
+    void compared(ImageWriter& image, const Key& key) const;
     void save(ImageWriter& image, const Key& key) const;
     Key restore(ImageReader& image);
   };
@@ -58,10 +62,15 @@ class KeyTimers {
   /// False: `looks` did not suffice.
   [[nodiscard]] bool drop_cancelled(std::size_t looks);
 
+  /// The timers of removed events are to go before the entry is applied. drop_erased() does that.
+  void begin_erasure() { erasure_from_ = Key(); }
+  /// False: `budget` did not suffice.
+  [[nodiscard]] bool drop_erased(const Topics& topics, std::size_t budget);
+
   // --- as in SavedTable
   [[nodiscard]] std::uint64_t digest() const { return table_.digest(); }
   void save(ImageWriter& image) const { table_.save(image); }
-  void begin_saving() { table_.begin_saving(); }
+  void begin_saving(std::uint16_t version = kStateVersion) { table_.begin_saving(version); }
   [[nodiscard]] bool go_on_saving(std::size_t& looks, ImageWriter& image) { return table_.go_on_saving(looks, image); }
   [[nodiscard]] std::size_t saved_bytes() const { return table_.saved_bytes(); }
   [[nodiscard]] bool restore(ImageReader& image);
@@ -77,6 +86,7 @@ class KeyTimers {
   SavedTable<Key, Timer> table_;
   Queue queue_;
   std::vector<TopicId> cancelled_;
+  std::optional<Key> erasure_from_;
 };
 
 }  // namespace weir::broker

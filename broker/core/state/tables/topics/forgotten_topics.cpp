@@ -4,18 +4,19 @@
 #include <utility>
 
 namespace weir::broker {
-namespace {
 
-/// The pattern whose default lets it expire, or else all topics that share its first level.
-[[nodiscard]] std::string remembering_pattern(std::string_view topic, const Defaults& defaults) {
+std::string ForgottenTopics::pattern_for(std::string_view topic, const Defaults& defaults, wire::Level level) const {
   for (const Defaults::Row& row : defaults.rows()) {
     if (row.settings.expire_ms > 0U && row.pattern.matches(topic)) { return row.pattern.text(); }
   }
   const std::size_t slash = topic.find('/');
+  if (level >= wire::Level::lifecycle) {
+    if (rows_.size() < kRowsWithNames || rows_.contains(topic)) { return std::string(topic); }
+    std::string siblings = std::string(topic.substr(0, topic.rfind('/') + 1)) + "*";
+    if (rows_.size() < kRowsWithSiblings || rows_.contains(siblings)) { return siblings; }
+  }
   return slash == std::string_view::npos ? "*" : std::string(topic.substr(0, slash)) + "/**";
 }
-
-}  // namespace
 
 Position ForgottenTopics::to(const Selector& selector) const {
   Position highest;
@@ -27,10 +28,9 @@ Position ForgottenTopics::to(const Selector& selector) const {
   return highest;
 }
 
-void ForgottenTopics::add(std::string_view topic, const Defaults& defaults, Position to, raft::Index at) {
+void ForgottenTopics::add(const std::string& text, Position to, raft::Index at) {
   ++count_;
   if (to == Position{}) { return; }
-  const std::string text = remembering_pattern(topic, defaults);
   auto row = rows_.find(text);
   if (row == rows_.end()) {
     auto pattern = Pattern::parse_stored(text);

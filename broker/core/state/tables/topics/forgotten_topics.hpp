@@ -11,6 +11,7 @@
 #include "broker/core/ports/reading.hpp"
 #include "broker/core/state/saving/state_image.hpp"
 #include "broker/core/state/tables/topics/defaults.hpp"
+#include "wire/level.hpp"
 
 namespace weir::broker {
 
@@ -31,8 +32,10 @@ class ForgottenTopics {
   /// The same for those that the selector may match.
   [[nodiscard]] Position to(const Selector& selector) const;
 
+  /// The narrowest pattern that has room to stand for this topic.
+  [[nodiscard]] std::string pattern_for(std::string_view topic, const Defaults& defaults, wire::Level level) const;
   /// `to` is 0 for a topic without events.
-  void add(std::string_view topic, const Defaults& defaults, Position to, raft::Index at);
+  void add(const std::string& text, Position to, raft::Index at);
 
   void save(ImageWriter& image) const;
   /// False = what was saved makes no sense.
@@ -41,6 +44,9 @@ class ForgottenTopics {
  private:
   /// Reads of old events look at all rows. Beyond this, `**` takes the topics of further patterns.
   static constexpr std::size_t kRowsMax = 2 * kDefaultsMax;
+  /// Up to so many rows, a topic with an `expire` of its own gets a row for its name, and then one for its siblings.
+  static constexpr std::size_t kRowsWithNames = 128;
+  static constexpr std::size_t kRowsWithSiblings = 256;
 
   Rows rows_;
   std::uint64_t count_ = 0;

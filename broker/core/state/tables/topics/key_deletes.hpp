@@ -6,9 +6,12 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <utility>
 
 #include "broker/core/state/saving/saved_table.hpp"
+#include "broker/core/state/tables/topics/event_index.hpp"
 #include "values/number.hpp"
+#include "wire/event.hpp"
 
 namespace weir::broker {
 
@@ -46,5 +49,22 @@ struct TopicDeletes {
 
 /// By the name of a whole topic. A row goes with its topic.
 using KeyDeletes = SavedTable<std::string, TopicDeletes>;
+
+/// About 10 MiB. Further deletes are only in KeyDeletes, which cannot tell their keys from others.
+inline constexpr std::size_t kDeletedKeysMax = 100'000;
+
+/// The last tombstone of one key, in a topic with partitions that was not compacted.
+struct DeletedKey {
+  /// A whole topic, and the hash of the key. The key itself must not outlive an erasure.
+  using Key = std::pair<TopicId, wire::Hash128>;
+
+  Position position;
+  std::uint16_t partition = 0;
+
+  void compared(ImageWriter& image, const Key& key) const;
+  void save(ImageWriter& image, const Key& key) const;
+  Key restore(ImageReader& image);
+};
+using DeletedKeys = SavedTable<DeletedKey::Key, DeletedKey>;
 
 }  // namespace weir::broker

@@ -34,12 +34,13 @@ void append_varint(std::string& out, std::uint64_t number) {
                     &topic.bytes,
                     &topic.ids_from_ms,
                     &topic.tombstones_to.value,
-                    &topic.removed_at.value,
-                    &topic.tombstones_at.value,
-                    &topic.compacted_after.value,
+                    &topic.dates.removed_at.value,
+                    &topic.dates.tombstones_at.value,
+                    &topic.dates.compacted_after.value,
                     &topic.created_at.value,
                     &topic.created_after.value,
-                    &topic.since_ms};
+                    &topic.since_ms,
+                    &topic.used_ms};
 }
 
 }  // namespace
@@ -61,6 +62,7 @@ void TopicRows::shrink(TopicId topic) {
   std::string numbers;
   append_varint(numbers, row.end_flags() | (row.has_holes ? kShrunkHasHoles : 0));
   for (const std::uint64_t* const number : lasting_numbers(row)) { append_varint(numbers, *number); }
+  append_varint(numbers, row.settings.expire_ms.value_or(0));
   store(topic, row.name, numbers);
   whole_.erase(topic);
 }
@@ -83,6 +85,7 @@ Topic TopicRows::unpack(TopicId topic) const {
   row.set_end_flags(flags);
   row.has_holes = (flags & kShrunkHasHoles) != 0;
   for (std::uint64_t* const number : lasting_numbers(row)) { *number = take_varint(next); }
+  if (const std::uint64_t expire_ms = take_varint(next)) { row.settings.expire_ms = expire_ms; }
   return row;
 }
 

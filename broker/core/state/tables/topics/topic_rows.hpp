@@ -2,6 +2,7 @@
 // Runs on the core strand. Deterministic.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -18,6 +19,8 @@ namespace weir::broker {
 
 inline constexpr unsigned kCopiedIdsAreInherited = 32;
 inline constexpr unsigned kExpireIsInherited = 64;
+/// How long Kafka's consumers keep an expired name from being forgotten. Kafka keeps unused offsets as long.
+inline constexpr std::uint64_t kUsedNameKeptMs = std::uint64_t{7} * 24 * 60 * 60 * 1000;
 
 struct Topic {
   std::string_view name = {};      ///< valid until the topic is removed or forgotten
@@ -44,9 +47,12 @@ struct Topic {
   std::uint64_t ids_from_ms = 0;  ///< ids from before this log time had left a window that the topic once had
   Position tombstones_to = {};    ///< the last tombstone of a deleted key that compaction has removed
   /// Read these three through the functions of Topics that have their names.
-  raft::Index removed_at = {};
-  raft::Index tombstones_at = {};
-  Position compacted_after = {};
+  struct Dates {
+    raft::Index removed_at = {};
+    raft::Index tombstones_at = {};
+    Position compacted_after = {};
+  };
+  Dates dates = {};
 
   // --- from Level::expiry on (docs/design/expiry.md)
   /// Ids from before this entry, and events up to this position, are those of a forgotten topic of the same name.
@@ -57,6 +63,10 @@ struct Topic {
   bool closed = false;
   bool expired = false;  ///< its last removal was an expiry
   bool pinned = false;   ///< it is never forgotten
+  // --- from level 7 on
+  std::uint64_t outlived = 0;  ///< so many offsets below the floor have ids that count until their window ends
+  /// Its last use without an event: while it lives, a claim of an id; once it has expired, one by Kafka's consumers.
+  std::uint64_t used_ms = 0;
 
   /// The last three as bits.
   [[nodiscard]] unsigned end_flags() const { return (closed ? 1U : 0U) | (expired ? 2U : 0U) | (pinned ? 4U : 0U); }
@@ -67,7 +77,11 @@ struct Topic {
   }
   /// After how long without an event it is removed; 0 = never, also if its other settings rule that out.
   [[nodiscard]] std::uint64_t expire_ms() const;
-  [[nodiscard]] std::uint64_t idle_since_ms() const { return last_time_ms == 0 ? since_ms : last_time_ms; }
+  [[nodiscard]] std::uint64_t idle_since_ms() const {
+    return std::max(last_time_ms == 0 ? since_ms : last_time_ms, used_ms);
+  }
+  /// Once it has expired, `expire.remember` counts from then.
+  [[nodiscard]] std::uint64_t remembered_from_ms() const { return used_ms == 0 ? since_ms : used_ms + kUsedNameKeptMs; }
   [[nodiscard]] bool may_be_forgotten() const { return removed && expired && !pinned && created_at != raft::Index{}; }
 
   [[nodiscard]] wire::TopicSettings own_settings() const;
@@ -78,7 +92,8 @@ struct Topic {
             .dedup = settings.dedup_ms,
             .created_at = created_at,
             .created_after = created_after,
-            .pinned = pinned};
+            .pinned = pinned,
+            .outlived = outlived};
   }
 };
 

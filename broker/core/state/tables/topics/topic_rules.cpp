@@ -1,4 +1,6 @@
 #include "broker/core/state/tables/topics/topic_rules.hpp"
+#include "broker/core/state/saving/schema_row.hpp"
+#include "broker/core/state/tables/topics/topic_record.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -47,22 +49,39 @@ void RuleHistory::forget(TopicId topic, std::string_view name) {
   if (records_.contains(topic)) { forgotten_.emplace(topic, name); }
 }
 
+void RuleHistory::save(const Record& record, ImageWriter& image, std::uint16_t version) {
+  const TopicRule& rule = record.rule;
+  if (version < kVersionOfLevel7) { return save_rule_v10(record.entry, rule, image, version); }
+  RowWriter writer;
+  const schema::Setting dedup = setting_for_row(rule.dedup);
+  writer.finish(schema::CreateTopicRule(writer.builder(), record.entry, rule.first_offset.value,
+                                        rule.claims_before.value, rule.ids_from_ms, &dedup, rule.created_at.value,
+                                        rule.created_after.value, rule.pinned, rule.outlived),
+                image);
+}
+
+RuleHistory::Record RuleHistory::restore_record(ImageReader& image) {
+  if (image.version() < kVersionOfLevel7) { return {.entry = image.u64(), .rule = restore_rule_v10(image)}; }
+  RowReader reader;
+  const auto* const row = reader.read<schema::TopicRule>(image);
+  if (row == nullptr) { return {}; }
+  return {.entry = row->entry(),
+          .rule = {.first_offset = Offset{row->first_offset()},
+                   .claims_before = raft::Index{row->claims_before()},
+                   .ids_from_ms = row->ids_from_ms(),
+                   .dedup = setting_in_row(row->dedup()),
+                   .created_at = raft::Index{row->created_at()},
+                   .created_after = Position{row->created_after()},
+                   .pinned = row->pinned(),
+                   .outlived = row->outlived()}};
+}
+
 void RuleHistory::save(ImageWriter& image, std::uint16_t version) const {
   image.number(static_cast<std::uint32_t>(records_.size()));
   for (const auto& [topic, records] : records_) {
     image.number(static_cast<std::uint32_t>(topic.value));
     image.number(static_cast<std::uint32_t>(records.size()));
-    for (const auto& [entry, rule] : records) {
-      for (const std::uint64_t each :
-           {entry, rule.first_offset.value, rule.claims_before.value, rule.ids_from_ms, rule.dedup.value}) {
-        image.number(each);
-      }
-      image.number(static_cast<std::uint8_t>(rule.dedup.kind));
-      if (version < kVersionOfLevel6) { continue; }
-      image.number(rule.created_at.value);
-      image.number(rule.created_after.value);
-      image.number(static_cast<std::uint8_t>(rule.pinned));
-    }
+    for (const Record& record : records) { save(record, image, version); }
     if (version >= kVersionOfLevel6) { image.sized_text(forgotten_.contains(topic) ? forgotten_.at(topic) : ""); }
   }
 }
@@ -72,17 +91,7 @@ void RuleHistory::restore(ImageReader& image) {
     const TopicId topic{image.u32()};
     std::vector<Record>& records = records_[topic];
     for (std::uint32_t left = image.count(kRuleRecordBytes); left > 0; --left) {
-      Record& record = records.emplace_back();
-      record.entry = image.u64();
-      record.rule.first_offset = Offset{image.u64()};
-      record.rule.claims_before = raft::Index{image.u64()};
-      record.rule.ids_from_ms = image.u64();
-      record.rule.dedup.value = image.u64();
-      record.rule.dedup.kind = static_cast<wire::Setting::Kind>(image.u8());
-      if (image.version() < kVersionOfLevel6) { continue; }
-      record.rule.created_at = raft::Index{image.u64()};
-      record.rule.created_after = Position{image.u64()};
-      record.rule.pinned = image.u8() != 0;
+      records.push_back(restore_record(image));
     }
     const std::string_view name = image.text(image.version() < kVersionOfLevel6 ? 0 : image.u16());
     if (!name.empty()) { forgotten_.emplace(topic, name); }

@@ -25,10 +25,17 @@ struct TopicRule {
   raft::Index created_at = {};
   Position created_after = {};
   bool pinned = false;
+  std::uint64_t outlived = 0;
   friend bool operator==(const TopicRule&, const TopicRule&) = default;
 
   /// At log time `now_ms`, ids from before this time are forgotten.
   [[nodiscard]] std::uint64_t ids_from(std::uint64_t now_ms) const;
+  /// The ids of events below this offset are gone, whatever their window.
+  [[nodiscard]] Offset first_id_offset() const { return Offset{first_offset.value - outlived}; }
+  /// Whether an event that was stored at `stored_ms` is retained, or is removed and still recognises its retry.
+  [[nodiscard]] bool knows_event(Offset offset, std::uint64_t stored_ms, std::uint64_t now_ms) const {
+    return offset >= first_offset || (offset >= first_id_offset() && stored_ms >= ids_from(now_ms));
+  }
 };
 
 /// Holds the earlier rules of those topics that have changed since an entry that is still of interest.
@@ -55,6 +62,9 @@ class RuleHistory {
     std::uint64_t entry = 0;
     TopicRule rule;
   };
+
+  static void save(const Record& record, ImageWriter& image, std::uint16_t version);
+  [[nodiscard]] static Record restore_record(ImageReader& image);
 
   std::map<TopicId, std::vector<Record>> records_;  ///< ascending
   std::map<TopicId, std::string> forgotten_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstring>
 
 #include "broker/core/names/internal_topics.hpp"
@@ -162,9 +163,9 @@ TopicRule Topics::rule_as_of(std::uint64_t entry, TopicId topic) const {
 // --- changes
 
 TopicId Topics::find_or_create(std::string_view name, raft::Index index) {
-  // A later partition has the settings of its topic.
+  // A later partition has the settings of its topic, and an expired topic may have kept its `expire`.
   const auto settings = [this, name] {
-    const auto whole = values::is_later_partition(name) ? find(values::whole_topic(name)) : std::nullopt;
+    const auto whole = find(values::whole_topic(name));
     return whole ? rows_[*whole].own_settings() : wire::TopicSettings{};
   };
   if (const auto known = find(name)) {
@@ -177,7 +178,8 @@ TopicId Topics::find_or_create(std::string_view name, raft::Index index) {
   }
   const TopicId created = create(name, index);
   if (!defaults_.rows().empty() || values::is_later_partition(name)) {
-    amend(created, settings(), Presence::live, {.index = index});
+    amend(created, values::is_later_partition(name) ? settings() : wire::TopicSettings{}, Presence::live,
+          {.index = index});
   }
   return created;
 }
@@ -307,7 +309,11 @@ wire::TopicChanged Topics::remove(TopicId topic, Presence presence, When when) {
                .bytes = known.bytes},
               when.index);
   rows_.change(topic).claims_before = when.index;
-  amend(topic, {}, presence, when);
+  wire::TopicSettings kept;
+  if (presence == Presence::expired && level_ >= wire::Level::lifecycle) {
+    kept.expire_ms = known.own_settings().expire_ms;
+  }
+  amend(topic, kept, presence, when);
   rows_.shrink(topic);
   return {.what = wire::TopicWhat::removed,
           .settings = {},
@@ -331,11 +337,13 @@ void Topics::amend(TopicId topic, const wire::TopicSettings& own, Presence prese
   if (settings.dedup_ms != amended.settings.dedup_ms) { amended.ids_from_ms = amended.rule().ids_from(when.time_ms); }
   // A round that was surveyed before may still be on its way into the log, unless no topic was ever compacted.
   if (settings.compact == true && amended.settings.compact != true && has_holes_) {
-    amended.compacted_after = std::max(amended.compacted_after, when.packed_to);
+    amended.dates.compacted_after = std::max(amended.dates.compacted_after, when.packed_to);
   }
   amended.settings = settings;
   amended.inherited = inherited_of(own, settings);
   amended.has_holes = amended.has_holes || settings.compact == true;
+  if (amended.outlived != 0 && !ids_outlive_events(amended)) { amended.outlived = 0; }
+  if (amended.removed || presence != Presence::live) { amended.used_ms = 0; }
   const bool is_dated = when.index >= rows_from_;
   if (presence != Presence::live) {
     amended.last_time_ms = 0;
@@ -351,11 +359,20 @@ void Topics::amend(TopicId topic, const wire::TopicSettings& own, Presence prese
   list_end(topic, amended);
 }
 
+/// The window that compaction sets by itself does not count.
+bool Topics::ids_outlive_events(const Topic& topic) const {
+  if (level_ < wire::Level::outliving_ids || topic.settings.dedup_ms.kind != SettingKind::value) { return false; }
+  wire::TopicSettings own = topic.own_settings();
+  own.compact = false;
+  return topic.settings.compact != true || defaults_.in_force(topic.name, own).dedup_ms.kind == SettingKind::value;
+}
+
 /// `more` is 1, or -1 for what the topic was until now.
 void Topics::count_settings(const Topic& topic, std::uint64_t more) {
   counts_.removed += topic.removed ? more : 0;
   counts_.closed += topic.closed ? more : 0;
   counts_.dedup_set += topic.settings.dedup_ms.kind != SettingKind::unset ? more : 0;
+  counts_.outlived += topic.outlived != 0 ? more : 0;
   counts_.compacted += topic.settings.compact == true ? more : 0;
   counts_.partitioned += topic.partitions > 1 ? more : 0;
   counts_.later_partition += !topic.removed && values::is_later_partition(topic.name) ? more : 0;
@@ -376,6 +393,9 @@ void Topics::count_settings(const Topic& topic, std::uint64_t more) {
     settings_digest_ ^= xxh3(parts);
   }
   if (topic.ids_from_ms != 0) { settings_digest_ ^= xxh3(topic.name, topic.ids_from_ms); }
+  if (topic.outlived != 0 || topic.used_ms != 0) {
+    settings_digest_ ^= xxh3(topic.name, std::rotl(topic.outlived, 48) ^ topic.used_ms);
+  }
   if (topic.settings.expire_ms || topic.closed || topic.expired) {
     settings_digest_ ^= xxh3(topic.name, ~((topic.settings.expire_ms.value_or(0) << 3U) | topic.end_flags()));
   }
@@ -423,11 +443,16 @@ void Topics::raise_floor(TopicId topic, const wire::Floor& floor, raft::Index in
   Topic& raised = rows_.change(topic);
   kept_event_count_ -= floor.first_offset - floor.from;
   raised.first_offset = floor.first_offset;
+  if (const bool outlive = ids_outlive_events(raised); outlive || raised.outlived != 0) {
+    count_settings(raised, ~std::uint64_t{0});
+    raised.outlived = outlive ? raised.outlived + (floor.first_offset - floor.from) : 0;
+    count_settings(raised, 1);
+  }
   raised.bytes -= floor.first_offset == next ? raised.bytes : std::min(raised.bytes, floor.bytes);
   events_.raise_floor(topic, floor.first_offset);
   unlist_losses(topic);
   raised.removed_to = floor.removed_to;
-  raised.removed_at = index;
+  raised.dates.removed_at = index;
   list_losses(topic);
 }
 

@@ -20,11 +20,14 @@
 #include "broker/core/state/tables/topics/forgotten_topics.hpp"
 #include "broker/core/state/tables/topics/topic_rows.hpp"
 #include "broker/core/state/tables/topics/topic_rules.hpp"
+#include "wire/level.hpp"
 #include "wire/outcome.hpp"
 #include "wire/retain_entry.hpp"
 #include "wire/topic.hpp"
 
 namespace weir::broker {
+
+struct TopicRecord;
 
 /// A removed topic keeps its number, so that its offsets continue if it comes back. One that has expired is
 /// forgotten after a while.
@@ -34,6 +37,8 @@ class Topics {
   /// Finds removed topics too.
   [[nodiscard]] std::optional<TopicId> find(std::string_view name) const;
   [[nodiscard]] std::optional<TopicId> find_live(std::string_view name) const;
+  /// One that has expired, and has neither come back nor been forgotten.
+  [[nodiscard]] std::optional<TopicId> find_expired(std::string_view name) const;
   /// TopicRows::operator[].
   [[nodiscard]] Topic operator[](TopicId topic) const { return rows_[topic]; }
   /// The topic in which this entry has stored events under that name; nothing if it is forgotten.
@@ -88,6 +93,9 @@ class Topics {
   /// False = all topics remember an id as long as its event.
   [[nodiscard]] bool has_dedup_settings() const { return counts_.dedup_set != 0 || !defaults_.rows().empty(); }
 
+  /// Whether retention has removed events whose ids may still count.
+  [[nodiscard]] bool has_outlived_ids() const { return counts_.outlived != 0; }
+
   // --- their events
   [[nodiscard]] const EventIndex& events() const { return events_; }
   /// Counts the events of all topics that are not below their floors.
@@ -113,13 +121,15 @@ class Topics {
   /// The losses up to this entry have no date of their own. They count as its losses.
   [[nodiscard]] raft::Index undated_to() const { return undated_to_; }
   /// The entry that last raised the topic's floor, and the one that last removed a tombstone of a deleted key.
-  [[nodiscard]] raft::Index removed_at(TopicId topic) const { return std::max((*this)[topic].removed_at, undated_to_); }
+  [[nodiscard]] raft::Index removed_at(TopicId topic) const {
+    return std::max((*this)[topic].dates.removed_at, undated_to_);
+  }
   [[nodiscard]] raft::Index tombstones_at(TopicId topic) const {
-    return std::max((*this)[topic].tombstones_at, undated_to_);
+    return std::max((*this)[topic].dates.tombstones_at, undated_to_);
   }
   /// A cleaning round that did not know the topic as compacted has reached this position at most.
   [[nodiscard]] Position compacted_after(TopicId topic) const {
-    return std::max((*this)[topic].compacted_after, undated_position_);
+    return std::max((*this)[topic].dates.compacted_after, undated_position_);
   }
   using DatedLoss = std::pair<raft::Index, TopicId>;
   /// The entry of each topic's latest loss; ascending. Undated ones may be missing.
@@ -129,7 +139,7 @@ class Topics {
   using Timed = std::pair<std::uint64_t, TopicId>;
   /// By the log time at which each expires unless it gets an event.
   [[nodiscard]] const BlockSet<Timed>& expiring() const { return expiring_; }
-  /// Those that may be forgotten, by the log time of their expiry.
+  /// Those that may be forgotten, by Topic::remembered_from_ms.
   [[nodiscard]] const BlockSet<Timed>& expired() const { return expired_; }
   [[nodiscard]] const ForgottenTopics& forgotten() const { return forgotten_; }
   [[nodiscard]] bool is_closed(std::string_view name) const;
@@ -154,6 +164,7 @@ class Topics {
   };
   /// The log time of the entry that is being applied.
   void set_time(std::uint64_t time_ms) { time_ms_ = time_ms; }
+  void set_level(wire::Level level) { level_ = level; }
   /// This entry has raised the level to Level::expiry.
   void allow_expiry(raft::Index index) { rows_from_ = index; }
   void close(TopicId topic);
@@ -163,6 +174,8 @@ class Topics {
   void forget(TopicId topic);
   /// This entry claims an id of that name without a lease.
   void note_claim(std::string_view name, raft::Index index);
+  /// Sets Topic::used_ms.
+  void note_use(TopicId id);
   /// The topics whose size or presence may have changed since the last call, while a pattern has a quota.
   [[nodiscard]] std::vector<TopicId> take_touched() { return std::exchange(touched_, {}); }
   /// The topic that events for this name go to. Creates it, or brings it back, if need be.
@@ -221,6 +234,7 @@ class Topics {
     std::size_t removed = 0;
     std::size_t closed = 0;
     std::size_t dedup_set = 0;
+    std::size_t outlived = 0;
     std::size_t compacted = 0;
     std::size_t partitioned = 0;
     std::size_t later_partition = 0;  ///< without those that were removed
@@ -249,12 +263,14 @@ class Topics {
   void set_flag(TopicId id, bool Topic::* flag);
   /// What stands before the records.
   void save_head(ImageWriter& image, std::uint16_t version) const;
-  [[nodiscard]] bool restore_record(TopicId id, ImageReader& image);
+  [[nodiscard]] bool restore_record(const TopicRecord& record);
   /// False: `looks` did not suffice.
   [[nodiscard]] bool go_on_keeping_copied_ids(std::size_t& looks);
   /// Besides that, the only function that changes settings or presence, and with them what is counted over all topics.
   void amend(TopicId topic, const wire::TopicSettings& own, Presence presence, When when);
   void count_settings(const Topic& topic, std::uint64_t more);
+  /// Whether somebody has given it a `dedup` duration, and the level lets that outlive retention.
+  [[nodiscard]] bool ids_outlive_events(const Topic& topic) const;
   /// Call these before and after a change of what a topic has lost.
   void unlist_losses(TopicId topic);
   void list_losses(TopicId topic);
@@ -271,6 +287,7 @@ class Topics {
   BlockSet<Timed> expired_;
   raft::Index rows_from_{kNumberLimit};
   std::uint64_t time_ms_ = 0;
+  wire::Level level_ = wire::Level::first;
   std::vector<TopicId> touched_;
   EventIndex events_;
   BlockSet<Removal> removals_;

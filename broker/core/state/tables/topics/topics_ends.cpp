@@ -14,7 +14,7 @@ constexpr std::uint64_t kTopicNumbers = ~std::uint32_t{0};
 }  // namespace
 
 std::uint64_t Topic::expire_ms() const {
-  if (!settings.expire_ms) { return 0; }
+  if (!settings.expire_ms || removed) { return 0; }
   const bool has_partitions = partitions > 1 || values::is_later_partition(name);
   return has_partitions || settings.dedup_ms.kind == wire::Setting::Kind::forever ? 0 : *settings.expire_ms;
 }
@@ -22,6 +22,11 @@ std::uint64_t Topic::expire_ms() const {
 std::optional<TopicId> Topics::find_as_of(raft::Index index, std::string_view name) const {
   const auto topic = find(name);
   return topic && rows_[*topic].created_at <= index ? topic : std::nullopt;
+}
+
+std::optional<TopicId> Topics::find_expired(std::string_view name) const {
+  const auto topic = find(name);
+  return topic && rows_[*topic].removed && rows_[*topic].expired ? topic : std::nullopt;
 }
 
 bool Topics::retains(std::string_view name, Offset offset, Position position) const {
@@ -102,13 +107,27 @@ void Topics::note_claim(std::string_view name, raft::Index index) {
   } else if (known && rows_[*known].may_be_forgotten()) {
     set_flag(*known, &Topic::pinned);
   }
+  const auto live = level_ >= wire::Level::lifecycle ? find_live(name) : std::nullopt;
+  if (live && rows_[*live].expire_ms() != 0) { note_use(*live); }
+}
+
+void Topics::note_use(TopicId id) {
+  before_change(id);
+  Topic& topic = rows_.change(id);
+  unlist_end(id, topic);
+  count_settings(topic, ~std::uint64_t{0});
+  topic.used_ms = time_ms_;
+  count_settings(topic, 1);
+  list_end(id, topic);
+  if (topic.removed) { rows_.shrink(id); }
 }
 
 void Topics::forget(TopicId id) {
   before_new_rule(id);
   const Topic topic = rows_[id];
   history_.forget(id, topic.name);
-  forgotten_.add(topic.name, defaults_, topic.removed_to, std::max(topic.removed_at, topic.tombstones_at));
+  forgotten_.add(forgotten_.pattern_for(topic.name, defaults_, level_), topic.removed_to,
+                 std::max(topic.dates.removed_at, topic.dates.tombstones_at));
   unlist_end(id, topic);
   unlist_losses(id);
   count_settings(topic, ~std::uint64_t{0});
@@ -118,12 +137,12 @@ void Topics::forget(TopicId id) {
 
 void Topics::unlist_end(TopicId id, const Topic& topic) {
   if (const std::uint64_t ms = topic.expire_ms()) { expiring_.erase({topic.idle_since_ms() + ms, id}); }
-  if (topic.may_be_forgotten()) { expired_.erase({topic.since_ms, id}); }
+  if (topic.may_be_forgotten()) { expired_.erase({topic.remembered_from_ms(), id}); }
 }
 
 void Topics::list_end(TopicId id, const Topic& topic) {
   if (const std::uint64_t ms = topic.expire_ms()) { expiring_.put({topic.idle_since_ms() + ms, id}); }
-  if (topic.may_be_forgotten()) { expired_.put({topic.since_ms, id}); }
+  if (topic.may_be_forgotten()) { expired_.put({topic.remembered_from_ms(), id}); }
 }
 
 // --- what each has lost, and by which entry (docs/design/gaps.md)
@@ -146,7 +165,7 @@ void Topics::lose_tombstone(TopicId topic, Position position, raft::Index index)
   Topic& lost = rows_.change(topic);
   // A tombstone may go after a later one. A reader that knows of that one must still be told.
   lost.tombstones_to = std::max(lost.tombstones_to, position);
-  lost.tombstones_at = index;
+  lost.dates.tombstones_at = index;
   list_losses(topic);
 }
 
@@ -160,7 +179,7 @@ void Topics::unlist_losses(TopicId topic) {
   const Topic lost = rows_[topic];
   removals_.erase({lost.removed_to, topic});
   removals_.erase({lost.tombstones_to, topic});
-  latest_losses_.erase({std::max(lost.removed_at, lost.tombstones_at), topic});
+  latest_losses_.erase({std::max(lost.dates.removed_at, lost.dates.tombstones_at), topic});
 }
 
 void Topics::list_losses(TopicId topic) {
@@ -168,7 +187,7 @@ void Topics::list_losses(TopicId topic) {
   for (const Position position : {lost.removed_to, lost.tombstones_to}) {
     if (position != Position{}) { removals_.put({position, topic}); }
   }
-  const raft::Index latest = std::max(lost.removed_at, lost.tombstones_at);
+  const raft::Index latest = std::max(lost.dates.removed_at, lost.dates.tombstones_at);
   if (latest != raft::Index{}) { latest_losses_.put({latest, topic}); }
   last_loss_ = std::max(last_loss_, latest);
 }

@@ -2,6 +2,8 @@
 
 #include <initializer_list>
 
+#include "broker/core/state/saving/schema_row.hpp"
+
 namespace weir::broker {
 namespace {
 
@@ -155,6 +157,47 @@ void StagedBatch::Index::remove(Position position, const StagedBatch& row) {
   uncount_staged(transaction_sizes, row.transaction, row);
   uncount_staged(partition_sizes, row.partition, row);
   bytes -= row.bytes;
+}
+
+// --- ids
+
+void StagedId::compared(ImageWriter& image, const Key& key) const {
+  for (const std::uint64_t each :
+       {key.first.value, key.second.high, key.second.low, transaction, content.high, content.low}) {
+    image.number(each);
+  }
+  image.number(static_cast<std::uint8_t>(is_overtaken));
+}
+
+void StagedId::save(ImageWriter& image, const Key& key) const {
+  RowWriter writer;
+  const schema::Hash id(key.second.high, key.second.low);
+  const schema::Hash digest(content.high, content.low);
+  writer.finish(schema::CreateStagedId(writer.builder(), key.first.value, &id, &digest, transaction, is_overtaken),
+                image);
+}
+
+StagedId::Key StagedId::restore(ImageReader& image) {
+  RowReader reader;
+  const auto* const row = reader.read<schema::StagedId>(image);
+  if (row == nullptr) { return {}; }
+  *this = {.transaction = row->transaction(),
+           .content = {.high = row->content()->high(), .low = row->content()->low()},
+           .is_overtaken = row->is_overtaken()};
+  return {Position{row->batch()}, storage::IdHash{.high = row->id()->high(), .low = row->id()->low()}};
+}
+
+void StagedId::Index::add(const Key& key, const StagedId& row) {
+  if (row.is_overtaken) {
+    ++overtaken[row.transaction];
+  } else {
+    reserved.emplace(key.second, key.first);
+  }
+}
+
+void StagedId::Index::remove(const Key& key, const StagedId& row) {
+  reserved.erase({key.second, key.first});
+  if (row.is_overtaken && --overtaken[row.transaction] == 0) { overtaken.erase(row.transaction); }
 }
 
 }  // namespace weir::broker

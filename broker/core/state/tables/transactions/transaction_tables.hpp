@@ -13,6 +13,8 @@
 
 #include "broker/core/ports/transaction_info.hpp"
 #include "broker/core/state/saving/indexed_table.hpp"
+#include "broker/core/state/tables/ids/dedup_index.hpp"
+#include "wire/event.hpp"
 #include "wire/kafka.hpp"
 
 namespace weir::broker {
@@ -149,5 +151,32 @@ struct StagedBatch {
   };
 };
 using StagedBatches = IndexedTable<Position, StagedBatch, StagedBatch::Index>;
+
+/// Of all transactions. The rows take about 200 MiB.
+inline constexpr std::size_t kStagedIdsMax = 1'000'000;
+
+/// The id of a staged record. It goes with its batch. Equal hashes of different ids would fail a commit, and lose
+/// nothing.
+struct StagedId {
+  /// StagedBatch::order, and the hash of the id.
+  using Key = std::pair<Position, storage::IdHash>;
+
+  wire::Stamp transaction = 0;
+  wire::Hash128 content;
+  bool is_overtaken = false;  ///< a claim or another event has taken the id, so the transaction cannot commit
+
+  void compared(ImageWriter& image, const Key& key) const;
+  void save(ImageWriter& image, const Key& key) const;
+  Key restore(ImageReader& image);
+
+  struct Index {
+    std::set<std::pair<storage::IdHash, Position>> reserved;  ///< those that are not overtaken
+    std::map<wire::Stamp, std::size_t> overtaken;             ///< by transaction; none is 0
+
+    void add(const Key& key, const StagedId& row);
+    void remove(const Key& key, const StagedId& row);
+  };
+};
+using StagedIds = IndexedTable<StagedId::Key, StagedId, StagedId::Index>;
 
 }  // namespace weir::broker

@@ -1,0 +1,134 @@
+// What a stored event changes in other tables than that of its topic.
+#include <string>
+#include <utility>
+
+#include "broker/core/state/apply/publishing/entry_store.hpp"
+#include "broker/core/state/query/lost_deletes.hpp"
+#include "broker/core/state/query/same_content.hpp"
+#include "broker/core/state/tables/schedule/envelope.hpp"
+#include "raft/check.hpp"
+#include "values/event_marks.hpp"
+#include "values/partition_name.hpp"
+
+namespace weir::broker {
+
+TopicId EntryStore::whole_topic_of(std::uint32_t ordinal) const {
+  const Part& part = parts_[events_.topic_number(ordinal)];
+  return part.partition == 0 ? part.topic : topics_.find(destination(events_, ordinal)).value();
+}
+
+// --- delayed events
+
+void EntryStore::schedule_event(std::uint32_t ordinal) {
+  const wire::EventResult stored = results_[ordinal];
+  const DelayedEvent delayed = *open_envelope(events_.event(ordinal), stored.time_ms);
+  const bool has_id = !delayed.event.id.empty() && topics_.remembers_ids(delayed.event.topic);
+  ScheduledEvent event{
+      .due_ms = delayed.due_ms,
+      .number = stored.position,
+      .offset = stored.offset,
+      .stored_ms = stored.time_ms,
+      .content = has_id ? remembered_content(delayed.event, state_.level()) : wire::Hash128{},
+      .topic = static_cast<std::uint32_t>(topics_.find_or_create(delayed.event.topic, entry_.index).value),
+      .payload_bytes = static_cast<std::uint32_t>(delayed.event.body.size()),
+      .name = has_id ? Schedule::name_of(id_of(ordinal)) : std::string()};
+  if (state_.level() >= wire::Level::marks) { event.key = Schedule::key_of(delayed.event); }
+  const bool replaces = has_marks_ && events_.mark(ordinal, values::kReplaceMark);
+  if (const Schedule::Row* const earlier = replaces ? tables_.schedule.find(event.key) : nullptr) {
+    tables_.schedule.take(earlier->first);
+    tables_.packs.note_removal(entry_.index, stored.time_ms);
+  }
+  results_[ordinal] = event.result(wire::Storing::scheduled);
+  tables_.schedule.add(stored.position, std::move(event));
+}
+
+void EntryStore::take_delayed(const wire::Take& take) {
+  if (tables_.schedule.find(take.position) == nullptr) { return; }  // it has ended a timer
+  if (!is_envelope(take.ordinal)) {
+    tables_.schedule.take(take.position);
+    return;
+  }
+  ScheduledEvent event = tables_.schedule.take_to_move(take.position);
+  const wire::EventResult& moved = results_[take.ordinal];
+  event.offset = moved.offset;
+  event.stored_ms = moved.time_ms;
+  tables_.schedule.add(moved.position, std::move(event));
+}
+
+// --- keys, and the closing of a topic (docs/design/expiry.md#marks)
+
+/// A delayed event gets its timer even if the table has filled up since.
+void EntryStore::follow_marks(const PublishPlan& plan, std::uint32_t ordinal) {
+  const TopicId topic = whole_topic_of(ordinal);
+  const wire::EventResult& stored = results_[ordinal];
+  // One that was scheduled below Level::marks was not checked.
+  if (plan.request.takes.empty() && events_.mark(ordinal, values::kLastMark)) {
+    deferred_.closed.push_back(topic);
+    follow_closing(scope_, topic, stored.position);
+  }
+  const std::string_view key = events_.key(ordinal);
+  if (key.empty() || key.size() > kTimedKeyBytesMax) { return; }
+  const auto ttl_ms = events_.mark(ordinal, values::kTtlMark).and_then(values::ttl_ms_of);
+  if (!ttl_ms) { return tables_.key_timers.erase({topic, std::string(key)}); }
+  KeyTimers::Timer timer{.position = stored.position, .stored_ms = stored.time_ms, .ttl_ms = *ttl_ms};
+  if (state_.level() >= wire::Level::lifecycle) { timer.partition = stored.partition; }
+  tables_.key_timers.put({topic, std::string(key)}, timer);
+}
+
+void EntryStore::note_delete(std::uint32_t ordinal) {
+  if (state_.level() < wire::Level::key_deletes) { return; }
+  const wire::EventResult& stored = results_[ordinal];
+  auto deletes = deletes_after(tables_, events_.event(ordinal), stored.position);
+  if (!deletes) { return; }
+  const std::string name(values::whole_topic(topic_of(ordinal)));
+  const DeletedKey::Key key = deleted_key(whole_topic_of(ordinal), events_.key(ordinal));
+  const bool has_room =
+      tables_.deleted_keys.rows().size() < kDeletedKeysMax || tables_.deleted_keys.find(key) != nullptr;
+  if (state_.level() < wire::Level::deleted_keys || topics_[key.first].settings.compact == true || !has_room) {
+    return tables_.key_deletes.put(name, *std::move(deletes));
+  }
+  tables_.deleted_keys.put(key, {.position = stored.position, .partition = stored.partition});
+  // Readers look no further unless the topic has a row there.
+  if (tables_.key_deletes.find(name) == nullptr) { tables_.key_deletes.put(name, {}); }
+}
+
+// --- what recognises a retry
+
+void EntryStore::remember_forever(const PublishPlan& plan, std::uint32_t ordinal) {
+  const TopicId topic = whole_topic_of(ordinal);
+  const ForeverIds& forever = tables_.ids.forever();
+  const EventId id = id_of(ordinal);
+  if (!forever.has_room(ForeverIds::bytes_of(id)) || forever.find(topic, hashes_[ordinal], id)) {
+    // A delayed or staged event is stored even if there is no room for its id, or its topic ignored ids for a while.
+    WEIR_CHECK(!plan.request.takes.empty(), entry_.index, ordinal);
+    return;
+  }
+  const wire::EventResult& stored = results_[ordinal];
+  tables_.ids.add_forever(topic, hashes_[ordinal], id,
+                          {.log_index = entry_.index,
+                           .offset = stored.offset,
+                           .position = stored.position,
+                           .time_ms = stored.time_ms,
+                           .content = remembered_content(events_.event(ordinal), state_.level()),
+                           .partition = stored.partition},
+                          delta_);
+}
+
+void EntryStore::remember_batch(const PublishPlan& plan, wire::Published& published) {
+  const wire::RequestView& request = plan.request;
+  const std::optional<Staging>& staging = plan.staging;
+  const std::string_view name = staging ? staging->partition() : topic_of(request.first_event);
+  const std::uint16_t number = values::split_partition(name).number;
+  const TopicId partition = topics_.find_or_create(name, entry_.index);
+  if (staging) {
+    const std::uint64_t records_before = scope_.transactions.stage(*staging, partition, published.results.front());
+    published.results = {{next_offset(name) + records_before, {}, 0, wire::Storing::stored, number}};
+  }
+  tables_.kafka.producers.stored(*request.producer, producers_partition(topics_, partition),
+                                 {.sequence = request.producer->sequence,
+                                  .count = staging ? staging->content.records.event_count() : request.event_count,
+                                  .offset = base_offset(published.results, number)},
+                                 state_.time_ms());
+}
+
+}  // namespace weir::broker

@@ -1,0 +1,99 @@
+#include "broker/core/state/tables/topics/topic_record.hpp"
+
+#include "broker/core/state/saving/schema_row.hpp"
+
+namespace weir::broker {
+namespace {
+
+using AddSetting = void (schema::TopicBuilder::*)(const schema::Setting*);
+
+void add_setting(schema::TopicBuilder& row, AddSetting add, const wire::Setting& setting) {
+  const schema::Setting saved = setting_for_row(setting);
+  if (setting != wire::Setting{}) { (row.*add)(&saved); }
+}
+
+}  // namespace
+
+/// The widest fields come first, so that none needs padding.
+void save_topic(const TopicRecord& record, ImageWriter& image) {
+  const Topic& topic = record.topic;
+  const wire::TopicSettings& settings = topic.settings;
+  RowWriter writer;
+  const auto name = writer.text(topic.name);
+  schema::TopicBuilder row(writer.builder());
+  row.add_next_offset(record.next_offset.value);
+  row.add_last_time_ms(topic.last_time_ms);
+  row.add_last_position(topic.last_position.value);
+  row.add_bytes(topic.bytes);
+  row.add_created_at(topic.created_at.value);
+  row.add_created_after(topic.created_after.value);
+  row.add_since_ms(topic.since_ms);
+  row.add_used_ms(topic.used_ms);
+  row.add_first_offset(topic.first_offset.value);
+  row.add_outlived(topic.outlived);
+  row.add_removed_to(topic.removed_to.value);
+  row.add_removed_at(topic.dates.removed_at.value);
+  row.add_claims_before(topic.claims_before.value);
+  row.add_forever_from(topic.forever_from.value);
+  row.add_ids_from_ms(topic.ids_from_ms);
+  row.add_tombstones_to(topic.tombstones_to.value);
+  row.add_tombstones_at(topic.dates.tombstones_at.value);
+  row.add_compacted_after(topic.dates.compacted_after.value);
+  add_setting(row, &schema::TopicBuilder::add_age, settings.age_ms);
+  add_setting(row, &schema::TopicBuilder::add_bytes_max, settings.bytes);
+  add_setting(row, &schema::TopicBuilder::add_count_max, settings.count);
+  add_setting(row, &schema::TopicBuilder::add_dedup, settings.dedup_ms);
+  if (settings.expire_ms) { row.add_expire_ms(*settings.expire_ms); }
+  row.add_name(name);
+  row.add_number(static_cast<std::uint32_t>(record.id.value().value));
+  row.add_partitions(topic.partitions);
+  if (settings.compact) { row.add_compact(*settings.compact); }
+  if (settings.keeps_copied_ids) { row.add_keeps_copied_ids(*settings.keeps_copied_ids); }
+  row.add_inherited(topic.inherited);
+  row.add_has_holes(topic.has_holes);
+  row.add_removed(topic.removed);
+  row.add_closed(topic.closed);
+  row.add_expired(topic.expired);
+  row.add_pinned(topic.pinned);
+  writer.finish(row.Finish(), image);
+}
+
+std::optional<TopicRecord> restore_topic(ImageReader& image, RowReader& reader) {
+  const auto* const row = reader.read<schema::Topic>(image);
+  if (row == nullptr || row->partitions() == 0) { return std::nullopt; }
+  Topic topic{.name = text_in_row(row->name())};
+  topic.last_time_ms = row->last_time_ms();
+  topic.last_position = Position{row->last_position()};
+  topic.bytes = row->bytes();
+  topic.created_at = raft::Index{row->created_at()};
+  topic.created_after = Position{row->created_after()};
+  topic.since_ms = row->since_ms();
+  topic.used_ms = row->used_ms();
+  topic.first_offset = Offset{row->first_offset()};
+  topic.outlived = row->outlived();
+  topic.removed_to = Position{row->removed_to()};
+  topic.dates.removed_at = raft::Index{row->removed_at()};
+  topic.claims_before = raft::Index{row->claims_before()};
+  topic.forever_from = raft::Index{row->forever_from()};
+  topic.ids_from_ms = row->ids_from_ms();
+  topic.tombstones_to = Position{row->tombstones_to()};
+  topic.dates.tombstones_at = raft::Index{row->tombstones_at()};
+  topic.dates.compacted_after = Position{row->compacted_after()};
+  topic.settings.age_ms = setting_in_row(row->age());
+  topic.settings.bytes = setting_in_row(row->bytes_max());
+  topic.settings.count = setting_in_row(row->count_max());
+  topic.settings.dedup_ms = setting_in_row(row->dedup());
+  topic.settings.expire_ms = row->expire_ms();
+  topic.settings.compact = row->compact();
+  topic.settings.keeps_copied_ids = row->keeps_copied_ids();
+  topic.partitions = row->partitions();
+  topic.inherited = row->inherited();
+  topic.has_holes = row->has_holes();
+  topic.removed = row->removed();
+  topic.closed = row->closed();
+  topic.expired = row->expired();
+  topic.pinned = row->pinned();
+  return TopicRecord{.id = TopicId{row->number()}, .next_offset = Offset{row->next_offset()}, .topic = topic};
+}
+
+}  // namespace weir::broker
