@@ -55,7 +55,7 @@ TEST_F(OutlivingIds, APackOfRemovedEventsStaysForThemAndGoesWithTheirWindow) {
   EXPECT_EQ(retries(), "0@1d 1@2d");
   set_dedup({wire::Setting::Kind::value, 1'000});
   on.pass_ms(20'000);
-  EXPECT_TRUE(on.shelf().packs.empty());
+  EXPECT_GE(on.state().removed_to(), Position{3}) << "the pack is dropped";
   EXPECT_EQ(retries(), "4@5 5@6");
 }
 

@@ -154,6 +154,12 @@ void Model::apply(const wire::PackEntry& entry) {
   pass(entry.time_ms);
   if (level_ < wire::Level::packs) { return verdict_.fail("a PACK entry is committed below its feature level"); }
   coverage_.erasures += entry.action == wire::PackAction::erase ? 1 : 0;
+  if (entry.action == wire::PackAction::erase && level_ >= wire::Level::lifecycle) {
+    for (auto& [name, topic] : topics_) {
+      std::erase_if(topic.timers,
+                    [this](const auto& timed) { return events_[timed.second.position - 1].removed_by.has_value(); });
+    }
+  }
   if (entry.action == wire::PackAction::mark || entry.action == wire::PackAction::erase) { return; }
   if (entry.action == wire::PackAction::archive) {
     if (level_ < wire::Level::upload_bound) { verdict_.fail("a bound of uploads is committed below its level"); }

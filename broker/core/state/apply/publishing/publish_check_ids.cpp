@@ -19,7 +19,7 @@ std::optional<IdMatch> PublishCheck::find_id(std::uint32_t ordinal) const {
 PublishCheck::Duplicate PublishCheck::check_id(std::uint32_t ordinal) {
   if (events_.id(ordinal).empty() || !topics_.remembers_ids(destination(events_, ordinal))) { return std::nullopt; }
   const std::uint32_t number = ordinal - plan_.request.first_event;
-  if (const auto known = find_id(ordinal); known) {
+  if (const auto known = find_id(ordinal)) {
     auto stored = compare(*known, events_.event(ordinal), number);
     if (!stored) { return std::unexpected(std::move(stored.error())); }
     return SkippedEvent{.ordinal = ordinal, .original = *stored};
