@@ -145,7 +145,7 @@ TEST(NextCandidate, PassesOverNoNameThatMatches) {
   const std::array levels{"a", "a-b", "a0", "b", "b,", "bb", "c"};
   for (const std::string first : levels) {
     for (const std::string second : levels) {
-      const std::string two = "p/" + first + "/" + second;
+      const std::string two = ("p/" + first).append("/").append(second);
       names.insert({"p/" + first, two, two + "$1"});
       for (const char* const third : levels) { names.insert(two + "/" + third); }
     }

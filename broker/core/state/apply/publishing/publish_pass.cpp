@@ -37,8 +37,9 @@ bool PublishPass::resume_request(Budget& budget) {
     stage_ = Stage::store;
   }
   auto published = store_.store(check_.plan(), budget);
-  if (published) { outcomes_.emplace_back(*std::move(published)); }
-  return published.has_value();
+  if (!published) { return false; }
+  outcomes_.emplace_back(*std::move(published));
+  return true;
 }
 
 Applied PublishPass::take() {
