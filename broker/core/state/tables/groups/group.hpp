@@ -84,11 +84,6 @@ struct Group {
   [[nodiscard]] bool is_waiting(const GroupRange& range, std::uint64_t now_ms) const {
     return range.state == GroupRange::State::held ? !is_with_worker(range, now_ms) : range.was_given_back();
   }
-  /// Whether a worker holds an event that two before it have not finished. It may never wait, if it kills them all.
-  [[nodiscard]] bool is_stuck(const GroupRange& range, std::uint64_t now_ms) const {
-    constexpr std::uint32_t kSuspiciousDelivery = 3;
-    return range.deliveries >= kSuspiciousDelivery && is_with_worker(range, now_ms);
-  }
   /// Events that were lost or failed come one at a time. Otherwise nobody could tell which one is at fault.
   [[nodiscard]] static bool comes_singly(const GroupRange& range, wire::Level level) {
     return level >= wire::Level::deliveries && range.state != GroupRange::State::queued;
