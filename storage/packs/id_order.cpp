@@ -1,5 +1,6 @@
-// Keys are long, begin alike, and lie scattered in memory. So each is represented by two numbers, made of the first
-// bytes in which the keys differ. Those that these do not tell apart are sorted in another round, by later bytes.
+// Keys are long, begin alike, and lie scattered in memory. So they are written once, side by side, and each is
+// represented by two numbers, made of the first bytes in which the keys differ. Those that these do not tell apart are
+// sorted in another round, by later bytes.
 #include "storage/packs/id_order.hpp"
 
 #include <algorithm>
@@ -56,7 +57,18 @@ struct RankedId {
 
 class IdRanking {
  public:
-  explicit IdRanking(std::span<const Id* const> ids) : ids_(ids) {}
+  explicit IdRanking(std::span<const Id* const> ids) {
+    constexpr std::size_t kSeparators = 2;
+    std::size_t bytes = 0;
+    for (const Id* const id : ids) { bytes += id->topic.size() + id->source.size() + id->id.size() + kSeparators; }
+    keys_.reserve(bytes);
+    begins_.reserve(ids.size() + 1);
+    begins_.push_back(0);
+    for (const Id* const id : ids) {
+      append_sort_key(keys_, *id);
+      begins_.push_back(keys_.size());
+    }
+  }
 
   void sort(std::span<RankedId> all) {
     leave_unsorted(all);
@@ -71,20 +83,18 @@ class IdRanking {
   }
 
  private:
-  /// Valid until the next call.
-  [[nodiscard]] std::string_view key_of(const RankedId& ranked) {
-    write_sort_key(key_, *ids_[ranked.number]);
-    return key_;
+  [[nodiscard]] std::string_view key_of(const RankedId& ranked) const {
+    return {keys_.data() + begins_[ranked.number], keys_.data() + begins_[ranked.number + 1]};
   }
 
   /// The size of the prefix that all these keys have.
-  [[nodiscard]] std::size_t shared_bytes(std::span<const RankedId> part) {
-    prefix_ = key_of(part.front());
+  [[nodiscard]] std::size_t shared_bytes(std::span<const RankedId> part) const {
+    std::string_view prefix = key_of(part.front());
     for (const RankedId& each : part) {
       const std::string_view key = key_of(each);
-      if (!key.starts_with(prefix_)) { prefix_.erase(std::ranges::mismatch(prefix_, key).in1, prefix_.end()); }
+      if (!key.starts_with(prefix)) { prefix = {prefix.begin(), std::ranges::mismatch(prefix, key).in1}; }
     }
-    return prefix_.size();
+    return prefix.size();
   }
 
   void find_ties(std::span<RankedId> sorted) {
@@ -100,10 +110,9 @@ class IdRanking {
     if (part.size() > 1) { unsorted_.push_back(part); }
   }
 
-  std::span<const Id* const> ids_;
+  std::string keys_;
+  std::vector<std::size_t> begins_;  ///< of each key, and then the end of the last
   std::vector<std::span<RankedId>> unsorted_;
-  std::string key_;
-  std::string prefix_;
 };
 
 }  // namespace

@@ -251,15 +251,24 @@ bool Slice::precedes(const Event& event) const {
   return last_offset < event.offset && last_position < event.position && last_time_ms <= event.time_ms;
 }
 
-void write_sort_key(std::string& key, const Id& id) {
+void append_sort_key(std::string& keys, const Id& id) {
   const std::string_view topic = values::whole_topic(id.topic);
-  key.resize(topic.size() + id.source.size() + id.id.size() + 2);
-  char* out = key.data();
-  for (const std::string_view scope : {topic, id.source}) {
-    out += scope.copy(out, scope.size());
-    *out++ = '\0';
-  }
-  id.id.copy(out, id.id.size());
+  const std::size_t begin = keys.size();
+  const std::size_t end = begin + topic.size() + id.source.size() + id.id.size() + 2;
+  keys.resize_and_overwrite(end, [&](char* data, std::size_t /*room*/) {
+    char* out = data + begin;
+    for (const std::string_view scope : {topic, id.source}) {
+      out += scope.copy(out, scope.size());
+      *out++ = '\0';
+    }
+    id.id.copy(out, id.id.size());
+    return end;
+  });
+}
+
+void write_sort_key(std::string& key, const Id& id) {
+  key.clear();
+  append_sort_key(key, id);
 }
 
 void write_sort_key(std::string& key, const Slice& slice) {

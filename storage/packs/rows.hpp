@@ -100,6 +100,7 @@ struct IndexRow {
 /// Sorted sections are in the bytewise order of these keys. Rows may share a key. The partitions of a
 /// topic share their ids, so the key of an id has the whole topic.
 void write_sort_key(std::string& key, const Id& id);
+void append_sort_key(std::string& keys, const Id& id);
 void write_sort_key(std::string& key, const Slice& slice);
 /// Allocates. For many rows, write their keys over one another.
 template <class Row>
