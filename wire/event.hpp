@@ -45,6 +45,10 @@ struct Hash128 {
 
 /// Identifies an event id: the hash of its length-prefixed topic, source and id.
 [[nodiscard]] Hash128 id_hash(std::string_view topic, std::string_view source, std::string_view id);
+/// Stands for a key where the key itself must not outlive an erasure.
+[[nodiscard]] inline Hash128 key_hash(std::string_view key) {
+  return id_hash({}, {}, key);
+}
 /// Defines "the same content" for 422 id-reuse: the hash of the length-prefixed key, content type and body.
 [[nodiscard]] Hash128 content_digest(const EventView& event);
 /// The same from Level::normal_content on. It ignores the letter case of the media type, `charset=utf-8` and, in JSON,

@@ -62,6 +62,10 @@ enum class Level : std::uint16_t {
   stuck_events = 7,        ///< an operator skips an event while a worker holds it for the third time
   deleted_keys = 7,        ///< the table DeletedKeys
   lost_envelopes = 7,      ///< a floor above the envelope of a delayed event or a staged batch drops that
+  standby_copies = 7,      ///< requests that a standby stores whatever its ids and quotas say (CopyTerms)
+  kept_usage = 7,          ///< quotas count large headers; PackAction::recount
+  erased_keys = 7,         ///< TopicAction::erase_key
+  escaped_ids = 7,         ///< SenderFlag::escaped_ids
 };
 
 /// The highest level that this build knows.

@@ -47,6 +47,23 @@ PackCopy decode_copy(const fbs::PackEntry& table, Rules& rules) {
   return std::move(copy).value_or(PackCopy{});
 }
 
+std::vector<Recount> decode_recounts(const fbs::PackEntry& table, Rules& rules) {
+  constexpr auto kLimit = static_cast<std::int64_t>(kNumberLimit);
+  const auto* const rows = table.recounts();
+  rules.that((rows != nullptr) == (table.action() == fbs::PackAction::recount), "recounts: of a recount");
+  if (rows == nullptr) { return {}; }
+  rules.that(rows->size() > 0 && rows->size() <= kRecountsMax && well_placed(rows->Data(), kAlignment),
+             "recounts: 1 to 1,024, aligned");
+  std::vector<Recount> recounts;
+  for (flatbuffers::uoffset_t i = 0; i < rows->size() && rules.hold(); ++i) {
+    const fbs::Recount& row = *rows->Get(i);
+    rules.number(row.from(), "from: below 2^62");
+    rules.that(row.correction() > -kLimit && row.correction() < kLimit, "correction: between -2^62 and 2^62");
+    recounts.push_back({.topic = row.topic(), .from = Offset{row.from()}, .correction = row.correction()});
+  }
+  return recounts;
+}
+
 }  // namespace
 
 raft::Bytes encode(const PackCopy& copy) {
@@ -98,9 +115,13 @@ raft::Bytes encode(const PackEntry& entry) {
   const auto compacted = words.empty() ? 0 : builder.CreateVectorOfStructs(words);
   const auto tombstone_topic = topics.empty() ? 0 : builder.CreateVectorOfStrings(topics);
   const auto tombstone_position = positions.empty() ? 0 : builder.CreateVector(positions);
+  std::vector<fbs::Recount> rows;
+  rows.reserve(entry.recounts.size());
+  for (const Recount& each : entry.recounts) { rows.emplace_back(each.correction, each.from.value, each.topic); }
+  const auto recounts = rows.empty() ? 0 : builder.CreateVectorOfStructs(rows);
   builder.Finish(fbs::CreatePackEntry(builder, entry.time_ms, static_cast<fbs::PackAction>(entry.action),
                                       entry.first.value, entry.last.value, compacted, tombstone_topic,
-                                      tombstone_position, entry.compaction.cleaned_to.value, copy));
+                                      tombstone_position, entry.compaction.cleaned_to.value, copy, recounts));
   return release(builder);
 }
 
@@ -117,13 +138,14 @@ std::expected<PackEntry, Error> decode_pack(const raft::Bytes& data) {
                   .first = raft::Index{table->first()},
                   .last = raft::Index{table->last()},
                   .compaction = decode_compaction(*table, rules),
-                  .copy = decode_copy(*table, rules)};
+                  .copy = decode_copy(*table, rules),
+                  .recounts = decode_recounts(*table, rules)};
   const bool names_packs =
       entry.action == PackAction::merge || entry.action == PackAction::drop || entry.action == PackAction::store;
   rules.that(table->time_ms().has_value(), "time: present");
   rules.number(entry.time_ms, "time: below 2^62");
   rules.number(entry.last.value, "last: below 2^62");
-  rules.that(entry.action >= PackAction::cut && entry.action <= PackAction::archive, "action: a known one");
+  rules.that(entry.action >= PackAction::cut && entry.action <= PackAction::recount, "action: a known one");
   rules.that(names_packs == (entry.first != raft::Index{}), "first: of a merge, a drop or a store");
   rules.that(entry.action == PackAction::archive || (entry.action == PackAction::mark) == (entry.last == raft::Index{}),
              "last: of all but a mark");

@@ -25,6 +25,8 @@ enum class PackAction : std::uint8_t {
   store = 6,  ///< the pack from `first` to `last` has a verified copy in the bucket
   // --- from Level::upload_bound on
   archive = 7,  ///< no entry behind `last` was uploaded to the bucket; 0 = this entry's leader may upload any
+  // --- from Level::kept_usage on
+  recount = 8,  ///< a survey that began at entry `last` has found what compacted topics keep
 };
 
 /// The last tombstone of a deleted key that a topic loses.
@@ -43,6 +45,16 @@ struct Compaction {
   friend bool operator==(const Compaction&, const Compaction&) = default;
 };
 
+/// What quotas must add to the size of a topic or a later partition to get what it keeps.
+struct Recount {
+  std::uint32_t topic = 0;  ///< its number
+  Offset from;              ///< its floor at the time
+  std::int64_t correction = 0;
+  friend bool operator==(const Recount&, const Recount&) = default;
+};
+/// Apply takes about a millisecond for so many.
+inline constexpr std::size_t kRecountsMax = 1024;
+
 struct PackEntry {
   std::uint64_t time_ms = 0;
   PackAction action = PackAction::mark;
@@ -50,6 +62,7 @@ struct PackEntry {
   raft::Index last = {};
   Compaction compaction = {};
   PackCopy copy = {};  ///< of `store`
+  std::vector<Recount> recounts = {};
   friend bool operator==(const PackEntry&, const PackEntry&) = default;
 };
 

@@ -76,6 +76,11 @@ struct PublishColumns {
   std::span<const std::uint64_t> producer_sequence;  ///< epoch * kSequenceLimit + sequence
   std::span<const std::uint32_t> following_request;
 
+  std::span<const std::uint32_t> copy_request;
+  std::span<const std::uint64_t> copy_terms;  ///< of the two bits below
+  static constexpr std::uint64_t kStoresDuplicates = 1;
+  static constexpr std::uint64_t kPassesQuotas = 2;
+
   [[nodiscard]] std::uint32_t event_count() const { return static_cast<std::uint32_t>(body.ends.size()); }
   [[nodiscard]] std::uint32_t request_count() const { return static_cast<std::uint32_t>(request_end.size()); }
   [[nodiscard]] std::uint32_t header_count() const { return static_cast<std::uint32_t>(header_event.size()); }

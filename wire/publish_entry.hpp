@@ -35,6 +35,12 @@ struct Take {
   Position position;
 };
 
+/// Of a request whose events another cluster has accepted. No id refuses them (docs/api/standby.md#storing-copies).
+struct CopyTerms {
+  bool stores_duplicates = false;
+  bool passes_quotas = false;
+};
+
 /// Builds one publish request. Use it once: add events, then finish().
 class PublishBuilder {
  public:
@@ -75,6 +81,7 @@ struct RequestView {
   std::vector<GroupPosition> commits;          ///< only in a batch
   std::vector<Take> takes = {};                ///< from Level::schedule on; only leaders write them
   std::optional<ProducerBatch> producer = {};  ///< from Level::kafka on; only the Kafka port writes it
+  std::optional<CopyTerms> copy = {};          ///< from Level::standby_copies on
 };
 
 struct PublishColumns;
@@ -119,9 +126,12 @@ class PublishView {
   /// The value of this mark; nothing if the event does not have it.
   [[nodiscard]] std::optional<std::string_view> mark(std::uint32_t ordinal, std::string_view name) const;
   [[nodiscard]] std::size_t body_size(std::uint32_t ordinal) const;
+  /// See values::HeaderSize.
+  [[nodiscard]] std::size_t counted_header_size(std::uint32_t ordinal) const;
   [[nodiscard]] bool every_event_has_id() const;
   [[nodiscard]] bool has_takes() const;
   [[nodiscard]] bool has_producers() const;
+  [[nodiscard]] bool has_copies() const;
   /// See PublishBuilder::place.
   [[nodiscard]] bool has_placed() const;
   [[nodiscard]] bool is_placed(std::uint32_t ordinal) const;
@@ -161,6 +171,9 @@ class PublishView {
 
 /// The same request with other topics, one for each event. Requires names of 1 to 255 bytes. It may be too large.
 [[nodiscard]] raft::Bytes with_topics(const PublishView& request, std::span<const std::string_view> topics);
+
+/// The same request as a copy. It may be too large.
+[[nodiscard]] raft::Bytes as_copy(const PublishView& request, CopyTerms terms);
 
 /// A number that differs for each request and each run of a node; never 0.
 [[nodiscard]] std::uint64_t request_number(std::uint64_t boot_nonce, std::uint64_t number);

@@ -119,6 +119,15 @@ bool producers_hold(const PublishColumns& columns) {
          std::ranges::all_of(columns.producer_sequence, [](auto both) { return both < kEpochLimit * kSequenceLimit; });
 }
 
+bool copies_hold(const PublishColumns& columns) {
+  constexpr std::uint64_t kAllTerms = PublishColumns::kStoresDuplicates | PublishColumns::kPassesQuotas;
+  const Numbers requests = columns.copy_request;
+  return columns.copy_terms.size() == requests.size() &&
+         std::ranges::adjacent_find(requests, std::greater_equal{}) == requests.end() &&
+         (requests.empty() || requests.back() < columns.request_count()) &&
+         std::ranges::all_of(columns.copy_terms, [](auto terms) { return terms <= kAllTerms; });
+}
+
 }  // namespace
 
 const char* broken_rule(const PublishColumns& columns) {
@@ -148,6 +157,7 @@ const char* broken_rule(const PublishColumns& columns) {
   if (!are_events(columns.differing_event, columns)) { return "events that may differ: each once, in their order"; }
   if (!are_events(columns.placed_event, columns)) { return "placed events: each once, in their order"; }
   if (!producers_hold(columns)) { return "producers: one request, id, epoch and sequence per row, each in range"; }
+  if (!copies_hold(columns)) { return "copies: one request and known terms per row"; }
   return nullptr;
 }
 

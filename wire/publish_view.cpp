@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "values/event_marks.hpp"
+#include "values/header_size.hpp"
 #include "values/stored_header.hpp"
 #include "wire/entry_generated.h"
 #include "wire/entry_limits.hpp"
@@ -40,6 +41,8 @@ PublishColumns columns_of(const fbs::PublishEntry& entry) {
   columns.producer_id = elements(entry.producer_id());
   columns.producer_sequence = elements(entry.producer_sequence());
   columns.following_request = elements(entry.following_request());
+  columns.copy_request = elements(entry.copy_request());
+  columns.copy_terms = elements(entry.copy_terms());
   return columns;
 }
 
@@ -79,7 +82,7 @@ std::expected<PublishView, Error> PublishView::verify(raft::Bytes data) {
   if (!entry->time_ms() || *entry->time_ms() >= kNumberLimit) { return malformed("PUBLISH entry: no valid time"); }
   for (const auto* longs :
        {entry->expectation_next(), entry->commit_lease(), entry->commit_position(), entry->request_number(),
-        entry->take_position(), entry->producer_id(), entry->producer_sequence()}) {
+        entry->take_position(), entry->producer_id(), entry->producer_sequence(), entry->copy_terms()}) {
     if (longs != nullptr && !well_placed(longs->Data(), kAlignment)) {
       return malformed("PUBLISH entry: expectations, commits, takes, producers or request numbers are not aligned");
     }
@@ -156,6 +159,10 @@ RequestView PublishView::request(std::uint32_t number) const {
                         .sequence = static_cast<std::uint32_t>(columns.producer_sequence[row] % kSequenceLimit),
                         .follows = std::ranges::binary_search(columns.following_request, number)};
   }
+  if (const auto [row, past] = rows_with(columns.copy_request, number); row < past) {
+    request.copy = {.stores_duplicates = (columns.copy_terms[row] & PublishColumns::kStoresDuplicates) != 0,
+                    .passes_quotas = (columns.copy_terms[row] & PublishColumns::kPassesQuotas) != 0};
+  }
   return request;
 }
 
@@ -209,6 +216,16 @@ std::optional<std::string_view> PublishView::mark(std::uint32_t ordinal, std::st
   return std::nullopt;
 }
 
+std::size_t PublishView::counted_header_size(std::uint32_t ordinal) const {
+  const auto& columns = state_->columns;
+  const auto rows = rows_with(columns.header_event, ordinal);
+  values::HeaderSize size;
+  for (auto row = rows.from; row < rows.to; ++row) {
+    size.add(columns.header_name.at(row), columns.header_value.at(row));
+  }
+  return size.counted();
+}
+
 EventView PublishView::event(std::uint32_t ordinal) const {
   EventView event;
   read_event(ordinal, event);
@@ -242,6 +259,10 @@ bool PublishView::has_takes() const {
 
 bool PublishView::has_producers() const {
   return !state_->columns.producer_request.empty();
+}
+
+bool PublishView::has_copies() const {
+  return !state_->columns.copy_request.empty();
 }
 
 bool PublishView::has_placed() const {

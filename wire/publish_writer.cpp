@@ -1,5 +1,6 @@
 // Writes columns as one FlatBuffer. Each column is created once, at its final size, and filled part by part.
 #include <algorithm>
+#include <array>
 #include <cstring>
 
 #include "wire/dictionary.hpp"
@@ -15,7 +16,7 @@ using flatbuffers::Vector;
 using Parts = std::span<const PublishColumns* const>;
 using RowCount = std::uint32_t (PublishColumns::*)() const;
 
-/// The vtable, the table, the root, and the length and padding of 37 vectors.
+/// The vtable, the table, the root, and the length and padding of 39 vectors.
 constexpr std::size_t kFixedBytesMax = 768;
 /// Length, terminator and padding of a string, and the offset to it.
 constexpr std::size_t kStringBytesMax = 4 + 4 + 4;
@@ -37,7 +38,7 @@ std::size_t bytes_of(const PublishColumns& part) {
          part.expectation_next.size() * (sizeof(std::uint32_t) + sizeof(std::uint64_t)) +
          bytes_of(part.expectation_topics) +
          part.commit_lease.size() * (sizeof(std::uint32_t) + 2 * sizeof(std::uint64_t)) + bytes_of(part.commit_groups) +
-         part.take_event.size() * (sizeof(std::uint32_t) + sizeof(std::uint64_t)) +
+         (part.take_event.size() + part.copy_request.size()) * (sizeof(std::uint32_t) + sizeof(std::uint64_t)) +
          (part.differing_event.size() + part.placed_event.size() + part.following_request.size()) *
              sizeof(std::uint32_t) +
          part.producer_id.size() * (sizeof(std::uint32_t) + 2 * sizeof(std::uint64_t));
@@ -245,6 +246,8 @@ raft::Bytes write_publish(std::span<const PublishColumns* const> parts, std::uin
   const auto producer_id = writer.longs(&Columns::producer_id);
   const auto producer_request = writer.ordinals(&Columns::producer_request, &Columns::request_count);
   const auto following_request = writer.ordinals(&Columns::following_request, &Columns::request_count);
+  const auto copy_terms = writer.longs(&Columns::copy_terms);
+  const auto copy_request = writer.ordinals(&Columns::copy_request, &Columns::request_count);
   auto& builder = writer.builder();
   const auto request_number =
       request_numbers.empty() ? 0 : builder.CreateVector(request_numbers.data(), request_numbers.size());
@@ -254,8 +257,19 @@ raft::Bytes write_publish(std::span<const PublishColumns* const> parts, std::uin
       header_name.numbers, header_value.ends, header_value.blob, request_id.ends, request_id.blob, expectation_request,
       expectation_topics, expectation_next, commit_request, commit_groups, commit_lease, commit_position,
       request_number, take_event, take_position, differing_event, producer_request, producer_id, producer_sequence,
-      placed_event, following_request));
+      placed_event, following_request, copy_request, copy_terms));
   return release(builder);
+}
+
+raft::Bytes as_copy(const PublishView& request, CopyTerms terms) {
+  const std::array<std::uint32_t, 1> of_request{};
+  const std::array<std::uint64_t, 1> bits{(terms.stores_duplicates ? PublishColumns::kStoresDuplicates : 0) |
+                                          (terms.passes_quotas ? PublishColumns::kPassesQuotas : 0)};
+  PublishColumns columns = request.columns();
+  columns.copy_request = of_request;
+  columns.copy_terms = bits;
+  const PublishColumns* const only = &columns;
+  return write_publish({&only, 1}, 0);
 }
 
 }  // namespace weir::wire

@@ -41,6 +41,10 @@ TopicSettings TopicChange::applied_to(const TopicSettings& before) const {
 }
 
 Level TopicChange::level() const {
+  if (action == TopicAction::erase_key) { return Level::erased_keys; }
+  if (action == TopicAction::copy) { return Level::standby_copies; }
+  const unsigned flags = unsigned{senders.flags_on} | senders.flags_off;
+  if ((flags & std::to_underlying(SenderFlag::escaped_ids)) != 0) { return Level::escaped_ids; }
   if (quota) { return Level::quotas; }
   if (settings.expire_ms || unsets_expire) { return Level::expiry; }
   if (kafka_configs) { return Level::topic_configs; }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "raft/types.hpp"
+#include "wire/event.hpp"
 #include "wire/kafka.hpp"
 #include "wire/level.hpp"
 
@@ -70,8 +71,9 @@ enum class SenderFlag : std::uint8_t {
   status_200 = 2,          ///< `status=200`
   verbatim_body = 4,       ///< `body=verbatim`
   ignore_query = 8,        ///< `query=ignore`
+  escaped_ids = 16,        ///< `id_join=escaped`, from Level::escaped_ids on
 };
-inline constexpr std::uint8_t kSenderFlags = 15;
+inline constexpr std::uint8_t kSenderFlags = 31;
 
 /// How requests are read that bring events to a topic, for senders that cannot say it themselves
 /// (docs/api/senders.md). From Level::sender_settings on.
@@ -99,10 +101,12 @@ struct SenderChange {
 
 /// Numbers are in the log: never re-used.
 enum class TopicAction : std::uint8_t {
-  put = 1,     ///< sets all settings; creates the topic if needed
-  create = 2,  ///< creates the topic; if it exists, it must have exactly these settings
-  change = 3,  ///< sets those that are not Kind::keep
-  remove = 4,  ///< deletes its events, ids and settings; offsets continue
+  put = 1,        ///< sets all settings; creates the topic if needed
+  create = 2,     ///< creates the topic; if it exists, it must have exactly these settings
+  change = 3,     ///< sets those that are not Kind::keep
+  remove = 4,     ///< deletes its events, ids and settings; offsets continue
+  erase_key = 5,  ///< from Level::erased_keys on: deletes a key of a closed topic, without an event
+  copy = 6,       ///< from Level::standby_copies on: like put, and passes quotas
 };
 
 /// Limits for all topics that match a pattern together; 0 = none. From Level::quotas on.
@@ -131,6 +135,7 @@ struct TopicChange {
   bool unsets_expire = false;  ///< the same for `expire_ms`
   /// Only for a pattern. It replaces the one that it has; empty = that stays, unless the defaults are removed.
   std::optional<Quota> quota = {};
+  Hash128 key = {};  ///< of TopicAction::erase_key: key_hash()
   friend bool operator==(const TopicChange&, const TopicChange&) = default;
 
   [[nodiscard]] bool is_of_pattern() const { return topic.contains('*'); }

@@ -69,7 +69,8 @@ TopicChange decode_change(const fbs::TopicChange& table, std::string_view topic,
                      .unsets_compact = table.unsets_compact(),
                      .partitions = table.partitions(),
                      .unsets_copied_ids = table.unsets_copied_ids(),
-                     .unsets_expire = table.unsets_expire()};
+                     .unsets_expire = table.unsets_expire(),
+                     .key = {.high = table.key_high(), .low = table.key_low()}};
   rules.that(change.partitions <= values::kPartitionsMax, "partitions: at most 1,000");
   change.settings.compact = table.compact();
   change.settings.keeps_copied_ids = table.keeps_copied_ids();
@@ -81,7 +82,7 @@ TopicChange decode_change(const fbs::TopicChange& table, std::string_view topic,
   }
   if (table.kafka_configs() != nullptr) { change.kafka_configs = decode_kafka_configs(table.kafka_configs(), rules); }
   const auto settings = change.settings.in_order();
-  rules.that(table.action() >= fbs::TopicAction::put && table.action() <= fbs::TopicAction::remove,
+  rules.that(table.action() >= fbs::TopicAction::put && table.action() <= fbs::TopicAction::copy,
              "action: a known one");
   rules.that(change.action != TopicAction::remove || change.senders == SenderChange{},
              "settings for senders: where set");
@@ -113,7 +114,7 @@ raft::Bytes encode(const TopicEntry& entry) {
         keep, change.senders.flags_on, change.senders.flags_off, change.settings.compact, change.unsets_compact,
         change.partitions, configs, change.settings.keeps_copied_ids, change.unsets_copied_ids,
         change.settings.expire_ms, change.unsets_expire, change.quota ? std::optional(quota.bytes) : std::nullopt,
-        quota.topics, quota.tenant_level));
+        quota.topics, quota.tenant_level, change.key.high, change.key.low));
   }
   builder.Finish(fbs::CreateTopicEntry(builder, entry.time_ms, builder.CreateVector(changes)));
   return release(builder);

@@ -1,5 +1,6 @@
 // The status and the counters of a node.
 #include <algorithm>
+#include <iterator>
 
 #include "broker/core/kafka/transaction_listings.hpp"
 #include "broker/core/node_parts.hpp"
@@ -66,6 +67,7 @@ NodeStatus Node::status() const {
   }
   status.warnings.clock = parts_->log_time.status();
   status.warnings.is_erasure_late_for_backup = parts_->packing.erasure().is_late_for_backup();
+  std::ranges::copy(parts_->packing.healing().without_copy(), std::back_inserter(status.warnings.damaged_packs));
   status.bucket = parts_->tiering.status();
   if (status.phase == Phase::forming) { append(status.why, parts_->roster.dialled_in_vain_text()); }
   if (!parts_->replica.has_begun()) { return status; }

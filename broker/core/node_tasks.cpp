@@ -32,6 +32,7 @@ void Node::Parts::list_tasks(Node& node, Disk& disk, const Clock& clock) {
   const auto free_space = [this] {
     if (writes.lacks_room()) { trimming.free_space(); }
   };
+  const auto hasten_compaction = [this] { packing.proposals().hasten_compaction(writes.quotas().take_pressed()); };
 
   // --- the log, and what is made from it
   tasks.add([this, &clock] { watch_clock(log_time, clock, life); }, kEveryTick, DependsOn::nothing);
@@ -64,6 +65,7 @@ void Node::Parts::list_tasks(Node& node, Disk& disk, const Clock& clock) {
   for (EnvelopeSweep& sweep : packing.sweeps()) { tasks.add(sweep, kNever, DependsOn::role); }
   tasks.add(fetching.timestamps, kEvery200Ms, DependsOn::state);
   tasks.add(writes.quotas(), kEveryTick, DependsOn::state);
+  tasks.add(hasten_compaction, kEvery200Ms, DependsOn::role);
 
   // --- what a leader writes by itself
   tasks.add(chores.retention, kEverySecond, DependsOn::role);

@@ -115,6 +115,8 @@ TopicEntry topic() {
            {"hooks", TopicAction::put, {}, {LineForm::data, Texts{"header:x-id", "json:/a"}, Texts{"x-event"}}},
            {"hooks", TopicAction::change, {}, {LineForm::events, Texts{}, {}}},
            {"old", TopicAction::remove, {}},
+           {"spare", TopicAction::copy, {}},
+           {.topic = "ended", .action = TopicAction::erase_key, .settings = {}, .key = key_hash("k")},
            {.topic = "table", .settings = {}, .kafka_configs = std::vector<NamedBytes>{{"segment.ms", "1"}, {"a", ""}}},
            {.topic = "table", .settings = {}, .kafka_configs = std::vector<NamedBytes>{}}}};
 }
@@ -153,7 +155,7 @@ TEST(TopicEntry, Fault088LiesAreRefused) {
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].topic = ""; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].topic = std::string(256, 't'); }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].action = TopicAction{0}; }));
-  EXPECT_TRUE(refused([](auto& e) { e.changes[0].action = TopicAction{5}; }));
+  EXPECT_TRUE(refused([](auto& e) { e.changes[0].action = TopicAction{7}; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].settings.age_ms.kind = Setting::Kind::keep; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].settings.age_ms = {Setting::Kind::keep, 0}; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].settings.age_ms = {Setting::Kind::value, 0}; }));
@@ -519,6 +521,10 @@ TEST(PositionSet, HasWhatWasAddedAndOnlyOneForm) {
   EXPECT_FALSE(PositionSet::of_words({{kNumberLimit / 64, 1}}));
 }
 
+PackEntry recount(std::vector<Recount> recounts) {
+  return {7, PackAction::recount, {}, raft::Index{9}, {}, {}, std::move(recounts)};
+}
+
 TEST(PackEntry, ComesBackAsItWasMade) {
   const std::vector<PackEntry> entries{{7, PackAction::cut, {}, raft::Index{9}},
                                        {7, PackAction::merge, raft::Index{2}, raft::Index{9}},
@@ -528,7 +534,8 @@ TEST(PackEntry, ComesBackAsItWasMade) {
                                        {0, PackAction::mark},
                                        {7, PackAction::archive},
                                        {7, PackAction::archive, {}, raft::Index{9}},
-                                       {7, PackAction::erase, {}, raft::Index{9}}};
+                                       {7, PackAction::erase, {}, raft::Index{9}},
+                                       recount({{3, Offset{5}, -700}, {4, Offset{0}, 12}})};
   for (const PackEntry& entry : entries) {
     const auto bytes = encode(entry);
     for (std::size_t shift = 0; shift < 8; ++shift) {
@@ -548,7 +555,10 @@ TEST(PackEntry, Fault088LiesAreRefused) {
   EXPECT_TRUE(refused(PackAction::cut, 0, 9, kNumberLimit));
   EXPECT_TRUE(refused(PackAction::cut, 0, kNumberLimit));
   EXPECT_TRUE(refused(PackAction{0}, 0, 9));
-  EXPECT_TRUE(refused(PackAction{8}, 0, 9));
+  EXPECT_TRUE(refused(PackAction{9}, 0, 9));
+  EXPECT_TRUE(refused(PackAction::recount, 0, 9)) << "without recounts";
+  EXPECT_FALSE(decode_pack(encode(recount(std::vector<Recount>(kRecountsMax + 1)))));
+  EXPECT_FALSE(decode_pack(encode(recount({{.topic = 1, .from = Offset{kNumberLimit}}}))));
   for (const auto spoil :
        {+[](PackCopy& copy) { copy.pack = 0; }, +[](PackCopy& copy) { copy.key = ""; },
         +[](PackCopy& copy) { copy.key = "a\nb"; }, +[](PackCopy& copy) { copy.key.resize(256, 'k'); },

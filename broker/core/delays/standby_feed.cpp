@@ -77,6 +77,7 @@ void StandbyFeed::read(const Pattern& pattern, std::optional<StandbyCursor> afte
   StandbyPage& page = reading->page;
   page.position = state_.last_position();
   page.time_ms = state_.time_ms();
+  page.tombstones_to = state_.topics().tombstones_to();
   page.is_reset = !after || after->index < known_after_ || after->index > known_to_ || after->scanned > page.position;
   page.next = page.is_reset ? StandbyCursor{.index = known_to_, .scanned = {}} : *after;
   // An event that has ended comes before the one that has taken over its id.

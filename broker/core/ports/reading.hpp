@@ -52,7 +52,9 @@ struct FromTime {
 struct FromKey {
   std::string key;
   std::uint64_t count = 1;
-  bool wants_tombstone = true;  ///< false: the read may begin at the end if the key is deleted
+  bool wants_tombstone = true;         ///< false: the read may begin at the end if the key is deleted
+  std::size_t reads_max = SIZE_MAX;    ///< after so many reads, the search returns what is left of it (ReadStart::rest)
+  std::optional<Position> up_to = {};  ///< where such a search resumes
 };
 /// The latest event of each key, and then all that follow.
 struct FromState {};
@@ -143,7 +145,8 @@ struct ReadStart {
   TopicLifecycle lifecycle = {};
   /// The offset to start from lies beyond the topic's end, and may be one of a forgotten topic of the same name.
   bool may_be_stale_offset = false;
-  raft::Index incarnation = {};  ///< StateView::incarnation of a single topic
+  raft::Index incarnation = {};      ///< StateView::incarnation of a single topic
+  std::optional<FromKey> rest = {};  ///< of a search that has paused; `state` then covers what it has found so far
 };
 
 /// Where a batch may end at its limits.

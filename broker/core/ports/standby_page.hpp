@@ -41,6 +41,7 @@ struct StandbyPage {
   /// How far the log was applied.
   Position position;
   std::uint64_t time_ms = 0;
+  Position tombstones_to;  ///< Topics::tombstones_to
 };
 
 using StandbyDone = std::move_only_function<void(std::expected<StandbyPage, wire::Refused>)>;

@@ -132,9 +132,10 @@ struct NodeWarnings {
   std::vector<std::string> plain_peers;  ///< who speaks to this node without a proof, although it has one
   ClockStatus clock;
   bool is_erasure_late_for_backup = false;
-  std::vector<std::string> other_clusters = {};  ///< one for each of their nodes that this one is in contact with
-  bool is_second_cluster = false;                ///< they are the reason for NodeStatus::writes_refused
-  std::vector<std::string> settings = {};        ///< those that differ between members, or do not fit the cluster
+  std::vector<std::string> other_clusters = {};   ///< one for each of their nodes that this one is in contact with
+  bool is_second_cluster = false;                 ///< they are the reason for NodeStatus::writes_refused
+  std::vector<std::string> settings = {};         ///< those that differ between members, or do not fit the cluster
+  std::vector<std::uint64_t> damaged_packs = {};  ///< of which no member has had a copy
 };
 
 struct NodeStatus {

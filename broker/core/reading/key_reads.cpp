@@ -34,18 +34,25 @@ struct KeyReads::Search {
   FromKey missing;  ///< its count falls with each event that is found
   ReadStart start;  ///< before the oldest event that was found so far
   LogReader::StartDone done;
-  ReadState next = {.after = start.last_position, .direction = Direction::backward};
+  ReadState next = {.after = missing.up_to.value_or(start.last_position), .direction = Direction::backward};
+  std::size_t reads = 0;
 
-  /// True: the search is over.
+  /// True: the search is over, or must be asked for again.
   [[nodiscard]] bool take(const ReadBatch& batch, const Tables& tables) {
     for (const ReadEvent& event : batch.events) {
       if (missing.count == 0 || event.entry->key(event.ordinal) != missing.key) { continue; }
-      if (!missing.wants_tombstone && may_have_lost_delete(tables, event)) { return true; }
+      if (has_erased_key(tables, event) || (!missing.wants_tombstone && may_have_lost_delete(tables, event))) {
+        return true;
+      }
       start.state.after = event.position.prev();
       --missing.count;
     }
     next = batch.next;
-    return missing.count == 0 || batch.up_to_date;
+    if (missing.count == 0 || batch.up_to_date) { return true; }
+    if (++reads < missing.reads_max) { return false; }
+    start.rest = missing;
+    start.rest->up_to = next.after;
+    return true;
   }
 };
 
@@ -58,7 +65,7 @@ KeyReads::~KeyReads() {
 void KeyReads::start(Selector selector, FromKey from, ReadStart start, LogReader::StartDone done) {
   const auto name = selector.single_topic();
   const auto topic = name ? state_.topics().find(*name) : std::nullopt;
-  const bool has_table = topic && from.count == 1 && state_.topics()[*topic].settings.compact == true;
+  const bool has_table = topic && from.count == 1 && !from.up_to && state_.topics()[*topic].settings.compact == true;
   auto asked = std::make_unique<Search>(std::move(selector), std::move(from), std::move(start), std::move(done));
   if (!has_table) {
     search(std::move(asked));
@@ -71,10 +78,10 @@ void KeyReads::start(Selector selector, FromKey from, ReadStart start, LogReader
                  asked->done(std::unexpected(start_error_of(table.error())));
                  return;
                }
-               const auto latest =
-                   table ? (*table)->latest(*asked->selector.single_topic(), asked->missing.key) : std::nullopt;
-               if (latest && state_.tables().key_deletes.find(*asked->selector.single_topic()) != nullptr) {
-                 // Only the event says which partition it is in.
+               const std::string own(*asked->selector.single_topic());
+               const auto latest = table ? (*table)->latest(own, asked->missing.key) : std::nullopt;
+               if (latest && (state_.tables().key_deletes.find(own) != nullptr || state_.topics().is_closed(own))) {
+                 // The event may be no part of the state.
                  asked->next.after = *latest;
                  return search(std::move(asked));
                }
@@ -118,6 +125,7 @@ void KeyReads::read_state(const Selector& selector, ReadState from, ReadLimits l
                                 std::erase_if(batch->events, [&](const ReadEvent& event) {
                                   return event.position <= as_of &&
                                          (!table->has(event.position, as_of) ||
+                                          has_erased_key(state_.tables(), event) ||
                                           (spans_partitions && may_have_lost_delete(state_.tables(), event)));
                                 });
                                 batch->complete_at = std::max(batch->complete_at, table->complete_at(as_of));

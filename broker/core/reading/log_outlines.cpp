@@ -39,6 +39,8 @@ void outline_changes(const std::vector<Change>& changes, std::string Change::* n
       return "store " + stretch;
     case wire::PackAction::archive:
       return entry.last == raft::Index{} ? "archive from here" : "archived at most to " + last;
+    case wire::PackAction::recount:
+      return "recount as of " + last;
     case wire::PackAction::mark:
       break;
   }

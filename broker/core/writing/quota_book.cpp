@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "broker/core/state/query/topic_usage.hpp"
 #include "values/partition_name.hpp"
 
 namespace weir::broker {
@@ -44,6 +45,16 @@ std::expected<UsagePage, wire::Refused> QuotaBook::usage(const UsageQuery& query
   return page;
 }
 
+void QuotaBook::press(const Account& account) {
+  const auto changed = compactable_.extract(account);
+  if (changed.empty()) { return; }
+  for (const TopicId id : changed.mapped()) {
+    const Topic topic = state_.topics()[id];
+    Position& last = pressed_[std::string(values::whole_topic(topic.name))];
+    last = std::max(last, topic.last_position);
+  }
+}
+
 void QuotaBook::applied(const Applied& applied) {
   if (defaults_digest_ != state_.topics().defaults().digest()) { tick(); }
   if (rows_.empty()) { return; }
@@ -68,7 +79,7 @@ void QuotaBook::count_more(Row& row, std::size_t& budget) {
     if (!pattern.matches(each->first)) { continue; }
     const std::uint64_t now = count(each->second);
     counted_.set(each->second, now);
-    book(row, each->first, 0, now);
+    book(row, each->second, 0, now);
   }
   row.uncounted.reset();
 }
@@ -77,6 +88,8 @@ void QuotaBook::reset() {
   defaults_digest_ = 0;
   rows_.clear();
   used_.clear();
+  compactable_.clear();
+  pressed_.clear();
   counted_ = {};
 }
 
@@ -98,6 +111,7 @@ void QuotaBook::follow_defaults() {
   }
   for (const auto& [pattern, row] : before) {
     used_.erase(used_.lower_bound({pattern, ""}), used_.lower_bound({pattern + '\0', ""}));
+    compactable_.erase(compactable_.lower_bound({pattern, ""}), compactable_.lower_bound({pattern + '\0', ""}));
   }
   if (rows_.empty()) { counted_ = {}; }
   defaults_digest_ = defaults.digest();
@@ -107,25 +121,31 @@ void QuotaBook::follow_defaults() {
 std::uint64_t QuotaBook::count(TopicId id) {
   const Topic topic = state_.topics()[id];
   const std::uint64_t before = counted_[id];
-  const std::uint64_t waiting =
-      state_.schedule().payload_of(id) + state_.tables().staged_batches.index().size_of(id).bytes;
-  const std::uint64_t now = topic.removed ? 0 : topic.bytes + waiting + 1;
-  if (now == before) { return now; }
+  const std::uint64_t now = topic.removed ? 0 : kept_usage(state_, id) + waiting_usage(state_, id) + 1;
+  // A tombstone has no size, and still gives compaction something to do.
+  if (now == before && topic.settings.compact != true) { return now; }
   bool has_quota = false;
   for (const Row& row : rows_) {
     if ((row.uncounted && topic.name >= *row.uncounted) || !row.defaults.pattern.matches(topic.name)) { continue; }
-    book(row, topic.name, before, now);
+    book(row, id, before, now);
     has_quota = true;
   }
   counted_.set(id, has_quota ? now : 0);
   return now;
 }
 
-void QuotaBook::book(const Row& row, std::string_view topic, std::uint64_t before, std::uint64_t now) {
+void QuotaBook::book(const Row& row, TopicId id, std::uint64_t before, std::uint64_t now) {
+  const Topic topic = state_.topics()[id];
   const std::uint64_t more_live = std::min<std::uint64_t>(now, 1) - std::min<std::uint64_t>(before, 1);  // may wrap
-  const auto account = used_.try_emplace(account_of(row.defaults, topic)).first;
+  const auto account = used_.try_emplace(account_of(row.defaults, topic.name)).first;
   account->second.bytes += now - before - more_live;
-  account->second.topics += values::is_later_partition(topic) ? 0 : more_live;
+  account->second.topics += values::is_later_partition(topic.name) ? 0 : more_live;
+  if (topic.settings.compact == true) {
+    compactable_[account->first].insert(id);
+  } else if (const auto known = compactable_.find(account->first); known != compactable_.end()) {
+    known->second.erase(id);
+    if (known->second.empty()) { compactable_.erase(known); }
+  }
   if (account->second == QuotaUsage{}) { used_.erase(account); }
 }
 

@@ -7,6 +7,7 @@
 #include <expected>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -14,6 +15,7 @@
 
 #include "broker/core/ports/quota_usage.hpp"
 #include "broker/core/state/apply/applied.hpp"
+#include "broker/core/state/query/retention.hpp"
 #include "broker/core/state/query/state_view.hpp"
 #include "broker/core/tasks/task.hpp"
 
@@ -32,6 +34,11 @@ class QuotaBook : public Task {
   [[nodiscard]] QuotaUsage used(const Account& account) const;
   [[nodiscard]] std::expected<UsagePage, wire::Refused> usage(const UsageQuery& query) const;
 
+  /// The account has refused a write. Its compacted topics that have changed since the last time may make room.
+  void press(const Account& account);
+  /// Those topics since the last call, and their last positions.
+  [[nodiscard]] TopicPositions take_pressed() { return std::exchange(pressed_, {}); }
+
   void applied(const Applied& applied);
   void tick() override;
   void reset() override;
@@ -48,7 +55,7 @@ class QuotaBook : public Task {
   void count_more(Row& row, std::size_t& budget);
   /// Returns what counted_ has for a topic with a quota.
   std::uint64_t count(TopicId id);
-  void book(const Row& row, std::string_view topic, std::uint64_t before, std::uint64_t now);
+  void book(const Row& row, TopicId id, std::uint64_t before, std::uint64_t now);
 
   const StateView& state_;
   std::size_t looks_;
@@ -56,6 +63,8 @@ class QuotaBook : public Task {
   std::vector<Row> rows_;  ///< those with a quota
   std::map<Account, QuotaUsage> used_;
   TopicMap<std::uint64_t> counted_;  ///< of each live topic that has a quota: its bytes + 1
+  std::map<Account, std::set<TopicId>> compactable_;
+  TopicPositions pressed_;
 };
 
 }  // namespace weir::broker

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/core/state/query/id_search.hpp"
+#include "broker/core/state/query/topic_usage.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "broker/core/state/tables/transactions/staging.hpp"
 #include "values/event_marks.hpp"
@@ -118,12 +119,13 @@ std::optional<wire::Refused> QuotaGate::add(const WriteRequest& request, Growths
   }
   // A delayed event has counted since it was scheduled, and a transaction's since it was staged.
   if (events->has_takes()) { return std::nullopt; }
+  if (events->has_copies() && events->request(0).copy->passes_quotas) { return std::nullopt; }
   std::optional<wire::Refused> refused;
   for (std::uint32_t next = 0; !refused && next < events->event_count();) {
     const std::string_view topic = destination(*events, next);
     std::uint64_t bytes = 0;
     for (; next < events->event_count() && destination(*events, next) == topic; ++next) {
-      bytes += events->body_size(next);
+      bytes += size_of(*events, next);
     }
     refused = add(topic, {.bytes = bytes}, growths);
   }
@@ -139,16 +141,21 @@ std::optional<wire::Refused> QuotaGate::add(const WriteRequest& request, Growths
   return refused;
 }
 
+std::uint64_t QuotaGate::size_of(const wire::PublishView& events, std::uint32_t ordinal) const {
+  const bool counts_headers = state_.level() >= wire::Level::kept_usage;
+  return events.body_size(ordinal) + (counts_headers ? events.counted_header_size(ordinal) : 0);
+}
+
 QuotaGate::Demand QuotaGate::demand_of(const wire::PublishView& events, std::uint32_t ordinal) const {
   const wire::EventView event = events.event(ordinal);
-  if (event.body.size() <= kPassingBytesMax && ends_something(state_, events, ordinal)) {
-    return {.bytes = event.body.size(), .needs_room = false};
+  const std::uint64_t size = size_of(events, ordinal);
+  if (size <= kPassingBytesMax && ends_something(state_, events, ordinal)) {
+    return {.bytes = size, .needs_room = false};
   }
   const auto delayed = events.mark(ordinal, values::kReplaceMark) ? open_envelope(event, 0) : std::nullopt;
   const Schedule::Row* const replaced = delayed ? state_.schedule().find(Schedule::key_of(delayed->event)) : nullptr;
-  if (replaced == nullptr) { return {.bytes = event.body.size()}; }
-  const std::uint64_t more =
-      event.body.size() - std::min<std::uint64_t>(event.body.size(), replaced->second.payload_bytes);
+  if (replaced == nullptr) { return {.bytes = size}; }
+  const std::uint64_t more = size - std::min<std::uint64_t>(size, replaced->second.payload_bytes);
   return {.bytes = more, .needs_room = more > 0};
 }
 
@@ -158,7 +165,7 @@ bool QuotaGate::retention_makes_room(std::string_view topic, std::uint64_t used,
   if (!id) { return false; }
   const Topic own = state_.topics()[*id];
   const std::uint64_t kept = own.settings.bytes.value;
-  const std::uint64_t others = used - std::min(used, own.bytes);
+  const std::uint64_t others = used - std::min(used, kept_usage(state_, *id));
   return kept != 0 && own.partitions == 1 && others + kept <= limit;
 }
 
@@ -176,6 +183,7 @@ std::optional<wire::Refused> QuotaGate::add(std::string_view topic, Demand deman
     const std::uint64_t needed = used.bytes + all.bytes + (bytes == 0 ? 1 : 0);
     if (limit != 0 && demand.needs_room && needed > limit &&
         (needed > 2 * limit || !retention_makes_room(topic, used.bytes, limit))) {
+      book_.press(account);
       return over_quota(account, "quota.bytes", row.quota.bytes);
     }
     if (row.quota.topics == 0 || state_.topics().find_live(topic)) { continue; }

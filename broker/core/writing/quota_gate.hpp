@@ -38,6 +38,7 @@ class QuotaGate {
     std::uint64_t bytes = 0;
     bool needs_room = true;  ///< false: it passes a full quota
   };
+  [[nodiscard]] std::uint64_t size_of(const wire::PublishView& events, std::uint32_t ordinal) const;
   [[nodiscard]] Demand demand_of(const wire::PublishView& events, std::uint32_t ordinal) const;
   /// Whether the topic's own retention will bring the account back within `limit`.
   [[nodiscard]] bool retention_makes_room(std::string_view topic, std::uint64_t used, std::uint64_t limit) const;

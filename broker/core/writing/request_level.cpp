@@ -34,6 +34,7 @@ struct LevelOfRequest {
     return change.partitions == 0 ? Level::kafka : Level::topic_configs;
   }
   Level operator()(const wire::PublishView& events) const {
+    if (events.has_copies()) { return Level::standby_copies; }
     if (events.has_marks() && !events.has_takes()) { return Level::marks; }
     if (events.has_producers() && (events.has_takes() || events.topics().front() == kStagingTopic)) {
       return Level::transactions;

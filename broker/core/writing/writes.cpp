@@ -283,7 +283,7 @@ Repeatable Writes::repeatable(const WriteRequest& request) const {
     return claim->level() == wire::Level::first ? Repeatable::yes : Repeatable::no;
   }
   const auto* events = std::get_if<wire::PublishView>(&request);
-  if (events != nullptr && events->has_producers()) { return Repeatable::no; }
+  if (events != nullptr && (events->has_producers() || events->has_copies())) { return Repeatable::no; }
   const bool again = events == nullptr || !events->request(0).request_id.empty() ||
                      (events->every_event_has_id() && all_destinations(*events, [this](std::string_view topic) {
                         return state_.topics().remembers_ids(topic);
@@ -302,7 +302,8 @@ std::optional<wire::Refused> Writes::refuse_unknown_topic(const WriteJob& job) c
   const auto* claim = std::get_if<wire::IdClaim>(&job.request);
   const bool claim_creates = claim != nullptr && claim->action == wire::ClaimAction::claim && claim->lease_ms == 0 &&
                              state_.topics().is_created_by_claim(claim->topic);
-  if (events == nullptr && !claim_creates) { return std::nullopt; }
+  // Whoever may store copies may also create their topics.
+  if (events == nullptr ? !claim_creates : events->has_copies()) { return std::nullopt; }
   std::string_view last;
   const auto is_known = [this, &last](std::string_view topic) {
     last = topic;

@@ -14,6 +14,7 @@
 #include "values/json_slices.hpp"
 #include "values/partition_name.hpp"
 #include "values/text_file.hpp"
+#include "values/typed.hpp"
 #include "values/utf8.hpp"
 #include "wire/publish_entry.hpp"
 
@@ -227,10 +228,19 @@ std::expected<BatchRequest, Failure> atomic_batch(const Request& request, const 
   return batch_of(*members, *std::move(key), lineage, limits, shared, next, level);
 }
 
+Taken take_copy(BatchRequest& batch, std::string_view text) {
+  const std::string word = values::word(text);
+  if (word != "all" && word != "new") { return refuse("copy can only be all or new, not " + values::quoted(text)); }
+  if (batch.atomic == Atomic::no || batch.lone_commit) { return refuse("copy is for atomic batches with events"); }
+  batch.copy = {.stores_duplicates = word == "all"};
+  return {};
+}
+
 }  // namespace
 
 bool BatchRequest::is_known_again() const {
-  return lone_commit || !key.empty() || std::ranges::none_of(ids, [](const std::string& id) { return id.empty(); });
+  const auto is_none = [](const std::string& id) { return id.empty(); };
+  return lone_commit || !key.empty() || (!copy && std::ranges::none_of(ids, is_none));
 }
 
 std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& members, std::string key,
@@ -283,7 +293,7 @@ std::expected<BatchRequest, Failure> parse_batch(const Request& request, const L
                                                  const HttpLimits& limits, wire::Level level) {
   const auto query =
       Query::parse(request.query, {"timeout", "key", "source", "atomic", "delay", "deliver_at", "next", "next_lease",
-                                   "claim_id", "max_bytes", "data", "last", "ttl", "replace"});
+                                   "claim_id", "max_bytes", "data", "last", "ttl", "replace", "copy"});
   if (!query) { return refuse(query.error()); }
   const auto timeout = parse_timeout(query->get("timeout"), limits.publish_timeout_ms);
   if (!timeout) { return std::unexpected(timeout.error()); }
@@ -297,7 +307,12 @@ std::expected<BatchRequest, Failure> parse_batch(const Request& request, const L
   }
   auto batch = *atomic == Atomic::yes ? atomic_batch(request, lineage, *shared, next, limits, level)
                                       : non_atomic_batch(request.body, *shared, limits);
-  if (batch) { batch->timeout_ms = *timeout; }
+  if (!batch) { return batch; }
+  batch->timeout_ms = *timeout;
+  const auto copy = query->get("copy");
+  if (auto taken = copy ? take_copy(*batch, *copy) : Taken(); !taken) {
+    return std::unexpected(std::move(taken.error()));
+  }
   return batch;
 }
 

@@ -38,6 +38,7 @@ struct BatchRequest {
   std::optional<wire::GroupChange> lone_commit;  ///< set if the batch has no events, only this
   std::string key;                               ///< its Idempotency-Key or Weir-Id; empty = none
   std::optional<ClaimQuery> next;                ///< follows the commit
+  std::optional<wire::CopyTerms> copy;           ///< `bytes` do not have them yet
   std::uint32_t timeout_ms = 0;
   std::size_t payload_bytes = 0;
 

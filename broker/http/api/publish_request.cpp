@@ -138,11 +138,11 @@ std::expected<PublishRequest, Failure> parse_publish(const Request& request, std
                                                      std::string_view epoch, const HttpLimits& limits, Plus plus,
                                                      const wire::SenderSettings& of_topic) {
   if (auto checked = check_topic(topic); !checked) { return std::unexpected(bad_request(std::move(checked.error()))); }
-  auto query = Query::parse(
-      ignores_query(request, of_topic) ? std::string_view() : request.query,
-      {"id",     "source", "key",        "expect",   "ack",    "timeout", "trace",     "lines", "id_from", "keep",
-       "atomic", "delay",  "deliver_at", "id_reuse", "status", "body",    "partition", "last",  "ttl",     "replace"},
-      "id_from");
+  auto query = Query::parse(ignores_query(request, of_topic) ? std::string_view() : request.query,
+                            {"id",     "source",  "key",       "expect", "ack",   "timeout",    "trace",
+                             "lines",  "id_from", "keep",      "atomic", "delay", "deliver_at", "id_reuse",
+                             "status", "body",    "partition", "last",   "ttl",   "replace",    "id_join"},
+                            "id_from");
   if (!query) { return std::unexpected(bad_request(std::move(query.error()))); }
   const auto senders = parse_sender_options(*query, request, of_topic);
   if (!senders) { return std::unexpected(bad_request(senders.error())); }

@@ -233,10 +233,11 @@ bool sends_lines(const Request& request) {
   return false;
 }
 
-std::expected<std::string, std::string> id_at(const std::vector<IdPlace>& places, const Request& request,
+std::expected<std::string, std::string> id_at(const SenderOptions& options, const Request& request,
                                               std::string_view sent, std::size_t bytes_max) {
+  const bool escapes = options.has(wire::SenderFlag::escaped_ids) && options.id_from.size() > 1;
   std::string id;
-  for (const IdPlace& place : places) {
+  for (const IdPlace& place : options.id_from) {
     if (!place.steps.empty() && sent.empty()) {
       return std::unexpected("the event is not JSON, so it has nothing at " + place.text);
     }
@@ -247,7 +248,10 @@ std::expected<std::string, std::string> id_at(const std::vector<IdPlace>& places
       return std::unexpected("the event has no id: there is nothing at " + place.text + ", which id_from names");
     }
     if (!id.empty()) { id += ':'; }
-    id += part;
+    for (const char c : part) {
+      if (escapes && (c == ':' || c == '\\')) { id += '\\'; }
+      id += c;
+    }
   }
   if (!values::is_utf8(id)) { return std::unexpected("the event's id is not UTF-8"); }
   return id.size() <= bytes_max ? id : values::to_text(values::sha256(id)).substr(0, bytes_max);

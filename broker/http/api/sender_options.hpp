@@ -36,6 +36,7 @@ inline constexpr auto kFlagSpellings = std::to_array<FlagSpelling>({
     {wire::SenderFlag::status_200, "status", "200", "exact"},
     {wire::SenderFlag::verbatim_body, "body", "verbatim", "guess"},
     {wire::SenderFlag::ignore_query, "query", "ignore", "check"},
+    {wire::SenderFlag::escaped_ids, "id_join", "escaped", "plain"},
 });
 /// Whether `text` turns the flag on. The error is the detail of a 400 response.
 [[nodiscard]] std::expected<bool, std::string> parse_flag(const FlagSpelling& spelling, std::string_view text);
@@ -66,9 +67,10 @@ struct SenderOptions {
 [[nodiscard]] std::expected<std::string, std::string> check_id_place(std::string_view text);
 [[nodiscard]] std::expected<std::string, std::string> check_kept_name(std::string_view text);
 
-/// The id of one event, made of what stands at `places`. `sent`: the event's JSON as it was sent, checked; empty if it
-/// is not JSON. An id longer than `bytes_max` becomes its SHA-256. The error names the place where there is no value.
-[[nodiscard]] std::expected<std::string, std::string> id_at(const std::vector<IdPlace>& places, const Request& request,
+/// The id of one event, made of what stands at the places of `id_from`. `sent`: the event's JSON as it was sent,
+/// checked; empty if it is not JSON. An id longer than `bytes_max` becomes its SHA-256. The error names the place where
+/// there is no value.
+[[nodiscard]] std::expected<std::string, std::string> id_at(const SenderOptions& options, const Request& request,
                                                             std::string_view sent, std::size_t bytes_max);
 
 }  // namespace weir::broker::http

@@ -274,7 +274,7 @@ std::expected<void, Failure> parse_member(const JsonMember& member, ParsedSettin
   return std::unexpected(
       bad_request("the body has an unknown member '" + member.name +
                   "'; the known members are retention, dedup, compact, partitions, lines, id_from, "
-                  "keep, id_reuse, status, body, query, copied_ids, kafka_configs, expire and quota"));
+                  "id_join, keep, id_reuse, status, body, query, copied_ids, kafka_configs, expire and quota"));
 }
 
 }  // namespace

@@ -93,6 +93,8 @@ R"json({
   "keep": {"name": "keep", "in": "query", "description": "Request headers to store with the event, separated by commas.", "schema": {"type": "string"}, "example": "x-request-id,user-agent"},
   "from": {"name": "from", "in": "query", "description": "`earliest`, `latest`, `state` (the latest event of each key), an offset, `-10` (the last ten), a time, `after:CURSOR` or `group:NAME`. With `order=desc`: `latest`, an offset, a time or `before:CURSOR`.", "schema": {"type": "string"}, "example": "earliest"},
   "current_key": {"name": "key", "in": "query", "description": "Without it: the events that have no key.", "schema": {"type": "string"}, "example": "A7"},
+  "copy": {"name": "copy", "in": "query", "description": "For standbys: no id refuses the events. `new` skips duplicates, and `all` stores them too.", "schema": {"enum": ["all", "new"]}, "example": "new"},
+  "id_join": {"name": "id_join", "in": "query", "description": "`escaped`: the values of several `id_from` are joined without ambiguity.", "schema": {"enum": ["escaped", "plain"]}, "example": "escaped"},
   "id_reuse": {"name": "id_reuse", "in": "query", "description": "`duplicate`: an id that is stored with other content is a duplicate, and not 422.", "schema": {"enum": ["duplicate", "refuse"]}, "example": "duplicate"},
   "status": {"name": "status", "in": "query", "description": "`200`: respond with that in place of 201 and 202.", "schema": {"enum": ["200", "exact"]}, "example": "200"},
   "body": {"name": "body", "in": "query", "description": "`verbatim`: a form keeps its content type.", "schema": {"enum": ["verbatim", "guess"]}, "example": "verbatim"},
@@ -116,6 +118,7 @@ R"json({
   "usage_from": {"name": "from", "in": "query", "description": "`next` of the page before.", "schema": {"type": "string"}, "example": "acme"},
   "match": {"name": "match", "in": "query", "required": true, "description": "The pattern of the topics to remove.", "schema": {"type": "string"}, "example": "jobs/**"},
   "match_after": {"name": "after", "in": "query", "description": "`next` of the step before.", "schema": {"type": "string"}, "example": "jobs/17"},
+  "topic_copy": {"name": "copy", "in": "query", "description": "For standbys, with an admin's token: create the topic whatever quotas say.", "schema": {"type": "boolean"}, "example": false},
   "topic_dry_run": {"name": "dry_run", "in": "query", "description": "Change nothing, and respond with a DryRun: what would be deleted.", "schema": {"type": "boolean"}, "example": false},
   "page_limit": {"name": "limit", "in": "query", "schema": {"type": "integer", "minimum": 1, "maximum": 1000}, "example": 100},
   "principal": {"name": "principal", "in": "query", "description": "A token's name, or `jwt:` and a subject.", "schema": {"type": "string"}, "example": "jwt:ann"},
@@ -271,7 +274,7 @@ R"json({
   "BatchCommits": {"description": "One commit, or an array with one for each group.", "oneOf": [{"$ref": "#/components/schemas/BatchCommit"}, {"type": "array", "items": {"$ref": "#/components/schemas/BatchCommit"}}]},
   "BatchExpectations": {"type": "object", "description": "The next offset, by topic.", "additionalProperties": {"type": "object", "required": ["next"], "properties": {"partition": {"$ref": "#/components/schemas/Partition"}, "next": {"type": "integer"}}}},
   "StandbyPage": {"type": "object", "required": ["reset", "up_to_date", "position", "time_ms", "listed_to", "next_after", "changed", "ended", "waiting"], "properties": {
-    "reset": {"type": "boolean"}, "up_to_date": {"type": "boolean"}, "position": {"type": "integer"}, "time_ms": {"type": "integer"}, "listed_to": {"type": "integer"}, "next_after": {"type": "string"},
+    "reset": {"type": "boolean"}, "up_to_date": {"type": "boolean"}, "position": {"type": "integer"}, "time_ms": {"type": "integer"}, "listed_to": {"type": "integer"}, "tombstones_to": {"type": "integer"}, "next_after": {"type": "string"},
     "changed": {"type": "array", "items": {"type": "string"}},
     "ended": {"type": "array", "items": {"type": "object", "required": ["due_ms", "number"], "properties": {"due_ms": {"type": "integer"}, "number": {"type": "integer"}}}},
     "waiting": {"type": "array", "items": {"type": "object", "required": ["due_ms", "number", "event"], "properties": {"due_ms": {"type": "integer"}, "number": {"type": "integer"}, "event": {"$ref": "#/components/schemas/NewEvent"}}}}
@@ -310,6 +313,7 @@ R"json({
     "copied_ids": {"enum": ["keep", "ignore", null], "description": "Whether an id counts that a Kafka client has copied from a fetched record. It stays if a PUT omits it."},
     "kafka_configs": {"type": ["object", "null"], "additionalProperties": {"type": ["string", "integer"]}, "description": "Kafka's configs of compaction, timestamps and sizes. They stay if a PUT omits them."},
     "lines": {"enum": ["data", "events", null], "description": "How requests are read that do not say it themselves, like all that follow."},
+    "id_join": {"enum": ["escaped", "plain", null]},
     "id_reuse": {"enum": ["duplicate", "refuse", null]}, "status": {"enum": [200, "200", "exact", null]},
     "body": {"enum": ["verbatim", "guess", null]}, "query": {"enum": ["ignore", "check", null]},
     "id_from": {"type": ["string", "array", "null"], "items": {"type": "string"}},

@@ -9,8 +9,10 @@
 #include "broker/http/routes/claim_routes.hpp"
 #include "broker/http/routes/each_route.hpp"
 #include "broker/http/routes/route_parts.hpp"
+#include "broker/service/access/rights.hpp"
 #include "broker/service/session/authentication.hpp"
 #include "broker/service/session/offload.hpp"
+#include "wire/entry_limits.hpp"
 
 namespace weir::broker::http {
 
@@ -18,6 +20,15 @@ namespace {
 
 std::size_t batch_bytes_max(const Request& /*request*/, const std::string& /*name*/, NetThread& thread) {
   return batch_body_bytes_max(thread.limits());
+}
+
+/// Only an admin could also raise the quotas.
+Decision make_copy(BatchRequest& batch, const Caller& caller) {
+  batch.copy->passes_quotas = allows(caller, wire::Verb::admin, {});
+  const auto events = wire::PublishView::verify(std::move(batch.bytes));
+  if (events) { batch.bytes = wire::as_copy(*events, *batch.copy); }
+  if (events && batch.bytes.size() <= wire::kEntryBytesMax) { return {}; }
+  return std::unexpected(too_large("the batch is too large as a copy; send fewer events"));
 }
 
 Answer batch_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
@@ -43,6 +54,9 @@ Answer batch_route(std::shared_ptr<Connection> connection, SharedRequest request
     Response each = co_await serve_each(connection, *std::move(batch));
     co_return each;
   }
+  if (const Decision made = batch->copy ? make_copy(*batch, connection->session()->caller()) : Decision{}; !made) {
+    co_return to_response(made.error());
+  }
   const Written written = co_await write_for(*connection, batch->take_content(), batch->timeout_ms);
   if (!written) { co_return to_response(written.error()); }
   const wire::Outcome& outcome = *written;
@@ -67,7 +81,7 @@ constexpr Operation kBatchOperation{
     .description = R"json({
   "summary": "Store events of several topics and commit groups, all or nothing",
   "description": "With `atomic=false`, each event succeeds or fails by itself, and the body has only `publish`.",
-  "parameters": ["idempotency_key", "source", "key", "timeout", "atomic", "delay", "deliver_at", "last", "ttl", "replace", "next", "next_lease", "claim_id", "max_bytes", "data", "id_header", "key_header"],
+  "parameters": ["idempotency_key", "source", "key", "timeout", "atomic", "copy", "delay", "deliver_at", "last", "ttl", "replace", "next", "next_lease", "claim_id", "max_bytes", "data", "id_header", "key_header"],
   "requestBody": {"required": true, "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Batch"}, "example": {"publish": [{"topic": "invoices", "id": "i-1", "data": {"n": 1}}]}}}},
   "headers": ["Weir-Durability"],
   "responses": {

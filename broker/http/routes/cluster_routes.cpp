@@ -57,6 +57,11 @@ void add_node_warnings(std::vector<std::string>& warnings, const NodeWarnings& n
   if (node.clock.jump_ms != 0) { warnings.push_back(jump_warning(node.clock)); }
   if (node.clock.log_ahead_ms != 0) { warnings.push_back(log_ahead_warning(node.clock)); }
   if (node.is_erasure_late_for_backup) { warnings.emplace_back(kErasureLateForBackup); }
+  for (const std::uint64_t pack : node.damaged_packs) {
+    warnings.push_back("pack " + std::to_string(pack) +
+                       " is damaged, and no member has sent a copy: reads, delayed events and transactions that need "
+                       "it wait; restore its file, or see weir give-up");
+  }
   warnings.insert(warnings.end(), node.other_clusters.begin(), node.other_clusters.end());
   warnings.insert(warnings.end(), node.settings.begin(), node.settings.end());
 }

@@ -3,10 +3,12 @@
 #include <utility>
 
 #include "broker/http/api/answers.hpp"
+#include "broker/http/api/event_input.hpp"
 #include "broker/http/api/event_json.hpp"
 #include "broker/http/api/read_query.hpp"
 #include "broker/http/routes/publish_route.hpp"
 #include "broker/http/routes/route_parts.hpp"
+#include "broker/http/routes/stream_route.hpp"
 #include "broker/runtime/hop.hpp"
 #include "broker/service/read/subscription.hpp"
 
@@ -40,7 +42,10 @@ Answer key_route(std::shared_ptr<Connection> connection, SharedRequest request, 
   const std::string key = *query->key;
   const DataForm data = query->data;
   ReadPlan plan = *std::move(query);
-  auto opened = co_await open_read(connection->session(), std::move(plan));
+  LateWatch watch(connection);
+  const HasLeft has_left = watch.has_left();
+  auto opened = co_await open_read(connection->session(), std::move(plan), has_left);
+  watch.end();
   if (!opened) { co_return to_response(opened.error()); }
   const auto subscription = std::make_shared<Subscription>(*std::move(opened));
   const auto event = co_await first_event(connection, subscription);
@@ -56,6 +61,22 @@ Answer key_route(std::shared_ptr<Connection> connection, SharedRequest request, 
   co_return response;
 }
 
+/// `refusal`: the response to the tombstone. It stands unless the topic is closed, and the caller may manage it.
+Answer erase_key(std::shared_ptr<Connection> connection, wire::TopicChange erasure, std::uint32_t timeout_ms,
+                 Response refusal) {
+  if (!allows(connection->session()->caller(), wire::Verb::topic, erasure.topic)) { co_return refusal; }
+  const Written written = co_await write_for(*connection, erasure, timeout_ms);
+  if (!written) { co_return to_response(written.error()); }
+  if (const auto* const refused = std::get_if<wire::Refused>(&*written)) {
+    const bool stands =
+        refused->kind == wire::RefusalKind::conflict || refused->kind == wire::RefusalKind::level_too_low;
+    co_return stands ? std::move(refusal) : to_response(failure_of(*refused, Retry::safe));
+  }
+  std::string json;
+  JsonObject(json).text("topic", erasure.topic).raw("erased", "true").end();
+  co_return json_response(json + '\n');
+}
+
 Answer key_delete_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {
   const auto query = Query::parse(request->query, {"key", "id", "source", "expect", "partition", "timeout", "last"});
   if (!query) { co_return to_response(bad_request(query.error())); }
@@ -63,7 +84,16 @@ Answer key_delete_route(std::shared_ptr<Connection> connection, SharedRequest re
   auto tombstone = std::make_shared<Request>(*request);
   std::erase_if(tombstone->fields, [](const Field& field) { return field.name == "content-type"; });
   tombstone->fields.push_back({"content-type", std::string(wire::kTombstoneType)});
-  Response response = co_await kPublishOperation.handle(std::move(connection), std::move(tombstone), std::move(topic));
+  Response response = co_await kPublishOperation.handle(connection, std::move(tombstone), topic);
+  const bool is_conditional = query->get("expect") || request->field("if-match") || request->field("if-none-match");
+  if (response.status != 409 || is_conditional) { co_return response; }
+  const HttpLimits& limits = connection->thread().limits();
+  const auto shared = shared_fields(*request, *query, limits);
+  if (!shared) { co_return response; }
+  wire::TopicChange erasure{.topic = std::move(topic), .action = wire::TopicAction::erase_key, .settings = {}};
+  erasure.key = wire::key_hash(shared->key);
+  const std::uint32_t timeout_ms = timeout_in(request->query, limits.publish_timeout_ms);
+  response = co_await erase_key(std::move(connection), std::move(erasure), timeout_ms, std::move(response));
   co_return response;
 }
 
@@ -84,11 +114,11 @@ constexpr Operation kKeyDeleteOperation{
     .handle = key_delete_route,
     .description = R"json({
   "summary": "Delete a key",
-  "description": "Publishes a tombstone.",
+  "description": "Publishes a tombstone. The key of a closed topic is erased without one, which needs `topic:`.",
   "parameters": ["current_key", "id", "idempotency_key", "source", "expect", "expected_partition", "timeout", "last"],
   "headers": ["Weir-Durability", "Weir-Partition", "Weir-Offset", "Weir-Duplicate"],
   "responses": {
-    "200": {"description": "A tombstone with this id was stored before.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/PublishedEvent"}}}},
+    "200": {"description": "A tombstone with this id was stored before, or the key of a closed topic was erased.", "content": {"application/json": {"schema": {"anyOf": [{"$ref": "#/components/schemas/PublishedEvent"}, {"type": "object", "required": ["topic", "erased"], "properties": {"topic": {"type": "string"}, "erased": {"const": true}}}]}}}},
     "201": {"description": "Stored.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/PublishedEvent"}}}}
   },
   "problems": [404, 409, 412, 422, 504, 507]

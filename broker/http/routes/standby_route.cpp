@@ -56,7 +56,7 @@ std::string standby_json(const StandbyPage& page, const std::string& epoch) {
   JsonObject object(json);
   object.raw("reset", page.is_reset ? "true" : "false").raw("up_to_date", page.up_to_date ? "true" : "false");
   object.number("position", page.position.value).number("time_ms", page.time_ms);
-  object.number("listed_to", page.next.scanned.value);
+  object.number("listed_to", page.next.scanned.value).number("tombstones_to", page.tombstones_to.value);
   object.text("next_after",
               epoch + '.' + std::to_string(page.next.index.value) + '.' + std::to_string(page.next.scanned.value));
   object.raw("changed", "");

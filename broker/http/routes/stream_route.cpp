@@ -118,13 +118,10 @@ asio::awaitable<std::expected<std::shared_ptr<HttpSubscription>, Failure>> open_
 
 asio::awaitable<std::expected<std::shared_ptr<HttpSubscription>, Failure>> open_subscription(
     std::shared_ptr<Connection> connection, ReadQuery plan) {
-  bool is_watched = false;
-  const HasLeft has_left = [&connection, &is_watched] {
-    if (!std::exchange(is_watched, true)) { connection->watch(); }
-    return connection->gone();
-  };
+  LateWatch watch(connection);
+  const HasLeft has_left = watch.has_left();
   auto opened = co_await HttpSubscription::open(connection->session(), std::move(plan), has_left);
-  if (is_watched) { connection->end_watch(); }
+  watch.end();
   co_return opened;
 }
 

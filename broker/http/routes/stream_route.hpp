@@ -14,6 +14,28 @@
 
 namespace weir::broker::http {
 
+/// Tells a read that opens whether its client has left. It watches the connection only once it is asked, as most reads
+/// open at once.
+class LateWatch {
+ public:
+  explicit LateWatch(std::shared_ptr<Connection> connection) : connection_(std::move(connection)) {}
+
+  /// This object outlives the result.
+  [[nodiscard]] HasLeft has_left() {
+    return [this] {
+      if (!std::exchange(is_watched_, true)) { connection_->watch(); }
+      return connection_->gone();
+    };
+  }
+  void end() {
+    if (std::exchange(is_watched_, false)) { connection_->end_watch(); }
+  }
+
+ private:
+  std::shared_ptr<Connection> connection_;
+  bool is_watched_ = false;
+};
+
 /// HttpSubscription::open for a connection that is not being watched.
 boost::asio::awaitable<std::expected<std::shared_ptr<HttpSubscription>, Failure>> open_subscription(
     std::shared_ptr<Connection> connection, ReadQuery plan);

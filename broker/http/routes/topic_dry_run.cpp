@@ -117,11 +117,14 @@ std::expected<ChangeOptions, Failure> change_options(const Query& query, const H
   if (!timeout) { return std::unexpected(timeout.error()); }
   const auto is_dry_run = values::parse_bool(query.get("dry_run").value_or("false"));
   if (!is_dry_run) { return refuse("dry_run must be " + is_dry_run.error()); }
-  return ChangeOptions{.timeout_ms = *timeout, .is_dry_run = *is_dry_run};
+  const auto is_copy = values::parse_bool(query.get("copy").value_or("false"));
+  if (!is_copy) { return refuse("copy must be " + is_copy.error()); }
+  return ChangeOptions{.timeout_ms = *timeout, .is_dry_run = *is_dry_run, .is_copy = *is_copy};
 }
 
 std::expected<ChangeOptions, Failure> change_options(const Request& request, const HttpLimits& limits) {
-  const auto query = Query::parse(request.query, {"timeout", "dry_run"});
+  const auto query = request.method == Method::put ? Query::parse(request.query, {"timeout", "dry_run", "copy"})
+                                                   : Query::parse(request.query, {"timeout", "dry_run"});
   if (!query) { return refuse(query.error()); }
   return change_options(*query, limits);
 }

@@ -16,6 +16,7 @@ namespace weir::broker::http {
 struct ChangeOptions {
   std::uint32_t timeout_ms = 0;
   bool is_dry_run = false;
+  bool is_copy = false;  ///< of a standby
 };
 /// The parameters `timeout` and `dry_run`.
 [[nodiscard]] std::expected<ChangeOptions, Failure> change_options(const Query& query, const HttpLimits& limits);

@@ -260,6 +260,13 @@ Response topic_response(const wire::TopicChange& asked, const wire::Outcome& out
   return response;
 }
 
+/// Only an admin could also raise the quotas.
+Decision mark_as_copy(wire::TopicChange& asked, const Caller& caller) {
+  if (asked.action != wire::TopicAction::put) { return refuse("copy needs a body, and no If-None-Match"); }
+  asked.action = wire::TopicAction::copy;
+  return authorize(caller, wire::Verb::admin, {});
+}
+
 Answer change(std::shared_ptr<Connection> connection, SharedRequest request, wire::TopicChange asked) {
   const auto& thread = connection->thread_ptr();
   auto name = parse_topic_or_pattern(asked.topic);
@@ -267,6 +274,8 @@ Answer change(std::shared_ptr<Connection> connection, SharedRequest request, wir
   asked.topic = *std::move(name);
   const auto options = change_options(*request, thread->limits());
   if (!options) { co_return to_response(options.error()); }
+  const Decision marked = options->is_copy ? mark_as_copy(asked, connection->session()->caller()) : Decision{};
+  if (!marked) { co_return to_response(marked.error()); }
   const auto added = co_await add_kafka_configs(thread, request->body, asked, options->timeout_ms);
   if (!added) { co_return to_response(added.error()); }
   if (options->is_dry_run) { co_return co_await dry_run_change(thread, asked, options->timeout_ms); }
@@ -424,7 +433,7 @@ constexpr Operation kTopicPutOperation{
     .description = R"json({
   "summary": "Create a topic, or replace its settings",
   "description": "With a pattern in place of the name, this and the other methods refer to the defaults of all topics that match.",
-  "parameters": ["timeout", "topic_dry_run", "if_none_match"],
+  "parameters": ["timeout", "topic_dry_run", "topic_copy", "if_none_match"],
   "requestBody": {"content": {"application/json": {"schema": {"$ref": "#/components/schemas/TopicSettings"}, "example": {"retention": {"age": "7d"}}}}},
   "headers": ["Weir-Durability"],
   "responses": {

@@ -22,6 +22,7 @@ std::expected<void, Failure> check_request(const wire::PublishView& request, con
   if (request.has_takes()) { return std::unexpected(bad_request("takes are for brokers, not for clients")); }
   if (request.has_producers()) { return std::unexpected(bad_request("producer ids are for the Kafka port")); }
   if (request.has_placed()) { return std::unexpected(bad_request("only a batch in JSON can choose partitions")); }
+  if (request.has_copies()) { return std::unexpected(bad_request("only a batch over HTTP can be a copy")); }
   if (request.event_count() > limits.batch_events_max) {
     return std::unexpected(too_large("a request holds at most " + std::to_string(limits.batch_events_max) + " events"));
   }

@@ -6,6 +6,7 @@
 
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "broker/service/access/self_publish.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
 namespace {
@@ -45,6 +46,15 @@ Decision authorize_transaction(const Caller& caller, const wire::KafkaChange& ch
 }
 
 /// A kind of write without a line here does not compile.
+/// A copy overrides the ids of its topics, as their removal would.
+Decision authorize_copy(const Caller& caller, const wire::PublishView& request, wire::CopyTerms terms) {
+  Decision decision = terms.passes_quotas ? authorize(caller, Verb::admin, {}) : Decision{};
+  for (const std::string_view topic : request.topics()) {
+    if (decision) { decision = authorize(caller, Verb::topic, values::whole_topic(topic)); }
+  }
+  return decision;
+}
+
 struct WriteRights {
   const Caller& caller;
 
@@ -104,6 +114,9 @@ Decision authorize(const Caller& caller, const wire::PublishView& request) {
   }
   for (std::uint32_t number = 0; number < request.request_count(); ++number) {
     const wire::RequestView part = request.request(number);
+    if (auto decision = part.copy ? authorize_copy(caller, request, *part.copy) : Decision{}; !decision) {
+      return decision;
+    }
     for (const wire::Expectation& expected : part.expectations) {
       if (expected.topic == kIncarnationName) { continue; }
       if (auto decision = authorize_publisher(caller, expected.topic); !decision) { return decision; }

@@ -80,6 +80,7 @@ std::expected<wire::PublishView, Failure> with_own_source(const Caller& caller, 
   const std::vector<std::uint32_t> own = self_events(caller, request);
   if (own.empty()) { return request; }
   if (request.has_producers()) { return beyond_self(*caller, "it cannot use Kafka's protocol"); }
+  if (request.has_copies()) { return beyond_self(*caller, "it cannot store copies"); }
   if (request.request_count() != 1 || request.has_takes()) { return refuse("this is not one request of a client"); }
   wire::PublishBuilder builder;
   for (std::uint32_t ordinal = 0; ordinal < request.event_count(); ++ordinal) {

@@ -15,6 +15,10 @@ namespace asio = boost::asio;
 
 namespace {
 
+/// About 65,000 events. A client that has only closed its sending side looks as if it had left, and is served if so
+/// many reads suffice.
+constexpr std::size_t kUnwatchedSearchReadsMax = 256;
+
 /// Waits until this node has applied what min_position and consistency=linear require.
 asio::awaitable<std::expected<void, Failure>> meet_consistency(std::shared_ptr<NetThread> thread, ReadPlan plan) {
   if (plan.consistency == Consistency::linear) {
@@ -102,6 +106,22 @@ asio::awaitable<std::expected<ReadStart, Failure>> find_start(std::shared_ptr<Ne
   co_return std::unexpected(failure_of(start.error()));
 }
 
+/// Continues the search for a key for as long as its client is there.
+asio::awaitable<std::expected<ReadStart, Failure>> finish_search(std::shared_ptr<NetThread> thread,
+                                                                 std::shared_ptr<const Selector> selector,
+                                                                 ReadStart start, HasLeft has_left) {
+  while (start.rest) {
+    if ((has_left && has_left()) || thread->draining()) { co_return std::unexpected(failure_of(ReadError::stopping)); }
+    const Position searched_to = start.rest->up_to.value_or(start.last_position);
+    const From rest(*std::move(start.rest));
+    auto more = co_await thread->gateway().start_read(selector, rest);
+    if (!more) { co_return std::unexpected(failure_of(more.error())); }
+    if (more->state.after < searched_to) { start.state.after = more->state.after; }
+    start.rest = std::move(more->rest);
+  }
+  co_return start;
+}
+
 /// A linear read, so that a node that lags behind does not return events that the group has finished.
 asio::awaitable<std::expected<FromCursor, Failure>> find_group(std::shared_ptr<NetThread> thread, std::string name,
                                                                std::uint32_t timeout_ms, std::string epoch) {
@@ -170,11 +190,13 @@ asio::awaitable<std::expected<OpenedRead, Failure>> place_read(std::shared_ptr<C
   } else if (plan.key && last_count > 0) {
     plan.from = FromKey{.key = *plan.key, .count = last_count};
   }
+  if (auto* const key = std::get_if<FromKey>(&plan.from)) { key->reads_max = kUnwatchedSearchReadsMax; }
   auto start = co_await find_start(thread, plan, status->epoch);
   if (start && start->partitions > 1 && counts_in_first_partition(plan)) {
     plan.selector = std::make_shared<const Selector>(Selector{{Pattern::partition(*plan.single_topic(), 0)}});
     start = co_await find_start(thread, plan, status->epoch);
   }
+  if (start && start->rest) { start = co_await finish_search(thread, plan.selector, *start, has_left); }
   if (!start) { co_return std::unexpected(std::move(start.error())); }
   if (start->may_be_stale_offset) {
     // To wait for the offset would skip events. A reader that asks for everything gets the gap, and then all of them.

@@ -58,6 +58,19 @@ class LostPackFile(unittest.TestCase):
         self.across.check_served(self.node)
         self.assertEqual(self.node.metric("weir_scheduled_events"), 0)
 
+    def test_readiness_warns_while_a_damaged_pack_holds_up_delayed_events(self):
+        self.assertEqual(self.node.client.request("POST", "/v1/events/later?delay=1d", "1").status, 202)
+        weir("purge", "--server", self.node.http_address)
+        (pack,) = set(files(self.node, "pack-*.wpk")) - set(self.files)
+        with open(pack, "r+b") as file:
+            file.write(bytes(16))
+
+        def warns():
+            self.node.client.get("/v1/delayed/later")
+            return "weir give-up" in self.node.client.get("/readyz").body.decode()
+
+        wait_until(warns, 60, "the warning", 0.05)
+
     def test_a_start_names_the_way_on_and_a_dry_run_changes_nothing(self):
         self.after.publish(self.node, 2)
         cursor = self.node.client.pull("after").headers["weir-cursor"]

@@ -295,6 +295,30 @@ class State(unittest.TestCase):
         self.put("t", ("a", 1), ("b", 1), ("a", None))
         self.assertEqual(pairs(self.client.get("/v1/events/t?from=state").lines()), [("b", 1)])
 
+    def test_a_key_of_a_closed_topic_is_erased_without_an_event(self):
+        self.start(1)
+        self.change("PUT", "/v1/topics/chat", {"compact": True})
+        events = [{"key": "bob", "data": "stays"}, {"key": "ann-lee", "data": "a secret", "last": True}]
+        self.client.publish_lines("chat", events)
+        self.assertEqual(self.client.request("DELETE", "/v1/keys/chat?key=ann-lee&expect=2").status, 409)
+        self.assertEqual(self.change("DELETE", "/v1/keys/chat?key=ann-lee").json(), {"topic": "chat", "erased": True})
+        self.assertEqual(self.client.get("/v1/keys/chat?key=ann-lee").status, 404)
+        self.assertEqual(weir_purge(self.cluster["n1"]).returncode, 0)
+        self.assertEqual(found_on(self.cluster["n1"], ["ann-lee", "a secret", "stays"]), {"stays"})
+        topic = self.client.get("/v1/topics/chat").json()
+        self.assertEqual((topic["closed"], topic["next_offset"]), (True, 2))
+        self.assertEqual(pairs(self.client.events("chat")), [("bob", "stays")])
+
+    def test_a_long_search_for_a_key_finds_its_events(self):
+        self.start(1)
+        for number in range(3):
+            self.client.publish_lines("log", [{"key": "rare", "data": number}])
+            for _ in range(4):
+                self.assertEqual(self.client.publish_lines("log", [{"data": 0}] * 10_000).status, 201)
+        found = self.client.get("/v1/events/log?key=rare&from=-3").lines()
+        self.assertEqual(pairs(found), [("rare", number) for number in range(3)])
+        self.assertEqual(self.client.get("/v1/keys/log?key=none").status, 404)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -211,5 +211,41 @@ TEST_F(Compaction, EveryReplayGivesTheTableThatWasWritten) {
   EXPECT_LT(read().size(), 100U);
 }
 
+TEST_F(Compaction, AKeyOfAClosedTopicLeavesTheStateAtOnceAndThenThePacks) {
+  const wire::TopicChange erasure{
+      .topic = "t", .action = wire::TopicAction::erase_key, .settings = {}, .key = wire::key_hash("ann")};
+  put("ann", "secret");
+  for (int i = 0; i < 20; ++i) { put(std::to_string(i), "stays"); }
+  EXPECT_EQ(text_of(one.write(erasure)), "conflict(0)");
+  one.publish({.events = {{.body = "end", .key = "ann", .closes = true}}});
+  let_it_compact();
+  EXPECT_EQ(text_of(one.write(erasure)), "unchanged 0-22");
+  EXPECT_EQ(read(FromState{}).size(), 20U);
+  EXPECT_THAT(read(FromKey{.key = "ann"}), testing::IsEmpty());
+  one.restart();
+  let_it_compact();
+  EXPECT_EQ(read().size(), 20U);
+  EXPECT_EQ(one.shelf().packs.events(), 20U);
+  EXPECT_EQ(put("ann", "again"), "topic_closed(0)");
+  one.write(wire::TopicChange{.topic = "t", .action = wire::TopicAction::remove, .settings = {}});
+  put("ann", "again");
+  EXPECT_EQ(read(FromState{}), Lines{"22 ann=again"});
+}
+
+TEST_F(Compaction, ASearchForAKeyPausesAndResumes) {
+  put("rare", "1", "", "log");
+  for (int i = 0; i < 10; ++i) { one.publish({.events = std::vector<Event>(200, {.topic = "log"})}); }
+  std::optional<FromKey> rest = FromKey{.key = "rare", .reads_max = 2};
+  ReadStart start;
+  std::size_t rounds = 0;
+  for (; rest; ++rounds) {
+    one.node->start_read(selector_of({"log"}), *rest, [&start](const auto& found) { start = found.value(); });
+    one.settle();
+    rest = start.rest;
+  }
+  EXPECT_GE(rounds, 3U);
+  EXPECT_EQ(start.state.after, Position{0});
+}
+
 }  // namespace
 }  // namespace weir::broker::test

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/core/state/query/lost_deletes.hpp"
 #include "values/partition_name.hpp"
 
 namespace weir::broker {
@@ -10,6 +11,8 @@ namespace {
 
 /// What the last expired tombstone of a partition takes in memory besides its name.
 constexpr std::size_t kLastExpiredBytes = 96;
+/// The same for the bytes that a partition loses.
+constexpr std::size_t kUsageRowBytes = 48;
 /// So that a survey ends whatever its memory is.
 constexpr std::size_t kPassesMax = 4096;
 constexpr std::size_t kFindingBytesMax = std::size_t{64} << 20U;
@@ -26,6 +29,10 @@ constexpr std::uint64_t kEventsPerSurveyRow = 4;
 
 void lower_to(std::uint64_t& time_ms, std::uint64_t at_most_ms) {
   time_ms = std::min(time_ms, at_most_ms);
+}
+
+void add_usage(UsageRecount::Bytes& bytes, TopicId topic, std::uint64_t more) {
+  if (more != 0) { bytes[topic] += more; }
 }
 
 }  // namespace
@@ -54,10 +61,11 @@ std::optional<PackResult<CompactionResult>> CompactionSurvey::step() {
     }
   }
   const std::size_t pack = packs_left_ - 1;
-  auto events = events_of(shelf_->packs[pack]);
-  if (!events) { return std::unexpected(std::move(events.error())); }
   Finding given_up;
-  take(*events, pack, pack < findings_.size() ? findings_[pack] : given_up);
+  Finding& finding = pack < findings_.size() ? findings_[pack] : given_up;
+  auto events = events_of(shelf_->packs[pack], finding);
+  if (!events) { return std::unexpected(std::move(events.error())); }
+  take(*events, pack, finding);
   packs_left_ = pack;
   if (keys_.bytes() > limits_.key_bytes && passes_ < kPassesMax) { divide_keys(); }
   limit_findings();
@@ -79,7 +87,7 @@ void CompactionSurvey::begin_pass() {
   packs_left_ = shelf_->packs.size();
 }
 
-PackResult<std::vector<KeyScan::Event>> CompactionSurvey::events_of(const BuiltPack& pack) {
+PackResult<std::vector<KeyScan::Event>> CompactionSurvey::events_of(const BuiltPack& pack, Finding& finding) {
   auto open = OpenPack::open(pack);
   if (!open) { return std::unexpected(std::move(open.error())); }
   auto slices = open->all_slices();
@@ -91,24 +99,47 @@ PackResult<std::vector<KeyScan::Event>> CompactionSurvey::events_of(const BuiltP
   std::vector<KeyScan::Event> met;
   if (!slices->rows.empty() && left_out_.contains(pack.row.number)) {
     result_.has_left_out = true;
-    for (const OpenPack::Slice& slice : slices->rows) { keeps_held(values::whole_topic(slice.topic)); }
+    for (const OpenPack::Slice& slice : slices->rows) {
+      keeps_held(values::whole_topic(slice.topic));
+      usage_.leave_out(rules_->find(slice.topic)->topic);
+    }
     return met;
   }
   if (auto needed = open->need(slices->rows); !needed) { return std::unexpected(std::move(needed.error())); }
+  std::vector<Position> erased;
   for (const OpenPack::Slice& slice : slices->rows) {
-    const Offset first = rules_->first_offset(slice);
-    const KafkaConfigs& configs = terms_.configs->of(slice.topic);
     const auto events = open->events(slice);
     if (!events) { return std::unexpected(events.error()); }
     result_.survey.rows += events->size() / kEventsPerSurveyRow;
-    for (const OpenPack::Event& event : *events) {
-      if (event.offset < first || is_young(event, configs)) { continue; }
-      if (const auto scanned = keys_.meet(event, configs)) { met.push_back(*scanned); }
-    }
+    meet(slice, *events, met, erased, finding);
   }
+  if (!erased.empty()) { finding.overdue_ms = 0; }
+  finding.replaced.add(wire::PositionSet(std::move(erased)));
   // A pack is sorted by partition, and tombstones concern the others too.
   std::ranges::sort(met, std::ranges::greater{}, &KeyScan::Event::position);
   return met;
+}
+
+/// Only the first pass counts sizes, and takes the erased keys.
+void CompactionSurvey::meet(const OpenPack::Slice& slice, std::span<const OpenPack::Event> events,
+                            std::vector<KeyScan::Event>& met, std::vector<Position>& erased, Finding& finding) {
+  const Offset first = rules_->first_offset(slice);
+  const KafkaConfigs& configs = terms_.configs->of(slice.topic);
+  const RuleCopy::Named& topic = *rules_->find(slice.topic);
+  for (const OpenPack::Event& event : events) {
+    if (event.offset < first) { continue; }
+    const std::uint64_t usage = UsageRecount::size_of(event, topic);
+    if (pass_ == 0) { usage_.found(topic.topic, usage); }
+    if (!terms_.erased.empty() && terms_.erased.contains(deleted_key(topic.topic, event.key))) {
+      if (pass_ != 0) { continue; }
+      erased.push_back(event.position);
+      add_usage(finding.replaced_usage, topic.topic, usage);
+    } else if (auto scanned = is_young(event, configs) ? std::nullopt : keys_.meet(event, configs)) {
+      scanned->partition_id = topic.topic;
+      scanned->usage = usage;
+      met.push_back(*scanned);
+    }
+  }
 }
 
 bool CompactionSurvey::is_young(const OpenPack::Event& event, const KafkaConfigs& configs) {
@@ -133,13 +164,16 @@ void CompactionSurvey::take(const std::vector<KeyScan::Event>& events, std::size
     if (event.kind == KeyScan::Kind::own_tombstone && !left_out_.empty()) { continue; }
     finding.has_deleted = finding.has_deleted || fate.is_deleted;
     if (fate.is_urgent) { cleaning_ms_ = 0; }
+    const bool is_pressed = !terms_.pressed.empty() && terms_.pressed.contains(event.topic());
     if (fate.replaced_ms) {
       replaced.push_back(event.position);
       finding.replaced_weight += event.weight;
-      lower_to(finding.overdue_ms, *fate.replaced_ms + event.configs->max_lag_ms);
+      add_usage(finding.replaced_usage, event.partition_id, event.usage);
+      lower_to(finding.overdue_ms, is_pressed ? 0 : *fate.replaced_ms + event.configs->max_lag_ms);
     } else if (fate.is_deleted) {
       cleaned.push_back(event.position);
-      if (keeps_held(event.topic())) { cleaning_ms_ = 0; }
+      add_usage(finding.cleaned_usage, event.partition_id, event.usage);
+      if (keeps_held(event.topic()) || is_pressed) { cleaning_ms_ = 0; }
     }
   }
   finding.replaced.add(wire::PositionSet(std::move(replaced)));
@@ -161,7 +195,10 @@ void CompactionSurvey::end_pass() {
   keys_.visit_tombstones([&](const KeyScan::Tombstone& tombstone) {
     if (tombstone.leaves_value) { cleanable_to_ = std::min(cleanable_to_, tombstone.event.position.prev()); }
     if (tombstone.deletes_value) { wait_for_readers(tombstone.event); }
-    if (!tombstone.hides_value && expires(tombstone)) { expired[tombstone.pack].push_back(tombstone.event.position); }
+    if (!tombstone.hides_value && expires(tombstone)) {
+      expired[tombstone.pack].push_back(tombstone.event.position);
+      add_usage(findings_[tombstone.pack].cleaned_usage, tombstone.event.partition_id, tombstone.event.usage);
+    }
   });
   for (auto& [pack, positions] : expired) { findings_[pack].cleaned.add(wire::PositionSet(std::move(positions))); }
   limit_findings();
@@ -213,6 +250,7 @@ void CompactionSurvey::divide_keys() {
   pass_ = 0;
   begin_pass();
   findings_.assign(findings_.size(), {});
+  usage_ = {};
 }
 
 void CompactionSurvey::limit_findings() {
@@ -221,6 +259,7 @@ void CompactionSurvey::limit_findings() {
     const Finding& finding = findings_[pack];
     bytes += (finding.replaced.words().size() + finding.cleaned.words().size()) * sizeof(wire::PositionSet::Word);
     bytes += finding.last_expired.size() * (kLastExpiredBytes + kTopicBytesMax);
+    bytes += (finding.replaced_usage.size() + finding.cleaned_usage.size()) * kUsageRowBytes;
     if (bytes > kFindingBytesMax) { findings_.resize(pack + 1); }
   }
 }
@@ -241,7 +280,9 @@ void CompactionSurvey::decide() {
       continue;
     }
     wire::Compaction compaction{.events = std::move(finding.replaced)};
+    usage_.removed(finding.replaced_usage);
     if (cleans) {
+      usage_.removed(finding.cleaned_usage);
       compaction.events.add(finding.cleaned);
       for (const auto& [topic, position] : finding.last_expired) { compaction.tombstones.push_back({topic, position}); }
       compaction.cleaned_to = std::min(cleanable_to_, pack.row.last_position);
@@ -256,6 +297,7 @@ void CompactionSurvey::decide() {
         std::min(cleanable_to_, shelf_->packs[findings_.size() - 1].row.last_position);
   }
   result_.is_complete = findings_.size() == shelf_->packs.size() || changes.empty();
+  usage_.propose(*rules_, changes);
   if (!result_.has_left_out) { lower_to(result_.due_ms, cleans ? next_round_ms_ : cleaning_ms_); }
 }
 

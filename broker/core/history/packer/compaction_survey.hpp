@@ -10,12 +10,14 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "broker/core/history/packer/key_scan.hpp"
 #include "broker/core/history/packer/pack_survey.hpp"
+#include "broker/core/history/packer/usage_recount.hpp"
 #include "broker/core/history/shelf/open_pack.hpp"
 #include "broker/core/state/query/retention.hpp"
 
@@ -28,8 +30,10 @@ using TombstoneWaits = std::map<std::pair<std::string, std::uint64_t>, Position>
 /// What a survey goes by, besides the settings. No pointer is null.
 struct CompactionTerms {
   std::shared_ptr<const KafkaConfigTable> configs;
-  std::shared_ptr<const TombstoneWaits> waits;  ///< as the last survey has left them
-  std::vector<std::string> held = {};           ///< the topics whose retention waits (RetentionWatch::take_held)
+  std::shared_ptr<const TombstoneWaits> waits;      ///< as the last survey has left them
+  std::vector<std::string> held = {};               ///< the topics whose retention waits (RetentionWatch::take_held)
+  std::set<std::string, std::less<>> pressed = {};  ///< those that must lose all that is replaced, as a quota is full
+  std::set<ErasedKey::Key> erased = {};
 };
 
 struct CompactionResult {
@@ -62,12 +66,17 @@ class CompactionSurvey {
     std::uint64_t replaced_weight = 0;
     std::uint64_t overdue_ms = UINT64_MAX;  ///< from then on, it must lose what is replaced, however little
     bool has_deleted = false;               ///< an event of a key that was deleted later
+    UsageRecount::Bytes replaced_usage;
+    UsageRecount::Bytes cleaned_usage;
   };
 
   void begin();
   void begin_pass();
-  /// The events of compacted topics that this pass is about, newest first.
-  [[nodiscard]] PackResult<std::vector<KeyScan::Event>> events_of(const BuiltPack& pack);
+  /// The events of compacted topics that this pass is about, newest first. Those of erased keys go into `finding`.
+  [[nodiscard]] PackResult<std::vector<KeyScan::Event>> events_of(const BuiltPack& pack, Finding& finding);
+  /// The same for a slice. Appends the positions of the latter to `erased`.
+  void meet(const OpenPack::Slice& slice, std::span<const OpenPack::Event> events, std::vector<KeyScan::Event>& met,
+            std::vector<Position>& erased, Finding& finding);
   /// Whether the event is younger than its topic's minimum lag. Then it neither goes nor replaces anything.
   [[nodiscard]] bool is_young(const OpenPack::Event& event, const KafkaConfigs& configs);
   void take(const std::vector<KeyScan::Event>& events, std::size_t pack, Finding& finding);
@@ -99,6 +108,7 @@ class CompactionSurvey {
   std::size_t pass_ = 0;
   std::size_t packs_left_ = 0;  ///< in this pass
   KeyScan keys_;
+  UsageRecount usage_;
 
   std::vector<Finding> findings_;             ///< of the oldest packs
   std::uint64_t cleaning_ms_ = UINT64_MAX;    ///< when a cleaning round is due

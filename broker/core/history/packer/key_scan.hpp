@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "broker/core/state/tables/kafka/kafka_configs.hpp"
+#include "broker/core/state/tables/topics/event_index.hpp"
 #include "storage/packs/rows.hpp"
 
 namespace weir::broker {
@@ -38,6 +39,8 @@ class KeyScan {
     bool is_letter = false;  ///< a dead letter: a value that neither replaces nor is replaced
     const KafkaConfigs* configs = nullptr;
     SeriesTimes::value_type* series = nullptr;
+    TopicId partition_id = {};  ///< this and the next are for the survey
+    std::uint64_t usage = 0;    ///< UsageRecount::size_of
 
     [[nodiscard]] std::string_view topic() const;
     [[nodiscard]] std::string partition() const;

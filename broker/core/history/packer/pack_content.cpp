@@ -18,8 +18,6 @@ namespace {
 constexpr std::size_t kCacheLineBytes = 64;
 /// The texts of a row are prefetched this many rows ahead, and the row itself twice as far.
 constexpr std::size_t kRowsAhead = 8;
-/// A file takes about this part of its pack's weight.
-constexpr std::uint64_t kWeightPerFileByte = 4;
 
 /// The processor finds the rest of a long range by itself.
 void prefetch_start(const void* begin, std::size_t size) {
@@ -184,7 +182,8 @@ PackContent::Written PackContent::write_ids(storage::packs::PackWriter& writer) 
 std::expected<PackContent::Encoded, storage::Error> PackContent::encode(const PackRow& row, int zstd_level) {
   count_loose_ids();
   const auto bytes = std::make_shared<std::string>();
-  bytes->reserve(facts_.weight / kWeightPerFileByte);
+  // Pages that stay unused cost nothing, whereas growing would copy all others, and fault them in again.
+  bytes->reserve(facts_.weight);
   const auto append = [&bytes](std::string_view more) {
     bytes->append(more);
     return Written();

@@ -1,6 +1,7 @@
 #include "broker/core/history/packer/pack_proposals.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace weir::broker {
@@ -272,7 +273,7 @@ void PackProposals::survey(Rewrite rewrite) {
   const bool is_erasure = rewrite == Rewrite::any_gone;
   const raft::Index erases = is_erasure && !is_erasure_hindered() ? wanted_.erase_to : raft::Index{};
   if (is_erasure) { rewritten_to_ = wanted_.erase_to; }
-  with_rules([this, rewrite, erases](RuleCopy rules) {
+  with_rules(RuleCopy(state_), [this, rewrite, erases](RuleCopy rules) {
     // A row that is not built would look empty, and be dropped.
     std::set<std::uint64_t> unbuilt;
     std::size_t built = state_.packs().rows().size();
@@ -288,9 +289,9 @@ void PackProposals::survey(Rewrite rewrite) {
   });
 }
 
-void PackProposals::with_rules(std::move_only_function<void(RuleCopy)> survey) {
+void PackProposals::with_rules(RuleCopy copy, std::move_only_function<void(RuleCopy)> survey) {
   turns_.begin(
-      scope().guard_step([this, rules = RuleCopy(state_), survey = std::move(survey)](std::size_t looks) mutable {
+      scope().guard_step([this, rules = std::move(copy), survey = std::move(survey)](std::size_t looks) mutable {
         if (!rules.go_on(state_, looks)) { return false; }
         survey(std::move(rules));
         return true;
@@ -325,7 +326,20 @@ bool PackProposals::is_compaction_due() const {
   return compacted_.packed_to != state_.shelf()->last_index ||
          compacted_.settings != state_.topics().settings_digest() ||
          compacted_.configs != state_.kafka().notes.in_effect() || now_ms() >= compacted_.due_ms ||
-         !held_in_packs().empty();
+         compacted_.erased_keys != state_.tables().erased_keys.digest() || compacted_.floors != recounted_floors() ||
+         !held_in_packs().empty() || !pressed_in_packs().empty();
+}
+
+TopicPositions PackProposals::pressed_in_packs() const {
+  TopicPositions topics;
+  std::ranges::copy_if(wanted_.pressed, std::inserter(topics, topics.end()),
+                       [this](const auto& each) { return each.second <= state_.shelf()->last_position; });
+  return topics;
+}
+
+std::optional<std::uint64_t> PackProposals::recounted_floors() const {
+  if (state_.level() < wire::Level::kept_usage || !state_.topics().defaults().has_quotas()) { return std::nullopt; }
+  return state_.topics().compacted_floors();
 }
 
 std::vector<std::string> PackProposals::held_in_packs() const {
@@ -338,11 +352,13 @@ std::vector<std::string> PackProposals::held_in_packs() const {
 
 void PackProposals::cut_for_compaction() {
   const bool has_configs = !state_.kafka().notes.in_effect()->buckets().empty();
-  if ((!has_configs && wanted_.held.empty()) || wanted_.cut_to >= state_.first_uncut()) { return; }
+  const bool is_wanted = has_configs || !wanted_.held.empty() || !wanted_.pressed.empty();
+  if (!is_wanted || wanted_.cut_to >= state_.first_uncut()) { return; }
   const auto oldest_ms = oldest_unpacked_ms(state_.first_uncut());
   if (!oldest_ms || now_ms() - *oldest_ms < kCompactionCutPauseMs) { return; }
   const auto is_uncut = [this](const auto& held) { return held.second > state_.packs().last_position(); };
-  if (std::ranges::any_of(wanted_.held, is_uncut) || lags_.needs_cut(state_, now_ms() - *oldest_ms)) {
+  if (std::ranges::any_of(wanted_.held, is_uncut) || std::ranges::any_of(wanted_.pressed, is_uncut) ||
+      lags_.needs_cut(state_, now_ms() - *oldest_ms)) {
     cut_to(state_.applied_index());
   }
 }
@@ -352,13 +368,20 @@ void PackProposals::compact(Rewrite rewrite) {
   Compacted looked_at{.packed_to = state_.shelf()->last_index,
                       .settings = state_.topics().settings_digest(),
                       .due_ms = 0,
-                      .erase_to = rewrite == Rewrite::any_gone ? wanted_.erase_to : compacted_.erase_to};
-  with_rules([this, rewrite, looked_at = std::move(looked_at)](RuleCopy rules) mutable {
+                      .erase_to = rewrite == Rewrite::any_gone ? wanted_.erase_to : compacted_.erase_to,
+                      .floors = recounted_floors()};
+  RuleCopy copy(state_);
+  if (looked_at.floors) { copy.add_usage(); }
+  with_rules(std::move(copy), [this, rewrite, looked_at = std::move(looked_at)](RuleCopy rules) mutable {
     looked_at.left_out = unreadable_packs();
     looked_at.configs = state_.kafka().notes.in_effect();
-    CompactionSurvey survey(state_.shelf(), looked_at.left_out, std::move(rules),
-                            {.configs = looked_at.configs, .waits = tombstone_waits_, .held = held_in_packs()}, limits_,
-                            rewrite, now_ms());
+    looked_at.erased_keys = state_.tables().erased_keys.digest();
+    looked_at.pressed = pressed_in_packs();
+    CompactionTerms terms{.configs = looked_at.configs, .waits = tombstone_waits_, .held = held_in_packs()};
+    for (const auto& [topic, position] : looked_at.pressed) { terms.pressed.insert(terms.pressed.end(), topic); }
+    for (const auto& [key, row] : state_.tables().erased_keys.rows()) { terms.erased.insert(terms.erased.end(), key); }
+    CompactionSurvey survey(state_.shelf(), looked_at.left_out, std::move(rules), std::move(terms), limits_, rewrite,
+                            now_ms());
     bucket_.fetches().run<CompactionResult>(
         Lane::building, [survey = std::move(survey)](const storage::LogStore&) mutable { return survey.step(); },
         scope().guard(
@@ -381,6 +404,7 @@ void PackProposals::compacted(PackResult<CompactionResult> result, Compacted loo
     wanted_.held.erase(topic);
     cleared_[topic] = position;
   }
+  for (const auto& [topic, position] : std::exchange(looked_at.pressed, {})) { wanted_.pressed.erase(topic); }
   if (!result->has_left_out) { looked_at.left_out.clear(); }
   if (result->is_complete) { compacted_ = std::move(looked_at); }
 }

@@ -55,6 +55,9 @@ class PackProposals : public Task {
     if (std::exchange(limits_.tombstones_ms, ms) != ms) { compacted_.due_ms = 0; }
   }
 
+  /// A quota is full, so these topics are packed up to their positions, and lose all that is replaced.
+  void hasten_compaction(TopicPositions topics) { wanted_.pressed.merge(topics); }
+
   // --- for retention
   /// Packs the log as far as each topic needs, and removes the values that its tombstones delete in other partitions.
   void clear_deletes(TopicPositions held) { wanted_.held.merge(held); }
@@ -68,6 +71,7 @@ class PackProposals : public Task {
     raft::Index erase_to;
     bool room = false;
     TopicPositions held = {};
+    TopicPositions pressed = {};
   };
   /// All that the result of a survey depends on.
   struct Surveyed {
@@ -82,7 +86,10 @@ class PackProposals : public Task {
     std::uint64_t settings = 0;
     std::shared_ptr<const KafkaConfigTable> configs = nullptr;
     std::uint64_t due_ms = 0;
-    raft::Index erase_to;  ///< the erasure that it has served
+    raft::Index erase_to;                      ///< the erasure that it has served
+    std::uint64_t erased_keys = 0;             ///< their digest
+    std::optional<std::uint64_t> floors = {};  ///< recounted_floors()
+    TopicPositions pressed = {};
     /// If it has left out events: unreadable_packs() at the time.
     std::set<std::uint64_t> left_out = {};
   };
@@ -117,8 +124,8 @@ class PackProposals : public Task {
   [[nodiscard]] bool is_survey_due() const;
   void survey(Rewrite rewrite);
   void surveyed(PackResult<SurveyResult> result, raft::Index erases);
-  /// Runs `survey` with a copy of the rules of this moment.
-  void with_rules(std::move_only_function<void(RuleCopy)> survey);
+  /// Runs `survey` once the copy is complete.
+  void with_rules(RuleCopy copy, std::move_only_function<void(RuleCopy)> survey);
   /// Returns the pause after a survey that has read so many rows.
   [[nodiscard]] std::uint64_t pause_us(std::uint64_t rows) const;
   /// Whether no merge is being built: each one that is left waits for room or for the bucket.
@@ -131,6 +138,9 @@ class PackProposals : public Task {
   [[nodiscard]] bool is_compaction_due() const;
   /// The topics for which retention waits, and whose events in question are in packs.
   [[nodiscard]] std::vector<std::string> held_in_packs() const;
+  [[nodiscard]] TopicPositions pressed_in_packs() const;
+  /// Topics::compacted_floors(), if surveys recount usage.
+  [[nodiscard]] std::optional<std::uint64_t> recounted_floors() const;
   void cut_for_compaction();
   void compact(Rewrite rewrite);
   void compacted(PackResult<CompactionResult> result, Compacted looked_at);

@@ -15,7 +15,7 @@ bool RuleCopy::go_on(const LocalState& state, std::size_t looks) {
   }
   for (auto topic = topics.first_from(next_); topic; topic = topics.first_from(next_)) {
     if (looks-- == 0) { return false; }
-    add(topics, *topic, topics[*topic].name);
+    add(state, *topic, topics[*topic].name);
     next_ = topic->next();
   }
   // One that is forgotten during the copy may come twice, with the same rule.
@@ -23,19 +23,23 @@ bool RuleCopy::go_on(const LocalState& state, std::size_t looks) {
   for (auto each = history.forgotten().lower_bound(next_forgotten_); entry_ && each != history.forgotten().end();
        ++each) {
     if (looks-- == 0) { return false; }
-    if (history.as_of(*entry_, each->first) != nullptr) { add(topics, each->first, each->second); }
+    if (history.as_of(*entry_, each->first) != nullptr) { add(state, each->first, each->second); }
     next_forgotten_ = each->first.next();
   }
   return true;
 }
 
-void RuleCopy::add(const Topics& topics, TopicId topic, std::string_view name) {
+void RuleCopy::add(const LocalState& state, TopicId topic, std::string_view name) {
+  const Topics& topics = state.topics();
   const TopicRule rule = entry_ ? topics.rule_as_of(*entry_, topic) : topics[topic].rule();
   if (rule.created_at.value > entry_.value_or(known_at_.value)) { return; }
   const bool is_compacted = topics[topic].settings.compact == true;
   const TopicRule keeps_all{.created_at = rule.created_at, .created_after = rule.created_after};
   if (rule != keeps_all || is_compacted || of_others_ != TopicRule{}) {
     rules_.push_back({.topic = topic, .name = std::string(name), .rule = rule, .is_compacted = is_compacted});
+  }
+  if (has_usage_ && is_compacted && topics.defaults().limits_bytes_of(name)) {
+    rules_.back().usage = packed_usage(state, topic, state.shelf()->last_position);
   }
 }
 
@@ -52,9 +56,14 @@ const TopicRule& PackRules::rule(std::string_view topic) const {
   return found == by_name_.end() ? copy_.of_others_ : found->second->rule;
 }
 
-bool PackRules::is_compacted(std::string_view topic) const {
+const RuleCopy::Named* PackRules::find(std::string_view topic) const {
   const auto found = by_name_.find(topic);
-  return found != by_name_.end() && found->second->is_compacted;
+  return found == by_name_.end() ? nullptr : found->second;
+}
+
+bool PackRules::is_compacted(std::string_view topic) const {
+  const RuleCopy::Named* const named = find(topic);
+  return named != nullptr && named->is_compacted;
 }
 
 TopicRule PackRules::rule(TopicId topic) const {

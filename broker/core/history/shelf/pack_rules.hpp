@@ -12,6 +12,7 @@
 #include <unordered_map>
 
 #include "broker/core/history/shelf/local_state.hpp"
+#include "broker/core/state/query/topic_usage.hpp"
 #include "storage/packs/rows.hpp"
 
 namespace weir::broker {
@@ -23,7 +24,8 @@ class RuleCopy {
     TopicId topic;
     std::string name;
     TopicRule rule;
-    bool is_compacted = false;  ///< at this moment, whatever the entry
+    bool is_compacted = false;              ///< at this moment, whatever the entry
+    std::optional<PackedUsage> usage = {};  ///< of a compacted topic that has a quota
   };
 
   /// The rules as of the entry that ordered this job, which must stay among the node's jobs.
@@ -32,16 +34,19 @@ class RuleCopy {
   explicit RuleCopy(const LocalState& state)
       : horizon_(state.horizon()), has_holes_(state.packs().replaced_to() != Position{}) {}
 
+  /// Call this first to get Named::usage.
+  void add_usage() { has_usage_ = true; }
   /// True: it is complete.
   bool go_on(const LocalState& state, std::size_t looks);
 
  private:
   friend class PackRules;
-  void add(const Topics& topics, TopicId topic, std::string_view name);
+  void add(const LocalState& state, TopicId topic, std::string_view name);
 
   std::optional<std::uint64_t> entry_;
   TopicRule of_others_;  ///< of a name that is not in the copy
   bool has_begun_ = false;
+  bool has_usage_ = false;
   /// A name may get another topic while the copy is made, so it says nothing of what is stored behind these.
   Position known_to_;
   raft::Index known_at_;
@@ -77,6 +82,10 @@ class PackRules {
   }
   [[nodiscard]] bool keeps(const storage::packs::Id& id) const;
   [[nodiscard]] bool is_compacted(std::string_view topic) const;
+  /// Null if the topic keeps everything.
+  [[nodiscard]] const RuleCopy::Named* find(std::string_view topic) const;
+  [[nodiscard]] const std::deque<RuleCopy::Named>& all() const { return copy_.rules_; }
+  [[nodiscard]] raft::Index known_at() const { return copy_.known_at_; }
   /// Whether compaction has ever removed an event. Only for the rules of this moment.
   [[nodiscard]] bool has_holes() const { return copy_.has_holes_; }
   /// The events that the job leaves out.

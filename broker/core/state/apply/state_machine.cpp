@@ -9,6 +9,7 @@
 #include "broker/core/names/internal_topics.hpp"
 #include "broker/core/state/apply/expired_tokens.hpp"
 #include "broker/core/state/apply/kafka_commits.hpp"
+#include "broker/core/state/apply/key_erasure.hpp"
 #include "broker/core/state/apply/publishing/publish_pass.hpp"
 #include "broker/core/state/apply/reason_erasure.hpp"
 #include "broker/core/state/apply/topic_lifecycle.hpp"
@@ -151,6 +152,7 @@ wire::Outcome StateMachine::change(const wire::TopicChange& asked) {
   if (asked.level() >= wire::Level::retained_ids && asked.level() > level()) {
     return wire::refusal(wire::RefusalKind::level_too_low, "the change needs level " + to_string(asked.level()));
   }
+  if (asked.action == wire::TopicAction::erase_key) { return erase_key(scope(), asked); }
   if (asked.is_of_pattern()) {
     wire::Outcome outcome = tables_.topics.change(asked, {});
     tables_.senders.take(tables_.topics.defaults());
@@ -335,6 +337,7 @@ void StateMachine::retain(const wire::RetainEntry& entry) {
     const auto topic = tables_.topics.find(floor.topic);
     if (topic && has_packs && floor.removed_to != Position{}) {
       tables_.topics.raise_floor(*topic, floor, applied_index_);
+      tables_.header_sizes.drop_before(*topic, tables_.topics[*topic].first_offset);
     } else if (topic && tables_.packs.packed_to() == raft::Index{}) {
       // After a cut, only some members would have the rows that say what goes.
       tables_.topics.raise_floor(*topic, std::min(floor.first_offset, events().next_offset(*topic)), applied_index_);
@@ -423,6 +426,9 @@ void StateMachine::pack(const wire::PackEntry& entry, raft::Term term) {
         tables_.upload_bound = {.term = entry.last == raft::Index{} ? term : upload_bound().term, .last = entry.last};
       }
       return;
+    case wire::PackAction::recount:
+      for (const wire::Recount& each : entry.recounts) { tables_.topics.correct_usage(each, entry.last); }
+      return;
     case wire::PackAction::mark:
       return;
   }
@@ -430,7 +436,7 @@ void StateMachine::pack(const wire::PackEntry& entry, raft::Term term) {
   follow_built();
 }
 
-/// Only notes what readers must know. Ids, floors and totals stay as they are.
+/// Only notes what readers must know. Ids, floors and totals stay as they are, and a recount follows.
 void StateMachine::compact(const wire::Compaction& compaction) {
   if (!compaction.events.empty()) { tables_.packs.compact(compaction.cleaned_to); }
   for (const wire::LostTombstone& lost : compaction.tombstones) {

@@ -83,13 +83,20 @@ void drop_key_deletes(const EndingTopic& topic) {
 }
 constexpr Lifecycle kKeyDeletesLifecycle = goes_with_topic(drop_key_deletes);
 
-void drop_deleted_keys(const EndingTopic& topic) {
-  const DeletedKeys::Rows& rows = topic.tables.deleted_keys.rows();
+template <auto kTable>
+void drop_keys(const EndingTopic& topic) {
+  const auto& rows = (topic.tables.*kTable).rows();
   for (auto row = rows.lower_bound(DeletedKey::Key(topic.id, {})); row != rows.end() && row->first.first == topic.id;) {
-    topic.tables.deleted_keys.erase(DeletedKey::Key((row++)->first));
+    (topic.tables.*kTable).erase(DeletedKey::Key((row++)->first));
   }
 }
-constexpr Lifecycle kDeletedKeysLifecycle = goes_with_topic(drop_deleted_keys);
+constexpr Lifecycle kDeletedKeysLifecycle = goes_with_topic(drop_keys<&Tables::deleted_keys>);
+constexpr Lifecycle kErasedKeysLifecycle = goes_with_topic(drop_keys<&Tables::erased_keys>);
+
+void drop_header_sizes(const EndingTopic& topic) {
+  for (const TopicId each : partitions_of(topic)) { topic.tables.header_sizes.drop_before(each, Offset{kNumberLimit}); }
+}
+constexpr Lifecycle kHeaderSizesLifecycle = goes_with_topic(drop_header_sizes);
 
 // --- groups
 

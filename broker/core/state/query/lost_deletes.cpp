@@ -27,6 +27,12 @@ std::optional<TopicDeletes> deletes_after(const Tables& tables, const wire::Even
   return deletes;
 }
 
+bool has_erased_key(const Tables& tables, const ReadEvent& event) {
+  if (tables.erased_keys.rows().empty()) { return false; }
+  const auto topic = tables.topics.find(event.entry->topics()[event.entry->topic_number(event.ordinal)]);
+  return topic && tables.erased_keys.find(deleted_key(*topic, event.entry->key(event.ordinal))) != nullptr;
+}
+
 bool may_have_lost_delete(const Tables& tables, const ReadEvent& event) {
   const Topics& topics = tables.topics;
   const auto own = values::split_partition(event.entry->topics()[event.entry->topic_number(event.ordinal)]);

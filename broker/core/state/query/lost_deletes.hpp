@@ -17,10 +17,11 @@ namespace weir::broker {
 
 /// The row in DeletedKeys for this key of a whole topic.
 [[nodiscard]] inline DeletedKey::Key deleted_key(TopicId topic, std::string_view key) {
-  return {topic, wire::id_hash({}, {}, key)};
+  return {topic, wire::key_hash(key)};
 }
 
-/// Such an event is no part of its topic's state.
+// --- Such events are no part of their topic's state.
+[[nodiscard]] bool has_erased_key(const Tables& tables, const ReadEvent& event);
 [[nodiscard]] bool may_have_lost_delete(const Tables& tables, const ReadEvent& event);
 
 }  // namespace weir::broker

@@ -12,6 +12,7 @@
 #include "broker/core/state/tables/schedule/key_timers.hpp"
 #include "broker/core/state/tables/schedule/schedule.hpp"
 #include "broker/core/state/tables/tokens.hpp"
+#include "broker/core/state/tables/topics/header_sizes.hpp"
 #include "broker/core/state/tables/topics/key_deletes.hpp"
 #include "broker/core/state/tables/topics/senders.hpp"
 #include "broker/core/state/tables/topics/topics.hpp"

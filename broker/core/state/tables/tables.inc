@@ -33,3 +33,5 @@ WEIR_TABLE(StagedBatches, staged_batches, table<&Tables::staged_batches>(kVersio
 WEIR_TABLE(Revocations, revocations, table<&Tables::revocations>(kVersionOfLevel7, 34), kUnaffected)
 WEIR_TABLE(StagedIds, staged_ids, table<&Tables::staged_ids>(kVersionOfLevel7, 35), kUnaffected)
 WEIR_TABLE(DeletedKeys, deleted_keys, table<&Tables::deleted_keys>(kVersionOfLevel7, 36), kDeletedKeysLifecycle)
+WEIR_TABLE(HeaderSizes, header_sizes, table<&Tables::header_sizes>(kVersionOfLevel7, 37), kHeaderSizesLifecycle)
+WEIR_TABLE(ErasedKeys, erased_keys, table<&Tables::erased_keys>(kVersionOfLevel7, 38), kErasedKeysLifecycle)

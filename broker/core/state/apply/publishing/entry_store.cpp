@@ -7,6 +7,7 @@
 #include "broker/core/state/query/partitioning.hpp"
 #include "raft/check.hpp"
 #include "values/partition_name.hpp"
+#include "wire/publish_columns.hpp"
 
 namespace weir::broker {
 
@@ -109,6 +110,9 @@ void EntryStore::store_event(const PublishPlan& plan, std::uint32_t ordinal) {
   if (is_envelope(ordinal) && plan.request.takes.empty()) { schedule_event(ordinal); }
   if (part.has_envelopes) { return; }
   ++applied_.stored;
+  if (part.counts_headers) {
+    tables_.header_sizes.add(part.topic, results_[ordinal].offset, events_.counted_header_size(ordinal));
+  }
   if (has_marks_ || part.has_timers) { follow_marks(plan, ordinal); }
   if (may_be_partitioned_ && events_.body_size(ordinal) == 0) { note_delete(ordinal); }
   if (!part.remembers_ids || events_.id(ordinal).empty()) { return; }
@@ -127,6 +131,8 @@ void EntryStore::begin_part(std::uint32_t ordinal) {
   part.remembers_forever = topics_[part.topic].settings.dedup_ms.kind == wire::Setting::Kind::forever;
   part.has_envelopes = has_envelopes(name);
   part.has_timers = !tables_.key_timers.empty() && tables_.key_timers.has_any_of(whole_topic_of(ordinal));
+  part.counts_headers = topics_.defaults().has_quotas() && state_.level() >= wire::Level::kept_usage &&
+                        events_.columns().header_count() > 0 && topics_.defaults().limits_bytes_of(name);
 }
 
 /// A topic is not closed before the last step, so that no reader finds it closed without its last event.

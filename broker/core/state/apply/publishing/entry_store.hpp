@@ -28,6 +28,8 @@ class EntryStore {
   [[nodiscard]] bool may_be_partitioned() const { return may_be_partitioned_; }
   /// Of a delayed event.
   [[nodiscard]] bool is_envelope(std::uint32_t ordinal) const { return events_.topic_number(ordinal) == envelopes_; }
+  /// What such an event counts against the limits of the schedule and against quotas.
+  [[nodiscard]] std::uint32_t delayed_bytes(std::uint32_t ordinal) const;
 
   // --- what its requests have stored so far
   [[nodiscard]] const wire::EventResult& result(std::uint32_t ordinal) const { return results_[ordinal]; }
@@ -60,6 +62,7 @@ class EntryStore {
     bool remembers_forever = false;
     bool has_envelopes = false;
     bool has_timers = false;  ///< its topic had keys with a time to live at its first event
+    bool counts_headers = false;
   };
   /// What waits for end_request().
   struct Deferred {

@@ -19,6 +19,12 @@ TopicId EntryStore::whole_topic_of(std::uint32_t ordinal) const {
 
 // --- delayed events
 
+std::uint32_t EntryStore::delayed_bytes(std::uint32_t ordinal) const {
+  const bool counts_headers = state_.level() >= wire::Level::kept_usage;
+  return static_cast<std::uint32_t>(events_.body_size(ordinal) +
+                                    (counts_headers ? events_.counted_header_size(ordinal) : 0));
+}
+
 void EntryStore::schedule_event(std::uint32_t ordinal) {
   const wire::EventResult stored = results_[ordinal];
   const DelayedEvent delayed = *open_envelope(events_.event(ordinal), stored.time_ms);
@@ -30,7 +36,7 @@ void EntryStore::schedule_event(std::uint32_t ordinal) {
       .stored_ms = stored.time_ms,
       .content = has_id ? remembered_content(delayed.event, state_.level()) : wire::Hash128{},
       .topic = static_cast<std::uint32_t>(topics_.find_or_create(delayed.event.topic, entry_.index).value),
-      .payload_bytes = static_cast<std::uint32_t>(delayed.event.body.size()),
+      .payload_bytes = delayed_bytes(ordinal),
       .name = has_id ? Schedule::name_of(id_of(ordinal)) : std::string()};
   if (state_.level() >= wire::Level::marks) { event.key = Schedule::key_of(delayed.event); }
   const bool replaces = has_marks_ && events_.mark(ordinal, values::kReplaceMark);
@@ -99,8 +105,8 @@ void EntryStore::remember_forever(const PublishPlan& plan, std::uint32_t ordinal
   const ForeverIds& forever = tables_.ids.forever();
   const EventId id = id_of(ordinal);
   if (!forever.has_room(ForeverIds::bytes_of(id)) || forever.find(topic, hashes_[ordinal], id)) {
-    // A delayed or staged event is stored even if there is no room for its id, or its topic ignored ids for a while.
-    WEIR_CHECK(!plan.request.takes.empty(), entry_.index, ordinal);
+    // A delayed, staged or copied event is stored even if its id has no room, or is known.
+    WEIR_CHECK(!plan.request.takes.empty() || plan.origin == kFromStandby, entry_.index, ordinal);
     return;
   }
   const wire::EventResult& stored = results_[ordinal];

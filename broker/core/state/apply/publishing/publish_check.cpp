@@ -15,6 +15,7 @@ namespace weir::broker {
 namespace {
 
 [[nodiscard]] EventOrigin origin_of_request(const wire::PublishView& events, const wire::RequestView& request) {
+  if (request.copy && !request.producer && request.takes.empty()) { return kFromStandby; }
   if (!request.producer) { return request.takes.empty() ? kFromClient : kFromSchedule; }
   if (!request.takes.empty()) { return kFromCommit; }
   return events.topics()[events.topic_number(request.first_event)] == kStagingTopic ? kForStaging : kFromProducer;
@@ -22,7 +23,7 @@ namespace {
 
 }  // namespace
 
-/// Delayed and committed events were checked when they were accepted, so few rules hold for them.
+/// Delayed, committed and copied events were checked when they were accepted, so few rules hold for them.
 std::span<const PublishCheck::Rule> PublishCheck::rules() {
   constexpr unsigned kRecords = kFromProducer | kForStaging;
   constexpr unsigned kNew = kFromClient | kRecords;
@@ -33,16 +34,17 @@ std::span<const PublishCheck::Rule> PublishCheck::rules() {
       Rule{&PublishCheck::partition_exists, kRecords},
       Rule{&PublishCheck::sequence_continues, kRecords},
       Rule{&PublishCheck::records_fit_topic, kRecords},
-      Rule{&PublishCheck::events_are_in_their_partitions, kFromClient | kFromSchedule},
-      Rule{&PublishCheck::batch_key_is_new, kNew | kFromCommit | kFromSchedule},
+      Rule{&PublishCheck::events_are_in_their_partitions, kFromClient | kFromSchedule | kFromStandby},
+      Rule{&PublishCheck::batch_key_is_new, kNew | kFromCommit | kFromSchedule | kFromStandby},
       Rule{&PublishCheck::committed_records_are_new_or_duplicates, kFromCommit},
       Rule{&PublishCheck::events_are_due, kFromSchedule},
       Rule{&PublishCheck::events_are_new_or_duplicates, kNew},
+      Rule{&PublishCheck::copies_fit_their_topics, kFromStandby},
       Rule{&PublishCheck::staged_ids_are_free, kForStaging, kWhole},
-      Rule{&PublishCheck::expectations_hold, kNew},
-      Rule{&PublishCheck::commits_hold, kNew},
+      Rule{&PublishCheck::expectations_hold, kNew | kFromStandby},
+      Rule{&PublishCheck::commits_hold, kNew | kFromStandby},
       Rule{&PublishCheck::tables_have_room, kNew},
-      Rule{&PublishCheck::no_commit_is_in_the_way, kFromClient | kFromProducer, kWhole},
+      Rule{&PublishCheck::no_commit_is_in_the_way, kFromClient | kFromProducer | kFromStandby, kWhole},
   };
   return kRules;
 }
@@ -164,6 +166,24 @@ PublishCheck::Progress PublishCheck::events_are_new_or_duplicates(Budget& budget
   return Progress::passed;
 }
 
+/// The other cluster may have forgotten an id that this one still knows, so no id refuses a copy.
+PublishCheck::Progress PublishCheck::copies_fit_their_topics(Budget& budget) {
+  for (; next_ < plan_.request.event_count; ++next_) {
+    if (!budget.spend()) { return Progress::unfinished; }
+    const std::uint32_t ordinal = plan_.request.first_event + next_;
+    if (has_envelopes(topic_of(ordinal))) {
+      return refuse(wire::refusal(wire::RefusalKind::malformed, "a copy cannot be delayed"));
+    }
+    const Duplicate duplicate = plan_.request.copy->stores_duplicates ? std::nullopt : check_id(ordinal);
+    if (duplicate && duplicate->has_value()) {
+      plan_.skipped.push_back(**duplicate);
+    } else if (auto refused = check_new(ordinal)) {
+      return refuse(*std::move(refused));
+    }
+  }
+  return Progress::passed;
+}
+
 std::optional<wire::Refused> PublishCheck::check_new(std::uint32_t ordinal) {
   if (store_.has_marks() || topics_.has_closed()) {
     if (auto refused = marks_.check(tables_, events_, ordinal)) {
@@ -180,7 +200,7 @@ std::optional<wire::Refused> PublishCheck::check_new(std::uint32_t ordinal) {
   if (state_.level() >= wire::Level::marks && !events_.key(ordinal).empty()) {
     needs_.scheduled.memory += Schedule::kKeyBytes;
   }
-  needs_.scheduled.payload += events_.body_size(ordinal);
+  needs_.scheduled.payload += store_.delayed_bytes(ordinal);
   return std::nullopt;
 }
 

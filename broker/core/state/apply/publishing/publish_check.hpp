@@ -78,6 +78,7 @@ class PublishCheck {
   Progress events_are_in_their_partitions(Budget& budget);
   Progress events_are_due(Budget& budget);
   Progress events_are_new_or_duplicates(Budget& budget);
+  Progress copies_fit_their_topics(Budget& budget);
   Progress expectations_hold(Budget& budget);
   Progress commits_hold(Budget& budget);
   Progress tables_have_room(Budget& budget);

@@ -38,6 +38,7 @@ enum EventOrigin : std::uint8_t {
   kForStaging = 4,     ///< a record batch of an open transaction, in its envelope
   kFromCommit = 8,     ///< staged batches that the leader publishes or moves
   kFromSchedule = 16,  ///< delayed events and tombstones of expired keys that the leader publishes or moves
+  kFromStandby = 32,   ///< copies of what another cluster has accepted
 };
 
 /// An event of an accepted request that is not stored.

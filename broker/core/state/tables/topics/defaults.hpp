@@ -2,6 +2,7 @@
 // A value whose copies share their rows: no thread rule. Deterministic.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -37,6 +38,11 @@ class Defaults {
   /// 0 while there are none.
   [[nodiscard]] std::uint64_t digest() const { return digest_; }
   [[nodiscard]] bool has_quotas() const { return has_quotas_; }
+  /// Whether a quota of bytes covers this topic or partition.
+  [[nodiscard]] bool limits_bytes_of(std::string_view topic) const {
+    return std::ranges::any_of(rows(),
+                               [topic](const Row& row) { return row.quota.bytes != 0 && row.pattern.matches(topic); });
+  }
 
   // --- A topic's settings in force: each that it does not set itself comes from the first pattern that does.
   [[nodiscard]] wire::TopicSettings in_force(std::string_view topic, const wire::TopicSettings& own) const;

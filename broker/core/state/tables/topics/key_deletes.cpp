@@ -27,4 +27,21 @@ DeletedKey::Key DeletedKey::restore(ImageReader& image) {
   return {TopicId{row->topic()}, wire::Hash128{.high = row->key()->high(), .low = row->key()->low()}};
 }
 
+void ErasedKey::compared(ImageWriter& image, const Key& key) {
+  for (const std::uint64_t each : {key.first.value, key.second.high, key.second.low}) { image.number(each); }
+}
+
+void ErasedKey::save(ImageWriter& image, const Key& key) {
+  RowWriter writer;
+  const schema::Hash hash(key.second.high, key.second.low);
+  writer.finish(schema::CreateErasedKey(writer.builder(), static_cast<std::uint32_t>(key.first.value), &hash), image);
+}
+
+ErasedKey::Key ErasedKey::restore(ImageReader& image) {
+  RowReader reader;
+  const auto* const row = reader.read<schema::ErasedKey>(image);
+  if (row == nullptr) { return {}; }
+  return {TopicId{row->topic()}, wire::Hash128{.high = row->key()->high(), .low = row->key()->low()}};
+}
+
 }  // namespace weir::broker

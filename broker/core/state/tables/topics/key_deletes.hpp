@@ -67,4 +67,17 @@ struct DeletedKey {
 };
 using DeletedKeys = SavedTable<DeletedKey::Key, DeletedKey>;
 
+/// About 8 MiB.
+inline constexpr std::size_t kErasedKeysMax = 100'000;
+
+/// A key that was deleted from a closed topic, which takes no tombstone (docs/design/keys.md#closed-topics).
+struct ErasedKey {
+  using Key = DeletedKey::Key;
+
+  static void compared(ImageWriter& image, const Key& key);
+  static void save(ImageWriter& image, const Key& key);
+  static Key restore(ImageReader& image);
+};
+using ErasedKeys = SavedTable<ErasedKey::Key, ErasedKey>;
+
 }  // namespace weir::broker

@@ -9,6 +9,9 @@ namespace {
 
 /// The flags of senders share a byte with the form of their lines.
 constexpr unsigned kSenderFlagsShift = 4;
+/// The fifth flag has a bit below them. It is never set below its level.
+constexpr unsigned kEscapedIdsBit = 8;
+constexpr unsigned kEscapedIds = std::to_underlying(wire::SenderFlag::escaped_ids);
 /// `keeps_copied_ids` shares one with `compact`. It is never set below its level, so older versions are unchanged.
 constexpr unsigned kCopiedIdsShift = 2;
 /// So does this bit: `expire_ms` follows.
@@ -36,8 +39,9 @@ void save_settings(ImageWriter& image, const wire::TopicSettings& settings) {
 }
 
 void save_settings(ImageWriter& image, const wire::SenderSettings& settings) {
-  image.number(
-      static_cast<std::uint8_t>(std::to_underlying(settings.lines) | (unsigned{settings.flags} << kSenderFlagsShift)));
+  const unsigned flags = ((settings.flags & ~kEscapedIds) << kSenderFlagsShift) |
+                         (settings.has(wire::SenderFlag::escaped_ids) ? kEscapedIdsBit : 0);
+  image.number(static_cast<std::uint8_t>(std::to_underlying(settings.lines) | flags));
   for (const auto* texts : {&settings.id_from, &settings.keep}) {
     image.number(static_cast<std::uint16_t>(texts->size()));
     for (const std::string& text : *texts) { image.sized_text(text); }
@@ -62,8 +66,9 @@ std::optional<wire::TopicSettings> restore_topic_settings(ImageReader& image) {
 
 std::optional<wire::SenderSettings> restore_sender_settings(ImageReader& image) {
   const unsigned first = image.u8();
-  wire::SenderSettings settings{.lines = static_cast<wire::LineForm>(first % (1U << kSenderFlagsShift)),
-                                .flags = static_cast<std::uint8_t>(first >> kSenderFlagsShift)};
+  const unsigned flags = (first >> kSenderFlagsShift) | ((first & kEscapedIdsBit) != 0 ? kEscapedIds : 0);
+  wire::SenderSettings settings{.lines = static_cast<wire::LineForm>(first % kEscapedIdsBit),
+                                .flags = static_cast<std::uint8_t>(flags)};
   for (auto* texts : {&settings.id_from, &settings.keep}) {
     for (unsigned left = image.u16(); left > 0 && !image.at_end(); --left) {
       texts->emplace_back(image.text(image.u16()));

@@ -25,6 +25,7 @@ void save_topic(const TopicRecord& record, ImageWriter& image) {
   row.add_last_time_ms(topic.last_time_ms);
   row.add_last_position(topic.last_position.value);
   row.add_bytes(topic.bytes);
+  row.add_usage_correction(topic.usage_correction);
   row.add_created_at(topic.created_at.value);
   row.add_created_after(topic.created_after.value);
   row.add_since_ms(topic.since_ms);
@@ -65,6 +66,7 @@ std::optional<TopicRecord> restore_topic(ImageReader& image, RowReader& reader) 
   topic.last_time_ms = row->last_time_ms();
   topic.last_position = Position{row->last_position()};
   topic.bytes = row->bytes();
+  topic.usage_correction = row->usage_correction();
   topic.created_at = raft::Index{row->created_at()};
   topic.created_after = Position{row->created_after()};
   topic.since_ms = row->since_ms();

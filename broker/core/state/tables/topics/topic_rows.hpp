@@ -39,15 +39,15 @@ struct Topic {
   std::uint16_t partitions = 1;    ///< a later partition is a Topic of its own from its first event on, and says 1
   raft::Index claims_before = {};  ///< ids that were claimed by entries before this one went with the topic
   raft::Index forever_from = {};   ///< ids that entries from this one on stored are remembered forever; 0 = none are
-  /// removed_to when the topic last came back after a deletion. It only explains gaps, and is neither saved nor
-  /// compared.
-  std::optional<Position> deleted_to = {};
-  Position last_position = {};    ///< of the last event, retained or not
-  std::uint64_t bytes = 0;        ///< of the bodies that are retained, in packs and in the log
-  std::uint64_t ids_from_ms = 0;  ///< ids from before this log time had left a window that the topic once had
-  Position tombstones_to = {};    ///< the last tombstone of a deleted key that compaction has removed
-  /// Read these three through the functions of Topics that have their names.
+  Position last_position = {};     ///< of the last event, retained or not
+  std::uint64_t bytes = 0;         ///< of the bodies that are retained, in packs and in the log
+  std::uint64_t ids_from_ms = 0;   ///< ids from before this log time had left a window that the topic once had
+  Position tombstones_to = {};     ///< the last tombstone of a deleted key that compaction has removed
   struct Dates {
+    /// removed_to when the topic last came back after a deletion. It only explains gaps, and is neither saved nor
+    /// compared.
+    std::optional<Position> deleted_to = {};
+    // --- Read these through the functions of Topics that have their names.
     raft::Index removed_at = {};
     raft::Index tombstones_at = {};
     Position compacted_after = {};
@@ -67,8 +67,10 @@ struct Topic {
   std::uint64_t outlived = 0;  ///< so many offsets below the floor have ids that count until their window ends
   /// Its last use without an event: while it lives, a claim of an id; once it has expired, one by Kafka's consumers.
   std::uint64_t used_ms = 0;
+  /// What quotas add to `bytes`, which still count the events that compaction has removed.
+  std::int64_t usage_correction = 0;
 
-  /// The last three as bits.
+  /// `closed`, `expired` and `pinned` as bits.
   [[nodiscard]] unsigned end_flags() const { return (closed ? 1U : 0U) | (expired ? 2U : 0U) | (pinned ? 4U : 0U); }
   void set_end_flags(std::uint64_t flags) {
     closed = (flags & 1U) != 0;

@@ -29,6 +29,12 @@ constexpr unsigned kCompactIsInherited = 16;
   return static_cast<std::uint8_t>(bits);
 }
 
+/// What is left of a correction once a floor has taken `bytes` away. Until the next survey, they count as holes.
+[[nodiscard]] std::int64_t correction_after(std::int64_t correction, std::uint64_t bytes) {
+  const auto gone = static_cast<std::int64_t>(std::min(bytes, kNumberLimit));
+  return correction - std::clamp(correction, -gone, gone);
+}
+
 [[nodiscard]] wire::Refused refused_change(wire::RefusalKind kind, std::string detail) {
   return {.kind = kind, .event = 0, .offset = {}, .detail = std::move(detail)};
 }
@@ -170,7 +176,7 @@ TopicId Topics::find_or_create(std::string_view name, raft::Index index) {
   };
   if (const auto known = find(name)) {
     if (Topic& topic = rows_.change(*known); topic.removed) {
-      topic.deleted_to = topic.removed_to;
+      topic.dates.deleted_to = topic.removed_to;
       amend(*known, settings(), Presence::live, {.index = index});
     }
     if (defaults_.has_quotas()) { touched_.push_back(*known); }
@@ -449,11 +455,24 @@ void Topics::raise_floor(TopicId topic, const wire::Floor& floor, raft::Index in
     count_settings(raised, 1);
   }
   raised.bytes -= floor.first_offset == next ? raised.bytes : std::min(raised.bytes, floor.bytes);
+  raised.usage_correction = floor.first_offset == next ? 0 : correction_after(raised.usage_correction, floor.bytes);
+  compacted_floors_ += raised.settings.compact == true ? 1 : 0;
   events_.raise_floor(topic, floor.first_offset);
   unlist_losses(topic);
   raised.removed_to = floor.removed_to;
   raised.dates.removed_at = index;
   list_losses(topic);
+}
+
+void Topics::correct_usage(const wire::Recount& recount, raft::Index surveyed_at) {
+  const TopicId id{recount.topic};
+  const Topic topic = rows_[id];
+  const Offset next = events_.next_offset(id);
+  const bool is_same = !topic.removed && std::max(topic.claims_before, topic.created_at) <= surveyed_at;
+  if (!is_same || topic.first_offset < recount.from || topic.first_offset == next) { return; }
+  const std::uint64_t gone = topic.bytes / (next - topic.first_offset) * (topic.first_offset - recount.from);
+  before_change(id);
+  rows_.change(id).usage_correction = correction_after(recount.correction, gone);
 }
 
 void Topics::before_new_rule(TopicId topic) {

@@ -22,6 +22,7 @@
 #include "broker/core/state/tables/topics/topic_rules.hpp"
 #include "wire/level.hpp"
 #include "wire/outcome.hpp"
+#include "wire/pack_entry.hpp"
 #include "wire/retain_entry.hpp"
 #include "wire/topic.hpp"
 
@@ -77,6 +78,8 @@ class Topics {
   [[nodiscard]] std::uint64_t settings_digest() const { return settings_digest_ ^ defaults_.digest(); }
   [[nodiscard]] const Defaults& defaults() const { return defaults_; }
   [[nodiscard]] bool has_compacted() const { return counts_.compacted != 0; }
+  /// Changes whenever retention removes a part of a compacted topic. It differs between members.
+  [[nodiscard]] std::uint64_t compacted_floors() const { return compacted_floors_; }
   /// Whether any topic has Topic::has_holes.
   [[nodiscard]] bool has_holes() const { return has_holes_; }
 
@@ -111,25 +114,27 @@ class Topics {
   [[nodiscard]] Position some_removed_to() const {
     return std::max(forgotten_.to(), removals_.empty() ? Position{} : removals_.back().first);
   }
+  /// The highest Topic::tombstones_to.
+  [[nodiscard]] Position tombstones_to() const { return losses_.tombstones_to; }
   /// What a reader misses that knows of the removals up to `known`.
   [[nodiscard]] TopicLoss loss(TopicId topic, Position known) const;
   /// How many events have been removed. What was found out about removals holds while this stays the same, even if a
   /// snapshot has replaced the state.
   [[nodiscard]] std::uint64_t removal_count() const;
   /// The last entry that removed events or tombstones. All that one entry removes goes in the same turn.
-  [[nodiscard]] raft::Index last_loss() const { return last_loss_; }
+  [[nodiscard]] raft::Index last_loss() const { return losses_.last; }
   /// The losses up to this entry have no date of their own. They count as its losses.
-  [[nodiscard]] raft::Index undated_to() const { return undated_to_; }
+  [[nodiscard]] raft::Index undated_to() const { return losses_.undated_to; }
   /// The entry that last raised the topic's floor, and the one that last removed a tombstone of a deleted key.
   [[nodiscard]] raft::Index removed_at(TopicId topic) const {
-    return std::max((*this)[topic].dates.removed_at, undated_to_);
+    return std::max((*this)[topic].dates.removed_at, losses_.undated_to);
   }
   [[nodiscard]] raft::Index tombstones_at(TopicId topic) const {
-    return std::max((*this)[topic].dates.tombstones_at, undated_to_);
+    return std::max((*this)[topic].dates.tombstones_at, losses_.undated_to);
   }
   /// A cleaning round that did not know the topic as compacted has reached this position at most.
   [[nodiscard]] Position compacted_after(TopicId topic) const {
-    return std::max((*this)[topic].dates.compacted_after, undated_position_);
+    return std::max((*this)[topic].dates.compacted_after, losses_.undated_position);
   }
   using DatedLoss = std::pair<raft::Index, TopicId>;
   /// The entry of each topic's latest loss; ascending. Undated ones may be missing.
@@ -189,6 +194,8 @@ class Topics {
   [[nodiscard]] bool follow_defaults(When when, std::size_t looks, const std::function<void(TopicId)>& forever_ended);
   /// Compaction has removed the tombstone of a deleted key.
   void lose_tombstone(TopicId topic, Position position, raft::Index index);
+  /// Sets Topic::usage_correction to what a survey has found that began at this entry.
+  void correct_usage(const wire::Recount& recount, raft::Index surveyed_at);
   /// All losses so far count as those of this entry, and compaction as turned on when the packs ended at this
   /// position. Members that have restored them from a state without dates then agree with the others.
   void date_earlier_losses(raft::Index index, Position packed_to);
@@ -238,6 +245,13 @@ class Topics {
     std::size_t compacted = 0;
     std::size_t partitioned = 0;
     std::size_t later_partition = 0;  ///< without those that were removed
+  };
+  /// The latest of each kind.
+  struct Losses {
+    raft::Index last;
+    Position tombstones_to;
+    raft::Index undated_to;
+    Position undated_position;
   };
   struct Saving {
     TopicId end;        ///< no topic had this number or a higher one when saving began
@@ -292,10 +306,9 @@ class Topics {
   EventIndex events_;
   BlockSet<Removal> removals_;
   BlockSet<DatedLoss> latest_losses_;
-  raft::Index last_loss_;
-  raft::Index undated_to_;
-  Position undated_position_;
+  Losses losses_;
   std::uint64_t kept_event_count_ = 0;
+  std::uint64_t compacted_floors_ = 0;
   std::uint64_t settings_digest_ = 0;
   Counts counts_;
   bool has_holes_ = false;

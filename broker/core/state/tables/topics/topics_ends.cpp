@@ -151,9 +151,9 @@ TopicLoss Topics::loss(TopicId topic, Position known) const {
   const Topic lost = rows_[topic];
   const bool was_ever_deleted = lost.claims_before != raft::Index{};
   LossCause cause = LossCause::unknown;
-  if (lost.removed || lost.deleted_to == lost.removed_to) {
+  if (lost.removed || lost.dates.deleted_to == lost.removed_to) {
     cause = lost.expired ? LossCause::expired : LossCause::deleted;
-  } else if (!was_ever_deleted || (lost.deleted_to && *lost.deleted_to <= known)) {
+  } else if (!was_ever_deleted || (lost.dates.deleted_to && *lost.dates.deleted_to <= known)) {
     cause = LossCause::retention;
   }
   return {.topic = std::string(lost.name), .cause = cause, .first_offset = lost.first_offset, .to = lost.removed_to};
@@ -170,9 +170,9 @@ void Topics::lose_tombstone(TopicId topic, Position position, raft::Index index)
 }
 
 void Topics::date_earlier_losses(raft::Index index, Position packed_to) {
-  undated_to_ = index;
-  undated_position_ = packed_to;
-  last_loss_ = std::max(last_loss_, index);
+  losses_.undated_to = index;
+  losses_.undated_position = packed_to;
+  losses_.last = std::max(losses_.last, index);
 }
 
 void Topics::unlist_losses(TopicId topic) {
@@ -189,7 +189,8 @@ void Topics::list_losses(TopicId topic) {
   }
   const raft::Index latest = std::max(lost.dates.removed_at, lost.dates.tombstones_at);
   if (latest != raft::Index{}) { latest_losses_.put({latest, topic}); }
-  last_loss_ = std::max(last_loss_, latest);
+  losses_.last = std::max(losses_.last, latest);
+  losses_.tombstones_to = std::max(losses_.tombstones_to, lost.tombstones_to);
 }
 
 }  // namespace weir::broker

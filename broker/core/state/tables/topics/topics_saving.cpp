@@ -12,7 +12,7 @@ namespace {
 
 /// What the record of a topic takes without its name.
 constexpr std::size_t kTopicRecordMin = 16;
-constexpr std::size_t kTopicRecordMax = 360;
+constexpr std::size_t kTopicRecordMax = 376;
 
 }  // namespace
 
@@ -86,7 +86,7 @@ bool Topics::restore(ImageReader& image, Position last_position) {
     numbers_used_ = image.u64();
     has_holes_ = image.u8() != 0;
     if (!forgotten_.restore(image)) { return false; }
-    for (const auto& [pattern, row] : forgotten_.rows()) { last_loss_ = std::max(last_loss_, row.at); }
+    for (const auto& [pattern, row] : forgotten_.rows()) { losses_.last = std::max(losses_.last, row.at); }
   }
   events_.resume(last_position);
   RowReader reader;
