@@ -33,6 +33,7 @@ struct Problem {
   std::string reason = {};
   std::string unknown_name = {};            ///< the parameter or member that the broker does not know
   std::optional<std::uint64_t> burst = {};  ///< the most events in a request, for the reason "burst-exceeded"
+  std::string cause = {};                   ///< of a `gap`, as in Gap::cause
 
   /// `type` without its namespace: "no-leader".
   [[nodiscard]] std::string_view name() const;

@@ -342,6 +342,7 @@ Problem decode_problem(unsigned status, std::string_view retry_after, std::strin
     problem.offset = json_u64(*object, "offset");
     problem.line = json_u64(*object, "line");
     problem.burst = json_u64(*object, "burst");
+    problem.cause = text_or(*object, "cause");
     if (const auto ms = json_u64(*object, "retry_after_ms")) { problem.retry_after = std::chrono::milliseconds(*ms); }
     if (status == 0) { problem.status = static_cast<unsigned>(json_u64(*object, "status").value_or(0)); }
   }

@@ -49,6 +49,7 @@ std::string body_of(const TopicSettings& settings) {
   }
   add(body, "keep", settings.keep);
   add(body, "id_reuse", settings.id_reuse);
+  add(body, "id_join", settings.id_join);
   add(body, "status", settings.status);
   add(body, "body", settings.body);
   add(body, "query", settings.query);

@@ -38,6 +38,7 @@ struct TopicSettings {
   std::string expire = {};      ///< "1h": remove the topic after so long without an event; stays if it is not given
   /// Only for a pattern. It is replaced as a whole, and stays if it is not given; `Quota{}` removes it.
   std::optional<Quota> quota = {};
+  std::string id_join = {};  ///< "escaped": the values of several `id_from` are joined without ambiguity
   // NOLINTEND(readability-redundant-member-init)
 
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;

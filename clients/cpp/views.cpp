@@ -87,7 +87,7 @@ std::vector<TopicSettingView> settings_from(const object& in) {
     add("retention.", name, object_from(own, "retention"), object_from(in_force, "retention"));
   }
   for (const std::string_view name : {"dedup", "expire", "compact", "partitions", "copied_ids", "lines", "id_from",
-                                      "keep", "id_reuse", "status", "body", "query"}) {
+                                      "id_join", "keep", "id_reuse", "status", "body", "query"}) {
     add("", name, own, in_force);
   }
   const object quota = object_from(own, "quota");

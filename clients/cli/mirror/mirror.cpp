@@ -124,7 +124,10 @@ void add_mirror(CLI::App& root, Invocation& invocation, MirrorOptions& options) 
       ->check(check_not_empty, "", "")
       ->capture_default_str();
   verb->add_flag("--skip-gaps", rules.skips_gaps, "Continue if the source has removed events that were not copied");
-  verb->add_flag("--standby", rules.is_standby, "Also copy settings and partitions, and hold delayed events");
+  auto* standby =
+      verb->add_flag("--standby", rules.is_standby, "Also copy settings and partitions, and hold delayed events");
+  verb->add_flag("--removals", rules.copies_removals, "With --standby: also remove the topics that the source removes")
+      ->needs(standby);
   verb->add_flag("--once", rules.runs_once, "Copy what the source has now, then exit");
   add_time_option(*verb, "--report-every", options.report_every_s, "How often to print the progress and the lag");
   add_time_option(*verb, "--timeout", invocation.timeout_s, "How long to keep trying at the start, and with --once");
@@ -135,7 +138,7 @@ void add_mirror(CLI::App& root, Invocation& invocation, MirrorOptions& options) 
   auto* promote = verb->add_flag("--promote", options.promotes,
                                  "End the standby at --to, and release its delayed events; needs no source");
   for (const char* other : {"PATTERN", "--from", "--from-ca", "--from-token-file", "--start", "--skip-gaps",
-                            "--standby", "--once", "--report-every"}) {
+                            "--standby", "--removals", "--once", "--report-every"}) {
     promote->excludes(verb->get_option(other));
   }
   verb->footer("Its progress is stored at the target, in the topic weir/mirrors/NAME. Run it again to resume.");

@@ -20,6 +20,8 @@ constexpr std::size_t kMirrorRequestStepsMax = 10'000;
 /// A checkpoint also moves past events that are not copied, or it would get a gap when their topics are forgotten. That
 /// takes `expire.remember`, an hour by default.
 constexpr std::chrono::minutes kCheckpointRefresh{5};
+/// One event may need its topic replaced, more partitions, and a change of its own.
+constexpr std::size_t kRemediesMax = 4;
 
 std::string random_writer() {
   std::random_device random;
@@ -75,7 +77,7 @@ client::Result<void> MirrorCopier::run() {
   }
 }
 
-client::Result<MirrorCopier::Copied> MirrorCopier::copy_batch(const MirrorBatch& batch) {
+client::Result<MirrorCopier::Copied> MirrorCopier::copy_batch(MirrorBatch& batch) {
   // A new mirror records at once where it begins: `latest` would be elsewhere after a restart.
   const auto& last = target_.checkpoint();
   const bool is_new = !last || last->cursor.empty() || last->role != role();
@@ -98,16 +100,17 @@ client::Result<MirrorCopier::Copied> MirrorCopier::copy_to_standby(MirrorBatch& 
   std::uint64_t copied_to = batch.is_idle ? standby_->position() : 0;
   auto copied = follow_source();
   if (copied != Copied::all) { return copied; }
-  for (MirrorBatch::Step& step : batch.steps) { standby_->match(step); }
+  standby_->prepare(batch);
   copied = copy_batch(batch);
   if (copied != Copied::all) { return copied; }
   if (!batch.steps.empty()) { copied_to = client::cursor_position(batch.steps.back().cursor).value_or(0); }
-  return copy(standby_->settle(copied_to));
+  MirrorStandby::Steps settled = standby_->settle(copied_to);
+  return copy(settled);
 }
 
 client::Result<MirrorCopier::Copied> MirrorCopier::follow_source() {
   while (true) {
-    const auto round = standby_->follow();
+    auto round = standby_->follow();
     if (!round) {
       on_progress_(progress());
       if (wait_out(round.error())) { continue; }
@@ -154,7 +157,12 @@ client::Result<void> MirrorCopier::open_standby() {
   if (const auto fit = read_feed(target_.client(), target_.topic(), ""); !fit) {
     return from_cluster("target", fit.error());
   }
-  standby_.emplace(source_.client(), target_, rules_.pattern);
+  if (!target_.checkpoint()) {
+    const auto topics = topics_within(target_.client(), rules_.pattern);
+    if (!topics) { return from_cluster("target", topics.error()); }
+    overlap_to_ = topics->empty() ? 0 : source_.end_position();
+  }
+  standby_.emplace(source_.client(), target_, rules_);
   if (const auto followed = follow_source(); !followed) { return std::unexpected(followed.error()); }
   if (!rules_.runs_once) { return {}; }
   // It copies the deliveries of all that it has found ended.
@@ -184,6 +192,7 @@ client::Result<void> MirrorCopier::seek_to_checkpoint() {
     return client::failure(client::errc::refused,
                            "the mirror '" + rules_.name + "' copies " + last->pattern + how_to_reset(target_));
   }
+  if (last) { overlap_to_ = last->overlap_to; }
   if (standby_) { standby_->forget(); }
   source_.seek(last && !last->cursor.empty() ? "after:" + last->cursor : rules_.start);
   return {};
@@ -219,11 +228,13 @@ client::Result<MirrorCopier::Copied> MirrorCopier::copy(Steps steps) {
   return Copied::all;
 }
 
-client::Result<void> MirrorCopier::handle_refusal(const MirrorBatch::Step& step, client::Error error) {
-  if (standby_ && !step.copy.empty() && error.is_topic_closed()) {
-    const auto reopened = standby_->reopen(step);
-    if (!reopened) { return std::unexpected(reopened.error()); }
-    if (*reopened) { return {}; }
+client::Result<void> MirrorCopier::handle_refusal(MirrorBatch::Step& step, client::Error error) {
+  const bool is_of_topic = error.is_topic_closed() || has_problem(error, "conflict") || has_status(error, 404);
+  if (standby_ && !step.copy.empty() && is_of_topic && remedies_ < kRemediesMax) {
+    const auto made = standby_->make_way(step, error);
+    if (!made) { return std::unexpected(made.error()); }
+    ++remedies_;
+    if (*made) { return {}; }
   }
   return from_cluster("target", refusal_of_step(step, std::move(error)));
 }
@@ -243,11 +254,17 @@ client::Result<void> MirrorCopier::store(Steps steps) {
   }
   const std::string cursor = steps.back().cursor.empty() ? progress().cursor : steps.back().cursor;
   note_time(steps.front());
-  const auto duplicates = target_.store(
-      events, {.pattern = rules_.pattern, .cursor = cursor, .copied = copied, .writer = writer_, .role = role()});
+  if (target_.copied_position() >= overlap_to_) { overlap_to_ = 0; }
+  const auto duplicates = target_.store(events, {.pattern = rules_.pattern,
+                                                 .cursor = cursor,
+                                                 .copied = copied,
+                                                 .writer = writer_,
+                                                 .role = role(),
+                                                 .overlap_to = overlap_to_});
   if (!duplicates) { return std::unexpected(duplicates.error()); }
   note_time(steps.back());
   duplicates_ += *duplicates;
+  remedies_ = 0;
   is_only_writer_ = true;
   refresh_due_ = client::Clock::now() + kCheckpointRefresh;
   note_resumed();

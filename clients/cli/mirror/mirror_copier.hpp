@@ -36,7 +36,7 @@ class MirrorCopier {
   [[nodiscard]] MirrorProgress progress() const;
 
  private:
-  using Steps = std::span<const MirrorBatch::Step>;
+  using Steps = std::span<MirrorBatch::Step>;
   enum class Copied : std::uint8_t {
     all = 1,
     resumed = 2,  ///< the target had another checkpoint, and the source was moved there
@@ -47,13 +47,13 @@ class MirrorCopier {
   [[nodiscard]] client::Result<void> keep_equal_partitions();
   [[nodiscard]] client::Result<void> seek_to_checkpoint();
   [[nodiscard]] MirrorRole role() const { return standby_ ? MirrorRole::standby : MirrorRole::plain; }
-  [[nodiscard]] client::Result<Copied> copy_batch(const MirrorBatch& batch);
+  [[nodiscard]] client::Result<Copied> copy_batch(MirrorBatch& batch);
   [[nodiscard]] client::Result<Copied> copy_to_standby(MirrorBatch& batch);
   [[nodiscard]] client::Result<Copied> follow_source();
   [[nodiscard]] client::Result<Copied> copy(Steps steps);
   [[nodiscard]] client::Result<void> store(Steps steps);
   /// Succeeds if the step should be tried again.
-  [[nodiscard]] client::Result<void> handle_refusal(const MirrorBatch::Step& step, client::Error error);
+  [[nodiscard]] client::Result<void> handle_refusal(MirrorBatch::Step& step, client::Error error);
   [[nodiscard]] client::Result<void> resume_after_conflict();
   /// Pauses and returns true if the error, which names its cluster, may pass.
   [[nodiscard]] bool wait_out(const client::Error& error);
@@ -70,6 +70,8 @@ class MirrorCopier {
   std::string failing_;            // the cluster that is being waited for
   std::size_t window_ = SIZE_MAX;  // steps in the next request: doubles with a success, halves with a failure
   std::uint64_t duplicates_ = 0;
+  std::uint64_t overlap_to_ = 0;                         // for the checkpoints
+  std::size_t remedies_ = 0;                             // for the step that the target refuses
   client::Deadline refresh_due_ = client::Clock::now();  // of a checkpoint without events
   std::chrono::system_clock::time_point complete_until_ = std::chrono::system_clock::now();
 };

@@ -63,4 +63,10 @@ std::optional<std::string> mirrored_event(const client::ReceivedEvent& event, st
   return object_of(members);
 }
 
+std::string without_closing(std::string_view copy) {
+  JsonMembers members = client::json_members(copy).value_or(JsonMembers{});
+  std::erase_if(members, [](const auto& member) { return member.first == "last"; });
+  return object_of(members);
+}
+
 }  // namespace weir::cli

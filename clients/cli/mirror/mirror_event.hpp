@@ -20,4 +20,7 @@ namespace weir::cli {
                                                         std::string_view target_epoch,
                                                         std::optional<std::uint32_t> partition = {});
 
+/// Such a copy, which leaves its topic open.
+[[nodiscard]] std::string without_closing(std::string_view copy);
+
 }  // namespace weir::cli

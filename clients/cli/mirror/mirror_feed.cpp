@@ -37,6 +37,8 @@ std::optional<FeedPage> decode_feed(std::string_view json) {
                 .position = client::json_u64(object, "position").value_or(0),
                 .time_ms = client::json_u64(object, "time_ms").value_or(0),
                 .listed_to = client::json_u64(object, "listed_to").value_or(0),
+                // An older source may have removed any.
+                .tombstones_to = client::json_u64(object, "tombstones_to").value_or(UINT64_MAX),
                 .next_after = *std::move(next_after),
                 .changed = {},
                 .ended = *std::move(ended),

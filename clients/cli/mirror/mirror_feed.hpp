@@ -22,6 +22,7 @@ struct FeedPage {
   std::uint64_t position = 0;
   std::uint64_t time_ms = 0;
   std::uint64_t listed_to = 0;
+  std::uint64_t tombstones_to = 0;
   std::string next_after;
   std::vector<std::string> changed;
   std::vector<Delayed> ended;

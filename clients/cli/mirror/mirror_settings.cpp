@@ -1,6 +1,7 @@
 #include "clients/cli/mirror/mirror_settings.hpp"
 
 #include <algorithm>
+#include <array>
 #include <boost/json/serialize.hpp>
 #include <functional>
 #include <optional>
@@ -19,6 +20,9 @@ namespace {
 
 /// About 1 MiB of a list.
 constexpr std::string_view kTopicsPerPage = "4000";
+/// Only so many topics can have these, and topics that the source has removed may take their room at the target.
+constexpr std::array kBoundedSettings{"lines",  "id_from", "id_join", "keep",         "id_reuse",
+                                      "status", "body",    "query",   "kafka_configs"};
 
 using SettingsByName = std::map<std::string, boost::json::object>;
 /// Gets the name of a topic or a pattern, and its settings.
@@ -109,25 +113,50 @@ client::Result<std::optional<boost::json::object>> read_settings(client::Client&
   return client::failure(client::errc::bad_answer, "the response about " + std::string(name) + " has no settings");
 }
 
+/// Topics that the source has removed may fill `quota.topics` at the target.
+client::Result<client::HttpResponse> put_copy(client::Client& target, std::string_view name,
+                                              const boost::json::object& settings) {
+  client::HttpRequest request{.method = "PUT",
+                              .target = settings_target(name),
+                              .headers = {{"Content-Type", "application/json"}},
+                              .body = boost::json::serialize(settings)};
+  auto response = target.ask_twice(request);
+  if (response || !response.error().is_quota_exceeded()) { return response; }
+  request.target += "?copy=true";
+  auto copied = target.ask_if_supported(request);
+  return !copied && refuses_copies(copied.error()) ? std::move(response) : std::move(copied);
+}
+
 client::Result<void> put_settings(client::Client& target, std::string_view name, boost::json::object settings) {
   // Unless the source sets them: a PUT leaves them as they are if they are omitted.
   settings.emplace("copied_ids", nullptr);
   settings.emplace("kafka_configs", nullptr);
   settings.emplace("expire", nullptr);
   if (client::is_pattern(name)) { settings.emplace("quota", nullptr); }
-  const auto put = [&] {
-    return target.ask_twice({.method = "PUT",
-                             .target = settings_target(name),
-                             .headers = {{"Content-Type", "application/json"}},
-                             .body = boost::json::serialize(settings)});
-  };
+  const auto put = [&] { return put_copy(target, name, settings); };
   auto response = put();
   if (!response && response.error().is_forbidden() && settings.erase("quota") > 0) {
     response = put();
     if (response) { say("target: the quota of " + escape(name) + " was not copied; that needs an admin's token"); }
   }
-  // The target has more partitions, and their number never falls.
-  if (!response && has_status(response.error(), 409) && settings.erase("partitions") > 0) { response = put(); }
+  // An earlier topic of this name may be closed at the target, or have more partitions, whose number never falls. And
+  // a topic with partitions cannot expire.
+  const auto conflicts = [&response] { return !response && has_status(response.error(), 409); };
+  const auto put_without_expiry = [&] {
+    boost::json::value expire = std::exchange(settings["expire"], "off");
+    response = put();
+    settings["expire"] = std::move(expire);
+  };
+  if (conflicts()) { put_without_expiry(); }
+  if (conflicts() && settings.erase("partitions") > 0) {
+    response = put();
+    if (conflicts()) { put_without_expiry(); }
+  }
+  if (!response && has_problem(response.error(), "quota") && !response.error().problem->retry_after) {
+    say("target: some settings of " + escape(name) + " were not copied: " + escape(response.error().text));
+    for (const char* const bounded : kBoundedSettings) { settings.erase(bounded); }
+    response = put();
+  }
   if (response) { return {}; }
   response.error().text = "the settings of " + std::string(name) + " were not copied: " + response.error().text;
   return from_cluster("target", std::move(response.error()));
@@ -173,6 +202,17 @@ client::Result<void> copy_all_settings(client::Client& source, client::Client& t
     if (auto dropped = drop_defaults(target, left.first); !dropped) { return dropped; }
   }
   return {};
+}
+
+client::Result<std::vector<std::string>> topics_within(client::Client& broker, std::string_view pattern) {
+  std::vector<std::string> names;
+  const auto add = [&names](const std::string& name, const boost::json::object& /*settings*/) {
+    names.push_back(name);
+  };
+  if (auto visited = visit_topics(broker, pattern, add); !visited) {
+    return std::unexpected(std::move(visited.error()));
+  }
+  return names;
 }
 
 client::Result<PartitionCounts> equal_partitions(client::Client& source, client::Client& target,

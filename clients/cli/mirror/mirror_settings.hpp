@@ -6,6 +6,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "clients/cpp/client.hpp"
 
@@ -16,6 +17,9 @@ namespace weir::cli {
 /// The same for all topics and patterns within `pattern` whose settings differ.
 [[nodiscard]] client::Result<void> copy_all_settings(client::Client& source, client::Client& target,
                                                      std::string_view pattern);
+
+/// The error does not name the cluster.
+[[nodiscard]] client::Result<std::vector<std::string>> topics_within(client::Client& broker, std::string_view pattern);
 
 /// By the name of a topic.
 using PartitionCounts = std::map<std::string, std::uint32_t, std::less<>>;

@@ -25,6 +25,12 @@ constexpr std::chrono::years kMirrorPatience{100};
 
 }  // namespace
 
+client::Error refusal_of_gap(const std::string& detail) {
+  return client::failure(client::errc::refused, "events were removed before they were copied: " + detail +
+                                                    "; --skip-gaps continues without them")
+      .error();
+}
+
 MirrorSource::MirrorSource(client::ClientOptions options, MirrorRules rules)
     : client_(std::move(options)), rules_(std::move(rules)) {}
 
@@ -119,15 +125,13 @@ void MirrorSource::add_event(const client::ReceivedEvent& event, std::string_vie
 }
 
 void MirrorSource::add_gap(const client::Gap& gap, MirrorBatch& batch) const {
-  if (!rules_.skips_gaps) {
-    batch.stop = client::failure(client::errc::refused, "events were removed before they were copied: " + gap.detail +
-                                                            "; --skip-gaps continues without them")
-                     .error();
+  if (!rules_.skips_gaps && !rules_.is_standby) {
+    batch.stop = refusal_of_gap(gap.detail);
     return;
   }
-  say("source: skipping a gap: " + escape(gap.detail));
+  if (rules_.skips_gaps) { say("source: skipping a gap: " + escape(gap.detail)); }
   batch.needs_checkpoint = true;
-  add_step({.cursor = subscription_->cursor()}, batch);
+  add_step({.cursor = subscription_->cursor(), .gap = rules_.skips_gaps ? "" : gap.detail}, batch);
 }
 
 void MirrorSource::add_step(MirrorBatch::Step step, MirrorBatch& batch) const {

@@ -22,7 +22,8 @@ struct MirrorRules {
   std::string start = "earliest";  ///< where a mirror without a checkpoint begins
   bool skips_gaps = false;
   bool is_standby = false;
-  bool runs_once = false;  ///< it ends when it has copied what the source had at its start
+  bool copies_removals = false;  ///< only a standby
+  bool runs_once = false;        ///< it ends when it has copied what the source had at its start
 };
 
 struct MirrorBatch {
@@ -35,6 +36,7 @@ struct MirrorBatch {
     std::uint32_t partition = 0;
     std::uint64_t offset = 0;
     std::optional<std::uint64_t> time_ms = {};
+    std::string gap = {};  ///< what the source has removed before this step, if a standby has yet to judge that
   };
   std::vector<Step> steps;
   std::size_t bytes = 0;
@@ -48,6 +50,9 @@ struct MirrorBatch {
   /// Why the mirror must stop after these steps.
   std::optional<client::Error> stop;
 };
+
+/// Why a mirror stops at a gap.
+[[nodiscard]] client::Error refusal_of_gap(const std::string& detail);
 
 class MirrorSource {
  public:
@@ -63,6 +68,8 @@ class MirrorSource {
   [[nodiscard]] MirrorBatch next(std::string_view target_epoch);
   /// Everything up to here was returned; may be empty. Requires seek().
   [[nodiscard]] const std::string& cursor() const { return subscription_->cursor(); }
+  /// As of open().
+  [[nodiscard]] std::uint64_t end_position() const { return end_position_; }
   [[nodiscard]] client::Client& client() { return client_; }
 
  private:

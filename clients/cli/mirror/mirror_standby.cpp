@@ -1,9 +1,9 @@
 #include "clients/cli/mirror/mirror_standby.hpp"
 
+#include "clients/cli/base/invocation.hpp"
+#include "clients/cli/base/text_format.hpp"
 #include "clients/cli/mirror/mirror_error.hpp"
 #include "clients/cli/mirror/mirror_settings.hpp"
-#include "clients/cpp/pages.hpp"
-#include "clients/cpp/topics.hpp"
 
 namespace weir::cli {
 namespace {
@@ -13,8 +13,13 @@ constexpr std::size_t kNamesakesSearched = 16;
 
 }  // namespace
 
-MirrorStandby::MirrorStandby(client::Client& source, MirrorTarget& target, std::string pattern)
-    : source_(source), target_(target), topic_(target.topic()), pattern_(std::move(pattern)) {}
+MirrorStandby::MirrorStandby(client::Client& source, MirrorTarget& target, const MirrorRules& rules)
+    : source_(source),
+      target_(target),
+      topic_(target.topic()),
+      pattern_(rules.pattern),
+      copies_removals_(rules.copies_removals),
+      removals_(source, target) {}
 
 client::Result<MirrorStandby::Round> MirrorStandby::follow() {
   if (!is_loaded_) {
@@ -26,6 +31,7 @@ client::Result<MirrorStandby::Round> MirrorStandby::follow() {
 
   after_ = page->next_after;
   position_ = page->position;
+  tombstones_to_ = page->tombstones_to;
   if (page->is_reset) {
     is_listing_anew_ = true;
     ended_.clear();
@@ -64,6 +70,9 @@ client::Result<void> MirrorStandby::copy_settings_of(const FeedPage& page) {
   // No checkpoint guards these changes, and a lost source may come back.
   if (auto may = target_.refuse_if_promoted(); !may) { return from_cluster("target", std::move(may.error())); }
   const client::Endpoint member = source_.members().current();
+  if (auto removed = copies_removals_ ? removals_.follow(page, pattern_) : client::Result<void>(); !removed) {
+    return removed;
+  }
   if (page.is_reset) {
     if (auto copied = copy_all_settings(source_, target_.client(), pattern_); !copied) { return copied; }
   }
@@ -115,6 +124,22 @@ std::string MirrorStandby::drop(Rows::iterator row) {
   return changes;
 }
 
+/// A standby needs no event that its source has removed, but it would keep a key whose tombstone it has missed.
+void MirrorStandby::prepare(MirrorBatch& batch) {
+  std::uint64_t passed = target_.copied_position();
+  for (auto step = batch.steps.begin(); step != batch.steps.end(); ++step) {
+    if (!step->gap.empty() && tombstones_to_ > passed) {
+      batch.stop = refusal_of_gap(step->gap);
+      batch.steps.erase(step, batch.steps.end());
+      return;
+    }
+    if (!step->gap.empty()) { say("source: continuing without removed events: " + escape(step->gap)); }
+    passed = client::cursor_position(step->cursor).value_or(passed);
+    match(*step);
+    removals_.filter(*step);
+  }
+}
+
 /// Of equal events, the source delivers the one that is due first.
 void MirrorStandby::match(MirrorBatch::Step& step) {
   if (step.copy.empty() || !step.time_ms || rows_.empty() || rows_.begin()->first.due_ms > *step.time_ms) { return; }
@@ -130,6 +155,7 @@ void MirrorStandby::match(MirrorBatch::Step& step) {
 }
 
 MirrorStandby::Steps MirrorStandby::settle(std::uint64_t position) {
+  removals_.pass(position);
   Steps steps;
   for (; !ended_.empty() && ended_.front().first <= position; ended_.pop_front()) {
     if (const auto row = rows_.find(ended_.front().second); row != rows_.end()) {
@@ -139,19 +165,10 @@ MirrorStandby::Steps MirrorStandby::settle(std::uint64_t position) {
   return steps;
 }
 
-client::Result<bool> MirrorStandby::reopen(const MirrorBatch::Step& step) {
-  const auto oldest = client::read(source_, step.topic, {.limit = 1, .linearizable = true});
-  if (!oldest) { return from_cluster("source", oldest.error()); }
-  if (!oldest->events.empty() && oldest->events.front().position < client::cursor_position(step.cursor)) {
-    return false;
-  }
-  const auto removed = client::remove_topic(target_.client(), step.topic);
-  if (!removed && !has_status(removed.error(), 404)) { return from_cluster("target", removed.error()); }
-  if (auto copied = copy_settings(source_, target_.client(), step.topic); !copied) {
-    after_.clear();  // the next round compares all settings
-    return std::unexpected(std::move(copied.error()));
-  }
-  return true;
+client::Result<bool> MirrorStandby::make_way(MirrorBatch::Step& step, const client::Error& refusal) {
+  auto made = removals_.make_way(step, refusal);
+  if (!made) { after_.clear(); }  // the next round compares all settings
+  return made;
 }
 
 void MirrorStandby::forget() {

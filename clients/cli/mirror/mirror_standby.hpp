@@ -15,6 +15,7 @@
 
 #include "clients/cli/mirror/mirror_feed.hpp"
 #include "clients/cli/mirror/mirror_held.hpp"
+#include "clients/cli/mirror/mirror_removals.hpp"
 #include "clients/cli/mirror/mirror_source.hpp"
 #include "clients/cli/mirror/mirror_target.hpp"
 
@@ -30,18 +31,17 @@ class MirrorStandby {
   };
 
   /// Both clusters outlive it.
-  MirrorStandby(client::Client& source, MirrorTarget& target, std::string pattern);
+  MirrorStandby(client::Client& source, MirrorTarget& target, const MirrorRules& rules);
 
   /// Reads a page of the source's feed, and copies the settings that it names. It may be called again after an error,
   /// which names its cluster.
   [[nodiscard]] client::Result<Round> follow();
-  /// If the step's event is the delivery of a held one, the step drops that.
-  void match(MirrorBatch::Step& step);
+  /// Call follow() between reading a batch and this. Ends the batch at a gap that may have had a tombstone.
+  void prepare(MirrorBatch& batch);
   /// The source's events up to this position are copied. Drops what had ended by then without a delivery among them.
   [[nodiscard]] Steps settle(std::uint64_t position);
-  /// The step's topic is closed at the target. Removes it there and returns true if the source no longer has an event
-  /// of that name before the step's, as after it has used the name again. Errors name their cluster.
-  [[nodiscard]] client::Result<bool> reopen(const MirrorBatch::Step& step);
+  /// See MirrorRemovals::make_way.
+  [[nodiscard]] client::Result<bool> make_way(MirrorBatch::Step& step, const client::Error& refusal);
   void forget();
 
   /// Of the source, when it was last followed.
@@ -62,6 +62,8 @@ class MirrorStandby {
 
   [[nodiscard]] client::Result<void> load();
   [[nodiscard]] client::Result<void> copy_settings_of(const FeedPage& page);
+  /// If the step's event is the delivery of a held one, the step drops that.
+  void match(MirrorBatch::Step& step);
   void add(const HeldKey& key, Row row);
   void hold(const FeedPage::Delayed& waiting, Steps& steps);
   void end(Rows::iterator row, const FeedPage& page, Steps& steps);
@@ -71,9 +73,12 @@ class MirrorStandby {
   MirrorTarget& target_;
   HeldTopic topic_;
   std::string pattern_;
+  bool copies_removals_;
+  MirrorRemovals removals_;
   bool is_loaded_ = false;
   std::string after_;  // in the feed
   std::uint64_t position_ = 0;
+  std::uint64_t tombstones_to_ = 0;
   std::optional<std::uint64_t> goal_;  // the position up to which the current rounds must list
   bool is_listing_anew_ = false;
   Rows rows_;

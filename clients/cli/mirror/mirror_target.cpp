@@ -4,6 +4,9 @@
 #include <boost/json/serialize.hpp>
 #include <utility>
 
+#include "clients/cli/base/invocation.hpp"
+#include "clients/cli/base/text_format.hpp"
+#include "clients/cli/mirror/mirror_error.hpp"
 #include "clients/cli/mirror/mirror_event.hpp"
 #include "clients/cli/mirror/mirror_read.hpp"
 #include "clients/cpp/event_json.hpp"
@@ -17,6 +20,8 @@ namespace {
 /// Only the last checkpoint is needed. But readers of `**` get a gap when retention removes one that they have not
 /// read.
 constexpr const char* kCheckpointsKept = "1000000";
+/// The target may be upgraded, or the token replaced, while the mirror runs.
+constexpr std::chrono::minutes kCopiesPause{1};
 
 std::string encode_checkpoint(const MirrorCheckpoint& checkpoint) {
   boost::json::object object{{"pattern", checkpoint.pattern},
@@ -26,6 +31,7 @@ std::string encode_checkpoint(const MirrorCheckpoint& checkpoint) {
   if (checkpoint.role != MirrorRole::plain) {
     object["role"] = checkpoint.role == MirrorRole::standby ? "standby" : "promoted";
   }
+  if (checkpoint.overlap_to != 0) { object["overlap_to"] = checkpoint.overlap_to; }
   return boost::json::serialize(object);
 }
 
@@ -37,6 +43,7 @@ std::optional<MirrorCheckpoint> decode_checkpoint(std::string_view json) {
   const auto writer = client::json_text(object, "writer");
   if (!pattern || !cursor || !copied || !writer) { return std::nullopt; }
   MirrorCheckpoint checkpoint{.pattern = *pattern, .cursor = *cursor, .copied = *copied, .writer = *writer};
+  checkpoint.overlap_to = client::json_u64(object, "overlap_to").value_or(0);
   if (const auto role = client::json_text(object, "role")) {
     checkpoint.role = *role == "standby" ? MirrorRole::standby : MirrorRole::promoted;
   }
@@ -88,7 +95,10 @@ client::Result<void> MirrorTarget::refuse_if_promoted() {
 /// The target may refuse these before it checks the expectation. Then an earlier try of the same batch, or another
 /// process, may be what has closed the topic or used up the quota.
 client::Error MirrorTarget::cause_of(client::Error refusal) {
-  if (!refusal.is_topic_closed() && !refusal.is_quota_exceeded()) { return refusal; }
+  if (!refusal.is_topic_closed() && !refusal.is_quota_exceeded() && !has_problem(refusal, "conflict") &&
+      !has_status(refusal, 404)) {
+    return refusal;
+  }
   const auto page = read_one_event(client_, topic_, "-1", "application/x-ndjson");
   if (!page) { return page.error(); }
   if (const auto last = client::decode_event(page->body); last && next_offset_ != last->offset + 1) {
@@ -115,6 +125,30 @@ client::Result<void> MirrorTarget::create_topic() {
   return {};
 }
 
+client::Result<client::HttpResponse> MirrorTarget::send(std::string body, const MirrorCheckpoint& next) {
+  client::HttpRequest request{.method = "POST",
+                              .target = "/v1/batch",
+                              .headers = {{"Content-Type", "application/json"}},
+                              .body = std::move(body)};
+  if (next.role != MirrorRole::standby || client::Clock::now() < without_copies_until_) {
+    return client_.ask_twice(request);
+  }
+  const bool may_overlap = copied_position() < next.overlap_to;
+  const std::string plain = std::exchange(request.target, may_overlap ? "/v1/batch?copy=new" : "/v1/batch?copy=all");
+  auto response = client_.ask_if_supported(request);
+  if (response || !refuses_copies(response.error())) { return response; }
+  if (!std::exchange(without_copies_until_, client::Clock::now() + kCopiesPause)) {
+    say("target: it takes no copies, so its own ids and quotas can stop this standby (" +
+        escape(response.error().text) + ")");
+  }
+  request.target = plain;
+  return client_.ask_twice(request);
+}
+
+std::uint64_t MirrorTarget::copied_position() const {
+  return checkpoint_ ? client::cursor_position(checkpoint_->cursor).value_or(0) : 0;
+}
+
 client::Result<std::uint64_t> MirrorTarget::store(std::span<const std::string_view> events, MirrorCheckpoint next) {
   if (!next_offset_) {
     if (auto made = create_topic(); !made) { return std::unexpected(std::move(made.error())); }
@@ -126,10 +160,7 @@ client::Result<std::uint64_t> MirrorTarget::store(std::span<const std::string_vi
   body += R"({"topic":)" + topic + R"(,"data":)" + encode_checkpoint(next) + "}]";
   body += R"(,"expect":{)" + topic + R"(:{"next":)" + std::to_string(*next_offset_) + "}}}";
 
-  const auto response = client_.ask_twice({.method = "POST",
-                                           .target = "/v1/batch",
-                                           .headers = {{"Content-Type", "application/json"}},
-                                           .body = std::move(body)});
+  const auto response = send(std::move(body), next);
   if (!response) { return std::unexpected(cause_of(response.error())); }
   const auto totals = client::json_object_without(response->body, "results").value_or(boost::json::object());
   const auto cursor = client::json_text(totals, "cursor");

@@ -24,6 +24,8 @@ struct MirrorCheckpoint {
   std::uint64_t copied = 0;  ///< events, since the mirror's first start
   std::string writer = {};   ///< a random name of the process that wrote it
   MirrorRole role = MirrorRole::plain;
+  /// The target may have had the source's events up to this position before the mirror's first start.
+  std::uint64_t overlap_to = 0;
 };
 
 /// Keeps the defaults of a pattern from expiring one of a mirror's own topics. A refusal, as of a cluster that knows no
@@ -45,6 +47,8 @@ class MirrorTarget {
 
   /// The last one that was loaded or stored; nothing for a new mirror.
   [[nodiscard]] const std::optional<MirrorCheckpoint>& checkpoint() const { return checkpoint_; }
+  /// The source's position in that one; 0 if there is none.
+  [[nodiscard]] std::uint64_t copied_position() const;
   [[nodiscard]] const std::string& epoch() const { return epoch_; }
   [[nodiscard]] const std::string& topic() const { return topic_; }
   [[nodiscard]] client::Client& client() { return client_; }
@@ -52,12 +56,15 @@ class MirrorTarget {
  private:
   [[nodiscard]] client::Result<void> create_topic();
   [[nodiscard]] client::Error cause_of(client::Error refusal);
+  /// Sends a standby's batch as a copy, unless the target or the token does not allow that.
+  [[nodiscard]] client::Result<client::HttpResponse> send(std::string body, const MirrorCheckpoint& next);
 
   client::Client client_;
   std::string topic_;
   std::string epoch_;
   std::optional<MirrorCheckpoint> checkpoint_;
   std::optional<std::uint64_t> next_offset_;  // of topic_; nothing until it is known to exist
+  std::optional<client::Deadline> without_copies_until_;
 };
 
 }  // namespace weir::cli

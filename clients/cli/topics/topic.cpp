@@ -135,6 +135,7 @@ void add_settings(CLI::App& verb, TopicOptions& options) {
           "Where events of other programs have their ids: header:NAME, json:/PATH or form:NAME; may be repeated")
       ->allow_extra_args(false)
       ->check(check_not_empty, "", "");
+  add("--id-join", options.settings.id_join, "escaped: the values of several --id-from are joined without ambiguity");
   add("--keep", options.settings.keep, "Request headers to store with events, separated by commas");
   add("--id-reuse", options.settings.id_reuse, "duplicate: a known id with other content is a duplicate, not an error");
   add("--status", options.settings.status, "200: the status of a successful publish, for senders that accept no other");
