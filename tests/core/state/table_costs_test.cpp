@@ -1,0 +1,256 @@
+// In every table, a change costs what it changes, and a list what it lists.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <set>
+
+#include "broker/core/state/tables/schedule/envelope.hpp"
+#include "broker/core/state/tables/transactions/staging.hpp"
+#include "tests/support/core/instructions.hpp"
+#include "tests/support/core/kafka_samples.hpp"
+#include "tests/support/core/packed_node.hpp"
+#include "values/event_marks.hpp"
+
+namespace weir::broker::test {
+namespace {
+
+/// How a row of some tables is added, and how a few are listed.
+struct TableUse {
+  std::vector<std::string> tables;
+  std::function<void(PackedNode&, const std::string& row)> add;
+  std::function<void(Node&)> list = nullptr;
+  std::function<void(PackedNode&)> prepare = nullptr;
+};
+
+constexpr std::size_t kListedRows = 3;
+
+wire::Outcome accepted(PackedNode& on, WriteRequest request) {
+  wire::Outcome outcome = on.write(std::move(request));
+  if (const auto* const refused = std::get_if<wire::Refused>(&outcome)) { ADD_FAILURE() << refused->detail; }
+  return outcome;
+}
+
+void publish_one(PackedNode& on, const wire::EventView& event) {
+  wire::PublishBuilder builder;
+  builder.add(event);
+  accepted(on, to_write_request(builder.finish().value()).value());
+}
+
+void limit_tenants(PackedNode& on) {
+  accepted(on, wire::TopicChange{
+                   .topic = "u/*", .settings = {}, .quota = wire::Quota{.bytes = 1U << 30U, .tenant_level = 2}});
+}
+
+std::vector<TableUse> uses_of_topics() {
+  return {
+      {.tables = {"topics"},
+       .add = [](PackedNode& on, const std::string& row) { publish_one(on, {.topic = "u/" + row}); },
+       .list =
+           [](Node& node) {
+             EXPECT_EQ(node.topics({.count_max = kListedRows}).topics.size(), kListedRows);
+             EXPECT_EQ(node.usage({.pattern = "u/*", .count_max = kListedRows}).value().rows.size(), kListedRows);
+           },
+       .prepare = limit_tenants},
+      {.tables = {"header_sizes"},
+       .add = [header = std::string(1'100, 'h')](
+                  PackedNode& on,
+                  const std::string& row) { publish_one(on, {.topic = "u/" + row, .headers = {{"h", header}}}); },
+       .prepare = limit_tenants},
+      {.tables = {"senders"},
+       .add =
+           [](PackedNode& on, const std::string& row) {
+             accepted(on, wire::TopicChange{.topic = row, .settings = {}, .senders = {.lines = wire::LineForm::data}});
+           }},
+      {.tables = {"key_deletes", "deleted_keys"},
+       .add =
+           [](PackedNode& on, const std::string& row) {
+             accepted(on, with_partitions(row, 2));
+             publish_one(on, {.topic = row, .key = row, .content_type = wire::kTombstoneType});
+           }},
+      {.tables = {"erased_keys"},
+       .add =
+           [](PackedNode& on, const std::string& row) {
+             accepted(
+                 on,
+                 wire::TopicChange{
+                     .topic = "t", .action = wire::TopicAction::erase_key, .settings = {}, .key = wire::key_hash(row)});
+           },
+       .prepare = [](PackedNode& on) { on.publish({.events = {{.closes = true}}}); }},
+      {.tables = {"schedule"},
+       .add = [](PackedNode& on,
+                 const std::string& row) { publish_one(on, in_envelope({.topic = "t", .id = row}, "+900000")); }},
+      {.tables = {"key_timers"},
+       .add =
+           [](PackedNode& on, const std::string& row) {
+             publish_one(on, {.topic = "t", .key = row, .headers = {{values::kTtlMark, "900000"}}});
+           }},
+  };
+}
+
+std::vector<TableUse> uses_of_clients() {
+  return {
+      {.tables = {"ids"},
+       .add = [](PackedNode& on, const std::string& row) { publish_one(on, {.topic = "t", .id = row}); },
+       .prepare =
+           [](PackedNode& on) {
+             accepted(
+                 on, with_partitions(
+                         "t", 1, {.age_ms = {}, .bytes = {}, .count = {}, .dedup_ms = {wire::Setting::Kind::forever}}));
+           }},
+      {.tables = {"leased_ids"},
+       .add =
+           [](PackedNode& on, const std::string& row) {
+             accepted(on, wire::IdClaim{.topic = "t", .source = {}, .id = row, .owner = "w", .lease_ms = 900'000});
+           }},
+      {.tables = {"groups"},
+       .add =
+           [](PackedNode& on, const std::string& row) {
+             publish_one(on, {.topic = row + "/events"});
+             accepted(on, wire::GroupChange{.group = row, .patterns = {row + "/*"}});
+           },
+       .list =
+           [](Node& node) {
+             node.groups({}, kListedRows, [](const auto& page) { EXPECT_EQ(page.size(), kListedRows); });
+           }},
+      {.tables = {"tokens"},
+       .add = [](PackedNode& on, const std::string& row) { accepted(on, new_reader(row)); },
+       .prepare = [](PackedNode& on) { accepted(on, new_admin("admin")); }},
+      {.tables = {"revocations"},
+       .add =
+           [](PackedNode& on, const std::string& row) {
+             accepted(on, wire::TokenChange{.name = "jwt",
+                                            .action = wire::TokenAction::ban,
+                                            .expires_ms = 9'000'000,
+                                            .subject = row,
+                                            .asked_ms = 1});
+           }},
+  };
+}
+
+void begin_transaction(PackedNode& on, const std::string& row) {
+  using enum wire::KafkaAction;
+  const auto given = std::get<wire::KafkaChanged>(
+      on.write(wire::KafkaChange{.action = init_transactions, .transactor = {.id = row, .timeout_ms = 900'000}}));
+  const wire::Transactor by{.id = row, .producer_id = given.number, .epoch = given.epoch, .observed = kNumberLimit - 1};
+  accepted(on, wire::KafkaChange{.action = extend_transaction, .offsets = {{"t"}}, .transactor = by});
+  accepted(
+      on,
+      staging_request(record_batch("t", {.id = by.producer_id, .epoch = by.epoch}, {row}), row, by.observed).value());
+  accepted(on, wire::KafkaChange{.action = stage_offsets, .name = row, .offsets = {{"t"}}, .transactor = by});
+}
+
+std::vector<TableUse> uses_of_kafka() {
+  const auto create_topic = [](PackedNode& on) { accepted(on, with_partitions("t", 1)); };
+  return {
+      {.tables = {"kafka"},
+       .add =
+           [](PackedNode& on, const std::string& row) {
+             accepted(on, wire::KafkaChange{.action = wire::KafkaAction::commit, .name = row, .offsets = {{"t"}}});
+             const auto id =
+                 std::get<wire::KafkaChanged>(on.write(wire::KafkaChange{.action = wire::KafkaAction::new_producer}));
+             accepted(on, record_batch("t", {.id = id.number}));
+           },
+       .list = [](Node& node) { EXPECT_TRUE(node.kafka_group("r1000001")); },
+       .prepare = create_topic},
+      {.tables = {"transactional_ids", "transaction_partitions", "staged_offsets", "staged_batches", "staged_ids"},
+       .add = begin_transaction,
+       .list =
+           [](Node& node) {
+             EXPECT_EQ(node.transactions({.count_max = kListedRows}).transactions.size(), kListedRows);
+           },
+       .prepare = create_topic},
+  };
+}
+
+std::vector<TableUse> all_uses() {
+  std::vector<TableUse> all = uses_of_topics();
+  std::ranges::move(uses_of_clients(), std::back_inserter(all));
+  std::ranges::move(uses_of_kafka(), std::back_inserter(all));
+  return all;
+}
+
+/// A table with some rows, and what it costs to add and to list more.
+class MeasuredTable {
+ public:
+  explicit MeasuredTable(const TableUse& use) : use_(use) {
+    if (use.prepare) { use.prepare(on_); }
+  }
+  void grow_to(std::size_t rows) {
+    while (rows_ < rows) { add(); }
+  }
+  std::uint64_t change() {
+    return instructions_of([this] { add(); });
+  }
+  std::uint64_t list() {
+    return !use_.list ? 0 : instructions_of([this] {
+      use_.list(*on_.node);
+      on_.settle();
+    });
+  }
+
+ private:
+  void add() { use_.add(on_, "r" + std::to_string(1'000'000 + rows_++)); }
+
+  const TableUse& use_;
+  PackedNode on_;
+  std::size_t rows_ = 0;
+};
+
+TEST(TableCosts, DoNotGrowWithTheTable) {
+  if (!kCountsInstructions) { GTEST_SKIP() << "instructions cannot be counted in this build"; }
+  constexpr std::size_t kRows = 95;
+  /// Deeper trees add a few per cent. A visit of each row would add more than ten instructions for each.
+  const auto at_most = [](std::uint64_t before) { return before + before / 32 + 9 * kRows * 10; };
+  for (const TableUse& use : all_uses()) {
+    SCOPED_TRACE(use.tables.front());
+    MeasuredTable table(use);
+    table.grow_to(kRows);
+    const std::uint64_t change = table.change();
+    const std::uint64_t list = table.list();
+    table.grow_to(10 * kRows);
+    EXPECT_GT(change, 1'000U);
+    std::uint64_t later = table.change();
+    if (later > at_most(change)) { later = table.change(); }  // now and then, an array doubles
+    EXPECT_LE(later, at_most(change));
+    EXPECT_LE(table.list(), at_most(list));
+  }
+}
+
+/// Only the leader's own entries change the table of packs, so it is measured without a node.
+TEST(TableCosts, OfPacksDoNotGrowEither) {
+  if (!kCountsInstructions) { GTEST_SKIP() << "instructions cannot be counted in this build"; }
+  PackTable packs;
+  std::uint64_t next = 1;
+  const auto cut_and_merge = [&] {
+    const raft::Index index{next};
+    packs.cut({.number = next,
+               .first_index = index,
+               .last_index = index,
+               .after = {},
+               .last_position = {},
+               .last_time_ms = 0});
+    EXPECT_TRUE(packs.merge(++next, index, index));
+  };
+  const auto cost_at = [&](std::size_t rows) {
+    while (packs.rows().size() < rows) { cut_and_merge(); }
+    return std::min(instructions_of(cut_and_merge), instructions_of(cut_and_merge));
+  };
+  const std::uint64_t small = cost_at(1'000);
+  EXPECT_LE(cost_at(10'000), small + 9'000);
+}
+
+TEST(TableCosts, AreMeasuredForEveryTableThatGrows) {
+  std::set<std::string> measured{"levels", "upload_bound", "packs"};
+  for (const TableUse& use : all_uses()) { measured.insert(use.tables.begin(), use.tables.end()); }
+  const std::set<std::string> tables{
+#define WEIR_TABLE(Class, member, section, lifecycle) #member,
+#define WEIR_SECTION(section)
+#include "broker/core/state/tables/tables.inc"
+#undef WEIR_SECTION
+#undef WEIR_TABLE
+  };
+  EXPECT_EQ(measured, tables);
+}
+
+}  // namespace
+}  // namespace weir::broker::test
