@@ -47,6 +47,7 @@ constexpr std::array kFeatureRows{
     FeatureRow{Feature::chosen_partitions, "chosen_partitions", 50, FeatureKind::other, Feature::kafka},
     FeatureRow{Feature::quiet_days, "quiet_days", 25, FeatureKind::other, Feature::kafka},
     FeatureRow{Feature::transactions, "transactions", 50, FeatureKind::other, Feature::kafka},
+    FeatureRow{Feature::quotas, "quotas", 70, FeatureKind::other, Feature::compaction},
 };
 
 [[nodiscard]] bool is_drawn(std::uint64_t seed, std::string_view name, std::uint32_t percent) {

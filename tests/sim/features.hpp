@@ -42,6 +42,7 @@ enum class Feature : std::uint8_t {
   chosen_partitions,
   quiet_days,  ///< Kafka's producers are forgotten
   transactions,
+  quotas,  ///< compacted topics have one, which is often full
 };
 
 class Features {

@@ -127,6 +127,9 @@ struct Coverage {
   std::uint64_t lost_tombstones = 0;
   std::uint64_t tombstone_gaps = 0;
   std::uint64_t tables_compared = 0;
+  std::uint64_t recounts = 0;
+  std::uint64_t erased_events = 0;  ///< of closed topics
+  std::uint64_t erased_keys = 0;    ///< that a saved state was searched for
   std::uint64_t stored_packs = 0;
   std::uint64_t evictions = 0;
   std::uint64_t fetches = 0;

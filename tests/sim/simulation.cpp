@@ -56,6 +56,15 @@ constexpr std::size_t kWorkers = 3;
   return partitions.size() == model.partition_count(topic.name);
 }
 
+/// Empty if the quota of the compacted topics counts what they keep.
+[[nodiscard]] std::string usage_left(const Model& model, SimNode& node) {
+  const auto page = node.node().usage({.pattern = kKeysPattern});
+  if (!page) { return page.error().kind == wire::RefusalKind::no_topic ? "" : "has not counted its topics"; }
+  const std::uint64_t used = page->rows.empty() ? 0 : page->rows.front().usage.bytes;
+  const std::uint64_t kept = model.usage("k/");
+  return used == kept ? "" : "counts " + std::to_string(used) + " bytes for a quota, and keeps " + std::to_string(kept);
+}
+
 }  // namespace
 
 Simulation::Simulation(const Settings& settings)
@@ -379,6 +388,7 @@ std::string Simulation::work_left() const {
     if (!is_member(*node) || !node->running()) { continue; }
     std::string left = world_.checkers->packs.work_left(*node);
     if (left.empty()) { left = world_.checkers->bucket.work_left(*node); }
+    if (left.empty()) { left = usage_left(model, *node); }
     if (!left.empty()) { return node->name() + " " + left; }
   }
   return {};

@@ -23,6 +23,7 @@ void Model::check(const std::string& name, const broker::LocalState& state) {
   learn_numbers(state.topics());
   if (state.is_applying() || state.applied_index() != applied_index_) { return; }
   if (std::exchange(compared_at_[name], applied_index_) == applied_index_) { return; }
+  if (erasure_at_ == applied_index_ && level_ >= wire::Level::lifecycle) { check_erased_keys(name, state); }
   check_kafka(name, state);
   check_endings(name, state);
 }
@@ -136,6 +137,16 @@ std::uint64_t Model::first_offset(const std::string& topic) const {
 std::uint64_t Model::bytes(const std::string& topic) const {
   const auto known = topics_.find(topic);
   return known == topics_.end() ? 0 : known->second.sums.back() - known->second.sums[known->second.first_offset];
+}
+
+std::uint64_t Model::usage(std::string_view prefix) const {
+  std::uint64_t bytes = 0;
+  for (auto each = topics_.lower_bound(prefix); each != topics_.end() && each->first.starts_with(prefix); ++each) {
+    for (const std::uint64_t position : each->second.positions) {
+      bytes += events_[position - 1].removed_by ? 0 : events_[position - 1].body.size();
+    }
+  }
+  return bytes;
 }
 
 std::size_t Model::topic_count() const {

@@ -53,6 +53,10 @@ inline constexpr const char* kAdminToken = "admin";
 inline constexpr std::string_view kEndingPrefix = "e/";
 /// It shares batches with them, and has keys with a time to live too.
 inline constexpr const char* kLastingTopic = "lasting";
+/// It is compacted too.
+inline constexpr const char* kEndingKeysTopic = "e/k";
+/// Each key that begins with this has a single event.
+inline constexpr std::string_view kPersonPrefix = "person ";
 
 class Model {
  public:
@@ -83,7 +87,7 @@ class Model {
 
   /// The event at position p is at index p - 1, even if retention has removed it.
   [[nodiscard]] const std::vector<ModelEvent>& events() const { return events_; }
-  /// The positions of the events below `k/`, by whole topic and key.
+  /// The positions of the events below `k/` and of kEndingKeysTopic, by whole topic and key.
   using Keys = std::map<std::pair<std::string, std::string>, std::vector<std::uint64_t>>;
   [[nodiscard]] const Keys& keys() const { return keys_; }
   [[nodiscard]] bool is_stored(const std::string& body) const { return bodies_.contains(body); }
@@ -92,6 +96,9 @@ class Model {
   [[nodiscard]] std::uint64_t first_offset(const std::string& topic) const;
   /// Of the bodies that are retained.
   [[nodiscard]] std::uint64_t bytes(const std::string& topic) const;
+  /// The same without those that compaction has removed, of all topics whose names begin so.
+  [[nodiscard]] std::uint64_t usage(std::string_view prefix) const;
+  [[nodiscard]] bool is_closed(std::string_view topic) const;
   /// Without those that were removed, later partitions, and the broker's own.
   [[nodiscard]] std::size_t topic_count() const;
   /// The name of a topic of which retention has yet to remove something; empty if there is none.
@@ -186,6 +193,7 @@ class Model {
     bool is_closed = false;
     bool is_pinned = false;               ///< it was ever deleted, or created below Level::expiry
     std::map<std::string, Timer> timers;  ///< by key
+    std::set<wire::Hash128> erased_keys;
 
     [[nodiscard]] bool may_be_forgotten() const { return is_removed && !is_pinned; }
   };
@@ -228,7 +236,6 @@ class Model {
   Topic& open_topic(const std::string& name);
   /// Of the event that was stored last.
   void follow_marks(const wire::EventView& event, Topic& topic);
-  [[nodiscard]] bool is_closed(std::string_view topic) const;
   void expire_keys(const wire::PublishView& entry, const wire::RequestView& request);
   /// 0 = never.
   [[nodiscard]] std::uint64_t expire_ms(const std::string& name, const Topic& topic) const;
@@ -240,6 +247,8 @@ class Model {
   [[nodiscard]] std::string difference_of(const std::string& name, const Topic& topic,
                                           const broker::LocalState& state) const;
   void check_endings(const std::string& node, const broker::LocalState& state);
+  /// Requires that the last entry is an erasure.
+  void check_erased_keys(const std::string& node, const broker::LocalState& state);
 
   // --- Kafka (model_kafka.cpp)
   [[nodiscard]] bool has_partition(std::string_view name) const {
@@ -319,6 +328,8 @@ class Model {
   std::map<std::uint64_t, Pack> ordered_;
   std::vector<Copy> copies_;
   raft::Index packed_to_;
+  raft::Index erasure_at_;  ///< the latest ERASE entry
+  raft::Index erasure_to_;
   raft::Index first_index_{1};
   std::vector<raft::Index> first_indexes_;  ///< after each entry
 };

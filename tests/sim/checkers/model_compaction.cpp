@@ -70,15 +70,17 @@ void Model::compact(const wire::PackEntry& entry) {
       return lost.topic == event.topic && lost.position.value >= event.position;
     });
     const KeyHistory key(events_, keys_[{std::string(topic_in(event.topic)), event.key}]);
-    if (std::ranges::none_of(settings_of(event.topic), is_compact) || !key.may_lose(event, is_listed)) {
+    const bool is_erased = topics_.at(event.topic).erased_keys.contains(wire::key_hash(event.key));
+    if (std::ranges::none_of(settings_of(event.topic), is_compact) || !(is_erased || key.may_lose(event, is_listed))) {
       return verdict_.fail("compaction removes position " + std::to_string(event.position));
     }
     const bool is_replaced = key.is_replaced(event);
     event.removed_by = applied_index_;
     event.is_compacted = true;
-    event.is_needed = event.is_tombstone && !is_replaced;
+    event.is_needed = event.is_tombstone && !is_replaced && (is_listed || !is_erased);
+    coverage_.erased_events += is_erased ? 1 : 0;
     ++(event.is_needed ? coverage_.lost_tombstones : coverage_.compacted);
-    coverage_.moved_values += !event.is_tombstone && !is_replaced ? 1 : 0;
+    coverage_.moved_values += !event.is_tombstone && !is_replaced && !is_erased ? 1 : 0;
   }
 }
 

@@ -101,6 +101,8 @@ void Model::forget(std::uint32_t number) {
   if (!topic.positions.empty()) { last = topic.positions.back(); }
   forgotten_to_ = std::max(forgotten_to_, last);
   if (level_ >= wire::Level::lifecycle) { consumers_.forget_topic(name); }
+  producers_.forget_topic(name);
+  transactions_.forget_topic(name);
   names_.erase(number);
   topics_.erase(known);
 }
@@ -138,6 +140,15 @@ std::string Model::difference_of(const std::string& name, const Topic& topic, co
     if (timed->first.first == *id) { timers[timed->first.second] = {turn.second.value, turn.first}; }
   }
   return timers == topic.timers ? "" : "other keys with a ttl";
+}
+
+void Model::check_erased_keys(const std::string& node, const broker::LocalState& state) {
+  const std::string saved = state.save();
+  for (const ModelEvent& event : events_) {
+    if (!event.key.starts_with(kPersonPrefix) || !event.is_gone(erasure_to_)) { continue; }
+    ++coverage_.erased_keys;
+    if (saved.contains(event.key)) { return verdict_.fail(node + " saves the erased key '" + event.key + "'"); }
+  }
 }
 
 void Model::check_endings(const std::string& node, const broker::LocalState& state) {

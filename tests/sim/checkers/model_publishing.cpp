@@ -194,7 +194,7 @@ std::uint64_t Model::store(const wire::EventView& event) {
                      .is_tombstone = wire::is_tombstone(event.content_type, event.body),
                      .is_record = has_header_named(event, "$created"),
                      .has_empty_key = has_header_named(event, "$empty-key")});
-  if (event.topic.starts_with("k/")) {
+  if (event.topic.starts_with("k/") || event.topic == kEndingKeysTopic) {
     keys_[{std::string(topic_in(event.topic)), events_.back().key}].push_back(position);
   }
   event_ids_.push_back(

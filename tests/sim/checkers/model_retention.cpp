@@ -104,12 +104,14 @@ void Model::raise_floor(Topic& topic, std::uint64_t first_offset) {
   }
 }
 
-/// Clients here either put all settings or remove a topic. Below Level::packs, none makes a window longer.
+/// Clients here put all settings, remove a topic or erase a key. Below Level::packs, none makes a window longer.
 void Model::apply(const wire::TopicEntry& entry) {
   pass(entry.time_ms);
   for (const auto& change : entry.changes) {
     if (change.is_of_pattern()) {
-      default_expire_ms_ = change.settings.expire_ms.value_or(0);
+      if (change.topic.starts_with(kEndingPrefix)) { default_expire_ms_ = change.settings.expire_ms.value_or(0); }
+    } else if (change.action == wire::TopicAction::erase_key) {
+      if (is_closed(change.topic)) { topics_.at(change.topic).erased_keys.insert(change.key); }
     } else if (change.action == wire::TopicAction::put) {
       if (change.partitions != 0 && change.partitions < partition_count(change.topic)) { continue; }
       Topic& topic = open_topic(change.topic);
@@ -140,6 +142,7 @@ void Model::remove_topic(const std::string& name, Topic& topic, broker::LossCaus
   if (!has_survivors) { topic.expire_ms.reset(); }
   with_outlived_ids_.erase(name);
   topic.timers.clear();
+  topic.erased_keys.clear();
   ids_.remove_topic(name);
   producers_.remove_topic(name);
   if (level_ >= wire::Level::kafka_commits && !has_survivors) { consumers_.forget_topic(name); }
@@ -155,6 +158,8 @@ void Model::apply(const wire::PackEntry& entry) {
   if (level_ < wire::Level::packs) { return verdict_.fail("a PACK entry is committed below its feature level"); }
   coverage_.erasures += entry.action == wire::PackAction::erase ? 1 : 0;
   if (entry.action == wire::PackAction::erase && level_ >= wire::Level::lifecycle) {
+    erasure_at_ = applied_index_;
+    erasure_to_ = entry.last;
     for (auto& [name, topic] : topics_) {
       std::erase_if(topic.timers,
                     [this](const auto& timed) { return events_[timed.second.position - 1].removed_by.has_value(); });
@@ -163,6 +168,11 @@ void Model::apply(const wire::PackEntry& entry) {
   if (entry.action == wire::PackAction::mark || entry.action == wire::PackAction::erase) { return; }
   if (entry.action == wire::PackAction::archive) {
     if (level_ < wire::Level::upload_bound) { verdict_.fail("a bound of uploads is committed below its level"); }
+    return;
+  }
+  if (entry.action == wire::PackAction::recount) {
+    ++coverage_.recounts;
+    if (level_ < wire::Level::kept_usage) { verdict_.fail("a recount is committed below its level"); }
     return;
   }
   if (entry.action == wire::PackAction::store) { return record(entry); }

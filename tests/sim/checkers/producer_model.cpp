@@ -107,13 +107,22 @@ void ProducerModel::end_entry(std::uint64_t time_ms, const std::map<std::uint64_
                     key.second);
   }
   for (const auto& [used_ms, id, rank, partition] : overdue | std::views::take(kRowsForgottenAtOnce)) {
-    const Key key{id, partition};
-    const Row& row = rows_.at(key);
-    forgotten_at_[key] = {row.epoch, row.batches.back().sequence + row.batches.back().count};
-    expired_to_ = std::max(expired_to_, id);
-    rows_.erase(key);
+    forget({id, partition});
     ++coverage_.forgotten_producers;
   }
+}
+
+void ProducerModel::forget_topic(const std::string& topic) {
+  for (auto each = rows_.begin(); each != rows_.end();) {
+    if (const Key key = (each++)->first; key.second == topic) { forget(key); }
+  }
+}
+
+void ProducerModel::forget(const Key& key) {
+  const Row& row = rows_.at(key);
+  forgotten_at_[key] = {row.epoch, row.batches.back().sequence + row.batches.back().count};
+  expired_to_ = std::max(expired_to_, key.first);
+  rows_.erase(key);
 }
 
 bool ProducerModel::remembers(std::uint64_t id, const std::string& partition) const {

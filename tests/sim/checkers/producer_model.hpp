@@ -28,6 +28,7 @@ class ProducerModel {
   void stored(const wire::ProducerBatch& batch, const std::string& partition, const wire::Published& published,
               std::uint64_t time_ms);
   void remove_topic(const std::string& topic);
+  void forget_topic(const std::string& topic);
   /// Forgets up to 16 rows whose time is over, oldest first. The members' numbers of `partitions` break ties.
   void end_entry(std::uint64_t time_ms, const std::map<std::uint64_t, std::string>& partitions);
 
@@ -56,6 +57,7 @@ class ProducerModel {
   using Key = std::pair<std::uint64_t, std::string>;         ///< id and partition
   using Progress = std::pair<std::uint16_t, std::uint32_t>;  ///< epoch and sequence number
 
+  void forget(const Key& key);
   [[nodiscard]] std::optional<wire::Outcome> decide_without_row(const wire::ProducerBatch& batch, const Key& key,
                                                                 wire::Level level);
 

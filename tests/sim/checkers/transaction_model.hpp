@@ -44,6 +44,8 @@ class TransactionModel {
                                     std::uint64_t envelope, std::map<std::string, std::string> reserved);
   /// From now on, a transaction with records there cannot commit.
   void close_topic(const std::string& topic);
+  /// Only an expired topic is forgotten, and none expires with a staged batch.
+  void forget_topic(const std::string& topic) { removals_.erase(topic); }
   void raise(wire::Level level) { level_ = level; }
   /// False: the leader's request is out of date, and changes nothing.
   [[nodiscard]] bool publish(const wire::PublishView& entry, const wire::RequestView& request);

@@ -55,6 +55,8 @@ void EndingWriter::act(SimNode& node) {
     submit(node, draw_claim());
   } else if (kind < 30) {
     write_and_ignore(node, draw_delayed());
+  } else if (kind < 34) {
+    write_and_ignore(node, draw_person());
   } else if (const auto& earlier = repeatable_[current_]; kind < 55 && !earlier.empty()) {
     submit(node, earlier[dice_.below(earlier.size())]);
   } else {
@@ -78,10 +80,16 @@ wire::TopicChange EndingWriter::draw_default() {
 /// Some topics stay to the end, with the packs of their forgotten namesakes before them.
 wire::TopicChange EndingWriter::draw_change() {
   wire::TopicChange change{.topic = kEndingTopics[current_], .settings = {}};
-  if (current_ == 0) {
+  if (dice_.chance(1, 8)) {
+    change.topic = kLastingTopic;
+    change.settings.count = {.kind = wire::Setting::Kind::value, .value = dice_.between(1, 4)};
+  } else if (current_ == 0) {
     change.action = wire::TopicAction::remove;
   } else if (dice_.chance(1, 2)) {
     change.settings.count = {.kind = wire::Setting::Kind::value, .value = dice_.between(2, 15)};
+    if (dice_.chance(1, 2)) {
+      change.settings.dedup_ms = {.kind = wire::Setting::Kind::value, .value = dice_.between(200, 10'000)};
+    }
   } else {
     change.settings.expire_ms = dice_.chance(1, 3) ? 0 : dice_.between(200, 2 * expire_max_ms_);
   }
@@ -151,6 +159,16 @@ broker::WriteRequest EndingWriter::draw_delayed() {
   if (dice_.chance(1, 4)) { view.headers.push_back({values::kTtlMark, ttl}); }
   wire::PublishBuilder builder;
   builder.add(broker::in_envelope(view, due));
+  return broker::to_write_request(builder.finish().value()).value();
+}
+
+/// Its time to live often outlasts the retention of its event, and then an erasure.
+broker::WriteRequest EndingWriter::draw_person() {
+  const std::string body = "e" + std::to_string(++last_number_);
+  const std::string key = std::string(kPersonPrefix) + body;
+  const std::string ttl = std::to_string(dice_.between(1'000, 15'000));
+  wire::PublishBuilder builder;
+  builder.add({.topic = kLastingTopic, .key = key, .headers = {{values::kTtlMark, ttl}}, .body = body});
   return broker::to_write_request(builder.finish().value()).value();
 }
 

@@ -36,6 +36,7 @@ class EndingWriter {
   [[nodiscard]] std::shared_ptr<Request> draw_batch(std::size_t topic, Batch kind);
   [[nodiscard]] std::shared_ptr<Request> draw_claim();
   [[nodiscard]] broker::WriteRequest draw_delayed();
+  [[nodiscard]] broker::WriteRequest draw_person();
   /// One of a few, so that the topics of one name have the same ones.
   [[nodiscard]] std::string draw_common_id();
   void submit(SimNode& node, const std::shared_ptr<Request>& request);

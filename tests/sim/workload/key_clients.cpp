@@ -31,6 +31,11 @@ void KeyWriter::start() {
 }
 
 broker::WriteRequest KeyWriter::draw() {
+  if (world_.features.has(Feature::quotas) && dice_.chance(1, 40)) {
+    const std::uint64_t bytes = dice_.chance(1, 3) ? dice_.between(500, 3'000) : 1'000'000;
+    return wire::TopicChange{.topic = kKeysPattern, .settings = {}, .quota = wire::Quota{.bytes = bytes}};
+  }
+  if (world_.checkers->model.default_expire_ms() != 0 && dice_.chance(1, 4)) { return draw_ending(); }
   // k/3 gets one partition after the other, and each moves its keys.
   const std::uint32_t partitions = world_.checkers->model.partition_count("k/3");
   if (world_.has_kafka && partitions < kKeyPartitionsMax && dice_.chance(1, partitions == 0 ? 10 : 40)) {
@@ -45,6 +50,31 @@ broker::WriteRequest KeyWriter::draw() {
   if (dice_.chance(1, 20)) { return wire::TopicChange{.topic = topic(), .settings = kCompacted}; }
   wire::PublishBuilder builder;
   for (std::size_t left = 1 + dice_.below(4); left > 0; --left) { add_event(builder, topic(), {}); }
+  return broker::to_write_request(builder.finish().value()).value();
+}
+
+broker::WriteRequest KeyWriter::draw_ending() {
+  const Model& model = world_.checkers->model;
+  const std::string key(1 + dice_.below(4), 'k');
+  if (model.is_closed(kEndingKeysTopic)) {
+    return wire::TopicChange{
+        .topic = kEndingKeysTopic, .action = wire::TopicAction::erase_key, .settings = {}, .key = wire::key_hash(key)};
+  }
+  if (model.partition_count(kEndingKeysTopic) == 0 || dice_.chance(1, 10)) {
+    wire::TopicChange change{.topic = kEndingKeysTopic, .settings = kCompacted};
+    change.settings.expire_ms = dice_.between(500, 12'000);
+    return change;
+  }
+  const std::string body = "value " + std::to_string(++written_);
+  const std::string ttl = std::to_string(dice_.between(1, 1'500));
+  wire::EventView event{.topic = kEndingKeysTopic, .key = key, .body = body};
+  if (dice_.chance(1, 20)) {
+    event.headers.push_back({values::kLastMark, {}});
+  } else if (dice_.chance(1, 3)) {
+    event.headers.push_back({values::kTtlMark, ttl});
+  }
+  wire::PublishBuilder builder;
+  builder.add(event);
   return broker::to_write_request(builder.finish().value()).value();
 }
 

@@ -17,6 +17,8 @@
 
 namespace weir::sim {
 
+inline constexpr const char* kKeysPattern = "k/*";
+
 class KeyWriter {
  public:
   KeyWriter(World& world, Dice dice) : world_(world), dice_(dice) {}
@@ -25,6 +27,8 @@ class KeyWriter {
 
  private:
   [[nodiscard]] broker::WriteRequest draw();
+  /// For kEndingKeysTopic, whose keys have times to live, and are erased once it is closed.
+  [[nodiscard]] broker::WriteRequest draw_ending();
   /// As a Kafka client with a partitioner of its own writes them.
   [[nodiscard]] broker::WriteRequest draw_records(std::uint32_t partitions);
   void add_event(wire::PublishBuilder& builder, std::string_view topic, std::vector<wire::Header> headers);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "tests/sim/checkers/checkers.hpp"
+#include "tests/sim/workload/ending_writer.hpp"
 
 namespace weir::sim {
 namespace {
@@ -78,7 +79,9 @@ void TransactionalProducer::plan_batches(Sequences& sequences) {
   std::vector<wire::KafkaOffset>& added = plan(wire::KafkaAction::extend_transaction).offsets;
   Step& step = steps_.emplace_back();
   for (std::size_t number = 0, count = dice_.between(1, 5); number < count; ++number) {
-    const std::string partition = draw_partition();
+    const std::string ending = kEndingTopics[dice_.below(kEndingTopics.size())];
+    const bool may_end = has_fault(3) && world_.checkers->model.partition_count(ending) > 0;
+    const std::string partition = may_end ? ending : draw_partition();
     TransactionBatch batch{
         .transactional_id = self_.id,
         .producer = {.id = self_.producer_id, .epoch = self_.epoch, .sequence = sequences[partition]},
