@@ -18,7 +18,7 @@ from broker_client import Unreachable
 
 from . import chart, clients, compare, console, curves, delays, groups, history, memory, neighbours, overload, programs
 from . import backlog, backwards, bucket, expiry, kafka, keys, presence, rates, scale, speed, start, sustained, tables
-from . import accounting, live, tenants, transactions, users
+from . import accounting, live, outliving, tenants, transactions, users
 from .packages import ROOT
 from .plan import Benchmark, Failed, Run, Step, Table, Trial, in_turn
 
@@ -45,6 +45,7 @@ BENCHMARKS = (
     overload.OVERLOAD,
     console.CONSOLE,
     start.START,
+    outliving.OUTLIVING,
     history.HISTORY,
     backlog.BACKLOG,
     bucket.BUCKET,
