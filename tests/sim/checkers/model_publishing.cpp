@@ -135,12 +135,10 @@ bool Model::accepts(const wire::PublishView& entry, const wire::RequestView& req
       too_late_[std::string(event.body)] = applied_index_;
       return false;
     }
-    if (!has_header_named(event, values::kLastMark)) { continue; }
-    if (level_ >= wire::Level::whole_transactions && transactions_.is_publishing_to(std::string(event.topic))) {
-      return false;
-    }
-    closing.insert(event.topic);
+    if (has_header_named(event, values::kLastMark)) { closing.insert(event.topic); }
   }
+  const auto must_wait = [this](std::string_view topic) { return transactions_.is_publishing_to(std::string(topic)); };
+  if (level_ >= wire::Level::whole_transactions && std::ranges::any_of(closing, must_wait)) { return false; }
   return !any_new || meets_expectations(entry, request);
 }
 
