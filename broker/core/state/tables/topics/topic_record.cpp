@@ -59,10 +59,16 @@ void save_topic(const TopicRecord& record, ImageWriter& image) {
   writer.finish(row.Finish(), image);
 }
 
-std::optional<TopicRecord> restore_topic(ImageReader& image, RowReader& reader) {
+/// Otherwise, each field costs two calls: to verify it, and to read it.
+[[gnu::flatten]] std::optional<TopicRecord> restore_topic(ImageReader& image, RowReader& reader) {
   const auto* const row = reader.read<schema::Topic>(image);
-  if (row == nullptr || row->partitions() == 0) { return std::nullopt; }
-  Topic topic{.name = text_in_row(row->name())};
+  std::optional<TopicRecord> record;
+  if (row == nullptr || row->partitions() == 0) { return record; }
+  record.emplace();
+  record->id = TopicId{row->number()};
+  record->next_offset = Offset{row->next_offset()};
+  Topic& topic = record->topic;
+  topic.name = text_in_row(row->name());
   topic.last_time_ms = row->last_time_ms();
   topic.last_position = Position{row->last_position()};
   topic.bytes = row->bytes();
@@ -95,7 +101,7 @@ std::optional<TopicRecord> restore_topic(ImageReader& image, RowReader& reader) 
   topic.closed = row->closed();
   topic.expired = row->expired();
   topic.pinned = row->pinned();
-  return TopicRecord{.id = TopicId{row->number()}, .next_offset = Offset{row->next_offset()}, .topic = topic};
+  return record;
 }
 
 }  // namespace weir::broker

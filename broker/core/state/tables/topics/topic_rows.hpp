@@ -117,7 +117,7 @@ class TopicRows {
   [[nodiscard]] const Names& by_name() const { return by_name_; }
   [[nodiscard]] std::size_t name_bytes() const { return name_bytes_; }
 
-  /// Copies the name. Requires that neither it nor the number has a row.
+  /// Copies the name. Requires that the number has no row. A row with that name is no longer found by it.
   void add(TopicId topic, const Topic& row);
   /// Requires a row. Valid until shrink() or erase().
   [[nodiscard]] Topic& change(TopicId topic);

@@ -101,12 +101,18 @@ bool Topics::restore_record(const TopicRecord& record) {
   const TopicId id = record.id ? *record.id : TopicId{numbers_used_++};
   const Topic& topic = record.topic;
   kept_event_count_ += record.next_offset - topic.first_offset;
-  if (id.value >= numbers_used_ || rows_.contains(id) || find(topic.name)) { return false; }
-  count_settings(topic, 1);
+  if (id.value >= numbers_used_ || rows_.contains(id)) { return false; }
+  // A name that comes twice adds no row. Asking for it first would double the searches, which dominate a start.
+  const std::size_t names = by_name().size();
   rows_.add(id, topic);
+  if (by_name().size() == names) { return false; }
+  count_settings(topic, 1);
   if (topic.removed) { rows_.shrink(id); }
   events_.resume(id, record.next_offset);
-  list_losses(id);
+  const raft::Index latest_loss = std::max(topic.dates.removed_at, topic.dates.tombstones_at);
+  if (std::max(topic.removed_to, topic.tombstones_to) != Position{} || latest_loss != raft::Index{}) {
+    list_losses(id);
+  }
   list_end(id, topic);
   return true;
 }
