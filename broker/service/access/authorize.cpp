@@ -45,7 +45,6 @@ Decision authorize_transaction(const Caller& caller, const wire::KafkaChange& ch
                                                            : authorize_partitions(caller, Verb::publish, change);
 }
 
-/// A kind of write without a line here does not compile.
 /// A copy overrides the ids of its topics, as their removal would.
 Decision authorize_copy(const Caller& caller, const wire::PublishView& request, wire::CopyTerms terms) {
   Decision decision = terms.passes_quotas ? authorize(caller, Verb::admin, {}) : Decision{};
@@ -55,6 +54,7 @@ Decision authorize_copy(const Caller& caller, const wire::PublishView& request, 
   return decision;
 }
 
+/// A kind of write without a line here does not compile.
 struct WriteRights {
   const Caller& caller;
 
