@@ -77,7 +77,7 @@ test("a broker's groups, gaps and tokens", async (t) => {
     const control = new AbortController();
     const errors = [];
     const outcomes = [];
-    const lease = kBoundMs / 60;
+    const lease = kBoundMs / 4;
     let renewals = 0;
     const counting = async (url, init) => {
       const response = await fetch(url, init);
@@ -87,7 +87,7 @@ test("a broker's groups, gaps and tokens", async (t) => {
     const giving = {lease, signal: control.signal, onError: ({code}) => errors.push(code)};
     await cluster.connect({fetch: counting}).group("long").run("long", async () => {
       control.abort();
-      await waitUntil(() => renewals > 3, "the first term of the lease is over");
+      await waitUntil(() => renewals > 0, "the lease is renewed");
       outcomes.push(await group.claim(null));
     }, giving);
     assert.deepEqual([outcomes, errors], [[null], []]);

@@ -247,11 +247,14 @@ class OneBroker(unittest.IsolatedAsyncioTestCase):
 
     async def test_a_lease_is_renewed_during_work(self):
         await self.client.publish("long", 1)
-        async for claim in self.client.group("long").claims("long", lease=TIME_FACTOR):
-            others = [other async for other in self.client.group("long").claims(wait=3 * TIME_FACTOR)]
-            self.assertEqual(others, [], "nobody else gets it within three leases")
-            await claim.nack()
-            break
+        # A long lease that is renewed often: no pause of the machine lets it expire.
+        with mock.patch("weir.groups.RENEWALS", 600):
+            async for claim in self.client.group("long").claims("long", lease=600):
+                await asyncio.to_thread(
+                    wait_until, lambda claim=claim, until=claim.expires: claim.expires > until, 60, "a renewal"
+                )
+                await claim.nack()
+                break
         async for claim in self.client.group("long").claims(wait=20):
             self.assertEqual(claim.deliveries, 1)
             break

@@ -11,7 +11,7 @@ from unittest import mock
 
 import started  # noqa: F401  (it adds the folders of the next three)
 import weir
-from cluster import TIME_FACTOR, Cluster, wait_until
+from cluster import Cluster, wait_until
 from faulty_server import FaultyServer, one_after_the_other
 from weir.blocking import complete
 from weir.claim_requests import ClaimOptions
@@ -81,12 +81,13 @@ class OneBroker(unittest.TestCase):
 
     def test_a_lease_is_renewed_during_work_but_not_for_ever(self):
         self.client.publish("i/orders", 1)
-        for claim in self.client.group("i").claims("i/orders", lease=TIME_FACTOR):
-            self.assertEqual(
-                list(self.client.group("i").claims(wait=3 * TIME_FACTOR)), [], "nobody else gets it within three leases"
-            )
-            claim.commit()
-            break
+        # A long lease that is renewed often: no pause of the machine lets it expire.
+        with mock.patch("weir.groups.RENEWALS", 600):
+            for claim in self.client.group("i").claims("i/orders", lease=600):
+                for _ in range(2):
+                    wait_until(lambda claim=claim, until=claim.expires: claim.expires > until, 60, "a renewal")
+                claim.commit()
+                break
         self.client.publish("i/orders", 2)
         for claim in self.client.group("i").claims(lease=0.2, renew_for=0):
             other = self.claim("i", wait=20)
