@@ -102,6 +102,8 @@ int main(int count, char** arguments) {
                  "[--seconds N] [--jobs N] [--mistake N] [--verbose]\n");
     return 2;
   }
+  // A broken invariant aborts, and the last lines of the trace must not be lost with the buffer.
+  std::setvbuf(stdout, nullptr, _IOLBF, 0);
   const auto began = std::chrono::steady_clock::now();
   weir::sim::Coverage coverage;
   std::uint64_t tasks = 0;
