@@ -108,6 +108,8 @@ void Raft::on(const Message& message, InstallSnapshot& request) {
 
 void Raft::snapshot_received(const Snapshot& snapshot) {
   if (!receiving_ || receiving_->snapshot != snapshot) { return; }
+  // Another snapshot may have come between, and this one begun again: then the copy that was verified is overwritten.
+  if (receiving_->offset < snapshot.size || !output_.snapshot_pieces.empty()) { return; }
   receiving_.reset();
   // Entries may have arrived meanwhile, from this leader or another one.
   if (role_ == Role::follower && is_wanted(snapshot)) {

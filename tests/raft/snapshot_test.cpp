@@ -306,6 +306,22 @@ TEST(Receiver, BeginsAnewWithANewLeadersOlderSnapshot) {
   ASSERT_THAT(output.snapshot_pieces, SizeIs(1));
   EXPECT_EQ(answer_of(output).offset, 4U);
 }
+TEST(Receiver, DoesNotInstallASnapshotThatItHasBegunAgain) {
+  const Snapshot first = snapshot_of(5, 2, 10, 1);
+  Solo node({.term = 3});
+  node.receive(2, 3, piece(first, 0, 10));
+  node.receive(3, 4, piece(snapshot_of(6, 2, 10, 2), 0, 10));
+  node.receive(2, 5, piece(first, 0, 4));
+  node.raft.snapshot_received(first);
+  EXPECT_FALSE(node.raft.take_output().install) << "the copy that was verified is overwritten";
+
+  node.raft.step({.from = NodeId{2}, .to = node.raft.id(), .term = Term{5}, .body = piece(first, 4, 6)});
+  node.raft.snapshot_received(first);
+  EXPECT_FALSE(node.raft.take_output().install) << "the last piece has not been handed to the disk";
+
+  node.raft.snapshot_received(first);
+  EXPECT_TRUE(node.raft.take_output().install);
+}
 TEST(Receiver, ThatFoundItDamagedAsksForItFromTheBeginning) {
   Solo node({.term = 3});
   node.receive(2, 3, piece(snapshot_of(5, 2), 0, 10));

@@ -309,7 +309,8 @@ void Replica::received(const raft::Snapshot& snapshot,
     return;
   }
   hooks_.before_install(scope().guard([this, snapshot] {
-    if (stopped_) { return; }
+    // Pieces that came during the wait replace the verified copy. The last of them leads here again.
+    if (stopped_ || piece_bytes_ > 0) { return; }
     raft_->snapshot_received(snapshot);
     hooks_.woken();
   }));

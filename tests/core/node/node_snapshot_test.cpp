@@ -357,6 +357,36 @@ TEST(NodeSnapshots, AnInstallWaitsForTheCheckpointThatIsBeingSaved) {
   EXPECT_EQ(three.node->status().position, Position{20});
 }
 
+TEST(NodeSnapshots, AnInstallThatHasWaitedDoesNotTakeALaterCopyUnverified) {
+  NodeFixture three;
+  three.adapt = [](NodeConfig& config) { config.checkpoints.applied_bytes = 1; };
+  three.restart();
+  three.join();
+  three.lead();
+  three.settle();
+  ASSERT_THAT(three.disk.saves, SizeIs(1));
+  const raft::Term term = three.node->status().term.next();
+  const OtherMember first(20);
+  const OtherMember second(21);
+  three.follow(term, three.node->status().last_index.value, three.node->status().term.value);
+  three.settle();
+  send_piece(three, first.snapshot(), term);
+  three.disk.finish_piece(storage::PieceAnswer::whole);
+  send_piece(three, second.snapshot(), term);
+  three.disk.finish_piece(storage::PieceAnswer::whole);
+  send_piece(three, first.snapshot(), term.next());
+  three.disk.finish_save();
+  const auto installs = [&] {
+    return std::ranges::count_if(three.disk.writes, [](const auto& write) { return write.what.install.has_value(); });
+  };
+  EXPECT_EQ(installs(), 0);
+  three.disk.finish_piece(storage::PieceAnswer::whole);
+  ASSERT_EQ(installs(), 1);
+  first.lend(three);
+  three.settle();
+  EXPECT_EQ(three.node->status().position, Position{20});
+}
+
 // The snapshot's sender may have packed less, so that its state needs more of the log than this node's did.
 TEST(NodeSnapshots, NothingIsDroppedForTheOldStateBehindAnInstall) {
   NodeFixture three;
