@@ -59,7 +59,9 @@ class SlowMachine:
         path.write_bytes(bytes(16))
         with path.open("r+b") as file:
             self.shared = mmap.mmap(file.fileno(), 16)
-        broker.env |= {"LD_PRELOAD": str(Path(binary()).with_name("slow_machine.so")), "WEIR_SLOW_MACHINE": str(path)}
+        library = Path(binary()).with_name("slow_machine.so")
+        assert library.is_file(), f"{library} is missing, and without it nothing would be slow"
+        broker.env |= {"LD_PRELOAD": str(library), "WEIR_SLOW_MACHINE": str(path)}
 
     def delay_fsyncs(self, seconds):
         struct.pack_into("q", self.shared, 0, int(seconds * 1e6))
@@ -71,16 +73,31 @@ class SlowMachine:
 class WiredCluster(Cluster):
     """`wires[sender, receiver]` lies between each two brokers. `flags`: more for each of them."""
 
-    def __init__(self, *flags):
-        super().__init__(3)
-        self.wires = {(one, other): Wire() for one in self for other in self.others(one)}
-        self.listeners = {broker: socket.create_server((LOOPBACK, *free_ports(1))) for broker in self}
-        self.advertised = {broker: "%s:%d" % listener.getsockname() for broker, listener in self.listeners.items()}
-        for broker, listener in self.listeners.items():
-            listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65_536)
-            in_background(self.accept, broker)
-            broker.peers = ",".join(f"{each.name}={address}" for each, address in self.advertised.items())
+    def __init__(self, *flags, start=True):
+        super().__init__(3, start)
+        self.wires, self.listeners, self.advertised = {}, {}, {}
+        for broker in self:
+            self.wire_in(broker)
+        for broker in self:
+            broker.peers = self.peers_of(*self)
             broker.extra = list(flags)
+
+    def wire_in(self, broker):
+        for other in self.advertised:
+            self.wires[broker, other], self.wires[other, broker] = Wire(), Wire()
+        listener = self.listeners[broker] = socket.create_server((LOOPBACK, *free_ports(1)))
+        listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65_536)
+        self.advertised[broker] = "%s:%d" % listener.getsockname()
+        in_background(self.accept, broker)
+
+    def peers_of(self, *brokers):
+        return ",".join(f"{broker.name}={self.advertised[broker]}" for broker in brokers)
+
+    def new_broker(self, name):
+        broker = super().new_broker(name)
+        self.wire_in(broker)
+        broker.peers = self.peers_of(*self, broker)
+        return broker
 
     def __exit__(self, *failure):
         super().__exit__(*failure)
@@ -99,8 +116,8 @@ class WiredCluster(Cluster):
         """A caller's hello has its own address."""
         with contextlib.suppress(OSError), caller, socket.create_connection((LOOPBACK, receiver.raft_port)) as callee:
             hello = caller.recv(65_536, socket.MSG_PEEK)
-            for sender in self.others(receiver):
-                if self.advertised[sender].encode() in hello:
+            for sender, address in list(self.advertised.items()):
+                if sender is not receiver and address.encode() in hello:
                     in_background(self.wires[sender, receiver].carry, callee, caller)
                     self.wires[sender, receiver].carry(caller, callee)
 

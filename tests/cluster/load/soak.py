@@ -5,12 +5,13 @@
 
 (FAULTS 1, 9, 16, 30, 31, 32, 33, 36, 58, 60, 76, 77)
 
-Three writers repeat each event until it is acknowledged, a linear reader reads the topic's length, and a subscriber
-follows it. Beside them, a client for each feature checks its guarantee (soak_features.py), while the nodes pack, evict
-to a bucket and sweep it. The load is light. The seed determines the faults: kill -9 of the leader, of any node, of a
-majority, of all; SIGSTOP and SIGCONT; leadership transfers; members 3 -> 5 -> 3; outages of the bucket. At the end, no
-acknowledged event is lost or stored twice, the history is linearizable, the subscriber missed nothing, all nodes serve
-identical bytes and have the same digest, and a restore from the bucket is complete.
+Three writers repeat each event until it is acknowledged, a linear reader reads the topic's length, and subscribers
+follow it by SSE and by WebSocket (soak_subscribers.py). Beside them, a client for each feature checks its guarantee
+(soak_features.py), while the nodes pack, evict to a bucket and sweep it. The load is light. The seed determines the
+faults: kill -9 of the leader, of any node, of a majority, of all; SIGSTOP and SIGCONT; leadership transfers; members
+3 -> 5 -> 3; outages of the bucket; a member that is cut off; slow disks and thin links, which last through another
+fault. At the end, no acknowledged event is lost or stored twice, the history is linearizable, the subscribers missed
+nothing, all nodes serve identical bytes and have the same digest, and a restore from the bucket is complete.
 """
 
 import argparse
@@ -25,11 +26,13 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from broker_client import Unreachable
-from cluster import LOOPBACK, TIME_FACTOR, Cluster, free_ports, wait_until
+from cluster import LOOPBACK, TIME_FACTOR, free_ports, wait_until
 from evicting import bucket_of, wait_until_safe
 from history import History, Reader, Writer
+from limping import SlowMachine, WiredCluster
 from s3_stand_in import open_bucket_server
 from soak_features import FEATURES, check_restore
+from soak_subscribers import SUBSCRIBERS
 from workload import Subscriber
 
 TOPIC = "soak/log"
@@ -38,6 +41,11 @@ PACE_S = 0.15  # of each writer, and of the reader
 # So that the faults also hit cuts, merges, compaction, evictions, sweeps and snapshots with packs.
 FLAGS = """--segment-bytes 1MiB --pack-after 4s --compact-tombstones 4s --bucket-keep-local 2s --bucket-tail-every 1s
 --bucket-delete-after 20s""".split()
+SLOW_FSYNCS_S = (0.05, 0.4)
+LONG_ROUND_TRIPS_S = (0.03, 0.15)
+THIN_BYTES_PER_S = 250_000
+# A sanitizer replaces the same functions as the slow machine.
+HAS_SLOW_DISKS = TIME_FACTOR == 1
 
 
 class Soak:
@@ -45,6 +53,7 @@ class Soak:
         self.seed = seed
         self.features = []
         self.kafka = {}  # addresses, by the name of the member
+        self.machines = {}  # by broker
         self.dice = random.Random(seed)
         self.counts = collections.Counter()
         self.without_leader_ms = []
@@ -52,7 +61,7 @@ class Soak:
         self.names = 3
 
     def run(self, seconds, kills):
-        with open_bucket_server() as self.bucket, Cluster(3, start=False) as self.cluster:
+        with open_bucket_server() as self.bucket, WiredCluster(start=False) as self.cluster:
             for broker in self.cluster:
                 self.configure(broker)
             self.cluster.start_all()
@@ -61,7 +70,7 @@ class Soak:
             self.ports = [broker.http_port for broker in self.cluster]  # shared with the clients: members come and go
             self.writers = [Writer(self.ports, self.history, TOPIC, prefix, PACE_S) for prefix in "abc"]
             self.reader = Reader(self.ports, self.history, TOPIC, PACE_S)
-            for feature in FEATURES:
+            for feature in (*FEATURES, *SUBSCRIBERS):
                 self.features.append(feature(self))
             subscriber = Subscriber(self.ports, TOPIC)
             for thread in (*self.writers, self.reader, *self.features):
@@ -82,6 +91,8 @@ class Soak:
     def configure(self, broker):
         self.kafka[broker.name] = f"{LOOPBACK}:{free_ports(1)[0]}"
         broker.extra = [*FLAGS, *self.bucket.flags, "--kafka", self.kafka[broker.name]]
+        if HAS_SLOW_DISKS:
+            self.machines[broker] = SlowMachine(broker)
 
     def kafka_addresses(self):
         return ",".join(self.kafka[broker.name] for broker in self.cluster)
@@ -99,6 +110,9 @@ class Soak:
             self.transfer: 2,
             self.grow_and_shrink: 1,
             self.stop_bucket: 1,
+            self.cut_off: 1,
+            self.slow_disks: 2 if HAS_SLOW_DISKS else 0,
+            self.thin_links: 2,
         }
         fault = self.dice.choices(list(faults), faults.values())[0]
         fault()
@@ -164,6 +178,35 @@ class Soak:
         self.counts["outages"] += 1
         self.pause(5.0)
         self.bucket.start()
+
+    def cut_off(self):
+        """One member cannot send, or cannot receive."""
+        one, everybody = [self.dice.choice(self.cluster.brokers)], self.cluster.brokers
+        self.cluster.cut(*self.dice.choice([(one, everybody), (everybody, one)]))
+        self.counts["cuts"] += 1
+        self.pause(10.0)
+        self.cluster.cut([], [])
+
+    def slow_disks(self):
+        brokers = self.dice.sample(self.cluster.brokers, self.dice.randint(1, 3))
+        for broker in brokers:
+            self.machines[broker].delay_fsyncs(self.dice.choice(SLOW_FSYNCS_S))
+        self.counts["slow disks"] += len(brokers)
+        self.limp()
+        for broker in brokers:
+            self.machines[broker].delay_fsyncs(0)
+
+    def thin_links(self):
+        self.cluster.shape(self.dice.choice(LONG_ROUND_TRIPS_S), THIN_BYTES_PER_S)
+        self.counts["thin links"] += 1
+        self.limp()
+        self.cluster.shape(0, 0)
+
+    def limp(self):
+        """The cluster must go on, also through another fault."""
+        self.wait_for_progress()
+        self.dice.choice([self.kill_leader, self.kill_any, self.freeze_any, self.transfer])()
+        self.wait_for_progress()
 
     def grow_and_shrink(self):
         """Adds two members, then removes two of the five. Learners catch up under load, and leaders may be removed."""
@@ -323,7 +366,7 @@ class Soak:
         print(
             "\n".join(found[:20])
             if found
-            else "0 lost, 0 doubled, linearizable, the subscriber missed 0, all features hold",
+            else "0 lost, 0 doubled, linearizable, the subscribers missed 0, all features hold",
             flush=True,
         )
 

@@ -25,6 +25,11 @@ PATIENCE_S = 3 * TIME_FACTOR
 JSON = {"Content-Type": "application/json"}
 
 
+def check_same(name, items, other_name, others):
+    differences = [pair for pair in itertools.zip_longest(items, others) if pair[0] != pair[1]]
+    assert not differences, f"{len(differences)} times, ({name}, {other_name}) differ: {differences[:5]}"
+
+
 class Feature(Client):
     """It finishes each act, so that at the end the outcome of every write is known."""
 
@@ -214,6 +219,7 @@ class KafkaProducer(Feature):
     """An idempotent librdkafka producer: each partition has each record once, in order, at its acknowledged offset."""
 
     topic, partitions = "soak-kafka", range(3)
+    batches_in_flight = 3
     settings = {
         "reconnect.backoff.ms": 50,
         "reconnect.backoff.max.ms": 500,
@@ -227,6 +233,7 @@ class KafkaProducer(Feature):
         self.sent = {partition: [] for partition in self.partitions}
         self.acknowledged = {partition: [] for partition in self.partitions}
         own = {"enable.idempotence": True, "message.timeout.ms": 0, "error_cb": self.note_error}
+        own["batch.num.messages"] = 1
         self.producer = Producer({**self.settings, **own, "bootstrap.servers": soak.kafka_addresses()})
 
     def note_error(self, error):
@@ -241,10 +248,15 @@ class KafkaProducer(Feature):
             self.counts["Kafka records"] += 1
 
     def act(self):
-        for partition, values in self.sent.items():
-            values.append(b"%d %d" % (partition, len(values)))
-            self.producer.produce(self.topic, values[-1], partition=partition, on_delivery=self.note_delivery)
+        """No record waits behind batches in flight. At a change of the leader, librdkafka may let it overtake one that
+        has just failed, and then gives up (docs/guides/kafka.md#librdkafka-in-a-failover)."""
         self.producer.poll(0)
+        for partition, values in self.sent.items():
+            if len(self.acknowledged[partition]) < len(values):
+                continue
+            for _ in range(self.batches_in_flight):
+                values.append(b"%d %d" % (partition, len(values)))
+                self.producer.produce(self.topic, values[-1], partition=partition, on_delivery=self.note_delivery)
 
     def check(self):
         assert self.producer.flush(BOUND_S * TIME_FACTOR) == 0, "records are not acknowledged"
@@ -264,8 +276,12 @@ class KafkaProducer(Feature):
 
         wait_until(has_all, BOUND_S, "a consumer reads all partitions")
         consumer.close()
-        assert stored == self.acknowledged, "records are not where they were acknowledged"
-        assert stored == {partition: list(enumerate(values)) for partition, values in self.sent.items()}
+        for partition, values in self.sent.items():
+            check_same("stored", stored[partition], "sent", list(enumerate(values)))
+            # librdkafka has no offset for a batch that has timed out, and that the success of a later one confirms.
+            reports = enumerate(self.acknowledged[partition])
+            told = [(number if offset is None else offset, value) for number, (offset, value) in reports]
+            check_same("stored", stored[partition], "acknowledged", told)
 
 
 class Retention(Feature):
