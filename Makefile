@@ -2,11 +2,12 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help run test quick build install package machines check fmt version bench micro sim mutants san asan tsan soak disks sweep upgrade s3 kafka sql runtimes fuzz tools tools-test tools-check
+.PHONY: help run test quick build install package machines check fmt version bench micro sim mutants san asan tsan soak disks sweep upgrade s3 kafka sql runtimes fuzz release-check figures tools tools-test tools-check
 
 # Processors for tests. `make test` runs three times as many tests at a time, because those that start brokers mostly wait.
 TEST_JOBS ?= $(shell nproc)
 SEEDS ?= 1000
+FIRST_SEED ?= 1
 # make soak: both bounds must be reached. make fuzz: for each target.
 SOAK_SECONDS ?= 900
 SOAK_KILLS ?= 100
@@ -33,7 +34,7 @@ run install package: WERROR ?= $(if $(wildcard $(release)/CMakeCache.txt),,OFF)
 configure = cmake --preset release $(if $(WERROR),-DWEIR_WERROR=$(WERROR))
 
 help: ## list what there is
-	@awk -F ':.*## ' '/^[a-z0-9]+:.*## / {printf "  make %-8s %s\n", $$1, $$2}' Makefile
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-13s %s\n", $$1, $$2}' Makefile
 
 run: tools build ## build, start three brokers, show the example log, serve until Ctrl-C
 	@exec docs/example_log.sh $(release)/weir
@@ -91,10 +92,10 @@ version: ## give the JavaScript and Python clients the version of CMakeLists.txt
 	version=$$(sed -nE 's/^project\(weir VERSION ([0-9.]+).*/\1/p' CMakeLists.txt); \
 	  sed -i -E 's/^( *"?version"? ?[:=] )"[^"]*"/\1"'$$version'"/' clients/js/package.json clients/python/pyproject.toml
 
-sim: ## run the cluster simulator: make sim SEEDS=1000
+sim: ## run the cluster simulator: make sim SEEDS=1000 FIRST_SEED=1
 	$(configure) >/dev/null
 	cmake --build --preset release --target weir_sim
-	$(release)/weir_sim --seeds $(SEEDS) --jobs $(TEST_JOBS)
+	$(release)/weir_sim --seed $(FIRST_SEED) --seeds $(SEEDS) --jobs $(TEST_JOBS)
 
 mutants: ## classic mistakes, each built in: seeds until the simulator sees it
 	$(configure) >/dev/null
@@ -122,6 +123,7 @@ tsan: tools-check ## build and test under TSan
 	  setarch -R ctest --preset tsan -j $(TEST_JOBS)
 
 soak: tools-test build ## all features under faults, with Garage; needs micromamba: make soak SOAK_SECONDS=900 SOAK_KILLS=100
+	cmake --build --preset release --target slow_machine
 	WEIR_BINARY=$(release)/weir .ci/s3 garage -- tests/cluster/load/soak.py --seconds $(SOAK_SECONDS) --kills $(SOAK_KILLS)
 
 disks: tools build ## fill and empty small file systems in seeded sequences: make disks DISK_SEEDS=50
@@ -160,9 +162,17 @@ fuzz: tools tools-check ## libFuzzer on everything that reads strangers' bytes: 
 	cmake --build --preset fuzz --target weir_fuzz
 	tests/fuzz/run build/fuzz/weir_fuzz $(FUZZ_SECONDS)
 
+release-check: ## all long checks, for hours; goes on where it was stopped: make release-check CHECKS="soak sim"
+	@.ci/install build test check kafka
+	@.ci/release_check build/release-check/after-$(RELEASE) $(CHECKS)
+
 bench: tools build ## measure three brokers, 90 s. BENCH=NAME: another benchmark of bench/README.md
 	cmake --build --preset release --target weir_peers floor_bench live_bench storage_bench ids_bench retention_bench
 	@bench/run $(or $(BENCH),standard) --weir $(release)/weir
+
+figures: tools-test build ## measure what README.md and bench/README.md publish, and write it there; an hour, as root
+	cmake --build --preset release --target weir_peers live_bench
+	@bench/figures --weir $(release)/weir
 
 micro: tools-test ## measure the hot paths one by one, without a cluster: make micro MICRO=apply
 	$(configure) >/dev/null
