@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 
 from . import packages, peers
-from .packages import ROOT
+from .packages import PEERS, ROOT
 from .plan import Benchmark, Failed, Figures, Step, Table, Trial, single
 from .testbed import RATE, Testbed, generate
 
@@ -18,7 +18,6 @@ PYTHON_AT_ONCE = {"asyncio": AT_ONCE, "producer": 10_000}
 CLIENT_CPU = "client cpu s/M"
 NATS_PACKAGE = "nats@2.29.3"
 NATS_ROW = "npm nats, JetStream R3, default flushing"
-PEERS = ROOT / "build" / "peers"
 PROGRAMS = ROOT / "bench" / "clients"
 # Debian's, which has the aiohttp that `make test` installs.
 PYTHON = shutil.which("python3", path="/usr/bin") or sys.executable

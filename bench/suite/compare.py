@@ -1,4 +1,4 @@
-"""Publishes the same events to weir and to other brokers. README.md says what is fair about it and what is not."""
+"""Publishes the same events to weir and to other brokers. Its --help says what is fair about it and what is not."""
 
 from argparse import ArgumentParser, Namespace
 from collections.abc import Callable, Iterator
@@ -31,7 +31,7 @@ def publisher(trial: Trial, broker: str | peers.Peer) -> Iterator[Callable[[int,
 
             yield to_weir
         return
-    with peers.Servers(trial.options.dir, packages.unpack(packages.ROOT / "build" / "peers")) as servers:
+    with peers.Servers(trial.options.dir, packages.unpack(packages.PEERS)) as servers:
         leader = broker.start(servers)
         command = [trial.weir.parent / "weir_peers", "--peer", broker.peer, "--server", leader, "--topic", "bench"]
         command += ["--pids", ",".join(map(str, broker.pids(servers))), *payload.split()]

@@ -13,8 +13,8 @@ from cluster import Broker
 from websocket_client import WebSocket
 
 from . import packages, peers
-from .clients import CLIENT_CPU, PEERS, PROGRAMS, install_nats
-from .packages import ROOT
+from .clients import CLIENT_CPU, PROGRAMS, install_nats
+from .packages import PEERS, ROOT
 from .plan import Benchmark, Failed, Figures, Rows, Step, Table, Trial, in_turn
 from .testbed import EXTRA_BOUND_S, RATE, Testbed, ask, generate, memory_bytes
 

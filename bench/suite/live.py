@@ -34,8 +34,6 @@ TABLES: dict[str, tuple[str, Sequence[str], Measure]] = {
     "f1": ("50,000 subscriptions", (WEIR,), partial(rows.many_subscriptions, rows.FEW_SUBSCRIPTIONS)),
     "f2": ("a million subscriptions", (WEIR,), partial(rows.many_subscriptions, 1_000_000)),
 }
-# The JetStream of Debian 12 (2.9) cannot keep up in these.
-NEED_NEWER_JETSTREAM = ("a2", "b1", "b2", "c1")
 # The rows of e1, with their share of the sustained rate.
 QUARTER = "beside a quarter"
 BESIDE_BULK = {"alone": 0, QUARTER: 0.25, "beside a half": 0.5}
@@ -67,11 +65,10 @@ def tables(options: Namespace) -> list[Table]:
     note = "" if options.scale == 1 else f" (scale {options.scale:g})"
 
     def table(name: str, title: str, systems: Sequence[str], measure: Measure) -> Table:
-        left_out = {JETSTREAM} if name in NEED_NEWER_JETSTREAM and not options.nats else set()
         steps = [
             replace(single(system, partial(measure, system)), first_binary_only=system != WEIR)
             for system in systems
-            if system in chosen - left_out
+            if system in chosen
         ]
         return Table(name, f"{name}: {title}{note}", steps)
 
@@ -86,7 +83,7 @@ def add_options(parser: ArgumentParser) -> None:
     add("--scale", type=float, default=1, help="factor for the numbers of connections, subscriptions and events")
     add("--timeout", type=float, default=10, help="seconds after which an event counts as missing")
     add("--sustained", type=int, help="the events/s of which e1 takes a share; measured with --weir if not given")
-    add("--nats", type=lambda path: Path(path).resolve(), help="another nats-server than Debian's")
+    add("--nats", type=lambda path: Path(path).resolve(), help="another nats-server than that of Debian 13")
 
 
 LIVE = Benchmark("live", "live delivery, beside its floor and peers", tables, add_options, 3, 3, 0.5, ratios=RATIOS)

@@ -11,7 +11,7 @@ from pathlib import Path
 from cluster import LOOPBACK, Broker, free_ports
 
 from . import packages
-from .clients import PEERS
+from .packages import PEERS
 from .peers import Servers, accepts, jetstream
 from .plan import Failed, Trial
 from .testbed import Testbed, TlsClient, self_signed
@@ -135,7 +135,7 @@ def start_nchan(trial: Trial, servers: Servers, port: int, has_tls: bool) -> Non
 
 
 def start_nats(trial: Trial, servers: Servers, port: int, has_tls: bool, system: str) -> None:
-    nats = trial.options.nats or unpacked("nats-server")
+    nats = trial.options.nats or packages.nats_server()
     note_version(trial, nats)
     (api_port,) = free_ports(1)
     websocket = {"listen": f"{LOOPBACK}:{port}", "handshake_timeout": "30s", "no_tls": not has_tls}

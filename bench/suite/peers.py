@@ -15,7 +15,7 @@ from typing import Any, Self
 
 from cluster import LOOPBACK, free_ports, spawn, wait_until
 
-from .packages import environment, only, program
+from .packages import environment, nats_server, only, program
 from .plan import Failed
 
 NODES = 3
@@ -83,9 +83,13 @@ class Peer(ABC):
 
 class Nats(Peer):
     peer = "nats"
-    name = "NATS JetStream, R3, file storage, default flushing"
-    on_disk = "no: flushed by a timer (2 minutes)"
     dedup = "2 minutes"
+
+    def __init__(self, sync_interval: str | None = None) -> None:
+        self.settings = {"sync_interval": sync_interval} if sync_interval else {}
+        flushing = f"sync_interval {sync_interval}" if sync_interval else "default flushing"
+        self.name = f"NATS JetStream, R3, file storage, {flushing}"
+        self.on_disk = MAJORITY if sync_interval == "always" else "no: flushed by a timer (2 minutes)"
 
     def start(self, servers: Servers) -> str:
         ports = free_ports(2 * NODES)
@@ -94,7 +98,7 @@ class Nats(Peer):
             config = {
                 "listen": f"{LOOPBACK}:{client}",
                 "server_name": f"n{number}",
-                "jetstream": {"store_dir": str(servers.folder / f"n{number}")},
+                "jetstream": {"store_dir": str(servers.folder / f"n{number}"), **self.settings},
                 "cluster": {
                     "name": "bench",
                     "listen": f"{LOOPBACK}:{route}",
@@ -103,7 +107,7 @@ class Nats(Peer):
             }
             path = servers.folder / f"n{number}.conf"
             path.write_text(json.dumps(config))
-            servers.start(f"n{number}", [program(servers.root, "nats-server"), "-c", path])
+            servers.start(f"n{number}", [nats_server(), "-c", path])
         stream = {
             "name": STREAM,
             "subjects": ["bench"],
@@ -308,4 +312,4 @@ def accepts(port: int) -> bool:
         return True
 
 
-PEERS = (Nats(), Redis("always"), Redis("everysec"), Etcd(), Rabbit())
+PEERS = (Nats(), Nats("always"), Redis("always"), Redis("everysec"), Etcd(), Rabbit())
