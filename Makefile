@@ -170,7 +170,7 @@ bench: tools build ## measure three brokers, 90 s. BENCH=NAME: another benchmark
 	cmake --build --preset release --target weir_peers floor_bench live_bench storage_bench ids_bench retention_bench
 	@bench/run $(or $(BENCH),standard) --weir $(release)/weir
 
-figures: tools-test build ## measure what README.md and bench/README.md publish, and write it there; an hour, as root
+figures: tools-test build ## measure what README.md and bench/README.md publish, and write it there; 40 minutes, as root
 	cmake --build --preset release --target weir_peers live_bench
 	@bench/figures --weir $(release)/weir
 

@@ -144,6 +144,7 @@ def timelines(table: Table, runs: Sequence[Run], first_binary: str) -> str:
         for figure in dict.fromkeys(figure for _, curves in own for figure in curves):
             parts += timeline_panel(f"{row}: {figure}", [(color, of[figure]) for color, of in own], seconds, top)
             top += TIMELINE + PANEL_GAP
-    for x, color, words in zip((WIDTH - 220, WIDTH - 140), COLORS, ("--weir", "--against")):
-        parts.append(f'<text x="{x}" y="24" font-weight="bold" fill="{color}">{words}</text>')
+    if any(run["weir"] != first_binary for run in runs):
+        for x, color, words in zip((WIDTH - 220, WIDTH - 140), COLORS, ("--weir", "--against")):
+            parts.append(f'<text x="{x}" y="24" font-weight="bold" fill="{color}">{words}</text>')
     return document(top - 16, f"Over time: {table.title}", parts)

@@ -57,8 +57,13 @@ BENCHMARKS = (
     tenants.TENANTS,
     programs.STORAGE,
 )
+METHODS = ROOT / "bench" / "methods"
 # The cluster's harness asserts what it waits for.
 FAILURES = (Failed, AssertionError, Unreachable, OSError, EOFError, subprocess.SubprocessError)
+
+
+class Help(argparse.ArgumentDefaultsHelpFormatter, argparse.RawDescriptionHelpFormatter):
+    """It shows the defaults, and keeps the lines of a benchmark's method."""
 
 
 def absolute(path: str) -> Path:
@@ -69,8 +74,10 @@ def parse(words: Sequence[str] | None = None) -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="bench/run", description="Runs a benchmark on this machine.")
     names = parser.add_subparsers(required=True, metavar="NAME")
     for benchmark in BENCHMARKS:
-        style = argparse.ArgumentDefaultsHelpFormatter
-        one = names.add_parser(benchmark.name, help=benchmark.help, description=benchmark.help, formatter_class=style)
+        method = (METHODS / f"{benchmark.name}.txt").read_text()
+        one = names.add_parser(
+            benchmark.name, help=benchmark.help, description=benchmark.help, epilog=method, formatter_class=Help
+        )
         one.set_defaults(benchmark=benchmark)
         add = one.add_argument
         add("--weir", type=absolute, default=ROOT / "build/release/weir", help="the binary to measure")
@@ -83,6 +90,7 @@ def parse(words: Sequence[str] | None = None) -> argparse.Namespace:
         add("--out", type=absolute, default=ROOT / "build/bench", help="for tables, charts and every run as JSON")
         benchmark.add_options(one)
     options = parser.parse_args(words)
+    options.words = sys.argv[1:] if words is None else list(words)
     if options.rounds < 1 or options.seconds <= 0 or options.warm_up < 0:
         parser.error("--rounds and --seconds must be positive, and --warm-up cannot be negative")
     return options
@@ -158,7 +166,7 @@ class Session:
 
     def text(self) -> str:
         parts = [
-            f"bench/run {shlex.join(sys.argv[1:])}\n{machine()}; load average {self.loads[0]:.1f} before, "
+            f"bench/run {shlex.join(self.options.words)}\n{machine()}; load average {self.loads[0]:.1f} before, "
             f"{self.loads[-1]:.1f} after; {len(self.loads) - 1} rounds; medians [min-max]"
         ]
         for table in self.plan:

@@ -1,36 +1,46 @@
-"""Measurements by other programs, which print their own reports."""
+"""Measurements by other programs. Those of the storage print their own reports."""
 
 import os
+import re
 import subprocess
 import sys
 import tempfile
 from argparse import ArgumentParser, Namespace
-from functools import partial
 
 from .packages import ROOT
-from .plan import Benchmark, Rows, Step, Table, Trial
+from .plan import Benchmark, Figures, Rows, Step, Table, Trial, single
 
+KILL = "kill -9 of the leader"
 # With their arguments; `.` is a new directory on the disk.
 STORAGE_PROGRAMS = {"storage_bench": "./append", "retention_bench": "./retention", "ids_bench": "100000000"}
 
 
-def report(command: list[str], trial: Trial) -> Rows:
-    print(f"{trial.weir}, {trial.rows[0]}:", flush=True)
+def run(command: list[str], trial: Trial, stdout: int | None = None) -> str:
     with tempfile.TemporaryDirectory(prefix="weir-bench-", dir=trial.options.dir) as directory:
         env = {**os.environ, "WEIR_BINARY": str(trial.weir), "TMPDIR": directory, "PYTHONDONTWRITEBYTECODE": "1"}
-        subprocess.run(command, cwd=directory, env=env, check=True)
-    return []
+        return subprocess.run(command, cwd=directory, env=env, stdout=stdout, text=True, check=True).stdout
 
 
-def failover(options: Namespace) -> list[Table]:
-    command = [sys.executable, str(ROOT / "tests/cluster/members/leader_kill_test.py"), "--figures", str(options.kills)]
-    return [Table("failover", "failover", [Step(["kill -9 of the leader"], partial(report, command))])]
+def kill_leaders(trial: Trial) -> Figures:
+    test = ROOT / "tests/cluster/members/leader_kill_test.py"
+    said = run([sys.executable, str(test), "--figures", str(trial.options.kills)], trial, subprocess.PIPE)
+    return {
+        f"{name}, {kind} ms": int(ms)
+        for name, rest in re.findall(r"^(.+): (median .*)$", said, re.MULTILINE)
+        for kind, ms in re.findall(r"(\w+) (\d+) ms", rest)
+    }
+
+
+def failover(_: Namespace) -> list[Table]:
+    return [Table("failover", "failover", [single(KILL, kill_leaders)], upright=True)]
 
 
 def storage(_: Namespace) -> list[Table]:
     def measure(trial: Trial) -> Rows:
         (name,) = trial.rows
-        return report([str(trial.weir.parent / name), STORAGE_PROGRAMS[name]], trial)
+        print(f"{trial.weir}, {name}:", flush=True)
+        run([str(trial.weir.parent / name), STORAGE_PROGRAMS[name]], trial)
+        return []
 
     return [Table("disk", "disk", [Step([name], measure) for name in STORAGE_PROGRAMS])]
 

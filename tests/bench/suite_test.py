@@ -4,6 +4,7 @@ import contextlib
 import io
 import json
 import os
+import shlex
 import sys
 import tempfile
 import threading
@@ -15,7 +16,8 @@ from unittest import mock
 ROOT = Path(__file__).resolve().parent.parent.parent
 sys.path[:0] = [str(ROOT / "bench"), str(ROOT / "tests" / "support")]
 
-from suite import chart, curves, delays, main, overload, packages, pauses, peers, start, tables, timeline
+from suite import chart, curves, delays, figures, main, overload, packages, pauses, peers, published, start, tables
+from suite import programs, timeline
 from suite.plan import Failed, Place, Ratio, Table, single
 from suite.testbed import CPU, P99, RATE, figures_of, meanwhile
 
@@ -280,13 +282,84 @@ class Rabbit(unittest.TestCase):
             self.assertEqual([peers.rabbit_joined(folder, n) for n in range(3)], [False, True, False])
 
 
+class AnyFigures(dict):
+    """Has every figure."""
+
+    def __contains__(self, _):
+        return True
+
+    def get(self, figure, _=None):
+        return self[figure]
+
+    def __missing__(self, _):
+        return self["any"]
+
+
+class Published(unittest.TestCase):
+    def results(self):
+        """Each row that the parts would measure, and no other."""
+        rounds = {"0.0": AnyFigures(any=1234.5), "1.0": AnyFigures(any=2345.6)}
+        samples = {
+            name: {table: dict.fromkeys(rows, rounds) for table, rows in plan(*shlex.split(words)).items()}
+            for name, words in published.PARTS.items()
+        }
+        names = ("month", "build", "machine", "system", "NATS", "Redis", "etcd", "Nchan")
+        return published.Results(samples, {name: f"<{name}>" for name in names})
+
+    def test_every_table_is_in_one_page_and_its_rows_are_measured(self):
+        pages = "".join(page.read_text() for page in figures.PAGES)
+        self.assertCountEqual([found[2] for found in figures.BLOCK.finditer(pages)], published.BLOCKS)
+        filled = figures.filled(pages, self.results())
+        self.assertIn("| 1,790 [1,230-2,350] |", filled)
+        self.assertIn("NATS JetStream <NATS>, R3, `sync_interval: always`", filled)
+        self.assertEqual(figures.BLOCK.sub("", filled), figures.BLOCK.sub("", pages), "the text around them stays")
+        self.assertEqual(figures.filled(filled, self.results()), filled)
+
+    def test_what_is_unknown_or_would_not_last_is_not_published(self):
+        results = self.results()
+        with self.assertRaisesRegex(Failed, "no figures are called 'x'"):
+            figures.filled("<!-- figures: x -->\n<!-- end -->", results)
+        results.samples["rates"]["work"].clear()
+        self.assertRaisesRegex(Failed, "was not measured", published.bursts, results)
+        results.samples["flood"]["protocols"]["binary"] = {"0.0": AnyFigures({"any": 1, "steady at the end": 0})}
+        self.assertRaisesRegex(Failed, "would not last", published.lasting, results)
+
+    def test_a_part_is_measured_again_if_it_has_failed_or_the_build_is_another(self):
+        def run(_, options):
+            options.out.mkdir()
+            return mock.Mock(failures=failures.pop(0))
+
+        failures = [["told to"], [], []]
+        with tempfile.TemporaryDirectory() as out, mock.patch.object(figures, "run", run):
+            options = mock.Mock(weir=ROOT, dir=ROOT, out=Path(out))
+            with contextlib.redirect_stdout(io.StringIO()):
+                seen = [(figures.measure_part("memory", options, {"build": one}), len(failures)) for one in "aaab"]
+        self.assertEqual(seen, [(False, 2), (True, 1), (True, 1), (True, 0)])
+
+    def test_the_report_of_failovers_becomes_figures(self):
+        said = "2 kills -9 of the leader\nlongest publish gap: median 228 ms, p99 288 ms\nsubscriber: 1 resumes\n"
+        with mock.patch.object(programs, "run", return_value=said):
+            got = programs.kill_leaders(mock.Mock())
+        self.assertEqual(got, {"longest publish gap, median ms": 228, "longest publish gap, p99 ms": 288})
+
+    def test_the_page_is_short(self):
+        self.assertLessEqual(len((ROOT / "bench" / "README.md").read_text().split()), 4000)
+
+
 class Packages(unittest.TestCase):
     def test_only_the_group_is_read(self):
         self.assertEqual(packages.names("# x\n[build]\na\n[compare]\nb\n\n# c\nd\n[check]\ne\n"), ["b", "d"])
 
     def test_the_list_has_the_peers(self):
         listed = packages.names((packages.ROOT / ".ci" / "packages.txt").read_text())
-        self.assertLessEqual({"nats-server", "redis-server", "etcd-server", "rabbitmq-server"}, set(listed))
+        self.assertLessEqual({"redis-server", "etcd-server", "rabbitmq-server"}, set(listed))
+
+    def test_the_version_is_that_of_upstream(self):
+        with tempfile.TemporaryDirectory() as name:
+            (Path(name) / "archives").mkdir()
+            for file in ("a_5%3a7.0.15-1~deb12u10_amd64.deb", "a-b_1%3a1.3.6+dfsg-2_amd64.deb"):
+                (Path(name) / "archives" / file).touch()
+            self.assertEqual([packages.version(Path(name), one) for one in ("a", "a-b")], ["7.0.15", "1.3.6"])
 
     def test_a_path_with_a_version_is_found_if_there_is_one(self):
         with tempfile.TemporaryDirectory() as name:
