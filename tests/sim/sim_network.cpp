@@ -349,26 +349,26 @@ void SimNetwork::transmit(std::uint64_t number, wire::PeerMessage message) {
 void SimNetwork::transmit_shaped(std::uint64_t number, Wire& line, wire::PeerMessage message) {
   if (line.shape.swallows) { return; }
   const std::uint64_t now_us = world_.timeline.now_us();
-  const std::uint64_t bytes = wire::encode(message).size;
+  const wire::EncodedFrame frame = wire::encode(message);
+  const std::uint64_t bytes = frame.size;
   line.data_bytes += carries_data(message) ? bytes : 0;
   const std::uint64_t begin_us = std::max(now_us, line.free_at_us);
   line.free_at_us = begin_us + (line.shape.bytes_per_s == 0 ? 0 : bytes * kSecond / line.shape.bytes_per_s);
   const std::uint64_t arrival_us = line.free_at_us + line.shape.delay_us;
-  if (std::holds_alternative<raft::Message>(message)) {
-    trickle(number, begin_us + line.shape.delay_us + kTrickleUs - now_us, arrival_us);
-  }
+  const wire::FrameType type = wire::decode_header(frame.parts.front().view(), bytes).value().type;
+  trickle(number, type, begin_us + line.shape.delay_us + kTrickleUs - now_us, arrival_us);
   world_.nodes[connections_.at(number).to]->later(
       arrival_us - now_us,
       [this, number, message = std::move(message)]() mutable { deliver(number, std::move(message)); });
 }
 
-void SimNetwork::trickle(std::uint64_t number, std::uint64_t after_us, std::uint64_t until_us) {
+void SimNetwork::trickle(std::uint64_t number, wire::FrameType type, std::uint64_t after_us, std::uint64_t until_us) {
   if (world_.timeline.now_us() + after_us >= until_us) { return; }
-  world_.nodes[connections_.at(number).to]->later(after_us, [this, number, until_us] {
+  world_.nodes[connections_.at(number).to]->later(after_us, [this, number, type, until_us] {
     const Connection& connection = connections_.at(number);
     if (!connection.accepted) { return; }
-    world_.nodes[connection.to]->node().peer_is_sending(world_.nodes[connection.from]->id(), wire::FrameType::raft);
-    trickle(number, kTrickleUs, until_us);
+    world_.nodes[connection.to]->node().peer_is_sending(world_.nodes[connection.from]->id(), type);
+    trickle(number, type, kTrickleUs, until_us);
   });
 }
 

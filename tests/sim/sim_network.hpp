@@ -96,7 +96,7 @@ class SimNetwork {
   void transmit(std::uint64_t number, wire::PeerMessage message);
   void transmit_shaped(std::uint64_t number, Wire& line, wire::PeerMessage message);
   /// Tells the receiver again and again that a frame is arriving.
-  void trickle(std::uint64_t number, std::uint64_t after_us, std::uint64_t until_us);
+  void trickle(std::uint64_t number, wire::FrameType type, std::uint64_t after_us, std::uint64_t until_us);
   void deliver(std::uint64_t number, wire::PeerMessage message);
   void spoil(wire::PeerMessage& message) const;
   [[nodiscard]] std::uint64_t delay_us();
