@@ -44,6 +44,9 @@ class IntentChecker {
   void took_effect(IntentNumber number, wire::Stamp transaction, std::string_view request);
   [[nodiscard]] IntentNumber intent_of_record(std::string_view body) const { return owners_.at(std::string(body)); }
   void committed(wire::Stamp transaction);
+  /// Its commit has aborted it. The client may never get that response.
+  void refused(wire::Stamp transaction) { intents_.at(openers_.at(transaction) - 1).is_refused = true; }
+  [[nodiscard]] bool is_refused(IntentNumber number) const { return intents_.at(number - 1).is_refused; }
   /// Also if it was a duplicate by its id, or its topic is closed.
   void published(const std::string& partition, std::string_view body);
   /// Nothing more of it will be published.
@@ -64,6 +67,7 @@ class IntentChecker {
     std::map<std::string, Part> offsets;
     wire::Stamp transaction = 0;
     bool is_committed = false;
+    bool is_refused = false;
   };
 
   [[nodiscard]] std::uint64_t removals_of(const std::string& partition) const;

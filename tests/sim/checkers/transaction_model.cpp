@@ -199,6 +199,7 @@ wire::Outcome TransactionModel::end(Row& row, const wire::KafkaChange& change, w
   row.decided = now;
   const bool is_refused = commits && level_ >= wire::Level::whole_transactions &&
                           std::ranges::any_of(row.content.partitions | std::views::values, &Partition::is_closed);
+  if (is_refused) { intents_.refused(row.opened); }
   if (commits && !is_refused) {
     std::size_t bytes = 0;
     for (const Batch& batch : row.content.batches) { bytes += batch.bytes; }

@@ -223,7 +223,8 @@ void TransactionalProducer::refused(const TransactionRequest& request, wire::Ref
   const bool knows_sequence = batch != nullptr && topic_in(batch->partition) == kLedgerTopic &&
                               !has_given_up_batches_ &&
                               !world_.checkers->model.producers().has_lost_track(self_.producer_id);
-  if ((kind == no_transaction && is_open_) || (kind == out_of_sequence && knows_sequence)) {
+  if ((kind == no_transaction && is_open_ && !intents_.is_refused(intent_)) ||
+      (kind == out_of_sequence && knows_sequence)) {
     world_.checkers->verdict.fail("transaction " + std::to_string(intent_) + " gets the fatal error " +
                                   std::to_string(static_cast<int>(kind)));
   }
