@@ -272,7 +272,9 @@ class Producer:
         test.assertEqual(self.send(0, epoch=1), (0, 14))
         test.assertEqual(self.send(14), (wire.OLD_EPOCH, -1))
         test.assertEqual(self.send(12), (wire.OLD_EPOCH, -1), "also a retry")
-        test.assertEqual(self.client.values(self.topic), [b"0.%d" % n for n in range(14)] + [b"1.0", b"1.1"])
+        expected = [b"0.%d" % n for n in range(14)] + [b"1.0", b"1.1"]
+        wait_until(lambda: len(self.client.values(self.topic)) >= len(expected), 30, "this node has applied them")
+        test.assertEqual(self.client.values(self.topic), expected)
 
 
 class Sequences(WithTopic):
