@@ -48,6 +48,8 @@ class PlaygroundNodes {
   /// SIGKILL. The node stays down until start().
   [[nodiscard]] std::expected<void, std::string> stop(const std::string& node);
   [[nodiscard]] std::expected<void, std::string> start(const std::string& node);
+  /// True from stop() on, also while the process is still dying and its state() says that it runs.
+  [[nodiscard]] bool is_kept_down(const std::string& node) const { return stopped_.contains(node); }
   [[nodiscard]] std::expected<void, std::string> freeze(const std::string& node) const;
   [[nodiscard]] std::expected<void, std::string> thaw(const std::string& node) const;
 

@@ -194,9 +194,11 @@ class Playground {
     links_.heal_all();
     Done done;
     for (const std::string& node : names_) {
-      const NodeState state = nodes_.state(node);
-      if (state == NodeState::frozen) { done = nodes_.thaw(node); }
-      if (state == NodeState::stopped) { done = nodes_.start(node); }
+      if (nodes_.is_kept_down(node)) {
+        done = nodes_.start(node);
+      } else if (nodes_.state(node) == NodeState::frozen) {
+        done = nodes_.thaw(node);
+      }
       if (done) { done = nodes_.set_skew(node, milliseconds(0)); }
       if (!done) { break; }
     }

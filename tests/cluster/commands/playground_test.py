@@ -96,7 +96,7 @@ class Page(threading.Thread):
             leaders = {(state["leader"], state["term"]) for state in states}
             return leaders.pop() if len(leaders) == 1 and states[0]["leader"] else None
 
-        return wait_until(agreed, 20, "one leader that all follow", every_s=0.05)
+        return wait_until(agreed, 20, lambda: f"one leader that all follow: {self.state}", every_s=0.05)
 
     def wait_for_checker(self, more):
         """Waits until this many more events were acknowledged and all were read. None may be lost or doubled."""
