@@ -215,6 +215,10 @@ class Upgrade(unittest.TestCase):
             self.assertEqual(stored.status, 201, repr(stored))
             publish_until(stripped_checkpoints, "the others have stripped checkpoints")
             position = cluster.wait_for_leader(present).status()["position"]
+            # The leader may have begun an older snapshot for the member that is away, and would go on with it.
+            for broker in present:
+                broker.restart()
+            cluster.wait_for_position(position, present)
             away.start()
             cluster.wait_for_position(position)
             self.assertGreater(away.metric("weir_snapshots_installed_total"), 0)
