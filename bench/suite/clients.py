@@ -58,7 +58,7 @@ def install_nats() -> Path:
 
 def through_nats(at_once: int, trial: Trial) -> Figures:
     command = node(trial, "--nats", install_nats())
-    with peers.Servers(trial.options.dir, packages.unpack(PEERS)) as servers:
+    with peers.Servers(trial.options.dir, packages.nats()) as servers:
         return figures(trial, command, peers.Nats().start(servers), at_once)
 
 

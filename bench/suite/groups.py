@@ -14,7 +14,7 @@ from websocket_client import WebSocket
 
 from . import packages, peers
 from .clients import CLIENT_CPU, PROGRAMS, install_nats
-from .packages import PEERS, ROOT
+from .packages import ROOT
 from .plan import Benchmark, Failed, Figures, Rows, Step, Table, Trial, in_turn
 from .testbed import EXTRA_BOUND_S, RATE, Testbed, ask, generate, memory_bytes
 
@@ -130,7 +130,7 @@ def on_the_earlier_release(checkout: Path, trial: Trial) -> Rows:
 
 def on_nats(trial: Trial) -> Rows:
     client = ["--nats", install_nats(), "--backlog", trial.options.events, "--payload", PAYLOAD_BYTES]
-    with peers.Servers(trial.options.dir, packages.unpack(PEERS)) as servers:
+    with peers.Servers(trial.options.dir, packages.nats()) as servers:
         leader = peers.Nats().start(servers)
         for number, row in enumerate(in_turn(trial.rows, trial.round_number)):
             yield row, consume(trial, leader, f"g{number}", NATS[row], *client)

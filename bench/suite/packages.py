@@ -61,8 +61,12 @@ def unpack(folder: Path, group: str = "compare", release: str | None = None) -> 
     return folder / "root"
 
 
+def nats() -> Path:
+    return unpack(PEERS / "nats", "nats", NATS_RELEASE)
+
+
 def nats_server() -> str:
-    return program(unpack(PEERS / "nats", "nats", NATS_RELEASE), "nats-server")
+    return program(nats(), "nats-server")
 
 
 def version(folder: Path, package: str) -> str:
