@@ -10,16 +10,14 @@ import platform
 import re
 import shlex
 import shutil
-import signal
 import subprocess
-import sys
 import tempfile
 import time
 from collections.abc import Mapping
 from pathlib import Path
 
 from . import packages, published
-from .main import absolute, machine, parse, run
+from .main import absolute, exiting_as, machine, parse, run
 from .packages import PEERS, ROOT
 from .plan import Failed
 from .published import Results
@@ -104,10 +102,5 @@ def main() -> None:
     parser.add_argument("--weir", type=absolute, default=ROOT / "build/release/weir", help="the binary to measure")
     parser.add_argument("--dir", type=absolute, default=tempfile.gettempdir(), help="for the brokers' data, on a disk")
     parser.add_argument("--out", type=absolute, default=ROOT / "build/figures", help="for every run of every part")
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))
-    try:
+    with exiting_as(parser.prog):
         publish(parser.parse_args())
-    except Failed as error:
-        sys.exit(f"bench/figures: {error}")
-    except KeyboardInterrupt:
-        sys.exit(128 + signal.SIGINT)

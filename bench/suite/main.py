@@ -10,7 +10,8 @@ import signal
 import subprocess
 import sys
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
@@ -220,16 +221,23 @@ def run(benchmark: Benchmark, options: argparse.Namespace) -> Session:
     return session
 
 
-def main() -> None:
-    options = parse()
+@contextmanager
+def exiting_as(command: str) -> Iterator[None]:
+    """A failure or a signal ends the program with its exit code, and without a traceback."""
     # Like Ctrl-C, it leaves through every `with`, which stops what was started.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))
     try:
-        session = run(options.benchmark, options)
+        yield
     except Failed as error:
-        sys.exit(f"bench/run: {error}")
+        sys.exit(f"{command}: {error}")
     except KeyboardInterrupt:
         sys.exit(128 + signal.SIGINT)
+
+
+def main() -> None:
+    options = parse()
+    with exiting_as("bench/run"):
+        session = run(options.benchmark, options)
     print(session.text(), end="")
     print(f"{options.out} has these tables, and every run as JSON", file=sys.stderr)
     sys.exit(1 if session.failures else 0)

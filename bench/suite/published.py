@@ -107,6 +107,7 @@ def ratio(rounds: Rounds, base: Rounds, figure: str) -> str:
 
 
 def table(head: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    """Without the padding of `tables.markdown`: a new figure then changes one line of a page, and not all of them."""
     first, *others = ("| " + " | ".join(line) + " |" for line in (head, *rows))
     return "\n".join([first, "|---" * len(head) + "|", *others])
 
