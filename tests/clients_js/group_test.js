@@ -76,21 +76,19 @@ test("a broker's groups, gaps and tokens", async (t) => {
     const group = weir.group("long");
     const control = new AbortController();
     const errors = [];
-    const outcomes = [];
-    const lease = kBoundMs / 4;
-    let renewals = 0;
-    const counting = async (url, init) => {
+    const ends = [];
+    const noting = async (url, init) => {
       const response = await fetch(url, init);
-      if (url.includes("/renew") && response.ok) renewals++;
+      const {expires} = await response.clone().json();
+      if (expires) ends.push(Date.parse(expires));
       return response;
     };
-    const giving = {lease, signal: control.signal, onError: ({code}) => errors.push(code)};
-    await cluster.connect({fetch: counting}).group("long").run("long", async () => {
+    const giving = {lease: kBoundMs / 4, signal: control.signal, onError: ({code}) => errors.push(code)};
+    await cluster.connect({fetch: noting}).group("long").run("long", async () => {
       control.abort();
-      await waitUntil(() => renewals > 0, "the lease is renewed");
-      outcomes.push(await group.claim(null));
+      await waitUntil(() => ends.at(-1) > ends[0], "the broker has moved the end of the lease");
     }, giving);
-    assert.deepEqual([outcomes, errors], [[null], []]);
+    assert.deepEqual(errors, []);
 
     await weir.publish("long", 2);
     const slow = new AbortController();

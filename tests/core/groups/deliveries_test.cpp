@@ -99,6 +99,13 @@ TEST_F(Deliveries, ALeaseCanBeRenewedInTime) {
   EXPECT_EQ(renew(2, 1'191), "lease_lost(0)") << "it holds nothing any more";
 }
 
+TEST_F(Deliveries, ARenewedLeaseKeepsARivalOutAfterItsFirstTerm) {
+  claim(0, 1, 1'000);
+  EXPECT_EQ(renew(1, 1'090), "renewed 0 g2 L1");
+  EXPECT_EQ(single(0, 1'150), "moved_on(0)");
+  EXPECT_EQ(single(0, 1'191), "claimed 0 g3 L2 x1");
+}
+
 TEST_F(Deliveries, ANackGivesBackWhatTheLeaseStillHolds) {
   claim(0, 3, 1'000);
   commit(1, 1, 1'000);
