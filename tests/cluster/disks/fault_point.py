@@ -4,6 +4,7 @@ import contextlib
 import hashlib
 import os
 import random
+import re
 import shutil
 import signal
 import subprocess
@@ -35,6 +36,11 @@ def event(name, size):
 def is_ready(broker):
     with contextlib.suppress(Unreachable):
         return broker.client.get("/readyz").status == 200
+
+
+def has_given_up_a_snapshot(broker):
+    """Its files have the names of the log's, but they are not the log before they are installed."""
+    return bool(re.search(r"is requested again: \S+\.mdb: cannot flush", broker.log_text()))
 
 
 def start_or_refusal(broker):
@@ -76,14 +82,17 @@ def purge(broker, members):
     return answer.status == 200 and len(answer.json()["erased"]) == members
 
 
-def check_events(broker, acknowledged):
-    """Every acknowledged event is there, once and in order, and so is its id."""
+def check_events(broker, acknowledged, was_full=False):
+    """Every acknowledged event is there, once and in order, and so is its id. `was_full`: the broker may have told its
+    leader so, who believes that for a few seconds, also after a restart of the broker."""
     if not acknowledged:
         return
     names = {each["id"] for each in acknowledged}
     events = broker.client.events(TOPIC, consistency="linear")  # a follower may acknowledge before it has applied
     found = [{"id": each["id"], "data": each["data"]} for each in events if each["id"] in names]
     assert found == acknowledged, f"of {len(acknowledged)} acknowledged events, it has {[e['id'] for e in found]}"
+    if was_full:
+        wait_until(lambda: broker.client.publish_lines(TOPIC, acknowledged[:1]).status != 507, BOUND_S, "there is room")
     repeated = broker.client.publish_lines(TOPIC, acknowledged)
     assert repeated.status == 200, f"not all ids are known: {repeated!r}"
 
@@ -162,7 +171,11 @@ class Point:
         with contextlib.suppress(Stuck):
             yield
         if self.must_stop():
-            wait_until(lambda: not node.running(), BOUND_S, "a failed flush of the log stops the node")
+            wait_until(
+                lambda: not node.running() or has_given_up_a_snapshot(node),
+                BOUND_S,
+                "a failed flush of the log stops the node",
+            )
         self.disk.kill(node)
         assert node.process.returncode in (0, 1, 2, -signal.SIGKILL), f"it ended with {node.process.returncode}"
         assert not BROKEN.search(node.log_text()), "an invariant is broken"
@@ -194,7 +207,7 @@ class Point:
 
     def go_on_and_cut_power(self, node):
         """The node has been restarted. Whatever it builds on must be on the disk."""
-        check_events(node, self.acknowledged)
+        check_events(node, self.acknowledged, was_full=self.fault and self.fault.error in ("ENOSPC", "EDQUOT"))
         sizes = self.dice.choice(([SMALL], [SMALL] * 10, [LARGE] * 5)) if self.dice else [LARGE] * 5
         for size in sizes:
             self.publish(node, 1, size)

@@ -30,6 +30,10 @@ class FaultSweep(unittest.TestCase):
     def test_a_flush_that_finds_no_room_is_not_repeated(self):
         self.check("two-flushes", "fdatasync", "begun.mdb", 4, "ENOSPC")
 
+    def test_a_received_snapshot_whose_flush_fails_is_given_up_and_sent_anew(self):
+        last = self.sweep.calls_of("snapshot-receiver")["fsync", "segment.mdb"]
+        self.check("snapshot-receiver", "fsync", "segment.mdb", last, "EIO")
+
     def test_a_next_file_that_cannot_be_mapped_is_no_full_disk(self):
         # The leader would hear of it, and answer the repeated ids with 507. A run with fewer mappings has no fault.
         faults = (Fault("mmap", "next.mdb", nth, "ENOMEM", FOR_GOOD) for nth in (2, 1))
