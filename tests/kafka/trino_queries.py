@@ -25,6 +25,7 @@ class Trino:
 
     def __init__(self, cluster: KafkaCluster, topics: list[str]) -> None:
         self.installed = Path(os.environ["WEIR_TRINO"])
+        self.topics = topics
         self.directory = cluster.folder / "trino"
         self.log = cluster.folder / "trino.log"
         (port,) = free_ports(1)
@@ -49,6 +50,7 @@ class Trino:
         command += ["-Dconfig=etc/config.properties", "-cp", f"{self.installed}/lib/*", "io.trino.server.TrinoServer"]
         self.process = spawn(command, self.log, cwd=self.directory)
         wait_until(self.has_started, START_BOUND_S, self.log.read_text, 0.2)
+        wait_until(self.has_a_worker, START_BOUND_S, "Trino has discovered itself", 0.2)
         return self
 
     def __exit__(self, *_) -> None:
@@ -59,6 +61,14 @@ class Trino:
     def has_started(self) -> bool:
         assert self.process.poll() is None, self.log.read_text()
         return "SERVER STARTED" in self.log.read_text()
+
+    def has_a_worker(self) -> bool:
+        try:
+            return bool(self.query(f"SELECT count(*) FROM {self.topics[0]}"))
+        except AssertionError as error:
+            if "No nodes available" not in str(error):
+                raise
+            return False
 
     def query(self, statement: str) -> list[list]:
         headers = {"X-Trino-User": "test", "X-Trino-Catalog": "weir", "X-Trino-Schema": "default"}
