@@ -7,7 +7,8 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-from cluster import Cluster
+import skips
+from cluster import TIME_FACTOR, Cluster
 
 JSON = {"Content-Type": "application/json"}
 COUNT = 1_300_000
@@ -35,7 +36,9 @@ class Oversized(unittest.TestCase):
             ]:
                 with self.subTest(path=path, body=body[:20]):
                     self.assertIn(broker.client.request("POST", path, body, JSON, timeout=120).status, (400, 413))
-            if b"san.so" not in Path(f"/proc/{broker.process.pid}/maps").read_bytes() and before < 200:
+            if TIME_FACTOR > 1:
+                skips.note("memory is not checked, because a sanitizer keeps what is freed")
+            else:
                 self.assertLess(peak_mib(broker) - before, 90)
 
     def test_only_the_first_refusals_repeat_a_setting(self):
