@@ -34,7 +34,8 @@ struct StagedWriters {
 void OffsetForecasts::review(const StateView& state, const wire::PublishView& request, wire::Outcome& outcome) {
   auto* const published = std::get_if<wire::Published>(&outcome);
   if (published == nullptr || published->results.empty() || request.topics().front() != kStagingTopic) { return; }
-  published->has_other_writer = is_shared(state, {.partition = partition_of_batch(request),
+  published->has_other_writer = is_shared(state, {.envelope = request,
+                                                  .partition = partition_of_batch(request),
                                                   .producer = request.request(0).producer.value(),
                                                   .forecast = published->results.front().offset});
 }
@@ -57,6 +58,10 @@ bool OffsetForecasts::is_shared(const StateView& state, const Batch& batch) {
   if (staged.has_other && !is_changelog(batch.partition)) { last.shared_until_ms = state.time_ms() + kSharedForMs; }
   last.producer = batch.producer.id;
   last.end = next + staged.own_records;
+  // A follower may respond before it has applied the batch.
+  if (last.end <= batch.forecast) {
+    last.end = batch.forecast + open_staged(batch.envelope.event(0)).value().records.event_count();
+  }
   return staged.has_other || state.time_ms() < last.shared_until_ms;
 }
 

@@ -24,6 +24,7 @@ class OffsetForecasts {
 
  private:
   struct Batch {
+    const wire::PublishView& envelope;
     std::string_view partition;
     wire::ProducerBatch producer;
     Offset forecast;

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "broker/core/kafka/offset_forecasts.hpp"
 #include "broker/core/kafka/transaction_plan.hpp"
 #include "broker/core/state/apply/transaction_rules.hpp"
 #include "broker/core/state/query/staging_checks.hpp"
@@ -61,6 +62,25 @@ TEST_F(Transactions, ABatchGetsTheOffsetThatItWillHaveAlsoAsARetry) {
   EXPECT_EQ(end_of("t"), 1U);
   EXPECT_EQ(ask(by, commit_transaction), "done");
   EXPECT_EQ(end_of("t"), 4U);
+}
+
+TEST_F(Transactions, AFollowerThatRespondsBeforeItAppliesSeesAnotherWriterOnlyIfThereIsOne) {
+  OffsetForecasts forecasts;
+  const auto by = begin("a");
+  const auto withholds = [&](std::uint32_t sequence) {
+    const auto batch = record_batch("t", {.id = by.producer_id, .epoch = by.epoch, .sequence = sequence}, {"", ""});
+    const auto request = staging_request(batch, by.id, by.observed).value();
+    wire::Outcome of_leader = wire::Published{.results = {{.offset = Offset{end_of("t")}, .position = {}}}};
+    forecasts.review(on.state(), request, of_leader);
+    on.write(request);
+    EXPECT_EQ(ask(by, commit_transaction), "done");
+    EXPECT_EQ(ask(by, extend_transaction, {{"t"}}), "done");
+    return std::get<wire::Published>(of_leader).has_other_writer;
+  };
+  EXPECT_FALSE(withholds(0));
+  EXPECT_FALSE(withholds(2));
+  on.publish({.events = {{}}});
+  EXPECT_TRUE(withholds(4));
 }
 
 TEST_F(Transactions, ASequenceNumberOfAnAbortedBatchIsNotAcknowledgedAgain) {
