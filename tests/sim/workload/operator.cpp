@@ -115,17 +115,20 @@ std::optional<Operator::Wish> Operator::next_repair() const {
   return std::nullopt;
 }
 
-/// Returns whether more than half of the remaining voters have their disks.
+/// Returns whether more than half of the voters have their disks after the change.
 bool Operator::is_safe(const Wish& wish, const std::vector<MemberStatus>& members) const {
-  if (wish.transfer || wish.change.action != MemberAction::remove) { return true; }
+  const bool promotes = wish.change.action == MemberAction::promote;
+  if (wish.transfer || (wish.change.action != MemberAction::remove && !promotes)) { return true; }
   std::size_t voters = 0;
   std::size_t lost = 0;
   for (const auto& member : members) {
-    if (member.kind == MemberKind::voter && member.name != wish.change.node) {
+    if (member.name == wish.change.node ? promotes : member.kind == MemberKind::voter) {
       ++voters;
       lost += find(member.name)->incarnation() != member.incarnation ? 1U : 0U;
     }
   }
+  // A leader promotes a learner that has answered a moment ago, and cannot know that its disk is gone since.
+  if (promotes) { return lost == 0 || lost * 2 < voters; }
   // As the only voter, a member may delete by its own retention.
   if (world_.features.has(Feature::odd_retention) && voters_min_ > 1 && voters < 2) { return false; }
   return lost * 2 < voters;
