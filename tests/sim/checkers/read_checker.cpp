@@ -18,6 +18,8 @@ namespace {
 
 void ReadChecker::read(std::string reader, broker::Selector selector, const broker::ReadState& from,
                        const broker::ReadBatch& batch, raft::Index applied, std::shared_ptr<Awareness> awareness) {
+  // What an entry removes is gone at once, though the entry counts as applied only after its further steps.
+  if (batch.last_loss == applied.next()) { applied = batch.last_loss; }
   Read read{.reader = std::move(reader),
             .selector = std::move(selector),
             .from = from.after.value,

@@ -34,8 +34,8 @@ class StateMachine : public StateView {
   /// `places` and `packed`, which are used until the entry is applied, as are the hashes.
   void begin(const DecodedEntryPtr& entry, const IdHashes& hashes, EntrySource earlier, const RunPlaces& places,
              const PackedIds& packed = no_packed_ids());
-  /// Looks at about `looks` events. Empty: the entry is not applied yet, and the state is still the one before it
-  /// (PublishPass), except that some topics may have their new defaults.
+  /// Looks at about `looks` events. Empty: the entry is not applied yet. Its events are not visible (PublishPass), but
+  /// an entry without events has made its changes, such as a removal, and only its follow-up is left.
   std::optional<Applied> go_on(std::size_t looks);
   /// Does it all at once.
   Applied apply(const DecodedEntryPtr& entry, const IdHashes& hashes, EntrySource earlier, const RunPlaces& places,
