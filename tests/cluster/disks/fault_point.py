@@ -91,10 +91,13 @@ def check_events(broker, acknowledged, was_full=False):
     events = broker.client.events(TOPIC, consistency="linear")  # a follower may acknowledge before it has applied
     found = [{"id": each["id"], "data": each["data"]} for each in events if each["id"] in names]
     assert found == acknowledged, f"of {len(acknowledged)} acknowledged events, it has {[e['id'] for e in found]}"
-    if was_full:
-        wait_until(lambda: broker.client.publish_lines(TOPIC, acknowledged[:1]).status != 507, BOUND_S, "there is room")
-    repeated = broker.client.publish_lines(TOPIC, acknowledged)
-    assert repeated.status == 200, f"not all ids are known: {repeated!r}"
+
+    def knows_all_ids():
+        repeated = broker.client.publish_lines(TOPIC, acknowledged)
+        assert repeated.status == 200 or (was_full and repeated.status == 507), f"not all ids are known: {repeated!r}"
+        return repeated.status == 200
+
+    wait_until(knows_all_ids, BOUND_S, "there is room again")
 
 
 class Point:

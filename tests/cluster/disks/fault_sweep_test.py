@@ -30,7 +30,7 @@ class FaultSweep(unittest.TestCase):
     def test_a_flush_that_finds_no_room_is_not_repeated(self):
         self.check("two-flushes", "fdatasync", "begun.mdb", 4, "ENOSPC")
 
-    def test_a_received_snapshot_whose_flush_fails_is_given_up_and_sent_anew(self):
+    def test_a_failed_flush_of_a_received_snapshot_loses_nothing(self):
         last = self.sweep.calls_of("snapshot-receiver")["fsync", "segment.mdb"]
         self.check("snapshot-receiver", "fsync", "segment.mdb", last, "EIO")
 
