@@ -157,7 +157,7 @@ void Replica::written(const std::expected<void, storage::Error>& result) {
   watch_disk();
   release_held();
   if (done.index != raft::Index{}) {
-    has_no_room_for_snapshot_ = false;
+    snapshot_failures_.clear();
     raft_->persisted(done.term, done.index);
     judge_own_disk(done);
   }
@@ -298,12 +298,12 @@ void Replica::received(const raft::Snapshot& snapshot,
                        const std::expected<storage::PieceAnswer, storage::Error>& answer) {
   if (answer && *answer == storage::PieceAnswer::more) { return; }
   if (!answer || *answer == storage::PieceAnswer::refused) {
-    // Each attempt would say the same, and so would the pieces that were under way.
-    if (!has_no_room_for_snapshot_) {
+    // The pieces that were under way at a failure are refused as well.
+    const bool is_consequence = answer && !snapshot_failures_.empty();
+    if (!is_consequence && snapshot_failures_.insert(answer ? storage::Errc::damaged : answer.error().code).second) {
       life_.notice("the snapshot of entry " + std::to_string(snapshot.index.value) +
                    " is requested again: " + (answer ? std::string("it failed verification") : answer.error().text));
     }
-    if (!answer && answer.error().code == storage::Errc::disk_full) { has_no_room_for_snapshot_ = true; }
     raft_->snapshot_refused(snapshot);
     hooks_.woken();
     return;
@@ -363,7 +363,8 @@ void Replica::report_stall() {
 }
 
 bool Replica::lacks_room_to_follow() const {
-  return has_no_room_for_snapshot_ || (stalled_ && disk_.space(0) != storage::DiskSpace::enough);
+  return snapshot_failures_.contains(storage::Errc::disk_full) ||
+         (stalled_ && disk_.space(0) != storage::DiskSpace::enough);
 }
 
 std::uint64_t Replica::write_under_way_us() const {

@@ -8,6 +8,7 @@
 #include <expected>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -166,8 +167,8 @@ class Replica : public Task {
   SlowLeader slow_leader_;
   TickKind tick_kind_ = TickKind::timely;
   bool stalled_ = false;
-  bool has_no_room_for_snapshot_ = false;  ///< until the log moves on
-  std::uint64_t stalled_since_us_ = 0;     ///< 0 = no stall has been reported that still lasts
+  std::set<storage::Errc> snapshot_failures_;  ///< since the log last moved on; each has been reported once
+  std::uint64_t stalled_since_us_ = 0;         ///< 0 = no stall has been reported that still lasts
   bool stopped_ = false;
   std::uint64_t disk_writes_ = 0;
   std::uint64_t disk_write_us_ = 0;

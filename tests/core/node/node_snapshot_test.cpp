@@ -334,6 +334,24 @@ TEST(NodeSnapshots, ASnapshotThatIsNotInOrderIsAskedForAgain) {
   EXPECT_THAT(three.disk.pieces, SizeIs(1)) << "from the beginning";
 }
 
+TEST(NodeSnapshots, EachCauseOfAFailedSnapshotIsReportedOnce) {
+  NodeFixture three;
+  const OtherMember other(5);
+  three.join();
+  three.follow(raft::Term{3}, 1, 1);
+  three.settle();
+  three.notices.clear();
+  for (const storage::Errc code : {storage::Errc::io, storage::Errc::io, storage::Errc::disk_full, storage::Errc::io}) {
+    send_piece(three, other.snapshot(), raft::Term{3});
+    three.disk.finish_piece(
+        std::unexpected(storage::Error{.code = code, .text = code == storage::Errc::io ? "no flush" : "no room"}));
+    send_piece(three, other.snapshot(), raft::Term{3});
+    three.disk.finish_piece(storage::PieceAnswer::refused);
+  }
+  std::erase_if(three.notices, [](const std::string& notice) { return !notice.contains("requested again"); });
+  EXPECT_THAT(three.notices, testing::ElementsAre(HasSubstr("no flush"), HasSubstr("no room")));
+}
+
 TEST(NodeSnapshots, AnInstallWaitsForTheCheckpointThatIsBeingSaved) {
   NodeFixture three;
   three.adapt = [](NodeConfig& config) { config.checkpoints.applied_bytes = 1; };

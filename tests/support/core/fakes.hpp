@@ -182,7 +182,7 @@ class FakeDisk final : public Disk {
     snapshot_reads.pop_front();
     pending.done(std::move(data));
   }
-  void finish_piece(storage::PieceAnswer answer) {
+  void finish_piece(const std::expected<storage::PieceAnswer, storage::Error>& answer) {
     auto [piece, done] = std::move(pieces.front());
     pieces.pop_front();
     done(answer);
