@@ -190,6 +190,10 @@ class FailingDisk:
         file.dirty.clear()
         file.has_failed_flush = True
 
+    def has_failed_flush(self, path: Path):
+        inode = path.stat().st_ino
+        return getattr(self.replay().inodes.get(inode), "has_failed_flush", False)
+
     def copy_durable(self, path: Path, found=None):
         """Writes what a power cut would leave into the new directory `path`."""
         found = self.replay().top if found is None else found

@@ -38,11 +38,6 @@ def is_ready(broker):
         return broker.client.get("/readyz").status == 200
 
 
-def has_given_up_a_snapshot(broker):
-    """Its files have the names of the log's, but they are not the log before they are installed."""
-    return bool(re.search(r"is requested again: \S+\.mdb: cannot flush", broker.log_text()))
-
-
 def start_or_refusal(broker):
     """Returns None once the broker is ready, or what it has said if it exits."""
     said_before = len(broker.log_text())
@@ -138,6 +133,12 @@ class Point:
     def must_stop(self):
         return self.is_failing() and self.fault.call in ("fsync", "fdatasync") and self.fault.kind in LOG_FILES
 
+    def has_given_up_a_snapshot(self, node):
+        """Its files have the names of the log's. They are removed, so a file that failed and stays is the log's."""
+        has_said_so = re.search(r"is requested again: \S+\.mdb: cannot flush", node.log_text())
+        with contextlib.suppress(FileNotFoundError):  # the next attempt is being removed
+            return has_said_so and not any(map(self.disk.has_failed_flush, self.data.rglob("*.mdb")))
+
     # --- a node
 
     def start_with_fault(self, node):
@@ -175,7 +176,7 @@ class Point:
             yield
         if self.must_stop():
             wait_until(
-                lambda: not node.running() or has_given_up_a_snapshot(node),
+                lambda: not node.running() or self.has_given_up_a_snapshot(node),
                 BOUND_S,
                 "a failed flush of the log stops the node",
             )
