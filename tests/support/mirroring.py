@@ -67,10 +67,7 @@ class Mirror:
 def stored(cluster, pattern="**"):
     """All events but checkpoints, with their exact bytes."""
     path = f"/v1/events/{quote(pattern)}?data=base64&consistency=linear"
-    client = cluster.wait_for_leader().client
-    response = client.get(path, timeout=60 * TIME_FACTOR)
-    if response.status == 410:  # retention has removed events during the read
-        response = client.get(path, timeout=60 * TIME_FACTOR)
+    response = cluster.wait_for_leader().client.get(path, timeout=60 * TIME_FACTOR)
     assert response.status in (200, 404), repr(response)
     events = response.lines() if response.status == 200 else []
     return [event for event in events if not event["topic"].startswith(CHECKPOINTS)]

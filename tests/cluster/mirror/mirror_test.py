@@ -92,7 +92,8 @@ class Copying(TwoClusters):
         self.publish("jobs", numbered(0, 5))
         self.restart(self.target, "--retention-age", "1s")
         self.once("jobs")
-        wait_until(lambda: not stored(self.target), 60, "retention removes the copies", every_s=0.1)
+        get = client(self.target).get  # a read of the events would end with 410 if they were removed during it
+        wait_until(lambda: not get("/v1/topics/jobs").json().get("events"), 60, "retention removes them", every_s=0.1)
         self.assertEqual(self.once("jobs")["copied"], 5)
         self.assertEqual(stored(self.target), [])
 
