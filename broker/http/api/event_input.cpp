@@ -257,29 +257,28 @@ bool is_due_member(std::string_view name) {
 }
 
 Checked take_member(EventInput& event, JsonPayload& payload, const JsonMember& member) {
-  if (member.name == "data") {
+  const std::string_view name = member.name;  // a view compares lengths first; a string calls strlen and memcmp
+  if (name == "data") {
     payload.data = member.value;
     return {};
   }
-  if (member.name == "tombstone") {
+  if (name == "tombstone") {
     payload.is_tombstone = member.value == "true";
     const bool is_valid = payload.is_tombstone || member.value == "false" || json_kind(member.value) == JsonKind::null;
     return is_valid ? Checked{} : std::unexpected("'tombstone' must be true or false");
   }
-  if (member.name != "headers" && !is_text_member(member.name)) {
-    if (is_mark_member(member.name)) { return take_mark(event.marks, member); }
+  if (name != "headers" && !is_text_member(name)) {
+    if (is_mark_member(name)) { return take_mark(event.marks, member); }
     return std::unexpected("'" + member.name +
                            "' is not a member of an event; put your own record under 'data': {\"data\":{…}}");
   }
   // Many programs write null for a member that is not set. As base64, it has always been an empty payload.
-  if (json_kind(member.value) == JsonKind::null && member.name != "data_base64") { return {}; }
-  if (member.name == "headers") { return take_json_headers(event, member.value); }
-  auto text = text_member(member.name, member.value);
+  if (json_kind(member.value) == JsonKind::null && name != "data_base64") { return {}; }
+  if (name == "headers") { return take_json_headers(event, member.value); }
+  auto text = text_member(name, member.value);
   if (!text) { return std::unexpected(std::move(text.error())); }
-  if (member.name == "id" && text->empty()) {
-    return std::unexpected("'id' is empty; leave it out to publish without one");
-  }
-  if (member.name == "data_base64") {
+  if (name == "id" && text->empty()) { return std::unexpected("'id' is empty; leave it out to publish without one"); }
+  if (name == "data_base64") {
     payload.base64 = std::move(*text);
     return {};
   }
@@ -288,7 +287,7 @@ Checked take_member(EventInput& event, JsonPayload& payload, const JsonMember& m
                                                                            {"source", &event.source},
                                                                            {"key", &event.key},
                                                                            {"content_type", &payload.content_type}}};
-  const auto* const slot = std::ranges::find(slots, member.name, &std::pair<std::string_view, std::string*>::first);
+  const auto* const slot = std::ranges::find(slots, name, &std::pair<std::string_view, std::string*>::first);
   if (slot != slots.end()) { *slot->second = std::move(*text); }
   return {};
 }
@@ -448,13 +447,10 @@ std::expected<JsonEvent, Failure> event_from_members(std::span<const JsonMember>
   JsonEvent result{.event = std::move(shared)};
   JsonPayload payload;
   for (const JsonMember& member : members) {
-    if (member.name == "control") { result.kind = LineKind::control; }
-    if (is_ignored(member.name) || is_record_member(member.name) ||
-        std::ranges::find(others, member.name) != others.end()) {
-      continue;
-    }
-    auto taken =
-        is_due_member(member.name) ? take_due(result.event, members) : take_member(result.event, payload, member);
+    const std::string_view name = member.name;
+    if (name == "control") { result.kind = LineKind::control; }
+    if (std::ranges::find(others, name) != others.end() || is_ignored(name) || is_record_member(name)) { continue; }
+    auto taken = is_due_member(name) ? take_due(result.event, members) : take_member(result.event, payload, member);
     if (!taken) { return std::unexpected(bad_request(std::move(taken.error()))); }
   }
   if (result.kind == LineKind::control && !payload.data && !payload.base64) { return result; }

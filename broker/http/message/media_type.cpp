@@ -13,6 +13,9 @@ namespace weir::broker::http {
 
 namespace {
 
+/// Most events are sent with exactly this type, so it is recognized without being parsed.
+constexpr std::string_view kUsualType = "application/json";
+
 std::optional<Format> format_of(std::string_view type) {
   if (values::is_json_lines(type)) { return Format::ndjson; }
   constexpr std::array<std::pair<std::string_view, Format>, 8> kFormats = {{
@@ -47,7 +50,7 @@ std::optional<std::string> media_type(std::string_view content_type) {
 }
 
 PayloadKind payload_kind(std::string_view content_type) {
-  if (content_type == "application/json") { return PayloadKind::json; }
+  if (content_type == kUsualType) { return PayloadKind::json; }
   constexpr std::string_view kText = "text/";
   constexpr std::string_view kJsonSuffix = "+json";
   const std::string_view type = type_in(content_type).value_or("");
@@ -59,6 +62,7 @@ PayloadKind payload_kind(std::string_view content_type) {
 }
 
 BodyKind body_kind(std::string_view content_type) {
+  if (content_type == kUsualType) { return BodyKind::single; }
   const auto type = media_type(content_type);
   if (!type) { return BodyKind::single; }
   if (values::is_json_lines(*type)) { return BodyKind::ndjson; }
@@ -69,6 +73,7 @@ BodyKind body_kind(std::string_view content_type) {
 }
 
 bool is_untyped(std::string_view content_type) {
+  if (content_type == kUsualType) { return false; }
   return trim(content_type).empty() ||
          equal_ignoring_case(type_in(content_type).value_or(""), "application/x-www-form-urlencoded");
 }

@@ -14,16 +14,13 @@ namespace weir::broker::http {
 
 namespace {
 
-constexpr std::string_view kSpaces = " \t\r\n";
 constexpr std::string_view kQuote = "\"";
 constexpr std::string_view kNameEnd = "\":";
 /// A 1 in each byte of a word.
 constexpr std::uint64_t kEach = 0x0101'0101'0101'0101;
 
-std::string_view trim_json(std::string_view text) {
-  const auto first = text.find_first_not_of(kSpaces);
-  if (first == std::string_view::npos) { return {}; }
-  return text.substr(first, text.find_last_not_of(kSpaces) - first + 1);
+bool is_space(char c) {
+  return c == ' ' || c == '\t' || c == '\r' || c == '\n';
 }
 
 void append_escaped(std::string& out, unsigned char c) {
@@ -186,8 +183,8 @@ void append_json_on_one_line(std::string& out, std::string_view json) {
 }
 
 JsonKind json_kind(std::string_view value) {
-  value = trim_json(value);
-  switch (value.empty() ? 'n' : value.front()) {
+  const auto* const first = std::ranges::find_if_not(value, is_space);
+  switch (first == value.end() ? 'n' : *first) {
     case '{':
       return JsonKind::object;
     case '[':
