@@ -91,21 +91,21 @@ bool must_still_be_admitted(const Request& request, const Route& route) {
   return route.needs != Needs::nothing && !route.is(kOpenStatus) && (reads || route.is(kReturnsEvents));
 }
 
-/// Returns the route's response, or what is sent in its place.
-Response checked_answer(Connection& connection, const Request& request, const Route& route, Response response) {
+/// Audits the route's response, and replaces it if it must be withheld.
+void check_answer(Connection& connection, const Request& request, const Route& route, Response& response) {
   audit_request(connection, request, &route, response);
-  if (response.after == After::already_sent) { return response; }
+  if (response.after == After::already_sent) { return; }
   const bool is_withheld = must_still_be_admitted(request, route) && !connection.visitor().is_admitted();
-  if (is_withheld) { return to_response(connection.visitor().refusal()); }
-  return response;
+  if (is_withheld) { response = to_response(connection.visitor().refusal()); }
 }
 
 /// Results that cannot be queued must not become a 503, which says that nothing was stored.
-Response queueable_results(Connection& connection, Response response) {
-  if (response.status >= 300 || can_queue(connection, response)) { return response; }
-  return to_response(Failure{FailureKind::outcome_unknown,
-                             "the request was carried out, but there is no memory for its response; only events with "
-                             "ids can be sent again safely"});
+void make_results_queueable(Connection& connection, Response& response) {
+  if (response.status >= 300 || can_queue(connection, response)) { return; }
+  response =
+      to_response(Failure{FailureKind::outcome_unknown,
+                          "the request was carried out, but there is no memory for its response; only events with "
+                          "ids can be sent again safely"});
 }
 
 void become_websocket(Connection& connection, SharedEncoders encoders, const Request& request, Subprotocol protocol,
@@ -226,10 +226,10 @@ asio::awaitable<Next> serve_request(SharedConnection connection, SharedEncoders 
   }
   if (!response && match->route->is(kReadsTables)) { response = co_await await_tables(connection); }
   if (!response) { response = co_await match->route->operation->handle(connection, request, std::move(match->name)); }
-  if (match) { response = checked_answer(*connection, *request, *match->route, *std::move(response)); }
+  if (match) { check_answer(*connection, *request, *match->route, *response); }
   forget_body(*connection, *request);
   if (const auto ms = connection->session()->take_rate_refusal_ms()) { co_await connection->fair().hold_back(ms); }
-  if (match && stores_events) { response = queueable_results(*connection, *std::move(response)); }
+  if (match && stores_events) { make_results_queueable(*connection, *response); }
   connection->http().metrics().answered(row, response->status);
   if (response->after == After::already_sent) { co_return after_stream(*connection, *request); }
   if (match) { connection->http().metrics().took(row, Clock::now() - began); }

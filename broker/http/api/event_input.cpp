@@ -328,6 +328,35 @@ Checked take_record(EventInput& event, RecordInput record) {
   return check_header_room(event.headers);
 }
 
+/// `result` has the shared fields already.
+std::expected<void, Failure> take_members(JsonEvent& result, std::span<const JsonMember> members,
+                                          const HttpLimits& limits, std::span<const std::string_view> others) {
+  if (members.size() >= kJsonListedMax) { return refuse("the event has too many members"); }
+  auto record = record_input(members);
+  if (!record) { return refuse(std::move(record.error())); }
+  if (record->headers) {
+    if (auto checked = check_header_room(*record->headers); !checked) { return refuse(std::move(checked.error())); }
+    std::erase_if(result.event.headers,
+                  [&record](const auto& header) { return has_header(*record->headers, header.first); });
+  }
+  JsonPayload payload;
+  for (const JsonMember& member : members) {
+    const std::string_view name = member.name;
+    if (name == "control") { result.kind = LineKind::control; }
+    if (std::ranges::find(others, name) != others.end() || is_ignored(name) || is_record_member(name)) { continue; }
+    auto taken = is_due_member(name) ? take_due(result.event, members) : take_member(result.event, payload, member);
+    if (!taken) { return std::unexpected(bad_request(std::move(taken.error()))); }
+  }
+  if (result.kind == LineKind::control && !payload.data && !payload.base64) { return {}; }
+  result.kind = LineKind::event;
+  if (auto complete = complete_event(result.event, payload, limits); !complete) {
+    return std::unexpected(std::move(complete.error()));
+  }
+  if (auto taken = take_record(result.event, *std::move(record)); !taken) { return refuse(std::move(taken.error())); }
+  if (auto checked = check_marks(result.event); !checked) { return refuse(std::move(checked.error())); }
+  return {};
+}
+
 }  // namespace
 
 std::expected<void, std::string> add_header(EventInput& event, std::string name, std::string value) {
@@ -437,30 +466,11 @@ std::expected<JsonEvent, Failure> event_from_json(std::string_view object, const
 
 std::expected<JsonEvent, Failure> event_from_members(std::span<const JsonMember> members, const HttpLimits& limits,
                                                      std::span<const std::string_view> others, EventInput shared) {
-  if (members.size() >= kJsonListedMax) { return refuse("the event has too many members"); }
-  auto record = record_input(members);
-  if (!record) { return refuse(std::move(record.error())); }
-  if (record->headers) {
-    if (auto checked = check_header_room(*record->headers); !checked) { return refuse(std::move(checked.error())); }
-    std::erase_if(shared.headers, [&record](const auto& header) { return has_header(*record->headers, header.first); });
+  std::expected<JsonEvent, Failure> result(std::in_place, LineKind::event, std::move(shared));
+  if (auto taken = take_members(*result, members, limits, others); !taken) {
+    result = std::unexpected(std::move(taken.error()));
   }
-  JsonEvent result{.event = std::move(shared)};
-  JsonPayload payload;
-  for (const JsonMember& member : members) {
-    const std::string_view name = member.name;
-    if (name == "control") { result.kind = LineKind::control; }
-    if (std::ranges::find(others, name) != others.end() || is_ignored(name) || is_record_member(name)) { continue; }
-    auto taken = is_due_member(name) ? take_due(result.event, members) : take_member(result.event, payload, member);
-    if (!taken) { return std::unexpected(bad_request(std::move(taken.error()))); }
-  }
-  if (result.kind == LineKind::control && !payload.data && !payload.base64) { return result; }
-  result.kind = LineKind::event;
-  if (auto complete = complete_event(result.event, payload, limits); !complete) {
-    return std::unexpected(std::move(complete.error()));
-  }
-  if (auto taken = take_record(result.event, *std::move(record)); !taken) { return refuse(std::move(taken.error())); }
-  if (auto checked = check_marks(result.event); !checked) { return refuse(std::move(checked.error())); }
-  return result;
+  return result;  // the only return, so that the event is built in the caller's memory
 }
 
 std::expected<void, Failure> complete_event(EventInput& event, const JsonPayload& payload, const HttpLimits& limits) {
