@@ -11,7 +11,7 @@ from cluster import Broker, wait_until
 
 from .history import BOUND_S, PACK_SOON, restart, wait_until_packed
 from .plan import Benchmark, Failed, Figures, Table, Trial, single
-from .testbed import MIB, Testbed, ask
+from .testbed import MIB, Testbed, ask, disk_bytes
 
 BATCH, READS, LOOKUPS, REST_S = 10_000, 3, 2000, 30
 DISK, FIRST, STATE = "disk, MiB", "`from=state` after a start, s", "again, s"
@@ -82,7 +82,7 @@ def written(times: int, trial: Trial) -> Figures:
         wait_until_packed(node, keys)
         wait_until_compacted(node, keys, trial.options.seconds)
         figures = {"events left": node.metrics()["weir_packed_events"]}
-        figures[DISK] = sum(path.stat().st_blocks for path in node.data.rglob("*")) * 512 / MIB
+        figures[DISK] = disk_bytes(node.data.rglob("*")) / MIB
         first: list[float] = []
         again: list[float] = []
         for _ in range(READS):

@@ -12,7 +12,7 @@ from broker_client import BrokerClient, Unreachable
 from cluster import Broker, wait_until
 
 from .plan import Benchmark, Failed, Figures, Rows, Step, Table, Trial
-from .testbed import MIB, NO_PACKS, P50, P99, RATE, Testbed, ask, cpu_seconds, memory_bytes, quantile
+from .testbed import MIB, NO_PACKS, P50, P99, RATE, Testbed, ask, cpu_seconds, disk_bytes, memory_bytes, quantile
 
 TOPIC = "start/ids"
 FILLING, COLD, WARM, AGAIN = "filling", "cold page cache", "warm page cache", "a tenth duplicates"
@@ -83,7 +83,7 @@ def restart(bed: Testbed, node: Broker, row: str) -> Figures:
     seconds, events = timed_restart(bed, node, cold=row == COLD), bed.trial.options.events
     figures = {"until /readyz is 200, s": seconds, "processor seconds": cpu_seconds(node)}
     figures |= id_costs(node.metrics(), memory_bytes(node), events)
-    return figures | {"disk, B per event": sum(path.stat().st_blocks * 512 for path in files_of(node.data)) / events}
+    return figures | {"disk, B per event": disk_bytes(files_of(node.data)) / events}
 
 
 def check_results(originals: Sequence[int | None], results: Sequence[Mapping[str, int]], next_offset: int) -> int:

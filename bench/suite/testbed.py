@@ -7,8 +7,8 @@ import ssl
 import subprocess
 import threading
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from broker_client import Answer, BrokerClient
@@ -75,6 +75,15 @@ def memory_bytes(broker: Broker) -> int:
     """RssAnon: what the process holds, without the page cache."""
     lines = Path(f"/proc/{broker.process.pid}/status").read_text().splitlines()
     return next((int(line.split()[1]) << 10 for line in lines if line.startswith("RssAnon:")), 0)
+
+
+def disk_bytes(paths: Iterable[Path]) -> int:
+    """What these occupy. A running broker may have renamed or removed some since they were listed."""
+    blocks = 0
+    for path in paths:
+        with suppress(FileNotFoundError):
+            blocks += path.stat().st_blocks
+    return blocks * 512
 
 
 def cpu_seconds(broker: Broker) -> float:

@@ -19,7 +19,7 @@ sys.path[:0] = [str(ROOT / "bench"), str(ROOT / "tests" / "support")]
 from suite import chart, curves, delays, figures, main, overload, packages, pauses, peers, published, start, tables
 from suite import programs, timeline
 from suite.plan import Failed, Place, Ratio, Table, single
-from suite.testbed import CPU, P99, RATE, figures_of, meanwhile
+from suite.testbed import CPU, P99, RATE, disk_bytes, figures_of, meanwhile
 
 TOTALS = {"refused": 0, "unanswered": 0}
 RUN = {
@@ -371,6 +371,14 @@ class Packages(unittest.TestCase):
             (root / "erts-2").mkdir()
             with self.assertRaises(Failed):
                 packages.only(root, "erts-*")
+
+
+class DiskUse(unittest.TestCase):
+    def test_a_file_that_was_renamed_after_the_listing_is_left_out(self):
+        with tempfile.TemporaryDirectory() as name:
+            kept = Path(name) / "checkpoint-1"
+            kept.write_bytes(os.urandom(8192))
+            self.assertEqual(disk_bytes([Path(name) / "checkpoint.new", kept]), kept.stat().st_blocks * 512)
 
 
 if __name__ == "__main__":
