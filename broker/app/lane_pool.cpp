@@ -29,12 +29,14 @@ struct SchedulingAttributes {
   std::uint64_t period_ns = 0;
 };
 
-/// A thread that wakes waits until the running one has used its slice, so these ask for the shortest. Kernels before
-/// 6.12 ignore that.
-void give_way() {
-  static_cast<void>(::setpriority(PRIO_PROCESS, 0, kPoolNice));
-  const SchedulingAttributes attributes{
-      .policy = static_cast<std::uint32_t>(::sched_getscheduler(0)), .nice = kPoolNice, .runtime_ns = 100'000};
+/// A thread that wakes waits until the running one has used its slice, so a lone job asks for the shortest. Several
+/// jobs mean a backlog. They keep the usual slice, with which more is done. Kernels before 6.12 have only that.
+void choose_slice(std::size_t jobs) {
+  constexpr std::uint64_t kUsualNs = 0;
+  constexpr std::uint64_t kShortestNs = 100'000;
+  const SchedulingAttributes attributes{.policy = static_cast<std::uint32_t>(::sched_getscheduler(0)),
+                                        .nice = kPoolNice,
+                                        .runtime_ns = jobs > 1 ? kUsualNs : kShortestNs};
   static_cast<void>(::syscall(SYS_sched_setattr, 0, &attributes, 0));
 }
 
@@ -42,11 +44,11 @@ void give_way() {
 
 LanePool::LanePool(const char* name, std::size_t threads, Priority priority, const storage::LogStore& store,
                    boost::asio::any_io_executor core)
-    : store_(store), core_(std::move(core)) {
+    : priority_(priority), store_(store), core_(std::move(core)) {
   while (threads_.size() < threads) {
-    threads_.emplace_back([this, name, priority] {
+    threads_.emplace_back([this, name] {
       storage::begin_thread(name);
-      if (priority == Priority::low) { give_way(); }
+      if (priority_ == Priority::low) { static_cast<void>(::setpriority(PRIO_PROCESS, 0, kPoolNice)); }
       context_.run();
     });
   }
@@ -58,9 +60,12 @@ LanePool::~LanePool() {
 }
 
 void LanePool::work(Disk::Step step, std::move_only_function<void()> done) {
+  ++jobs_;
   boost::asio::post(context_, [this, step = std::move(step), done = std::move(done)]() mutable {
+    if (priority_ == Priority::low) { choose_slice(jobs_); }
     while (!is_closed_ && !step(store_)) {}
     step = nullptr;  // what it holds may be large
+    --jobs_;
     boost::asio::post(core_, std::move(done));
   });
 }

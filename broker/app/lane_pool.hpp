@@ -33,9 +33,11 @@ class LanePool {
   void close() { is_closed_ = true; }
 
  private:
+  Priority priority_;
   const storage::LogStore& store_;
   boost::asio::any_io_executor core_;
   std::atomic<bool> is_closed_ = false;
+  std::atomic<std::size_t> jobs_ = 0;  ///< running or waiting
   boost::asio::io_context context_;
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> keep_ = make_work_guard(context_);
   std::vector<std::jthread> threads_;

@@ -3,7 +3,10 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
+#include <array>
 #include <atomic>
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
@@ -471,6 +474,37 @@ TEST_F(DiskThreadTest, DraftsRunSideBySideAndKeepNoPackFromBeingWritten) {
   lane_gate_.release(2);
   run_until([this] { return done_.size() == 4; });
   EXPECT_EQ(steps, "ddw");
+}
+
+/// Of the calling thread: `sched_runtime`, the fourth word of the kernel's `sched_attr`. 0 before Linux 6.12.
+std::uint64_t time_slice_ns() {
+  std::array<std::uint64_t, 6> attributes{};
+  static_cast<void>(::syscall(SYS_sched_getattr, 0, attributes.data(), sizeof attributes, 0));
+  return attributes[3];
+}
+
+TEST_F(DiskThreadTest, OnlyALoneDraftRunsInShortTimeSlices) {
+  const std::uint64_t usual_ns = time_slice_ns();
+  if (usual_ns == 0) { GTEST_SKIP() << "this kernel lets no thread choose its time slice"; }
+  const auto slice_of_a_draft = [this] {
+    std::uint64_t slice_ns = 0;
+    done_.clear();
+    disk_.work(
+        Lane::drafting,
+        [&slice_ns](const storage::LogStore& /*store*/) {
+          slice_ns = time_slice_ns();
+          return true;
+        },
+        [this] { done_.emplace_back("drafted"); });
+    run_until([this] { return !done_.empty(); });
+    return slice_ns;
+  };
+  EXPECT_LT(slice_of_a_draft(), usual_ns);
+  hold(Lane::drafting);
+  EXPECT_EQ(slice_of_a_draft(), usual_ns);
+  lane_gate_.release();
+  run_until([this] { return done_.size() == 2; });
+  EXPECT_LT(slice_of_a_draft(), usual_ns);
 }
 
 TEST_F(DiskThreadTest, StopWaitsForTheStepInProgressAndEndsAllOtherWorkOnPacks) {
