@@ -35,7 +35,7 @@ void choose_slice(std::size_t jobs) {
   constexpr std::uint64_t kUsualNs = 0;
   constexpr std::uint64_t kShortestNs = 100'000;
   const SchedulingAttributes attributes{.policy = static_cast<std::uint32_t>(::sched_getscheduler(0)),
-                                        .nice = kPoolNice,
+                                        .nice = ::getpriority(PRIO_PROCESS, 0),
                                         .runtime_ns = jobs > 1 ? kUsualNs : kShortestNs};
   static_cast<void>(::syscall(SYS_sched_setattr, 0, &attributes, 0));
 }
