@@ -110,10 +110,13 @@ TEST(PackedWindow, ReadersOfSmallTopicsShareTheirBlock) {
   };
   PackWindows roomy(std::size_t{64} << 20U);
   EXPECT_GT(fetched_bytes(roomy, "user/1"), 0U);
-  EXPECT_EQ(fetched_bytes(roomy, "user/2"), 0U);
+  EXPECT_GT(fetched_bytes(roomy, "user/2"), 0U) << "a lone reader leaves no block in the cache";
+  EXPECT_EQ(fetched_bytes(roomy, "user/3"), 0U);
+  EXPECT_EQ(fetched_bytes(roomy, "user/4"), 0U);
   PackWindows full(1);
   EXPECT_GT(fetched_bytes(full, "user/1"), 0U);
-  EXPECT_GT(fetched_bytes(full, "user/2"), 0U) << "blocks count against the same bound";
+  EXPECT_GT(fetched_bytes(full, "user/2"), 0U);
+  EXPECT_GT(fetched_bytes(full, "user/3"), 0U) << "blocks count against the same bound";
 }
 
 }  // namespace

@@ -19,7 +19,7 @@ class DecodedBlocks {
  public:
   /// A block of a directory, with its rows.
   using Directory = std::shared_ptr<const storage::packs::Rows<storage::packs::Slice>>;
-  using Block = std::variant<Directory, raft::Bytes>;
+  using Block = std::variant<std::monostate, Directory, raft::Bytes>;
 
   /// Null if there is no such block. Valid until the next change.
   template <class Kind>
@@ -30,15 +30,22 @@ class DecodedBlocks {
     return std::get_if<Kind>(&found->second->block);
   }
 
-  void add(std::uint64_t pack, const storage::packs::BlockHandle& handle, Block block) {
+  /// Keeps a block from its second offer on. A lone reader would fill the cache with blocks that nobody else wants.
+  void offer(std::uint64_t pack, const storage::packs::BlockHandle& handle, Block block) {
     const Key key{pack, handle.place, handle.checksum};
-    if (places_.contains(key)) { return; }
+    const auto seen = places_.find(key);
+    if (seen == places_.end()) {
+      blocks_.push_front({.key = key, .block = {}, .bytes = kOverheadBytes});
+      places_.emplace(key, blocks_.begin());
+      bytes_ += kOverheadBytes;
+      return;
+    }
     const auto* const directory = std::get_if<Directory>(&block);
     const std::size_t rows = directory == nullptr ? 0 : (*directory)->rows.capacity();
     const std::size_t bytes = kOverheadBytes + handle.raw_size + rows * sizeof(storage::packs::Slice);
-    blocks_.push_front({.key = key, .block = std::move(block), .bytes = bytes});
-    places_.emplace(key, blocks_.begin());
-    bytes_ += bytes;
+    Kept& kept = *seen->second;
+    kept.block = std::move(block);
+    bytes_ += bytes - std::exchange(kept.bytes, bytes);
   }
 
   /// Requires bytes() > 0.
@@ -59,7 +66,7 @@ class DecodedBlocks {
   };
   struct Kept {
     Key key;
-    Block block;
+    Block block;  ///< empty after one offer
     std::size_t bytes = 0;
   };
   static constexpr std::size_t kOverheadBytes = 256;

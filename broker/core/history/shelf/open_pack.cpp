@@ -53,7 +53,7 @@ PackResult<DecodedBlocks::Directory> OpenPack::directory_block(std::size_t numbe
   auto rows = directory_.block(number);
   if (!rows) { return failed_in(file_, std::move(rows.error())); }
   auto block = std::make_shared<const Slices>(*std::move(rows));
-  if (shared_ != nullptr) { shared_->add(file_->number(), handle, block); }
+  if (shared_ != nullptr) { shared_->offer(file_->number(), handle, block); }
   return block;
 }
 
@@ -137,7 +137,7 @@ PackResult<raft::Bytes> OpenPack::event_block(const Slice& slice) {
   decompressed_bytes_ += block->size();
   // The readers of a topic that fills its blocks share windows.
   const bool has_others = 2 * (slice.body_bytes + slice.count * kRowBytesGuess) < block->size();
-  if (shared_ != nullptr && has_others) { shared_->add(file_->number(), slice.block, *block); }
+  if (shared_ != nullptr && has_others) { shared_->offer(file_->number(), slice.block, *block); }
   return *std::move(block);
 }
 
