@@ -3,33 +3,30 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <cerrno>
+#include <set>
 
 #include "clients/cli/base/text_format.hpp"
 
 namespace weir::cli {
 namespace {
 
-/// Finds ports, and holds them until it is destroyed, so that no port is found twice.
+/// Finds ports, and none twice.
 class Finder {
  public:
-  Finder() = default;
-  ~Finder() {
-    for (const int descriptor : held_) { ::close(descriptor); }
-  }
-  Finder(const Finder&) = delete;
-  Finder& operator=(const Finder&) = delete;
-
   /// The port `first` + `step`, or any if `first` is 0. `flag` is the one with which a user names another.
   std::expected<std::uint16_t, std::string> find(std::uint16_t first, unsigned step, const char* flag) {
     const unsigned wanted = first == 0 ? 0 : first + step;
     if (wanted > 65'535) { return std::unexpected("port " + std::to_string(wanted) + " does not exist"); }
-    const int descriptor = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const auto unusable = [&](int error) {
+      return std::unexpected("port " + std::to_string(wanted) + " of 127.0.0.1 cannot be used (" + system_text(error) +
+                             "); name others with " + flag + "; 0 picks free ones");
+    };
+    if (found_.contains(wanted)) { return unusable(EADDRINUSE); }
+    const int descriptor = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);  // never closed: it reserves the port
     if (descriptor < 0) { return std::unexpected(system_text(errno)); }
-    held_.push_back(descriptor);
-    // Like the broker, ignore connections of an earlier run that are still closing (TIME_WAIT).
+    // Lets a node listen beside this socket, and ignores connections of an earlier run that are still closing.
     const int yes = 1;
     ::setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
     sockaddr_in address{};
@@ -38,16 +35,15 @@ class Finder {
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     socklen_t size = sizeof address;
     auto* generic = reinterpret_cast<sockaddr*>(&address);
-    if (::bind(descriptor, generic, size) != 0 || ::listen(descriptor, 1) != 0 ||
-        ::getsockname(descriptor, generic, &size) != 0) {
-      return std::unexpected("port " + std::to_string(wanted) + " of 127.0.0.1 cannot be used (" + system_text(errno) +
-                             "); name others with " + flag + "; 0 picks free ones");
+    if (::bind(descriptor, generic, size) != 0 || ::getsockname(descriptor, generic, &size) != 0) {
+      return unusable(errno);
     }
+    found_.insert(ntohs(address.sin_port));
     return ntohs(address.sin_port);
   }
 
  private:
-  std::vector<int> held_;
+  std::set<unsigned> found_;
 };
 
 }  // namespace

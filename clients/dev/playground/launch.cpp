@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <sys/wait.h>
 
-#include <algorithm>
 #include <system_error>
 #include <utility>
 
@@ -18,29 +17,13 @@ namespace weir::cli {
 namespace {
 
 constexpr auto kHere = "127.0.0.1:";
-/// How often ports are chosen again because a node has one of them, though it does not use it yet.
-constexpr int kChoicesMax = 100;
 /// A process that ends sooner would do so again.
 constexpr std::chrono::seconds kLastsAtLeast{2};
-
-bool is_taken(const DevFile& file, const NodePorts& ports) {
-  return std::ranges::any_of(file.nodes, [&](const DevNode& node) {
-    return std::ranges::any_of(std::vector{ports.http, ports.raft}, [&](std::uint16_t port) {
-      const std::string end = ":" + std::to_string(port);
-      return node.http.ends_with(end) || node.raft.ends_with(end);
-    });
-  });
-}
 
 }  // namespace
 
 std::expected<DevPlayground, std::string> DevPlayground::prepare(const DevFile& file, const DevOptions& options) {
-  const auto choose = [&] { return choose_ports(static_cast<unsigned>(file.nodes.size()), 0, 0); };
-  auto ports = choose();
-  for (int n = 0; n < kChoicesMax && ports; ++n) {
-    if (std::ranges::none_of(*ports, [&](const NodePorts& pair) { return is_taken(file, pair); })) { break; }
-    ports = choose();
-  }
+  auto ports = choose_ports(static_cast<unsigned>(file.nodes.size()), 0, 0);
   if (!ports) { return std::unexpected(std::move(ports.error())); }
   const auto secret = values::random_secret();
   if (!secret) { return std::unexpected(secret.error()); }
