@@ -177,16 +177,16 @@ class Playground(unittest.TestCase):
             page = Page(dev)
             leader, _ = page.wait_for_leader()
             page.order(do="delay", ms=40)
-            answer = page.order(do="publish", node=leader, topic=TOPIC, id="slow", data="x")
-            self.assertEqual(answer["status"], 201, answer)
 
             def committed_after_us():
+                # A node traces only while it is watched, which begins a little after the page has opened.
+                page.order(do="publish", node=leader, topic=TOPIC, id=str(time.monotonic_ns()), data="x")
                 traces = [event for event in page.events if event["event"] == "trace" and event["topic"] == TOPIC]
                 steps = [step for trace in traces for step in trace["steps"] if step["step"] == "committed"]
                 return steps and steps[0]["us"]
 
             # A follower's answer has a link of its own, so two delays pass before a majority is known.
-            self.assertGreaterEqual(wait_until(committed_after_us, 20, "its trace"), 80_000)
+            self.assertGreaterEqual(wait_until(committed_after_us, 20, "a trace"), 80_000)
 
     def test_time_follows_most_clocks_but_no_jump_and_never_goes_back_or_stops(self):  # FAULTS 17, 122
         with Dev("--nodes", "3") as dev:
