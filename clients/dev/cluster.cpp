@@ -223,7 +223,8 @@ class DevCluster {
       if (leader.needs_token && access_.token.empty()) {
         return std::unexpected("the data has tokens; " + std::string(kNameAToken));
       }
-      if (leader.known() && leader.answering == file_.nodes.size()) {
+      if (leader.known() && leader.answering == file_.nodes.size() &&
+          (playground_ == nullptr || playground_->is_listening())) {
         announce(leader);
         return {};
       }

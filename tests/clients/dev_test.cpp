@@ -294,10 +294,7 @@ TEST_F(DevTest, NodesStoppedInThePlaygroundStayDownUntilTheyAreStarted) {
                                       .headers = {{"Origin", "http://" + running.nodes[0].http},
                                                   {"Authorization", "Bearer " + told.substr(blank + 1)}},
                                       .body = R"({"do":")" + what + R"(","node":")" + node + "\"}"};
-    const auto deadline = client::Clock::now() + std::chrono::milliseconds(kBoundMs);
-    auto answer = playground.exchange(request, deadline);
-    // These nodes name a leader at once; real ones reach each other only after this port listens.
-    while (!answer && client::Clock::now() < deadline) { answer = playground.exchange(request, deadline); }
+    const auto answer = playground.exchange(request, client::Clock::now() + std::chrono::milliseconds(kBoundMs));
     return answer ? answer->status : 0U;
   };
   EXPECT_EQ(order("stop", "n3"), 200U);

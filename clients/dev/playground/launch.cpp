@@ -7,6 +7,7 @@
 #include <system_error>
 #include <utility>
 
+#include "clients/cpp/http.hpp"
 #include "clients/dev/playground/nodes.hpp"
 #include "clients/dev/playground/playground.hpp"
 #include "clients/dev/ports.hpp"
@@ -19,6 +20,7 @@ namespace {
 constexpr auto kHere = "127.0.0.1:";
 /// A process that ends sooner would do so again.
 constexpr std::chrono::seconds kLastsAtLeast{2};
+constexpr std::chrono::milliseconds kConnectsWithin{250};
 
 }  // namespace
 
@@ -27,12 +29,13 @@ std::expected<DevPlayground, std::string> DevPlayground::prepare(const DevFile& 
   if (!ports) { return std::unexpected(std::move(ports.error())); }
   const auto secret = values::random_secret();
   if (!secret) { return std::unexpected(secret.error()); }
-  const std::string told = "http://" + std::string(kHere) + std::to_string(ports->front().http) + " " + *secret;
+  const std::string address = "http://" + std::string(kHere) + std::to_string(ports->front().http);
+  const std::string told = address + " " + *secret;
   // Only children of this process see it, and other users do not. The list of processes shows no environment.
   ::setenv(kPlaygroundVariable, told.c_str(), 1);  // NOLINT(concurrency-mt-unsafe): no other thread exists
   std::error_code ignored;                         // there is one only if an earlier `weir dev` was killed
   std::filesystem::remove(stopped_file(file.folder), ignored);
-  DevPlayground playground(file, options);
+  DevPlayground playground(file, options, address);
   for (const NodePorts& pair : *ports) { playground.listening_.push_back(kHere + std::to_string(pair.raft)); }
   return playground;
 }
@@ -40,6 +43,7 @@ std::expected<DevPlayground, std::string> DevPlayground::prepare(const DevFile& 
 DevPlayground::DevPlayground(DevPlayground&& other) noexcept
     : file_(other.file_),
       options_(other.options_),
+      address_(std::move(other.address_)),
       listening_(std::move(other.listening_)),
       pid_(std::exchange(other.pid_, 0)),
       started_at_(other.started_at_),
@@ -82,6 +86,11 @@ std::expected<void, std::string> DevPlayground::keep_running() {
   pid_ = *child;
   started_at_ = Clock::now();
   return {};
+}
+
+bool DevPlayground::is_listening() const {
+  const auto endpoint = client::parse_endpoint(address_);
+  return endpoint && client::HttpConnection(*endpoint).open(client::Clock::now() + kConnectsWithin);
 }
 
 bool DevPlayground::keeps_down(const std::string& node) const {

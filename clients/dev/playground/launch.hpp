@@ -7,6 +7,7 @@
 #include <expected>
 #include <filesystem>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "clients/cli/base/discovery.hpp"
@@ -29,6 +30,8 @@ class DevPlayground {
   /// Starts the process, or starts it again if it has ended. The nodes then connect again. Call it once the file of
   /// `weir dev` is written, and when a child has ended. Fails once, and gives up, if the process does not last.
   [[nodiscard]] std::expected<void, std::string> keep_running();
+  /// True once its port takes the pages' connections.
+  [[nodiscard]] bool is_listening() const;
   /// Sets all clocks right. The folder of the data exists.
   [[nodiscard]] std::expected<void, std::string> set_clocks() const;
   [[nodiscard]] std::filesystem::path log() const { return file_->folder / "playground.log"; }
@@ -40,10 +43,12 @@ class DevPlayground {
   void make_way() const;
 
  private:
-  DevPlayground(const DevFile& file, const DevOptions& options) : file_(&file), options_(&options) {}
+  DevPlayground(const DevFile& file, const DevOptions& options, std::string address)
+      : file_(&file), options_(&options), address_(std::move(address)) {}
 
   const DevFile* file_;
   const DevOptions* options_;
+  std::string address_;  ///< of its port
   std::vector<std::string> listening_;
   pid_t pid_ = 0;  ///< 0 while it is down, and after a move
   Clock::time_point started_at_;

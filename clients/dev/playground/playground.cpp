@@ -95,7 +95,6 @@ class Playground {
   }
 
   std::expected<void, std::string> run() {
-    // First the port: as soon as the links work, there is a leader, and people are told that all is up.
     if (auto listening = port_.listen(); !listening) { return listening; }
     if (auto listening = links_.listen(); !listening) { return listening; }
     signals_.async_wait([this](const error_code& error, int) {

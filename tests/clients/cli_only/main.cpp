@@ -5,14 +5,12 @@
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <netinet/in.h>
-#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
-#include <cerrno>
 #include <cstdio>
 #include <stdexcept>
 #include <string>
@@ -47,13 +45,8 @@ int listen_on(const std::string& text) {
   const int yes = 1;
   ::setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
   const auto address = address_of(text);
-  const auto is_bound = [&] {
-    return ::bind(descriptor, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0;
-  };
-  // While this node was down, somebody else's connection may have been given its port for a moment.
-  for (int tries = 1; !is_bound(); ++tries) {
-    if (errno != EADDRINUSE || tries == 1'000) { throw std::runtime_error(text + " cannot be bound to"); }
-    ::poll(nullptr, 0, 10);
+  if (::bind(descriptor, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
+    throw std::runtime_error(text + " cannot be bound to");
   }
   if (::listen(descriptor, 64) != 0) { throw std::runtime_error(text + " cannot be listened on"); }
   return descriptor;
