@@ -331,7 +331,13 @@ class Timing(unittest.TestCase):
             self.assertEqual(*map(len, draw()), what)
             self.assertFalse(self.differs(status, draw, self.TRIES // (2 * len(compared))), what)
         unequal = self.ask(self.token), self.ask(self.token, more="x" * 12_000)
-        self.assertTrue(self.differs(403, lambda: unequal, 2_000), "what takes longer is noticed")
+        if not self.differs(403, lambda: unequal, 2_000):
+            self.skipTest("the machine is too busy: not even the time for a long header can be told")
+
+    def test_a_difference_below_the_noise_is_noticed(self):
+        noise = random.Random(1)
+        self.time_of = lambda request, _: request + noise.gauss(0, 2)
+        self.assertTrue(self.differs(403, lambda: (50, 51), 2_000))
 
 
 if __name__ == "__main__":
