@@ -18,6 +18,7 @@ from contextlib import closing
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import skips
 from broker_client import LOOPBACK, BrokerClient, Stream, Unreachable, bearer, status_of
 from cluster import TIME_FACTOR, Cluster, binary, wait_until
 from websocket_client import WebSocket
@@ -332,7 +333,7 @@ class Timing(unittest.TestCase):
             self.assertFalse(self.differs(status, draw, self.TRIES // (2 * len(compared))), what)
         unequal = self.ask(self.token), self.ask(self.token, more="x" * 12_000)
         if not self.differs(403, lambda: unequal, 2_000):
-            self.skipTest("the machine is too busy: not even the time for a long header can be told")
+            skips.skip("the machine is too busy: not even the time for a long header can be told")
 
     def test_a_difference_below_the_noise_is_noticed(self):
         noise = random.Random(1)
