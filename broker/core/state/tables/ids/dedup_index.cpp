@@ -119,14 +119,12 @@ class Shard {
   /// Removes every place for which `unwanted` is true and returns their number. The others keep their order.
   template <class Unwanted>
   std::size_t remove(Unwanted unwanted) {
-    std::size_t count = 0;
-    for (const Line& line : lines_) {
-      for (std::size_t slot = 0; slot < line.used(); ++slot) { count += unwanted(line.place(slot)) ? 1 : 0; }
-    }
+    const std::vector<Slot> kept = slots_except(unwanted);
+    const std::size_t count = size_ - kept.size();
     if (count == 0) { return 0; }
-    size_ -= count;
+    size_ = kept.size();
     homes_ = homes_for(size_);
-    rebuild(unwanted);
+    rebuild(kept);
     return count;
   }
 
@@ -157,27 +155,36 @@ class Shard {
     if (at + 1 == lines_.size()) { lines_.emplace_back(); }
     return at;
   }
-  void rebuild() {
-    rebuild([](std::uint64_t /*place*/) { return false; });
-  }
-  /// Moves all places that are not unwanted into a table about half as large again as `homes_`. The factor varies, or
-  /// all shards would grow at the same time. Homes are in the order of fingerprints, so both tables are gone through
-  /// from front to back.
+  /// In the order of the table. Without a branch for each slot, as in Line::holds; so `unwanted` is also asked about
+  /// the place of a free one.
   template <class Unwanted>
-  void rebuild(Unwanted unwanted) {
-    const std::vector<Line> old = std::exchange(lines_, {});
-    const std::size_t chance = old.empty() ? 0 : old.front().fingerprint(0) % 256;
-    homes_ = std::max(kFirstHomes, homes_ + 1 + homes_ * (160 + chance) / 512);
-    lines_.assign(homes_ + kTail, {});
-    std::array<Passed, Line::kPassBits> passed{};
-    for (const Line& line : old) {
-      for (std::size_t slot = 0; slot < line.used(); ++slot) {
-        if (unwanted(line.place(slot))) { continue; }
-        const std::uint32_t fingerprint = line.fingerprint(slot);
-        std::size_t at = home(fingerprint);
-        if (lines_[at].is_full()) { at = room_after(passed[fingerprint % Line::kPassBits], at, fingerprint); }
-        lines_[at].add(fingerprint, line.place(slot));
+  [[nodiscard]] std::vector<Slot> slots_except(Unwanted unwanted) const {
+    std::vector<Slot> slots(size_ + 1);
+    std::size_t count = 0;
+    for (const Line& line : lines_) {
+#pragma GCC unroll 5
+      for (std::size_t slot = 0; slot < Line::kSlots; ++slot) {
+        slots[count] = {.fingerprint = line.fingerprint(slot), .place = line.place(slot)};
+        count += static_cast<std::size_t>(slot < line.used()) & static_cast<std::size_t>(!unwanted(line.place(slot)));
       }
+    }
+    slots.resize(count);
+    return slots;
+  }
+  void rebuild() {
+    rebuild(slots_except([](std::uint64_t /*place*/) { return false; }));
+  }
+  /// Puts these slots into a new table, about half as large again as `homes_`. The factor varies, or all shards would
+  /// grow at the same time. Homes are in the order of fingerprints, so the table is filled from front to back.
+  void rebuild(std::span<const Slot> slots) {
+    const std::size_t chance = lines_.empty() ? 0 : lines_.front().fingerprint(0) % 256;
+    homes_ = std::max(kFirstHomes, homes_ + 1 + homes_ * (160 + chance) / 512);
+    lines_ = std::vector<Line>(homes_ + kTail);
+    std::array<Passed, Line::kPassBits> passed{};
+    for (const auto [fingerprint, place] : slots) {
+      std::size_t at = home(fingerprint);
+      if (lines_[at].is_full()) { at = room_after(passed[fingerprint % Line::kPassBits], at, fingerprint); }
+      lines_[at].add(fingerprint, place);
     }
   }
 
@@ -293,8 +300,11 @@ struct DedupIndex::Table {
     return found;
   }
   [[nodiscard]] bool is_in_runs(raft::Index index) const { return index >= first_in_runs && index <= last_in_runs; }
-  /// Whether the ids of this entry are forgotten or in a run.
-  [[nodiscard]] bool is_unwanted(raft::Index index) const { return index < forgotten_before || is_in_runs(index); }
+  /// Whether the ids of this entry are forgotten or in a run. Without a branch, as in Line::holds.
+  [[nodiscard]] bool is_unwanted(raft::Index index) const {
+    const auto is_below = [index](raft::Index limit) { return static_cast<unsigned>(index.value < limit.value); };
+    return (is_below(forgotten_before) | (is_below(last_in_runs.next()) & ~is_below(first_in_runs))) != 0;
+  }
 
   [[nodiscard]] std::uint64_t pack(storage::IdPlace place) {
     if (place.log_index.value < kIndexLimit && place.ordinal < kOrdinalLimit && place.log_index != raft::Index{}) {
