@@ -56,18 +56,30 @@ constexpr std::size_t kNormalFormStackBytes = 4096;
   return type == "application/json" || type.ends_with("+json");
 }
 
+/// Two searches for one byte are far faster than one for either.
+[[nodiscard]] bool has_line_break(std::string_view text) {
+  return text.contains('\n') || text.contains('\r');
+}
+
+/// True of the most common spellings, which then need no normal form.
+[[nodiscard]] bool is_plainly_normal(const EventView& event) {
+  if (event.content_type != "application/json") { return event.content_type.empty(); }
+  return trimmed(event.body).size() == event.body.size() && !has_line_break(event.body);
+}
+
 }  // namespace
 
 Hash128 normal_content_digest(const EventView& event) {
+  if (is_plainly_normal(event)) { return content_digest(event); }
   std::array<std::byte, kNormalFormStackBytes> stack;
   std::pmr::monotonic_buffer_resource memory(stack.data(), stack.size());
   const std::pmr::string type = normal_type(event.content_type, memory);
   EventView normal{.key = event.key, .content_type = type, .body = event.body};
   std::pmr::string one_line(&memory);
   if (is_json(type)) {
-    // Valid JSON has no line breaks inside its strings. Two searches for one byte are far faster than one for either.
+    // Valid JSON has no line breaks inside its strings.
     normal.body = trimmed(event.body);
-    if (normal.body.contains('\n') || normal.body.contains('\r')) {
+    if (has_line_break(normal.body)) {
       one_line = normal.body;
       std::erase_if(one_line, is_line_break);
       normal.body = one_line;

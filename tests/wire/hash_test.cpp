@@ -106,7 +106,10 @@ TEST(NormalContentDigest, IsTheSameForSpellingsThatMeanTheSame) {
                            "application/json;charset=\"UTF-8\"", " application/json ; Charset=Utf-8;"}) {
     EXPECT_EQ(digest(type, "{\"a\": 1}"), plain) << type;
     EXPECT_EQ(digest(type, "\n{\r\n\"a\": 1\n}\n"), plain) << type;
+    EXPECT_EQ(digest(type, " {\"a\": 1}"), plain) << type;
+    EXPECT_EQ(digest(type, "{\"a\": 1}\t"), plain) << type;
   }
+  EXPECT_EQ(digest("", " a\n"), digest(" ;charset=utf-8", " a\n"));
   EXPECT_NE(digest("application/json", "{\"a\":1}"), plain) << "blanks between tokens are read as they were sent";
   EXPECT_NE(digest("application/json; charset=latin1", "{\"a\": 1}"), plain);
   EXPECT_NE(digest("application/json; profile=\"A\"", "1"), digest("application/json; profile=\"a\"", "1"));
