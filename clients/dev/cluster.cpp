@@ -229,6 +229,9 @@ class DevCluster {
         return {};
       }
     }
+    if (playground_ != nullptr && !playground_->is_listening()) {
+      return std::unexpected("the playground did not listen within 15 s" + last_lines(playground_->log()));
+    }
     return std::unexpected("no leader within 15 s; the last log lines of n1:" + last_lines(log_of(0)));
   }
 

@@ -31,10 +31,10 @@ constexpr int kBoundMs = 20'000;
 /// A child with its output in a pipe; killed and reaped at the end.
 class Process {
  public:
-  Process(std::vector<std::string> words, const fs::path& home) {
+  Process(std::vector<std::string> words, const fs::path& home, std::vector<std::string> variables = {}) {
     words.insert(words.begin(), WEIR_CLI_ONLY);
-    std::vector<std::string> variables{"XDG_RUNTIME_DIR=" + (home / "run").string(),
-                                       "TMPDIR=" + (home / "tmp").string()};
+    variables.push_back("XDG_RUNTIME_DIR=" + (home / "run").string());
+    variables.push_back("TMPDIR=" + (home / "tmp").string());
     int ends[2];
     EXPECT_EQ(::pipe2(ends, O_CLOEXEC), 0);
     posix_spawn_file_actions_t actions;
@@ -306,6 +306,14 @@ TEST_F(DevTest, NodesStoppedInThePlaygroundStayDownUntilTheyAreStarted) {
   ::kill(dev.pid(), SIGINT);
   EXPECT_EQ(dev.finish(), 0) << "a frozen node ends with it";
   for (const auto& node : running.nodes) { EXPECT_TRUE(ends(node.pid)); }
+  EXPECT_TRUE(nothing_left());
+}
+
+TEST_F(DevTest, APlaygroundThatNeverListensIsNamedAsTheCause) {
+  Process dev({"dev", "--playground", "--port", "0"}, home_, {"PLAYGROUND_HANGS=1"});
+  EXPECT_EQ(dev.finish(), 1);
+  EXPECT_THAT(dev.read_until(""), HasSubstr("the playground did not listen within 15 s"));
+  EXPECT_THAT(dev.read_until(""), HasSubstr("pretended playground"));
   EXPECT_TRUE(nothing_left());
 }
 

@@ -1,6 +1,6 @@
 // The command line with a `serve` that is no broker: it answers GET /v1/cluster, and of the nodes it is told of the
 // first one alive calls itself leader, in a term that rises with the number of dead ones before it. Enough to test what
-// `weir dev` does with processes.
+// `weir dev` does with processes. With PLAYGROUND_HANGS in the environment, the playground never listens.
 
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -12,8 +12,10 @@
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
 #include <cstdio>
+#include <cstdlib>
 #include <stdexcept>
 #include <string>
+#include <string_view>
 
 #include "clients/cli/cli.hpp"
 #include "clients/cpp/endpoint.hpp"
@@ -106,6 +108,11 @@ weir::cli::ExitCode serve(const Settings& settings) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread exists
+  if (argc > 2 && std::string_view(argv[2]) == "playground" && std::getenv("PLAYGROUND_HANGS") != nullptr) {
+    std::fputs("pretended playground\n", stderr);
+    ::pause();
+  }
   Settings settings;
   weir::cli::DevOptions dev;
   const weir::cli::ServerCommands server{.add = [&settings, &dev](CLI::App& root, weir::cli::ExitCode& exit_code) {
