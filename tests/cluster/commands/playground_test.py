@@ -180,7 +180,8 @@ class Playground(unittest.TestCase):
 
             def committed_after_us():
                 # A node traces only while it is watched, which begins a little after the page has opened.
-                page.order(do="publish", node=leader, topic=TOPIC, id=str(time.monotonic_ns()), data="x")
+                answer = page.order(do="publish", node=leader, topic=TOPIC, id=str(time.monotonic_ns()), data="x")
+                self.assertEqual(answer["status"], 201, answer)
                 traces = [event for event in page.events if event["event"] == "trace" and event["topic"] == TOPIC]
                 steps = [step for trace in traces for step in trace["steps"] if step["step"] == "committed"]
                 return steps and steps[0]["us"]
