@@ -182,6 +182,11 @@ void Replica::judge_own_disk(const Writing& done) {
   raft_->transfer_leadership();
 }
 
+std::size_t Replica::appends_in_flight() const {
+  const auto has_entries = [](const Writing& writing) { return writing.index != raft::Index{}; };
+  return static_cast<std::size_t>(std::ranges::count_if(writing_, has_entries));
+}
+
 bool Replica::waits_for_hard_state() const {
   return std::ranges::any_of(writing_, &Writing::has_hard_state);
 }

@@ -92,8 +92,8 @@ class Replica : public Task {
   [[nodiscard]] bool is_in_own_term(raft::Index applied) const {
     return raft_ && raft_->term_at(applied) == raft_->current_term();
   }
-  /// How many entries of the log are not on this node's disk yet.
-  [[nodiscard]] std::uint64_t entries_unwritten() const { return raft_->last_index() - raft_->durable_index(); }
+  /// How many writes of entries the disk has not finished. Requires that next_output() has nothing left.
+  [[nodiscard]] std::size_t appends_in_flight() const;
   [[nodiscard]] std::uint64_t disk_writes() const { return disk_writes_; }
   [[nodiscard]] std::uint64_t disk_write_us() const { return disk_write_us_; }
   /// The 99th percentile of the latest writes, or the duration of the current one if that is longer.

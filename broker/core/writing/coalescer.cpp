@@ -15,14 +15,16 @@
 namespace weir::broker {
 namespace {
 
-/// Requests are merged into one entry until it costs this much to apply (cost_of). A single request may cost more: it
-/// may be as large as wire::kEntryBytesMax.
-constexpr std::size_t kEntryCostTarget = std::size_t{1} << 20U;
+/// Requests share an append until it costs this much to apply. A single request may cost more: it may be as large as
+/// wire::kEntryBytesMax.
+constexpr std::size_t kAppendCostTarget = std::size_t{1} << 20U;
+/// Encoding, verifying and applying one more entry takes about as long as this much data in an entry.
+constexpr std::size_t kEntryCostBytes = 1024;
 
-/// Counts the topics of an entry, roughly: those whose hashes end alike are taken for one.
+/// Counts the topics of an append, roughly: those whose hashes end alike are taken for one.
 class TopicCount {
  public:
-  /// How many topics the entry did not have before this request.
+  /// How many topics the append did not have before this request.
   [[nodiscard]] std::size_t add(const WriteRequest& request) {
     if (const auto* changed = std::get_if<wire::TopicChange>(&request)) { return add(changed->topic); }
     const auto* events = std::get_if<wire::PublishView>(&request);
@@ -72,48 +74,54 @@ void Coalescer::submit(WriteJob job) {
   waiting_.push_back(std::move(job));
 }
 
-/// Waiting for the disk fills the next entry. One that is full gains nothing by it, and the disk would be idle while it
+/// Waiting for the disk fills the next append. One that is full gains nothing by it, and the disk would be idle while it
 /// is encoded. So it may queue behind the one that is being written.
 bool Coalescer::is_time_to_propose() const {
   if (waiting_.empty() || !replica_.leads() || !replica_.raft().would_append(refused_bytes_)) { return false; }
-  return replica_.entries_unwritten() <= (waiting_bytes_ >= kEntryCostTarget ? 1 : 0) && hooks_.knows_log_time();
+  return replica_.appends_in_flight() <= (waiting_bytes_ >= kAppendCostTarget ? 1U : 0U) && hooks_.knows_log_time();
 }
 
 bool Coalescer::flush() {
   if (!is_time_to_propose()) { return false; }
-  auto jobs = gather();
+  std::vector<Jobs> entries = gather();
   std::vector<raft::Proposal> proposals;
-  proposals.push_back(encode(jobs));
-  const std::size_t bytes = proposals.front().data.size();
-  const auto index = replica_.propose(std::move(proposals));
-  refused_bytes_ = index ? 0 : bytes;
-  if (!index) {
+  proposals.reserve(entries.size());
+  std::size_t bytes = (entries.size() - 1) * raft::kEntryOverheadBytes;
+  for (const Jobs& jobs : entries) { bytes += proposals.emplace_back(encode(jobs)).data.size(); }
+  const auto first = replica_.propose(std::move(proposals));
+  refused_bytes_ = first ? 0 : bytes;
+  if (!first) {
     // Too much is uncommitted, or leadership is being handed over. The writes wait for a later try or for their
     // deadline.
-    std::ranges::move(jobs | std::views::reverse, std::front_inserter(waiting_));
+    for (Jobs& jobs : entries | std::views::reverse) {
+      std::ranges::move(jobs | std::views::reverse, std::front_inserter(waiting_));
+    }
     return false;
   }
-  waiting_bytes_ -= bytes_of_jobs(jobs);
-  proposed_count_ += jobs.size();
-  if (hooks_.appended) { hooks_.appended(jobs, *index); }
-  proposed_.emplace(Place{*index, replica_.raft().current_term()}, std::move(jobs));
+  for (std::size_t i = 0; i < entries.size(); ++i) { await_outcome(std::move(entries[i]), *first + i); }
   return true;
 }
 
-std::vector<WriteJob> Coalescer::gather() {
-  std::vector<WriteJob> jobs;
-  const raft::Command kind = command_of(waiting_.front().request);
+std::vector<Coalescer::Jobs> Coalescer::gather() {
+  std::vector<Jobs> entries;
   std::size_t cost = 0;
   TopicCount topics;
-  while (!waiting_.empty() && command_of(waiting_.front().request) == kind) {
-    const WriteJob& next = waiting_.front();
-    const std::size_t more = next.bytes() + (topics.add(next.request) * kTopicCostBytes);
-    if (!jobs.empty() && cost + more > kEntryCostTarget) { break; }
-    cost += more;
-    jobs.push_back(std::move(waiting_.front()));
-    waiting_.pop_front();
+  for (; !waiting_.empty(); waiting_.pop_front()) {
+    WriteJob& next = waiting_.front();
+    const bool changes_kind = !entries.empty() && command_of(entries.back().back().request) != command_of(next.request);
+    cost += next.bytes() + (topics.add(next.request) * kTopicCostBytes) + (changes_kind ? kEntryCostBytes : 0);
+    if (!entries.empty() && cost > kAppendCostTarget) { break; }
+    if (entries.empty() || changes_kind) { entries.emplace_back(); }
+    entries.back().push_back(std::move(next));
   }
-  return jobs;
+  return entries;
+}
+
+void Coalescer::await_outcome(Jobs jobs, raft::Index index) {
+  waiting_bytes_ -= bytes_of_jobs(jobs);
+  proposed_count_ += jobs.size();
+  if (hooks_.appended) { hooks_.appended(jobs, index); }
+  proposed_.emplace(Place{index, replica_.raft().current_term()}, std::move(jobs));
 }
 
 raft::Proposal Coalescer::encode(const std::vector<WriteJob>& jobs) {

@@ -1,5 +1,5 @@
 // The leader's side of writing. Collects the writes that arrive while an append is on its way to disk, proposes them as
-// one entry, and answers them when that entry is applied (docs/design/publishing.md#coalescing).
+// the next append, and answers each when its entry is applied (docs/design/publishing.md#coalescing).
 // Runs on the core strand.
 #pragma once
 
@@ -37,7 +37,7 @@ class Coalescer {
 
   /// Takes a write. The caller has checked the limits.
   void submit(WriteJob job);
-  /// Proposes the waiting writes if this node leads and its disk is idle, or if they fill an entry and the disk has
+  /// Proposes the waiting writes if this node leads and its disk is idle, or if they fill an append and the disk has
   /// only one to write. True: something was proposed.
   bool flush();
   /// An entry was applied. Answers the writes in it.
@@ -56,10 +56,14 @@ class Coalescer {
  private:
   /// This node may have led twice and proposed at the same index both times. Either entry may be committed.
   using Place = std::pair<raft::Index, raft::Term>;
+  /// The writes of one entry: neighbours of the same kind.
+  using Jobs = std::vector<WriteJob>;
 
   [[nodiscard]] bool is_time_to_propose() const;
-  /// The longest run of waiting writes of one kind that fits into one entry.
-  std::vector<WriteJob> gather();
+  /// Takes as many waiting writes as fit into one append, in the order of their arrival.
+  std::vector<Jobs> gather();
+  /// These writes are now the entry at `index`.
+  void await_outcome(Jobs jobs, raft::Index index);
   raft::Proposal encode(const std::vector<WriteJob>& jobs);
   /// The numbers of the requests, for the entry; empty if none has one.
   [[nodiscard]] std::vector<std::uint64_t> numbers_of(const std::vector<WriteJob>& jobs) const;
@@ -75,7 +79,7 @@ class Coalescer {
   Hooks hooks_;
   std::deque<WriteJob> waiting_;
   std::size_t waiting_bytes_ = 0;
-  /// The size of the last entry if Raft refused it. Encoding another is wasted until there is room for as much.
+  /// The size of the last append if Raft refused it. Encoding another is wasted until there is room for as much.
   std::size_t refused_bytes_ = 0;
   /// The writes of each entry, in the order of its requests. Answered ones have no `done`; at least one is not
   /// answered.

@@ -212,6 +212,60 @@ TEST_F(Coalescing, KeepsTheOrderOfClaimsAndPublishes) {
   EXPECT_THAT(commands, ElementsAre(publish, publish, dedup, publish));
 }
 
+TEST_F(Coalescing, WritesOfAllKindsShareOneAppendAndEachGetsTheOutcomeOfItsOwnEntry) {
+  submit({.events = {{}}});
+  flush();
+  for (int i = 0; i < 3; ++i) {
+    submit({.events = {{}}});
+    submit({.events = {{}}, .key = "k" + std::to_string(i)});
+  }
+  settle();
+  EXPECT_TRUE(flush());
+  EXPECT_THAT(disk.writes, SizeIs(1));
+  settle();
+  EXPECT_FALSE(flush()) << "nothing is left";
+  ASSERT_THAT(disk.log, SizeIs(7));
+  for (std::uint64_t i = 0; i < disk.log.size(); ++i) {
+    std::vector<wire::Outcome> results{stored(i + 1)};
+    coalescer.applied(*decoded(disk.log[i]), results);
+  }
+  EXPECT_THAT(outcomes, ElementsAre("0@1", "0@2", "0@3", "0@4", "0@5", "0@6", "0@7"));
+}
+
+TEST_F(Coalescing, AFullAppendQueuesBehindOneOfSeveralEntries) {
+  submit({.events = {{}}});
+  submit({.events = {{}}, .key = "k"});
+  flush();
+  submit({.events = std::vector<Event>(2, {.body = std::string(600'000, 'x')})});
+  EXPECT_TRUE(flush());
+}
+
+TEST_F(Coalescing, AnAppendHasABoundedNumberOfEntries) {
+  for (int i = 0; i < 1'500; ++i) { submit({.events = {{}}, .key = i % 2 == 0 ? "" : std::to_string(i)}); }
+  flush();
+  settle();
+  EXPECT_THAT(disk.log, SizeIs(testing::AllOf(testing::Gt(500U), testing::Le(1'024U))));
+}
+
+TEST_F(Coalescing, AnAppendThatRaftRefusedKeepsItsOrder) {
+  submit({.events = std::vector<Event>(4, {.body = std::string(900'000, 'x')})});
+  flush();
+  for (const char* id : {"a", "b", "c", "d", "e"}) {
+    submit({.events = {{.id = id, .body = std::string(250'000, 'x')}}, .key = *id == 'c' ? "k" : ""});
+  }
+  EXPECT_FALSE(flush()) << "too much is uncommitted";
+  for (int i = 0; i < 3; ++i) {
+    settle();
+    flush();
+  }
+  std::string ids;
+  for (const auto& entry : disk.log) {
+    const auto events = *decoded(entry)->publish();
+    for (std::uint32_t i = 0; i < events.event_count(); ++i) { ids += events.id(i); }
+  }
+  EXPECT_EQ(ids, "abcde");
+}
+
 // An entry with more claims than a reader of the format takes would stop every node.
 TEST_F(Coalescing, PutsNoMoreClaimsIntoAnEntryThanCanBeReadBack) {
   submit({.events = {{}}});
