@@ -21,7 +21,8 @@ Attempt ClientChecker::begin(std::shared_ptr<Request> request) {
   return {.request = std::move(request),
           .begun_at = model_.applied_index(),
           .acked_before = acked_position_,
-          .next_offset_before = next};
+          .next_offset_before = next,
+          .arrival = order_.arrive()};
 }
 
 void ClientChecker::answered(const Attempt& attempt, const wire::Outcome& outcome) {
@@ -85,6 +86,18 @@ void ClientChecker::check_published(const Attempt& attempt, const wire::Publishe
   if (request.expected && published.results.front().storing == wire::Storing::stored &&
       (published.results.front().partition != 0 || published.results.front().offset != *request.expected)) {
     fail(request, "stored although its expectation did not hold");
+  }
+  check_order(attempt, published.results.front());
+}
+
+/// A write that meets a committed transaction waits until that is published, and others pass it.
+void ClientChecker::check_order(const Attempt& attempt, const wire::EventResult& first) {
+  if (attempt.leaders_term == raft::Term{} || first.storing != wire::Storing::stored ||
+      world_.features.has(Feature::transactions)) {
+    return;
+  }
+  if (!order_.stored(attempt.leaders_term, attempt.arrival, first.position)) {
+    fail(*attempt.request, "its leader has not stored it in the order of arrival");
   }
 }
 

@@ -11,6 +11,7 @@
 #include <tuple>
 #include <vector>
 
+#include "tests/sim/checkers/arrival_order.hpp"
 #include "tests/sim/checkers/model.hpp"
 #include "tests/sim/checkers/raft_checker.hpp"
 #include "tests/sim/workload/request.hpp"
@@ -55,6 +56,7 @@ class ClientChecker {
   void check_published(const Attempt& attempt, const wire::Published& published);
   /// Whether an entry has answered the batch so during the attempt. No results: that its key is taken.
   [[nodiscard]] bool is_batch_answer(const Attempt& attempt, std::span<const wire::EventResult> results) const;
+  void check_order(const Attempt& attempt, const wire::EventResult& first);
   void check_event(const Attempt& attempt, const RequestEvent& event, const wire::EventResult& result);
   void check_claimed(const Attempt& attempt, const wire::Claimed& claimed);
   void check_expectation(const Attempt& attempt, const wire::Refused& refused);
@@ -75,6 +77,7 @@ class ClientChecker {
   std::set<std::uint64_t> told_stored_;  ///< positions acknowledged to a client as newly stored
   std::set<std::tuple<std::string, std::string, std::string>> known_ids_;
   std::uint64_t acked_position_ = 0;
+  ArrivalOrder order_;
 };
 
 }  // namespace weir::sim

@@ -328,6 +328,11 @@ void RaftChecker::commit(const SimNode& node, const View& view, raft::Index inde
   on_committed_(entry);
 }
 
+raft::Term RaftChecker::term_led_by(const SimNode& node) const {
+  const auto view = views_.find(node.place());
+  return view != views_.end() && view->second.role == raft::Role::leader ? view->second.term : raft::Term{};
+}
+
 raft::Term RaftChecker::term_of(const SimNode& node) const {
   const auto view = views_.find(node.place());
   return view == views_.end() ? raft::Term{} : view->second.term;

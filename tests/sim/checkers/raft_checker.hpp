@@ -40,6 +40,8 @@ class RaftChecker {
 
   /// Returns the node's current_term after its latest event.
   [[nodiscard]] raft::Term term_of(const SimNode& node) const;
+  /// The same if it leads, and 0 otherwise.
+  [[nodiscard]] raft::Term term_led_by(const SimNode& node) const;
   [[nodiscard]] std::size_t committed_count() const { return committed_.size(); }
   /// The voters of the configuration that committed an entry, and those whose disk holds it, or did until it was lost.
   struct Share {

@@ -72,7 +72,10 @@ void Publisher::attempt() {
 void Publisher::submit(SimNode& node) {
   Attempt attempt = world_.checkers->clients.begin(request_);
   world_.history.note("attempt", request_->number, node.place());
-  auto done = [this, &node, number = call_.number(), attempt](const wire::Outcome& outcome) {
+  const RaftChecker& leaders = world_.checkers->raft;
+  auto done = [this, &node, &leaders, term = leaders.term_led_by(node), number = call_.number(),
+               attempt](const wire::Outcome& outcome) mutable {
+    if (leaders.term_led_by(node) == term) { attempt.leaders_term = term; }
     answered(node, number, attempt, outcome);
   };
   broker::WriteRequest write =

@@ -50,6 +50,8 @@ struct Attempt {
   std::uint64_t acked_before = 0;
   /// The next offset of its first event's topic at that time, by committed entries.
   std::uint64_t next_offset_before = 0;
+  std::uint64_t arrival = 0;     ///< see ArrivalOrder
+  raft::Term leaders_term = {};  ///< set if the node that was asked has led in this term from request to response
 };
 
 [[nodiscard]] inline bool is_unknown(const wire::Outcome& outcome) {
