@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <filesystem>
 
+#include "storage/flush_watch.hpp"
 #include "values/flush.hpp"
 
 namespace weir::storage {
@@ -45,6 +46,7 @@ std::unexpected<Error> failure_errno(const std::string& path, const char* action
 std::expected<void, Error> flush_result(const std::string& path, int code) {
   auto flushed = values::flush_result(path, code);
   if (!flushed) { return std::unexpected(Error{Errc::io, std::move(flushed.error())}); }
+  if (const auto& watch = after_own_flush()) { watch(); }
   return {};
 }
 

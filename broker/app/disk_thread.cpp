@@ -7,6 +7,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "storage/flush_watch.hpp"
 #include "storage/thread_start.hpp"
 
 namespace weir::broker {
@@ -186,6 +187,10 @@ void DiskThread::stop(std::move_only_function<void()> stopped) {
 
 void DiskThread::run_writer() {
   storage::begin_thread("weir-disk");
+  // The retries of a write that finds no room may fsync, and get nowhere.
+  storage::after_own_flush() = [this] {
+    if (!waits_for_room_.load(std::memory_order_relaxed)) { flushes_.fetch_add(1, std::memory_order_relaxed); }
+  };
   const auto next_pause = [this] {
     return store_.space(0) == storage::DiskSpace::enough ? kTidyUpAgain : kPauseToTidyUp;
   };

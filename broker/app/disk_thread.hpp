@@ -97,6 +97,7 @@ class DiskThread final : public Disk {
   /// room (FAULTS 42), nothing was written: the write is tried again until there is room or until stop(). Jobs that
   /// free space do not wait behind it.
   void write(DiskWrite write, WriteDone done) override;
+  [[nodiscard]] std::uint64_t flushes() const override { return flushes_.load(std::memory_order_relaxed); }
   void read(raft::Index first, raft::Index last, std::size_t bytes_max, ReadDone done) override;
   void save(storage::Checkpoint checkpoint, WriteDone done) override;
   [[nodiscard]] std::vector<raft::Index> checkpoints() const override { return store_.checkpoints(); }
@@ -221,6 +222,7 @@ class DiskThread final : public Disk {
   std::optional<storage::Error> failed_;
   std::function<void(const std::string&)> idle_failure_;  ///< used by the writer only
   std::atomic<bool> waits_for_room_ = false;
+  std::atomic<std::uint64_t> flushes_ = 0;  ///< of the writer
   FineHistogram flush_times_;
   std::function<Scrubbed()> scrubbed_;
   std::shared_ptr<storage::ObjectStore> bucket_;

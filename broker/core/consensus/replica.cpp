@@ -14,8 +14,8 @@ namespace {
 constexpr std::size_t kRecentWrites = 512;
 /// Beyond this, the leader is asked for more of a snapshot only when the disk has taken some.
 constexpr std::size_t kPieceBytesMax = std::size_t{16} << 20U;
-/// The most fsyncs that one write needs in a row, besides the first.
-constexpr std::uint64_t kFurtherFlushes = 3;
+/// On top of its timeout, an fsync may take this many times as long as the recent writes.
+constexpr std::uint64_t kUsualWritesAllowed = 3;
 
 [[nodiscard]] std::string seconds_text(std::uint64_t us) {
   const std::uint64_t tenths = us / 100'000;
@@ -120,7 +120,8 @@ void Replica::write(raft::Output& output) {
                   .term = {},
                   .index = {},
                   .installs = output.install.has_value(),
-                  .has_hard_state = output.hard_state.has_value()};
+                  .has_hard_state = output.hard_state.has_value(),
+                  .flushes = disk_.flushes()};
   if (output.install) {
     writing.term = output.install->term;
     writing.index = output.install->index;
@@ -333,6 +334,10 @@ void Replica::compact(raft::Index index) {
 
 /// A leader whose flush hangs must not stay leader by heartbeats alone.
 void Replica::watch_disk() {
+  const std::uint64_t flushes = disk_.flushes();
+  if (!writing_.empty() && std::exchange(writing_.front().flushes, flushes) != flushes) {
+    disk_done_us_ = clock_.steady_us();
+  }
   const bool stalled = hangs();
   if (stalled != stalled_) {
     stalled_ = stalled;
@@ -343,7 +348,7 @@ void Replica::watch_disk() {
   }
 }
 
-/// A disk that is slow all the time does not hang. A write may wait for those before it, and need several fsyncs.
+/// A disk that is slow all the time does not hang, nor does one whose write needs many fsyncs, as at a roll.
 bool Replica::hangs() const {
   if (writing_.empty()) { return false; }
   constexpr std::size_t kWritesLookedAt = 3;
@@ -352,7 +357,7 @@ bool Replica::hangs() const {
     usual_us = std::min(usual_us, took_us);
   }
   const std::uint64_t began_us = std::max(writing_.front().since_us, disk_done_us_);
-  return clock_.steady_us() - began_us >= disk_stall_timeout_us_ + (kFurtherFlushes * usual_us);
+  return clock_.steady_us() - began_us >= disk_stall_timeout_us_ + (kUsualWritesAllowed * usual_us);
 }
 
 /// FAULTS 120. A write that waits for room on a full disk is not reported here: Node::tend_space does that.

@@ -98,7 +98,7 @@ class Replica : public Task {
   [[nodiscard]] std::uint64_t disk_write_us() const { return disk_write_us_; }
   /// The 99th percentile of the latest writes, or the duration of the current one if that is longer.
   [[nodiscard]] std::uint64_t disk_write_us_p99() const;
-  /// The write under way has taken Limits::disk_stall_timeout_ms longer than the last ones suggest.
+  /// The write under way has made no progress for Limits::disk_stall_timeout_ms longer than the last ones suggest.
   [[nodiscard]] bool disk_is_stalled() const { return stalled_; }
   /// The disk has no room for the write under way, or had none for the last snapshot.
   [[nodiscard]] bool lacks_room_to_follow() const;
@@ -119,6 +119,7 @@ class Replica : public Task {
     bool installs = false;
     bool has_hard_state = false;
     std::uint64_t committed_us = 0;  ///< when the followers alone had committed it; 0 = they have not
+    std::uint64_t flushes = 0;       ///< Disk::flushes() at the last look
   };
 
   /// The latest reply that has told a leader how much of its log is durable here.
@@ -162,7 +163,7 @@ class Replica : public Task {
   std::deque<Held> held_;           ///< ascending turns
   std::uint64_t turn_ = 0;          ///< the latest turn that wrote
   std::size_t piece_bytes_ = 0;     ///< of a snapshot: received, and not stored yet
-  std::uint64_t disk_done_us_ = 0;  ///< when the disk last finished a write or a piece
+  std::uint64_t disk_done_us_ = 0;  ///< when the disk last finished a write, a piece or an fsync
   std::optional<Acknowledgement> acknowledgement_;
   SlowLeader slow_leader_;
   TickKind tick_kind_ = TickKind::timely;

@@ -65,6 +65,8 @@ class Disk {
   virtual ~Disk() = default;
   /// `done` runs when this write and all before it are durable, or have failed.
   virtual void write(DiskWrite write, WriteDone done) = 0;
+  /// Rises with each fsync that brings the queued writes closer to their end.
+  [[nodiscard]] virtual std::uint64_t flushes() const { return 0; }
   /// Like storage::LogStore::read. Runs on the reader thread, in parallel with writes.
   virtual void read(raft::Index first, raft::Index last, std::size_t bytes_max, ReadDone done) = 0;
 

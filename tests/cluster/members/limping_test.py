@@ -87,6 +87,20 @@ class Limping(unittest.TestCase):
 
             wait_until(has_handed_over, 90, "another member leads")
 
+    def test_a_roll_on_a_slow_disk_is_no_hang(self):
+        with Cluster(1, start=False) as cluster:
+            broker = cluster["n1"]
+            machine = SlowMachine(broker)
+            broker.extra = ["--segment-bytes", "1MiB", "--disk-stall-timeout-ms", "2s"]
+            broker.start()
+            store(broker, "first", bytes(600_000))
+            files = set(broker.data.glob("*/segment-*.mdb"))
+            machine.delay_fsyncs(0.5)
+            store(broker, "second", bytes(600_000))
+            machine.delay_fsyncs(0)
+            self.assertGreater(set(broker.data.glob("*/segment-*.mdb")), files, "the log has rolled")
+            self.assertNotIn("the disk hangs", broker.log_text())
+
     def test_a_snapshot_crosses_a_thin_link_once_and_shows_its_progress(self):
         with LimpingCluster(*FORGETFUL) as cluster:
             away = leave_behind(cluster)

@@ -65,6 +65,20 @@ TEST(HangingDisk, Fault120IsNamedWhileItHangsAndCountsInTheTimeOfWrites) {
   EXPECT_THAT(three.notices, Contains(HasSubstr("the disk responds again, after 1.5 s")));
 }
 
+TEST(HangingDisk, Fault120IsNotOneWhoseFsyncsReturnHoweverManyAWriteNeeds) {
+  NodeFixture three;
+  three.join();
+  three.lead();
+  three.publish({.events = {{.id = "a"}}});
+  for (int fsync = 0; fsync < 9; ++fsync) {
+    three.tick(60);
+    ++three.disk.flush_count;
+  }
+  EXPECT_THAT(three.notices, testing::Not(Contains(HasSubstr("the disk hangs"))));
+  three.tick(150);
+  EXPECT_THAT(three.notices, Contains(HasSubstr("the disk hangs")));
+}
+
 TEST(HangingDisk, Fault042OneThatIsFullIsNotCalledHanging) {
   NodeFixture three;
   three.join();

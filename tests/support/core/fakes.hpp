@@ -109,6 +109,7 @@ class FakeDisk final : public Disk {
     while (!step(*store)) {}
     done();
   }
+  [[nodiscard]] std::uint64_t flushes() const override { return flush_count; }
   void roll(WriteDone done) override { rolls.push_back(std::move(done)); }
   [[nodiscard]] storage::DiskSpace space(std::uint64_t bytes) const override {
     return bytes > room_bytes ? storage::DiskSpace::nearly_full : room;
@@ -292,6 +293,7 @@ class FakeDisk final : public Disk {
   std::deque<std::pair<raft::Index, WriteDone>> drops;
   raft::Index first{1};
   storage::DiskSpace room = storage::DiskSpace::enough;
+  std::uint64_t flush_count = 0;
   std::uint64_t room_bytes = UINT64_MAX;  ///< for events
   std::deque<WriteDone> rolls;
   std::vector<storage::Checkpoint> kept;  ///< oldest first
