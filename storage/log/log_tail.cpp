@@ -13,8 +13,6 @@ namespace {
 
 /// A larger chunk gains less from the journal than writing it twice costs.
 constexpr std::size_t kSmallChunkBytes = std::size_t{32} << 10U;
-/// A large append after small ones waits for a commit of the journal. If they alternate, that is more than it saves.
-constexpr std::uint64_t kSmallAppendsBeforeJournal = 8;
 
 std::vector<const raft::Entry*> pointers_to(const std::vector<raft::Entry>& entries) {
   std::vector<const raft::Entry*> pointers;
@@ -99,18 +97,16 @@ LogTail::LogTail(std::shared_ptr<Segment> segment, const RecoveredLog& log, Dura
 
 // --- the journal
 
-std::expected<bool, Error> LogTail::choose_journal(Entries entries, bool may_use) {
-  Journal& journal = *segment_->journal;
-  const std::size_t size = size_of_chunk(0, entries);
-  const bool is_small = may_use && durability_ == Durability::one_flush && size <= kSmallChunkBytes;
-  small_appends_ = is_small ? small_appends_ + 1 : 0;
-  if (is_small && journal.has_room(env(), size)) { return true; }
-  if (auto committed = commit_journal(); !committed) { return std::unexpected(std::move(committed.error())); }
-  return small_appends_ > kSmallAppendsBeforeJournal && journal.open(env(), size);
+bool LogTail::suits_journal(Entries entries) const {
+  return durability_ == Durability::one_flush && size_of_chunk(0, entries) <= kSmallChunkBytes;
 }
 
-std::expected<void, Error> LogTail::append(Entries entries) {
-  return segment_->journal->is_open() && !entries.empty() ? append_to_journal(entries) : append_to_tree(entries);
+bool LogTail::fits_in_journal(Entries entries) const {
+  return segment_->journal->has_room(env(), size_of_chunk(0, entries));
+}
+
+bool LogTail::open_journal(Entries entries) {
+  return segment_->journal->open(env(), size_of_chunk(0, entries));
 }
 
 std::expected<void, Error> LogTail::append_to_journal(Entries entries) {
@@ -120,21 +116,24 @@ std::expected<void, Error> LogTail::append_to_journal(Entries entries) {
   return segment_->journal->add(env(), chunk, entries);
 }
 
-// One chunk replaces the journal's in the chain. It has the sequence of the last of them, so that a copy of it can
-// never pass for a later one. No scan would find it, so the commit is flushed completely before the journal's pages
-// may be used again.
-std::expected<void, Error> LogTail::commit_journal() {
+// No scan would find the new chunk, so its commit is fsynced completely before the journal's pages may be used again.
+std::expected<void, Error> LogTail::move_journal_to_tree() {
   Journal& journal = *segment_->journal;
   if (!journal.entries().empty()) {
-    const raft::Index first = journal.entries().front().index;
-    chain_ = {.sequence = chain_.sequence - 1, .checksum = checksum_before_journal_};
-    last_index_ = first.prev();
-    truncate_runs(term_runs_, first);
+    rewind_to_journal_start();
     if (auto appended = append_to_tree(pointers_to(journal.entries())); !appended) { return appended; }
     if (auto synced = env().sync(); !synced) { return synced; }
   }
   journal.close(env());
   return {};
+}
+
+// The next chunk gets the sequence of the journal's last one, so that a copy of it can never pass for a later one.
+void LogTail::rewind_to_journal_start() {
+  const raft::Index first = segment_->journal->entries().front().index;
+  chain_ = {.sequence = chain_.sequence - 1, .checksum = checksum_before_journal_};
+  last_index_ = first.prev();
+  truncate_runs(term_runs_, first);
 }
 
 // --- the tree

@@ -33,19 +33,21 @@ class LogTail {
   [[nodiscard]] Env& env() { return *segment_->env; }
   [[nodiscard]] const Env& env() const { return *segment_->env; }
 
-  // --- the journal. Everything else that writes, and head_of_next(), requires that it was committed.
-  /// Whether these entries, which come next, go into the journal. If not, it is committed. Call this once before each
-  /// write. `may_use`: false if they come with a truncation, or if the disk's reserve is in use.
-  [[nodiscard]] std::expected<bool, Error> choose_journal(Entries entries, bool may_use);
-  /// Appends the entries after last_index(), where choose_journal() has said. They are durable on return, as far as
-  /// Durability says.
-  [[nodiscard]] std::expected<void, Error> append(Entries entries);
-  /// Puts the entries of the journal into the tree, as one chunk, and closes it.
-  [[nodiscard]] std::expected<void, Error> commit_journal();
-  /// The next small appends go into the tree, as after a large one.
-  void forget_small_appends() { small_appends_ = 0; }
+  // --- the journal. Everything else that writes, and head_of_next(), requires that it is closed.
+  /// Whether these entries are small enough to gain from the journal. Never with another Durability than one_flush.
+  [[nodiscard]] bool suits_journal(Entries entries) const;
+  /// Whether it is open, and has room for these entries.
+  [[nodiscard]] bool fits_in_journal(Entries entries) const;
+  /// Requires that it is closed. False: the file has no room for a journal with these entries.
+  [[nodiscard]] bool open_journal(Entries entries);
+  /// Appends the entries after last_index(); they are durable on return. Requires fits_in_journal().
+  [[nodiscard]] std::expected<void, Error> append_to_journal(Entries entries);
+  /// Commits the entries of the journal to the tree as one chunk, fsyncs it, and closes the journal.
+  [[nodiscard]] std::expected<void, Error> move_journal_to_tree();
 
   // --- the tree
+  /// Appends the entries after last_index(). They are durable on return, as far as Durability says.
+  [[nodiscard]] std::expected<void, Error> append_to_tree(Entries entries);
   /// Writes these chunks, which continue the log, as they were. They take one commit, which is flushed completely.
   [[nodiscard]] std::expected<void, Error> restore(const std::vector<LostChunk>& lost);
   /// Removes all entries from `from` on, and takes as many of `rest` as fit into the same commit. Requires that the
@@ -64,8 +66,8 @@ class LogTail {
  private:
   struct Kept;
   static Kept keep(const ChunkView& chunk, raft::Index up_to);
-  [[nodiscard]] std::expected<void, Error> append_to_journal(Entries entries);
-  [[nodiscard]] std::expected<void, Error> append_to_tree(Entries entries);
+  /// The next chunk begins with the journal's first entry, and takes the place of the journal's chunks in the chain.
+  void rewind_to_journal_start();
   /// Puts one chunk of `kept` and the first of `rest`, which it takes off.
   [[nodiscard]] std::expected<void, Error> put_chunk(WriteTxn& txn, const Kept& kept, Entries& rest);
   [[nodiscard]] std::size_t size_of_chunk(std::size_t kept_bytes, Entries entries) const;
@@ -79,7 +81,6 @@ class LogTail {
   std::vector<raft::TermRun> term_runs_;
   raft::Index last_index_;
   ChainEnd chain_;  ///< the checksum of the chunk that holds last_index_, and the highest sequence used
-  std::uint64_t small_appends_ = 0;            ///< in a row
   std::uint64_t checksum_before_journal_ = 0;  ///< of the last chunk in the tree, while the journal has entries
 };
 

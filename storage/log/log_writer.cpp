@@ -16,6 +16,8 @@ namespace {
 constexpr std::uint64_t kPieceBytes = std::uint64_t{64} << 20U;
 /// What a commit takes besides the chunk itself: rounding to pages, and a copy of the path to the root.
 constexpr std::uint64_t kCommitBytes = std::uint64_t{64} << 10U;
+/// A large append after small ones waits for a commit of the journal. If they alternate, that is more than it saves.
+constexpr std::uint64_t kSmallAppendsBeforeJournal = 8;
 
 std::uint64_t record_bytes(Entries entries) {
   std::uint64_t bytes = 0;
@@ -60,21 +62,31 @@ std::expected<void, Error> LogWriter::append(std::span<const LogWrite> writes, P
 std::expected<void, Error> LogWriter::write(const Step& step, Piece piece) {
   // A truncation may write a chunk's remaining entries again.
   const std::uint64_t taken = record_bytes(step.entries) + (step.truncate_from ? kChunkBytesTarget : 0);
-  const auto fresh = find_place(step, taken, piece);
-  if (!fresh) { return std::unexpected(fresh.error()); }
-  if (auto written = write_to_disk(step, *fresh); !written) { return fail(std::move(written.error())); }
+  const auto place = prepare_place(step, taken, piece);
+  if (!place) { return std::unexpected(place.error()); }
+  if (auto written = write_to_disk(step, *place); !written) { return fail(std::move(written.error())); }
   // A file that rolled has given back what it did not use.
   files_.segment_files()->took(taken);
   prepare_next();
   return {};
 }
 
-std::expected<LogWriter::SegmentPtr, Error> LogWriter::find_place(const Step& step, std::uint64_t taken, Piece piece) {
-  if (!step.truncate_from && step.entries.empty()) { return nullptr; }
-  const bool may_use_journal = !step.truncate_from && !files_.segment_files()->is_reserve_needed();
-  const auto is_for_journal = tail_.choose_journal(step.entries, may_use_journal);
-  if (!is_for_journal) { return fail(is_for_journal.error()); }
-  if (*is_for_journal) { return nullptr; }  // it has its space, and so has its commit
+// An open journal has its space, and so has its commit.
+std::expected<LogWriter::Place, Error> LogWriter::prepare_place(const Step& step, std::uint64_t taken, Piece piece) {
+  if (!step.truncate_from && step.entries.empty()) { return InTree{}; }  // only the hard state is written
+  const bool is_small = suits_journal(step);
+  small_appends_ = is_small ? small_appends_ + 1 : 0;
+  if (is_small && tail_.fits_in_journal(step.entries)) { return InJournal{}; }
+  if (auto moved = tail_.move_journal_to_tree(); !moved) { return fail(std::move(moved.error())); }
+  if (small_appends_ > kSmallAppendsBeforeJournal && tail_.open_journal(step.entries)) { return InJournal{}; }
+  return prepare_tree(step, taken, piece);
+}
+
+bool LogWriter::suits_journal(const Step& step) const {
+  return !step.truncate_from && !files_.segment_files()->is_reserve_needed() && tail_.suits_journal(step.entries);
+}
+
+std::expected<LogWriter::Place, Error> LogWriter::prepare_tree(const Step& step, std::uint64_t taken, Piece piece) {
   const std::uint64_t bytes = taken + (taken / kChunkBytesTarget + 1) * kCommitBytes;
   if (piece == Piece::first && must_give_way(step, bytes)) {
     return in_file(tail_.env().path(), {Errc::disk_full, "events wait until disk space has been freed"});
@@ -91,15 +103,19 @@ std::expected<LogWriter::SegmentPtr, Error> LogWriter::find_place(const Step& st
 
 std::expected<void, Error> LogWriter::tidy_up() {
   if (auto usable = expect_usable(); !usable) { return usable; }
-  tail_.forget_small_appends();
-  if (auto committed = tail_.commit_journal(); !committed) { return fail(std::move(committed.error())); }
+  small_appends_ = 0;
+  if (auto moved = tail_.move_journal_to_tree(); !moved) { return fail(std::move(moved.error())); }
   return {};
 }
 
-std::expected<LogWriter::SegmentPtr, Error> LogWriter::make_room(const Step& step, std::uint64_t bytes) {
-  if (must_roll(step, bytes)) { return begin_segment(step.truncate_from.value_or(tail_.last_index().next()), bytes); }
+std::expected<LogWriter::Place, Error> LogWriter::make_room(const Step& step, std::uint64_t bytes) {
+  if (must_roll(step, bytes)) {
+    auto begun = begin_segment(step.truncate_from.value_or(tail_.last_index().next()), bytes);
+    if (!begun) { return std::unexpected(std::move(begun.error())); }
+    return InNewSegment{*std::move(begun)};
+  }
   if (auto reserved = tail_.env().reserve(bytes); !reserved) { return std::unexpected(std::move(reserved.error())); }
-  return nullptr;
+  return InTree{};
 }
 
 bool LogWriter::must_roll(const Step& step, std::uint64_t bytes) const {
@@ -115,20 +131,22 @@ bool LogWriter::must_give_way(const Step& step, std::uint64_t bytes) const {
 }
 
 // The hard state comes first, or together with the new list of segments; then the truncation, then the entries.
-std::expected<void, Error> LogWriter::write_to_disk(const Step& step, const SegmentPtr& fresh) {
-  if (fresh) {
-    if (auto committed = commit(fresh, step.hard_state.value_or(state_.hard_state())); !committed) { return committed; }
-    tail_.continue_in(fresh);
-    return tail_.append(step.entries);
+std::expected<void, Error> LogWriter::write_to_disk(const Step& step, const Place& place) {
+  if (const auto* const fresh = std::get_if<InNewSegment>(&place)) {
+    const raft::HardState hard_state = step.hard_state.value_or(state_.hard_state());
+    if (auto committed = commit(fresh->segment, hard_state); !committed) { return committed; }
+    tail_.continue_in(fresh->segment);
+    return tail_.append_to_tree(step.entries);
   }
   if (step.hard_state) {
     if (auto saved = state_.save(*step.hard_state); !saved) { return saved; }
   }
+  if (std::holds_alternative<InJournal>(place)) { return tail_.append_to_journal(step.entries); }
   Entries rest = step.entries;
   if (step.truncate_from) {
     if (auto truncated = tail_.truncate(*step.truncate_from, rest); !truncated) { return truncated; }
   }
-  return tail_.append(rest);
+  return tail_.append_to_tree(rest);
 }
 
 // Half full is early enough: filling the other half takes longer than preparing the next file.
@@ -280,6 +298,7 @@ std::unexpected<Error> LogWriter::fail(Error error) {
 void LogWriter::switch_to(StateFile state, LogTail tail) {
   state_ = std::move(state);
   tail_ = std::move(tail);
+  small_appends_ = 0;
 }
 
 }  // namespace weir::storage

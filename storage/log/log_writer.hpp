@@ -14,6 +14,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 #include "raft/entry.hpp"
@@ -82,16 +83,27 @@ class LogWriter {
     Entries entries;
   };
 
+  /// Where a step is written.
+  struct InJournal {};
+  struct InTree {};  ///< of the segment in use
+  struct InNewSegment {
+    SegmentPtr segment;
+  };
+  using Place = std::variant<InJournal, InTree, InNewSegment>;
+
   [[nodiscard]] Done write(const Step& step, Piece piece);
-  /// Finds the place for a step that takes `taken` bytes: a new segment, or the one in use (nullptr). Any error but
-  /// disk_full has ended writing.
-  [[nodiscard]] std::expected<SegmentPtr, Error> find_place(const Step& step, std::uint64_t taken, Piece piece);
-  /// Finds room for `bytes`: in the segment in use (nullptr), or in a new one. disk_full: nothing was written.
-  [[nodiscard]] std::expected<SegmentPtr, Error> make_room(const Step& step, std::uint64_t bytes);
+  /// Makes a place ready for a step that takes `taken` bytes. Unless the journal can go on, it is moved to the tree
+  /// first. Any error but disk_full has ended writing.
+  [[nodiscard]] std::expected<Place, Error> prepare_place(const Step& step, std::uint64_t taken, Piece piece);
+  [[nodiscard]] bool suits_journal(const Step& step) const;
+  /// As prepare_place(), outside the journal.
+  [[nodiscard]] std::expected<Place, Error> prepare_tree(const Step& step, std::uint64_t taken, Piece piece);
+  /// Reserves `bytes` in the segment in use, or in a new one. disk_full: nothing was written.
+  [[nodiscard]] std::expected<Place, Error> make_room(const Step& step, std::uint64_t bytes);
   [[nodiscard]] bool must_roll(const Step& step, std::uint64_t bytes) const;
   /// Whether the step would take disk space that an operation needs in order to free more.
   [[nodiscard]] bool must_give_way(const Step& step, std::uint64_t bytes) const;
-  [[nodiscard]] Done write_to_disk(const Step& step, const SegmentPtr& fresh);
+  [[nodiscard]] Done write_to_disk(const Step& step, const Place& place);
 
   /// Creates the file of a segment that begins with `first`, with room for `bytes`. It belongs to the log after
   /// commit(). After a crash before that, the next start removes it.
@@ -106,7 +118,8 @@ class LogWriter {
   const SegmentOptions options_;
   StateFile state_;
   LogTail tail_;
-  std::string failed_;  ///< what ended writing; empty = nothing
+  std::uint64_t small_appends_ = 0;  ///< in a row
+  std::string failed_;               ///< what ended writing; empty = nothing
 };
 
 }  // namespace weir::storage
