@@ -15,6 +15,7 @@
 #include "raft/check.hpp"
 #include "storage/file.hpp"
 #include "storage/lmdb/env.hpp"
+#include "storage/log/paced_shrink.hpp"
 #include "storage/schema.hpp"
 #include "storage/thread_start.hpp"
 
@@ -273,7 +274,7 @@ void SegmentFiles::run(const std::stop_token& stop) {
     changed_.wait_for(lock, stop, options_.retry, has_work);
     if (stop.stop_requested()) { return; }
     if (can_remove()) {
-      remove_files(lock);
+      remove_files(lock, stop);
     } else if (has_work() && !make_files(lock)) {
       changed_.wait_for(lock, stop, options_.retry, can_remove);
     }
@@ -281,22 +282,42 @@ void SegmentFiles::run(const std::stop_token& stop) {
   }
 }
 
-void SegmentFiles::remove_files(std::unique_lock<std::mutex>& lock) {
+void SegmentFiles::remove_files(std::unique_lock<std::mutex>& lock, const std::stop_token& stop) {
   std::vector<std::string> paths = std::exchange(to_remove_, {});
   IdRuns runs = std::exchange(to_close_, {});
   removing_ = true;
   lock.unlock();
   runs.clear();
-  std::erase_if(paths, [](const std::string& path) {
-    std::error_code code;
-    std::filesystem::remove_all(path, code);
-    return !code;
-  });
+  std::erase_if(paths, [&](const std::string& path) { return remove_path(path, stop); });
   lock.lock();
   // The next start removes these too, as nothing refers to them.
   not_removed_.insert(not_removed_.end(), paths.begin(), paths.end());
   removing_ = false;
   changed_.notify_all();
+}
+
+bool SegmentFiles::remove_path(const std::string& path, const std::stop_token& stop) {
+  std::optional<File> large;
+  if (allocated_bytes_of(path) > 2 * kShrinkStepBytes) {
+    if (auto file = File::open(path, O_WRONLY | O_NOFOLLOW)) { large.emplace(*std::move(file)); }
+  }
+  std::error_code code;
+  std::filesystem::remove_all(path, code);
+  if (large && !code) {
+    shrink_unlinked(*large, std::filesystem::path(path).parent_path().string(),
+                    [&](std::chrono::steady_clock::duration took) { return pause_removal(took, stop); });
+  }
+  return !code;
+}
+
+// The next file does not wait for a removal: the log may need it sooner.
+bool SegmentFiles::pause_removal(std::chrono::steady_clock::duration took, const std::stop_token& stop) {
+  look_at_disk();
+  if (is_filling_up()) { return false; }
+  std::unique_lock lock(mutex_);
+  const auto is_file_wanted = [this] { return wanted_ && reserve_uses_ == 0; };
+  if (changed_.wait_for(lock, stop, took, is_file_wanted) && !stop.stop_requested()) { return make_files(lock); }
+  return !stop.stop_requested();
 }
 
 bool SegmentFiles::make_files(std::unique_lock<std::mutex>& lock) {

@@ -1,6 +1,6 @@
 // Prepares the next segment's file, keeps a reserve of disk space for operations that free space, and removes files
-// that are no longer needed. It does so on a thread of its own: lack of space is found before it matters, removing a
-// large file takes tens of milliseconds, and no append waits for either.
+// that are no longer needed. It does so on a thread of its own: lack of space is found before it matters, a large
+// file is freed in small steps, and no append waits for either.
 //
 // Thread rule: the store's writing thread calls prepare() and take(); everything else may be called from any thread.
 // Uses a mutex, of which weir has few: docs/design/log.md#locks.
@@ -121,7 +121,11 @@ class SegmentFiles {
   void start();
   void run(const std::stop_token& stop);
   void close(std::shared_ptr<const IdRun> run);
-  void remove_files(std::unique_lock<std::mutex>& lock);
+  void remove_files(std::unique_lock<std::mutex>& lock, const std::stop_token& stop);
+  /// Removes a file or a folder. False: it is still there.
+  [[nodiscard]] bool remove_path(const std::string& path, const std::stop_token& stop);
+  /// Leaves the disk to others for as long as a step of a removal took. False: the space is needed now.
+  [[nodiscard]] bool pause_removal(std::chrono::steady_clock::duration took, const std::stop_token& stop);
   /// False: there was not enough room.
   bool make_files(std::unique_lock<std::mutex>& lock);
   /// Removes the reserve and the next file, once neither is being made.
