@@ -84,6 +84,12 @@ struct PublishColumns {
   [[nodiscard]] std::uint32_t event_count() const { return static_cast<std::uint32_t>(body.ends.size()); }
   [[nodiscard]] std::uint32_t request_count() const { return static_cast<std::uint32_t>(request_end.size()); }
   [[nodiscard]] std::uint32_t header_count() const { return static_cast<std::uint32_t>(header_event.size()); }
+  /// See kHeaderNameBytesMax.
+  [[nodiscard]] std::size_t header_name_bytes() const {
+    std::size_t bytes = 0;
+    for (std::uint32_t row = 0; row < header_count(); ++row) { bytes += header_name.at(row).size(); }
+    return bytes;
+  }
 };
 
 /// The first rule of the format that the columns break, or nullptr. BlobColumn::at and NameColumn::at are safe only if

@@ -11,6 +11,7 @@
 
 #include "raft/check.hpp"
 #include "wire/entry_checksum.hpp"
+#include "wire/publish_columns.hpp"
 
 namespace weir::broker {
 namespace {
@@ -46,6 +47,12 @@ class TopicCount {
   std::bitset<8192> met_;
 };
 
+/// With the names of headers for each event, as readers and packs get them.
+[[nodiscard]] std::size_t expanded_bytes(const WriteJob& job) {
+  const auto* events = std::get_if<wire::PublishView>(&job.request);
+  return job.bytes() + (events == nullptr ? 0 : events->columns().header_name_bytes());
+}
+
 [[nodiscard]] std::size_t bytes_of_jobs(const std::vector<WriteJob>& jobs) {
   std::size_t bytes = 0;
   for (const WriteJob& job : jobs) { bytes += job.bytes(); }
@@ -74,8 +81,8 @@ void Coalescer::submit(WriteJob job) {
   waiting_.push_back(std::move(job));
 }
 
-/// Waiting for the disk fills the next append. One that is full gains nothing by it, and the disk would be idle while it
-/// is encoded. So it may queue behind the one that is being written.
+/// Waiting for the disk fills the next append. One that is full gains nothing by it, and the disk would be idle while
+/// it is encoded. So it may queue behind the one that is being written.
 bool Coalescer::is_time_to_propose() const {
   if (waiting_.empty() || !replica_.leads() || !replica_.raft().would_append(refused_bytes_)) { return false; }
   return replica_.appends_in_flight() <= (waiting_bytes_ >= kAppendCostTarget ? 1U : 0U) && hooks_.knows_log_time();
@@ -109,7 +116,7 @@ std::vector<Coalescer::Jobs> Coalescer::gather() {
   for (; !waiting_.empty(); waiting_.pop_front()) {
     WriteJob& next = waiting_.front();
     const bool changes_kind = !entries.empty() && command_of(entries.back().back().request) != command_of(next.request);
-    cost += next.bytes() + (topics.add(next.request) * kTopicCostBytes) + (changes_kind ? kEntryCostBytes : 0);
+    cost += expanded_bytes(next) + (topics.add(next.request) * kTopicCostBytes) + (changes_kind ? kEntryCostBytes : 0);
     if (!entries.empty() && cost > kAppendCostTarget) { break; }
     if (entries.empty() || changes_kind) { entries.emplace_back(); }
     entries.back().push_back(std::move(next));

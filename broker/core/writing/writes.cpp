@@ -9,6 +9,8 @@
 #include "broker/core/state/query/staging_checks.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "broker/core/writing/request_level.hpp"
+#include "wire/entry_limits.hpp"
+#include "wire/publish_columns.hpp"
 
 namespace weir::broker {
 namespace {
@@ -35,6 +37,13 @@ constexpr std::size_t kCommitsMax = 16;
 [[nodiscard]] bool has_too_many_commits(const WriteRequest& request) {
   const auto* events = std::get_if<wire::PublishView>(&request);
   return events != nullptr && events->is_batch() && events->request(0).commits.size() > kCommitsMax;
+}
+
+/// Record batches have their own limit, and what delivers delayed events was accepted before.
+[[nodiscard]] bool has_too_long_header_names(const WriteRequest& request) {
+  const auto* events = std::get_if<wire::PublishView>(&request);
+  return events != nullptr && !events->has_producers() && !events->has_takes() &&
+         events->columns().header_name_bytes() > wire::kHeaderNameBytesMax;
 }
 
 using Forwarded = std::expected<WriteRequest, std::string>;
@@ -206,6 +215,12 @@ std::optional<wire::Refused> Writes::refuse(const WriteJob& job) const {
   if (has_too_many_commits(job.request)) {
     return refusal(wire::RefusalKind::malformed,
                    "a request can commit for at most " + std::to_string(kCommitsMax) + " groups; nothing was stored");
+  }
+  if (has_too_long_header_names(job.request)) {
+    return refusal(wire::RefusalKind::too_large,
+                   "the names of stored headers, counted for each event, take more than " +
+                       std::to_string(wire::kHeaderNameBytesMax) +
+                       " bytes; nothing was stored: send fewer events in one request");
   }
   const auto* kafka = std::get_if<wire::KafkaChange>(&job.request);
   if (const char* rule = kafka == nullptr ? nullptr : kafka->broken_rule()) {

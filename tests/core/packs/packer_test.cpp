@@ -88,6 +88,43 @@ TEST(Packer, AfterAFailureItDraftsNothingAheadUntilAPackIsWritten) {
   EXPECT_EQ(one.end_all(), SideBySide(1).end_all());
 }
 
+/// Each event has a header with its own value, and with the same name of 10,000 bytes.
+WriteRequest with_long_header_name(int events) {
+  const std::string name(10'000, 'h');
+  wire::PublishBuilder builder;
+  for (int i = 0; i < events; ++i) {
+    const std::string value = std::to_string(i);
+    wire::EventView event;
+    event.topic = "t";
+    event.headers.push_back({.name = name, .value = value});
+    builder.add(event);
+  }
+  return to_write_request(builder.finish().value()).value();
+}
+
+TEST(Packer, WeighsTheNameOfAHeaderForEachEventThatHasIt) {
+  constexpr std::uint64_t kPackBytes = 1'000'000;
+  PackedNode one([](NodeConfig& config) { config.packs.pack_bytes = kPackBytes; });
+  for (int i = 0; i < 12; ++i) { one.node->write(with_long_header_name(60), 1'000, [](const wire::Outcome&) {}); }
+  one.pass_ms(100);
+  one.pack_all();
+  std::uint64_t events = 0;
+  for (const BuiltPack& pack : one.shelf().packs) {
+    events += pack.facts.events;
+    EXPECT_LT(pack.facts.weight, 2 * kPackBytes);
+  }
+  EXPECT_EQ(events, 720U);
+}
+
+TEST(Packer, IsSparedARequestWhoseHeaderNamesAloneWouldFillItsMemory) {
+  PackedNode one;
+  EXPECT_TRUE(std::holds_alternative<wire::Published>(one.write(with_long_header_name(1'600))));
+  const wire::Outcome outcome = one.write(with_long_header_name(1'700));
+  ASSERT_TRUE(std::holds_alternative<wire::Refused>(outcome));
+  EXPECT_EQ(std::get<wire::Refused>(outcome).kind, wire::RefusalKind::too_large);
+  EXPECT_EQ(one.state().last_position(), Position{1'600});
+}
+
 TEST(Packer, CompressesLightlyOnlyWhileItIsBehind) {
   Request request;
   std::mt19937_64 random(1);

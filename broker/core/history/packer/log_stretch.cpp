@@ -11,6 +11,7 @@
 #include "broker/core/state/entries/decoded_entry.hpp"
 #include "broker/core/state/saving/checkpoint_frames.hpp"
 #include "values/partition_name.hpp"
+#include "wire/publish_columns.hpp"
 
 namespace weir::broker {
 namespace {
@@ -144,6 +145,7 @@ class EntryEvents {
     for (const wire::Header& header : event.headers) {
       storage::packs::append_header(headers_, {header.name, header.value});
     }
+    if (headers_ != held_headers_) { held_headers_ = content_.hold(headers_); }
     content_.add(storage::packs::Event{.topic = event.topic,
                                        .offset = places_[ordinal].offset,
                                        .position = places_[ordinal].position,
@@ -153,7 +155,7 @@ class EntryEvents {
                                        .id = event.id,
                                        .key = event.key,
                                        .content_type = event.content_type,
-                                       .headers = content_.hold(headers_),
+                                       .headers = held_headers_,
                                        .body = event.body});
   }
 
@@ -207,7 +209,8 @@ class EntryEvents {
   PackContent& content_;
   std::vector<BatchResults::Stored> places_;  ///< by ordinal
   wire::EventView event_;
-  std::string headers_;  ///< of that event, encoded
+  std::string headers_;            ///< of that event, encoded
+  std::string_view held_headers_;  ///< the same; neighbours with equal headers share them
 };
 
 /// False: the entry does not fit what apply made of it.
@@ -249,6 +252,14 @@ class EntryEvents {
   if (fits) { return {}; }
   return std::unexpected(storage::Error{storage::Errc::damaged, "entry " + std::to_string(entry.index.value) +
                                                                     " does not fit what the checkpoints say of it"});
+}
+
+/// What the rows of an entry weigh in a pack besides its bytes.
+[[nodiscard]] std::uint64_t weight_of_rows(const DecodedEntry& entry) {
+  if (const auto* events = entry.publish()) {
+    return (events->event_count() * kRowWeight) + events->columns().header_name_bytes();
+  }
+  return (entry.dedup() != nullptr ? entry.dedup()->claims.size() : 1) * kRowWeight;
 }
 
 }  // namespace
@@ -295,10 +306,7 @@ std::expected<raft::Index, storage::Error> measure_cut(const storage::LogStore& 
       const auto decoded = decode_verified(entry);
       if (!decoded) { return std::unexpected(not_understood(decoded.error())); }
       if ((*decoded)->time_ms() >= limits.before_ms) { return last; }
-      std::size_t rows = 1;
-      if (const auto* events = (*decoded)->publish()) { rows = events->event_count(); }
-      if (const auto* claims = (*decoded)->dedup()) { rows = claims->claims.size(); }
-      weight += entry.data.size() + (rows * kRowWeight);
+      weight += entry.data.size() + weight_of_rows(**decoded);
       last = entry.index;
       if (weight >= limits.weight) { return last; }
     }
