@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/core/history/packer/draft_source.hpp"
 #include "broker/core/history/packer/pack_content.hpp"
 #include "tests/support/core/packed_node.hpp"
 
@@ -88,6 +89,24 @@ TEST(Packer, AfterAFailureItDraftsNothingAheadUntilAPackIsWritten) {
   EXPECT_EQ(one.end_all(), SideBySide(1).end_all());
 }
 
+TEST(Packer, AlternatesBetweenCopyAndInputsWhileTheBucketFailsAndSeldomSearches) {
+  const auto attempts = [](BucketOffer offer) {
+    std::vector<DraftSource> sources(5);
+    for (unsigned failures = 0; failures < sources.size(); ++failures) {
+      sources[failures] = draft_source(offer, failures);
+    }
+    return sources;
+  };
+  using enum DraftSource;
+  using testing::ElementsAre;
+  EXPECT_THAT(attempts({}), testing::Each(inputs));
+  EXPECT_THAT(attempts({.is_searchable = true}), ElementsAre(inputs, inputs, inputs, skipped_merges, inputs));
+  EXPECT_THAT(attempts({.copy = BucketOffer::Copy::own, .is_searchable = true}),
+              ElementsAre(inputs_or_copy, inputs, inputs_or_copy, skipped_merges, inputs_or_copy));
+  EXPECT_THAT(attempts({.copy = BucketOffer::Copy::inherited}),
+              ElementsAre(inputs, inputs_or_copy, inputs, inputs_or_copy, inputs));
+}
+
 /// Each event has a header with its own value, and with the same name of 10,000 bytes.
 WriteRequest with_long_header_name(int events) {
   const std::string name(10'000, 'h');
@@ -105,7 +124,9 @@ WriteRequest with_long_header_name(int events) {
 TEST(Packer, WeighsTheNameOfAHeaderForEachEventThatHasIt) {
   constexpr std::uint64_t kPackBytes = 1'000'000;
   PackedNode one([](NodeConfig& config) { config.packs.pack_bytes = kPackBytes; });
-  for (int i = 0; i < 12; ++i) { one.node->write(with_long_header_name(60), 1'000, [](const wire::Outcome&) {}); }
+  for (int i = 0; i < 12; ++i) {
+    one.node->write(with_long_header_name(60), 1'000, [](const wire::Outcome&) {});
+  }
   one.pass_ms(100);
   one.pack_all();
   std::uint64_t events = 0;

@@ -67,9 +67,6 @@ PackDrafting::PackDrafting(const PackRow& row, const Shelf& shelf, RuleCopy rule
 
 std::optional<PackResult<PackDraft>> PackDrafting::operator()(const storage::LogStore& log) {
   if (copy_) {
-    if (draft_.relief == Relief::copy && log.is_filling_up()) {
-      return failed_in(nullptr, {storage::Errc::evicted, "the pack would be evicted at once"});
-    }
     rules_ = std::make_unique<const PackRules>(*std::exchange(copy_, std::nullopt));
     content_ = std::make_unique<PackContent>(*rules_);
   }
@@ -97,6 +94,16 @@ PackResult<PackDraft> PackDrafting::finish(const storage::LogStore& log) {
   content.reset();
   draft_.facts = encoded->facts;
   return with_checked_file(std::move(draft_), std::move(encoded->bytes));
+}
+
+std::optional<PackResult<DraftOrCopy>> DraftingUnlessCopied::operator()(const storage::LogStore& log) {
+  using Result = PackResult<DraftOrCopy>;
+  if (!std::exchange(has_begun_, true) && log.is_filling_up()) { return Result(TakeCopy{}); }
+  auto made = drafting_(log);
+  if (!made) { return std::nullopt; }
+  if (made->has_value()) { return Result(std::move(made->value())); }
+  if (made->error().error.code == storage::Errc::evicted) { return Result(TakeCopy{}); }
+  return Result(std::unexpect, std::move(made->error()));
 }
 
 PackResult<PackDraft> draft_from_copy(storage::ObjectStore& bucket, const PackRow& row, const wire::PackCopy& copy) {

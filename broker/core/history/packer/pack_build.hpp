@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <utility>
+#include <variant>
 #include <vector>
 
 #include "broker/core/history/packer/pack_content.hpp"
@@ -18,7 +20,7 @@ namespace weir::broker {
 enum class Relief : std::uint8_t {
   none = 1,
   eviction = 2,  ///< it will take the pack's events, so the pack may use the room that is kept for freeing space
-  copy = 3,      ///< it has the pack already, so the first step of drafting fails with `evicted`
+  copy = 3,      ///< it has the pack already
 };
 
 struct PackDraft {
@@ -53,6 +55,23 @@ class PackDrafting {
   std::unique_ptr<const PackRules> rules_;
   std::unique_ptr<PackContent> content_;
   std::size_t next_input_ = 0;
+};
+
+/// The pack is not worth building: its inputs are evicted, or it would be evicted at once.
+struct TakeCopy {};
+using DraftOrCopy = std::variant<PackDraft, TakeCopy>;
+
+/// Drafts a pack that has a copy in the bucket.
+class DraftingUnlessCopied {
+ public:
+  explicit DraftingUnlessCopied(PackDrafting drafting) : drafting_(std::move(drafting)) {}
+
+  /// As PackDrafting, but it never fails with `evicted`.
+  [[nodiscard]] std::optional<PackResult<DraftOrCopy>> operator()(const storage::LogStore& log);
+
+ private:
+  PackDrafting drafting_;
+  bool has_begun_ = false;
 };
 
 /// A draft of the directory and the ids of the pack's copy in the bucket. Waits for the bucket.

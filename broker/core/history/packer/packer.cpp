@@ -12,8 +12,11 @@
 namespace weir::broker {
 namespace {
 
-/// A search for skipped merges lists all packs, so only one in this many attempts of a waiting job makes one.
-constexpr unsigned kAttemptsPerSearch = 4;
+/// Takes an element of Packer::builds_.
+template <class Stage>
+[[nodiscard]] bool is_at(const auto& numbered_build) {
+  return std::holds_alternative<Stage>(numbered_build.second.stage);
+}
 
 /// Whatever is in a later pack is in an earlier one too, unless it was cut since.
 [[nodiscard]] std::vector<BuiltPack> packs_of_both(const Shelf& earlier, const Shelf& later) {
@@ -40,21 +43,20 @@ Packer::Packer(const PackLimits& limits, LocalState& state, Checkpoints& checkpo
 
 void Packer::tick() {
   if (state_.is_applying()) { return; }
-  const auto shelved = written_ ? shelve(*std::exchange(written_, std::nullopt)) : std::nullopt;
+  const auto installed = install();
   state_.free_packed();
   forget_needless_drafts();
   if (retry_.is_over(clock_.steady_us())) {
     renew_runs();
     write_next();
-    begin_builds();
+    pick();
   }
-  if (shelved) { hooks_.built(*shelved); }
+  if (installed) { hooks_.built(*installed); }
 }
 
 void Packer::reset() {
   builds_.clear();
-  is_writing_ = false;
-  written_.reset();
+  is_renewing_runs_ = false;
   without_input_.clear();
 }
 
@@ -67,10 +69,10 @@ bool Packer::is_in_turn(std::uint64_t number) const {
   return job != nullptr && state_.local_packs().can_build(*job);
 }
 
-// --- choosing
+// --- picking
 
 /// After a failure, drafts are likely to be in vain until a pack has been written.
-void Packer::begin_builds() {
+void Packer::pick() {
   std::erase_if(without_input_, [this](const auto& each) { return !is_wanted(each.first); });
   const auto turn = hooks_.turn();
   const std::uint64_t now_us = clock_.steady_us();
@@ -141,48 +143,63 @@ void Packer::copy_rules(const PackJob& job) {
   }));
 }
 
-/// A pack that has a copy is not built if its inputs are evicted, or if the disk fills up. The objects of those inputs
-/// may even be gone. Either way can fail, so after a failure the other one is taken.
 void Packer::draft(const PackRow& row, RuleCopy rules) {
-  const bool has_bucket = disk_.bucket() != nullptr && !bucket_.health().is_down();
-  const StoredPack* const stored = has_bucket ? state_.packs().stored().find(row.number) : nullptr;
   const auto waiting = without_input_.find(row.number);
-  const bool takes_other_way = waiting != without_input_.end() && waiting->second.failures() % 2 == 1;
-  const bool may_adopt = stored != nullptr && bucket_.keys().is_own(stored->copy.key) != takes_other_way;
-  const Relief without_copy = has_bucket && !bucket_.is_read_only() ? Relief::eviction : Relief::none;
-  if (!may_adopt) {
-    // Objects of another history may have the same numbers.
-    const bool searches = has_bucket && !bucket_.is_fenced() && waiting != without_input_.end() &&
-                          waiting->second.failures() % kAttemptsPerSearch == kAttemptsPerSearch - 1;
-    return searches ? draft_from_skipped(row, std::move(rules), without_copy)
-                    : draft_from(*state_.shelf(), row, std::move(rules), without_copy);
+  const unsigned failures = waiting == without_input_.end() ? 0 : waiting->second.failures();
+  switch (draft_source(offer_for(row.number), failures)) {
+    case DraftSource::inputs:
+      return draft_from(*state_.shelf(), row, std::move(rules));
+    case DraftSource::inputs_or_copy:
+      return draft_unless_copied(row, std::move(rules));
+    case DraftSource::skipped_merges:
+      return draft_from_skipped(row, std::move(rules));
   }
-  in_lane(disk_, Lane::drafting, PackDrafting(row, *state_.shelf(), std::move(rules), Relief::copy, zstd_level()),
-          scope().guard([this, row, copy = stored->copy](PackResult<PackDraft> made) {
-            const bool has_missed = !made && made.error().error.code == storage::Errc::evicted;
-            has_missed ? adopt(row, copy) : drafted(row.number, std::move(made));
-          }));
 }
 
-void Packer::draft_from(const Shelf& shelf, const PackRow& row, RuleCopy rules, Relief relief) {
+bool Packer::is_bucket_up() const {
+  return disk_.bucket() != nullptr && !bucket_.health().is_down();
+}
+
+BucketOffer Packer::offer_for(std::uint64_t number) const {
+  if (!is_bucket_up()) { return {}; }
+  BucketOffer offer{.is_searchable = !bucket_.is_fenced()};
+  if (const StoredPack* const stored = state_.packs().stored().find(number)) {
+    offer.copy = bucket_.keys().is_own(stored->copy.key) ? BucketOffer::Copy::own : BucketOffer::Copy::inherited;
+  }
+  return offer;
+}
+
+void Packer::draft_from(const Shelf& shelf, const PackRow& row, RuleCopy rules) {
+  const Relief relief = is_bucket_up() && !bucket_.is_read_only() ? Relief::eviction : Relief::none;
   bucket_.fetches().run<PackDraft>(
       Lane::drafting, PackDrafting(row, shelf, std::move(rules), relief, zstd_level()),
       scope().guard([this, number = row.number](PackResult<PackDraft> made) { drafted(number, std::move(made)); }));
 }
 
-void Packer::draft_from_skipped(const PackRow& row, RuleCopy rules, Relief relief) {
+void Packer::draft_unless_copied(const PackRow& row, RuleCopy rules) {
+  const wire::PackCopy& stored = state_.packs().stored().find(row.number)->copy;
+  in_lane(disk_, Lane::drafting,
+          DraftingUnlessCopied(PackDrafting(row, *state_.shelf(), std::move(rules), Relief::copy, zstd_level())),
+          scope().guard([this, row, copy = stored](PackResult<DraftOrCopy> made) {
+            if (!made) { return build_failed(row.number, made.error()); }
+            if (std::holds_alternative<TakeCopy>(*made)) { return adopt(row, copy); }
+            drafted(row.number, std::get<PackDraft>(*std::move(made)));
+          }));
+}
+
+void Packer::draft_from_skipped(const PackRow& row, RuleCopy rules) {
   in_lane(
       disk_, Lane::transfers,
       [keys = bucket_.keys(), shelf = state_.shelf(), row](storage::ObjectStore& bucket) {
         return download_skipped_merges(bucket, keys, *shelf, row);
       },
-      scope().guard([this, row, rules = std::move(rules), relief](BucketResult<std::vector<BuiltPack>> merges) mutable {
+      scope().guard([this, row, rules = std::move(rules)](BucketResult<std::vector<BuiltPack>> merges) mutable {
         if (!merges) { return drafted(row.number, failed_in(nullptr, std::move(merges.error()))); }
         if (!is_wanted(row.number)) {
           builds_.erase(row.number);
           return;
         }
-        draft_from(shelf_with(*merges, state_.local_packs()), row, std::move(rules), relief);
+        draft_from(shelf_with(*merges, state_.local_packs()), row, std::move(rules));
       }));
 }
 
@@ -205,63 +222,69 @@ void Packer::adopt(const PackRow& row, const wire::PackCopy& copy) {
 
 void Packer::drafted(std::uint64_t number, PackResult<PackDraft> made) {
   if (!made) { return build_failed(number, made.error()); }
-  builds_.at(number).draft = *std::move(made);
+  builds_.at(number).stage = Drafted{*std::move(made)};
   write_next();
 }
 
 /// Drafts that are ahead of their turn go when the build before them has failed. What follows may be a merge of them.
 void Packer::forget_needless_drafts() {
   const bool is_stuck = std::ranges::none_of(builds_, [this](const auto& each) { return is_in_turn(each.first); });
-  std::erase_if(builds_, [&](const auto& each) { return each.second.draft && (is_stuck || !is_wanted(each.first)); });
+  std::erase_if(builds_,
+                [&](const auto& each) { return is_at<Drafted>(each) && (is_stuck || !is_wanted(each.first)); });
 }
 
 // --- writing
 
-bool Packer::may_write() const {
-  return !is_writing_ && retry_.is_over(clock_.steady_us()) && !hooks_.waits_for_room();
+bool Packer::is_writing() const {
+  const auto holds_lane = [](const auto& each) { return is_at<Writing>(each) || is_at<Written>(each); };
+  return is_renewing_runs_ || std::ranges::any_of(builds_, holds_lane);
 }
 
 /// A pack that is no longer wanted may have been erased, and must not come back.
 void Packer::write_next() {
-  const auto next =
-      std::ranges::find_if(builds_, [this](const auto& each) { return each.second.draft && is_in_turn(each.first); });
-  if (next == builds_.end() || !may_write()) { return; }
-  is_writing_ = true;
+  const auto next = std::ranges::find_if(
+      builds_, [this](const auto& each) { return is_at<Drafted>(each) && is_in_turn(each.first); });
+  if (next == builds_.end() || is_writing() || !retry_.is_over(clock_.steady_us()) || hooks_.waits_for_room()) {
+    return;
+  }
+  PackDraft ready = std::move(std::get<Drafted>(next->second.stage).draft);
+  next->second.stage = Writing{};
   in_lane(
       disk_, Lane::building,
-      [draft = std::exchange(next->second.draft, std::nullopt).value(), shelf = state_.shelf(),
-       store = disk_.packs()](const storage::LogStore& log) { return write_draft(draft, *shelf, log, *store); },
+      [ready = std::move(ready), shelf = state_.shelf(), store = disk_.packs()](const storage::LogStore& log) {
+        return write_draft(ready, *shelf, log, *store);
+      },
       scope().guard(
           [this, number = next->first](PackResult<FinishedJob> finished) { written(number, std::move(finished)); }));
 }
 
 void Packer::written(std::uint64_t number, PackResult<FinishedJob> finished) {
-  if (finished) {
-    written_ = Written{.number = number, .job = *std::move(finished)};
-    return;
-  }
-  is_writing_ = false;
-  build_failed(number, finished.error());
+  if (!finished) { return build_failed(number, finished.error()); }
+  builds_.at(number).stage = Written{*std::move(finished)};
 }
 
-std::optional<BuiltPack> Packer::shelve(Written done) {
-  is_writing_ = false;
-  if (const auto build = builds_.extract(done.number)) {
-    rota_.built(hooks_.turn(), clock_.steady_us() - build.mapped().began_us, clock_.steady_us());
-  }
-  if (!is_wanted(done.number)) {
-    discard(done.number);
+// --- installing
+
+std::optional<BuiltPack> Packer::install() {
+  const auto found = std::ranges::find_if(builds_, [](const auto& each) { return is_at<Written>(each); });
+  if (found == builds_.end()) { return std::nullopt; }
+  const std::uint64_t number = found->first;
+  FinishedJob job = std::move(std::get<Written>(found->second.stage).job);
+  rota_.built(hooks_.turn(), clock_.steady_us() - found->second.began_us, clock_.steady_us());
+  builds_.erase(found);
+  if (!is_wanted(number)) {
+    discard(number);
     return std::nullopt;
   }
   failed_job_ = 0;
   lacks_room_ = false;
   retry_.reset();
-  if (done.job.pack) {
+  if (job.pack) {
     ++packs_built_;
-    bytes_written_ += done.job.pack->file->size();
+    bytes_written_ += job.pack->file->size();
   }
-  state_.finish_pack(done.number, done.job.pack, std::move(done.job.runs));
-  return std::move(done.job.pack);
+  state_.finish_pack(number, job.pack, std::move(job.runs));
+  return std::move(job.pack);
 }
 
 /// No shelf has had it. The checkpoint that made its job needless may have been the last for a long time.
@@ -270,15 +293,17 @@ void Packer::discard(std::uint64_t number) {
   disk_.packs()->remove({&number, 1});
 }
 
+// --- the runs
+
 /// Keys may only go once no start can begin with an older shelf. Damaged runs stop apply, so they cannot wait for
 /// that: they are made from the packs of both shelves.
 void Packer::renew_runs() {
   const ShelfPtr shelf = state_.shelf();
   const bool is_damaged = storage::has_damaged(shelf->runs);
-  if (is_writing_ || (!is_damaged && (shelf->runs.empty() || renewed_.lock() == shelf))) { return; }
+  if (is_writing() || (!is_damaged && (shelf->runs.empty() || renewed_.lock() == shelf))) { return; }
   const StateNeeds* const saved = checkpoints_.needs(checkpoints_.newest());
   if (saved == nullptr || checkpoints_.is_saving() || (!is_damaged && !saved->shelf->has_packs_of(*shelf))) { return; }
-  is_writing_ = true;
+  is_renewing_runs_ = true;
   in_lane(
       disk_, Lane::building,
       [earlier = saved->shelf, shelf, store = disk_.packs()] {
@@ -288,7 +313,7 @@ void Packer::renew_runs() {
 }
 
 void Packer::renewed(PackResult<storage::IdRuns> runs) {
-  is_writing_ = false;
+  is_renewing_runs_ = false;
   if (!runs) {
     if (runs.error().file == nullptr) { runs.error().error.code = storage::Errc::io; }
     failed("the index of the packs was not renewed", runs.error());

@@ -1,10 +1,9 @@
 // Builds the packs that the log has ordered, and takes them into use. Also keeps the shelf's runs free of damage and of
 // keys that are gone. Runs on the core strand. Everything that it is given outlives it.
 //
-//   job --> drafting --> drafted --> writing --> written --> on the shelf
-//           side by side             one at a time, once the shelf reaches it
-//
-// A build that fails, or whose job has gone, is forgotten. A job that is still there then begins again.
+// It picks jobs, drafts several side by side, writes one at a time once the shelf reaches it, and installs that one on
+// the shelf (Stage). A build that fails, or whose job has gone, is forgotten. A job that is still there then begins
+// again.
 #pragma once
 
 #include <cstddef>
@@ -14,11 +13,13 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <variant>
 
 #include "broker/core/consensus/life.hpp"
 #include "broker/core/history/checkpoints/checkpoints.hpp"
 #include "broker/core/history/objects/bucket_link.hpp"
 #include "broker/core/history/packer/build_rota.hpp"
+#include "broker/core/history/packer/draft_source.hpp"
 #include "broker/core/history/packer/pack_build.hpp"
 #include "broker/core/tasks/backoff.hpp"
 #include "broker/core/tasks/task.hpp"
@@ -55,18 +56,23 @@ class Packer : public Task {
   [[nodiscard]] std::uint64_t bytes_written() const { return bytes_written_; }
 
  private:
+  struct Drafting {};
+  struct Drafted {  ///< waits for its turn
+    PackDraft draft;
+  };
+  struct Writing {};
+  struct Written {  ///< waits for a moment at which no entry is being applied
+    FinishedJob job;
+  };
+  using Stage = std::variant<Drafting, Drafted, Writing, Written>;
   struct Build {
     PackRow row;
     std::uint64_t began_us = 0;
-    std::optional<PackDraft> draft{};  ///< set while it waits to be written
-  };
-  struct Written {
-    std::uint64_t number = 0;
-    FinishedJob job;
+    Stage stage = Drafting{};
   };
 
-  // --- choosing
-  void begin_builds();
+  // --- picking
+  void pick();
   /// Null if none can be begun now.
   [[nodiscard]] const PackJob* next_job();
   /// The cut that follows those that are being built; null if none should be drafted ahead of its turn.
@@ -76,9 +82,12 @@ class Packer : public Task {
   // --- drafting
   void copy_rules(const PackJob& job);
   void draft(const PackRow& row, RuleCopy rules);
-  void draft_from(const Shelf& shelf, const PackRow& row, RuleCopy rules, Relief relief);
+  [[nodiscard]] BucketOffer offer_for(std::uint64_t number) const;
+  [[nodiscard]] bool is_bucket_up() const;
+  void draft_from(const Shelf& shelf, const PackRow& row, RuleCopy rules);
+  void draft_unless_copied(const PackRow& row, RuleCopy rules);
   /// Looks in the bucket for merges that this node has skipped, and takes them as inputs.
-  void draft_from_skipped(const PackRow& row, RuleCopy rules, Relief relief);
+  void draft_from_skipped(const PackRow& row, RuleCopy rules);
   /// Takes the directory and the ids of the pack's copy in the bucket, in place of building it.
   void adopt(const PackRow& row, const wire::PackCopy& copy);
   [[nodiscard]] int zstd_level() const;
@@ -86,12 +95,18 @@ class Packer : public Task {
   void forget_needless_drafts();
 
   // --- writing
-  [[nodiscard]] bool may_write() const;
+  /// A pack or the runs are being written, or the shelf does not have the result yet.
+  [[nodiscard]] bool is_writing() const;
   void write_next();
   void written(std::uint64_t number, PackResult<FinishedJob> finished);
-  [[nodiscard]] std::optional<BuiltPack> shelve(Written done);
+
+  // --- installing
+  /// Puts the pack that was written on the shelf, and returns it.
+  [[nodiscard]] std::optional<BuiltPack> install();
   /// Removes the file of a pack that was merged or dropped while it was being written.
   void discard(std::uint64_t number);
+
+  // --- the runs
   void renew_runs();
   void renewed(PackResult<storage::IdRuns> runs);
 
@@ -114,8 +129,7 @@ class Packer : public Task {
   Life& life_;
   Hooks hooks_;
   std::map<std::uint64_t, Build> builds_;  ///< by number; their stretches never overlap
-  bool is_writing_ = false;                ///< a pack or the runs, until the shelf has the result
-  std::optional<Written> written_;         ///< waits for a moment at which no entry is being applied
+  bool is_renewing_runs_ = false;
   BuildRota rota_;
   bool lacks_room_ = false;
   std::map<std::uint64_t, Backoff> without_input_;  ///< these jobs wait, and the others go on
