@@ -1,0 +1,167 @@
+#!/usr/bin/env python3
+"""A directory and a backup of afda9e1 (level 7, saved state 11) serve what that release served from them (FAULTS 40).
+
+    released_level_7_test.py            the tests
+    released_level_7_test.py --store    prints testdata/level_7.tar.xz.b64, made by $WEIR_RELEASED_BINARY
+
+Everything is stored twice: under `packed/` in packs and a checkpoint, and under `logged/` only in the log behind them.
+"""
+
+import base64
+import io
+import json
+import shutil
+import subprocess
+import sys
+import tarfile
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+from api_case import ApiCase
+from cluster import Cluster, binary, wait_until
+from packing import PACK_SOON, wait_until_packed
+from released_content import content_of
+from releases import highest_level, released
+from transacting import open_transaction, with_kafka
+
+PARTS = ("packed", "logged")
+TOPICS = ("orders", "paid", "prices", "answer", "tenants/acme", "sharded")
+
+
+def within(old, new):
+    """`new` without the members that `old` lacks: later releases may add some."""
+    if isinstance(old, dict) and isinstance(new, dict):
+        return {name: within(old[name], new[name]) for name in old if name in new}
+    if isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
+        return list(map(within, old, new))
+    return new
+
+
+class Level7(ApiCase):
+    maxDiff = None
+
+    def batch(self, part, status):
+        events = [{"topic": f"{part}/orders", "data": "first"}, {"topic": f"{part}/paid", "data": "second"}]
+        headers = {"Content-Type": "application/json", "Idempotency-Key": f'"{part}"'}
+        response = self.broker.client.request("POST", "/v1/batch", json.dumps({"publish": events}), headers)
+        self.assertEqual(response.status, status, repr(response))
+
+    def store_part(self, part):
+        def publish(topic, data, status=201, **query):
+            self.ask(status, "POST", f"/v1/events/{part}/{topic}", data, **query)
+
+        self.ask(201, "PUT", f"/v1/topics/{part}/paid", {"dedup": "forever", "retention": {"count": 2}})
+        self.ask(201, "PUT", f"/v1/topics/{part}/prices", {"compact": True})
+        self.ask(201, "PUT", f"/v1/topics/{part}/sharded", {"partitions": 3})
+        self.request("PUT", f"/v1/topics/{part}/tenants/*", {"quota": {"bytes": "1MiB", "tenant": 3}})
+        for number in range(6):
+            publish("orders", {"order": number}, id=f"o-{number}", source="shop")
+            publish("paid", number, id=f"p-{number}")
+            publish("prices", number, key=f"k{number % 2}")
+            publish("sharded", number, key=f"k{number}")
+        self.batch(part, 201)
+        self.ask(201, "DELETE", f"/v1/keys/{part}/prices", key="k0")
+        publish("answer", "done", last=1)
+        publish("tenants/acme", "12345")
+        publish("gone", 1)
+        self.ask(200, "DELETE", f"/v1/topics/{part}/gone")
+        publish("later", "due", 202, id="d-1", delay="365d")
+        self.ask(201, "PUT", f"/v1/ids/{part}/paid", id="claimed")
+        self.group = part
+        self.ask(201, "PUT", self.path(), {"pattern": f"{part}/orders", "order": "key"})
+        self.commit(self.claim(max=2))
+        open_transaction(self.cluster, part, f"{part}-kafka", ["a", "b"]).commit_transaction(60)
+        wait_until(lambda: self.ask(200, "GET", f"/v1/topics/{part}/paid")["events"] == 2, 30, "retention has struck")
+
+    def served(self):
+        """Cursors name the epoch, which a restore changes. Compaction may or may not have removed replaced values."""
+        found = {}
+        for part in PARTS:
+            for topic in (*(f"{part}/{name}" for name in TOPICS), f"{part}-kafka"):
+                events = self.broker.client.pull(topic, "state" if topic.endswith("prices") else "earliest").lines()
+                shown = self.ask(200, "GET", f"/v1/topics/{topic}")
+                found[topic] = {
+                    "events": [{**event, "cursor": None} for event in events],
+                    **{name: shown.get(name) for name in ("next_offset", "settings", "closed")},
+                }
+            found[f"group {part}"] = self.ask(200, "GET", f"/v1/groups/{part}")["lag"]
+            usage = f"/v1/usage/{part}/tenants/*"
+            wait_until(lambda: self.request("GET", usage).status == 200, 30, "the usage is counted")
+            found[usage] = self.ask(200, "GET", usage)
+        return found
+
+    def print_test_data(self):
+        self.cluster = with_kafka(1, "--segment-bytes", "256KiB")
+        (self.broker,) = self.cluster
+        self.broker.weir = released()
+        self.broker.extra += PACK_SOON
+        with self.cluster:
+            self.store_part("packed")
+            self.assertEqual(self.ask(200, "POST", "/v1/cluster/purge")["pending"], [])
+            wait_until_packed([self.broker])
+            del self.broker.extra[-len(PACK_SOON) :]
+            self.broker.restart()
+            self.cluster.wait_for_leader()
+            self.store_part("logged")
+            kept = self.cluster.folder / "kept"
+            kept.mkdir()
+            (kept / "served.json").write_text(json.dumps(self.served()))
+            backup = [released(), "backup", kept / "all.backup", "--server", self.broker.http_address]
+            subprocess.run(backup, check=True, capture_output=True)
+            self.assertEqual(self.broker.terminate(), 0)
+            shutil.copytree(self.broker.data, kept / "data")
+            with tarfile.open(fileobj=(packed := io.BytesIO()), mode="w:xz") as archive:
+                archive.add(kept, ".")
+        sys.stdout.buffer.write(base64.encodebytes(packed.getvalue()))
+
+    def unpack(self):
+        self.cluster = self.enterContext(Cluster(1, start=False))
+        (self.broker,) = self.cluster
+        with tarfile.open(fileobj=io.BytesIO(content_of("level_7.tar.xz.b64"))) as archive:
+            archive.extractall(kept := self.cluster.folder / "kept")
+        self.expected = json.loads((kept / "served.json").read_text())
+        return kept
+
+    def check_everything(self):
+        self.broker.restart()
+        self.cluster.wait_for_leader()
+        self.cluster.wait_for_level()
+        self.assertEqual(within(self.expected, self.served()), self.expected)
+        for part in PARTS:
+            events = f"/v1/events/{part}"
+            self.assertEqual(
+                self.ask(200, "POST", f"{events}/orders", {"order": 3}, id="o-3", source="shop")["offset"], 3
+            )
+            self.assertEqual(self.ask(200, "POST", f"{events}/paid", 0, id="p-0")["offset"], 0, "ids outlive events")
+            self.ask(422, "POST", f"{events}/paid", "other", id="p-1")
+            self.ask(409, "POST", f"{events}/paid", 1, id="claimed")
+            self.ask(409, "POST", f"{events}/answer", "more")
+            self.assertTrue(self.ask(200, "POST", f"{events}/later", "due", id="d-1")["duplicate"])
+            self.batch(part, 200)
+
+    def check_before_and_after_a_purge(self):
+        """A purge packs the log and saves the state in today's format."""
+        self.check_everything()
+        self.assertEqual(self.broker.status()["level"], highest_level(binary()))
+        self.assertEqual(self.ask(200, "POST", "/v1/cluster/purge")["pending"], [])
+        self.check_everything()
+        for part in PARTS:
+            self.assertEqual(self.ask(201, "POST", f"/v1/events/{part}/gone", 2)["offset"], 1, "its offsets continue")
+
+    def test_a_directory(self):
+        shutil.copytree(self.unpack() / "data", self.broker.data, dirs_exist_ok=True)
+        self.check_before_and_after_a_purge()
+
+    def test_a_backup(self):
+        backup = self.unpack() / "all.backup"
+        command = [binary(), "restore", backup, "--data", self.broker.data, "--node", "n1"]
+        subprocess.run(command, check=True, capture_output=True)
+        self.check_before_and_after_a_purge()
+
+
+if __name__ == "__main__":
+    if sys.argv[1:] == ["--store"]:
+        Level7().print_test_data()
+    else:
+        unittest.main()
