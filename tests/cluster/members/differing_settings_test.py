@@ -6,9 +6,10 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import skips
 from cluster import Cluster, wait_until
 from commands import weir
-from releases import needs_release, released
+from releases import highest_level, needs_release, released
 
 SHORT = ["--retention-count", "2"]
 
@@ -59,6 +60,8 @@ class DifferingSettings(unittest.TestCase):
 
     @needs_release
     def test_a_member_of_an_older_release_states_nothing(self):
+        if highest_level(released()) >= 7:
+            skips.skip("the last release states its settings")
         cluster = self.enterContext(Cluster(3, start=False))
         odd, usual, old = cluster
         odd.extra = SHORT

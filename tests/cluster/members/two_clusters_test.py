@@ -7,10 +7,11 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import skips
 from broker_client import Unreachable
 from cluster import Cluster, wait_until
 from commands import weir
-from releases import needs_release, released
+from releases import highest_level, needs_release, released
 
 TOPIC = "orders/new"
 
@@ -147,6 +148,8 @@ class TwoClusters(unittest.TestCase):
 
     @needs_release
     def test_a_cluster_of_an_older_release_only_gives_a_warning(self):
+        if highest_level(released()) >= 7:
+            skips.skip("the last release gives the evidence that stops writes")
         cluster = self.enterContext(Cluster(2, start=False))
         new, old = cluster
         both = new.peers
