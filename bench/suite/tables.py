@@ -1,13 +1,17 @@
 """Turns samples into medians, ratios and Markdown. Nothing is measured here."""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from statistics import median
+from math import exp, log, sqrt
+from statistics import fmean, median, stdev
 from typing import NamedTuple
 
 from .plan import Figures, Place, Ratio, Table
 
 # By row, then by round. Ratios are taken within a round, so that a slow minute of the machine affects both sides.
 Samples = dict[str, dict[str, Figures]]
+
+# Student's t for 95 %, by degrees of freedom. The next lower count stands for those between, which widens the interval.
+T_95 = {1: 12.71, 2: 4.30, 3: 3.18, 4: 2.78, 5: 2.57, 6: 2.45, 7: 2.36, 8: 2.31, 9: 2.26, 11: 2.20, 15: 2.13, 30: 2.04}
 
 
 class Spread(NamedTuple):
@@ -25,11 +29,27 @@ def spread_of(rounds: Mapping[str, Figures], figure: str) -> Spread | None:
     return spread(figures[figure] for figures in rounds.values() if figure in figures)
 
 
+def ratios_in(
+    rounds: Mapping[str, Figures], base: Mapping[str, Figures], figure: str, base_figure: str | None = None
+) -> list[float]:
+    pairs = ((figures.get(figure), base.get(key, {}).get(base_figure or figure)) for key, figures in rounds.items())
+    return [value / other for value, other in pairs if value is not None and other]
+
+
 def ratio_of(
     rounds: Mapping[str, Figures], base: Mapping[str, Figures], figure: str, base_figure: str | None = None
 ) -> Spread | None:
-    pairs = ((figures.get(figure), base.get(key, {}).get(base_figure or figure)) for key, figures in rounds.items())
-    return spread(value / other for value, other in pairs if value is not None and other)
+    return spread(ratios_in(rounds, base, figure, base_figure))
+
+
+def interval_of_mean(values: Sequence[float]) -> str:
+    """The 95 % confidence interval of the geometric mean; empty if there is none."""
+    if len(values) < 2 or min(values) <= 0:
+        return ""
+    logs = [log(value) for value in values]
+    t = T_95[max(degrees for degrees in T_95 if degrees < len(logs))]
+    mean, margin = fmean(logs), t * stdev(logs) / sqrt(len(logs))
+    return f"{shown(exp(mean - margin))} to {shown(exp(mean + margin))}"
 
 
 def shown(value: float) -> str:
@@ -68,12 +88,12 @@ def text(table: Table, samples: Samples) -> str:
 
 
 def side_by_side(table: Table, ours: Samples, theirs: Samples) -> str:
-    lines = [[table.title, "figure", "--weir", "--against", "--weir / --against"]]
+    lines = [[table.title, "figure", "--weir", "--against", "--weir / --against", "its mean, 95 %"]]
     for row in table.rows:
         one, other = ours.get(row, {}), theirs.get(row, {})
         for figure in figures_in([one, other]):
             cells = map(cell, (spread_of(one, figure), spread_of(other, figure), ratio_of(one, other, figure)))
-            lines.append([row, figure, *cells])
+            lines.append([row, figure, *cells, interval_of_mean(ratios_in(one, other, figure))])
     return markdown(lines)
 
 

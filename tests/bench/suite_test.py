@@ -139,7 +139,13 @@ class Tables(unittest.TestCase):
 
     def test_a_round_that_one_side_lacks_gives_no_ratio(self):
         text = tables.side_by_side(TABLE, {"weir": rounds(100, 900, 300)}, {"weir": rounds(100, None, 150)})
-        self.assertEqual(cells(text)[0], ["weir", RATE, "300 [100-900]", "125 [100-150]", "1.50 [1.00-2.00]"])
+        expected = ["weir", RATE, "300 [100-900]", "125 [100-150]", "1.50 [1.00-2.00]", "0.017 to 116"]
+        self.assertEqual(cells(text)[0], expected)
+
+    def test_the_interval_of_the_mean_shows_a_loss_that_the_range_hides(self):
+        self.assertEqual(tables.interval_of_mean([0.9] * 8 + [0.8, 1.05]), "0.86 to 0.95")
+        self.assertEqual(tables.interval_of_mean([0.5, 2.0] * 5), "0.59 to 1.69")
+        self.assertEqual([tables.interval_of_mean(few) for few in ([], [1.2], [0, 1.2])], [""] * 3)
 
     def test_both_binaries_are_compared_with_one_floor_and_with_each_other(self):
         ours = {"t": {"weir": rounds(300, 800), "floor": rounds(100, 200)}}
