@@ -19,7 +19,7 @@ from broker_client import Unreachable
 
 from . import chart, clients, compare, console, curves, delays, groups, history, memory, neighbours, overload, programs
 from . import backlog, backwards, bucket, expiry, kafka, keys, presence, rates, scale, speed, start, sustained, tables
-from . import accounting, live, outliving, tenants, transactions, users
+from . import accounting, live, mixed, outliving, tenants, transactions, users
 from .packages import ROOT
 from .plan import Benchmark, Failed, Run, Step, Table, Trial, in_turn
 
@@ -28,6 +28,7 @@ BENCHMARKS = (
     rates.RATES,
     rates.COSTS,
     speed.SPEED,
+    mixed.MIXED,
     live.LIVE,
     sustained.SUSTAINED,
     sustained.FLOOD,

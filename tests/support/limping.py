@@ -52,18 +52,18 @@ class Wire:
 
 
 class SlowMachine:
-    """The delays of one broker (slow_machine.cpp). Make it before the broker starts."""
+    """The delays of one broker (slow_machine.cpp). Make it before the broker starts. The library lies beside `weir`."""
 
-    def __init__(self, broker):
+    def __init__(self, broker, weir=None) -> None:
         path = broker.log.with_suffix(".delays")
         path.write_bytes(bytes(16))
         with path.open("r+b") as file:
             self.shared = mmap.mmap(file.fileno(), 16)
-        library = Path(binary()).with_name("slow_machine.so")
+        library = Path(weir or binary()).with_name("slow_machine.so")
         assert library.is_file(), f"{library} is missing, and without it nothing would be slow"
         broker.env |= {"LD_PRELOAD": str(library), "WEIR_SLOW_MACHINE": str(path)}
 
-    def delay_fsyncs(self, seconds):
+    def delay_fsyncs(self, seconds: float) -> None:
         struct.pack_into("q", self.shared, 0, int(seconds * 1e6))
 
     def delay_lookups(self, seconds):
@@ -73,8 +73,8 @@ class SlowMachine:
 class WiredCluster(Cluster):
     """`wires[sender, receiver]` lies between each two brokers. `flags`: more for each of them."""
 
-    def __init__(self, *flags, start=True):
-        super().__init__(3, start)
+    def __init__(self, *flags, start=True, weir=None, parent=None) -> None:
+        super().__init__(3, start, weir, parent)
         self.wires, self.listeners, self.advertised = {}, {}, {}
         for broker in self:
             self.wire_in(broker)
@@ -121,7 +121,7 @@ class WiredCluster(Cluster):
                     in_background(self.wires[sender, receiver].carry, callee, caller)
                     self.wires[sender, receiver].carry(caller, callee)
 
-    def shape(self, round_trip_s, bytes_per_s):
+    def shape(self, round_trip_s: float, bytes_per_s: int) -> None:
         for wire in self.wires.values():
             wire.delay_s, wire.bytes_per_s = round_trip_s / 2, bytes_per_s
 

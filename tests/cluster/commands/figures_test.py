@@ -130,6 +130,10 @@ class Figures(unittest.TestCase):
         ((one,),) = self.take("presence", "--keys", "100", "--every", str(TIME_FACTOR))[1]["presence"].values()
         self.assertGreater(one["in quarter 4"], 0)
 
+    def test_mixed(self):
+        for rows in self.take("mixed", "--clients", "8", "--only", "disk", "--only", "between")[1].values():
+            self.assertEqual([one["requests for an fsync"] > 0 for (one,) in rows.values()], [True, True])
+
     def test_tenants(self):
         rows = self.take("tenants", "--seconds", str(TIME_FACTOR))[1]["tenants"]
         self.assertEqual([one.get("its refused/s", 0) > 0 for (one,) in rows.values()], [False, True, True])
