@@ -15,11 +15,11 @@ namespace {
 
 constexpr mode_t kFileMode = 0600;
 
+/// EROFS is `io`: file systems turn read-only when their disk fails.
 Errc errc_of(int code) {
   switch (code) {
     case EACCES:
     case EPERM:
-    case EROFS:
     case ENOENT:
     case ENOTDIR:
     case ENAMETOOLONG:
@@ -38,9 +38,11 @@ Errc errc_of(int code) {
 }  // namespace
 
 std::unexpected<Error> failure_errno(const std::string& path, const char* action) {
-  const int code = errno;
-  return std::unexpected(
-      Error{errc_of(code), path + ": cannot " + action + ": " + std::generic_category().message(code)});
+  return failure_code(path, action, {errno, std::generic_category()});
+}
+
+std::unexpected<Error> failure_code(const std::string& path, const char* action, std::error_code code) {
+  return std::unexpected(Error{errc_of(code.value()), path + ": cannot " + action + ": " + code.message()});
 }
 
 std::expected<void, Error> flush_result(const std::string& path, int code) {

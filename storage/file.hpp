@@ -49,9 +49,14 @@ class File {
   int descriptor_;
 };
 
-/// Reported for bytes that exist but that the disk cannot return. They count as damage, like wrong bytes.
+/// Reported as `damaged` for bytes that exist but that the disk does not return. Unlike wrong bytes, that may pass: no
+/// data is set aside for it until the read has been repeated (quarantine.hpp).
 inline constexpr const char* kUnreadableText =
     "a part of it cannot be read; is the disk failing? look at the kernel's log";
+/// Goes by the text, which is all that DAMAGED keeps of an error.
+[[nodiscard]] inline bool is_failed_read(std::string_view why) {
+  return why.contains(kUnreadableText);
+}
 
 /// The alignment of offsets, sizes and memory for reads and writes past the page cache. If a file system needs more, it
 /// answers EINVAL, and go_through(page_cache) still works.
@@ -88,5 +93,7 @@ struct FileSystemSize {
 
 /// Turns errno into an error about `path`.
 [[nodiscard]] std::unexpected<Error> failure_errno(const std::string& path, const char* action);
+/// The same for an error of std::filesystem.
+[[nodiscard]] std::unexpected<Error> failure_code(const std::string& path, const char* action, std::error_code code);
 
 }  // namespace weir::storage

@@ -72,7 +72,7 @@ std::expected<std::vector<std::string>, Error> list_generations(const std::strin
   for (fs::directory_iterator it(folder, code), end; !code && it != end; it.increment(code)) {
     if (std::string name = it->path().filename().string(); is_generation(name)) { names.push_back(std::move(name)); }
   }
-  if (code) { return in_file(folder, {Errc::setup, "cannot list the data folder: " + code.message()}); }
+  if (code) { return failure_code(folder, "list the data folder", code); }
   std::ranges::sort(names);
   return names;
 }
@@ -235,7 +235,7 @@ std::expected<void, Error> DataFolder::expect_new() const {
 std::expected<void, Error> DataFolder::remove_creation_marks() const {
   std::error_code code;
   if (fs::remove_all(path_ + kRestoringName, code); code) {
-    return in_file(path_, {Errc::setup, "cannot remove what a restore left: " + code.message()});
+    return failure_code(path_, "remove what a restore left", code);
   }
   if (unlink((path_ + "/CREATING").c_str()) != 0 && errno != ENOENT) { return failure_errno(path_, "clean up"); }
   return {};

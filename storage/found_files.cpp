@@ -39,7 +39,7 @@ std::expected<void, Error> flush_files_and_names(const std::string& folder, Susp
     // A file that this user may not read is not the node's, or whoever needs it reports that.
     if (auto flushed = flush_and_evict(it->path()); !flushed && flushed.error().code != Errc::setup) { return flushed; }
   }
-  if (code) { return in_file(folder, {Errc::setup, "cannot list the folder: " + code.message()}); }
+  if (code) { return failure_code(folder, "list the folder", code); }
   return sync_folder(folder);
 }
 

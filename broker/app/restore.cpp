@@ -17,6 +17,7 @@
 #include "broker/core/history/objects/pack_objects.hpp"
 #include "broker/core/members/bootstrap.hpp"
 #include "broker/core/state/apply/digest.hpp"
+#include "storage/file.hpp"
 #include "storage/folder.hpp"
 #include "storage/inspect.hpp"
 #include "storage/lmdb_log_store.hpp"
@@ -249,7 +250,7 @@ Done expect_empty(const std::string& folder) {
   }
   // DataFolder::open deals with a folder that is missing, or is none.
   if (!code || code == std::errc::no_such_file_or_directory || code == std::errc::not_a_directory) { return {}; }
-  return failure(storage::Errc::setup, folder + ": cannot tell whether it is empty: " + code.message());
+  return storage::failure_code(folder, "tell whether it is empty", code);
 }
 
 struct Restored {

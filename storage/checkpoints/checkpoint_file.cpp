@@ -195,7 +195,7 @@ std::expected<std::vector<raft::Index>, Error> checkpoints_in(const std::string&
   for (fs::directory_iterator it(generation, code), end; !code && it != end; it.increment(code)) {
     if (const auto index = index_of_name(it->path().filename().string())) { indexes.push_back(*index); }
   }
-  if (code) { return std::unexpected(Error{Errc::setup, generation + ": cannot list the folder: " + code.message()}); }
+  if (code) { return failure_code(generation, "list the folder", code); }
   std::ranges::sort(indexes);
   return indexes;
 }

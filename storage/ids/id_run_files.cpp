@@ -58,7 +58,7 @@ std::expected<std::vector<Range>, Error> ranges_in(const std::string& generation
   for (fs::directory_iterator it(generation, code), end; !code && it != end; it.increment(code)) {
     if (const auto range = range_of(it->path().filename().string(), chain)) { ranges.push_back(*range); }
   }
-  if (code) { return std::unexpected(Error{Errc::setup, generation + ": cannot list the folder: " + code.message()}); }
+  if (code) { return failure_code(generation, "list the folder", code); }
   std::ranges::sort(ranges, [](const Range& one, const Range& other) {
     return one.first != other.first ? one.first < other.first : one.last > other.last;
   });

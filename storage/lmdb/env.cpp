@@ -33,6 +33,24 @@ unsigned flags_of(const Env::Options& options) {
   return flags;
 }
 
+/// page_file.cpp reads the files of LMDB 0.9. The development versions of its successor count from 0.9.90.
+constexpr bool has_known_format(int major, int minor, int patch) {
+  return major == 0 && minor == 9 && patch < 90;
+}
+static_assert(has_known_format(MDB_VERSION_MAJOR, MDB_VERSION_MINOR, MDB_VERSION_PATCH),
+              "weir needs LMDB 0.9: other versions have another file format");
+
+/// The shared library may be another one than that of the build.
+std::expected<void, Error> expect_known_library() {
+  int major = 0;
+  int minor = 0;
+  int patch = 0;
+  const std::string name = mdb_version(&major, &minor, &patch);
+  if (has_known_format(major, minor, patch)) { return {}; }
+  return std::unexpected(
+      Error{Errc::version, "the library " + name + " has another file format than weir's data; install LMDB 0.9"});
+}
+
 constexpr mdb_mode_t kFileMode = 0600;
 // LMDB's number for the unnamed table, the only one used.
 constexpr MDB_dbi kTable = 1;
@@ -60,16 +78,15 @@ Errc errc_of(int code) {
       return Errc::disk_full;
     case kUnreadable:
     case MDB_CORRUPTED:
-    case MDB_INVALID:
     case MDB_PAGE_NOTFOUND:
     case MDB_CURSOR_FULL:
     case MDB_PAGE_FULL:
       return Errc::damaged;
+    case MDB_INVALID:  // page_file.cpp has accepted every file that LMDB gets to open
     case MDB_VERSION_MISMATCH:
       return Errc::version;
     case EACCES:
     case EPERM:
-    case EROFS:
     case ENOENT:
     case ENAMETOOLONG:
       return Errc::setup;
@@ -220,6 +237,7 @@ void Txn::Aborter::operator()(MDB_txn* txn) const noexcept {
 }
 
 std::expected<Env, Error> Env::open(Options options) {
+  if (auto known = expect_known_library(); !known) { return std::unexpected(std::move(known.error())); }
   MDB_env* raw = nullptr;
   if (const int code = mdb_env_create(&raw); code != 0) { return failure(options.path, "create an environment", code); }
   std::unique_ptr<MDB_env, Closer> env(raw);

@@ -47,7 +47,7 @@ Flush flush_of(Durability durability) {
 std::expected<std::uint64_t, Error> file_size_of(const std::string& path) {
   std::error_code code;
   const std::uint64_t size = fs::file_size(path, code);
-  if (code) { return in_file(path, {Errc::setup, "cannot read its size: " + code.message()}); }
+  if (code) { return failure_code(path, "read its size", code); }
   return size;
 }
 
@@ -88,13 +88,13 @@ std::expected<std::vector<std::string>, Error> names_in(const std::string& folde
   for (fs::directory_iterator it(folder, code), end; !code && it != end; it.increment(code)) {
     names.push_back(it->path().filename().string());
   }
-  if (code) { return in_file(folder, {Errc::setup, "cannot list the folder: " + code.message()}); }
+  if (code) { return failure_code(folder, "list the folder", code); }
   return names;
 }
 
 std::expected<void, Error> remove_file(const std::string& path) {
   if (unlink(path.c_str()) != 0 && errno != ENOENT) {
-    return in_file(path, {Errc::setup, "cannot be removed; is the data folder writable?"});
+    return failure_errno(path, "be removed (is the data folder writable?)");
   }
   return {};
 }
@@ -163,7 +163,7 @@ std::expected<void, Error> take_over_version_1(const std::string& generation, st
   const std::string path = generation + "/" + segment_file_name(records.front());
   if (access(old_path.c_str(), F_OK) != 0 || access(path.c_str(), F_OK) == 0) { return {}; }
   if (std::rename(old_path.c_str(), path.c_str()) != 0) {
-    return in_file(path, {Errc::setup, "cannot be put in place: " + std::generic_category().message(errno)});
+    return failure_errno(path, "be put in place");
   }
   return sync_folder(generation);
 }

@@ -1,6 +1,7 @@
 #include "storage/packs/block.hpp"
 
 #include <zstd.h>
+#include <zstd_errors.h>
 
 #include <algorithm>
 #include <memory>
@@ -106,10 +107,12 @@ std::expected<void, Error> verify_block(const BlockHandle& handle, std::string_v
 std::expected<raft::Bytes, Error> decompress_block(const BlockHandle& handle, std::string_view stored) {
   if (auto verified = verify_block(handle, stored); !verified) { return std::unexpected(std::move(verified.error())); }
   const std::shared_ptr<char[]> raw = std::make_shared_for_overwrite<char[]>(handle.raw_size);
-  // An error code is no valid size.
-  if (decompress_into(raw.get(), handle.raw_size, stored) != handle.raw_size) {
-    return wrong_block(handle, " cannot be decompressed");
+  const std::size_t size = decompress_into(raw.get(), handle.raw_size, stored);
+  if (ZSTD_getErrorCode(size) == ZSTD_error_memory_allocation) {
+    return std::unexpected(Error{Errc::io, "cannot decompress a block: no memory"});
   }
+  // An error code is no valid size.
+  if (size != handle.raw_size) { return wrong_block(handle, " cannot be decompressed"); }
   return raft::Bytes(raw, {raw.get(), handle.raw_size});
 }
 

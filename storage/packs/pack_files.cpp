@@ -104,7 +104,7 @@ std::expected<std::vector<PackRecord>, Error> packs_in(const std::string& genera
     if (code) { break; }
     records.push_back(*record);
   }
-  if (code) { return in_file(generation, {Errc::setup, "cannot list the folder: " + code.message()}); }
+  if (code) { return failure_code(generation, "list the folder", code); }
   std::ranges::sort(records, {}, [](const PackRecord& record) { return std::pair(record.number, record.copy); });
   return records;
 }
