@@ -42,8 +42,8 @@ TEST(BusyTopics, NamesTheLargestOnesOnceAllHaveBeenSeen) {
   EXPECT_THAT(busy.named(), IsEmpty());
   EXPECT_EQ(busy.next().after, numbered(29));
   EXPECT_TRUE(busy.look(busy.next(), {.topics = {sized_topic("z", 1000)}, .next_after = {}}));
-  EXPECT_THAT(busy.named(),
-              AllOf(SizeIs(BusyTopics::kNamedMax), Contains("z"), Contains(numbered(11)), Not(Contains(numbered(10)))));
+  EXPECT_THAT(busy.named(), AllOf(SizeIs(BusyTopics::kLargestMax), Contains("z"), Contains(numbered(11)),
+                                  Not(Contains(numbered(10)))));
   EXPECT_EQ(busy.next().after, "") << "it begins again";
   EXPECT_EQ(busy.shares(Position{0}, {}).other_bytes, 55U) << "0 to 10";
 }
@@ -62,7 +62,7 @@ TEST(BusyTopics, TopicsOfNearlyTheSameSizeDoNotTakeTurns) {
   BusyTopics busy;
   const auto see = [&](std::uint64_t bytes_of_last) {
     TopicPage all;
-    for (std::size_t i = 0; i < BusyTopics::kNamedMax; ++i) { all.topics.push_back(sized_topic(numbered(i), 100)); }
+    for (std::size_t i = 0; i < BusyTopics::kLargestMax; ++i) { all.topics.push_back(sized_topic(numbered(i), 100)); }
     all.topics.push_back(sized_topic("z", bytes_of_last));
     EXPECT_TRUE(busy.look(busy.next(), all));
   };
@@ -71,6 +71,52 @@ TEST(BusyTopics, TopicsOfNearlyTheSameSizeDoNotTakeTurns) {
   EXPECT_THAT(busy.named(), Not(Contains("z")));
   see(250);
   EXPECT_THAT(busy.named(), Contains("z"));
+}
+
+/// One pass over `small`, and over enough large and idle topics to take all places that go by size.
+void pass_over(BusyTopics& busy, std::vector<TopicInfo> small) {
+  TopicPage all{.topics = std::move(small), .next_after = {}};
+  for (std::size_t i = 0; i < BusyTopics::kLargestMax; ++i) {
+    all.topics.push_back(sized_topic(numbered(i), 1000, 1'000'000));
+  }
+  EXPECT_TRUE(busy.look(busy.next(), all));
+}
+
+TEST(BusyTopics, NamesSmallOnesForTheirNewEventsAndNotForTheirHistory) {
+  BusyTopics busy;
+  pass_over(busy, {sized_topic("clicks", 1, 5), sized_topic("old", 2, 9000), sized_topic("reborn", 4, 70)});
+  EXPECT_THAT(busy.named(), SizeIs(BusyTopics::kLargestMax)) << "one pass shows no growth";
+  pass_over(busy, {sized_topic("clicks", 1, 6), sized_topic("new", 8, 1), sized_topic("old", 2, 9000),
+                   sized_topic("reborn", 4, 3)});
+  EXPECT_THAT(busy.named(), AllOf(Contains("clicks"), Contains("new"), Contains("reborn"), Not(Contains("old"))));
+  EXPECT_EQ(busy.shares(Position{0}, {}).other_bytes, 2U);
+}
+
+TEST(BusyTopics, ABusyOneStaysThroughAPauseUntilOthersAreBusier) {
+  BusyTopics busy;
+  const auto see = [&busy](std::uint64_t events_of_others) {
+    std::vector<TopicInfo> small{sized_topic("burst", 0, 100)};
+    for (std::size_t i = 0; i < BusyTopics::kBusiestMax; ++i) {
+      small.push_back(sized_topic("other/" + numbered(i), 0, events_of_others));
+    }
+    pass_over(busy, std::move(small));
+  };
+  pass_over(busy, {});
+  see(0);
+  see(0);
+  see(20);
+  EXPECT_THAT(busy.named(), Contains("burst"));
+  see(40);
+  EXPECT_THAT(busy.named(), AllOf(Not(Contains("burst")), SizeIs(BusyTopics::kLargestMax + BusyTopics::kBusiestMax)));
+}
+
+TEST(BusyTopics, OneThatIsLargeAndBusyIsNamedOnce) {
+  BusyTopics busy;
+  for (const std::uint64_t events : {1U, 2U}) {
+    EXPECT_TRUE(busy.look(busy.next(), {.topics = {sized_topic("a", 7, events)}, .next_after = {}}));
+  }
+  EXPECT_THAT(busy.named(), ElementsAre("a"));
+  EXPECT_EQ(busy.shares(Position{0}, {}).other_bytes, 0U);
 }
 
 TEST(BusyTopics, EveryEventIsCountedOnceWhateverIsNamed) {

@@ -1,12 +1,14 @@
-// Chooses the topics that /metrics names: the largest ones. The others are summed up, so that the metrics stay small.
-// There may be 100,000 topics. A scrape therefore looks at only some of them, and a choice is made whenever all have
-// been seen. Any thread; the mutex belongs to the metrics, and only scrapes take it.
+// Chooses the topics that /metrics names: the largest and the busiest. The others are summed up, so that the metrics
+// stay small. There may be 100,000 topics. A scrape therefore looks at only some of them, and a choice is made after
+// each pass over all. A topic is as busy as its count of events has grown since the pass before, which costs 32 bytes
+// for each topic. Any thread; the mutex belongs to the metrics, and only scrapes take it.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,7 +26,8 @@ struct TopicShares {
 class BusyTopics {
  public:
   /// More would be hard to tell apart on a dashboard.
-  static constexpr std::size_t kNamedMax = 20;
+  static constexpr std::size_t kLargestMax = 20;
+  static constexpr std::size_t kBusiestMax = 10;
   /// How much one scrape looks at: up to three pages, each in a turn of the core strand of a fifth of a millisecond.
   static constexpr std::size_t kPageMax = 500;
   static constexpr std::size_t kPagesPerScrape = 3;
@@ -41,14 +44,34 @@ class BusyTopics {
   struct Candidate {
     std::string name;
     std::uint64_t bytes = 0;
-    std::uint64_t weight = 0;
+    double weight = 0;
   };
+  struct Count {
+    std::size_t name_hash = 0;
+    std::uint64_t events = 0;
+  };
+  /// By one measure, the heaviest first.
+  struct Ranking {
+    std::vector<Candidate> chosen;      ///< by the last pass
+    std::vector<Candidate> candidates;  ///< of this pass
+
+    /// Null if the topic is not chosen.
+    [[nodiscard]] const Candidate* find(const std::string& name) const;
+    void keep(std::size_t count_max);
+  };
+
+  void weigh(const TopicInfo& topic);
+  /// Since the pass before; 0 in the first one.
+  [[nodiscard]] std::uint64_t growth(const Count& now) const;
   void choose();
 
   mutable std::mutex mutex_;
-  std::string after_;                  ///< the last topic seen; empty: the next one is the first
-  std::vector<Candidate> candidates_;  ///< the heaviest topics seen since the last choice
-  std::uint64_t bytes_ = 0;            ///< of all topics seen since then
+  std::string after_;  ///< the last topic seen; empty: the next one is the first
+  Ranking largest_;
+  Ranking busiest_;
+  std::vector<Count> counts_;                        ///< of this pass
+  std::optional<std::vector<Count>> counts_before_;  ///< of the last pass, sorted by hash
+  std::uint64_t bytes_ = 0;                          ///< of all topics in this pass
   std::vector<std::string> named_;
   std::uint64_t other_bytes_ = 0;
   std::map<std::string, std::int64_t> counted_;  ///< events of the named topics at the last scrape

@@ -209,12 +209,13 @@ void add_members(MetricsText& out, const NodeStatus& status) {
 
 void add_topics(MetricsText& out, const TopicShares& topics) {
   const std::string others = label("topic", "(others)");  // no topic can have this name
-  out.begin("weir_topic_bytes", "gauge",
-            "Retained bytes of event bodies in the largest topics, and in all others. The same on every node.");
+  out.begin(
+      "weir_topic_bytes", "gauge",
+      "Retained bytes of event bodies in the largest and busiest topics, and in all others. The same on every node.");
   for (const TopicInfo& topic : topics.named) { out.sample(label("topic", topic.name), topic.bytes); }
   out.sample(others, topics.other_bytes);
   out.begin("weir_topic_events_total", "counter",
-            "Events ever stored in the largest topics, and in all others since the first scrape. Every node counts the "
+            "Events ever stored in these topics, and in all others since the first scrape. Every node counts the "
             "same ones.");
   for (const TopicInfo& topic : topics.named) { out.sample(label("topic", topic.name), published_events(topic)); }
   out.sample(others, topics.other_events);

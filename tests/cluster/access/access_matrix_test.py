@@ -531,7 +531,9 @@ class AccessMatrix(unittest.TestCase):
     def test_nobody_makes_the_metrics_grow(self):  # FAULTS 119
         def names():
             text = self.clients["admin"].get("/metrics").body.decode()
-            return {line.rpartition(" ")[0] for line in text.splitlines() if not line.startswith("#")}
+            series = (line.rpartition(" ")[0] for line in text.splitlines() if not line.startswith("#"))
+            # The busiest topics change, and their number must not.
+            return sorted(re.sub(r'^(weir_topic_\w+)\{topic="[^"]*"\}$', r"\1", one) for one in series)
 
         def count_everything(word):
             publish = [{"topic": f"{word}/{number}", "data": 1} for number in range(200)]
@@ -542,9 +544,10 @@ class AccessMatrix(unittest.TestCase):
                 for path in (f"/v1/events/{word}", f"/{word}", f"/v1/{word}", f"/v1/groups/{word}"):
                     client.get(path, headers={"User-Agent": word, "Origin": f"http://{word}"})
 
-        count_everything("first")
-        before = names()
-        count_everything("second")
+        for word in ("first", "second"):
+            count_everything(word)
+            before = names()
+        count_everything("third")
         self.assertEqual(names(), before)
 
     def test_nobody_writes_lines_into_the_log(self):  # FAULTS 114
