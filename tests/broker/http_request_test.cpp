@@ -175,6 +175,17 @@ TEST(Access, Fault115PagesOfOtherSitesAreRefused) {
   EXPECT_TRUE(access("localhost:7400", "http://any.example", {.origins = {"*"}}));
 }
 
+TEST(Access, LocalhostAndItsAddressAreOneBrokerOnOnePort) {
+  EXPECT_TRUE(access("localhost:7400", "http://127.0.0.1:7400"));
+  EXPECT_TRUE(access("127.0.0.1:7400", "https://localhost:7400"));
+  EXPECT_TRUE(access("localhost", "http://127.0.0.1"));
+  for (const char* origin : {"http://127.0.0.1:7401", "http://127.0.0.1", "http://127.0.0.2:7400", "http://"}) {
+    EXPECT_FALSE(access("localhost:7400", origin)) << origin;
+  }
+  EXPECT_FALSE(access("127.0.0.1:7400", "http://a.localhost:7400"));
+  EXPECT_FALSE(access("broker.example:7400", "http://localhost:7400", {.origins = {}, .loopback_only = false}));
+}
+
 TEST(Upgrade, Fault96KeysAndVersionsAreChecked) {
   Request request = request_to(Method::get, "/v1/ws");
   request.fields.push_back({"connection", "keep-alive, Upgrade"});

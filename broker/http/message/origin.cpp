@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/http/message/loopback_alias.hpp"
 #include "values/address.hpp"
 
 namespace weir::broker::http {
@@ -52,7 +53,10 @@ std::expected<void, std::string> check_access(const Request& request, const Acce
   std::string as_page =
       asking.starts_with("ws://") || asking.starts_with("wss://") ? "http" + asking.substr(2) : asking;
   if (as_page != asking && as_page.ends_with('/')) { as_page.pop_back(); }
-  if (!host.empty() && (as_page == "http://" + own || as_page == "https://" + own)) { return {}; }
+  const auto is_page_of = [&](const std::string& name) {
+    return !name.empty() && (as_page == "http://" + name || as_page == "https://" + name);
+  };
+  if (is_page_of(own) || is_page_of(loopback_alias(own).value_or(""))) { return {}; }
   const auto allows = [&](const std::string& allowed) { return values::origin_matches(allowed, asking); };
   if (std::ranges::any_of(rules.origins, allows) || (!asking.empty() && as_page == rules.advertised)) { return {}; }
   return std::unexpected("pages of " + std::string(*origin) +

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "broker/http/api/problem.hpp"
+#include "broker/http/message/loopback_alias.hpp"
 #include "broker/http/routes/route_parts.hpp"
 
 namespace weir::broker::http {
@@ -40,16 +41,24 @@ Playground playground_of(const HttpConfig& config) {
   return {.address = config.playground.substr(0, blank), .secret = config.playground.substr(blank + 1)};
 }
 
-/// `also_reached`: an address that the page may use besides the broker's; may be empty.
+/// Where the page may connect. The manual's examples name localhost, and people run them in the developer tools of a
+/// console at either name. In a policy, http and ws include their encrypted forms.
+std::string connect_sources(const Request& request, const Playground& playground) {
+  std::string sources = "'self'";
+  if (const auto alias = loopback_alias(request.field("host").value_or(""))) {
+    sources += " http://" + *alias + " ws://" + *alias;
+  }
+  return playground.address.empty() ? sources : sources + ' ' + playground.address;
+}
+
 Response console_answer(std::string_view name, std::string_view etag, std::string_view text,
-                        const std::string& also_reached) {
+                        const std::string& sources) {
   Response response{
       .content_type = std::string(type_of_file(name)), .body = std::string(text), .caching = Caching::revalidate};
   response.add_header("ETag", etag);
   // Allows no inline scripts and no other origins, so that a displayed payload stays text.
   response.add_header("Content-Security-Policy",
-                      "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'" +
-                          (also_reached.empty() ? "" : " " + also_reached) +
+                      "default-src 'none'; script-src 'self'; style-src 'self'; connect-src " + sources +
                           "; form-action 'none'; frame-ancestors 'none'; base-uri 'none'");
   response.add_header("Referrer-Policy", "no-referrer");
   return response;
@@ -65,8 +74,8 @@ Answer console_route(std::shared_ptr<Connection> connection, SharedRequest reque
   const std::string_view wanted = name.empty() ? "index.html" : std::string_view(name);
   const auto* const file = std::ranges::find(kConsoleFiles, wanted, &ConsoleFile::name);
   if (file == kConsoleFiles.end()) { co_return to_response(not_found("the console is at /ui/")); }
-  Response answer =
-      console_answer(file->name, file->etag, file->text, playground_of(connection->http().config()).address);
+  const std::string sources = connect_sources(*request, playground_of(connection->http().config()));
+  Response answer = console_answer(file->name, file->etag, file->text, sources);
   if (request->field("if-none-match") == file->etag) {
     answer.status = 304;
     answer.body = {};

@@ -23,6 +23,11 @@ TOPIC = "cut/off"
 HOUR_S = 3600
 
 
+def own_sources(client):
+    """Where any console may connect: to its broker, under both names."""
+    return f"'self' http://localhost:{client.port} ws://localhost:{client.port}"
+
+
 def clock_ahead_s(client):
     """How far the clock of a node is ahead of ours."""
     lines = client.get("/metrics").body.decode().splitlines()
@@ -227,7 +232,8 @@ class Playground(unittest.TestCase):
             client.token = dev.token()
             access = client.get("/ui/playground.json").json()
             self.assertIn(
-                f"connect-src 'self' {access['address']};", client.get("/ui/").headers["content-security-policy"]
+                f"connect-src {own_sources(client)} {access['address']};",
+                client.get("/ui/").headers["content-security-policy"],
             )
             port = BrokerClient(urlsplit(access["address"]).port)
             own = {"Origin": f"http://127.0.0.1:{client.port}", "Authorization": f"Bearer {access['secret']}"}
@@ -249,7 +255,7 @@ class Playground(unittest.TestCase):
             client = cluster.brokers[0].client
             self.assertAlmostEqual(clock_ahead_s(client), 0, delta=60)
             self.assertNotIn(b"secret", client.get("/ui/playground.json").body)
-            self.assertIn("connect-src 'self';", client.get("/ui/").headers["content-security-policy"])
+            self.assertIn(f"connect-src {own_sources(client)};", client.get("/ui/").headers["content-security-policy"])
 
 
 if __name__ == "__main__":
