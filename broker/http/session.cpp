@@ -66,9 +66,16 @@ std::size_t body_bytes_max(const Request& request, const std::expected<Match, Pr
   return limit == nullptr ? kUnusedBodyBytesMax : limit(request, match->name, thread);
 }
 
+/// The console marks its requests, but cannot mark those for its own files.
+std::string_view agent_of(const Request& request) {
+  if (request.field(kForwardedBy)) { return "member"; }
+  return request.field("weir-console") || request.path.starts_with("/ui/") ? "console" : "";
+}
+
 /// Checks Host, Origin and Content-Encoding, then finds the route.
 std::expected<Match, Problem> admit(Request& request, Connection& connection) {
   const AccessRules& access = connection.http().access();
+  connection.note_agent(agent_of(request));
   take_url_token(request);
   drop_foreign_cookies(request, access);
   if (auto allowed = check_access(request, access); !allowed) {

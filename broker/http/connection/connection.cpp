@@ -221,6 +221,7 @@ void Connection::kill() {
 
 ConnectionInfo Connection::describe() const {
   ConnectionInfo info = session_->describe("http", queued_.bytes());
+  info.agent = agent_;
   if (feeds_ != nullptr) {
     info.subscriptions = feeds_->describe();
   } else if (const auto pull = pull_.lock()) {

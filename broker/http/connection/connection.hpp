@@ -75,6 +75,8 @@ class Connection : public Client, public std::enable_shared_from_this<Connection
   void carry(Feeds* feeds) { feeds_ = feeds; }
   /// For the list of connections, as long as this read lasts.
   void note_pull(const std::shared_ptr<HttpSubscription>& pull) { pull_ = pull; }
+  /// For the same list: ConnectionInfo::agent.
+  void note_agent(std::string_view agent) { agent_ = agent; }
   /// Who sent the request that is served.
   [[nodiscard]] Visitor& visitor() { return session_->visitor(); }
   /// True if the client is on this machine, or is a proxy there.
@@ -125,6 +127,7 @@ class Connection : public Client, public std::enable_shared_from_this<Connection
   bool is_sent_away_ = false;
   Feeds* feeds_ = nullptr;
   std::weak_ptr<HttpSubscription> pull_;
+  std::string_view agent_;
   Signal interrupted_;
 };
 

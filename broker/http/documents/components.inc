@@ -465,12 +465,14 @@ R"json({
   }},
   "Connections": {"type": "object", "required": ["connections", "total"], "properties": {
     "connections": {"type": "array", "items": {"$ref": "#/components/schemas/Connection"}}, "total": {"type": "integer"}, "next": {"type": "string"},
+    "overhead": {"type": "integer", "description": "Those of `total` that have an `agent`, and neither events nor subscriptions. Absent if there are none."},
     "unreachable": {"type": "array", "description": "With `all`: the members that did not respond.", "items": {"type": "string"}}
   }},
   "Connection": {"type": "object", "required": ["id", "node", "protocol", "address", "principal", "since", "subscriptions"], "properties": {
     "id": {"type": "string"}, "node": {"type": "string"}, "protocol": {"enum": ["http", "websocket", "kafka"]}, "address": {"type": "string"}, "principal": {"type": ["string", "null"]}, "since": {"type": "string"},
     "events_in": {"type": "integer"}, "events_out": {"type": "integer"}, "bytes_in": {"type": "integer"}, "bytes_out": {"type": "integer"}, "queued_bytes": {"type": "integer"}, "behind": {"type": "integer"},
     "subscription_count": {"type": "integer"}, "cursor": {"type": "string"},
+    "agent": {"type": "string", "description": "`console` or `member`, if the last request says that it is from one."},
     "subscriptions": {"type": "array", "description": "At most 64, the most behind first.", "items": {"type": "object", "properties": {"topics": {"type": "array", "items": {"type": "string"}}, "partition": {"type": "integer"}, "behind": {"type": "integer"}}}}
   }},
   "Revocation": {"type": "object", "required": ["subject", "issued_before", "until", "ban"], "properties": {

@@ -49,6 +49,7 @@ struct ConnectionsAsked {
 struct ListedConnections {
   std::vector<std::pair<ConnectionRank, std::string>> rows;
   std::uint64_t total = 0;
+  std::uint64_t overhead = 0;
   std::optional<ConnectionRank> whole_to;  ///< if there are more: no row up to here is missing
   std::vector<std::string> unreachable;
 };
@@ -119,6 +120,7 @@ std::string connection_json(const ConnectionRank& rank, const ConnectionInfo& co
   JsonObject object(json);
   const Traffic& traffic = connection.traffic;
   object.text("id", rank.id).text("node", node).text("protocol", connection.protocol);
+  if (!connection.agent.empty()) { object.text("agent", connection.agent); }
   object.text("address", address_text(connection.address));
   object.text_or_null("principal", connection.principal ? connection.principal->name : "");
   object.text("since", format_time(connection.since_ms));
@@ -144,6 +146,7 @@ void add_of_member(ListedConnections& listed, const MemberResponse& response) {
   const std::string_view rows = member_named(page, "connections");
   if (json_kind(rows) != JsonKind::array) { return listed.unreachable.push_back(response.node); }
   listed.total += json_unsigned(member_named(page, "total")).value_or(0);
+  listed.overhead += json_unsigned(member_named(page, "overhead")).value_or(0);
   for (const std::string_view row : json_elements(rows)) {
     const auto rank =
         json_kind(row) == JsonKind::object ? rank_in(member_named(json_members(row), "cursor")) : std::nullopt;
@@ -164,6 +167,7 @@ std::string connections_json(ListedConnections listed, std::size_t count_max, bo
   std::string json;
   JsonObject object(json);
   object.raw("connections", '[' + rows + ']').number("total", listed.total);
+  if (listed.overhead > 0) { object.number("overhead", listed.overhead); }
   if (count > 0 && (count < listed.rows.size() || listed.whole_to)) {
     object.text("next", rank_text(listed.rows[count - 1].first));
   }
@@ -192,7 +196,8 @@ Answer connections_route(std::shared_ptr<Connection> connection, SharedRequest r
     others = co_await request_members(thread, status, same);
   }
   auto write = [&] {
-    ListedConnections listed{.rows = {}, .total = own.total, .whole_to = {}, .unreachable = {}};
+    ListedConnections listed{
+        .rows = {}, .total = own.total, .overhead = own.overhead, .whole_to = {}, .unreachable = {}};
     for (const auto& [rank, each] : own.rows) {
       listed.rows.emplace_back(rank, connection_json(rank, each, status.name));
     }

@@ -42,6 +42,8 @@ struct ConnectionInfo {
   Traffic traffic;
   std::uint64_t queued_bytes = 0;  ///< that wait for the client to read
   std::vector<SubscriptionInfo> subscriptions = {};
+  /// A literal: the part of weir that sent the last request, by that request's own word. Empty for other clients.
+  std::string_view agent = {};
 };
 
 /// `10.0.0.7:51234` or `[2001:db8::7]:51234`.

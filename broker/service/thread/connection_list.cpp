@@ -48,6 +48,12 @@ constexpr std::size_t kDescribedPerTurn = 256;
   return !query.topic || std::ranges::any_of(connection.subscriptions, gets_topic);
 }
 
+/// Anybody can claim to be an agent, so that alone is not enough.
+[[nodiscard]] bool is_overhead(const ConnectionInfo& connection) {
+  const bool has_events = connection.traffic.events_in > 0 || connection.traffic.events_out > 0;
+  return !connection.agent.empty() && !has_events && connection.subscriptions.empty();
+}
+
 void keep_first(ConnectionPage& page, std::size_t count) {
   std::ranges::sort(page.rows, [](const auto& one, const auto& other) { return one.first < other.first; });
   if (page.rows.size() > count) { page.rows.resize(count); }
@@ -92,6 +98,7 @@ asio::awaitable<ConnectionPage> list_of_thread(std::shared_ptr<NetThread> thread
     found = co_await with_lags(thread, std::move(found));
     page.total += found.size();
     for (ConnectionInfo& connection : found) {
+      if (is_overhead(connection)) { ++page.overhead; }
       ConnectionRank rank{weight_in(query.order, connection), query.node + '-' + std::to_string(connection.number)};
       if (!query.after || *query.after < rank) { page.rows.emplace_back(std::move(rank), std::move(connection)); }
     }
@@ -117,6 +124,7 @@ asio::awaitable<ConnectionPage> list_connections(std::shared_ptr<NetThread> thre
     if (!each) { continue; }
     ConnectionPage page = co_await asio::co_spawn(each->net(), list_of_thread(each, query), asio::use_awaitable);
     all.total += page.total;
+    all.overhead += page.overhead;
     std::ranges::move(page.rows, std::back_inserter(all.rows));
     keep_first(all, query.count_max);
   }

@@ -39,6 +39,7 @@ struct ConnectionQuery {
 struct ConnectionPage {
   std::vector<std::pair<ConnectionRank, ConnectionInfo>> rows;  ///< in order
   std::uint64_t total = 0;                                      ///< that pass the filters, on any page
+  std::uint64_t overhead = 0;  ///< those of them that weir itself has opened, and that carry no events
 };
 
 /// The sum over its subscriptions.
