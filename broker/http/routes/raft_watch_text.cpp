@@ -211,7 +211,7 @@ void RaftWatchText::append_caught_up(std::string& out, const NodeStatus& status)
   json.text("control", "caught-up").text("node", own_name_).text("role", raft::to_string(status.role));
   json.number("term", status.term.value).text_or_null("leader", status.leader.value_or(""));
   json.number("last_index", status.last_index.value).number("commit_index", status.commit_index.value);
-  json.number("applied_index", status.applied_index.value).end();
+  json.number("applied_index", status.applied_index.value).number("durable_index", status.durable_index.value).end();
   out += '\n';
 }
 
