@@ -87,6 +87,19 @@ export function card(title, note, ...parts) {
 }
 
 /**
+ * Opens a modal dialog, which leaves the page when it is closed.
+ * @param {string} title
+ * @param {Part[]} parts
+ */
+export function showDialog(title, ...parts) {
+  const dialog = html("dialog", {"aria-label": title}, html("h2", {}, title), ...parts);
+  dialog.addEventListener("close", () => dialog.remove());
+  document.body.append(dialog);
+  dialog.showModal();
+  return dialog;
+}
+
+/**
  * Asks a question before something happens. True if the answer is yes.
  * @param {string} question
  * @param {string} effect  what would happen
@@ -101,19 +114,14 @@ export function ask(question, effect, yes) {
       html("button", {value: "yes"}, yes),
       html("button", {value: "no", class: "plain", autofocus: true}, "Cancel"),
     );
-    const dialog = html("dialog", {"aria-label": question}, html("h2", {}, question), html("p", {}, effect), form);
+    const dialog = showDialog(question, html("p", {}, effect), form);
     // The policy of the page allows no form to send anything, not even to its own dialog.
     form.addEventListener("submit", (event) => {
       event.preventDefault();
       const button = /** @type {HTMLButtonElement | null} */ (event.submitter);
       dialog.close(button?.value);
     });
-    dialog.addEventListener("close", () => {
-      dialog.remove();
-      answer(dialog.returnValue === "yes");
-    });
-    document.body.append(dialog);
-    dialog.showModal();
+    dialog.addEventListener("close", () => answer(dialog.returnValue === "yes"));
   });
 }
 

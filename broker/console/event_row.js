@@ -1,35 +1,72 @@
-// One event as a row of a table.
-import {html} from "./draw.js";
-import {memberText, shown, shownText} from "./json.js";
-import {clock, offsetOf} from "./text.js";
+// One event as a row of a table, and all of it in a dialog.
+import {html, showDialog} from "./draw.js";
+import {indented, memberText, members} from "./json.js";
+import {copyButton} from "./publish.js";
+import {clock, count, inText, offsetOf} from "./text.js";
+
+/** The heads of a row's cells. */
+export const kColumns = ["Time", "Topic", "Offset", "Id", "Key", "Source", "Data"];
 
 const kTombstone = "tombstone: the key is deleted";
 const kReason = "dead-letter-reason";
+const kRowCharactersMax = 400;
+
+/** @param {string} text */
+const shortened = (text) =>
+  text.length <= kRowCharactersMax ? text : `${text.slice(0, kRowCharactersMax)}… (${count(text.length)} characters)`;
 
 /** @param {any} event @param {string} line  its text, in which no number is rounded */
 export function eventRow(event, line) {
-  let data = shownText(String(event.data));
-  if (typeof event.data !== "string")
-    data = "data" in event ? shown(memberText(line, "data") ?? "") : shownText("base64 " + event.data_base64);
+  let data = event.data;
+  if (typeof data !== "string") data = "data" in event ? memberText(line, "data") : "base64 " + event.data_base64;
   const key = event.key ?? (event.key_base64 ? "base64 " + event.key_base64 : null);
   const headers = event.raw_headers ?? event.headers;
   const reason = event.headers?.[kReason];
-  return html(
+  const labelled = (/** @type {string} */ name, /** @type {string | null} */ text) =>
+    html("td", {class: "mono", "data-name": name, title: text}, text && html("bdi", {}, text));
+  const row = html(
     "tr",
-    {"data-cursor": event.cursor},
-    html("td", {class: "mono soft", title: event.time}, clock(event.time)),
-    html("td", {class: "topic", title: event.topic}, event.topic),
-    html("td", {class: "mono"}, offsetOf(event)),
-    html("td", {class: "mono id", title: event.id}, event.id ?? ""),
-    html("td", {class: "mono key", title: key}, key),
+    {"data-cursor": event.cursor, "data-topic": event.topic, "data-id": event.id, "data-source": event.source},
+    html("td", {}, html("button", {class: "time mono", "aria-haspopup": "dialog"}, clock(event.time))),
+    html("td", {title: event.topic}, event.topic),
+    labelled("offset", offsetOf(event)),
+    labelled("id", event.id),
+    labelled("key", key),
+    labelled("source", event.source),
     html(
       "td",
       {class: "mono value"},
-      event.tombstone ? html("i", {class: "soft"}, kTombstone) : data,
+      event.tombstone ? html("i", {class: "soft"}, kTombstone) : html("div", {class: "data"}, shortened(data)),
       event.last && html("div", {class: "soft"}, "last event: it closed the topic"),
       event.ttl && html("div", {class: "soft"}, `time to live: ${event.ttl}`),
       reason && html("div", {class: "bad"}, "dead letter: ", html("bdi", {}, reason)),
-      headers && shown(JSON.stringify(headers), "headers"),
+      headers && html("div", {class: "soft"}, shortened("headers: " + JSON.stringify(headers))),
     ),
   );
+  row.addEventListener("click", () => {
+    const selection = getSelection();
+    const endsSelection = selection?.type === "Range" && selection.containsNode(row, true);
+    if (!endsSelection) showEvent(event, line);
+  });
+  return row;
+}
+
+/**
+ * Every member that the broker has sent, under its name in the API. A dialog stays while new events push the row out.
+ * @param {any} event
+ * @param {string} line
+ */
+function showEvent(event, line) {
+  const fields = members(line).flatMap(({name, text}) => [
+    html("dt", {}, name),
+    html("dd", {class: "mono data"}, text.startsWith('"') ? JSON.parse(text) : indented(text)),
+  ]);
+  const close = html("button", {type: "button", autofocus: true, onclick: () => dialog.close()}, "Close");
+  const copy = copyButton("Copy as JSON", () => line);
+  const dialog = showDialog(
+    `${inText(event.topic)} ${offsetOf(event)}`,
+    html("div", {class: "buttons"}, close, copy),
+    html("dl", {tabindex: 0}, ...fields),
+  );
+  dialog.classList.add("event");
 }

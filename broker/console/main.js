@@ -59,6 +59,7 @@ async function show() {
   shown = name;
   stop();
   stop = () => {};
+  document.querySelector("dialog")?.close();
   // Each view gets a new root, so one that is still loading cannot write into the next.
   const root = html("div", {class: "view " + name});
   put(element("main"), root);
@@ -110,19 +111,42 @@ function showState() {
   const unhealthy = cluster.members.filter(
     (/** @type {any} */ member) => member.healthy === false && raft.nodes.get(member.node)?.away === null,
   );
+  const troubles = troublesOf(cluster);
   const parts = [
     `${size - away} of ${things(size, "node")}`,
     leads,
     ...(isLost ? [`${cluster.node} does not hear it`] : []),
     ...unhealthy.map((/** @type {any} */ member) => `${member.node} is not healthy`),
+    ...troubles,
     things(cluster.position, "event") + " published",
     rate(weir.rate),
   ];
-  if (own?.fsync_p99_us) parts.push(`flush ${duration(own.fsync_p99_us)}`);
-  const isWell = away === 0 && !isLost && unhealthy.length === 0;
-  put(element("state"), mark(name === null ? "bad" : isWell ? "good" : "warn"), parts.join(" · "));
+  if (own?.fsync_p99_us) parts.push(`flush p99 ${duration(own.fsync_p99_us)}`);
+  const isWell = away === 0 && !isLost && unhealthy.length === 0 && troubles.length === 0;
+  put(element("state"), mark(name === null || cluster.writes_refused ? "bad" : isWell ? "good" : "warn"), parts.join(" · "));
   say(element("news"), leads);
 }
+
+/**
+ * What this node reports of itself although all members are up, in its own words.
+ * @param {any} cluster
+ * @returns {string[]}
+ */
+function troublesOf(cluster) {
+  const {node, writes_refused, disk, throttled_by, bucket} = cluster;
+  const {cluster_warnings = [], setting_warnings = [], durability_warnings = []} = cluster;
+  return [
+    writes_refused && `writes are refused: ${writes_refused}`,
+    disk && `${node}: ${disk}`,
+    throttled_by && `publishers wait for packing on ${throttled_by}`,
+    // It qualifies what every view says of disks.
+    durability_warnings.length > 0 && `“on disk” is not durable here: ${durability_warnings.join("; ")}`,
+    ...cluster_warnings,
+    ...setting_warnings,
+    (bucket?.down || bucket?.trouble) && "the bucket fails",
+  ].filter(Boolean);
+}
+
 /** @param {string} kind */
 const mark = (kind) => html("span", {class: "mark " + kind, "aria-hidden": "true"}, kind === "good" ? "●" : "▲");
 

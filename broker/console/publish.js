@@ -95,6 +95,13 @@ function curlOf(weir, asked) {
   return curl(weir, targetOf(asked), ...headers, "--data-raw", quoted(asked.data));
 }
 
+/** @param {Headers} headers  of the response to a publish */
+function durabilityOf(headers) {
+  const claim = headers.get("Weir-Durability");
+  if (claim === "quorum-disk") return "on disk on a majority";
+  return claim === null ? "with unknown durability" : `but a power cut can lose it (durability ${claim})`;
+}
+
 /** @param {string} label @param {string} placeholder */
 const named = (label, placeholder) => ({
   name: label.toLowerCase(),
@@ -140,16 +147,14 @@ export function publishForm(weir, {onstored}) {
         said,
         stored.duplicate
           ? `Known: id ${stored.id} is ${place} since ${clock(stored.time)}. Nothing was stored twice.`
-          : `Stored as ${place}, on disk on a majority.`,
+          : `Stored as ${place}, ${durabilityOf(answer.headers)}.`,
       );
       if (!stored.duplicate && fields.id.value === `${first}-${number}`) fields.id.value = `${first}-${++number}`;
       onstored(stored);
     } catch (error) {
       said.className = "answer bad";
       if (!(error instanceof Refusal)) return put(said, String(error));
-      // Without a response, or with a proxy's, the outcome is unknown too.
-      const isUnknown = [0, 502, 504].includes(error.status);
-      put(said, `${isUnknown ? "Perhaps stored, perhaps not" : "Not stored"}: ${error.message}`);
+      put(said, `${error.isOutcomeUnknown ? "Perhaps stored, perhaps not" : "Not stored"}: ${error.message}`);
     }
   }
 

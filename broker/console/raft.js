@@ -181,7 +181,7 @@ export class Raft {
       // What came while nobody watched may be of any term.
       if (line.last_index > node.last) node.terms.set(node.last + 1, 0);
       [node.role, node.term, node.leader] = [line.role, line.term, line.leader];
-      [node.last, node.disk] = [line.last_index, line.last_index];
+      [node.last, node.disk] = [line.last_index, line.durable_index ?? line.applied_index];
       [node.commit, node.applied] = [line.commit_index, line.applied_index];
     }
     this.#tell({time: 0, seq: 0, event: "control", ...line});
@@ -330,7 +330,8 @@ export class Raft {
       node.role = member.role ?? "";
       node.leader = cluster.leader;
       node.term = member.term ?? (node.name === cluster.leader ? cluster.term : node.term);
-      node.disk = node.last = Math.max(node.last, member.match_index ?? member.last_index ?? 0);
+      node.last = Math.max(node.last, member.match_index ?? member.last_index ?? 0);
+      node.disk = Math.max(node.disk, member.match_index ?? 0);
       node.commit = Math.max(node.commit, member.commit_index ?? 0);
       node.applied = Math.max(node.applied, member.applied_index ?? 0);
     }

@@ -1,11 +1,18 @@
 // Finds stored events by id, key, offset or time, and the pages before and after them.
 import {memberText, members} from "./json.js";
 import {pathOf} from "./publish.js";
-import {clock, isPattern, offsetOf} from "./text.js";
+import {clock, fromClock, isPattern, list, offsetOf, things} from "./text.js";
+import {Refusal} from "./weir.js";
 
 /** @typedef {{lines: string[], note: string, isFound?: boolean}} Page  newest first; `isFound`: the first is the one */
+/** @typedef {{topic: string, source: string}} Place  where an id is unique */
 
 const kPageEvents = 50;
+/** A search for an id reads up to 20,000 events, or 20 MiB: a page has at most 1 MiB. */
+const kScanPageEvents = 1000;
+const kScanPagesMax = 20;
+/** Each source that is tried costs a linearizable read. */
+const kSourcesMax = 8;
 /** As the console writes them, or with other separators: 2468, 2,468, or 3:2,468 in partition 3. */
 const kOffset = /^(?:(\d+):)?(\d+|\d{1,3}(?:[,.'’_\s]\d{3})+)$/;
 
@@ -47,20 +54,69 @@ export class Search {
   }
 
   /** @param {string} from  an offset, a time, or `earliest` */
-  at(from) {
+  async at(from) {
     const [, partition = 0, offset] = kOffset.exec(from) ?? [];
-    if (offset === undefined) return this.#page(from, "asc", "There is no event from then on.");
-    return this.#event({partition: Number(partition), offset: Number(offset.replace(/\D/g, ""))});
+    if (offset === undefined) return this.#page(fromClock(from), "asc", "There is no event from then on.");
+    const page = this.#event({partition: Number(partition), offset: Number(offset.replace(/\D/g, ""))});
+    if (!/^\d\d?:\d\d$/.test(from)) return page;
+    const note = `Offset ${offset} of partition ${partition} was not found. For a time, add the seconds: ${from}:00`;
+    const found = await page.catch((error) => {
+      if (error instanceof Refusal && error.status !== 400 && error.status !== 404) throw error;
+    });
+    return found?.isFound ? found : {lines: [], note};
   }
 
-  /** @param {string} id @param {string} source @returns {Promise<Page>} */
-  async byId(id, source) {
-    const path = pathOf(this.#topic("An id")).replace("events", "ids");
-    const ofSource = source && `&source=${encodeURIComponent(source)}`;
-    const known = await this.#weir.get(`${path}?id=${encodeURIComponent(id)}${ofSource}`);
-    if (known.state === "published") return this.#event(known);
-    const state = known.deliver_at ? `belongs to an event that is due at ${clock(known.deliver_at, "s")}` : "is claimed";
-    return {lines: [], note: `This id ${state}.`};
+  /**
+   * The broker looks an id up only with its topic and source. What is not given is taken from events that are shown,
+   * and then from the latest ones, among which the id is also searched for.
+   * @param {string} id
+   * @param {string} source  empty for any
+   * @param {Place[]} shown  of the events on the screen that have this id
+   * @returns {Promise<Page>}
+   */
+  async byId(id, source, shown) {
+    const stops = this.#stops;
+    const own = this.isOneTopic ? [{topic: this.#patterns[0], source}] : [];
+    const known = await this.#lookUp(id, [...shown.filter((place) => !source || place.source === source), ...own]);
+    if (known) return known;
+    let [from, scanned] = ["latest", 0];
+    for (let pages = 0; pages < kScanPagesMax && stops === this.#stops; pages++) {
+      const {lines, cursor, isEnd} = await this.#read(from, "desc", kScanPageEvents);
+      const events = lines.map((line) => JSON.parse(line));
+      scanned += events.length;
+      const found = lines.filter((_, at) => events[at].id === id && (!source || events[at].source === source));
+      const among = `among the latest ${things(scanned, "event")}`;
+      if (found.length > 0) return {lines: found, isFound: true, note: `Found ${among}.`};
+      const filters = list(["id", ...(source ? ["source"] : []), ...(this.#key ? ["key"] : [])]);
+      if (isEnd || lines.length === 0) throw new Error(`No stored event has this ${filters}.`);
+      const sources = pages === 0 && !source ? [...new Set(events.flatMap((event) => event.source ?? []))] : [];
+      const guessed = await this.#lookUp(
+        id,
+        own.flatMap(({topic}) => sources.map((each) => ({topic, source: each}))),
+      );
+      if (guessed) return guessed;
+      from = `before:${cursor}`;
+    }
+    const remedy = own.length === 0 ? "choose its topic" : source ? "page from its time" : "enter its source too";
+    throw new Error(`This id is not among the latest ${things(scanned, "event")}. For an older one, ${remedy}.`);
+  }
+
+  /** @param {string} id @param {Place[]} places @returns {Promise<Page | null>} */
+  async #lookUp(id, places) {
+    for (const {topic, source} of places.slice(0, kSourcesMax)) {
+      const query = `?id=${encodeURIComponent(id)}` + (source && `&source=${encodeURIComponent(source)}`);
+      const known = await this.#weir.get(pathOf(topic).replace("events", "ids") + query).catch((error) => {
+        if (!(error instanceof Refusal && error.status === 404)) throw error;
+      });
+      if (!known) continue;
+      if (known.state === "published") {
+        const page = await (this.isOneTopic ? this : new Search(this.#weir, [topic], this.#key)).#event(known);
+        return this.isOneTopic ? page : {...page, lines: page.lines.slice(0, page.isFound ? 1 : 0)};
+      }
+      const due = known.deliver_at && `belongs to an event that is due at ${clock(known.deliver_at, "s")}`;
+      return {lines: [], note: `This id ${due || "is claimed"}.`};
+    }
+    return null;
   }
 
   /** @param {string | undefined} cursor  of the oldest event that is shown */
@@ -73,20 +129,14 @@ export class Search {
     return this.#page(cursor ? `after:${cursor}` : "earliest", "asc", "There are no newer events.");
   }
 
-  /** Ends the search for a rare key that is under way. */
+  /** Ends the search for an id or a rare key that is under way. */
   stop() {
     this.#stops++;
   }
 
-  /** @param {string} what */
-  #topic(what) {
-    if (this.isOneTopic) return this.#patterns[0];
-    throw new Error(`${what} belongs to one topic: choose it first.`);
-  }
-
   /** @param {{partition?: number, offset: number}} wanted @returns {Promise<Page>} */
   async #event(wanted) {
-    this.#topic("An offset");
+    if (!this.isOneTopic) throw new Error("An offset belongs to one topic: choose it first.");
     this.#partition = String(wanted.partition ?? 0);
     const {lines} = await this.#page(String(wanted.offset), "desc", "");
     const isFound = lines.length > 0 && JSON.parse(lines[0]).offset === wanted.offset;
@@ -96,14 +146,19 @@ export class Search {
 
   /** @param {string} from @param {"asc" | "desc"} order @param {string} ifEmpty @returns {Promise<Page>} */
   async #page(from, order, ifEmpty) {
-    const headers = {Accept: "application/json", Prefer: "full-cursors"};
     const stops = this.#stops;
-    const {text} = await this.#weir.request("GET", this.path({from, order, limit: String(kPageEvents)}), {headers});
-    const lines = members(memberText(text, "events") ?? "[]").map((member) => member.text);
+    const {lines, cursor, isEnd} = await this.#read(from, order, kPageEvents);
     if (lines.length > 0) return {lines: order === "asc" ? lines.reverse() : lines, note: ""};
     // Forward, a page can end before it has met a rare key.
+    return isEnd || stops !== this.#stops ? {lines, note: ifEmpty} : this.#page(`after:${cursor}`, order, ifEmpty);
+  }
+
+  /** @param {string} from @param {"asc" | "desc"} order @param {number} limit */
+  async #read(from, order, limit) {
+    const headers = {Accept: "application/json", Prefer: "full-cursors"};
+    const {text} = await this.#weir.request("GET", this.path({from, order, limit: String(limit)}), {headers});
     const {cursor, up_to_date} = JSON.parse(text);
-    const isOver = up_to_date || !cursor || stops !== this.#stops;
-    return isOver ? {lines, note: ifEmpty} : this.#page(`after:${cursor}`, order, ifEmpty);
+    const lines = members(memberText(text, "events") ?? "[]").map((member) => member.text);
+    return {lines, cursor, isEnd: Boolean(up_to_date || !cursor)};
   }
 }

@@ -3,6 +3,9 @@
 /** The broker's URL, with the path under which a proxy may serve it. The console's files are in its `/ui/`. */
 export const kBroker = new URL("..", import.meta.url).href.slice(0, -1);
 
+/** With each request, so that the list of connections can tell the console from clients. */
+export const kAgentHeader = {"Weir-Console": "1"};
+
 /** Longer than the pause between the heartbeats of any stream. */
 const kSilenceMsMax = 40_000;
 const kPauseMs = 500;
@@ -73,7 +76,7 @@ export class Stream {
     this.#request = new AbortController();
     const {signal} = this.#request;
     try {
-      const headers = {...this.#wanted.headers, Accept: "application/x-ndjson"};
+      const headers = {...this.#wanted.headers, ...kAgentHeader, Accept: "application/x-ndjson"};
       const response = await fetch(kBroker + this.#wanted.path(), {headers, signal});
       if (!response.ok || !response.body) return {why: await reason(response), status: response.status};
       this.#wanted.tell("open", "", response.status);

@@ -2,7 +2,7 @@
 // page little; the broker waits for a page that is paused, and nothing is missed.
 import {copyButton, curl} from "./publish.js";
 import {drawnLater, html, put, say} from "./draw.js";
-import {eventRow} from "./event_row.js";
+import {eventRow, kColumns} from "./event_row.js";
 import {Search, isFollowed} from "./search.js";
 import {Stream} from "./stream.js";
 import {count, list, things} from "./text.js";
@@ -37,7 +37,7 @@ export class Tail {
   #missedDeletions = false;
   #isHeld = false;
 
-  #from = html("input", {"aria-label": "From", value: "-20", list: "places", size: 12, spellcheck: "false"});
+  #from = html("input", {"aria-label": "From", value: "-20", list: "places", size: 14, spellcheck: "false"});
   #filters = {key: field("key"), id: field("id"), source: field("source of the id")};
   #hold = html(
     "button",
@@ -80,7 +80,7 @@ export class Tail {
       event.preventDefault();
       this.#go();
     });
-    const heads = ["Time", "Topic", "Offset", "Id", "Key", "Data"].map((name) => html("th", {scope: "col"}, name));
+    const heads = kColumns.map((name) => html("th", {scope: "col"}, name));
     this.#reading = html(
       "div",
       {},
@@ -89,7 +89,7 @@ export class Tail {
       html(
         "div",
         {class: "scrolls", tabindex: 0, role: "group", "aria-label": "Events"},
-        html("table", {class: "events"}, html("thead", {}, html("tr", {}, ...heads)), this.#rows),
+        html("table", {class: "events"}, html("thead", {class: "unseen"}, html("tr", {}, ...heads)), this.#rows),
       ),
     );
     this.element = html("div", {class: "tail"}, this.#limits, this.#reading);
@@ -105,6 +105,10 @@ export class Tail {
 
   #go() {
     this.stop();
+    const {key, id, source} = this.#filters;
+    const shown = [...this.#rows.rows]
+      .filter((row) => row.dataset.id === id.value)
+      .map(({dataset}) => ({topic: dataset.topic ?? "", source: dataset.source ?? ""}));
     [this.#lines, this.#count, this.#missed, this.#missedDeletions] = [[], 0, 0, false];
     put(this.#rows);
     say(this.#read, "");
@@ -113,10 +117,9 @@ export class Tail {
     this.#reading.hidden = readable.length === 0;
     if (this.#reading.hidden) return say(this.#limits, "This token may not read these events.");
     say(this.#limits, readable[0] === this.#pattern ? "" : `This token may read only ${list(readable)}.`);
-    const {key, id, source} = this.#filters;
     const from = this.#from.value.trim();
     this.#search = new Search(this.#weir, readable, key.value);
-    if (id.value !== "") this.#showPage(() => this.#search.byId(id.value, source.value));
+    if (id.value !== "") this.#showPage(() => this.#search.byId(id.value, source.value, shown));
     else if (source.value !== "") this.#tell("A source is a part of an id: enter that too.", true);
     else if (isFollowed(from)) this.#openStream(from || "latest");
     else this.#showPage(() => this.#search.at(from));
@@ -236,7 +239,7 @@ export class Tail {
 }
 
 /** @param {string} text */
-const noticeRow = (text) => html("tr", {class: "missing"}, html("td", {colspan: 6}, text));
+const noticeRow = (text) => html("tr", {class: "missing"}, html("td", {colspan: kColumns.length}, text));
 
 /**
  * What a gap leaves out.

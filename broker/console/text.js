@@ -70,6 +70,9 @@ export function size(bytes) {
   return kShort.format(bytes / 1024 ** power) + " " + ["", "KiB", "MiB", "GiB", "TiB"][power];
 }
 
+const two = (/** @type {number} */ number) => String(number).padStart(2, "0");
+const dayOf = (/** @type {Date} */ date) => `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())}`;
+
 /**
  * 14:07:31.204, in the time of the reader; with the day unless it is today.
  * @param {number | string | null | undefined} time  microseconds since 1970, or as the broker writes it
@@ -78,11 +81,22 @@ export function size(bytes) {
 export function clock(time, unit = "ms") {
   if (time === null || time === undefined) return "–";
   const date = new Date(typeof time === "number" ? time / 1000 : time);
-  const two = (/** @type {number} */ number) => String(number).padStart(2, "0");
   const text = `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`;
   const exact = unit === "ms" ? text + "." + String(date.getMilliseconds()).padStart(3, "0") : text;
-  if (date.toDateString() === new Date().toDateString()) return exact;
-  return `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())} ${exact}`;
+  return dayOf(date) === dayOf(new Date()) ? exact : `${dayOf(date)} ${exact}`;
+}
+
+/**
+ * Turns a time as clock() writes it into one that the broker reads. Any other text stays as it is.
+ * @param {string} text
+ */
+export function fromClock(text) {
+  const [, day, minute, second] = /^(?:(\d{4}-\d\d-\d\d)\s+)?(\d\d?:\d\d)(:\d\d(?:\.\d{1,3})?)?$/.exec(text) ?? [];
+  // 14:30 alone is an offset in partition 14.
+  if (!day && !second) return text;
+  const wanted = day ?? dayOf(new Date());
+  const date = new Date(`${wanted}T${minute.padStart(5, "0")}${second ?? ""}`);
+  return dayOf(date) === wanted ? date.toISOString() : text;
 }
 
 /**

@@ -6,7 +6,7 @@
 //   const stop = weir.watchClosely();                        // also heartbeats, appends, flushes, commits, traces
 import {Raft} from "./raft.js";
 import {Rights} from "./rights.js";
-import {Stream, kBroker, reason} from "./stream.js";
+import {Stream, kAgentHeader, kBroker, reason} from "./stream.js";
 import {TokenStore, bearer, takeCookieMark} from "./token.js";
 
 const kClusterEveryMs = 1000;
@@ -26,6 +26,20 @@ export class Refusal extends Error {
     super(message);
     this.status = status;
   }
+  /** There was no response, or a proxy's, or the broker has given up waiting: a change may have been made. */
+  get isOutcomeUnknown() {
+    return [0, 500, 502, 504].includes(this.status);
+  }
+}
+
+/**
+ * What to say of a change that has thrown.
+ * @param {string} what  such as "Seek"
+ * @param {unknown} error
+ */
+export function failure(what, error) {
+  const outcome = error instanceof Refusal && error.isOutcomeUnknown ? "may or may not have happened" : "failed";
+  return `${what} ${outcome}: ${/** @type {Error} */ (error).message}.`;
 }
 
 /** @typedef {{at: number, position: number}} Reached  how many events there were at a time of performance.now() */
@@ -103,10 +117,10 @@ export class Weir {
       const response = await fetch(kBroker + path, {
         method,
         body,
-        headers: {...bearer(token), ...headers},
+        headers: {...bearer(token), ...kAgentHeader, ...headers},
         signal: control.signal,
       });
-      if (response.ok) return {status: response.status, text: await response.text()};
+      if (response.ok) return {status: response.status, headers: response.headers, text: await response.text()};
       const why = await reason(response);
       // A refusal of another token than the login's says nothing about the login.
       const isOfLogin = token === this.#store.token && !headers.Authorization;

@@ -15,6 +15,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 import npm  # noqa: E402  (the path comes first)
+from broker_client import BrokerClient  # noqa: E402
 from browser import Browser  # noqa: E402  (the path comes first)
 from cluster import Cluster, wait_until  # noqa: E402
 
@@ -144,6 +145,27 @@ class Console(unittest.TestCase):
             return f" {self.broker.status()['position']:,} events " in self.browser.run(STATE)
 
         wait_until(is_exact, 30, lambda: f"the number of events in {self.browser.run(STATE)}")
+
+    def test_a_console_and_the_members_that_serve_it_are_no_clients(self):
+        self.show("clients")
+        for broker in self.cluster:
+            broker.client.close()
+        idle, impostor = BrokerClient(self.broker.http_port), BrokerClient(self.broker.http_port)
+        self.addCleanup(idle.close)
+        self.addCleanup(impostor.close)
+        idle.get("/healthz")
+        impostor.request("POST", "/v1/events/busy", "1", {"Weir-Console": "1"})
+        ports = [str(client.connection.sock.getsockname()[1]) for client in (impostor, idle)]
+        card = "[aria-label=Connections]"
+
+        def listed():
+            self.browser.press(f"{card} button", "Refresh")
+            return re.findall(r":(\d+) · \w+ to", self.browser.wait_for_text(card, "These are"))
+
+        wait_until(lambda: listed() == ports, 30, lambda: self.browser.wait_for_text(card, ""), every_s=0.2)
+        self.browser.wait_for_text(card, r"These are 2 of 2\. Not shown: \d+ of consoles and members")
+        self.browser.press(f"{card} label", " consoles and members too")
+        self.browser.wait_for_text(card, rf"member to (?!{self.broker.name})n\d")
 
     def test_an_election_is_seen_saved_and_opened(self):
         self.show("timeline")

@@ -3,7 +3,7 @@ import {card, html, put, say} from "../draw.js";
 import {clock, count, rate, size, things} from "../text.js";
 
 /** @typedef {import("../weir.js").Weir} Weir */
-/** @typedef {{topics: number, events: number, bytes: number, published: number}} Totals */
+/** @typedef {{topics: number, events: number, bytes: number, published: number, isCompacted?: boolean}} Totals */
 /** @typedef {{name: string, pattern: string, totals: Totals}} Entry  A branch's name ends with a slash. */
 
 const kEveryMs = 2000;
@@ -119,10 +119,10 @@ export class LevelCard {
     /** @type {Entry[]} */
     const page = [
       ...branches.map((/** @type {any} */ totals) => ({name: totals.prefix, pattern: totals.prefix + "**", totals})),
-      ...topics.map((/** @type {any} */ {topic, events, bytes, next_offset, published = next_offset}) => ({
+      ...topics.map((/** @type {any} */ {topic, events, bytes, next_offset, published = next_offset, in_force}) => ({
         name: topic,
         pattern: topic,
-        totals: {topics: 1, events, bytes, published},
+        totals: {topics: 1, events, bytes, published, isCompacted: in_force?.compact},
       })),
     ].sort((a, b) => (a.name < b.name ? -1 : 1));
     // No pattern stands for the topics that begin with some letters.
@@ -138,7 +138,8 @@ export class LevelCard {
     [this.#back.hidden, this.#next.hidden] = [this.#pages.length === 1, nextAfter === ""];
     this.#back.disabled = this.#next.disabled = false;
     const whose = this.#weir.rights?.within("sub", "**")[0] === "**" ? "" : "Only what this token may see is counted.";
-    say(this.#said, (isSlow ? `As of ${clock(Date.now() * 1000, "s")}. ` : "") + whose);
+    const asOf = isSlow ? `As of ${clock(Date.now() * 1000, "s")}. ` : "";
+    say(this.#said, `${asOf}Events and sizes include what compaction has removed. ${whose}`);
     this.#measure();
     this.#draw();
   }
@@ -172,7 +173,7 @@ export class LevelCard {
       pattern === "" ? "p" : "a",
       {class: "row", href: pattern === "" ? null : linkTo(pattern), "aria-current": pattern === this.#chosen && "true"},
       html("span", {}, name, !isTopic && html("small", {}, " " + things(totals.topics, "topic"))),
-      html("span", {}, count(totals.events)),
+      html("span", {}, (totals.isCompacted ? "≤ " : "") + count(totals.events)),
       html("span", {}, perSecond > 0 ? rate(perSecond) : ""),
       html("span", {}, size(totals.bytes)),
     );

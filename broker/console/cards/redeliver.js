@@ -1,6 +1,7 @@
 // The two ways to give a group events again: seek, and replay of its dead letters. Both ask first.
 import {ask, card, html, say} from "../draw.js";
-import {count, isPattern, things} from "../text.js";
+import {count, fromClock, isPattern, things} from "../text.js";
+import {failure} from "../weir.js";
 
 /** @typedef {import("../weir.js").Weir} Weir */
 /** @typedef {import("../progress.js").Group} Group */
@@ -30,7 +31,7 @@ function actionForm(verb, act, ...fields) {
       say(said, await act((text) => say(said, text)));
     } catch (error) {
       said.classList.add("bad");
-      say(said, `${verb} failed: ${/** @type {Error} */ (error).message}.`);
+      say(said, failure(verb, error));
     }
     isBusy = false;
   };
@@ -54,7 +55,7 @@ export function seekCard(weir, name) {
       "All leases are cancelled. Events before that point are skipped, even if they are unfinished. " +
       "Events after it are delivered, even if they were finished.";
     if (!(await ask(`Move ${name} to ${place}?`, effect, `Move ${name}`))) return "";
-    const change = isOffset ? {offset: Number(wanted), topic: named} : {cursor: wanted};
+    const change = isOffset ? {offset: Number(wanted), topic: named} : {cursor: fromClock(wanted)};
     return `Moved to the cursor ${(await weir.send("PUT", groupPath(name), change)).cursor}.`;
   }
 

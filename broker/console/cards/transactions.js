@@ -1,6 +1,7 @@
 // The transactions of Kafka's clients that are open or being published. An open one can be aborted.
 import {ask, card, html, put, say} from "../draw.js";
 import {age, count, size, things, urlName} from "../text.js";
+import {failure} from "../weir.js";
 
 /**
  * @typedef {{id?: string, id_base64?: string, state: string, number: string, age_ms: number, timeout_ms: number,
@@ -38,7 +39,7 @@ export function transactionsCard(weir) {
       await weir.send("DELETE", `/v1/transaction?id=${urlName(id, id_base64)}&number=${number}`);
       put(result, "The transaction of ", html("bdi", {}, nameOf(transaction)), " was aborted.");
     } catch (error) {
-      put(result, html("span", {class: "bad"}, `Abort failed: ${/** @type {Error} */ (error).message}.`));
+      put(result, html("span", {class: "bad"}, failure("Abort", error)));
     }
   }
 

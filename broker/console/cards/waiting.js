@@ -2,6 +2,7 @@
 // Each can be retried, dead-lettered or skipped.
 import {ask, card, html, put, say} from "../draw.js";
 import {age, clock, count, offsetOf, things} from "../text.js";
+import {failure} from "../weir.js";
 
 /** @typedef {import("../progress.js").Group} Group */
 /** @typedef {import("../progress.js").Waiting} Waiting */
@@ -38,7 +39,7 @@ export function waitingCard(weir, name) {
       await weir.send("POST", `/v1/groups/${name}/waiting`, {cursor: cursorOf(range), action});
       put(result, `${nameOf(range)} ${outcome}.`);
     } catch (error) {
-      put(result, html("span", {class: "bad"}, `${verb} failed: ${/** @type {Error} */ (error).message}.`));
+      put(result, html("span", {class: "bad"}, failure(verb, error)));
     }
   }
 

@@ -84,7 +84,7 @@ export function summary(way, id) {
   const parts = [`${way.topic} ${count(way.offset)}${id === "" ? "" : `, id ${id}`}: `];
   parts.push(way.committed === null ? "not committed" : `stored on a majority after ${duration(way.committed)}`);
   parts.push(
-    way.delivered === null ? "; nobody reads it yet." : `, seen by its first reader after ${duration(way.delivered)}.`,
+    way.delivered === null ? "; no reader was seen." : `, seen by its first reader after ${duration(way.delivered)}.`,
   );
   return parts.join("");
 }

@@ -1,6 +1,7 @@
 // Who is connected to any member, who causes the load and who lags; and the users who are signed out or banned.
 import {ask, card, html, put, say} from "../draw.js";
 import {clock, count, size} from "../text.js";
+import {failure} from "../weir.js";
 
 export const title = "Clients";
 
@@ -8,12 +9,14 @@ export const title = "Clients";
 /**
  * @typedef {{id: string, node: string, protocol: string, address: string, principal: string | null, since: string,
  *   events_in: number, events_out: number, bytes_in: number, bytes_out: number, behind: number,
- *   subscriptions: {topics: string[]}[]}} Connection
+ *   subscriptions: {topics: string[]}[], agent?: string}} Connection
  * @typedef {{subject: string, until: string, ban: boolean}} Revocation
  */
 
 /** The others are found by sorting and filtering. */
 const kRowsMax = 50;
+/** Connections of consoles and members are dropped from a page, so it has room for them. */
+const kPageRows = 200;
 const kTopicsMax = 3;
 const kUser = "jwt:";
 const kOrders = [
@@ -25,6 +28,13 @@ const kOrders = [
 
 const pathOf = (/** @type {string} */ subject) => "/v1/revocations?subject=" + encodeURIComponent(subject);
 const messageOf = (/** @type {unknown} */ error) => /** @type {Error} */ (error).message;
+
+/**
+ * As the broker counts `overhead`.
+ * @param {Connection} connection
+ */
+const isOverhead = ({agent, events_in, events_out, subscriptions}) =>
+  agent !== undefined && events_in + events_out + subscriptions.length === 0;
 
 /** @param {string} name @param {string} label @param {() => void} onclick */
 const action = (name, label, onclick) =>
@@ -58,6 +68,7 @@ function connectionList(weir, revoke) {
   const sort = html("select", {name: "sort", "aria-label": "Order", onchange: () => load()}, ...options);
   const principal = html("input", {name: "principal", "aria-label": "Principal", placeholder: "token, or jwt:ann"});
   const topic = html("input", {name: "topic", "aria-label": "Topic", placeholder: "reads this topic"});
+  const withOwn = html("input", {type: "checkbox", name: "own", onchange: () => load()});
   const body = html("tbody");
   const more = html("p", {class: "note"});
   const said = html("p", {class: "bad", role: "status"});
@@ -65,13 +76,17 @@ function connectionList(weir, revoke) {
 
   async function load() {
     const number = ++newest;
-    const query = new URLSearchParams({all: "true", limit: String(kRowsMax), sort: sort.value});
+    const query = new URLSearchParams({all: "true", limit: String(kPageRows), sort: sort.value});
     for (const field of [principal, topic]) if (field.value !== "") query.set(field.name, field.value);
     try {
-      const {connections, total, unreachable} = await weir.get("/v1/connections?" + query);
+      const {connections, total, overhead = 0, unreachable} = await weir.get("/v1/connections?" + query);
       if (number !== newest) return;
-      put(body, ...connections.map((/** @type {Connection} */ each) => row(each, close, ban)));
-      say(more, `These are ${count(connections.length)} of ${count(total)}.`);
+      /** @type {Connection[]} */
+      const listed = connections.filter((/** @type {Connection} */ each) => withOwn.checked || !isOverhead(each));
+      const hidden = withOwn.checked ? 0 : overhead;
+      put(body, ...listed.slice(0, kRowsMax).map((each) => row(each, close, ban)));
+      const own = hidden > 0 ? ` Not shown: ${count(hidden)} of consoles and members, without events.` : "";
+      say(more, `These are ${count(body.rows.length)} of ${count(total - hidden)}.${own}`);
       say(said, unreachable.length === 0 ? "" : `No response from ${unreachable.join(", ")}.`);
     } catch (error) {
       if (number === newest) say(said, `The connections cannot be listed: ${messageOf(error)}.`);
@@ -84,7 +99,7 @@ function connectionList(weir, revoke) {
       await weir.send("DELETE", "/v1/connections/" + encodeURIComponent(id));
       await load();
     } catch (error) {
-      say(said, `Closing it failed: ${messageOf(error)}.`);
+      say(said, failure("Closing it", error));
     }
   }
   const ban = (/** @type {string} */ subject) => revoke(subject, true).then(load);
@@ -92,15 +107,16 @@ function connectionList(weir, revoke) {
     event.preventDefault();
     load();
   };
-  const form = html("form", {onsubmit: submit}, sort, principal, topic, html("button", {}, "Refresh"));
+  const own = html("label", {}, withOwn, " consoles and members too");
+  const form = html("form", {onsubmit: submit}, sort, principal, topic, html("button", {}, "Refresh"), own);
   const names = ["Principal", "From", "Since", "Published", "Received", "Behind", "Reads"];
-  const note = "Of all members. Events and bytes count since each connection began.";
+  const note = "Of all members. Counts begin with each connection. Published includes refused events.";
   return {element: card("Connections", note, form, said, table(names, body), more), load};
 }
 
 /** @param {Connection} connection @param {(each: Connection) => void} close @param {(subject: string) => void} ban */
 function row(connection, close, ban) {
-  const {principal, address, protocol, node, behind} = connection;
+  const {principal, address, protocol, agent, node, behind} = connection;
   const topics = [...new Set(connection.subscriptions.flatMap((each) => each.topics))];
   const reads = topics.slice(0, kTopicsMax).join(" ") + (topics.length > kTopicsMax ? " …" : "");
   const subject = principal?.startsWith(kUser) ? principal.slice(kUser.length) : "";
@@ -110,7 +126,7 @@ function row(connection, close, ban) {
     "tr",
     {},
     html("th", {scope: "row"}, html("b", {}, principal ?? "–")),
-    html("td", {"data-name": "From"}, address, html("span", {class: "soft"}, ` · ${protocol} to ${node}`)),
+    html("td", {"data-name": "From"}, address, html("span", {class: "soft"}, ` · ${agent ?? protocol} to ${node}`)),
     html("td", {"data-name": "Since"}, clock(connection.since, "s")),
     traffic("Published", connection.events_in, connection.bytes_in),
     traffic("Received", connection.events_out, connection.bytes_out),
@@ -146,8 +162,11 @@ function revocationList(weir) {
   }
   /** @param {string} method @param {string} name @param {object} [value] */
   async function change(method, name, value) {
-    say(said, "");
-    await weir.send(method, pathOf(name), value).catch((error) => say(said, `That has failed: ${error.message}.`));
+    try {
+      say(said, (await weir.send(method, pathOf(name), value))?.warning ?? "");
+    } catch (error) {
+      say(said, failure("The change", error));
+    }
     await load();
   }
   /** @param {string} name @param {boolean} ban */

@@ -2,7 +2,7 @@
 import {bucketCard} from "../cards/bucket.js";
 import {ask, card, drawnLater, html, put, say} from "../draw.js";
 import {age, count, duration, list, size} from "../text.js";
-import {consoleOf} from "../weir.js";
+import {consoleOf, failure} from "../weir.js";
 
 export const title = "Cluster";
 
@@ -47,7 +47,7 @@ async function report(place, change, done) {
     say(place, done(response));
   } catch (error) {
     place.className = "answer bad";
-    say(place, `Refused: ${/** @type {Error} */ (error).message}.`);
+    say(place, failure("The change", error));
   }
 }
 
@@ -188,12 +188,11 @@ function digests(weir) {
     say(said, "comparing…");
     try {
       const {index, digest, agree, differ, unreachable} = await weir.send("POST", "/v1/cluster/verify");
-      const parts = [
-        `${list(agree)} ${agree.length === 1 ? "has" : "have"} the same data up to entry ${count(index)}: ${digest}.`,
-      ];
+      const who = agree.length > 1 ? `${list(agree)} have the same` : `Only ${agree[0] ?? "this node"} has this`;
+      const parts = [`${who} data up to entry ${count(index)}: ${digest}.`];
       if (differ.length > 0) parts.push(`${list(differ)} differ!`);
       if (unreachable.length > 0) parts.push(`${list(unreachable)} did not answer.`);
-      said.className = differ.length > 0 ? "bad" : unreachable.length > 0 ? "warn" : "good";
+      said.className = differ.length > 0 ? "bad" : unreachable.length > 0 ? "warn" : agree.length > 1 ? "good" : "";
       say(said, parts.join(" "));
     } catch (error) {
       said.className = "bad";

@@ -93,7 +93,7 @@ class TimelineView {
     const legend = html(
       "p",
       {class: "legend signs"},
-      html("span", {}, html("i", {class: "warn"}, "188 ms"), " without a leader"),
+      html("span", {}, html("i", {class: "warn"}, "duration"), " without a leader"),
       ...Object.values(kMarks).map((mark) =>
         html("span", {}, html("i", {class: mark.kind}, mark.sign), " ", mark.name),
       ),

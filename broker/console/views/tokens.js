@@ -2,6 +2,7 @@
 import {ask, card, html, put, say} from "../draw.js";
 import {copyButton} from "../publish.js";
 import {clock, count} from "../text.js";
+import {failure} from "../weir.js";
 
 export const title = "Tokens";
 
@@ -68,7 +69,7 @@ function tokenList(weir) {
     const effect = "Its requests are refused and its streams end within a second. This cannot be undone.";
     if (!(await ask(`Remove the token ${name}?`, effect, `Remove ${name}`))) return;
     say(said, "");
-    await weir.send("DELETE", pathOf(name)).catch((error) => say(said, `Removing ${name} failed: ${error.message}.`));
+    await weir.send("DELETE", pathOf(name)).catch((error) => say(said, failure(`Removing ${name}`, error)));
     await load();
   }
   search.addEventListener("input", draw);
@@ -114,7 +115,7 @@ function creation(weir, created) {
       put(said, "The token is shown only this once:", html("p", {class: "mono open"}, token), copy);
       form.reset();
     } catch (error) {
-      put(said, html("p", {class: "bad"}, `No token: ${/** @type {Error} */ (error).message}.`));
+      put(said, html("p", {class: "bad"}, failure("Creating the token", error)));
     }
     created();
   };

@@ -16,7 +16,7 @@ export const title = "Topics";
 
 const kEveryMs = 2000;
 /** For this, a node goes through much more than is shown. */
-const kIdsEveryMs = 10_000;
+const kDuplicatesEveryMs = 10_000;
 
 /**
  * @param {HTMLElement} root
@@ -26,12 +26,12 @@ const kIdsEveryMs = 10_000;
 export function start(root, weir) {
   const name = html("h2");
   const facts = html("p", {class: "note"});
-  const ids = html("span");
-  const countIds = async () => say(ids, await describeIds(weir));
-  const level = new LevelCard(weir, ids);
+  const duplicates = html("span");
+  const countDuplicates = async () => say(duplicates, await describeDuplicates(weir));
+  const level = new LevelCard(weir, duplicates);
   const tail = new Tail(weir);
   const writable = weir.rights?.patterns("pub") ?? [];
-  const form = publishForm(weir, {onstored: countIds});
+  const form = publishForm(weir, {onstored: countDuplicates});
 
   let chosen = "";
   async function showFacts() {
@@ -55,7 +55,7 @@ export function start(root, weir) {
   addEventListener("hashchange", onhash);
   const timers = [
     setInterval(() => !document.hidden && showFacts(), kEveryMs),
-    setInterval(() => !document.hidden && countIds(), kIdsEveryMs),
+    setInterval(() => !document.hidden && countDuplicates(), kDuplicatesEveryMs),
   ];
 
   root.append(level.element, html("section", {"aria-label": "Events"}, name, facts, tail.element));
@@ -64,7 +64,7 @@ export function start(root, weir) {
     root.appendChild(card("Publish", note, form.element)).classList.add("wide");
   }
   open();
-  countIds();
+  countDuplicates();
   return () => {
     removeEventListener("hashchange", onhash);
     timers.forEach((timer) => clearInterval(timer));
@@ -95,7 +95,7 @@ function describe(topic) {
   const kept = `${which} kept ${limits.length === 0 ? "for ever" : "up to " + limits.join(", ")}`;
   const [first, last] = [topic.first_offset, topic.next_offset - 1].map(count);
   const within = partitions ? ` in ${things(partitions, "partition")}` : "";
-  const held = partitions ? things(topic.events, "event") + within : `Offsets ${first} to ${last}`;
+  const held = partitions ? (compact ? "At most " : "") + things(topic.events, "event") + within : `Offsets ${first} to ${last}`;
   const range = topic.events === 0 ? `Empty${within}.` : `${held}, the last at ${clock(topic.last_time)}.`;
   const closed = topic.closed ? " Closed: it takes no new events." : "";
   const delayed = topic.delayed ? ` Scheduled for later: ${things(topic.delayed, "event")}.` : "";
@@ -104,14 +104,12 @@ function describe(topic) {
 }
 
 /**
- * How many ids the node remembers, if the token may see its metrics.
+ * Empty unless the token may see the metrics.
  * @param {Weir} weir
  */
-async function describeIds(weir) {
-  const value = await weir.metrics();
-  const ids = value("weir_ids") + value("weir_id_runs_ids");
-  const refused = things(value("weir_events_duplicate_total"), "duplicate");
-  return Number.isNaN(ids) ? "" : `${things(ids, "id")} remembered, ${refused} refused since this node started.`;
+async function describeDuplicates(weir) {
+  const duplicates = (await weir.metrics())("weir_events_duplicate_total");
+  return Number.isNaN(duplicates) ? "" : `${things(duplicates, "duplicate")} seen since this node started.`;
 }
 
 /** @param {Weir} weir @param {string} pattern */
