@@ -85,13 +85,37 @@ TEST(Notify, NoSignsOfLifeUnlessThisProcessIsWatched) {
   EXPECT_EQ(manager.heard(), "");
 }
 
+/// The descriptor that the next socket gets.
+[[nodiscard]] int next_descriptor() {
+  const int probe = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  ::close(probe);
+  return probe;
+}
+
 TEST(Notify, NothingIsSentWithoutAManager) {
-  for (const std::string& name : {std::string(), std::string("@"), std::string("relative"),
-                                  testing::TempDir() + "weir-nobody-" + std::to_string(::getpid())}) {
+  const ServiceManager bystander;
+  const int unused = next_descriptor();
+  const std::string bare = bystander.name().substr(1);
+  const std::string too_long = bystander.name() + std::string(sizeof(sockaddr_un::sun_path), 'x');
+  for (const std::string& name : {std::string(), std::string("@"), bare, "?" + bare, too_long}) {
     Notify notify(variables({{"NOTIFY_SOCKET", name}, {"WATCHDOG_USEC", "1"}}));
     notify.ready();
     notify.tick();
+    EXPECT_EQ(next_descriptor(), unused) << "a socket is open for " << name;
+    EXPECT_EQ(bystander.heard(), "") << name;
   }
+  const Notify managed(variables({{"NOTIFY_SOCKET", bystander.name()}}));
+  EXPECT_NE(next_descriptor(), unused) << "a socket would have been noticed";
+}
+
+TEST(Notify, ManagerThatWasAwayHearsOnlyWhatComesLater) {
+  const std::string name = ServiceManager().name();
+  const Notify notify(variables({{"NOTIFY_SOCKET", name}}));
+  notify.status("nobody listens");
+  const ServiceManager manager;
+  notify.ready();
+  EXPECT_EQ(manager.heard(), "READY=1");
+  EXPECT_EQ(manager.heard(), "");
 }
 
 }  // namespace
