@@ -115,6 +115,13 @@ BOUNDED_POLLS = {
     ("tests/clients_js/cluster.js", "waitUntil"),
     ("tests/e2e/broken_cluster.mjs", "until"),
 }
+# These wait for no result: the time that passes is the fault that they inject.
+INJECTED_DELAYS = {
+    ("tests/cluster/groups/transform_test.py", "kill_one"),
+    ("tests/cluster/load/soak.py", "pause"),
+    ("tests/cluster/operating/surroundings_test.py", "test_members_that_were_all_suspended_go_on"),
+    ("tests/support/s3_stand_in_server.py", "serve"),
+}
 # It makes a broker's system calls slow, and waits for nothing.
 SLOW_ON_PURPOSE = "tests/support/slow_machine.cpp"
 
@@ -419,7 +426,10 @@ def commented_out_code(source):
                 yield number, "commented-out code: git remembers it"
 
 
-SLEEP = re.compile(r"\b(sleep_for|sleep_until|usleep|nanosleep)\b|\btime\.sleep\b|(?<![\w.])sleep\(|^\s*sleep \d")
+SLEEP = re.compile(
+    r"\b(sleep_for|sleep_until|usleep|nanosleep)\b|\btime\.sleep\b|(?<![\w.])sleep\(|^\s*sleep \d"
+    r"|^\s*(threading\.)?Event\(\)\.wait\([^)]"
+)
 JS_SLEEP = re.compile(r"\b(setTimeout|setInterval|waitForTimeout|AbortSignal\.timeout|sleep)\(|timers/promises")
 JS_FUNCTION = re.compile(r"^(?:export )?(?:async )?function (\w+)\(.*?^\}", re.M | re.S)
 
@@ -431,7 +441,7 @@ def sleeping_tests(source):
     allowed = set()
     if tree := source.python_tree():
         for node in ast.walk(tree):
-            if isinstance(node, ast.FunctionDef) and (str(source.path), node.name) in BOUNDED_POLLS:
+            if isinstance(node, ast.FunctionDef) and (str(source.path), node.name) in BOUNDED_POLLS | INJECTED_DELAYS:
                 allowed.update(range(node.lineno, node.end_lineno + 1))
     for function in JS_FUNCTION.finditer(source.text) if is_js else ():
         if (str(source.path), function[1]) in BOUNDED_POLLS:

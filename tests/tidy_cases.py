@@ -104,6 +104,7 @@ BAD = [
     ("commented_out_code", "broker/replica.cpp", "  // send(message);\n"),
     ("sleeping_tests", "tests/broker/x_test.cpp", "std::this_thread::sleep_for(1s);\n"),
     ("sleeping_tests", "tests/cluster/x_test.py", "import time\ntime.sleep(1)\n"),
+    ("sleeping_tests", "tests/cluster/x_test.py", "import threading\nthreading.Event().wait(0.5)\n"),
     ("sleeping_tests", "tests/support/cluster.py", "import time\n\n\ndef start():\n    time.sleep(1)\n"),
     ("sleeping_tests", "tests/clients_js/x_test.js", "setTimeout(() => control.abort(), 20);\n"),
     ("sleeping_tests", "tests/clients_js/cluster.js", "function waitUntil() {\n}\nsetInterval(beat, 100);\n"),
@@ -155,6 +156,7 @@ CLEAN = [
     ("broker/a.hpp", class_of(25)),
     ("tests/clients_js/cluster.js", "export async function waitUntil(holds) {\n  setTimeout(holds, 10);\n}\n"),
     ("tests/support/cluster.py", "import time\n\n\ndef wait_until(condition):\n    time.sleep(0.01)\n"),
+    ("tests/cluster/load/soak.py", "import threading\n\n\ndef pause():\n    threading.Event().wait(1)\n"),
     ("tests/cluster/x_test.py", "skips.skip('no root')\n"),
     ("docs/design/one_copy.md", "# One copy\n\nSee `docs/work/` and $HOME/x.\n"),
 ]
