@@ -15,6 +15,7 @@
 
 #include "broker/http/connection/feeds.hpp"
 #include "tests/support/core/node_fixture.hpp"
+#include "values/event_marks.hpp"
 
 namespace weir::broker::http {
 namespace {
@@ -31,7 +32,7 @@ class Subscriber final : public FeedTransport {
     if (step.removal) { ++removal_count; }
     if (step.gap) { gaps.push_back(*step.gap); }
     for (const ReadEvent& event : step.events) { got.push_back(event.position); }
-    if (step.renews_cursor) { ++caught_up_count; }
+    if (step.renews_cursor) { caught_up_after.push_back(got.size()); }
     if (step.finished) { EXPECT_TRUE(delivery().is_closed() || removal_count > 0); }
     on_step();
   }
@@ -52,19 +53,35 @@ class Subscriber final : public FeedTransport {
   std::optional<std::uint64_t> credit;  ///< all that it has given
   std::vector<Position> got;
   std::vector<Gap> gaps;
+  std::vector<std::size_t> caught_up_after;  ///< for each `caught-up`, how many events it had by then
   int step_count = 0;
   int removal_count = 0;
-  int caught_up_count = 0;
   std::function<void()> on_step = [] {};
 };
 
+/// A request whose events are marked as those of `POST /v1/batch` are.
+raft::Bytes atomic_batch_of(const std::vector<test::Event>& events) {
+  const wire::PublishView request = test::view_of({.events = events});
+  wire::PublishBuilder builder;
+  for (std::uint32_t index = 0; index < request.event_count(); ++index) {
+    const std::string mark = "0123456789abcdef " + std::to_string(index) + ' ' + std::to_string(events.size());
+    wire::EventView event = request.event(index);
+    event.headers.push_back({values::kBatchMark, mark});
+    builder.add(event);
+  }
+  return builder.finish().value();
+}
+
 class LiveDelivery : public testing::Test {
  protected:
+  enum class Marks : std::uint8_t { none = 1, batch = 2 };
   struct Stored {
     std::string topic;
     std::string key;
     Offset offset;
     Position position;
+    std::size_t request = 0;
+    bool leaves_batch_open = false;  ///< its index is not the last of its batch
   };
 
   LiveDelivery() {
@@ -98,21 +115,25 @@ class LiveDelivery : public testing::Test {
   }
 
   /// Leaves the net thread alone.
-  void publish(const std::vector<test::Event>& events) {
-    const std::size_t place = alone.publish({.events = events});
+  void publish(const std::vector<test::Event>& events, Marks marks = Marks::none) {
+    const std::size_t place = marks == Marks::batch ? alone.write(*to_write_request(atomic_batch_of(events)))
+                                                    : alone.publish({.events = events});
     run_core();
     for (int ticks = 0; ticks < 100 && alone.outcomes.at(place).empty(); ++ticks) {
       alone.tick();
       run_core();
     }
-    if (alone.outcomes.at(place).starts_with("topic_closed")) { return; }
-    std::istringstream results(alone.outcomes.at(place));
+    // Nothing is stored if a topic is closed, or has just lost its partitions.
+    const std::string& outcome = alone.outcomes.at(place);
+    if (outcome.starts_with("topic_closed") || outcome.starts_with("moved_on")) { return; }
+    std::istringstream results(outcome);
     std::string result;
     for (const test::Event& event : events) {
-      ASSERT_TRUE(results >> result && result.contains('@')) << alone.outcomes.at(place);
+      ASSERT_TRUE(results >> result && result.contains('@')) << outcome;
       if (result.ends_with('d')) { continue; }
       log.push_back({event.topic, event.key, Offset{std::stoull(result)},
-                     Position{std::stoull(result.substr(result.find('@') + 1))}});
+                     Position{std::stoull(result.substr(result.find('@') + 1))}, place,
+                     marks == Marks::batch && &event != &events.back()});
     }
   }
   void remove(const std::string& topic) {
@@ -162,6 +183,23 @@ class LiveDelivery : public testing::Test {
     }
     ASSERT_TRUE(got == subscriber.got.end()) << plan.selector->text() << "has also got " << got->value;
   }
+
+  [[nodiscard]] const Stored& stored_at(Position position) const {
+    return *std::ranges::lower_bound(log, position, {}, &Stored::position);
+  }
+  /// By the rule of docs/api/batches.md, it has applied no part of a batch, and holds none back while it is idle.
+  void check_batches(const Subscriber& subscriber) const {
+    const std::vector<Position>& got = subscriber.got;
+    for (const std::size_t count : subscriber.caught_up_after) {
+      if (count == 0 || count == got.size()) { continue; }
+      ASSERT_NE(stored_at(got[count - 1]).request, stored_at(got[count]).request) << "before " << got[count].value;
+    }
+    if (subscriber.feed->is_live() && !got.empty() && stored_at(got.back()).leaves_batch_open) {
+      ASSERT_EQ(subscriber.caught_up_after.back(), got.size()) << "nothing ends the batch of " << got.back().value;
+    }
+  }
+  /// Requires that nobody has subscribed.
+  void limit_channels(std::size_t events_max) { thread->live().router() = LiveRouter(events_max); }
 
   boost::asio::io_context net{1};
   boost::asio::io_context core{1};
@@ -259,13 +297,110 @@ TEST_F(LiveDelivery, TheCursorOfAQuietKeyIsRenewedOnlyIfItHasPassedOtherKeys) {
   publish({{.topic = "other"}, {.topic = "t", .key = "quiet"}});
   run();
   subscriber.feeds.renew_cursors();
-  EXPECT_EQ(subscriber.caught_up_count, 1);
+  EXPECT_EQ(subscriber.caught_up_after.size(), 1U);
   publish({{.topic = "t", .key = "busy"}});
   run();
   subscriber.feeds.renew_cursors();
   subscriber.feeds.renew_cursors();
-  EXPECT_EQ(subscriber.caught_up_count, 2);
+  EXPECT_EQ(subscriber.caught_up_after.size(), 2U);
   EXPECT_EQ(subscriber.delivery().position(), Position{3});
+}
+
+TEST_F(LiveDelivery, CaughtUpWaitsForTheEndOfABatchThatOverflowsTheChannels) {
+  limit_channels(12);
+  const Subscriber& subscriber = subscribe({"prices"});
+  run();
+  publish(std::vector<test::Event>(20, {.topic = "prices"}), Marks::batch);
+  run();
+  EXPECT_THAT(subscriber.caught_up_after, testing::ElementsAre(0, 20));
+}
+
+TEST_F(LiveDelivery, CaughtUpFollowsABatchWhoseLastEventIsNotForTheSubscriber) {
+  const Subscriber& of_topic = subscribe({"t"});
+  const Subscriber& of_key = subscribe({"t"}, FromLatest{}, {}, "a");
+  const auto caught_up_counts = [&](const std::vector<test::Event>& events) {
+    run();
+    publish(events, Marks::batch);
+    run();
+    return std::pair(of_topic.caught_up_after.size() - 1, of_key.caught_up_after.size() - 1);
+  };
+  using Counts = std::pair<std::size_t, std::size_t>;
+  EXPECT_EQ(caught_up_counts({{.topic = "audit"}, {.id = "fee", .key = "a"}}), Counts(0, 0)) << "the index shows it";
+  EXPECT_EQ(caught_up_counts({{.key = "a"}, {.topic = "audit"}}), Counts(1, 1)) << "another topic";
+  EXPECT_EQ(caught_up_counts({{.key = "a"}, {.id = "fee", .key = "a"}}), Counts(2, 2)) << "a duplicate";
+  EXPECT_EQ(caught_up_counts({{.key = "a"}, {.key = "b"}}), Counts(2, 3)) << "another key";
+}
+
+TEST_F(LiveDelivery, TheEndOfABatchNeedsNoCredit) {
+  publish({{.topic = "t"}, {.topic = "t"}, {.topic = "audit"}}, Marks::batch);
+  const Subscriber& subscriber = subscribe({"t"}, FromEarliest{}, 2);
+  run();
+  EXPECT_THAT(subscriber.caught_up_after, testing::ElementsAre(2));
+}
+
+TEST_F(LiveDelivery, AnEventVisitsOnlyTheSubscribersOfItsKey) {
+  for (int user = 0; user < 100; ++user) { subscribe({"orders"}, FromLatest{}, {}, std::to_string(user)); }
+  run();
+  publish({{.topic = "orders", .key = "7"}, {.topic = "orders", .key = "nobody's"}, {.topic = "orders", .key = "7"}});
+  run();
+  for (const Subscriber& subscriber : subscribers) {
+    check_complete(subscriber);
+    EXPECT_THAT(subscriber.gaps, testing::IsEmpty());
+    EXPECT_EQ(subscriber.step_count, subscriber.delivery().plan().key == "7" ? 2 : 1);
+  }
+}
+
+TEST_F(LiveDelivery, OffsetsOfOtherKeysAreNoGapAfterASubscriberHasFallenBehind) {
+  Subscriber& subscriber = subscribe({"t"}, FromLatest{}, {}, "a");
+  run();
+  subscriber.stall();
+  publish({{.key = "b"}, {.key = "a"}});
+  run();
+  subscriber.drain();
+  run();
+  EXPECT_THAT(subscriber.got, testing::ElementsAre(Position{2}));
+  EXPECT_THAT(subscriber.gaps, testing::IsEmpty());
+}
+
+TEST_F(LiveDelivery, AnEventOfAnotherKeyThatClosesTheTopicFinishesTheSubscription) {
+  const Subscriber& subscriber = subscribe({"t"}, FromLatest{}, {}, "a");
+  run();
+  publish({{.key = "a"}, {.key = "b", .closes = true}});
+  run();
+  EXPECT_THAT(subscriber.got, testing::ElementsAre(Position{1}));
+  EXPECT_TRUE(subscriber.feed->is_removed());
+}
+
+TEST_F(LiveDelivery, AMemberWithSeveralKeysGetsEachOfTheirEventsOnce) {
+  struct KeyedMember final : LiveRouter::Member {
+    Position push(const Pushed& pushed) override {
+      for (const ReadEvent& event : pushed.events) { got.push_back(event.position.value); }
+      return pushed.to;
+    }
+    std::vector<std::uint64_t> got;
+  };
+  const Subscriber& other = subscribe({"t"}, FromLatest{}, {}, "b");
+  run();
+  LiveRouter& router = thread->live().router();
+  KeyedMember keyed;
+  ASSERT_TRUE(router.join(keyed, other.delivery().plan().selector, {}, raft::Index{1000}, {"a", "b"}));
+  publish({{.key = "b"}, {.key = "c"}, {.key = "a"}});
+  run();
+  router.leave(keyed);
+  publish({{.key = "a"}, {.key = "b"}});
+  run();
+  EXPECT_THAT(keyed.got, testing::ElementsAre(1, 3));
+  check_complete(other);
+}
+
+TEST_F(LiveDelivery, CreditDoesNotLimitHowManyEventsOfOtherKeysAReadPasses) {
+  publish(std::vector<test::Event>(400, {.key = "other"}));
+  publish({{.key = "a"}, {.key = "a"}});
+  const Subscriber& unlimited = subscribe({"t"}, FromEarliest{}, {}, "a");
+  const Subscriber& limited = subscribe({"t"}, FromEarliest{}, 1, "a");
+  run();
+  EXPECT_THAT(limited.got, testing::ElementsAre(Position{401}));
+  EXPECT_LE(limited.step_count, unlimited.step_count + 3);
 }
 
 class LiveProperty : public LiveDelivery, public testing::WithParamInterface<std::uint64_t> {
@@ -283,14 +418,15 @@ class LiveProperty : public LiveDelivery, public testing::WithParamInterface<std
                .key = "k" + std::to_string(id % 3)};
       event.closes = event.topic == "c" && id % 17 == 0;
     }
-    publish(events);
+    publish(events, events.size() > 1 && below(4) > 0 ? Marks::batch : Marks::none);
   }
 
   void subscribe_one() {
     const std::vector<std::vector<std::string>> selectors{{any_topic()}, {"a/*"}, {"*/1"}, {"**"}, {"a/1", "a/**"}};
     const auto& patterns = selectors.at(below(selectors.size()));
     const auto credit = below(3) == 0 ? std::optional<std::uint64_t>(below(5)) : std::nullopt;
-    subscribe(patterns, FromLatest{}, credit, below(4) == 0 ? std::optional<std::string>("k1") : std::nullopt);
+    const auto key = below(3) == 0 ? std::optional("k" + std::to_string(below(3))) : std::nullopt;
+    subscribe(patterns, FromLatest{}, credit, key);
   }
 
   void disturb(Subscriber& subscriber) {
@@ -307,6 +443,8 @@ class LiveProperty : public LiveDelivery, public testing::WithParamInterface<std
       subscriber.stall();
     } else if (what < 7) {
       subscriber.drain();
+    } else if (what < 8) {
+      subscriber.feeds.renew_cursors();
     } else {
       give_credit(subscriber, below(30));
     }
@@ -338,7 +476,8 @@ class LiveProperty : public LiveDelivery, public testing::WithParamInterface<std
   std::size_t id_count = 0;
 };
 
-TEST_P(LiveProperty, EachSubscriberGetsEveryEventOnceAndInOrderOrAGap) {
+TEST_P(LiveProperty, EachSubscriberGetsEveryEventOnceAndInOrderOrAGapAndEachBatchWhole) {
+  if (GetParam() % 2 == 0) { limit_channels(10 + below(60)); }
   configure();
   for (int step = 0; step < 600; ++step) {
     const std::size_t what = below(100);
@@ -354,6 +493,7 @@ TEST_P(LiveProperty, EachSubscriberGetsEveryEventOnceAndInOrderOrAGap) {
       disturb(*std::next(subscribers.begin(), static_cast<std::ptrdiff_t>(below(subscribers.size()))));
     } else if (what < 70) {
       run();
+      for (const Subscriber& subscriber : subscribers) { check_batches(subscriber); }
     } else {
       for (std::size_t count = below(6); count > 0; --count) { below(3) == 0 ? run_core() : step_net(); }
     }
@@ -371,13 +511,14 @@ TEST_P(LiveProperty, EachSubscriberGetsEveryEventOnceAndInOrderOrAGap) {
   }
   for (const Subscriber& subscriber : subscribers) {
     check_complete(subscriber);
+    check_batches(subscriber);
     EXPECT_NE(subscriber.feed->is_live(), subscriber.feed->is_removed());
   }
   EXPECT_EQ(thread->live().router().held_events(), 0U);
   subscribers.clear();
-  EXPECT_EQ(thread->live().router().channel_count(), 0U);
+  EXPECT_EQ(thread->live().router().route_count(), 0U);
 }
-INSTANTIATE_TEST_SUITE_P(Seeds, LiveProperty, testing::Range<std::uint64_t>(1, 9));
+INSTANTIATE_TEST_SUITE_P(Seeds, LiveProperty, testing::Range<std::uint64_t>(1, 13));
 
 }  // namespace
 }  // namespace weir::broker::http

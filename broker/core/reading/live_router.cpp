@@ -27,10 +27,12 @@ constexpr std::size_t kMemberBytes = 128;
 
 // --- members
 
-bool LiveRouter::join(Member& member, std::shared_ptr<const Selector> selector, Position after, raft::Index read_at) {
+bool LiveRouter::join(Member& member, std::shared_ptr<const Selector> selector, Position after, raft::Index read_at,
+                      Keys keys) {
   WEIR_CHECK(!member.is_live());
   if (read_at < index_passed_) { return false; }
-  Channel& channel = channel_of(std::move(selector));
+  Route& route = route_of(std::move(selector), keys);
+  Channel& channel = channel_of(route, std::move(keys));
   member.channel_ = &channel;
   member.after_ = after;
   member.stale_before_ = stale_before_;
@@ -39,21 +41,32 @@ bool LiveRouter::join(Member& member, std::shared_ptr<const Selector> selector, 
   return true;
 }
 
-/// A channel's number is the hash of its selector, or one of the next. If a search misses a channel because one before
-/// it has gone, the selector has two for a while, which does no harm.
-LiveRouter::Channel& LiveRouter::channel_of(std::shared_ptr<const Selector> selector) {
+/// A route's number is the hash of its selector, or one of the next. If a search misses a route because one before it
+/// has gone, the selector has another for a while, which does no harm.
+LiveRouter::Route& LiveRouter::route_of(std::shared_ptr<const Selector> selector, const Keys& keys) {
   const std::string text = selector->text();
   for (std::uint64_t number = std::hash<std::string>{}(text);; ++number) {
-    const auto [place, is_new] = channels_.try_emplace(number);
-    Channel& channel = place->second;
+    const auto [place, is_new] = routes_.try_emplace(number);
+    Route& route = place->second;
     if (is_new) {
-      channel.number = number;
-      channel.selector = std::move(selector);
-      index_.add(*channel.selector, number);
-      return channel;
+      route.number = number;
+      route.selector = std::move(selector);
+      index_.add(*route.selector, number);
+      return route;
     }
-    if (!channel.ends_at && channel.selector->text() == text) { return channel; }
+    if (!route.ends_at && route.has_keys() == !keys.empty() && route.selector->text() == text) { return route; }
   }
+}
+
+LiveRouter::Channel& LiveRouter::channel_of(Route& route, Keys keys) {
+  const auto [place, is_new] = route.channels.try_emplace(std::move(keys));
+  Channel& channel = place->second;
+  if (is_new) {
+    channel.route = &route;
+    channel.keys = &place->first;
+    for (const std::string& key : *channel.keys) { route.by_key.emplace(key, &channel); }
+  }
+  return channel;
 }
 
 void LiveRouter::leave(Member& member) {
@@ -71,9 +84,17 @@ Position LiveRouter::reached(const Member& member) const {
 }
 
 void LiveRouter::erase(Channel& channel) {
-  const std::uint64_t number = channel.number;
-  if (!channel.ends_at) { index_.remove(*channel.selector, number); }
-  channels_.erase(number);
+  Route& route = *channel.route;
+  for (const std::string& key : *channel.keys) {
+    auto row = route.by_key.lower_bound(key);
+    while (row->second != &channel) { ++row; }
+    route.by_key.erase(row);
+  }
+  route.channels.erase(route.channels.find(*channel.keys));
+  if (!route.channels.empty()) { return; }
+  const std::uint64_t number = route.number;
+  if (!route.ends_at) { index_.remove(*route.selector, number); }
+  routes_.erase(number);
 }
 
 // --- entries
@@ -84,17 +105,17 @@ void LiveRouter::add(const std::shared_ptr<const AppliedRun>& run) {
   dates_losses_ = run->dates_losses;
   for (const AppliedEntry& entry : run->entries) {
     if (entry.events) { add_events(run, entry); }
-    for (const std::string& topic : entry.removed) { end_channels_of(topic); }
+    for (const std::string& topic : entry.removed) { end_routes_of(topic); }
   }
   if (run->stale_before > stale_before_) {
     stale_before_ = run->stale_before;
-    for (auto& [number, channel] : channels_) { make_due(channel); }
+    for (auto& [number, route] : routes_) { make_due(route); }
   }
 }
 
 void LiveRouter::skip_to(raft::Index index) {
   index_passed_ = std::max(index_passed_, index);
-  for (auto& [number, channel] : channels_) { end(channel, position_); }
+  for (auto& [number, route] : routes_) { end(route, position_); }
 }
 
 void LiveRouter::match(const AppliedEntry& entry) {
@@ -106,13 +127,13 @@ void LiveRouter::match(const AppliedEntry& entry) {
     const std::size_t first = matches_.size();
     index_.find(values::whole_topic(name), found_);
     for (const std::uint64_t number : found_) {
-      Channel& channel = channels_.at(number);
-      if (!channel.selector->matches(name)) { continue; }
-      // Each match adds an event, so this also bounds `matches_`.
+      Route& route = routes_.at(number);
+      if (!route.selector->matches(name)) { continue; }
+      // A match counts as an event, so this also bounds `matches_`.
       if (held_events_ + matches_.size() < held_events_max_) {
-        matches_.push_back(&channel);
+        matches_.push_back(&route);
       } else {
-        end(channel, position_);
+        end(route, position_);
       }
     }
     wanted_[topic] = {.first = first, .end = matches_.size(), .next_offset = entry.topics[topic].first_offset};
@@ -137,14 +158,23 @@ void LiveRouter::add_events(const std::shared_ptr<const AppliedRun>& run, const 
     event.position = std::exchange(next, next.next());
     event.offset = std::exchange(wanted.next_offset, wanted.next_offset.next());
     event.body_bytes = static_cast<std::uint32_t>(columns.body.at(event.ordinal).size());
-    for (std::size_t i = wanted.first; i < wanted.end; ++i) { append(*matches_[i], event, entry.topics[topic]); }
+    for (std::size_t i = wanted.first; i < wanted.end; ++i) { distribute(*matches_[i], event, entry.topics[topic]); }
   }
   position_ = entry.first_position.prev() + entry.stored_count;
 }
 
+void LiveRouter::distribute(Route& route, const ReadEvent& event, const AppliedTopic& topic) {
+  if (held_events_ >= held_events_max_) { end(route, event.position.prev()); }
+  if (route.ends_at) { return; }
+  route.last_match = event.position;
+  if (!route.has_keys()) { return append(route.channels.begin()->second, event, topic); }
+  const auto rows = route.by_key.equal_range(event.entry->key(event.ordinal));
+  for (auto row = rows.first; row != rows.second; ++row) { append(*row->second, event, topic); }
+  // The subscribers of other keys learn by a read that their topic is closed.
+  if (event.position == topic.lifecycle.closed_at && route.selector->single_topic()) { end(route, event.position); }
+}
+
 void LiveRouter::append(Channel& channel, const ReadEvent& event, const AppliedTopic& topic) {
-  if (held_events_ >= held_events_max_) { end(channel, event.position.prev()); }
-  if (channel.ends_at) { return; }
   make_due(channel);
   channel.round->events.push_back(event);
   channel.round->topic = topic;
@@ -152,22 +182,26 @@ void LiveRouter::append(Channel& channel, const ReadEvent& event, const AppliedT
 }
 
 /// Only the reader of a single topic is told of its removal. Its next read finds out what has become of the topic.
-void LiveRouter::end_channels_of(std::string_view removed_topic) {
+void LiveRouter::end_routes_of(std::string_view removed_topic) {
   index_.find(values::whole_topic(removed_topic), found_);
   for (const std::uint64_t number : found_) {
-    Channel& channel = channels_.at(number);
-    if (channel.selector->single_topic()) { end(channel, position_); }
+    Route& route = routes_.at(number);
+    if (route.selector->single_topic()) { end(route, position_); }
   }
 }
 
-void LiveRouter::end(Channel& channel, Position at) {
-  if (channel.ends_at) { return; }
-  channel.ends_at = at;
-  index_.remove(*channel.selector, channel.number);
-  make_due(channel);
+void LiveRouter::end(Route& route, Position at) {
+  if (route.ends_at) { return; }
+  route.ends_at = at;
+  index_.remove(*route.selector, route.number);
+  make_due(route);
 }
 
 // --- rounds
+
+void LiveRouter::make_due(Route& route) {
+  for (auto& [keys, channel] : route.channels) { make_due(channel); }
+}
 
 void LiveRouter::make_due(Channel& channel) {
   if (channel.round) {
@@ -208,17 +242,18 @@ void LiveRouter::serve(Channel& channel, Member& member) {
   Round& round = *channel.round;
   const auto events = events_after(round.events, member.after_);
   const bool is_stale = std::exchange(member.stale_before_, stale_before_) < stale_before_;
-  if (!events.empty() || is_stale || channel.ends_at) {
+  const bool is_last = channel.route->ends_at.has_value();
+  if (!events.empty() || is_stale || is_last) {
     serving_ = &member;
     const Position reached = member.push({.events = events,
                                           .to = std::max(member.after_, end_of(channel)),
                                           .topic = events.empty() ? nullptr : &round.topic,
                                           .stale_before = stale_before_,
                                           .dates_losses = dates_losses_,
-                                          .is_last = channel.ends_at.has_value()});
+                                          .is_last = is_last});
     // A member that has left may be gone.
     if (std::exchange(serving_, nullptr) == nullptr) { return; }
-    WEIR_CHECK(events.empty() ? !channel.ends_at : reached >= events.front().position, reached.value);
+    WEIR_CHECK(events.empty() ? !is_last : reached >= events.front().position, reached.value);
     member.after_ = reached;
   }
   round.lowest = std::min(round.lowest, member.after_);
@@ -227,7 +262,7 @@ void LiveRouter::serve(Channel& channel, Member& member) {
 bool LiveRouter::end_round(Channel& channel) {
   Round& round = *channel.round;
   const std::size_t taken = round.events.size() - events_after(round.events, round.lowest).size();
-  if (!channel.members.empty() && (taken < round.events.size() || round.is_repeated || channel.ends_at)) {
+  if (!channel.members.empty() && (taken < round.events.size() || round.is_repeated || channel.route->ends_at)) {
     round.events.erase(round.events.begin(), round.events.begin() + static_cast<std::ptrdiff_t>(taken));
     held_events_ -= taken;
     begin_round(channel);

@@ -1,15 +1,19 @@
 // Matches applied entries against the subscribers of one thread that have caught up, and serves them in rounds
-// (docs/design/reading.md#live-delivery). Subscribers with the same selector share a channel, which holds the events
-// that some of them have yet to get. Deterministic, without sockets or clocks; one thread at a time.
+// (docs/design/reading.md#live-delivery). Subscribers with the same selector and keys share a channel, which holds the
+// events that some of them have yet to get. An event finds its routes by topic, and their channels by key.
+// Deterministic, without sockets or clocks; one thread at a time.
 #pragma once
 
 #include <boost/intrusive/list.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
+#include <string_view>
 #include <unordered_map>
 #include <vector>
 
@@ -26,14 +30,19 @@ struct Pushed {
   const AppliedTopic* topic = nullptr;  ///< of the last event; null if there is none
   Position stale_before = {};           ///< as in ReadBatch
   bool dates_losses = false;            ///< as in ReadBatch
-  /// Nothing beyond `to` will be pushed. Once there, the subscriber must leave, and read on by cursor.
+  /// Nothing beyond `to` will be pushed. Once there, the subscriber must leave, and read on by cursor. It has not
+  /// caught up: `to` may even lie within an entry.
   bool is_last = false;
 };
 
 class LiveRouter {
   struct Channel;
+  struct Route;
 
  public:
+  /// A subscriber gets only the events that have one of these, or all if there is none. Ascending, each once.
+  using Keys = std::vector<std::string>;
+
   /// A subscriber. It must leave before it is destroyed.
   class Member : public boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
    public:
@@ -57,19 +66,22 @@ class LiveRouter {
     Position stale_before_;  ///< the last that it was told of
   };
 
-  /// Channels hold no more events than this together. The members of one that would exceed it read by cursor.
+  /// Channels take no more events once they hold so many together. The members of one that misses an event read by
+  /// cursor.
   static constexpr std::size_t kHeldEventsMax = 262'144;
 
   explicit LiveRouter(std::size_t held_events_max = kHeldEventsMax) : held_events_max_(held_events_max) {}
 
   /// `member` has read all that matches as of the entry `read_at`, and stands at `after`. False: later entries have
   /// passed this router already, so it must read again.
-  [[nodiscard]] bool join(Member& member, std::shared_ptr<const Selector> selector, Position after,
-                          raft::Index read_at);
+  [[nodiscard]] bool join(Member& member, std::shared_ptr<const Selector> selector, Position after, raft::Index read_at,
+                          Keys keys = {});
   /// Requires a live member.
   void leave(Member& member);
   /// How far a live member's cursor may move without passing an event that it has yet to get.
   [[nodiscard]] Position reached(const Member& member) const;
+  /// Of the last event that a live member's selector has matched here, whatever its key; 0 if there was none.
+  [[nodiscard]] static Position last_match(const Member& member) { return member.channel_->route->last_match; }
 
   /// Requires every run since the reads of all members, in order. Serves nobody.
   void add(const std::shared_ptr<const AppliedRun>& run);
@@ -80,7 +92,7 @@ class LiveRouter {
   /// Serves one member, if that is due. Requires has_work().
   void serve_next();
 
-  [[nodiscard]] std::size_t channel_count() const { return channels_.size(); }
+  [[nodiscard]] std::size_t route_count() const { return routes_.size(); }
   [[nodiscard]] std::size_t held_events() const { return held_events_; }
 
  private:
@@ -95,36 +107,49 @@ class LiveRouter {
     bool is_repeated = false;
   };
   struct Channel {
+    Route* route = nullptr;
+    const Keys* keys = nullptr;  ///< its name in the route
+    Members members = {};        ///< without Round::waiting
+    std::unique_ptr<Round> round = nullptr;
+  };
+  /// Channels of one selector: either the one without keys, or those with keys. Never empty.
+  struct Route {
     std::uint64_t number = 0;
     std::shared_ptr<const Selector> selector = nullptr;
-    Members members = {};  ///< without Round::waiting
-    std::unique_ptr<Round> round = nullptr;
     std::optional<Position> ends_at = {};  ///< if set, it is not in the index and takes no events or members
+    Position last_match = {};
+    std::map<Keys, Channel> channels = {};
+    std::multimap<std::string_view, Channel*> by_key = {};  ///< each channel under each of its keys
+
+    [[nodiscard]] bool has_keys() const { return !by_key.empty(); }
   };
-  /// The channels in `matches_` that want one topic of an entry.
+  /// The routes in `matches_` that want one topic of an entry.
   struct Wanted {
     std::size_t first = 0;
     std::size_t end = 0;
     Offset next_offset = {};
   };
 
-  [[nodiscard]] Channel& channel_of(std::shared_ptr<const Selector> selector);
-  [[nodiscard]] Position end_of(const Channel& channel) const { return channel.ends_at.value_or(position_); }
+  [[nodiscard]] Route& route_of(std::shared_ptr<const Selector> selector, const Keys& keys);
+  [[nodiscard]] static Channel& channel_of(Route& route, Keys keys);
+  [[nodiscard]] Position end_of(const Channel& channel) const { return channel.route->ends_at.value_or(position_); }
   void match(const AppliedEntry& entry);
   void add_events(const std::shared_ptr<const AppliedRun>& run, const AppliedEntry& entry);
+  void distribute(Route& route, const ReadEvent& event, const AppliedTopic& topic);
   void append(Channel& channel, const ReadEvent& event, const AppliedTopic& topic);
-  void end_channels_of(std::string_view removed_topic);
-  void end(Channel& channel, Position at);
+  void end_routes_of(std::string_view removed_topic);
+  void end(Route& route, Position at);
   void erase(Channel& channel);
 
+  void make_due(Route& route);
   void make_due(Channel& channel);
   static void begin_round(Channel& channel);
   void serve(Channel& channel, Member& member);
   /// True: another round has begun.
   [[nodiscard]] bool end_round(Channel& channel);
 
-  const std::size_t held_events_max_;
-  std::unordered_map<std::uint64_t, Channel> channels_;
+  std::size_t held_events_max_;
+  std::unordered_map<std::uint64_t, Route> routes_;
   SelectorIndex index_;
   std::deque<Channel*> due_;      ///< those with a round, each once
   std::size_t served_count_ = 0;  ///< of the first of them, since it came to the front
@@ -136,7 +161,7 @@ class LiveRouter {
   bool dates_losses_ = false;
   // These keep their memory between entries.
   std::vector<std::uint64_t> found_;
-  std::vector<Channel*> matches_;
+  std::vector<Route*> matches_;
   std::vector<Wanted> wanted_;
 };
 

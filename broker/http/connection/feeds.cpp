@@ -6,6 +6,7 @@
 
 #include "broker/http/api/stream_text.hpp"
 #include "broker/runtime/decimal.hpp"
+#include "raft/check.hpp"
 #include "values/prefetch.hpp"
 
 namespace weir::broker::http {
@@ -30,38 +31,46 @@ std::shared_ptr<Feed> Feeds::add(std::uint64_t sid, std::optional<std::uint64_t>
 
 void Feeds::open(Feed& feed, std::shared_ptr<HttpSubscription> subscription) {
   feed.subscription_ = std::move(subscription);
-  feed.subscription_->forget_start();
   if (open_count_++ == 0) {
     thread_.live().add_subscriber();
     opened_at_ = SteadyClock::now();
     is_stale_ = thread_.departures().is_stale();
   }
-  resume(feed);
+  if (feed.credit_ == 0U) {
+    feed.subscription_->locate();
+    enter(feed, Feed::AwaitingCredit{});
+  } else {
+    request_read(feed);
+  }
+  feed.subscription_->forget_start();
 }
 
 void Feeds::add_credit(Feed& feed, std::uint64_t count) {
   feed.credit_ = std::min(feed.credit_.value_or(0) + count, kNumberEnd);
-  resume(feed);
+  if (feed.credit_ > 0U && (feed.is<Feed::AwaitingCredit>() || feed.is<Feed::Queued>())) { request_read(feed); }
 }
 
 void Feeds::remove(Feed& feed) {
-  if (std::exchange(feed.is_removed_, true)) { return; }
-  if (feed.is_live()) { feed.subscription_->leave(feed); }
+  if (feed.is_removed()) { return; }
+  const bool was_reading = feed.is<Feed::Reading>();
+  enter(feed, Feed::Removed{});
   if (feed.subscription_ && --open_count_ == 0) { thread_.live().remove_subscriber(); }
-  if (feed.is_queued_) { queue_.remove(&feed); }
-  const bool was_reading = std::exchange(feed.is_reading_, false);
-  feed.watch_.reset();
-  feed.pause_.reset();
   feeds_.erase(feed.sid());
-  if (was_reading) {
-    --read_count_;
-    resume();
-  }
+  if (was_reading) { resume(); }
 }
 
 void Feeds::clear() {
-  queue_.clear();
+  while (!queue_.empty()) { remove(*queue_.front()); }
   while (!feeds_.empty()) { remove(*feeds_.begin()->second); }
+}
+
+void Feeds::enter(Feed& feed, Feed::State state) {
+  WEIR_CHECK(!feed.is_removed());
+  if (const auto* const queued = std::get_if<Feed::Queued>(&feed.state_)) { queue_.erase(queued->place); }
+  if (feed.is<Feed::Reading>()) { --read_count_; }
+  if (feed.is<Feed::Live>()) { feed.subscription_->leave(feed); }
+  feed.state_ = std::move(state);
+  if (feed.is<Feed::Reading>()) { ++read_count_; }
 }
 
 Feed* Feeds::find(std::uint64_t sid) const {
@@ -73,7 +82,7 @@ std::vector<SubscriptionInfo> Feeds::describe() const {
   std::vector<SubscriptionInfo> open;
   open.reserve(open_count_);
   for (const auto& [sid, feed] : feeds_) {
-    if (feed->subscription_) { open.push_back(feed->subscription_->describe(feed->is_live() || feed->watch_)); }
+    if (feed->subscription_) { open.push_back(feed->subscription_->describe(feed->awaits_events())); }
   }
   return open;
 }
@@ -90,7 +99,9 @@ void Feeds::renew_cursors() {
     if (feed->was_caught_up_ && feed->subscription_->delivery().plan().key) { keyed.push_back(feed); }
   }
   for (const auto& feed : keyed) {
-    if (feed->is_removed_ || !transport_.queued().wants_more() || !feed->subscription_->take_renewal()) { continue; }
+    if (!feed->awaits_events() || !transport_.queued().wants_more()) { continue; }
+    if (feed->is_live()) { feed->subscription_->keep_up(*feed); }
+    if (!feed->subscription_->take_renewal()) { continue; }
     send(*feed, {.gap = {}, .events = {}, .owner = nullptr, .caught_up = true, .renews_cursor = true});
   }
 }
@@ -104,7 +115,7 @@ bool Feeds::watch_staleness(SteadyClock::time_point now) {
     keep_up();
     const auto all = feeds_;  // sending may remove feeds
     for (const auto& [sid, feed] : all) {
-      if (feed->is_removed_ || !feed->was_caught_up_) { continue; }
+      if (feed->is_removed() || !feed->was_caught_up_) { continue; }
       send(*feed, {.gap = {}, .events = {}, .owner = nullptr, .caught_up = true, .renews_cursor = true});
     }
   }
@@ -120,60 +131,51 @@ std::string Feeds::caught_up(std::string_view cursor) const {
 void Feeds::resume() {
   const QueueShare& queued = transport_.queued();
   while (read_count_ == 0 && !queue_.empty() && (queued.wants_more() || queued.bytes() == 0)) {
-    Feed& feed = *queue_.front();
-    queue_.pop_front();
-    feed.is_queued_ = false;
-    resume(feed);
+    request_read(*queue_.front());
   }
 }
 
-void Feeds::resume(Feed& feed) {
-  // Without credit, nothing is read: the log is the buffer.
-  if (!feed.subscription_ || feed.is_live() || feed.is_reading_ || feed.pause_ || feed.credit_ == 0U) { return; }
-  feed.watch_.reset();
+void Feeds::request_read(Feed& feed) {
   const bool has_room = transport_.queued().wants_more();
-  if (!has_room && transport_.queued().bytes() > 0) {
-    enqueue(feed);
-    return;
-  }
-  feed.is_reading_ = true;
-  ++read_count_;
+  if (!has_room && transport_.queued().bytes() > 0) { return enqueue(feed); }
+  enter(feed, Feed::Reading{});
   // If nothing is queued here, other clients take up all the room.
   const ReadTurn turn = has_room ? feed.subscription_->turn() : ReadTurn::room;
   thread_.turns()->ask(turn, [weak = feed.weak_from_this()](ReadTurns::Place place) {
-    if (const auto waiting = weak.lock(); waiting && !waiting->is_removed_) {
+    if (const auto waiting = weak.lock(); waiting && !waiting->is_removed()) {
       waiting->feeds_.read(*waiting, std::move(place));
     }
   });
 }
 
 void Feeds::enqueue(Feed& feed) {
-  if (!std::exchange(feed.is_queued_, true)) { queue_.push_back(&feed); }
+  if (!feed.is<Feed::Queued>()) { enter(feed, Feed::Queued{queue_.insert(queue_.end(), &feed)}); }
 }
 
 void Feeds::read(Feed& feed, ReadTurns::Place place) {
-  ReadTurns::Size size = limits_.size;
-  size.events = std::min(size.events, feed.credit_.value_or(size.events));
   const auto self = feed.shared_from_this();
-  feed.subscription_->read(
-      size, limits_.end,
+  feed.subscription_->read_with_credit(
+      limits_.size, limits_.end, feed.credit_.value_or(kNoLimit),
       [self](const ReadBatch& batch) {
-        return self->is_removed_ ? Room{.bytes = 0, .first = 0} : self->feeds_.transport_.room_for(batch.events);
+        return self->is_removed() ? Room{.bytes = 0, .first = 0} : self->feeds_.transport_.room_for(batch.events);
       },
       [self, place = std::move(place)](std::expected<Step, Failure> step) {
-        if (!self->is_removed_) { self->feeds_.finish_read(*self, std::move(step)); }
+        if (!self->is_removed()) { self->feeds_.finish_read(*self, std::move(step)); }
       });
 }
 
 void Feeds::finish_read(Feed& feed, std::expected<Step, Failure> step) {
-  feed.is_reading_ = false;
-  --read_count_;
+  enter(feed, Feed::Idle{});
   if (step) {
     const bool is_caught_up = step->caught_up;
     if (feed.credit_) { *feed.credit_ -= std::min<std::uint64_t>(*feed.credit_, step->events.size()); }
-    if (!is_caught_up && !step->finished) { read_ahead(feed, *step); }
+    if (step->needs_credit && feed.credit_ == 0U) {
+      enter(feed, Feed::AwaitingCredit{});
+    } else if (!is_caught_up && !step->finished) {
+      read_ahead(feed, *step);
+    }
     send(feed, *std::move(step));
-    if (is_caught_up && !feed.is_removed_) { wait_for_events(feed); }
+    if (is_caught_up && !feed.is_removed()) { wait_for_events(feed); }
   } else if (step.error().kind == FailureKind::bucket_unavailable && transport_.waits_for_bucket()) {
     wait_for_bucket(feed);
   } else {
@@ -194,20 +196,21 @@ void Feeds::read_ahead(Feed& feed, const Step& step) {
 
 void Feeds::wait_for_bucket(Feed& feed) {
   feed.was_caught_up_ = false;
-  feed.pause_ = std::make_unique<boost::asio::steady_timer>(thread_.executor(), kBucketPause);
-  feed.pause_->async_wait([weak = feed.weak_from_this()](boost::system::error_code /*cancelled*/) {
-    if (const auto paused = weak.lock(); paused && !paused->is_removed_) {
-      paused->pause_.reset();
-      paused->feeds_.resume(*paused);
-    }
+  auto retry = std::make_unique<boost::asio::steady_timer>(thread_.executor(), kBucketPause);
+  retry->async_wait([weak = feed.weak_from_this()](boost::system::error_code /*cancelled*/) {
+    if (const auto paused = weak.lock(); paused && !paused->is_removed()) { paused->feeds_.request_read(*paused); }
   });
+  enter(feed, Feed::AwaitingBucket{std::move(retry)});
 }
 
 void Feeds::wait_for_events(Feed& feed) {
   if (!feed.subscription_->delivery().may_be_pushed()) {
-    // The watch ends with the feed, and its callback with the watch.
-    feed.watch_ = std::make_unique<Gateway::Watch>(feed.subscription_->watch([this, &feed] { resume(feed); }));
-  } else if (!feed.subscription_->join(feed)) {
+    // The watch ends with this state, and its callback with the watch.
+    auto watch = feed.subscription_->watch([this, &feed] { request_read(feed); });
+    enter(feed, Feed::Watching{std::make_unique<Gateway::Watch>(std::move(watch))});
+  } else if (feed.subscription_->join(feed)) {
+    enter(feed, Feed::Live{});
+  } else {
     enqueue(feed);
   }
 }
@@ -216,17 +219,14 @@ void Feeds::wait_for_events(Feed& feed) {
 
 void Feeds::push(Feed& feed, const Pushed& pushed) {
   const bool is_blocked = !transport_.queued().wants_more() || (feed.credit_ == 0U && !pushed.events.empty());
-  if (is_blocked || (pushed.events.empty() && pushed.is_last)) {
-    fall_behind(feed);
-    return;
-  }
+  if (is_blocked || (pushed.events.empty() && pushed.is_last)) { return fall_behind(feed, pushed); }
   const Pushed part = first_part(feed, pushed);
   Step step = feed.subscription_->take(part, transport_.room_for(part.events));
   if (feed.credit_) { *feed.credit_ -= step.events.size(); }
   send(feed, std::move(step));
-  if (feed.is_removed_) { return; }
+  if (feed.is_removed()) { return; }
   const bool has_taken_all = feed.subscription_->delivery().state().after == part.to;
-  if (!has_taken_all || (part.is_last && !part.has_more)) { fall_behind(feed); }
+  if (!has_taken_all || (part.is_last && !part.has_more)) { fall_behind(feed, pushed); }
 }
 
 Pushed Feeds::first_part(const Feed& feed, const Pushed& pushed) const {
@@ -242,9 +242,11 @@ Pushed Feeds::first_part(const Feed& feed, const Pushed& pushed) const {
   return part;
 }
 
-void Feeds::fall_behind(Feed& feed) {
+void Feeds::fall_behind(Feed& feed, const Pushed& pushed) {
   feed.subscription_->keep_up(feed);
-  feed.subscription_->leave(feed);
+  const Position reached = feed.subscription_->delivery().state().after;
+  const bool has_events_left = !pushed.events.empty() && pushed.events.back().position > reached;
+  if (has_events_left && feed.credit_ == 0U) { return enter(feed, Feed::AwaitingCredit{}); }
   enqueue(feed);
   resume();
 }

@@ -13,6 +13,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 #include "broker/http/connection/http_subscription.hpp"
@@ -49,10 +50,38 @@ class Feed final : public LiveRouter::Member, public std::enable_shared_from_thi
   [[nodiscard]] std::uint64_t sid() const { return sid_; }
   /// Null until the feed is open.
   [[nodiscard]] const HttpSubscription* subscription() const { return subscription_.get(); }
-  [[nodiscard]] bool is_removed() const { return is_removed_; }
+  [[nodiscard]] bool is_removed() const { return is<Removed>(); }
 
  private:
   friend class Feeds;
+
+  /// It is not open yet, or Feeds is about to choose its next state.
+  struct Idle {};
+  /// It has more to read, and waits for its turn and for room in the client's queue.
+  struct Queued {
+    std::list<Feed*>::iterator place;  ///< in Feeds::queue_
+  };
+  struct Reading {};
+  /// It has caught up, and the router pushes events to it.
+  struct Live {};
+  /// It has caught up, but events cannot be pushed to it.
+  struct Watching {
+    std::unique_ptr<Gateway::Watch> watch;
+  };
+  struct AwaitingBucket {
+    std::unique_ptr<boost::asio::steady_timer> retry;
+  };
+  /// Nothing is read: the log is the buffer.
+  struct AwaitingCredit {};
+  struct Removed {};
+  /// Only Feeds::enter() changes it.
+  using State = std::variant<Idle, Queued, Reading, Live, Watching, AwaitingBucket, AwaitingCredit, Removed>;
+
+  template <class Wanted>
+  [[nodiscard]] bool is() const {
+    return std::holds_alternative<Wanted>(state_);
+  }
+  [[nodiscard]] bool awaits_events() const { return is<Live>() || is<Watching>(); }
   Position push(const Pushed& pushed) override;
   void prefetch(int distance) const override;
 
@@ -60,12 +89,8 @@ class Feed final : public LiveRouter::Member, public std::enable_shared_from_thi
   const std::uint64_t sid_;
   std::optional<std::uint64_t> credit_;  ///< events it may still send; none: only the queue limits it
   std::shared_ptr<HttpSubscription> subscription_;
-  std::unique_ptr<Gateway::Watch> watch_;             ///< if it has caught up, but events cannot be pushed to it
-  std::unique_ptr<boost::asio::steady_timer> pause_;  ///< while the bucket does not give the next events
-  bool is_reading_ = false;
-  bool is_queued_ = false;  ///< it is in Feeds::queue_
-  bool was_caught_up_ = false;
-  bool is_removed_ = false;
+  State state_;
+  bool was_caught_up_ = false;  ///< at its last step
 };
 
 class Feeds {
@@ -112,8 +137,10 @@ class Feeds {
  private:
   friend class Feed;
 
-  /// Reads in the feed's next turn, unless it is live, reads already or has no credit.
-  void resume(Feed& feed);
+  /// Releases what the feed's present state holds: its place in the queue, its read or its channel.
+  void enter(Feed& feed, Feed::State state);
+  /// Reads in the feed's next turn, or queues it if the client has no room.
+  void request_read(Feed& feed);
   void enqueue(Feed& feed);
   void read(Feed& feed, ReadTurns::Place place);
   void finish_read(Feed& feed, std::expected<Step, Failure> step);
@@ -125,7 +152,8 @@ class Feeds {
   void push(Feed& feed, const Pushed& pushed);
   /// As much of `pushed` as one step and the feed's credit allow.
   [[nodiscard]] Pushed first_part(const Feed& feed, const Pushed& pushed) const;
-  void fall_behind(Feed& feed);
+  /// The feed has not taken all of `pushed`, or its channel has ended.
+  void fall_behind(Feed& feed, const Pushed& pushed);
 
   void send(Feed& feed, Step step);
 

@@ -1,9 +1,12 @@
 #include "broker/service/read/delivery.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <iterator>
 #include <utility>
 #include <vector>
+
+#include "values/event_marks.hpp"
 
 namespace weir::broker {
 
@@ -18,6 +21,19 @@ Gap offsets_lost(Offset from, Offset first, const TopicLoss& loss) {
 std::size_t text_bytes(const ReadEvent& event) {
   constexpr std::size_t kMembers = 256;
   return kMembers + std::size_t{event.body_bytes} / 3 * 4;
+}
+
+/// Whether the event's atomic batch has later events, as far as a reader can tell. The mark is "ID INDEX SIZE".
+bool leaves_batch_open(const ReadEvent& event) {
+  const auto mark = event.entry->mark(event.ordinal, values::kBatchMark);
+  if (!mark) { return false; }
+  const auto number_after = [&mark](std::size_t space) {
+    const std::string_view rest = mark->substr(space + 1);
+    std::uint64_t number = 0;
+    std::from_chars(rest.begin(), rest.end(), number);
+    return number;
+  };
+  return number_after(mark->find(' ')) + 1 < number_after(mark->rfind(' '));
 }
 
 bool is_placed_at(const From& from, const ReadStart& start) {
@@ -85,9 +101,12 @@ std::optional<std::uint64_t> Delivery::left() const {
   return plan_.limit == kNoLimit ? std::nullopt : std::optional(left_);
 }
 
-ReadLimits Delivery::limits(std::uint64_t events, std::size_t bytes) const {
-  // With a key, most events that are read may be skipped, so left_ does not limit how many to read.
-  const std::uint64_t wanted = plan_.key ? events : std::min(events, left_);
+ReadLimits Delivery::limits(std::uint64_t events, std::size_t bytes, std::uint64_t credit) const {
+  // One event beyond the credit shows whether the reader has caught up.
+  const std::uint64_t needed = credit < events ? credit + 1 : events;
+  // With a key, most events may be skipped. So reads grow for as long as the reader passes all that they return.
+  const std::uint64_t wanted =
+      plan_.key ? std::clamp(std::uint64_t{2} * passed_count_, needed, events) : std::min(needed, left_);
   return {.events_max = static_cast<std::size_t>(wanted), .bytes_max = bytes};
 }
 
@@ -175,9 +194,9 @@ void Delivery::reset_offsets() {
   next_is_known_ = false;
 }
 
-Step Delivery::take(std::shared_ptr<const ReadBatch> batch, std::uint64_t now_ms, Room room) {
-  Step step = advance(*batch, batch->events, now_ms, room);
-  if (!plan_.key) { step.owner = std::move(batch); }
+Step Delivery::take(std::shared_ptr<const ReadBatch> batch, std::uint64_t now_ms, Room room, std::uint64_t credit) {
+  Step step = advance(*batch, batch->events, now_ms, room, credit);
+  if (!step.owner) { step.owner = std::move(batch); }
   return step;
 }
 
@@ -191,7 +210,7 @@ Step Delivery::take(const Pushed& pushed, std::uint64_t now_ms, Room room) {
   ReadBatch batch;
   batch.next = state_;
   batch.next.after = pushed.to;
-  batch.up_to_date = !pushed.has_more;
+  batch.up_to_date = !pushed.has_more && !pushed.is_last;
   batch.dates_losses = pushed.dates_losses;
   batch.stale_before = pushed.stale_before;
   batch.lifecycle = lifecycle_;
@@ -200,10 +219,16 @@ Step Delivery::take(const Pushed& pushed, std::uint64_t now_ms, Room room) {
     batch.has_holes = pushed.topic->has_holes;
     batch.spans_partitions = pushed.topic->has_partitions && !plan_.selector->patterns.front().is_partition();
   }
-  return advance(batch, pushed.events, now_ms, room);
+  batch.has_holes = batch.has_holes || plan_.key.has_value();  // the offsets of other keys pass unseen
+  return advance(batch, pushed.events, now_ms, room, kNoLimit);
 }
 
-void Delivery::pass_to(Position position) {
+void Delivery::pass_to(Position position, Position last_match) {
+  if (plan_.key) {
+    has_holes_ = true;
+    // Unless it has another key, the client has got it or is about to.
+    if (last_match <= position) { filtered_to_ = std::max(filtered_to_, last_match); }
+  }
   state_.after = std::max(state_.after, position);
   position_ = std::max(position_, position);
 }
@@ -214,7 +239,8 @@ bool Delivery::take_renewal() {
   return true;
 }
 
-Step Delivery::advance(const ReadBatch& batch, std::span<const ReadEvent> events, std::uint64_t now_ms, Room room) {
+Step Delivery::advance(const ReadBatch& batch, std::span<const ReadEvent> events, std::uint64_t now_ms, Room room,
+                       std::uint64_t credit) {
   Step step;
   if (!follow_lifecycle(batch, events)) { return step; }
   step.gap = gap_below(batch);
@@ -231,19 +257,22 @@ Step Delivery::advance(const ReadBatch& batch, std::span<const ReadEvent> events
     return step;
   }
   if (plan_.mode == Mode::stream) { step.removal = std::exchange(removal_, std::nullopt); }
-  if (pass(events, room, step)) {
+  if (pass(events, room, credit, step)) {
     step.caught_up = batch.up_to_date;
     pass_end(batch, events, now_ms);
   }
   step.finished = finished_;
+  passed_count_ = static_cast<std::uint32_t>(step.events.size());
   if (plan_.key) { filter_by_key(step); }
   renew_cursor(batch.stale_before, step);
   return step;
 }
 
 void Delivery::filter_by_key(Step& step) const {
+  const auto is_wanted = [this](const ReadEvent& event) { return plan_.wants(event); };
+  if (std::ranges::all_of(step.events, is_wanted)) { return; }
   auto wanted = std::make_shared<std::vector<ReadEvent>>();
-  std::ranges::copy_if(step.events, std::back_inserter(*wanted), [this](const auto& one) { return plan_.wants(one); });
+  std::ranges::copy_if(step.events, std::back_inserter(*wanted), is_wanted);
   step.events = *wanted;
   step.owner = std::move(wanted);
 }
@@ -252,16 +281,20 @@ void Delivery::renew_cursor(Position stale_before, Step& step) {
   if (!step.events.empty()) { client_position_ = std::max(client_position_, step.events.back().position); }
   // The gaps of a topic that exists are exact from its creation on.
   const bool is_exact = lifecycle_.is_live && client_position_ >= lifecycle_.created_after;
-  step.renews_cursor = step.caught_up && !is_exact && client_position_ < stale_before;
+  const bool is_stale = !is_exact && client_position_ < stale_before;
+  // If the rest of a batch is not for this reader, only `caught-up` shows that the batch has ended.
+  step.renews_cursor = step.caught_up && (is_stale || (!step.events.empty() && leaves_batch_open(step.events.back())));
   if (step.renews_cursor) { client_position_ = position_; }
 }
 
-bool Delivery::pass(std::span<const ReadEvent> events, Room room, Step& step) {
+bool Delivery::pass(std::span<const ReadEvent> events, Room room, std::uint64_t credit, Step& step) {
   std::size_t taken = 0;
   for (const ReadEvent& event : events) {
     finished_ = finished_ || left_ == 0 || beyond_end(event);
     if (finished_) { break; }
     const bool wanted = plan_.wants(event);
+    step.needs_credit = wanted && credit == 0;
+    if (step.needs_credit) { return false; }
     const std::size_t size = wanted ? text_bytes(event) : 0;
     step.full = taken + size > std::max(room.bytes, taken == 0 ? room.first : 0);
     if (step.full) { return false; }
@@ -278,6 +311,7 @@ bool Delivery::pass(std::span<const ReadEvent> events, Room room, Step& step) {
     step.events = events.first(step.events.size() + 1);
     taken += size;
     left_ -= wanted ? 1 : 0;
+    credit -= wanted ? 1 : 0;
     if (!wanted) { filtered_to_ = event.position; }
   }
   return !finished_;

@@ -41,7 +41,8 @@ struct Step {
   bool finished = false;              ///< limit or until was reached
   /// The single topic of a stream was deleted, or has expired. A gap for its unread events came in an earlier step.
   std::optional<LossCause> removal = {};
-  bool renews_cursor = false;  ///< the client should get the cursor even if it knows that it has caught up
+  bool renews_cursor = false;  ///< the client should get `caught-up` even if it has had one since it last lagged
+  bool needs_credit = false;   ///< the next event is wanted, but exceeds the credit. It will be read again
 };
 
 class Delivery {
@@ -51,8 +52,8 @@ class Delivery {
   /// The gap between the requested start and the first retained event, if it is known before anything is read.
   /// Null if there is none.
   [[nodiscard]] const Gap* gap_at_start() const { return gap_at_start_.get(); }
-  /// How much to read next, at most `events` and `bytes`.
-  [[nodiscard]] ReadLimits limits(std::uint64_t events, std::size_t bytes) const;
+  /// How much to read next, at most `events` and `bytes`, if `credit` events may be sent.
+  [[nodiscard]] ReadLimits limits(std::uint64_t events, std::size_t bytes, std::uint64_t credit = kNoLimit) const;
   [[nodiscard]] const ReadState& state() const { return state_; }
   /// For the cursors of the last step, and of position(). It counts the step's gap as reported.
   [[nodiscard]] CursorContext context() const;
@@ -72,25 +73,29 @@ class Delivery {
   [[nodiscard]] bool has_offsets() const { return single_; }
   /// The offset at which reading continues. Only meaningful if has_offsets().
   [[nodiscard]] Offset next_offset() const { return next_offset_; }
+  /// False until a reader that began at a cursor or a time has seen an event or the end. next_offset() may be too low.
+  [[nodiscard]] bool knows_next_offset() const { return next_is_known_; }
   [[nodiscard]] bool finished() const { return finished_; }
   /// Whether the single topic was closed at the last read.
   [[nodiscard]] bool is_closed() const { return lifecycle_.is_closed(); }
 
-  /// Takes as many events as there is room for.
-  [[nodiscard]] Step take(std::shared_ptr<const ReadBatch> batch, std::uint64_t now_ms, Room room = {});
-  /// The same for a live reader. The step is empty if an event lies below its floors: only a read can pass over those.
+  /// Takes as many events as there is room and credit for. Those of other keys need neither.
+  [[nodiscard]] Step take(std::shared_ptr<const ReadBatch> batch, std::uint64_t now_ms, Room room = {},
+                          std::uint64_t credit = kNoLimit);
+  /// The same for a live reader, which is offered only what it wants. The step is empty if an event lies below its
+  /// floors: only a read can pass over those.
   [[nodiscard]] Step take(const Pushed& pushed, std::uint64_t now_ms, Room room);
   /// Whether events may be pushed to this reader once it has caught up. One that has an end must know that it has seen
   /// all before that, which only a read can tell.
   [[nodiscard]] bool may_be_pushed() const { return plan_.mode == Mode::stream && !plan_.has_until(); }
-  /// Moves a live reader to a position up to which nothing matches.
-  void pass_to(Position position);
+  /// Moves a live reader to a position up to which it wants nothing. `last_match`: as LiveRouter's.
+  void pass_to(Position position, Position last_match);
   /// Whether the key filter has passed over events behind the client's cursor. If so, the caller sends it a new one.
   [[nodiscard]] bool take_renewal();
 
  private:
-  [[nodiscard]] Step advance(const ReadBatch& batch, std::span<const ReadEvent> events, std::uint64_t now_ms,
-                             Room room);
+  [[nodiscard]] Step advance(const ReadBatch& batch, std::span<const ReadEvent> events, std::uint64_t now_ms, Room room,
+                             std::uint64_t credit);
   /// Notes what has become of the single topic. False: the batch is void, and has to be read again.
   bool follow_lifecycle(const ReadBatch& batch, std::span<const ReadEvent> events);
   /// Drops all that was known of the offsets of a topic that is forgotten.
@@ -99,9 +104,10 @@ class Delivery {
   void filter_by_key(Step& step) const;
   /// Sets Step::renews_cursor.
   void renew_cursor(Position stale_before, Step& step);
-  /// Moves past events until one has no room, lies beyond the end, or follows a gap that has to wait for the next step.
-  /// Sets Step::events to those that it passed, wanted or not. False: the reader has to read the others again.
-  bool pass(std::span<const ReadEvent> events, Room room, Step& step);
+  /// Moves past events until one has no room or credit, lies beyond the end, or follows a gap that has to wait for the
+  /// next step. Sets Step::events to those that it passed, wanted or not. False: the reader has to read the others
+  /// again.
+  bool pass(std::span<const ReadEvent> events, Room room, std::uint64_t credit, Step& step);
   /// Moves to where the batch ends, after all of its events.
   void pass_end(const ReadBatch& batch, std::span<const ReadEvent> events, std::uint64_t now_ms);
   bool beyond_end(const ReadEvent& event) const;
@@ -129,6 +135,7 @@ class Delivery {
   Position wanted_after_;             ///< forgotten topics up to here had expired before the read began
   Position client_position_;          ///< a client that has caught up has a cursor from here on
   Position filtered_to_;              ///< of the last event that had another key
+  std::uint32_t passed_count_ = 0;    ///< events in the last step, wanted or not
   std::optional<LossCause> removal_;  ///< yet to be reported
   bool dates_losses_;                 ///< the feature level allows them in cursors
   bool is_placed_;                    ///< see position()

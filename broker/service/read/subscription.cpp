@@ -134,9 +134,9 @@ asio::awaitable<std::expected<FromCursor, Failure>> find_group(std::shared_ptr<N
 
 /// The memory of a stream that has nothing queued: its own state, and its rows in the thread's LiveRouter.
 std::size_t idle_bytes(const ReadPlan& plan) {
-  constexpr std::size_t kAroundBytes = 512;
+  constexpr std::size_t kAroundBytes = 704;
   constexpr std::size_t kPatternBytes = 256;
-  std::size_t bytes = sizeof(Subscription) + kAroundBytes + plan.key.value_or("").size();
+  std::size_t bytes = sizeof(Subscription) + kAroundBytes + 2 * plan.key.value_or("").size();
   for (const Pattern& pattern : plan.selector->patterns) { bytes += kPatternBytes + pattern.text().size(); }
   return bytes;
 }
@@ -246,24 +246,39 @@ Subscription::Subscription(OpenedRead opened)
       epoch_(std::move(opened.epoch)),
       applied_(opened.start.last_position) {}
 
-void Subscription::read(ReadTurns::Size size, BatchEnd end, FindRoom room, StepDone done) {
+void Subscription::read_with_credit(ReadTurns::Size size, BatchEnd end, std::uint64_t credit, FindRoom room,
+                                    StepDone done) {
   size = thread_->turns()->size(size);
-  ReadLimits limits = delivery_.limits(size.events, size.bytes);
+  ReadLimits limits = delivery_.limits(size.events, size.bytes, credit);
   limits.end = end;
-  auto taken = [self = shared_from_this(), room = std::move(room),
+  auto taken = [self = shared_from_this(), room = std::move(room), credit,
                 done = std::move(done)](std::expected<ReadBatch, ReadError> batch) mutable {
     if (!batch) { return done(std::unexpected(failure_of(batch.error()))); }
     const Room now = room(*batch);
-    done(self->take(std::make_shared<const ReadBatch>(*std::move(batch)), now));
+    done(self->take(std::make_shared<const ReadBatch>(*std::move(batch)), now, credit));
   };
   thread_->gateway().read(delivery_.plan().selector, delivery_.state(), limits, thread_->executor(), std::move(taken));
 }
 
-Step Subscription::take(std::shared_ptr<const ReadBatch> batch, Room room) {
+void Subscription::locate() {
+  if (!delivery_.has_offsets() || delivery_.knows_next_offset()) { return; }
+  thread_->turns()->ask(turn_, [weak = weak_from_this(), end = start().next_offset](ReadTurns::Place place) {
+    const auto self = weak.lock();
+    if (!self) { return; }
+    auto found = [self, end, place = std::move(place)](const std::expected<ReadBatch, ReadError>& batch) {
+      if (!batch || (batch->events.empty() && !batch->up_to_date)) { return; }
+      self->located_ = batch->events.empty() ? end : batch->events.front().offset;
+    };
+    self->thread_->gateway().read(self->delivery_.plan().selector, self->delivery_.state(), {.events_max = 1},
+                                  self->thread_->executor(), std::move(found));
+  });
+}
+
+Step Subscription::take(std::shared_ptr<const ReadBatch> batch, Room room, std::uint64_t credit) {
   applied_ = batch->applied;
   read_at_ = batch->read_at;
   const ReadTurn next = batch->fetched ? ReadTurn::disk : ReadTurn::memory;
-  Step step = delivery_.take(std::move(batch), wall_clock_ms(), room);
+  Step step = delivery_.take(std::move(batch), wall_clock_ms(), room, credit);
   count(step, next);
   return step;
 }
@@ -278,7 +293,7 @@ SubscriptionInfo Subscription::describe(bool is_waiting) const {
   SubscriptionInfo info{.selector = delivery_.plan().selector, .is_live = is_waiting, .after = delivery_.state().after};
   if (!is_waiting && delivery_.has_offsets()) {
     info.partition = info.selector->patterns.front().text();
-    info.next = delivery_.next_offset();
+    info.next = delivery_.knows_next_offset() ? delivery_.next_offset() : located_;
   }
   return info;
 }
@@ -295,7 +310,10 @@ Gateway::Watch Subscription::watch(std::move_only_function<void()> wake) {
 }
 
 bool Subscription::join(LiveRouter::Member& member) {
-  if (!thread_->live().router().join(member, delivery_.plan().selector, delivery_.state().after, read_at_)) {
+  const ReadScope& plan = delivery_.plan();
+  LiveRouter::Keys keys;
+  if (plan.key) { keys.push_back(*plan.key); }
+  if (!thread_->live().router().join(member, plan.selector, delivery_.state().after, read_at_, std::move(keys))) {
     return false;
   }
   thread_->metrics().live_subscriptions.fetch_add(1, std::memory_order_relaxed);
@@ -303,7 +321,7 @@ bool Subscription::join(LiveRouter::Member& member) {
 }
 
 void Subscription::keep_up(const LiveRouter::Member& member) {
-  delivery_.pass_to(thread_->live().router().reached(member));
+  delivery_.pass_to(thread_->live().router().reached(member), LiveRouter::last_match(member));
 }
 
 void Subscription::leave(LiveRouter::Member& member) {

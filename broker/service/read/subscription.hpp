@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "broker/service/failure.hpp"
 #include "broker/service/gateway.hpp"
@@ -57,7 +58,14 @@ class Subscription : public std::enable_shared_from_this<Subscription> {
   [[nodiscard]] ReadTurn turn() const { return turn_; }
   /// Reads the next events: at most `size`, and no more than there is room for when they arrive. If the step is empty
   /// but not caught up, read again in the next turn. It sees everything that was applied before the call.
-  void read(ReadTurns::Size size, BatchEnd end, FindRoom room, StepDone done);
+  void read(ReadTurns::Size size, BatchEnd end, FindRoom room, StepDone done) {
+    read_with_credit(size, end, kNoLimit, std::move(room), std::move(done));
+  }
+  /// The same, but the step has at most `credit` events, which may be 0.
+  void read_with_credit(ReadTurns::Size size, BatchEnd end, std::uint64_t credit, FindRoom room, StepDone done);
+  /// For a reader that does not read yet: looks up the offset at which it stands, so that describe() can tell. Requires
+  /// that forget_start() was not called.
+  void locate();
   /// For a reader that has caught up and is not live: runs `wake` once, later, when there may be more events.
   [[nodiscard]] Gateway::Watch watch(std::move_only_function<void()> wake);
 
@@ -94,7 +102,7 @@ class Subscription : public std::enable_shared_from_this<Subscription> {
     CursorContext context;
   };
 
-  [[nodiscard]] Step take(std::shared_ptr<const ReadBatch> batch, Room room);
+  [[nodiscard]] Step take(std::shared_ptr<const ReadBatch> batch, Room room, std::uint64_t credit);
   void count(const Step& step, ReadTurn next);
 
   std::shared_ptr<NetThread> thread_;
@@ -105,6 +113,7 @@ class Subscription : public std::enable_shared_from_this<Subscription> {
   std::string epoch_;
   Position applied_;
   raft::Index read_at_;  ///< of the last batch
+  Offset located_;       ///< see locate()
 };
 
 }  // namespace weir::broker

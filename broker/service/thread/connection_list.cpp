@@ -76,9 +76,10 @@ asio::awaitable<std::vector<ConnectionInfo>> with_lags(std::shared_ptr<NetThread
   for (std::size_t i = 0; i < lagging.size(); ++i) {
     SubscriptionInfo& each = *lagging[i];
     const PartitionInfo& ends = found.partitions[i].info;
-    each.behind = each.partition.empty()
-                      ? found.applied - std::min(found.applied, each.after)
-                      : ends.next_offset - std::min(ends.next_offset, std::max(each.next, ends.first_offset));
+    // Both are upper bounds. That by offsets is exact once the reader knows its offset.
+    const std::uint64_t positions = found.applied - std::min(found.applied, each.after);
+    const std::uint64_t offsets = ends.next_offset - std::min(ends.next_offset, std::max(each.next, ends.first_offset));
+    each.behind = each.partition.empty() ? positions : std::min(positions, offsets);
   }
   co_return connections;
 }

@@ -58,6 +58,22 @@ class Connections(unittest.TestCase):
         self.assertEqual({name: row[name] for name in expected}, expected)
         self.assertTrue(5000 < row["bytes_in"] < 7000 and 2000 < row["bytes_out"] < 5000, row)
 
+    def test_a_subscription_that_resumes_without_credit_is_behind_by_what_follows_its_cursor(self):
+        socket = self.socket("n1", self.token("paused"))
+        cursors = []
+        for topic in ("paused/a", "paused/other") * 5:
+            socket.send_json({"op": "pub", "rid": 1, "topic": topic, "data": 1})
+            cursors.append(socket.next_op("ack")["cursor"])
+        for sid, cursor in enumerate((cursors[-1], cursors[5])):
+            socket.send_json({"op": "sub", "sid": sid, "topic": "paused/a", "from": f"after:{cursor}", "credit": 0})
+            socket.next_op("subscribed")
+
+        def behind():
+            (row,) = self.listed("principal=paused&all=true")["connections"]
+            return sorted(each["behind"] for each in row["subscriptions"])
+
+        wait_until(lambda: behind() == [0, 2], 20, behind)
+
     def test_the_filter_by_topic_finds_patterns_and_streams(self):
         token = self.token("filter")
         self.socket("n1", token, topic="filter/*/a")
