@@ -106,5 +106,30 @@ TEST(Rfc6455, Section10_4TheLimitHoldsForAWholeMessageAndAnAnnouncementAllocates
   EXPECT_EQ(std::visit(frames::InputText{}, reader.read(input, limits)), "fail 1013");
 }
 
+TEST(Rfc6455, Section7_1_2AClosingReaderFindsTheCloseFrameBehindAnyMessage) {
+  // Neither a message that is too long, nor a close frame within a payload, ends the search.
+  std::string bytes = client_frame(0x01, client_frame(0x88, "")) + client_frame(0x8a, "") + client_frame(0x80, "\xff") +
+                      client_frame(0x82, "next") + client_frame(0x88, close_payload(1000)) + client_frame(0x8a, "");
+  std::span<char> input(bytes);
+  FrameReader reader;
+  ASSERT_TRUE(std::holds_alternative<WsViolation>(reader.read(input, {.message_bytes_max = 1})));
+  std::size_t pong_count = 0;
+  for (; !input.empty(); input = input.subspan(1)) {
+    EXPECT_EQ(reader.expects_close(), input.size() > client_frame(0x8a, "").size());
+    pong_count += reader.skip(input.first(1));
+  }
+  EXPECT_EQ(pong_count, 2U);
+}
+
+TEST(Rfc6455, Section7_1_7NoCloseFrameIsExpectedAfterABrokenFrame) {
+  for (std::string bytes : {client_frame(0x83, "x"), "\x81\x02{}"s, client_frame(0x88, close_payload(1004))}) {
+    std::span<char> input(bytes);
+    FrameReader reader;
+    ASSERT_TRUE(std::holds_alternative<WsViolation>(reader.read(input, {.message_bytes_max = 9})));
+    EXPECT_EQ(reader.skip({}), 0U);
+    EXPECT_FALSE(reader.expects_close());
+  }
+}
+
 }  // namespace
 }  // namespace weir::broker::http

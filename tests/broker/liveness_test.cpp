@@ -74,5 +74,22 @@ TEST_F(Pings, AQuickReaderGetsFew) {
   EXPECT_LT(10 * read(backlog(4000), 1ms), at_first);
 }
 
+TEST(ClosingHandshake, OnlyPongsForABacklogExtendTheWaitAndNotForEver) {
+  const HttpLimits limits;
+  const Liveness::Clock::time_point sent_at;
+  Liveness liveness(sent_at);
+  liveness.ponged(sent_at + 9s, limits);
+  EXPECT_FALSE(liveness.is_close_overdue(sent_at + 10s, limits, sent_at));
+  EXPECT_TRUE(liveness.is_close_overdue(sent_at + 11s, limits, sent_at)) << "no ping has asked for that pong";
+  std::string frames;
+  std::string buffer;
+  for (int i = 0; i < 20; ++i) { append_frame(frames, FrameKind::text, Packing::none, std::string(9000, 'x')); }
+  static_cast<void>(liveness.with_pings(frames, buffer));
+  for (auto time = 9s; time < 70s; time += 9s) {
+    EXPECT_EQ(liveness.is_close_overdue(sent_at + time, limits, sent_at), time > 60s);
+    liveness.ponged(sent_at + time, limits);
+  }
+}
+
 }  // namespace
 }  // namespace weir::broker::http

@@ -82,6 +82,7 @@ TEST_F(WsWires, AnEventThatComesTooLateIsDropped) {
   const auto wire = accept();
   wire->finish("the end");
   wire->send("an event of the same turn", kEvents, WsWire::When::now);
+  wire->end_sending();
   EXPECT_EQ(received(100), "the end");
   EXPECT_TRUE(wire->is_finished());
   EXPECT_EQ(wire->queued().bytes(), 0U);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <limits>
 #include <utility>
 
 #include "values/utf8.hpp"
@@ -69,10 +70,27 @@ WsInput FrameReader::read(std::span<char>& input, const Limits& limits) {
       payload = buffer;
     }
     if (left_ > 0) { return {}; }
-    is_in_payload_ = false;
-    header_count_ = 0;
+    end_frame();
     if (is_last_part) { return is_control() ? control_frame(payload) : end_message(payload); }
   }
+}
+
+std::size_t FrameReader::skip(std::span<char> input) {
+  const Limits any_size{.message_bytes_max = std::numeric_limits<std::size_t>::max()};
+  std::string().swap(message_);
+  std::size_t pong_count = 0;
+  while (is_in_payload_ || take_header(input)) {
+    // An invalid header stays, so that later calls end here too.
+    if (!is_in_payload_ && begin_frame(any_size)) {
+      expects_close_ = false;
+      break;
+    }
+    static_cast<void>(take_payload(input));
+    if (left_ > 0) { break; }
+    end_frame();
+    if (opcode() == opcode_of(FrameKind::pong)) { ++pong_count; }
+  }
+  return pong_count;
 }
 
 void FrameReader::release() {
@@ -154,6 +172,13 @@ std::string_view FrameReader::take_payload(std::span<char>& input) {
   return {part.data(), part.size()};
 }
 
+void FrameReader::end_frame() {
+  is_in_payload_ = false;
+  header_count_ = 0;
+  if (is_final() && !is_control()) { is_in_message_ = false; }
+  if (opcode() == opcode_of(FrameKind::close)) { expects_close_ = false; }
+}
+
 /// The buffer grows with what has arrived, and not with what the header announces.
 bool FrameReader::append(std::string_view part, const Limits& limits) {
   if (is_control()) {
@@ -183,8 +208,7 @@ WsInput FrameReader::control_frame(std::string_view payload) const {
   return WsCloseFrame{static_cast<CloseCode>(code)};
 }
 
-WsInput FrameReader::end_message(std::string_view payload) {
-  is_in_message_ = false;
+WsInput FrameReader::end_message(std::string_view payload) const {
   if (kind_ == FrameKind::text && packing_ == Packing::none && !values::is_utf8(payload)) {
     return WsViolation{CloseCode::bad_payload, "text is not UTF-8"};
   }

@@ -29,7 +29,7 @@ struct WsPongFrame {};
 struct WsCloseFrame {
   std::optional<CloseCode> code;
 };
-/// The connection must be closed with this. Nothing more can be read.
+/// The connection must be closed with this. The rest can only be skipped.
 struct WsViolation {
   CloseCode code = CloseCode::protocol_error;
   std::string_view reason;
@@ -56,6 +56,12 @@ class FrameReader {
   /// Frees the buffer of a message that was returned. Keeps one that is incomplete.
   void release();
 
+  /// Replaces read() once the connection is closing, also within a frame or after a violation. Discards all of `input`
+  /// without buffering it, and returns how many pongs it had.
+  [[nodiscard]] std::size_t skip(std::span<char> input);
+  /// False once the client's close frame has come, or skip() has met bytes that are no frame.
+  [[nodiscard]] bool expects_close() const { return expects_close_; }
+
  private:
   static constexpr std::size_t kHeaderBytesMax = 14;
 
@@ -68,9 +74,10 @@ class FrameReader {
   [[nodiscard]] std::optional<WsViolation> begin_frame(const Limits& limits);
   [[nodiscard]] std::optional<WsViolation> check_first_byte() const;
   [[nodiscard]] std::string_view take_payload(std::span<char>& input);
+  void end_frame();
   [[nodiscard]] bool append(std::string_view part, const Limits& limits);
   [[nodiscard]] WsInput control_frame(std::string_view payload) const;
-  [[nodiscard]] WsInput end_message(std::string_view payload);
+  [[nodiscard]] WsInput end_message(std::string_view payload) const;
 
   std::string message_;  ///< so far, unless it arrives in one piece
   std::string control_;  ///< likewise for a control frame, which may stand between the fragments of a message
@@ -81,6 +88,7 @@ class FrameReader {
   bool is_in_payload_ = false;
   bool is_in_message_ = false;
   bool accepts_compressed_ = false;
+  bool expects_close_ = true;
   FrameKind kind_ = FrameKind::text;
   Packing packing_ = Packing::none;
 };

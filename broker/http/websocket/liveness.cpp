@@ -60,4 +60,10 @@ Liveness::Action Liveness::check(Clock::time_point now, const HttpLimits& limits
   return Action::ping;
 }
 
+bool Liveness::is_close_overdue(Clock::time_point now, const HttpLimits& limits, Clock::time_point sent_at) const {
+  const milliseconds timeout(limits.handshake_timeout_ms);
+  return now - std::max(sent_at, ponged_at_) > timeout ||
+         now - sent_at > std::max(timeout, milliseconds(limits.stalled_write_ms));
+}
+
 }  // namespace weir::broker::http

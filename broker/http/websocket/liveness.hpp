@@ -40,6 +40,9 @@ class Liveness {
   /// Returns whole `frames` as they are, or a copy in `buffer` with the pings that are due between them.
   [[nodiscard]] std::string_view with_pings(std::string_view frames, std::string& buffer);
   [[nodiscard]] Action check(Clock::time_point now, const HttpLimits& limits, Socket socket);
+  /// Whether the closing handshake is overdue. The socket took the close frame at `sent_at`, but a backlog may lie
+  /// before it: a client whose pongs show progress gets more time, up to the limit for a stalled write.
+  [[nodiscard]] bool is_close_overdue(Clock::time_point now, const HttpLimits& limits, Clock::time_point sent_at) const;
 
  private:
   Clock::time_point heard_at_;

@@ -28,6 +28,8 @@ constexpr std::size_t kEnvelopeBytes = std::size_t{64} << 10U;
 constexpr std::size_t kMessagesPerTurn = 64;
 /// Batches that arrive together should reach the core together, where they share an entry and its fsync.
 constexpr std::size_t kBytesPerTurn = std::size_t{256} << 10U;
+/// How much a client may still send during the closing handshake: more than two of the longest messages.
+constexpr std::size_t kClosingBytesMax = std::size_t{32} << 20U;
 
 }  // namespace
 
@@ -102,9 +104,28 @@ asio::awaitable<void> WebSocket::run() {
     if (is_open && (node_.is_stale || node_.lineage.epoch.empty())) { co_await refresh_status(); }
     if (!is_open || !read_frames()) { end(); }
   }
-  if (stage_ == Stage::closing) { co_await wire_->discard_input(encoders_->input); }
-  while (!wire_->is_finished() && stage_ != Stage::ended) { co_await may_read_.wait(); }
+  co_await finish_closing();
   end();
+}
+
+/// A client responds to pings until it has read the close frame. On a closed socket, a pong would cause a reset, which
+/// destroys the frames that the client has yet to read.
+asio::awaitable<void> WebSocket::finish_closing() {
+  for (std::size_t bytes = 0; stage_ == Stage::closing && bytes < kClosingBytesMax;) {
+    const auto input = wire_->read(encoders_->input);
+    if (!input) { break; }
+    bytes += input->size();
+    for (std::size_t pongs = reader_.skip(*input); pongs > 0; --pongs) { receive(WsPongFrame{}); }
+    end_sending_if_due();
+    co_await wire_->readable();
+  }
+  while (stage_ == Stage::closing && !wire_->is_finished()) { co_await may_read_.wait(); }
+}
+
+/// RFC 6455 §7.1.1: the server ends TCP first, but only after both close frames. Libraries that read ahead would see
+/// the end early, and fail at their next pong.
+void WebSocket::end_sending_if_due() {
+  if (wire_->is_finished() && !reader_.expects_close()) { wire_->end_sending(); }
 }
 
 asio::awaitable<void> WebSocket::refresh_status() {
@@ -187,11 +208,8 @@ void WebSocket::receive(WsPongFrame /*pong*/) {
 }
 
 void WebSocket::receive(WsCloseFrame frame) {
-  stage_ = Stage::answering;
-  stop_feeds();
-  claims_.interrupt();
   wire_->drop_queued();
-  wire_->finish(close_frame(frame.code.value_or(CloseCode::normal), {}));
+  close(frame.code.value_or(CloseCode::normal), {});
 }
 
 void WebSocket::receive(WsViolation violation) {
@@ -210,6 +228,7 @@ void WebSocket::wire_changed() {
     return;
   }
   feeds_.resume();
+  end_sending_if_due();
   if (may_read_.is_awaited() && (!reading_pauses() || is_closing())) { may_read_.notify(); }
 }
 
@@ -240,7 +259,7 @@ void WebSocket::tick(Clock::time_point now) {
   if (stage_ == Stage::ended) { return; }
   const HttpLimits& limits = thread_->limits();
   if (wire_->is_finished()) {
-    if (now - wire_->last_sent() > std::chrono::milliseconds(limits.handshake_timeout_ms)) { end(); }
+    if (liveness_.is_close_overdue(now, limits, wire_->last_sent())) { end(); }
     return;
   }
   check_visitor(now);

@@ -70,10 +70,9 @@ class WebSocket final : public Client, private FeedTransport, public std::enable
  private:
   enum class Stage : std::uint8_t {
     open = 1,
-    leaving = 2,    ///< goaway follows the responses that are due
-    closing = 3,    ///< this side's close frame is queued or sent
-    answering = 4,  ///< the same in response to the client's, so that nothing more is awaited
-    ended = 5,
+    leaving = 2,  ///< goaway follows the responses that are due
+    closing = 3,  ///< this side's close frame is queued or sent
+    ended = 4,
   };
 
   // --- frames in, and the life of the connection (websocket.cpp)
@@ -97,8 +96,11 @@ class WebSocket final : public Client, private FeedTransport, public std::enable
   void drop(Liveness::Action why);
   /// Says goaway and closes, if this client is sent away and has all its answers.
   void leave_if_answered();
-  /// Writes what is queued, then closes with this code.
+  /// Writes what is queued, then a close frame with this code.
   void close(CloseCode code, std::string_view reason);
+  /// The closing handshake, whichever side began it. Returns when the client has ended the connection, or tick() has.
+  asio::awaitable<void> finish_closing();
+  void end_sending_if_due();
   /// Ends the connection immediately.
   void end();
   [[nodiscard]] bool is_closing() const { return stage_ >= Stage::closing; }

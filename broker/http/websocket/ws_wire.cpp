@@ -16,8 +16,6 @@ namespace {
 
 /// Frames share a write up to this size, as a larger one would gain nothing.
 constexpr std::size_t kChunkBytes = std::size_t{64} << 10U;
-/// How much a client may still send after the end.
-constexpr std::size_t kDiscardedBytesMax = std::size_t{32} << 20U;
 
 }  // namespace
 
@@ -57,16 +55,6 @@ std::optional<std::span<char>> WsWire::read(std::span<char> buffer) {
   return buffer.first(count);
 }
 
-asio::awaitable<void> WsWire::discard_input(std::span<char> buffer) {
-  for (std::size_t count = 0; count < kDiscardedBytesMax && !is_closed_;) {
-    // Encrypted bytes need not be decrypted to be discarded.
-    const auto [code, size] =
-        co_await stream_.socket().async_read_some(asio::buffer(buffer.data(), buffer.size()), kAwait);
-    if (code) { break; }
-    count += size;
-  }
-}
-
 // --- writing
 
 void WsWire::send(std::string_view frames, Content content, When when) {
@@ -95,6 +83,10 @@ void WsWire::finish(std::string_view frame) {
 void WsWire::drop_queued() {
   // The first may be the rest of a frame.
   for (; chunks_.size() > 1; chunks_.pop_back()) { forget(chunks_.back()); }
+}
+
+void WsWire::end_sending() {
+  if (std::exchange(is_sending_, false)) { stream_.end_sending(); }
 }
 
 void WsWire::close() {
@@ -154,10 +146,7 @@ void WsWire::flush() {
     }
     sent_ = 0;
     forget(chunks_.front());
-    if (is_finishing_ && chunks_.size() == 1) {
-      last_sent_ = Clock::now();
-      stream_.end_sending();
-    }
+    if (is_finishing_ && chunks_.size() == 1) { last_sent_ = Clock::now(); }
   }
 }
 

@@ -44,13 +44,12 @@ class WsWire : public std::enable_shared_from_this<WsWire> {
   // --- writing
   /// Sends whole frames, after all earlier ones. If the socket takes them at once, they are not copied.
   void send(std::string_view frames, Content content, When when);
-  /// `frame` is the last that is sent, and the sending side is closed behind it.
+  /// `frame` is the last that is sent.
   void finish(std::string_view frame);
   /// Drops the frames of which nothing is sent yet.
   void drop_queued();
-  /// Discards what the client still sends, until it closes too. A reset would cost it the last frame, which says why
-  /// the connection ends.
-  boost::asio::awaitable<void> discard_input(std::span<char> buffer);
+  /// Closes the sending side, unless it is closed already. Requires is_finished().
+  void end_sending();
   void close();
   /// `changed` runs when frames that had to wait are sent, or cannot be. It may be empty.
   void on_change(std::function<void()> changed) { changed_ = std::move(changed); }
@@ -97,6 +96,7 @@ class WsWire : public std::enable_shared_from_this<WsWire> {
   bool is_writing_ = false;    ///< the first chunk must not change
   bool is_flush_due_ = false;
   bool is_finishing_ = false;
+  bool is_sending_ = true;  ///< until end_sending()
   bool is_closed_ = false;
 };
 
