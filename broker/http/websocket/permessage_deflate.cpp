@@ -33,9 +33,13 @@ std::vector<std::string_view> header_parts(std::string_view text, char separator
   return parts;
 }
 
-/// The largest window that an offer allows the server. nullopt: §7 requires that the offer be declined.
-std::optional<int> offered_window_bits(std::span<const std::string_view> parameters) {
-  std::optional<int> bits = MAX_WBITS;
+struct DeflateOffer {
+  std::optional<int> server_window_bits;  ///< if the client limits them
+};
+
+/// nullopt: §7 requires that the offer be declined.
+std::optional<DeflateOffer> parse_offer(std::span<const std::string_view> parameters) {
+  DeflateOffer offer;
   std::set<std::string> seen;
   for (const std::string_view parameter : parameters) {
     const std::size_t equals = parameter.find('=');
@@ -48,12 +52,12 @@ std::optional<int> offered_window_bits(std::span<const std::string_view> paramet
     bool is_valid = is_bare && (name == "server_no_context_takeover" || name == "client_no_context_takeover");
     if (name == "client_max_window_bits") { is_valid = is_bare || window_bits_in(value).has_value(); }
     if (name == "server_max_window_bits") {
-      bits = window_bits_in(value);
-      is_valid = bits.has_value();
+      offer.server_window_bits = window_bits_in(value);
+      is_valid = offer.server_window_bits.has_value();
     }
     if (!is_valid || !seen.insert(name).second) { return std::nullopt; }
   }
-  return bits;
+  return offer;
 }
 
 class MessageInflater {
@@ -119,13 +123,16 @@ std::optional<DeflateAgreement> negotiate_deflate(std::string_view offers) {
   for (const std::string_view offer : header_parts(offers, ',')) {
     const auto parts = header_parts(offer, ';');
     if (!equal_ignoring_case(parts.front(), "permessage-deflate")) { continue; }
-    const auto bits = offered_window_bits(std::span(parts).subspan(1));
-    if (!bits) { continue; }
-    return DeflateAgreement{.response =
-                                "permessage-deflate; server_no_context_takeover; client_no_context_takeover; "
-                                "server_max_window_bits=" +
-                                std::to_string(std::min(*bits, Deflater::kWindowBits)),
-                            .packing = *bits >= Deflater::kWindowBits ? Packing::deflate : Packing::none};
+    const auto parsed = parse_offer(std::span(parts).subspan(1));
+    if (!parsed) { continue; }
+    DeflateAgreement agreement{.response = "permessage-deflate; server_no_context_takeover; client_no_context_takeover",
+                               .packing = Packing::deflate};
+    // §7.1.2.1 allows this parameter without an offer of it, but some clients then refuse the connection.
+    if (const auto bits = parsed->server_window_bits) {
+      agreement.response += "; server_max_window_bits=" + std::to_string(std::min(*bits, Deflater::kWindowBits));
+      if (*bits < Deflater::kWindowBits) { agreement.packing = Packing::none; }
+    }
+    return agreement;
   }
   return std::nullopt;
 }

@@ -239,11 +239,7 @@ void WebSocket::append_message(std::string& out, std::string_view message, Frame
     if (cloud_event.empty()) { return; }
     message = cloud_event;
   }
-  std::string packed;
-  if (negotiated_.packing == Packing::deflate) {
-    encoders_->deflater.append(packed, message);
-    message = packed;
-  }
+  if (negotiated_.packing == Packing::deflate) { message = encoders_->deflated.of(message); }
   append_frame(out, kind, negotiated_.packing, message);
 }
 

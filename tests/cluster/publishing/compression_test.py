@@ -178,8 +178,9 @@ class Messages(unittest.TestCase):
 
     def test_the_first_valid_offer_is_accepted_with_no_larger_window(self):
         for offers, bits in (
-            ("permessage-deflate", 12),
-            ("permessage-deflate; client_max_window_bits; server_no_context_takeover", 12),
+            ("permessage-deflate", "unnamed"),
+            ("permessage-deflate; client_max_window_bits; server_no_context_takeover", "unnamed"),
+            ("permessage-deflate; server_max_window_bits=15", 12),
             ("permessage-deflate; server_max_window_bits=8; client_max_window_bits=8", 8),
             ('permessage-deflate; server_max_window_bits="10"', 10),
             ("other; a=1, permessage-deflate; unknown, permessage-deflate; server_max_window_bits=9", 9),
@@ -192,8 +193,8 @@ class Messages(unittest.TestCase):
         ):
             with self.connect(offers) as ws:
                 self.assertEqual(ws.status, 101, offers)
-                agreed = re.search(rb"permessage-deflate;.*server_max_window_bits=(\d+)", ws.head)
-                self.assertEqual(agreed and int(agreed[1]), bits, offers)
+                agreed = re.search(rb"permessage-deflate;(?:.*server_max_window_bits=(\d+))?", ws.head)
+                self.assertEqual(agreed and (int(agreed[1]) if agreed[1] else "unnamed"), bits, offers)
 
     def test_any_way_to_compress_and_fragment_a_message_is_read(self):
         ways = (
