@@ -183,7 +183,7 @@ TEST(HttpServer, EventSourcesResumeWhereTheyWere) {
   {
     TestClient reader(broker.port());
     reader.send("GET /v1/events/a?from=earliest" + sse + "\r\n");
-    EXPECT_TRUE(reader.read_until("\r\n\r\n").contains("Content-Type: text/event-stream"));
+    EXPECT_TRUE(reader.read_until("\r\n\r\n").contains("Content-Type: text/event-stream; charset=utf-8"));
     const std::string text = reader.read_until("\"data\":1}\n\n");
     const auto at = text.rfind("id: ");
     id = text.substr(at + 4, text.find('\n', at) - at - 4);

@@ -52,7 +52,7 @@ std::optional<Response> answer_url_check(const Request& request, std::string_vie
   auto text = challenge_text(std::string(challenge.value_or("")));
   if (!text) { return to_response(bad_request("a challenge has at most 1,024 printable ASCII characters")); }
   // Every response has `nosniff`, so no browser takes the text for a page or a script.
-  return Response{.status = 200, .content_type = "text/plain", .body = *std::move(text)};
+  return Response{.status = 200, .content_type = "text/plain; charset=utf-8", .body = *std::move(text)};
 }
 
 }  // namespace weir::broker::http

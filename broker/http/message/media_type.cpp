@@ -83,7 +83,7 @@ std::string_view content_type_of(Format format) {
     case Format::json:
       return "application/json";
     case Format::sse:
-      return "text/event-stream";
+      return "text/event-stream; charset=utf-8";
     case Format::ce_event:
       return "application/cloudevents+json";
     case Format::ce_batch:

@@ -248,7 +248,7 @@ class State(unittest.TestCase):
             with self.subTest(sender):
                 answer = self.client.request(method, url + query, None, {"Accept": "text/html,*/*"})
                 self.assertEqual((answer.status, answer.body), (200, body))
-                self.assertEqual(answer.headers["content-type"], "text/plain")
+                self.assertEqual(answer.headers["content-type"], "text/plain; charset=utf-8")
                 self.assertEqual(answer.headers["x-content-type-options"], "nosniff")
                 self.assertEqual(self.client.request(method, url.replace("hooks", "other") + query).status, 403)
                 self.assertEqual(self.client.request(method, "/v1/events/hooks?status=200" + query).status, 401)
