@@ -146,6 +146,18 @@ std::expected<ClientMessage, Error> decode(const raft::Bytes& data, const fbs::E
   return message;
 }
 
+/// Returns the same bytes, aligned. The entry inside is not verified yet.
+std::expected<raft::Bytes, Error> verify_envelope(raft::Bytes data) {
+  // Room for the root's offset and the identifier, which the verifier compares without checking that it is there.
+  if (data.size() < 2 * sizeof(std::uint32_t) || data.size() > kMergedBytesMax + kClientEnvelopeBytesMax) {
+    return malformed("Message: refused by its size");
+  }
+  raft::Bytes bytes = aligned(std::move(data));
+  auto check = verifier(bytes.view(), kLimits);
+  if (!check.VerifyBuffer<fbs::ClientMessage>(kIdentifier)) { return malformed("Message: refused by the verifier"); }
+  return bytes;
+}
+
 }  // namespace
 
 void append_publish(std::string& out, std::uint64_t rid, std::uint32_t timeout_ms, const raft::Bytes& request) {
@@ -192,18 +204,21 @@ void append_events(std::string& out, const EventsMessage& events) {
 }
 
 std::expected<ClientMessage, Error> decode_client(raft::Bytes data) {
-  // Room for the root's offset and the identifier, which the verifier compares without checking that it is there.
-  if (data.size() < 2 * sizeof(std::uint32_t) || data.size() > kMergedBytesMax + kClientEnvelopeBytesMax) {
-    return malformed("Message: refused by its size");
-  }
-  const raft::Bytes bytes = aligned(std::move(data));
-  auto check = verifier(bytes.view(), kLimits);
-  if (!check.VerifyBuffer<fbs::ClientMessage>(kIdentifier)) { return malformed("Message: refused by the verifier"); }
+  const auto verified = verify_envelope(std::move(data));
+  if (!verified) { return std::unexpected(verified.error()); }
+  const raft::Bytes& bytes = *verified;
   const auto* const message = flatbuffers::GetRoot<fbs::ClientMessage>(bytes.data());
   if (const auto* publish = message->body_as_Publish()) { return decode(bytes, *publish); }
   if (const auto* ack = message->body_as_Ack()) { return decode(bytes, *ack); }
   if (const auto* events = message->body_as_Events()) { return decode(bytes, *events); }
   return malformed("Message: of an unknown kind");
+}
+
+std::optional<std::uint64_t> rid_of_publish(raft::Bytes data) {
+  const auto bytes = verify_envelope(std::move(data));
+  if (!bytes) { return std::nullopt; }
+  const auto* const publish = flatbuffers::GetRoot<fbs::ClientMessage>(bytes->data())->body_as_Publish();
+  return publish == nullptr ? std::nullopt : std::optional(publish->rid());
 }
 
 }  // namespace weir::wire

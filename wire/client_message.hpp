@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <span>
 #include <string>
 #include <variant>
@@ -78,6 +79,8 @@ void append_events(std::string& out, const EventsMessage& events);
 /// Verifies everything before anything is read, the entry inside included. Bytes that are not at an address divisible
 /// by 8 are copied first.
 [[nodiscard]] std::expected<ClientMessage, Error> decode_client(raft::Bytes data);
+/// The rid of a Publish, even if decode_client() refuses the request in it. nullopt: `data` is no Publish.
+[[nodiscard]] std::optional<std::uint64_t> rid_of_publish(raft::Bytes data);
 
 /// Turns the results of a request into its Ack. Requires one result per event, as StateMachine::apply returns them.
 [[nodiscard]] AckMessage ack_of(std::uint64_t rid, const PublishView& request, std::span<const EventResult> results);

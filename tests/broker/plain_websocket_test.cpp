@@ -4,7 +4,9 @@
 
 #include <string>
 
+#include "broker/http/websocket/deflated_messages.hpp"
 #include "tests/broker/http_fixture.hpp"
+#include "wire/client_message.hpp"
 
 namespace weir::broker::http {
 namespace {
@@ -135,6 +137,67 @@ TEST(PlainWebSocket, TheUpgradeTakesEveryFormOfItsHead) {
   EXPECT_EQ(status_of(usual + "Origin: ws://localhost:7400\r\n"), "101");
   EXPECT_EQ(status_of(usual + "Origin: wss://localhost:7400/\r\n"), "101");
   EXPECT_EQ(status_of(usual + "Origin: ws://other.example\r\n"), "403");
+}
+
+TEST(PlainWebSocket, ARefusalRepeatsEachIdThatCanBeRead) {
+  const TestBroker broker;
+  TestWebSocket socket(broker.port());
+  const auto ids_in_error = [&socket](const std::string& request) {
+    socket.send_text(request);
+    const std::string error = socket.next_text();
+    return error.substr(0, error.find(R"("problem")")).substr(std::string_view(R"({"op":"error",)").size());
+  };
+  EXPECT_EQ(ids_in_error(R"({"op":"pub","topic":"a","key":"k","data":"\ud83d","rid":1})"), R"("rid":1,)");
+  EXPECT_EQ(ids_in_error(R"({"op":"pub","topic":"a","data":{"n":NaN,"rid":9},"rid":2})"), R"("rid":2,)");
+  EXPECT_EQ(ids_in_error(R"({"op":"sub","rid":3,"sid":4,"topic":"a)"), R"("rid":3,"sid":4,)");
+  EXPECT_EQ(ids_in_error(R"({"rid":5,"data":)" + std::string(5000, '[') + std::string(5000, ']') + '}'), R"("rid":5,)");
+  EXPECT_EQ(ids_in_error(R"({"op":"sub","rid":"x","sid":6})"), R"("sid":6,)");
+  EXPECT_EQ(ids_in_error(R"({"op":"pub","rid":78)"), "") << "it may have been 789";
+  socket.send_text(R"({"op":"ping","rid":18446744073709551615})");
+  EXPECT_EQ(socket.next_text(), R"({"op":"ack","rid":18446744073709551615})");
+  socket.send_text(R"({"op":"ping","rid":18446744073709551616})");
+  EXPECT_THAT(socket.next_text(), HasSubstr("rid must be a whole number from 0 to 2^64 - 1"));
+}
+
+TEST(PlainWebSocket, ABinaryPublishWithAnInvalidRequestIsRefusedWithItsRid) {
+  const TestBroker broker;
+  TestWebSocket socket(broker.port(), "/v1/ws", "Sec-WebSocket-Protocol: weir.bin.v1\r\n");
+  std::string message;
+  wire::append_publish(message, 7, 0, raft::Bytes::copy_of(std::string_view("this is no request at all")));
+  socket.send_frame(0x82, message);
+  EXPECT_THAT(socket.next_text(), StartsWith(R"({"op":"error","rid":7,)"));
+  socket.send_text(R"({"op":"ping"})");
+  EXPECT_EQ(socket.next_text(), R"({"op":"ack"})");
+}
+
+TEST(PlainWebSocket, AClientThatNeverCompletesTheClosingHandshakeIsDisconnected) {
+  HttpLimits limits;
+  limits.handshake_timeout_ms = 50;
+  TestBroker broker(limits);
+  TestWebSocket closed_by_broker(broker.port());
+  closed_by_broker.send_frame(0x82, "binary");
+  EXPECT_EQ(closed_by_broker.next().close_code(), 1003);
+  TestWebSocket keeps_its_socket(broker.port());
+  keeps_its_socket.send_frame(0x88, "\x03\xe8");
+  EXPECT_EQ(keeps_its_socket.next().close_code(), 1000);
+  broker.wait_for_connections(0);
+}
+
+TEST(DeflatedMessages, EqualMessagesAreCompressedOnceWithinABound) {
+  MemoryBudget budget(std::size_t{64} << 20U);
+  DeflatedMessages deflated(budget);
+  const std::string message(5000, 'a');
+  std::string expected;
+  Deflater().append(expected, message);
+  EXPECT_EQ(deflated.of(message), expected);
+  EXPECT_NE(deflated.of(message + 'b'), expected);
+  const std::size_t held = budget.held();
+  EXPECT_EQ(deflated.of(message), expected);
+  EXPECT_EQ(budget.held(), held);
+  for (int i = 0; i < 1000; ++i) { static_cast<void>(deflated.of(message + std::to_string(i))); }
+  EXPECT_LT(budget.held(), std::size_t{2} << 20U);
+  deflated.forget();
+  EXPECT_EQ(budget.held(), 0U);
 }
 
 }  // namespace

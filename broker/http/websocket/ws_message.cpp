@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <limits>
 #include <map>
 #include <utility>
@@ -17,6 +18,7 @@
 #include "broker/runtime/time_text.hpp"
 #include "broker/service/read/cursor.hpp"
 #include "broker/service/write/json_check.hpp"
+#include "values/json_slices.hpp"
 
 namespace weir::broker::http {
 
@@ -266,19 +268,45 @@ WsOperation parse_credit(const Frame& frame) {
   return WsCredit{*frame.sid, *count, frame.rid};
 }
 
+/// A `rid` or `sid` is only repeated, so it may have all 64 bits.
+std::optional<std::uint64_t> parse_id(std::string_view text) {
+  std::uint64_t id = 0;
+  const auto [end, error] = std::from_chars(text.begin(), text.end(), id);
+  return error == std::errc{} && end == text.end() ? std::optional(id) : std::nullopt;
+}
+
+/// Refuses a frame that is not valid JSON, with the `rid` and `sid` that can be read of it. If the ends of its values
+/// cannot all be found, they may still be among its first members.
+WsRefused refuse_invalid(std::string_view text, std::string fault) {
+  WsRefused refused{{}, {}, bad_request(std::move(fault))};
+  for (const std::size_t count_max : {64U, 3U, 2U, 1U}) {
+    const auto members = values::json_members(text, count_max);
+    if (!members) { continue; }
+    for (const auto& [name, value] : *members) {
+      const bool may_be_cut = value.end() == text.end();
+      if (name == "rid" && !may_be_cut) { refused.rid = parse_id(value); }
+      if (name == "sid" && !may_be_cut) { refused.sid = parse_id(value); }
+    }
+    break;
+  }
+  return refused;
+}
+
 std::expected<Frame, WsRefused> take_apart(std::string_view text, std::size_t depth_max) {
   if (auto checked = check_json(text, depth_max); !checked) {
-    return std::unexpected(WsRefused{{}, {}, bad_request(std::move(checked.error()))});
+    return std::unexpected(refuse_invalid(text, std::move(checked.error())));
   }
   if (json_kind(text) != JsonKind::object) {
     return std::unexpected(WsRefused{{}, {}, bad_request("a frame must be one JSON object")});
   }
   Frame frame{json_members(text), {}, {}};
-  for (const auto& [name, slot] : {std::pair{"rid", &frame.rid}, std::pair{"sid", &frame.sid}}) {
-    const auto raw = frame.raw(name);
-    if (!raw) { continue; }
-    *slot = json_unsigned(*raw);
-    if (!*slot) { return std::unexpected(frame.refuse(bad_request(std::string(name) + " must be a whole number"))); }
+  const auto rid = frame.raw("rid");
+  const auto sid = frame.raw("sid");
+  frame.rid = rid.and_then(parse_id);
+  frame.sid = sid.and_then(parse_id);
+  if ((rid && !frame.rid) || (sid && !frame.sid)) {
+    const std::string name = rid && !frame.rid ? "rid" : "sid";
+    return std::unexpected(frame.refuse(bad_request(name + " must be a whole number from 0 to 2^64 - 1")));
   }
   return frame;
 }
