@@ -3,17 +3,16 @@
 #include <algorithm>
 #include <deque>
 #include <iterator>
-#include <thread>
 #include <utility>
 #include <vector>
 
+#include "clients/cpp/arguments.hpp"
 #include "clients/cpp/event_json.hpp"
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/json_slices.hpp"
 #include "clients/cpp/limits.hpp"
 #include "clients/cpp/older_brokers.hpp"
 #include "clients/cpp/text.hpp"
-#include "clients/cpp/views.hpp"
 #include "values/event_marks.hpp"
 #include "values/stored_header.hpp"
 #include "values/time.hpp"
@@ -26,10 +25,6 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr std::string_view kSubprotocol = "weir.bin.v1";
-/// The pause between two tries while no member can take a batch.
-constexpr milliseconds kPause{50};
-
 Result<wire::PublishView> finished(wire::PublishBuilder& builder) {
   auto bytes = builder.finish();
   if (!bytes) { return failure(errc::bad_argument, bytes.error().text); }
@@ -39,7 +34,7 @@ Result<wire::PublishView> finished(wire::PublishBuilder& builder) {
 }
 
 /// Adds the headers under the names with which they are stored. `texts` keeps what the views point to.
-Result<void> add_headers(wire::EventView& view, const OutgoingEvent& event, std::deque<std::string>& texts) {
+void add_headers(wire::EventView& view, const OutgoingEvent& event, std::deque<std::string>& texts) {
   using values::HeaderKind;
   for (const auto& [name, value] : event.raw_headers) {
     const HeaderKind kind = value ? HeaderKind::with_value : HeaderKind::null;
@@ -54,18 +49,12 @@ Result<void> add_headers(wire::EventView& view, const OutgoingEvent& event, std:
   }
   if (const auto ms = event.created.empty() ? std::nullopt : values::parse_time(event.created)) {
     view.headers.push_back({values::kCreatedHeader, texts.emplace_back(std::to_string(*ms))});
-  } else if (event.created.find_first_not_of("-0123456789") != std::string::npos) {
-    return failure(errc::bad_argument, "created is neither a time nor milliseconds since 1970");
   } else if (!event.created.empty()) {
     view.headers.push_back({values::kCreatedHeader, event.created == "-1" ? std::string_view() : event.created});
   }
   if (event.key_bytes && event.key_bytes->empty()) { view.headers.push_back({values::kEmptyKeyHeader, {}}); }
   if (event.last) { view.headers.push_back({values::kLastMark, {}}); }
-  if (event.ttl) {
-    if (auto valid = check_schedule(event); !valid) { return valid; }
-    view.headers.push_back({values::kTtlMark, texts.emplace_back(std::to_string(event.ttl->count()))});
-  }
-  return {};
+  if (event.ttl) { view.headers.push_back({values::kTtlMark, texts.emplace_back(std::to_string(event.ttl->count()))}); }
 }
 
 Result<wire::PublishView> encode_batch(std::string_view topic, std::span<const OutgoingEvent> events) {
@@ -76,22 +65,18 @@ Result<wire::PublishView> encode_batch(std::string_view topic, std::span<const O
   wire::PublishBuilder builder;
   std::deque<std::string> texts;
   for (const OutgoingEvent& event : events) {
-    if (event.delay || !event.deliver_at.empty() || event.replace) {
-      return failure(errc::bad_argument, "a BatchPublisher cannot delay events; use Client::publish_batch");
-    }
-    const auto type = stated_type(event);
-    if (!type) { return std::unexpected(type.error()); }
+    if (auto valid = check_event(event, Encoding::binary); !valid) { return std::unexpected(std::move(valid.error())); }
     wire::EventView view{.topic = topic,
                          .id = event.id,
                          .source = event.source,
                          .key = event.key_bytes ? *event.key_bytes : event.key,
-                         .content_type = *type,
+                         .content_type = stated_type(event),
                          .headers = {},
                          .body = event.data};
     if (view.content_type.empty()) {
       view.content_type = is_utf8(event.data) ? "text/plain" : "application/octet-stream";
     }
-    if (auto added = add_headers(view, event, texts); !added) { return std::unexpected(std::move(added.error())); }
+    add_headers(view, event, texts);
     builder.add(view);
     texts.clear();
   }
@@ -134,13 +119,9 @@ struct BatchPublisher::InFlight {
   Deadline response_due;  // unless bytes move until then
 };
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): it is used twice.
 BatchPublisher::BatchPublisher(ClientOptions options)
-    : options_(std::move(options)),
-      members_(options_.servers),
-      trust_(options_.ca_file),
-      tokens_(options_.token, options_.token_file, options_.token_callback, options_.token_retry_for),
-      to_connect_(options_.connect_timeout),
-      to_answer_(options_.answer_timeout) {}
+    : socket_(options, "/v1/ws", "weir.bin.v1", options.answer_timeout) {}
 BatchPublisher::~BatchPublisher() = default;
 
 std::size_t BatchPublisher::under_way() const {
@@ -150,7 +131,7 @@ std::size_t BatchPublisher::under_way() const {
 void BatchPublisher::leave_parents_batches() {
   if (!creator_.is_another_process()) { return; }
   creator_ = {};
-  socket_.reset();
+  socket_.close();
   in_flight_.reset();
   queue_.clear();
   queued_bytes_ = 0;
@@ -192,140 +173,90 @@ std::optional<BatchOutcome> BatchPublisher::next(milliseconds timeout) {
 /// Connects, or sends and receives one message, at most until the deadline. Requires a batch in the queue.
 void BatchPublisher::step(Deadline deadline) {
   deadline = std::min(deadline, deadline_of(queue_.front()));
-  if (!socket_) { connect(deadline); }
-  send_request();
-  if (socket_ && !queue_.empty()) { await_response(deadline); }
+  send_request(deadline);
+  if (in_flight_) { await_response(deadline); }
   give_up_late();
-  send_request();  // the broker works while the caller takes the outcomes
+  if (socket_) { send_request({}); }  // the broker works while the caller takes the outcomes
 }
 
-void BatchPublisher::await_response(Deadline deadline) {
-  const auto message = socket_->receive(std::min(deadline, in_flight_ ? in_flight_->response_due : *pause_until_));
-  if (!message) { return lost(message.error()); }
-  if (*message) { return handle(**message, socket_->last_kind()); }
-  if (!in_flight_ || Clock::now() < in_flight_->response_due) { return; }
-  in_flight_->response_due = socket_->last_progress() + to_answer_.span();
-  if (Clock::now() >= in_flight_->response_due) { lost("no answer in time"); }
-}
-
-void BatchPublisher::connect(Deadline deadline) {
-  if (pause_until_) {
-    // There is no connection yet, so this is the pause between two tries.
-    std::this_thread::sleep_until(std::min(deadline, *pause_until_));
-    if (Clock::now() < *pause_until_) { return; }
-    pause_until_.reset();
+/// Sends the first batches, unless a request is in flight or the connection is not ready by `until`.
+void BatchPublisher::send_request(Deadline until) {
+  if (in_flight_ || queue_.empty()) { return; }
+  const Deadline deadline = deadline_of(queue_.front());
+  const auto state = socket_.connect(until, deadline);
+  // The other members would refuse all batches too.
+  while (!state && !queue_.empty()) { give_up_first(state.error()); }
+  if (!state || *state == ClusterSocket::State::waiting) { return; }
+  if (*state == ClusterSocket::State::opened) {
+    socket_.learn_members(deadline);
+    knows_rate_ = socket_.token().empty();
   }
-  auto token = tokens_.current(deadline);
-  if (!token) {
-    why_lost_ = token.error().text;
-    if (!tokens_.is_waiting()) { refuse_all(token.error()); }
-    return;
-  }
-  token_ = *std::move(token);
-  const auto began = Clock::now();
-  auto connected = WebSocket::connect(members_.current(), "/v1/ws", kSubprotocol, deadline_of(queue_.front()), token_,
-                                      trust_, to_connect_.span());
-  if (!connected) {
-    if (const auto& answer = connected.error().answer; answer && answer->status == 401) {
-      if (tokens_.replace_once(token_)) { return; }
-      return refuse_all(refusal(members_.current().text(), decode_problem(answer->status, "", answer->body)));
-    }
-    tokens_.forgive();
-    to_connect_.note_failure(began);
-    if (++failed_connects_ % members_.all().size() == 0) { to_connect_.lengthen(); }
-    why_lost_ = connected.error().text;
-    if (const std::string left_out = members_.left_out(); !left_out.empty()) { why_lost_ += "; " + left_out; }
-    const bool is_refused = connected.error().certificate_refused;
-    members_.move_on(is_refused ? Members::Why::certificate_refused : Members::Why::failed);
-    if (members_.all_refused()) { return refuse_all(failure(errc::bad_argument, why_lost_).error()); }
-    pause_until_ = Clock::now() + kPause;
-    return;
-  }
-  socket_ = std::move(*connected);
-  tokens_.forgive();
-  failed_connects_ = 0;
-  level_ = 0;
-  knows_rate_ = token_.empty();
-  if (options_.learning == Learning::members) { ask_cluster(); }
-}
-
-/// Returns the body of a GET from the current member; empty if that fails.
-std::string BatchPublisher::ask(std::string target) {
-  HttpConnection asking(members_.current(), token_, trust_);
-  auto answer = asking.exchange({.target = std::move(target)}, deadline_of(queue_.front()), to_connect_.span());
-  return answer && answer->status == 200 ? std::move(answer->body) : std::string();
-}
-
-void BatchPublisher::ask_cluster() {
-  const auto cluster = decode_cluster(ask("/v1/cluster"));
-  if (!cluster) { return; }
-  level_ = cluster->level;
-  if (options_.learning == Learning::members) { members_.learn(cluster->endpoints()); }
-}
-
-bool BatchPublisher::may_send(const Batch& batch) const {
-  return level_ >= older::kLevelOfMarks || !batch.events.has_marks();
-}
-
-/// Sends the first batches, unless a request is in flight or has to wait.
-void BatchPublisher::send_request() {
-  if (!socket_ || in_flight_ || queue_.empty() || (pause_until_ && Clock::now() < *pause_until_)) { return; }
-  pause_until_.reset();
-  // A connection ends with its token. While nothing is in flight, no outcome is lost by replacing it.
-  if (tokens_.current().value_or("") != token_) {
-    socket_.reset();
-    return;
-  }
-  if (!may_send(queue_.front())) { ask_cluster(); }
   if (!may_send(queue_.front())) {
-    why_lost_ = "last and ttl need feature level 6, which the cluster has not reported; upgrade all its members";
-    pause_until_ = Clock::now() + kPause;
-    return;
+    return lost("last and ttl need feature level 6, which the cluster has not reported; upgrade all its members");
   }
-  if (queue_.size() > 1 && !std::exchange(knows_rate_, true)) { request_size_.follow_session(ask("/v1/session")); }
-  InFlight flight{.rid = queue_.front().number,
-                  .request = queue_.front().events,
-                  .batch_count = 1,
-                  .sent_at = Clock::now(),
-                  .response_due = Clock::now() + to_answer_.span()};
-  std::size_t bytes = flight.request.bytes().size();
-  std::size_t count = flight.request.event_count();
+  if (queue_.size() > 1 && !std::exchange(knows_rate_, true)) {
+    request_size_.follow_session(socket_.ask("/v1/session", deadline));
+  }
+  // From here on, the request may have reached the broker.
+  in_flight_ = merge_batches();
+  // No longer try follows one that cannot be retried, and a proxy's buffers may hide its progress.
+  if (in_flight_->request.bytes().size() > kSmallRequestBytesMax && !in_flight_->request.every_event_has_id()) {
+    in_flight_->response_due = std::max(in_flight_->response_due, deadline);
+  }
+  std::string message;
+  wire::append_publish(message, in_flight_->rid, 0, in_flight_->request.bytes());
+  const auto sent = socket_->send(message, std::max(deadline, in_flight_->sent_at + socket_.options().answer_timeout),
+                                  MessageKind::binary, socket_.answer_patience());
+  if (!sent) { lost(sent.error()); }
+}
+
+/// Returns a request with the first batch, and as many of the next as fit.
+std::unique_ptr<BatchPublisher::InFlight> BatchPublisher::merge_batches() {
+  wire::PublishView request = queue_.front().events;
+  std::size_t bytes = request.bytes().size();
+  std::size_t count = request.event_count();
+  std::size_t batch_count = 1;
   auto end = std::next(queue_.begin());
-  for (; end != queue_.end() && flight.batch_count < window_; ++end, ++flight.batch_count) {
+  for (; end != queue_.end() && batch_count < window_; ++end, ++batch_count) {
     bytes += end->events.bytes().size();
     count += end->events.event_count();
     if (bytes > request_size_.bytes_max() || count > request_size_.events_max() || !may_send(*end)) { break; }
   }
-  if (flight.batch_count > 1) {
+  if (batch_count > 1) {
     wire::PublishBuilder builder;
     for (auto batch = queue_.begin(); batch != end; ++batch) {
       for (std::uint32_t n = 0; n < batch->events.event_count(); ++n) { builder.add(batch->events.event(n)); }
     }
-    flight.request = finished(builder).value();  // valid events, far below the size limit
+    request = finished(builder).value();  // valid events, far below the size limit
   }
-  // No longer try follows one that cannot be retried, and a proxy's buffers may hide its progress.
-  if (flight.request.bytes().size() > kSmallRequestBytesMax && !flight.request.every_event_has_id()) {
-    flight.response_due = std::max(flight.response_due, deadline_of(queue_.front()));
-  }
-  std::string message;
-  wire::append_publish(message, flight.rid, 0, flight.request.bytes());
-  // From here on, the request may have reached the broker.
-  in_flight_ = std::make_unique<InFlight>(std::move(flight));
-  const Deadline deadline = std::max(deadline_of(queue_.front()), Clock::now() + options_.answer_timeout);
-  const auto sent = socket_->send(message, deadline, MessageKind::binary, to_answer_.span());
-  if (!sent) { lost(sent.error()); }
+  const Deadline now = Clock::now();
+  return std::make_unique<InFlight>(InFlight{.rid = queue_.front().number,
+                                             .request = std::move(request),
+                                             .batch_count = batch_count,
+                                             .sent_at = now,
+                                             .response_due = now + socket_.answer_patience()});
 }
 
-void BatchPublisher::lost(const std::string& why) {
-  why_lost_ = members_.current().text() + ": " + why;
-  socket_.reset();
-  members_.move_on();
-  if (in_flight_) {
-    to_answer_.note_failure(in_flight_->sent_at);
-    to_answer_.lengthen();
-    request_size_.note_transfer(in_flight_->request.bytes().size(), Clock::now() - in_flight_->sent_at);
-    on_unknown_outcome(failure(errc::outcome_unknown, why_lost_ + "; the batch may or may not be stored").error());
-  }
+bool BatchPublisher::may_send(const Batch& batch) {
+  return !batch.events.has_marks() || socket_.has_level(older::kLevelOfMarks, deadline_of(queue_.front()));
+}
+
+void BatchPublisher::await_response(Deadline deadline) {
+  const auto message = socket_->receive(std::min(deadline, in_flight_->response_due));
+  if (!message) { return lost(message.error()); }
+  if (*message && socket_->last_kind() == MessageKind::binary) { return on_ack(**message); }
+  // Other messages need no answer here: after a goaway, for example, the broker closes the connection.
+  if (*message && json_member(**message, "op") == R"("error")") { return on_error(**message); }
+  if (Clock::now() < in_flight_->response_due) { return; }
+  in_flight_->response_due = socket_->last_progress() + socket_.answer_patience();
+  if (Clock::now() >= in_flight_->response_due) { lost("no answer in time"); }
+}
+
+void BatchPublisher::lost(std::string_view why) {
+  const std::string text = socket_.lost(why, in_flight_ ? in_flight_->sent_at : Clock::now());
+  if (!in_flight_) { return; }
+  request_size_.note_transfer(in_flight_->request.bytes().size(), Clock::now() - in_flight_->sent_at);
+  on_unknown_outcome(failure(errc::outcome_unknown, text + "; the batch may or may not be stored").error());
 }
 
 /// Of the batches in flight, those that are safe to send again stay in the queue. The others fail with `why`.
@@ -342,68 +273,39 @@ void BatchPublisher::on_unknown_outcome(const Error& why) {
   queue_.splice(queue_.begin(), retried);
 }
 
-/// Ends all batches, because the other members would refuse them too.
-void BatchPublisher::refuse_all(const Error& why) {
-  while (!queue_.empty()) {
-    Error error = why;
-    if (queue_.front().maybe_stored) { error.code = errc::outcome_unknown; }
-    finish_first(std::unexpected(std::move(error)));
-  }
-}
-
-void BatchPublisher::handle(const std::string& message, MessageKind kind) {
-  if (kind == MessageKind::binary) {
-    on_ack(message);
-    return;
-  }
-  // Other messages need no answer here: after a goaway, for example, the broker closes the connection.
-  if (json_member(message, "op") == R"("error")") { on_error(message); }
-}
-
-/// docs/api.md: after 429 and 503 nothing was appended; after 504 the request may have been. A 429 that names no time
-/// is a limit that does not pass.
 void BatchPublisher::on_error(std::string_view frame) {
   const auto members = json_object(frame);
-  if (!in_flight_ || !members || json_u64(*members, "rid") != in_flight_->rid) {
-    lost(std::string(frame.substr(0, 200)));
-    return;
-  }
-  const auto body = json_member(frame, "problem").value_or("{}");
-  const auto parsed = json_object(body);
-  const auto status = parsed ? json_u64(*parsed, "status").value_or(0) : 0;
-  Error error =
-      refusal(queue_.front().events.topics().front(), decode_problem(static_cast<unsigned>(status), "", body));
-  if (status == 504) {
+  if (!members || json_u64(*members, "rid") != in_flight_->rid) { return lost(frame.substr(0, 200)); }
+  const Problem problem = decode_problem(0, "", json_member(frame, "problem").value_or("{}"));
+  Error error = refusal(queue_.front().events.topics().front(), problem);
+  if (hides_outcome(problem)) {
     error.code = errc::outcome_unknown;
     on_unknown_outcome(error);
   }
   const auto flight = std::exchange(in_flight_, nullptr);
-  if (status == 503 || status == 504 || (status == 429 && error.problem && error.problem->retry_after)) {
-    pause_after(error);
-  } else if (error.needs_token() && tokens_.replace(token_)) {
-    lost(error.text);
-  } else if (flight->batch_count > 1 && error.problem->burst && *error.problem->burst < request_size_.events_max()) {
-    request_size_.limit_events(*error.problem->burst);
+  if (socket_.refused(error)) {
+    // Paying for batches that were stored is waiting behind them.
+    if (error.is_rate_limited() && std::exchange(may_owe_, false)) { decided_at_ = socket_.retry_at(); }
+    return;
+  }
+  socket_.served(Clock::now() - flight->sent_at);
+  if (flight->batch_count > 1 && problem.burst && *problem.burst < request_size_.events_max()) {
+    request_size_.limit_events(*problem.burst);
   } else if (flight->batch_count > 1) {
     window_ = flight->batch_count / 2;  // the refusal does not say which of them it is for
   } else {
     decided_at_ = Clock::now();
     error.is_after_lost_answer = queue_.front().maybe_stored;
+    // A 401 says nothing about the try whose response was lost.
+    if (error.needs_token() && error.is_after_lost_answer) { error.code = errc::outcome_unknown; }
     finish_first(std::unexpected(std::move(error)));
   }
-}
-
-void BatchPublisher::pause_after(const Error& error) {
-  why_lost_ = error.text;
-  pause_until_ = Clock::now() + (error.is_rate_limited() ? error.problem->retry_after.value_or(kPause) : kPause);
-  // Paying for batches that were stored is waiting behind them.
-  if (error.is_rate_limited() && std::exchange(may_owe_, false)) { decided_at_ = *pause_until_; }
 }
 
 void BatchPublisher::on_ack(const std::string& message) {
   const auto decoded = wire::decode_client(raft::Bytes::copy_of(message));
   const auto* const ack = decoded ? std::get_if<wire::AckMessage>(&*decoded) : nullptr;
-  if (ack == nullptr || !in_flight_ || ack->rid != in_flight_->rid) {
+  if (ack == nullptr || ack->rid != in_flight_->rid) {
     lost("an answer that cannot be decoded");
     return;
   }
@@ -422,10 +324,13 @@ void BatchPublisher::on_ack(const std::string& message) {
   decided_at_ = Clock::now();
   may_owe_ = true;
   request_size_.note_transfer(flight->request.bytes().size(), decided_at_ - flight->sent_at);
-  // Tries stay long while the link needs that.
-  if (decided_at_ - flight->sent_at < options_.connect_timeout) { to_connect_.reset(); }
-  if (decided_at_ - flight->sent_at < options_.answer_timeout) { to_answer_.reset(); }
+  socket_.served(decided_at_ - flight->sent_at);
   window_ = std::min(2 * window_, kUnderWayMax);
+}
+
+void BatchPublisher::give_up_first(Error why) {
+  if (queue_.front().maybe_stored) { why.code = errc::outcome_unknown; }
+  finish_first(std::unexpected(std::move(why)));
 }
 
 void BatchPublisher::finish_first(Result<BatchPublished> result) {
@@ -436,17 +341,16 @@ void BatchPublisher::finish_first(Result<BatchPublished> result) {
 
 /// Waiting behind batches that are being stored is no reason to give one up.
 Deadline BatchPublisher::deadline_of(const Batch& batch) const {
-  return std::max(batch.queued_at, decided_at_) + options_.deadline;
+  return std::max(batch.queued_at, decided_at_) + socket_.options().deadline;
 }
 
 void BatchPublisher::give_up_late() {
   while (!queue_.empty() && deadline_of(queue_.front()) <= Clock::now()) {
     if (in_flight_) {
       lost("no answer in time");
-      continue;
+    } else {
+      give_up_first(socket_.given_up());
     }
-    finish_first(failure(queue_.front().maybe_stored ? errc::outcome_unknown : errc::unreachable,
-                         why_lost_.empty() ? "no answer in time" : why_lost_));
   }
 }
 

@@ -11,10 +11,9 @@
 #include <string>
 #include <string_view>
 
-#include "clients/cpp/client.hpp"
+#include "clients/cpp/cluster_socket.hpp"
 #include "clients/cpp/process_local.hpp"
 #include "clients/cpp/request_size.hpp"
-#include "clients/cpp/websocket.hpp"
 
 namespace weir::client {
 
@@ -31,7 +30,7 @@ struct BatchOutcome {
 /// in flight, and the batches that queue up behind it leave together as the next. A refused batch fails alone. There is
 /// no background thread: the queue moves during `publish` and `next`.
 ///
-/// When the connection is lost, or a broker cannot take a request at the moment, it is retried. A batch is given up
+/// When the connection is lost, or a broker cannot take a request, it is retried as Tries says. A batch is given up
 /// when ClientOptions::deadline has passed since `publish` and since a broker last decided one. A batch whose response
 /// was lost is sent again only if every event of it has an id, because the broker then recognises it; otherwise its
 /// outcome is errc::outcome_unknown. Only a batch with that outcome may be stored after later ones.
@@ -57,9 +56,10 @@ class BatchPublisher {
   BatchPublisher& operator=(BatchPublisher&&) = delete;
 
   /// Queues one atomic batch of up to 65,536 events and returns its number. Waits only while kQueuedBytesMax is
-  /// reached. Fails with errc::bad_argument if the batch cannot be built, with the problem `too-large` if that is why,
-  /// or if kUnderWayMax are under way. The events are encoded before it returns. An empty batch is not sent, and has an
-  /// empty outcome. An event without a content type is text/plain if its data is UTF-8, else application/octet-stream.
+  /// reached, and for one connection attempt when it changes its member or token. Fails with errc::bad_argument if the
+  /// batch cannot be built, with the problem `too-large` if that is why, or if kUnderWayMax are under way. The events
+  /// are encoded before it returns. An empty batch is not sent, and has an empty outcome. An event without a content
+  /// type is text/plain if its data is UTF-8, else application/octet-stream.
   [[nodiscard]] Result<std::uint64_t> publish(std::string_view topic, std::span<const OutgoingEvent> events);
 
   /// Returns the next outcome, in order of arrival, or nothing if none arrived within `timeout` (one connection
@@ -75,45 +75,30 @@ class BatchPublisher {
 
   void leave_parents_batches();
   void step(Deadline deadline);
-  void connect(Deadline deadline);
-  [[nodiscard]] std::string ask(std::string target);
-  void ask_cluster();
+  void send_request(Deadline until);
+  [[nodiscard]] std::unique_ptr<InFlight> merge_batches();
+  [[nodiscard]] bool may_send(const Batch& batch);
   void await_response(Deadline deadline);
-  void pause_after(const Error& error);
-  [[nodiscard]] bool may_send(const Batch& batch) const;
-  void send_request();
-  void handle(const std::string& message, MessageKind kind);
   void on_ack(const std::string& message);
   void on_error(std::string_view frame);
   void on_unknown_outcome(const Error& why);
-  void lost(const std::string& why);
-  void refuse_all(const Error& why);
+  void lost(std::string_view why);
   void give_up_late();
   [[nodiscard]] Deadline deadline_of(const Batch& batch) const;
+  void give_up_first(Error why);
   void finish_first(Result<BatchPublished> result);
 
-  ClientOptions options_;
-  Members members_;
-  Trust trust_;
-  TokenSource tokens_;
-  std::string token_;  // that of socket_
-  Patience to_connect_;
-  Patience to_answer_;
-  std::size_t failed_connects_ = 0;  // in a row
-  RequestSize request_size_;
-  bool knows_rate_ = false;  // of token_
-  bool may_owe_ = false;     // batches were stored since the last wait for a rate limit
-  std::uint64_t level_ = 0;  // the feature level, as the member of socket_ has reported it
+  ClusterSocket socket_;
   Creator creator_;
-  std::optional<WebSocket> socket_;
-  std::string why_lost_;
+  RequestSize request_size_;
+  bool knows_rate_ = false;  // of the socket's token
+  bool may_owe_ = false;     // batches were stored since the last wait for a rate limit
   std::uint64_t next_number_ = 1;
   std::list<Batch> queue_;  // in the order of the calls; at most kUnderWayMax with ready_
   std::size_t queued_bytes_ = 0;
   std::unique_ptr<InFlight> in_flight_;  // of the first batches in queue_
   std::size_t window_ = kUnderWayMax;    // the most batches in a request; shrinks to isolate a refused one
   Clock::time_point decided_at_;         // when a broker last stored or refused a batch, or a wait for its debt ends
-  std::optional<Deadline> pause_until_;  // after a temporary refusal
   std::deque<BatchOutcome> ready_;
 };
 

@@ -4,10 +4,12 @@
 #include <thread>
 #include <utility>
 
+#include "clients/cpp/arguments.hpp"
 #include "clients/cpp/event_json.hpp"
 #include "clients/cpp/limits.hpp"
 #include "clients/cpp/response_check.hpp"
 #include "clients/cpp/text.hpp"
+#include "clients/cpp/tries.hpp"
 #include "clients/cpp/views.hpp"
 #include "values/typed.hpp"
 
@@ -16,17 +18,8 @@ namespace {
 
 using std::chrono::milliseconds;
 
-/// The pause between two rounds over all members. Short at first: an election takes a few hundred milliseconds.
-constexpr milliseconds kPauseMin{50};
-constexpr milliseconds kPauseMax{1'000};
-
 /// Each redirection means that a member believes another one leads: many in a row show that an election is under way.
 constexpr std::size_t kRedirectionsMax = 16;
-
-constexpr std::size_t kIdBytesMax = 256;  // docs/api/limits.md
-
-/// The time reserved for the answer of a broker that waited for a leader as long as it was told to.
-constexpr milliseconds kWayBack{250};
 
 /// Whether a broker holds this request while there is no leader, for `timeout=`.
 bool waits_for_leader(const HttpRequest& request) {
@@ -43,18 +36,6 @@ HttpRequest given_up_after(HttpRequest request, milliseconds left) {
   request.target += request.target.contains('?') ? '&' : '?';
   request.target += "timeout=" + std::to_string(std::max<std::int64_t>(patience.count(), 1)) + "ms";
   return request;
-}
-
-bool is_header_safe(std::string_view text) {
-  return std::ranges::none_of(text, [](char c) { return c == '\r' || c == '\n' || c == '\0'; });
-}
-
-bool is_header_name(std::string_view name) {
-  constexpr std::string_view kOthers = "!#$%&'*+-.^_`|~";
-  return !name.empty() && std::ranges::all_of(name, [&](char c) {
-    const bool alphanumeric = (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-    return alphanumeric || kOthers.find(c) != std::string_view::npos;
-  });
 }
 
 /// The name under which a stored header is sent (docs/api.md): its own for standard ones, else behind "Weir-H-".
@@ -78,36 +59,24 @@ bool needs_json(const OutgoingEvent& event) {
 }
 
 Result<HttpRequest> json_publish_request(std::string_view topic, const OutgoingEvent& event) {
-  if (!is_utf8(topic)) { return failure(errc::bad_argument, "the topic is not UTF-8"); }
+  if (auto valid = check_utf8(topic, "the topic"); !valid) { return std::unexpected(std::move(valid.error())); }
   const auto line = encode_line(event);
   if (!line) { return std::unexpected(line.error()); }
-  return HttpRequest{.method = "POST",
-                     .target = "/v1/batch",
-                     .headers = {{"Content-Type", "application/json"}},
-                     .body = R"({"publish":[{"topic":)" + json_quoted(topic) + ',' + line->substr(1) + "]}"};
+  return json_request("POST", "/v1/batch",
+                      R"({"publish":[{"topic":)" + json_quoted(topic) + ',' + line->substr(1) + "]}");
 }
 
 Result<HttpRequest> publish_request(std::string_view topic, const OutgoingEvent& event) {
   if (needs_json(event)) { return json_publish_request(topic, event); }
-  if (event.id.size() > kIdBytesMax) { return failure(errc::bad_argument, "the id is longer than 256 bytes"); }
-  if (!is_utf8(event.id)) { return failure(errc::bad_argument, "the id is not UTF-8"); }
+  if (auto valid = check_event(event, Encoding::http); !valid) { return std::unexpected(std::move(valid.error())); }
   HttpRequest request{.method = "POST", .target = events_target(topic), .headers = {}, .body = event.data};
-  const auto schedule = schedule_query(event);
-  if (!schedule) { return std::unexpected(schedule.error()); }
-  if (!schedule->empty()) { request.target += '?' + *schedule; }
+  if (const auto schedule = schedule_query(event).value(); !schedule.empty()) { request.target += '?' + schedule; }
   // In the URL, because a header could not carry every id.
   add_parameter(request.target, "id", event.id);
   add_parameter(request.target, "source", event.source);
   add_parameter(request.target, "key", event.key);
-  const auto type = stated_type(event);
-  if (!type) { return std::unexpected(type.error()); }
-  if (!is_header_safe(*type)) { return failure(errc::bad_argument, "the content type has a line break"); }
-  if (!type->empty()) { request.headers.emplace_back("Content-Type", *type); }
-  for (const auto& [name, value] : event.headers) {
-    if (!is_header_name(name)) { return failure(errc::bad_argument, "'" + name + "' is not a header name"); }
-    if (!is_header_safe(value)) { return failure(errc::bad_argument, "header '" + name + "' has a line break"); }
-    request.headers.emplace_back(wire_header(name), value);
-  }
+  if (const auto type = stated_type(event); !type.empty()) { request.headers.emplace_back("Content-Type", type); }
+  for (const auto& [name, value] : event.headers) { request.headers.emplace_back(wire_header(name), value); }
   return request;
 }
 
@@ -130,50 +99,25 @@ struct Client::Call {
       : repeat(how),
         what(name),
         deadline(Clock::now() + options.deadline),
-        to_connect(options.connect_timeout),
-        to_answer(options.answer_timeout) {}
+        tries(options.connect_timeout, options.answer_timeout) {}
 
   Repeat repeat;
   std::string what;  // names the operation in errors
   Deadline deadline;
-  Patience to_connect;  // grows with each round, so that dead members do not slow the search for a living one
-  Patience to_answer;
-  std::string_view route;  // the request's target without its query
-  std::size_t attempts = 0;
-  milliseconds pause{kPauseMin};
-  std::optional<milliseconds> asked_pause;  // as the last 503 asked for
-  bool redirected = false;                  // the current member is asked at once: it is new, or the token is
-  std::string token;                        // of the last attempt
-  bool is_paced = false;                    // `asked_pause` is that of a rate limit, and is spent with the same member
-  std::size_t debts = 0;                    // rate limits that outlast the deadline
-  bool waits_for_level = true;
+  Tries tries;
+  std::string_view route;   // the request's target without its query
+  std::string token;        // of the last attempt
+  bool redirected = false;  // the current member is asked at once: it is new, or the token is
   std::size_t redirections = 0;
-  bool maybe_done = false;                  // an earlier attempt was handed over and its answer lost
-  Members::Why why = Members::Why::failed;  // of the last attempt
-  Error last;                               // the best reason known
-  std::vector<std::string> unreached;       // errors of members that did not answer, each once
-  milliseconds answer_took{0};              // how long the last answer took, as when a broker waits for a leader
-
-  /// Records a member that did not answer. A problem that a broker reported explains more, so it stays the reason.
-  void fail(std::string text) {
-    if (std::ranges::find(unreached, text) == unreached.end() && unreached.size() < Members::kMembersMax) {
-      unreached.push_back(text);
-    }
-    if (!last.problem) { last = Error{errc::unreachable, std::move(text), std::nullopt}; }
-  }
+  bool waits_for_level = true;
+  bool maybe_done = false;      // an earlier attempt was handed over and its answer lost
+  bool was_refused = false;     // a broker has said that an attempt did nothing
+  milliseconds answer_took{0};  // how long the last answer took, as when a broker waits for a leader
 
   /// The time that another round needs at least: as much as the last answer took. While it is certain that nothing was
   /// done, it is no less than `way_back`, because an answer that comes too late would make the outcome unknown.
   [[nodiscard]] milliseconds time_for_answer(milliseconds way_back) const {
-    return last.problem && !maybe_done ? std::max(answer_took, way_back) : answer_took;
-  }
-
-  /// Returns the reason for the failure, and the members that did not answer.
-  [[nodiscard]] Error reason() {
-    if (last.problem) {
-      for (const auto& text : unreached) { last.text += "; " + text; }
-    }
-    return std::move(last);
+    return was_refused && !maybe_done ? std::max(answer_took, way_back) : answer_took;
   }
 };
 
@@ -194,7 +138,7 @@ Result<Published> Client::publish(std::string_view topic, const OutgoingEvent& e
   const auto response = post(topic, event);
   if (!response) { return std::unexpected(response.error()); }
   if (!needs_json(event)) { return taken(decode_published(response->body)); }
-  auto batch = taken(decode_batch(response->body, topic, 1));
+  auto batch = decode_batch(response->body, topic, 1);
   if (!batch) { return std::unexpected(std::move(batch.error())); }
   return std::move(batch->results.front());
 }
@@ -231,7 +175,7 @@ Result<BatchPublished> Client::publish_lines(std::string_view topic, std::string
                             .body = std::move(lines)};
   const auto response = send(request, ids == Ids::on_every_line ? Repeat::always_safe : Repeat::before_handover, topic);
   if (!response) { return std::unexpected(response.error()); }
-  return taken(decode_batch(response->body, topic, count));
+  return decode_batch(response->body, topic, count);
 }
 
 Result<HttpResponse> Client::get(std::string_view target, std::string_view accept) {
@@ -256,7 +200,7 @@ Result<HttpResponse> Client::ask_if_supported(const HttpRequest& request) {
 
 void Client::learn_members() {
   const auto token = tokens_.current();
-  if (!token) { return; }
+  if (!token || !check_client(options_)) { return; }
   connection().set_token(*token);
   learn_over(connection(), Clock::now() + std::max(options_.deadline, options_.connect_timeout),
              options_.connect_timeout);
@@ -282,10 +226,10 @@ Result<HttpResponse> Client::send(const HttpRequest& request, Repeat repeat, std
 }
 
 Result<HttpResponse> Client::send(const HttpRequest& request, Call& call) {
+  if (auto valid = check_client(options_); !valid) { return std::unexpected(std::move(valid.error())); }
   if (auto fits = check_body_size(request.body.size()); !fits) { return std::unexpected(std::move(fits.error())); }
   call.route = std::string_view(request.target).substr(0, request.target.find('?'));
   tokens_.forgive();
-  errc failed = errc::unreachable;
   while (true) {
     if (auto answer = attempt(request, call)) {
       // A 401 for this try says nothing about the one whose response was lost.
@@ -297,92 +241,65 @@ Result<HttpResponse> Client::send(const HttpRequest& request, Call& call) {
     }
     if (std::exchange(call.redirected, false)) {
       if (++call.redirections <= kRedirectionsMax) { continue; }
-      call.fail("redirected from member to member: no leader is stable");
+      call.tries.not_sent("redirected from member to member: no leader is stable");
       break;
     }
-    // A broker holds a retry that comes too early, which would make the outcome unknown.
-    if (tokens_.is_waiting() || call.debts >= members_.all().size()) { break; }
+    if (tokens_.is_waiting()) { break; }
     tokens_.forgive();
-    if (std::exchange(call.is_paced, false)) {
-      std::this_thread::sleep_for(*call.asked_pause);
-      continue;
-    }
-    members_.move_on(call.why);
-    learned_ = false;
-    if (members_.all_refused()) {
-      failed = errc::bad_argument;
-      break;
-    }
-    ++call.attempts;
-    const bool round_done = call.attempts % members_.all().size() == 0;
-    const auto pause = call.asked_pause ? *call.asked_pause : round_done ? call.pause : milliseconds(0);
-    if (round_done) {
-      call.pause = std::min(call.pause * 2, kPauseMax);
-      call.to_connect.lengthen();
-    }
+    const Tries::Next next = call.tries.next(members_);
+    learned_ = learned_ && next.is_same_member;
     // Once all were asked, ask again only if the answer would still come in time.
-    const auto needed = round_done ? call.time_for_answer(std::min(kWayBack, options_.deadline / 4)) : milliseconds(0);
-    if (Clock::now() + pause + needed >= call.deadline) { break; }
-    if (pause.count() > 0) { std::this_thread::sleep_for(pause); }
+    const auto needed =
+        next.begins_round ? call.time_for_answer(std::min(kWayBack, options_.deadline / 4)) : milliseconds(0);
+    if (call.tries.is_hopeless(members_) || next.at + needed >= call.deadline) { break; }
+    std::this_thread::sleep_until(next.at);
   }
-  call.last.code =
-      call.maybe_done && call.repeat == Repeat::always_safe && request.method != "GET" ? errc::outcome_unknown : failed;
-  Error error = call.reason();
-  const std::string left_out = members_.left_out();
-  if (!call.unreached.empty() && !left_out.empty()) { error.text += "; " + left_out; }
+  Error error = call.tries.given_up(members_);
+  if (call.maybe_done && request.method != "GET") { error.code = errc::outcome_unknown; }
   return std::unexpected(std::move(error));
 }
 
-/// Makes one try with the current member. Returns nothing if another should be tried; `call.last` says why.
+/// Makes one try with the current member. Returns nothing if another should be tried.
 std::optional<Result<HttpResponse>> Client::attempt(const HttpRequest& request, Call& call) {
-  call.asked_pause.reset();
-  call.why = Members::Why::failed;
   auto token = tokens_.current(call.deadline);
   if (!token && !tokens_.is_waiting()) { return std::unexpected(std::move(token.error())); }
   if (!token) {
-    call.last = std::move(token.error());
+    call.tries.not_sent(std::move(token.error().text));
     return std::nullopt;
   }
   call.token = *std::move(token);
   HttpConnection& member = connection();
   member.set_token(call.token);
-  if (const auto began = Clock::now(); !reach(member, call)) {
-    call.to_connect.note_failure(began);
-    return std::nullopt;
-  }
+  if (!reach(member, call)) { return std::nullopt; }
   const auto asked = Clock::now();
   const auto left = std::chrono::floor<milliseconds>(call.deadline - asked);
   const bool is_late = left < options_.answer_timeout && waits_for_leader(request);
   // No longer try follows one that cannot be retried.
   const bool takes_all_time = call.repeat != Repeat::always_safe && request.body.size() > kSmallRequestBytesMax;
   auto response = member.exchange(is_late ? given_up_after(request, left) : request, call.deadline,
-                                  takes_all_time ? kAnySilence : call.to_answer.span());
+                                  takes_all_time ? kAnySilence : call.tries.answer_patience());
   call.answer_took = std::chrono::floor<milliseconds>(Clock::now() - asked);
   if (response && names_another(request, *response)) {
     connection_.reset();
-    return lost_answer(members_.current().text() + ": the response belongs to another request", std::nullopt, call);
+    response = std::unexpected(
+        TransportError{Handover::maybe, members_.current().text() + ": the response belongs to another request"});
   }
   if (response) { return judge(std::move(*response), call); }
-  call.to_answer.note_failure(asked);
-  call.to_answer.lengthen();
-  if (response.error().handover == Handover::maybe) {
-    return lost_answer(std::move(response.error().text), std::nullopt, call);
-  }
-  call.fail(std::move(response.error().text));
-  return std::nullopt;
+  call.tries.no_answer(response.error().text, asked);
+  if (response.error().handover == Handover::no) { return std::nullopt; }
+  return lost_answer(failure(errc::outcome_unknown, std::move(response.error().text)).error(), call);
 }
 
 /// Connects, and learns the members if that is due. Returns false if the member does not respond.
 bool Client::reach(HttpConnection& member, Call& call) {
-  if (auto opened = member.open(call.deadline, call.to_connect.span()); !opened) {
-    if (opened.error().certificate_refused) { call.why = Members::Why::certificate_refused; }
-    call.fail(std::move(opened.error().text));
+  const auto began = Clock::now();
+  const milliseconds patience = call.tries.connect_patience();
+  if (auto opened = member.open(call.deadline, patience); !opened) {
+    call.tries.not_connected(std::move(opened.error()), began);
     return false;
   }
-  if (learned_ || options_.learning == Learning::off || learn_over(member, call.deadline, call.to_connect.span())) {
-    return true;
-  }
-  call.fail(members_.current().text() + ": no answer");
+  if (learned_ || options_.learning == Learning::off || learn_over(member, call.deadline, patience)) { return true; }
+  call.tries.not_connected({.text = members_.current().text() + ": no answer"}, began);
   return false;
 }
 
@@ -405,27 +322,13 @@ std::optional<Result<HttpResponse>> Client::judge(HttpResponse response, Call& c
                                                            : ", which is not a known member");
   }
   auto error = refusal(call.what, problem);
-  // A proxy says 502 also if the broker has taken the request and died.
-  if (response.status == 502 || response.status == 504) {
-    return lost_answer(std::move(error.text), std::move(problem), call);
+  if ((!call.waits_for_level && problem.name() == "older-members") || !call.tries.refused(error, call.deadline)) {
+    error.is_after_lost_answer = call.maybe_done;
+    return std::unexpected(std::move(error));
   }
-  const bool may_pass = call.waits_for_level || problem.name() != "older-members";
-  if ((response.status == 503 && may_pass) || (response.status == 429 && problem.retry_after)) {
-    // docs/api/errors.md: with either, nothing was appended. A 429 that names no time is a limit that does not pass.
-    call.asked_pause = problem.retry_after.transform([](milliseconds ms) { return std::min(ms, kPauseMax); });
-    call.is_paced = error.is_rate_limited() && problem.retry_after &&
-                    *problem.retry_after + kWayBack < std::chrono::floor<milliseconds>(call.deadline - Clock::now());
-    if (call.is_paced) {
-      call.asked_pause = problem.retry_after;
-    } else if (error.is_rate_limited()) {
-      call.asked_pause = milliseconds(0);  // members count separately
-      ++call.debts;
-    }
-    call.last = std::move(error);
-    return std::nullopt;
-  }
-  error.is_after_lost_answer = call.maybe_done;
-  return std::unexpected(std::move(error));
+  if (hides_outcome(problem)) { return lost_answer(std::move(error), call); }
+  call.was_refused = true;
+  return std::nullopt;
 }
 
 /// Makes the member that a redirect names the current one.
@@ -440,16 +343,14 @@ bool Client::follow(const Endpoint& leader) {
   return true;
 }
 
-std::optional<Result<HttpResponse>> Client::lost_answer(std::string text, std::optional<Problem> problem, Call& call) {
+std::optional<Result<HttpResponse>> Client::lost_answer(Error error, Call& call) {
   call.maybe_done = true;
-  call.last = Error{errc::outcome_unknown, std::move(text), std::move(problem)};
   if (call.repeat == Repeat::always_safe) { return std::nullopt; }
-  // The next call must not wait for the same silent member.
-  if (!call.last.problem) {
-    members_.move_on();
-    learned_ = false;
-  }
-  return std::unexpected(call.last);
+  // The next call must not wait for the same member, which is silent or cut off.
+  members_.move_on();
+  learned_ = false;
+  error.code = errc::outcome_unknown;
+  return std::unexpected(std::move(error));
 }
 
 /// Learns the members. Returns false if the member did not answer at all; after any answer the request itself is tried.

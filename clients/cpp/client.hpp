@@ -36,14 +36,14 @@ struct ClientOptions {
   Learning learning = Learning::members;
   /// Shown with every request, and to nobody but members: the servers above and those in the cluster's list. Empty:
   /// none is shown.
-  std::string token = {};  // NOLINT(readability-redundant-member-init): without it g++ warns callers who leave it out
+  std::string token = {};
   /// The file with the certificates of the authorities that vouch for servers reached over TLS, as PEM. Empty: those
   /// that this machine trusts.
-  std::string ca_file = {};  // NOLINT(readability-redundant-member-init): as above
+  std::string ca_file = {};
   /// A file with the token, which overrides `token`. It is reread when it changes, and after a 401.
   std::string token_file = {};
   /// Returns the token, and overrides both. Called before the first request, before a JWT expires and after a 401, on
-  /// the thread of a call that needs it.
+  /// the thread of a call that needs it. An object has one identity: make one for each user.
   TokenCallback token_callback = {};
   /// How long a callback that fails is retried. A call whose deadline comes first gives errc::unreachable.
   std::chrono::milliseconds token_retry_for = kTokenRetryFor;
@@ -56,17 +56,14 @@ inline constexpr auto kBound<ClientOptions> = std::tuple(
 /// Publishes to and reads from a cluster over HTTP. One thread at a time; every call blocks, at most until the
 /// deadline.
 ///
-/// Retries: a request that certainly reached nobody (connection refused, cut before its last byte, 503) goes to the
-/// next member until the deadline. A request whose answer was lost is repeated only if every event in it has an id, by
-/// which the broker recognises it; otherwise the result is errc::outcome_unknown. If all members are unreachable or
-/// find no leader, and another such answer would come after the deadline, the result is errc::unreachable before the
-/// deadline. If the certificates of all members are refused, it is errc::bad_argument at once. After a 401, a request
-/// is retried once if ClientOptions::token_file or token_callback gives another token.
+/// A request is retried as Tries says. If its response was lost, it is retried only if every event in it has an id;
+/// otherwise the result is errc::outcome_unknown. A call ends before its deadline if no response could come in time.
+/// After a 401, it is retried once if ClientOptions::token_file or token_callback gives another token.
 ///
 /// A client holds one connection. After fork(), the child opens its own and leaves the parent's alone.
 class Client {
  public:
-  /// Connects at the first request. `options.servers` must not be empty.
+  /// Connects at the first request.
   explicit Client(ClientOptions options);
 
   /// Stores one event of at most 1 MiB, and returns when a majority has it on disk.
@@ -128,7 +125,7 @@ class Client {
   Result<HttpResponse> send(const HttpRequest& request, Call& call);
   std::optional<Result<HttpResponse>> attempt(const HttpRequest& request, Call& call);
   std::optional<Result<HttpResponse>> judge(HttpResponse response, Call& call);
-  std::optional<Result<HttpResponse>> lost_answer(std::string text, std::optional<Problem> problem, Call& call);
+  std::optional<Result<HttpResponse>> lost_answer(Error error, Call& call);
   bool follow(const Endpoint& leader);
   bool reach(HttpConnection& member, Call& call);
   Result<HttpResponse> post(std::string_view topic, const OutgoingEvent& event);

@@ -26,7 +26,6 @@ struct RawHeader {
 /// The content type of an event that deletes its key. Its payload is empty.
 inline constexpr std::string_view kTombstoneType = "application/vnd.weir.tombstone";
 
-// NOLINTBEGIN(readability-redundant-member-init): without them g++ warns of every field a caller leaves out.
 struct OutgoingEvent {
   std::string data = {};          ///< any bytes
   std::string id = {};            ///< 1-256 bytes of UTF-8; empty: no deduplication, and no retry after a lost answer
@@ -47,7 +46,6 @@ struct OutgoingEvent {
   std::optional<std::chrono::milliseconds> ttl = {};
   bool replace = false;  ///< this delayed event replaces the one that waits with its topic, source and key
 };
-// NOLINTEND(readability-redundant-member-init)
 template <>
 inline constexpr auto kBound<OutgoingEvent> =
     std::tuple(&OutgoingEvent::data, &OutgoingEvent::id, &OutgoingEvent::source, &OutgoingEvent::key,

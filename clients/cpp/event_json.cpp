@@ -1,13 +1,12 @@
 #include "clients/cpp/event_json.hpp"
 
-#include <boost/json/array.hpp>
 #include <charconv>
 #include <utility>
 
+#include "clients/cpp/arguments.hpp"
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/json_slices.hpp"
 #include "clients/cpp/text.hpp"
-#include "values/event_marks.hpp"
 #include "values/quantity.hpp"
 #include "values/typed.hpp"
 
@@ -24,10 +23,6 @@ void add_member(std::string& line, std::string_view name, std::string_view value
   if (value.empty()) { return; }
   line += line.size() == 1 ? "\"" : ",\"";
   line.append(name).append("\":").append(json_quoted(value));
-}
-
-std::unexpected<Error> not_utf8(std::string_view what) {
-  return failure(errc::bad_argument, std::string(what) + " is not UTF-8");
 }
 
 bool is_json(std::string_view text) {
@@ -92,25 +87,18 @@ std::optional<std::string> base64_member(const boost::json::object& object, cons
   return json_text(object, name + "_base64").and_then(base64_decode);
 }
 
-std::vector<RawHeader> raw_headers_from(const boost::json::object& event) {
-  std::vector<RawHeader> headers;
-  const auto* items = json_at(event, "raw_headers");
-  if (items == nullptr || !items->is_array()) { return headers; }
-  for (const auto& item : items->get_array()) {
-    const auto* const header = item.if_object();
-    if (header == nullptr) { continue; }
-    auto value = base64_member(*header, "value");
-    headers.push_back({.name = base64_member(*header, "name").value_or(text_or(*header, "name")),
-                       .value = value ? std::move(value) : json_text(*header, "value")});
-  }
-  return headers;
+RawHeader raw_header_from(const boost::json::object& header) {
+  auto value = base64_member(header, "value");
+  return {.name = base64_member(header, "name").value_or(text_or(header, "name")),
+          .value = value ? std::move(value) : json_text(header, "value")};
 }
 
+/// A duplicate has no offset if retention has removed its original.
 std::optional<Published> published_from(const boost::json::object& object) {
   const auto offset = json_u64(object, "offset");
   const auto duplicate = json_bool(object, "duplicate");
   std::string deliver_at = json_text(object, "state") == "scheduled" ? text_or(object, "deliver_at") : "";
-  if ((!offset && deliver_at.empty()) || !duplicate) { return std::nullopt; }
+  if (!duplicate || (!*duplicate && !offset && deliver_at.empty())) { return std::nullopt; }
   return Published{.topic = json_text(object, "topic").value_or(""),
                    .offset = offset.value_or(0),
                    .position = json_u64(object, "position").value_or(0),
@@ -144,18 +132,6 @@ std::optional<BatchPart> batch_part_from(const boost::json::object& event) {
 
 }  // namespace
 
-Result<void> check_schedule(const OutgoingEvent& event) {
-  if (event.delay && !event.deliver_at.empty()) {
-    return failure(errc::bad_argument, "an event has a delay or a time of delivery, not both");
-  }
-  if (event.delay && event.delay->count() < 0) { return failure(errc::bad_argument, "the delay is negative"); }
-  if (!is_utf8(event.deliver_at)) { return not_utf8("the time of delivery"); }
-  if (event.ttl && (event.ttl->count() <= 0 || std::cmp_greater(event.ttl->count(), values::kTtlMsMax))) {
-    return failure(errc::bad_argument, "the time to live must be between 1 ms and 366 days");
-  }
-  return {};
-}
-
 std::optional<std::uint64_t> cursor_position(std::string_view cursor) {
   // `<epoch>.[<baseline>_]<position>[~<gap told>][-<events left>]`
   if (!cursor.contains('.')) { return std::nullopt; }
@@ -167,22 +143,8 @@ std::optional<std::uint64_t> cursor_position(std::string_view cursor) {
   return position;
 }
 
-Result<std::string_view> stated_type(const OutgoingEvent& event) {
-  if (!event.tombstone) { return std::string_view(event.content_type); }
-  if (!event.data.empty() || !(event.content_type.empty() || event.content_type == kTombstoneType)) {
-    return failure(errc::bad_argument, "a tombstone has neither data nor a content type");
-  }
-  return kTombstoneType;
-}
-
 Result<std::string> encode_line(const OutgoingEvent& event) {
-  if (!is_utf8(event.id)) { return not_utf8("the id"); }
-  if (!is_utf8(event.source)) { return not_utf8("the source"); }
-  if (!event.key_bytes && !is_utf8(event.key)) { return not_utf8("the key"); }
-  if (!is_utf8(event.created)) { return not_utf8("the time of creation"); }
-  if (auto valid = check_schedule(event); !valid) { return std::unexpected(std::move(valid.error())); }
-  const auto stated = stated_type(event);
-  if (!stated) { return std::unexpected(stated.error()); }
+  if (auto valid = check_event(event, Encoding::json); !valid) { return std::unexpected(std::move(valid.error())); }
   std::string line = "{";
   add_member(line, "id", event.id);
   add_member(line, "source", event.source);
@@ -190,7 +152,7 @@ Result<std::string> encode_line(const OutgoingEvent& event) {
   add_member(line, "delay", span_text(event.delay));
   add_member(line, "ttl", span_text(event.ttl));
   add_member(line, "deliver_at", event.deliver_at);
-  const std::string_view content_type = stated->empty() ? guessed_type(event.data) : *stated;
+  const std::string_view content_type = stated_type(event).empty() ? guessed_type(event.data) : stated_type(event);
   add_member(line, "content_type", content_type);
   add_record_members(line, event);
   if (event.replace) { line += R"(,"replace":true)"; }
@@ -199,7 +161,6 @@ Result<std::string> encode_line(const OutgoingEvent& event) {
     line += line.size() == 1 ? "\"headers\":{" : ",\"headers\":{";
     for (std::size_t i = 0; i < event.headers.size(); ++i) {
       const auto& [name, value] = event.headers[i];
-      if (!is_utf8(name) || !is_utf8(value)) { return not_utf8("a header"); }
       line.append(i == 0 ? "" : ",").append(json_quoted(name)).append(":").append(json_quoted(value));
     }
     line += "}";
@@ -231,23 +192,17 @@ Result<Published> decode_published(std::string_view body) {
 
 Result<BatchPublished> decode_batch(std::string_view body, std::string_view topic, std::size_t expected) {
   auto batch = decode_batch(body, topic);
-  if (!batch || batch->results.size() == expected) { return batch; }
-  return failure(errc::bad_answer, "the answer to a batch does not list " + std::to_string(expected) + " results");
+  if (batch && batch->results.size() == expected) { return batch; }
+  return failure(errc::outcome_unknown, "the answer to a batch does not list " + std::to_string(expected) + " results");
 }
 
 Result<BatchPublished> decode_batch(std::string_view body, std::string_view topic) {
-  const auto object = json_object(body);
-  const auto* results = object ? json_at(*object, "results") : nullptr;
-  if (results == nullptr || !results->is_array()) {
-    return failure(errc::bad_answer, "the answer to a batch lists no results");
-  }
-  BatchPublished batch{
-      .results = {}, .stored = 0, .duplicates = 0, .cursor = json_text(*object, "cursor").value_or("")};
-  batch.results.reserve(results->get_array().size());
-  for (const auto& one : results->get_array()) {
-    auto published = one.is_object() ? published_from(one.get_object()) : std::nullopt;
+  const auto object = json_object_without(body, "next");
+  if (!object || json_at(*object, "results") == nullptr) { return not_a("the results of a batch", body); }
+  BatchPublished batch{.results = {}, .stored = 0, .duplicates = 0, .cursor = text_or(*object, "cursor")};
+  for (auto& published : list_from(*object, "results", published_from)) {
     if (!published) { return failure(errc::bad_answer, "a result of a batch has no offset"); }
-    published->topic = topic;
+    if (published->topic.empty()) { published->topic = topic; }
     batch.add(*std::move(published));
   }
   return batch;
@@ -303,7 +258,7 @@ Result<ReceivedEvent> event_from(std::string_view line, EventState state) {
                        .partition = json_partition(*object),
                        .created = text_or(*object, "created"),
                        .key_bytes = key_bytes,
-                       .raw_headers = raw_headers_from(*object),
+                       .raw_headers = list_from(*object, "raw_headers", raw_header_from),
                        .last = json_bool(*object, "last").value_or(false),
                        .ttl = ttl_from(*object),
                        .batch = batch_part_from(*object)};
@@ -313,6 +268,18 @@ Result<ReceivedEvent> event_from(std::string_view line, EventState state) {
 
 Result<ReceivedEvent> decode_event(std::string_view line) {
   return event_from(line, EventState::stored);
+}
+
+Result<std::vector<ReceivedEvent>> decode_events(std::string_view body) {
+  const auto items = json_items(json_member(body, "events").value_or(""));
+  if (!items) { return not_a("a list of events", body); }
+  std::vector<ReceivedEvent> events;
+  for (const std::string_view item : *items) {
+    auto event = decode_event(item);
+    if (!event) { return std::unexpected(std::move(event.error())); }
+    events.push_back(*std::move(event));
+  }
+  return events;
 }
 
 Result<ReceivedEvent> decode_waiting_event(std::string_view line) {

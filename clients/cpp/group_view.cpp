@@ -1,24 +1,9 @@
 #include "clients/cpp/group_view.hpp"
 
-#include <boost/json/array.hpp>
-
 #include "clients/cpp/json_fields.hpp"
 
 namespace weir::client {
 namespace {
-
-/// Decodes the objects in an array; none if the member is missing.
-template <class View>
-std::vector<View> views_in(const boost::json::object& object, std::string_view name,
-                           View (*decode)(const boost::json::object&)) {
-  std::vector<View> views;
-  const auto* items = json_at(object, name);
-  if (items == nullptr || !items->is_array()) { return views; }
-  for (const auto& item : items->get_array()) {
-    if (item.is_object()) { views.push_back(decode(item.get_object())); }
-  }
-  return views;
-}
 
 GroupLeaseView lease_from(const boost::json::object& lease) {
   return {.lease = text_or(lease, "lease"),
@@ -55,11 +40,11 @@ KafkaOffsetView kafka_offset_from(const boost::json::object& row) {
 
 GroupView group_from(const boost::json::object& object) {
   GroupView group{.group = text_or(object, "group"),
-                  .patterns = {},
+                  .patterns = texts_from(object, "patterns"),
                   .cursor = text_or(object, "cursor"),
                   .generation = json_u64(object, "generation").value_or(0),
                   .lag = json_u64(object, "lag").value_or(0),
-                  .leases = views_in(object, "leases", lease_from),
+                  .leases = list_from(object, "leases", lease_from),
                   .oldest = text_or(object, "oldest"),
                   .max_deliveries = json_u64(object, "max_deliveries").value_or(0),
                   .dead_letter = text_or(object, "dead_letter"),
@@ -70,17 +55,12 @@ GroupView group_from(const boost::json::object& object) {
                   .waiting = json_u64(object, "waiting").value_or(0),
                   .blocked = json_u64(object, "blocked").value_or(0),
                   .last_commit = text_or(object, "last_commit"),
-                  .oldest_waiting = views_in(object, "oldest_waiting", waiting_from)};
-  if (const auto* patterns = json_at(object, "patterns"); patterns != nullptr && patterns->is_array()) {
-    for (const auto& one : patterns->get_array()) {
-      if (one.is_string()) { group.patterns.emplace_back(one.get_string()); }
-    }
-  }
+                  .oldest_waiting = list_from(object, "oldest_waiting", waiting_from)};
   if (json_text(object, "kind") == "kafka") {
     group.kafka = KafkaGroupView{.state = text_or(object, "state"),
                                  .member_count = json_u64(object, "member_count").value_or(0),
-                                 .offsets = views_in(object, "offsets", kafka_offset_from),
-                                 .uncommitted = views_in(object, "uncommitted", kafka_offset_from),
+                                 .offsets = list_from(object, "offsets", kafka_offset_from),
+                                 .uncommitted = list_from(object, "uncommitted", kafka_offset_from),
                                  .waiting_since = text_or(object, "waiting_since")};
   }
   return group;
@@ -100,19 +80,15 @@ Order order_named(std::string_view name) {
 
 Result<GroupView> decode_group(std::string_view body) {
   const auto object = json_object(body);
-  if (!object || json_at(*object, "group") == nullptr) {
-    return failure(errc::bad_answer, "the answer is not a group: " + std::string(body.substr(0, 200)));
-  }
+  if (!object || json_at(*object, "group") == nullptr) { return not_a("a group", body); }
   return group_from(*object);
 }
 
 Result<std::vector<GroupView>> decode_groups(std::string_view body) {
   const auto object = json_object(body);
   const auto* groups = object ? json_at(*object, "groups") : nullptr;
-  if (groups == nullptr || !groups->is_array()) {
-    return failure(errc::bad_answer, "the answer is not a list of groups: " + std::string(body.substr(0, 200)));
-  }
-  return views_in(*object, "groups", group_from);
+  if (groups == nullptr || !groups->is_array()) { return not_a("a list of groups", body); }
+  return list_from(*object, "groups", group_from);
 }
 
 }  // namespace weir::client

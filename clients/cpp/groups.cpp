@@ -6,6 +6,7 @@
 #include <boost/json/serialize.hpp>
 #include <utility>
 
+#include "clients/cpp/arguments.hpp"
 #include "clients/cpp/event_json.hpp"
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/json_slices.hpp"
@@ -34,13 +35,6 @@ Result<GroupAnswer> answer_of(Result<HttpResponse> response) {
   const auto object = json_object(response->body);
   std::string expires = object ? text_or(*object, "expires") : std::string{};
   return GroupAnswer{.group = *std::move(group), .json = std::move(response->body), .expires = std::move(expires)};
-}
-
-HttpRequest request_of(std::string method, std::string target, std::string body) {
-  HttpRequest request{.method = std::move(method), .target = std::move(target), .body = std::move(body)};
-  request.headers.emplace_back("Accept", "application/json");
-  if (!request.body.empty()) { request.headers.emplace_back("Content-Type", "application/json"); }
-  return request;
 }
 
 std::string claim_target(std::string_view group, const ClaimOptions& options, milliseconds wait) {
@@ -73,33 +67,18 @@ std::string claim_gap_detail(const std::string& gap) {
 
 Result<GroupClaim> decode_claim(std::string_view body) {
   const auto object = json_object_without(body, "events");
-  const auto events = json_member(body, "events");
-  const auto items = events ? json_items(*events) : std::nullopt;
-  if (!object || !items || text_or(*object, "lease").empty()) {
-    return failure(errc::bad_answer,
-                   "the answer to a claim has no lease or no events: " + std::string(body.substr(0, 200)));
-  }
+  if (!object || text_or(*object, "lease").empty()) { return not_a("a claim", body); }
+  auto events = decode_events(body);
+  if (!events) { return std::unexpected(std::move(events.error())); }
   GroupClaim claim{.lease = text_or(*object, "lease"),
                    .generation = json_u64(*object, "generation").value_or(0),
                    .expires = text_or(*object, "expires"),
-                   .events = {},
+                   .events = *std::move(events),
                    .cursor = text_or(*object, "cursor"),
                    .gap = std::string(json_member(body, "gap").value_or("")),
                    .deliveries = json_u64(*object, "deliveries").value_or(0)};
   claim.gap_detail = claim_gap_detail(claim.gap);
-  for (const auto item : *items) {
-    auto event = decode_event(item);
-    if (!event) { return std::unexpected(std::move(event.error())); }
-    claim.events.push_back(*std::move(event));
-  }
   return claim;
-}
-
-Result<void> check_lanes(Order order, std::uint64_t lanes) {
-  if (lanes != 0 && order == Order::none) {
-    return failure(errc::bad_argument, "lanes need an order, by key or by topic");
-  }
-  return {};
 }
 
 /// Makes a lease the client's own: its next claim is another one.
@@ -113,11 +92,11 @@ Result<std::optional<GroupClaim>> take_claim(Client& client, std::string_view gr
 Result<HttpResponse> send_claim(Client& client, std::string_view group, const std::string& target) {
   GroupMemory& memory = client.group_memory();
   if (memory.repeats_claims()) {
-    auto response = client.ask_twice(request_of("POST", target + "&claim_id=" + memory.claim_id(group), {}));
+    auto response = client.ask_twice(json_request("POST", target + "&claim_id=" + memory.claim_id(group), {}));
     if (response || !response.error().is_unknown_parameter("claim_id")) { return response; }
     memory.note_older_broker();
   }
-  return client.ask_leader(request_of("POST", target, {}));
+  return client.ask_leader(json_request("POST", target, {}));
 }
 
 enum class Retry : std::uint8_t { safe = 1, unsafe = 2 };
@@ -151,14 +130,7 @@ Result<std::optional<GroupClaim>> take_next(Client& client, std::string_view gro
 HttpRequest commit_request(std::string_view group, std::string_view lease, std::string_view cursor) {
   boost::json::object body{{"cursor", cursor}};
   if (!lease.empty()) { body["lease"] = lease; }
-  return request_of("POST", target_of(group, "commit"), boost::json::serialize(body));
-}
-
-/// Whether the key can be sent as a quoted string in a header.
-bool is_key(std::string_view key) {
-  constexpr std::size_t kKeyBytesMax = 256;  // docs/api.md
-  const auto fits = [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; };
-  return key.size() <= kKeyBytesMax && std::ranges::all_of(key, fits);
+  return json_request("POST", target_of(group, "commit"), boost::json::serialize(body));
 }
 
 Result<std::string> body_of(const Batch& batch) {
@@ -187,12 +159,10 @@ Result<std::string> body_of(const Batch& batch) {
 }
 
 Result<HttpRequest> batch_request(const Batch& batch) {
-  if (!is_key(batch.key)) {
-    return failure(errc::bad_argument, "a key has at most 256 visible characters, none of them \" or \\");
-  }
+  if (auto valid = check_batch(batch); !valid) { return std::unexpected(std::move(valid.error())); }
   auto body = body_of(batch);
   if (!body) { return std::unexpected(std::move(body.error())); }
-  HttpRequest request = request_of("POST", "/v1/batch", *std::move(body));
+  HttpRequest request = json_request("POST", "/v1/batch", *std::move(body));
   if (!batch.key.empty()) { request.headers.emplace_back("Idempotency-Key", '"' + batch.key + '"'); }
   return request;
 }
@@ -201,32 +171,6 @@ Retry retry_of(const Batch& batch) {
   const bool known_again =
       !batch.key.empty() || std::ranges::none_of(batch.publish, [](const auto& one) { return one.second.id.empty(); });
   return known_again ? Retry::safe : Retry::unsafe;
-}
-
-/// Decodes the results of a batch. Duplicates whose original was removed by retention have no offset.
-Result<BatchPublished> decode_results(std::string_view body, std::size_t expected) {
-  const auto object = json_object_without(body, "next");
-  const auto* results = object ? json_at(*object, "results") : nullptr;
-  if (results == nullptr || !results->is_array() || results->get_array().size() != expected) {
-    return failure(errc::outcome_unknown,
-                   "the answer to a batch does not list " + std::to_string(expected) + " results");
-  }
-  BatchPublished batch{
-      .results = {}, .stored = 0, .duplicates = 0, .cursor = json_text(*object, "cursor").value_or("")};
-  for (const auto& one : results->get_array()) {
-    if (!one.is_object()) { return failure(errc::outcome_unknown, "a result of a batch is not an object"); }
-    const auto& result = one.get_object();
-    batch.add({.topic = text_or(result, "topic"),
-               .offset = json_u64(result, "offset").value_or(0),
-               .position = json_u64(result, "position").value_or(0),
-               .cursor = text_or(result, "cursor"),
-               .id = text_or(result, "id"),
-               .time = text_or(result, "time"),
-               .duplicate = json_bool(result, "duplicate").value_or(false),
-               .deliver_at = text_or(result, "deliver_at"),
-               .partition = json_partition(result)});
-  }
-  return batch;
 }
 
 }  // namespace
@@ -240,7 +184,7 @@ Result<GroupAnswer> create_group(Client& client, std::string_view group, const s
   if (!from.empty()) { body["cursor"] = from; }
   if (order != Order::none) { body["order"] = order_name(order); }
   if (lanes != 0) { body["lanes"] = lanes; }
-  HttpRequest request = request_of("PUT", target_of(group), boost::json::serialize(body));
+  HttpRequest request = json_request("PUT", target_of(group), boost::json::serialize(body));
   request.headers.emplace_back("If-None-Match", "*");
   auto created = answer_of(client.ask_twice(request));
   if (created) { client.group_memory().note_joined(group, {.patterns = patterns, .order = order, .lanes = lanes}); }
@@ -253,7 +197,7 @@ Result<GroupAnswer> group_info(Client& client, std::string_view group) {
 
 Result<GroupAnswer> seek_group(Client& client, std::string_view group, std::string_view cursor) {
   const boost::json::object body{{"cursor", cursor}};
-  return answer_of(client.ask_leader(request_of("PUT", target_of(group), boost::json::serialize(body))));
+  return answer_of(client.ask_leader(json_request("PUT", target_of(group), boost::json::serialize(body))));
 }
 
 Result<GroupAnswer> seek_group_to(Client& client, std::string_view group, std::uint64_t offset, std::string_view topic,
@@ -261,13 +205,13 @@ Result<GroupAnswer> seek_group_to(Client& client, std::string_view group, std::u
   boost::json::object body{{"offset", offset}};
   if (partition != 0) { body["partition"] = partition; }
   if (!topic.empty()) { body["topic"] = topic; }
-  return answer_of(client.ask_leader(request_of("PUT", target_of(group), boost::json::serialize(body))));
+  return answer_of(client.ask_leader(json_request("PUT", target_of(group), boost::json::serialize(body))));
 }
 
 Result<GroupAnswer> resolve_waiting(Client& client, std::string_view group, std::string_view cursor,
                                     WaitingAction action) {
   const boost::json::object body{{"cursor", cursor}, {"action", waiting_action_name(action)}};
-  return answer_of(client.ask_leader(request_of("POST", target_of(group, "waiting"), boost::json::serialize(body))));
+  return answer_of(client.ask_leader(json_request("POST", target_of(group, "waiting"), boost::json::serialize(body))));
 }
 
 Result<GroupAnswer> set_dead_letters(Client& client, std::string_view group, std::uint64_t max_deliveries,
@@ -293,21 +237,16 @@ Result<GroupAnswer> change_group(Client& client, std::string_view group, const G
     body["order"] = order_name(*change.order);
   }
   if (change.lanes != 0) { body["lanes"] = change.lanes; }
-  return answer_of(client.ask_twice(request_of("PUT", target_of(group), boost::json::serialize(body))));
+  return answer_of(client.ask_twice(json_request("PUT", target_of(group), boost::json::serialize(body))));
 }
 
 Result<GroupAnswer> remove_group(Client& client, std::string_view group) {
   client.group_memory().forget(group);
-  return answer_of(client.ask_leader(request_of("DELETE", target_of(group), {})));
+  return answer_of(client.ask_leader(json_request("DELETE", target_of(group), {})));
 }
 
 Result<std::optional<GroupClaim>> claim(Client& client, std::string_view group, const ClaimOptions& options) {
-  if (auto valid = check_lanes(options.order, options.lanes); !valid) {
-    return std::unexpected(std::move(valid.error()));
-  }
-  if (options.order != Order::none && options.topics.empty()) {
-    return failure(errc::bad_argument, "a claim that names an order must name the group's topics");
-  }
+  if (auto valid = check_claim(options); !valid) { return std::unexpected(std::move(valid.error())); }
   const GroupMemory::Shape shape{.patterns = options.topics, .order = options.order, .lanes = options.lanes};
   const auto patience = std::max(client.options().answer_timeout - kAnswerMargin, milliseconds(0));
   auto left = options.wait;
@@ -339,7 +278,7 @@ Result<std::optional<GroupClaim>> commit_and_claim(Client& client, std::string_v
 
 Result<GroupAnswer> renew_group(Client& client, std::string_view group, std::string_view lease, milliseconds span) {
   const boost::json::object body{{"lease", lease}, {"for", std::to_string(span.count()) + "ms"}};
-  return answer_of(client.ask_twice(request_of("POST", target_of(group, "renew"), boost::json::serialize(body))));
+  return answer_of(client.ask_twice(json_request("POST", target_of(group, "renew"), boost::json::serialize(body))));
 }
 
 Result<GroupAnswer> nack_group(Client& client, std::string_view group, std::string_view lease,
@@ -347,10 +286,10 @@ Result<GroupAnswer> nack_group(Client& client, std::string_view group, std::stri
   boost::json::object body{{"lease", lease}};
   if (options.delay.count() > 0) { body["delay"] = std::to_string(options.delay.count()) + "ms"; }
   if (!options.reason.empty()) { body["reason"] = options.reason; }
-  const HttpRequest counted = request_of("POST", target_of(group, "nack"), boost::json::serialize(body));
+  const HttpRequest counted = json_request("POST", target_of(group, "nack"), boost::json::serialize(body));
   if (options.count) { return answer_of(client.ask_twice(counted)); }
   body["count"] = false;
-  auto response = client.ask_if_supported(request_of("POST", counted.target, boost::json::serialize(body)));
+  auto response = client.ask_if_supported(json_request("POST", counted.target, boost::json::serialize(body)));
   const bool is_unsupported = !response && older::lacks_uncounted_nack(response.error());
   return answer_of(is_unsupported ? client.ask_if_supported(counted) : std::move(response));
 }
@@ -361,7 +300,7 @@ Result<BatchPublished> publish_batch(Client& client, const Batch& batch) {
   if (batch.publish.empty() && !batch.commit) { return BatchPublished{}; }
   const auto response = send_retrying(client, *request, retry_of(batch));
   if (!response) { return std::unexpected(response.error()); }
-  return decode_results(response->body, batch.publish.size());
+  return decode_batch(response->body, {}, batch.publish.size());
 }
 
 Result<BatchAndClaim> publish_and_claim(Client& client, const Batch& batch, const NextClaim& next) {
@@ -370,7 +309,7 @@ Result<BatchAndClaim> publish_and_claim(Client& client, const Batch& batch, cons
   if (!request) { return std::unexpected(request.error()); }
   const auto response = send_with_next(client, batch.commit->group, *request, retry_of(batch), next);
   if (!response) { return std::unexpected(response.error()); }
-  auto published = decode_results(response->body, batch.publish.size());
+  auto published = decode_batch(response->body, {}, batch.publish.size());
   if (!published) { return std::unexpected(std::move(published.error())); }
   auto claimed = take_next(client, batch.commit->group, response->body);
   if (!claimed) { return std::unexpected(std::move(claimed.error())); }

@@ -67,7 +67,6 @@ enum class WaitingAction : std::uint8_t {
 /// Removes the group, but not its events. Its workers get "not-found".
 [[nodiscard]] Result<GroupAnswer> remove_group(Client& client, std::string_view group);
 
-// NOLINTBEGIN(readability-redundant-member-init): without them g++ warns of every field a caller leaves out.
 struct ClaimOptions {
   std::vector<std::string> topics = {};  ///< what the group reads; needed if the claim creates it
   std::string from = {};                 ///< where a new group begins
@@ -78,7 +77,6 @@ struct ClaimOptions {
   Order order = Order::none;  ///< as for create_group; needs `topics`
   std::uint64_t lanes = 0;
 };
-// NOLINTEND(readability-redundant-member-init)
 template <>
 inline constexpr auto kBound<ClaimOptions> =
     std::tuple(&ClaimOptions::topics, &ClaimOptions::from, &ClaimOptions::max, &ClaimOptions::lease,
@@ -131,7 +129,6 @@ struct NextClaim {
 [[nodiscard]] Result<GroupAnswer> renew_group(Client& client, std::string_view group, std::string_view lease,
                                               std::chrono::milliseconds span);
 
-// NOLINTBEGIN(readability-redundant-member-init): as above
 struct NackOptions {
   std::chrono::milliseconds delay{0};  ///< nobody gets the events before that
   std::string reason = {};             ///< its first line is kept for the dead letter
@@ -139,7 +136,6 @@ struct NackOptions {
   /// counts it all the same.
   bool count = true;
 };
-// NOLINTEND(readability-redundant-member-init)
 template <>
 inline constexpr auto kBound<NackOptions> = std::tuple(&NackOptions::delay, &NackOptions::reason);
 
@@ -148,7 +144,6 @@ inline constexpr auto kBound<NackOptions> = std::tuple(&NackOptions::delay, &Nac
 [[nodiscard]] Result<GroupAnswer> nack_group(Client& client, std::string_view group, std::string_view lease,
                                              const NackOptions& options = {});
 
-// NOLINTBEGIN(readability-redundant-member-init): as above
 struct Batch {
   struct Commit {
     std::string group;
@@ -157,10 +152,9 @@ struct Batch {
   };
   std::vector<std::pair<std::string, OutgoingEvent>> publish = {};  ///< topics and events
   std::optional<Commit> commit = {};
-  std::vector<std::pair<std::string, std::uint64_t>> expect = {};  ///< topics and their next offsets
+  std::vector<std::pair<std::string, std::uint64_t>> expect = {};  ///< topics and their next offsets, one for each
   std::string key = {};  ///< Idempotency-Key; with it, or ids on all events, the batch is repeated after a lost answer
 };
-// NOLINTEND(readability-redundant-member-init)
 
 /// Stores the whole batch or nothing, in one log entry. A batch that only commits has no results, and an
 /// empty one is not sent.

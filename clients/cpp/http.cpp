@@ -28,6 +28,12 @@ namespace http = beast::http;
 using beast::error_code;
 using tcp = asio::ip::tcp;
 
+HttpRequest json_request(std::string method, std::string target, std::string body) {
+  HttpRequest request{std::move(method), std::move(target), {{"Accept", "application/json"}}, std::move(body)};
+  if (!request.body.empty()) { request.headers.emplace_back("Content-Type", "application/json"); }
+  return request;
+}
+
 std::string_view HttpResponse::header(std::string_view name) const {
   const auto found = std::ranges::find_if(headers, [&](const auto& one) {
     return beast::iequals(beast::string_view(one.first.data(), one.first.size()),
@@ -164,16 +170,8 @@ http::request<http::string_body> to_beast(const HttpRequest& request, const Endp
 
 /// Beast's default of 8 KiB is less than some web servers send.
 constexpr std::uint32_t kResponseHeadBytesMax = 60U << 10U;
-
-HttpResponse from_beast(http::response<http::string_body>&& in) {
-  HttpResponse out;
-  out.status = in.result_int();
-  for (const auto& field : in) {
-    out.headers.emplace_back(std::string(field.name_string()), std::string(field.value()));
-  }
-  out.body = std::move(in.body());
-  return out;
-}
+/// The size of one read: large, because a backup goes from here to a disk.
+constexpr std::size_t kDownloadBytes = std::size_t{256} << 10U;
 
 }  // namespace
 
@@ -207,17 +205,10 @@ std::expected<HttpResponse, TransportError> HttpConnection::exchange(const HttpR
         TransportError{written ? Handover::no : Handover::maybe, impl_->endpoint.text() + ": " + error.message()});
   }
   if (written || !parser->get().keep_alive()) { impl_->close(); }
-  HttpResponse response = from_beast(parser->release());
+  HttpResponse response = response_of(parser->get(), std::move(parser->get().body()));
   if (impl_->is_crossed(response.header(kRequestIdHeader), id)) { return impl_->crossed(); }
   return response;
 }
-
-namespace {
-
-/// The size of one read: large, because a backup goes from here to a disk.
-constexpr std::size_t kDownloadBytes = std::size_t{256} << 10U;
-
-}  // namespace
 
 std::expected<HttpResponse, TransportError> HttpConnection::download(const HttpRequest& request,
                                                                      std::chrono::milliseconds silence_max,
@@ -240,10 +231,7 @@ std::expected<HttpResponse, TransportError> HttpConnection::download(const HttpR
       })) {
     return failed(error);
   }
-  HttpResponse answer{.status = parser.get().result_int(), .headers = {}, .body = {}};
-  for (const auto& field : parser.get()) {
-    answer.headers.emplace_back(std::string(field.name_string()), std::string(field.value()));
-  }
+  HttpResponse answer = response_of(parser.get(), {});
   if (impl_->is_crossed(answer.header(kRequestIdHeader), id)) { return impl_->crossed(); }
   std::string buffer(kDownloadBytes, '\0');
   while (!parser.is_done()) {

@@ -18,14 +18,15 @@ namespace weir::client {
 using Clock = std::chrono::steady_clock;
 using Deadline = Clock::time_point;
 
-// NOLINTBEGIN(readability-redundant-member-init): without them g++ warns of every field a caller leaves out.
 struct HttpRequest {
   std::string method = "GET";
   std::string target = "/";
   std::vector<std::pair<std::string, std::string>> headers = {};  ///< no CR or LF in any of them
   std::string body = {};
 };
-// NOLINTEND(readability-redundant-member-init)
+
+/// A request that accepts JSON, and whose body is JSON if it has one.
+[[nodiscard]] HttpRequest json_request(std::string method, std::string target, std::string body = {});
 
 struct HttpResponse {
   unsigned status = 0;

@@ -8,10 +8,8 @@ namespace weir::client {
 namespace {
 
 HttpRequest id_request(std::string_view method, std::string_view topic, std::string_view id) {
-  HttpRequest request{.method = std::string(method)};
-  request.target = "/v1/ids/" + percent_encode(topic, Slash::keep) + "?id=" + percent_encode(id, Slash::escape);
-  request.headers.emplace_back("Accept", "application/json");
-  return request;
+  return json_request(std::string(method),
+                      "/v1/ids/" + percent_encode(topic, Slash::keep) + "?id=" + percent_encode(id, Slash::escape));
 }
 
 Result<IdAnswer> id_answer(Result<HttpResponse> response) {

@@ -11,13 +11,11 @@
 /// serves any request.
 namespace weir::client {
 
-// NOLINTBEGIN(readability-redundant-member-init): without them g++ warns of every field a caller leaves out.
 struct IdClaimOptions {
   std::string owner = {};              ///< who claims the id; empty: nobody can renew or release the claim
   std::chrono::milliseconds lease{0};  ///< how long the claim lasts; 0 = for good
   std::string source = {};             ///< the source that the id belongs to
 };
-// NOLINTEND(readability-redundant-member-init)
 
 struct IdAnswer {
   bool is_new = false;  ///< this request claimed the id. If not, `id` says who did, or where its event is.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <boost/json/parse.hpp>
 #include <boost/json/value.hpp>
@@ -7,7 +8,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "clients/cpp/error.hpp"
 #include "clients/cpp/json_slices.hpp"
 
 /// Reads optional members of a parsed answer, for the .cpp files that decode one.
@@ -47,6 +50,37 @@ inline std::string text_or(const boost::json::object& object, std::string_view n
 inline std::optional<bool> json_bool(const boost::json::object& object, std::string_view name) {
   const auto* found = json_at(object, name);
   return found != nullptr && found->is_bool() ? std::optional(found->get_bool()) : std::nullopt;
+}
+
+inline boost::json::object object_from(const boost::json::object& in, std::string_view name) {
+  const auto* found = json_at(in, name);
+  return found != nullptr && found->is_object() ? found->get_object() : boost::json::object{};
+}
+
+/// Reads the objects of an array; whatever else is in it is passed over.
+template <class Read>
+auto list_from(const boost::json::object& in, std::string_view name, Read read) {
+  std::vector<decltype(read(in))> out;
+  const auto* found = json_at(in, name);
+  if (found == nullptr || !found->is_array()) { return out; }
+  for (const auto& one : found->get_array()) {
+    if (one.is_object()) { out.push_back(read(one.get_object())); }
+  }
+  return out;
+}
+
+inline std::vector<std::string> texts_from(const boost::json::object& in, std::string_view name) {
+  std::vector<std::string> out;
+  const auto* found = json_at(in, name);
+  if (found == nullptr || !found->is_array()) { return out; }
+  for (const auto& one : found->get_array()) {
+    if (one.is_string()) { out.emplace_back(one.get_string().data(), one.get_string().size()); }
+  }
+  return out;
+}
+
+inline std::unexpected<Error> not_a(std::string_view what, std::string_view body) {
+  return failure(errc::bad_answer, "the answer is not " + std::string(what) + ": " + std::string(body.substr(0, 200)));
 }
 
 /// The text of a JSON string with its quotes; nothing if `json` is another value.

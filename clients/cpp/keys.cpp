@@ -28,9 +28,8 @@ Result<ReceivedEvent> get_key(Client& client, std::string_view topic, std::strin
 }
 
 Result<Published> delete_key(Client& client, std::string_view topic, std::string_view key, std::string_view id) {
-  HttpRequest request{.method = "DELETE", .target = key_target(topic, key)};
+  HttpRequest request = json_request("DELETE", key_target(topic, key));
   add_parameter(request.target, "id", id);
-  request.headers.emplace_back("Accept", "application/json");
   auto response = id.empty() ? client.ask_leader(request) : client.ask_twice(request);
   if (!response) { return std::unexpected(std::move(response.error())); }
   auto published = decode_published(response->body);

@@ -60,11 +60,7 @@ void Members::prefer(const Endpoint& endpoint) {
   const Endpoint member = with_given_path(endpoint);
   add_new(all_, member);
   const auto found = std::ranges::find(all_, member);
-  if (found != all_.end()) {
-    current_ = static_cast<std::size_t>(found - all_.begin());
-  } else {
-    current_ = 0;
-  }
+  current_ = found == all_.end() ? 0 : static_cast<std::size_t>(found - all_.begin());
 }
 
 }  // namespace weir::client

@@ -24,17 +24,15 @@ HttpRequest page_request(std::string_view pattern, const PageOptions& options) {
 
 Result<EventPage> decode_page(std::string_view body, const PageOptions& options) {
   const auto members = json_object_without(body, "events");
-  const auto items = json_items(json_member(body, "events").value_or(""));
-  if (!members || !items) { return failure(errc::bad_answer, "the response is not a page of events"); }
-  EventPage page{.events = {}, .next = options.from, .is_last = json_bool(*members, "up_to_date").value_or(false)};
+  if (!members) { return not_a("a page of events", body); }
+  auto events = decode_events(body);
+  if (!events) { return std::unexpected(std::move(events.error())); }
+  EventPage page{
+      .events = *std::move(events), .next = options.from, .is_last = json_bool(*members, "up_to_date") == true};
+  page.next_offset = json_u64(*members, "next");
   // There is no cursor for an offset or a time that has yet to come.
   if (const auto cursor = json_text(*members, "cursor")) {
     page.next = (options.order == PageOrder::desc ? "before:" : "after:") + *cursor;
-  }
-  for (const std::string_view item : *items) {
-    auto event = decode_event(item);
-    if (!event) { return std::unexpected(std::move(event.error())); }
-    page.events.push_back(*std::move(event));
   }
   return page;
 }

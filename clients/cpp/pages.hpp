@@ -30,7 +30,13 @@ struct EventPage {
   std::string next;        ///< the `from` of the next page in the same direction
   bool is_last = false;    ///< no further event exists now in that direction
   bool is_closed = false;  ///< the topic has had its last event
+  /// Of one topic or partition that is read forward: the offset at which the read continues. On the last page, that is
+  /// the topic's next offset, for Batch::expect, even if its events were removed.
+  std::optional<std::uint64_t> next_offset = {};
 };
+template <>
+inline constexpr auto kBound<EventPage> =
+    std::tuple(&EventPage::events, &EventPage::next, &EventPage::is_last, &EventPage::is_closed);
 
 /// A topic that does not exist is empty. Forward, events that were removed unread are the problem `gap`.
 [[nodiscard]] Result<EventPage> read(Client& client, std::string_view pattern, const PageOptions& options = {});

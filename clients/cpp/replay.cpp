@@ -18,7 +18,7 @@ HttpRequest replay_request(std::string_view group, const ReplayOptions& options)
   add_parameter(target, "key", options.key);
   add_parameter(target, "reason", options.reason);
   if (options.dry_run) { add_parameter(target, "dry_run", "true"); }
-  return {.method = "POST", .target = std::move(target), .headers = {{"Accept", "application/json"}}};
+  return json_request("POST", std::move(target));
 }
 
 }  // namespace
@@ -36,10 +36,7 @@ Result<Replayed> replay_group(Client& client, std::string_view group, const Repl
     const auto page = json_object(response->body).value_or(boost::json::object());
     const auto matched = json_u64(page, "matched");
     const auto next = json_u64(page, "next");
-    if (!matched || (next && next <= rest.from)) {
-      return failure(errc::bad_answer,
-                     "the response is not the next page of a replay: " + response->body.substr(0, 200));
-    }
+    if (!matched || (next && next <= rest.from)) { return not_a("the next page of a replay", response->body); }
     total.dead_letter = text_or(page, "dead_letter");
     total.matched += *matched;
     total.replayed += json_u64(page, "replayed").value_or(0);

@@ -45,7 +45,10 @@ class Patience {
   void note_failure(std::chrono::steady_clock::time_point began);
   /// Doubles the span if a try has failed since the last call, and took all of it.
   void lengthen();
-  void reset() { *this = Patience(first_); }
+  /// Returns to the first span if that would have been enough for a try that took so long.
+  void reset_unless_needed(std::chrono::steady_clock::duration took) {
+    if (std::chrono::floor<std::chrono::milliseconds>(took) < first_) { *this = Patience(first_); }
+  }
 
  private:
   std::chrono::milliseconds first_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <thread>
 
+#include "clients/cpp/arguments.hpp"
 #include "clients/cpp/event_json.hpp"
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/json_slices.hpp"
@@ -26,17 +27,8 @@ constexpr milliseconds kResumeGrace{1'000};
 /// The timeout for the answer to `sub` or `auth`, at first: longer than a broker takes to find a leader.
 constexpr milliseconds kSubscribeTimeout{10'000};
 constexpr milliseconds kSendTimeout{5'000};
-/// The pause between two rounds over all members is a quarter of the outage so far, within these bounds.
-constexpr milliseconds kRoundPauseMin{100};
-constexpr milliseconds kRoundPauseMax{1'000};
 /// How often a subscription with a JWT looks for a new one. Not for each event: the look takes a lock or a system call.
 constexpr milliseconds kRenewalLookInterval{250};
-
-/// Whether a broker, or a proxy before it, may accept the same subscription later.
-bool is_temporary(const Problem& problem) {
-  if (problem.status == 429) { return problem.retry_after || problem.type.empty(); }
-  return problem.status == 408 || (problem.status >= 502 && problem.status <= 504);
-}
 
 std::string_view epoch_of(std::string_view cursor) {
   return cursor.substr(0, cursor.rfind('.'));
@@ -63,9 +55,7 @@ std::string gap_text(const boost::json::object& gap, const std::string& frame) {
 
 Subscription::Subscription(ClientOptions client, SubscribeOptions options)
     : options_(std::move(options)),
-      client_(std::move(client)),
-      to_connect_(client_.options().connect_timeout),
-      to_answer_(kSubscribeTimeout) {}
+      socket_(std::move(client), kSubscriptionsTarget, "weir.json.v1", kSubscribeTimeout) {}
 
 Result<std::optional<Notice>> Subscription::next(milliseconds timeout) {
   const auto deadline = Clock::now() + timeout;
@@ -96,11 +86,11 @@ Result<bool> Subscription::step(Deadline deadline) {
   Result<void> handled;
   if (!socket_) {
     handled = connect(deadline);
-    if (handled && !socket_) { return false; }
+    if (handled && !socket_) { return Clock::now() < deadline; }
   } else if (is_subscribed() && Clock::now() >= renewal_look_at_) {
     handled = renew_token();
   } else if (const auto frame = socket_->receive(wait_until(deadline)); !frame) {
-    handled = lost(client_.members().current().text() + ": " + frame.error());
+    handled = on_lost(socket_.lost(frame.error()));
   } else if (*frame) {
     handled = handle(**frame);
   } else if (Clock::now() >= wait_until(Deadline::max())) {
@@ -120,9 +110,7 @@ Deadline Subscription::wait_until(Deadline deadline) const {
 
 Result<void> Subscription::on_quiet() {
   if (answer_by_) {
-    to_answer_.note_failure(*answer_by_ - to_answer_.span());
-    to_answer_.lengthen();
-    return lost(client_.members().current().text() + ": no answer to the subscription");
+    return on_lost(socket_.lost("no answer to the subscription", *answer_by_ - socket_.answer_patience()));
   }
   if (resuming_ && Clock::now() >= resumed_at_ + kResumeGrace) { finish_resuming(0); }
   return {};
@@ -133,67 +121,36 @@ Result<void> Subscription::renew_token() {
   renewal_look_at_ = Clock::now() + kRenewalLookInterval;
   if (renewal_) {
     // The `ack` waits behind the events that are on their way.
-    if (Clock::now() < std::max(renewal_->sent_at, socket_->last_progress()) + to_answer_.span()) { return {}; }
-    return lost(client_.members().current().text() + ": no response to the new token");
+    const Deadline due = std::max(renewal_->sent_at, socket_->last_progress()) + socket_.answer_patience();
+    return Clock::now() < due ? Result<void>() : on_lost(socket_.lost("no response to the new token"));
   }
-  auto token = client_.tokens().current();
-  if (!token || *token == token_) { return {}; }
-  const auto sent =
-      socket_->send(R"({"op":"auth","rid":1,"token":)" + json_quoted(*token) + '}', Clock::now() + kSendTimeout);
-  if (!sent) { return lost(client_.members().current().text() + ": " + sent.error()); }
+  auto token = socket_.client().tokens().current();
+  if (!token || *token == socket_.token()) { return {}; }
   renewal_ = Renewal{.token = *std::move(token), .sent_at = Clock::now()};
-  return {};
+  return send(R"({"op":"auth","rid":1,"token":)" + json_quoted(renewal_->token) + '}');
 }
 
-/// Tries members until one accepts the connection or the time is up; `socket_` is empty in the second case.
+/// Makes at most one try.
 Result<void> Subscription::connect(Deadline deadline) {
   // A broker closes a WebSocket whose text is not UTF-8, which would look like an outage.
-  if (!is_utf8(options_.pattern)) { return failure(errc::bad_argument, "the topic or pattern is not UTF-8"); }
+  if (auto valid = check_utf8(options_.pattern, "the topic or pattern"); !valid) { return valid; }
   if (options_.until == "latest") {
     if (auto found = find_latest(); !found) { return found; }
   }
   if (!began_at_) { began_at_ = Clock::now(); }
   if (!lost_at_) { lost_at_ = Clock::now(); }
-  TokenSource& tokens = client_.tokens();
-  while (true) {
-    std::this_thread::sleep_until(std::min(deadline, attempt_at_));
-    if (Clock::now() < attempt_at_) { return {}; }
-    auto token = tokens.current(std::min(deadline, give_up_at()));
-    if (!token && tokens.is_waiting() && !given_up()) { return {}; }
-    if (!token) { return std::unexpected(std::move(token.error())); }
-    token_ = *std::move(token);
-    const auto began = Clock::now();
-    auto connected = connect_once();
-    if (!connected && connected.error().needs_token() && tokens.replace_once(token_)) { continue; }
-    tokens.forgive();
-    // connect_once() gives errc::bad_argument if the certificate was refused. Another member may have a better one.
-    const bool is_refused = !connected && connected.error().code == errc::bad_argument;
-    if (connected || (!is_refused && connected.error().code != errc::unreachable)) { return connected; }
-    Members& members = client_.members();
-    members.move_on(is_refused ? Members::Why::certificate_refused : Members::Why::failed);
-    if (given_up() || (!was_subscribed_ && members.all_refused())) {
-      if (const std::string left_out = members.left_out(); !left_out.empty()) {
-        connected.error().text += "; " + left_out;
-      }
-      return connected;
-    }
-    to_connect_.note_failure(began);
-    note_failed_attempt();
-    if (Clock::now() >= deadline) { return {}; }
-  }
-}
-
-void Subscription::note_failed_attempt() {
-  if (++attempts_ % client_.members().all().size() != 0) { return; }
-  const auto outage = std::chrono::floor<milliseconds>(Clock::now() - *lost_at_);
-  attempt_at_ = Clock::now() + std::clamp(outage / 4, kRoundPauseMin, kRoundPauseMax);
-  to_connect_.lengthen();
+  auto state = socket_.connect(std::min(deadline, give_up_at()), give_up_at() + socket_.options().connect_timeout);
+  if (socket_) { return subscribe(); }
+  // Certificates that were valid before may be renewed in time.
+  const bool may_pass = was_subscribed_ && socket_.is_hopeless();
+  if (!state && !may_pass) { return std::unexpected(std::move(state.error())); }
+  return Clock::now() < give_up_at() ? Result<void>() : std::unexpected(socket_.given_up());
 }
 
 /// Replaces `until` by the cursor after all that was acknowledged before. `wait` makes a missing topic no error.
 Result<void> Subscription::find_latest() {
   const auto page =
-      client_.get(events_target(options_.pattern) + "?from=latest&consistency=linear&limit=1&wait=1ms", "");
+      socket_.client().get(events_target(options_.pattern) + "?from=latest&consistency=linear&limit=1&wait=1ms", "");
   if (!page) { return std::unexpected(page.error()); }
   const std::string_view cursor = page->header("Weir-Cursor");
   if (cursor.empty()) { return failure(errc::bad_answer, "the broker does not say where the topic ends"); }
@@ -209,41 +166,23 @@ std::string Subscription::until_now() const {
   return std::to_string(*ago_ms + static_cast<std::uint64_t>(passed.count())) + "ms";
 }
 
-bool Subscription::given_up() const {
-  return lost_at_ && Clock::now() >= give_up_at();
-}
-
 /// Requires `lost_at_`.
 Deadline Subscription::give_up_at() const {
   return *lost_at_ + (was_subscribed_ ? options_.reconnect_for : options_.connect_for);
 }
 
-Result<void> Subscription::connect_once() {
-  const auto server = client_.members().current();
-  const Deadline deadline = std::max(give_up_at(), Clock::now() + client_.options().connect_timeout);
-  auto socket = WebSocket::connect(server, kSubscriptionsTarget, "weir.json.v1", deadline, token_, client_.trust(),
-                                   to_connect_.span());
-  if (!socket) {
-    if (socket.error().certificate_refused) { return failure(errc::bad_argument, socket.error().text); }
-    const auto& answer = socket.error().answer;
-    if (!answer || answer->status >= 500) { return failure(errc::unreachable, socket.error().text); }
-    Error error = refusal(server.text(), decode_problem(answer->status, answer->header("Retry-After"), answer->body));
-    if (is_temporary(*error.problem)) { error.code = errc::unreachable; }
-    return std::unexpected(std::move(error));
-  }
-  socket->set_idle_timeout(options_.idle_timeout);
+Result<void> Subscription::subscribe() {
+  socket_->set_idle_timeout(options_.idle_timeout);
   asks_for_last_ = options_.ends_with_topic && options_.until.empty() && !is_pattern(options_.pattern);
-  if (auto sent = socket->send(subscribe_frame(), Clock::now() + kSendTimeout); !sent) {
-    return failure(errc::unreachable, server.text() + ": " + sent.error());
-  }
-  socket_.emplace(std::move(*socket));
   uncredited_ = 0;
   resuming_ = !cursor_.empty();
-  answer_by_ = Clock::now() + to_answer_.span();
+  answer_by_ = Clock::now() + socket_.answer_patience();
   renewal_.reset();
-  renewal_look_at_ = client_.tokens().can_change() && time_to_expiry(token_) ? Clock::now() : Deadline::max();
-  if (client_.options().learning == Learning::members) { client_.learn_members(); }
-  return {};
+  const bool renews = socket_.client().tokens().can_change() && time_to_expiry(socket_.token());
+  renewal_look_at_ = renews ? Clock::now() : Deadline::max();
+  auto sent = send(subscribe_frame());
+  if (socket_) { socket_.learn_members(*answer_by_); }
+  return sent;
 }
 
 std::string Subscription::subscribe_frame() const {
@@ -257,18 +196,18 @@ std::string Subscription::subscribe_frame() const {
   return frame + ",\"credit\":" + std::to_string(kCredit) + "}";
 }
 
-Result<void> Subscription::lost(std::string why) {
-  socket_.reset();
-  client_.members().move_on();
-  if (!answer_by_) {
+Result<void> Subscription::send(std::string_view frame) {
+  const auto sent = socket_->send(frame, Clock::now() + kSendTimeout);
+  return sent ? Result<void>() : on_lost(socket_.lost(sent.error()));
+}
+
+/// If the connection was not subscribed yet, that was one more failed try, and the clock runs on.
+Result<void> Subscription::on_lost(std::string why) {
+  if (!std::exchange(answer_by_, std::nullopt)) {
     pending_.emplace_back(Lost{std::move(why)});
     return {};
   }
-  // The connection was lost before it was subscribed: count one more failed attempt, and let the clock run on.
-  answer_by_.reset();
-  note_failed_attempt();
-  if (given_up()) { return failure(errc::unreachable, std::move(why)); }
-  return {};
+  return Clock::now() < give_up_at() ? Result<void>() : std::unexpected(socket_.given_up());
 }
 
 Result<void> Subscription::handle(const std::string& frame) {
@@ -285,9 +224,7 @@ Result<void> Subscription::handle(const std::string& frame) {
     answer_by_.reset();
     lost_at_.reset();
     was_subscribed_ = true;
-    attempts_ = 0;
-    to_connect_.reset();
-    to_answer_.reset();
+    socket_.served({});
     resumed_at_ = Clock::now();
     // A cursor does not say that the read began with an offset, and so in one partition.
     if (json_at(*object, "partition") != nullptr) { options_.partition = json_partition(*object); }
@@ -300,16 +237,17 @@ Result<void> Subscription::handle(const std::string& frame) {
     if (auto advanced = advance(cursor); !advanced) { return advanced; }
     pending_.emplace_back(CaughtUp{cursor_});
   } else if (op == "ack" && renewal_) {
-    token_ = std::move(std::exchange(renewal_, std::nullopt)->token);
+    socket_.note_token(std::move(std::exchange(renewal_, std::nullopt)->token));
   } else if (op == "finished") {
     is_all_sent_ = true;
-    socket_.reset();
+    socket_.close();
   } else if (op == "removed" && options_.on_removed) {
     options_.on_removed({.topic = text_or(*object, "topic"), .cause = text_or(*object, "cause")});
   } else if (op == "goaway") {
-    auto left = lost(client_.members().current().text() + " is stopping or out of service");
-    if (const auto to = parse_endpoint(json_text(*object, "to").value_or(""))) { client_.go_to(*to); }
-    return left;
+    const std::string member = socket_.client().members().current().text();
+    socket_.lost("it is stopping or out of service");
+    if (const auto to = parse_endpoint(json_text(*object, "to").value_or(""))) { socket_.client().go_to(*to); }
+    return on_lost(member + " is stopping or out of service");
   }
   return {};  // ignores an op of a later release
 }
@@ -318,14 +256,14 @@ Result<void> Subscription::on_error_frame(std::string_view frame) {
   const auto problem = decode_problem(0, "", json_member(frame, "problem").value_or("{}"));
   if (asks_for_last_ && older::lacks_until_last(problem)) {
     asks_for_last_ = false;
-    const auto sent = socket_->send(subscribe_frame(), Clock::now() + kSendTimeout);
-    return sent ? Result<void>{} : lost(client_.members().current().text() + ": " + sent.error());
+    return send(subscribe_frame());
   }
   auto error = refusal(options_.pattern, problem);
-  const bool is_for_renewal = renewal_ && json_member(frame, "rid").value_or("null") != "null";
-  const bool has_new_token = error.needs_token() && client_.tokens().replace(is_for_renewal ? renewal_->token : token_);
-  if (!is_temporary(problem) && !has_new_token) { return std::unexpected(std::move(error)); }
-  return lost(std::move(error.text));
+  // A 401 with a `rid` is for the new token.
+  if (renewal_ && json_member(frame, "rid").value_or("null") != "null") { socket_.note_token(renewal_->token); }
+  if (!socket_.refused(error)) { return std::unexpected(std::move(error)); }
+  socket_.close();
+  return on_lost(std::move(error.text));
 }
 
 Result<void> Subscription::on_event(const std::string& frame) {
@@ -360,7 +298,8 @@ Result<void> Subscription::on_gap(const std::string& frame) {
 
 void Subscription::finish_resuming(std::optional<std::uint64_t> missed) {
   resuming_ = false;
-  pending_.emplace_back(Resumed{.cursor = cursor_, .server = client_.members().current().text(), .missed = missed});
+  pending_.emplace_back(
+      Resumed{.cursor = cursor_, .server = socket_.client().members().current().text(), .missed = missed});
 }
 
 /// Moves the cursor. One of another epoch belongs to another log, in which older cursors mean nothing.
@@ -378,10 +317,7 @@ Result<void> Subscription::advance(const std::string& cursor) {
 
 Result<void> Subscription::give_credit() {
   if (++uncredited_ < kCredit / 2) { return {}; }
-  const auto frame = R"({"op":"credit","sid":1,"n":)" + std::to_string(uncredited_) + "}";
-  uncredited_ = 0;
-  const auto sent = socket_->send(frame, Clock::now() + kSendTimeout);
-  return sent ? Result<void>{} : lost(client_.members().current().text() + ": " + sent.error());
+  return send(R"({"op":"credit","sid":1,"n":)" + std::to_string(std::exchange(uncredited_, 0)) + "}");
 }
 
 }  // namespace weir::client

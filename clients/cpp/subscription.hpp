@@ -8,8 +8,7 @@
 #include <string>
 #include <variant>
 
-#include "clients/cpp/client.hpp"
-#include "clients/cpp/websocket.hpp"
+#include "clients/cpp/cluster_socket.hpp"
 
 namespace weir::client {
 
@@ -111,15 +110,14 @@ class Subscription {
   Result<bool> step(Deadline deadline);
   Result<void> on_quiet();
   Result<void> renew_token();
-  void note_failed_attempt();
   Result<void> connect(Deadline deadline);
-  Result<void> connect_once();
+  Result<void> subscribe();
   Result<void> find_latest();
   [[nodiscard]] std::string until_now() const;
-  [[nodiscard]] bool given_up() const;
   [[nodiscard]] Deadline give_up_at() const;
   [[nodiscard]] Deadline wait_until(Deadline deadline) const;
-  Result<void> lost(std::string why);
+  Result<void> send(std::string_view frame);
+  Result<void> on_lost(std::string why);
   Result<void> handle(const std::string& frame);
   Result<void> on_error_frame(std::string_view frame);
   Result<void> on_event(const std::string& frame);
@@ -130,17 +128,13 @@ class Subscription {
   [[nodiscard]] std::string subscribe_frame() const;
 
   SubscribeOptions options_;
-  Client client_;
-  std::optional<WebSocket> socket_;
-  std::string token_;  // that of socket_
+  ClusterSocket socket_;
   struct Renewal {
     std::string token;
     Deadline sent_at;
   };
   std::optional<Renewal> renewal_;              // `auth` was sent, its `ack` has not come
   Deadline renewal_look_at_ = Deadline::max();  // when to look for a new token
-  Patience to_connect_;
-  Patience to_answer_;
   bool was_subscribed_ = false;
   bool is_all_sent_ = false;
   bool asks_for_last_ = false;        // on socket_, in place of an `until`
@@ -152,8 +146,6 @@ class Subscription {
   Deadline resumed_at_;                    // when `subscribed` came; valid while resuming_
   std::optional<Deadline> answer_by_;      // `sub` was sent, `subscribed` has not come
   std::optional<Deadline> lost_at_;        // when the subscription was lost
-  std::size_t attempts_ = 0;               // failed attempts since then
-  Deadline attempt_at_;                    // the earliest time for the next one
   std::uint64_t uncredited_ = 0;
   std::uint64_t duplicates_dropped_ = 0;
 };

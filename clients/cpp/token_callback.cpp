@@ -1,35 +1,41 @@
 #include "clients/cpp/token_callback.hpp"
 
-#include <mutex>
-
 #include "clients/cpp/sign_in.hpp"
 
 namespace weir::client {
+namespace {
 
-struct TokenCallback::Shared {
-  Function function;
-  std::mutex mutex;  // for sign_in
-  std::weak_ptr<SignIn> sign_in;
+/// The target of a TokenCallback. All state is in here, so that swap() and assignments of std::function take it along.
+struct CallbackTarget {
+  std::shared_ptr<SignIn::Callback> callback;
+  std::shared_ptr<SignIn> one_user = {};
+
+  Result<std::string> operator()() const { return callback->function(); }
 };
 
-std::shared_ptr<TokenCallback::Shared> TokenCallback::share(Function function) {
-  if (!function) { return nullptr; }
-  auto shared = std::make_shared<Shared>();
-  shared->function = std::move(function);
+CallbackTarget target_for(TokenCallback::Function function) {
+  if (const auto* target = function.target<CallbackTarget>()) { return *target; }
+  CallbackTarget target{.callback = std::make_shared<SignIn::Callback>()};
+  target.callback->function = std::move(function);
+  return target;
+}
+
+}  // namespace
+
+TokenCallback::Function TokenCallback::share(Function given) {
+  if (const auto* wrapped = given.target<TokenCallback>()) { return static_cast<const Function&>(*wrapped); }
+  return given ? Function(target_for(std::move(given))) : nullptr;
+}
+
+TokenCallback TokenCallback::for_one_user() const {
+  if (!*this) { return nullptr; }
+  CallbackTarget shared = target_for(static_cast<const Function&>(*this));
+  if (!shared.one_user) { shared.one_user = std::make_shared<SignIn>(shared.callback); }
   return shared;
 }
 
-Result<std::string> TokenCallback::operator()() const {
-  if (!shared_) { throw std::bad_function_call(); }
-  return shared_->function();
-}
-
 std::shared_ptr<SignIn> TokenCallback::sign_in() const {
-  if (!shared_) { return nullptr; }
-  const std::scoped_lock lock(shared_->mutex);
-  auto sign_in = shared_->sign_in.lock();
-  if (!sign_in) { shared_->sign_in = sign_in = std::make_shared<SignIn>(*this); }
-  return sign_in;
+  return *this ? for_one_user().target<CallbackTarget>()->one_user : nullptr;
 }
 
 }  // namespace weir::client

@@ -16,12 +16,13 @@ class SignIn;
 
 /// A function that returns a token, or says why there is none. It may return a plain std::string.
 ///
-/// Objects of the library that have copies of one TokenCallback share its token for as long as one of them lives, and
-/// call it one at a time. So give each user a callback of their own.
+/// Each object of the library calls it for a token of its own, so it may look up the user whom its thread serves.
+/// Objects that got the same token share its renewals. Copies of a TokenCallback are one function, whose calls never
+/// overlap; a function that was assigned through a std::function& is copied for each object instead.
 ///
 /// After an error or an exception it is called again, for ClientOptions::token_retry_for. An error with errc::refused,
 /// an empty token, and the token that a broker has just rejected are final.
-class TokenCallback {
+class TokenCallback : public std::function<Result<std::string>()> {
  public:
   using Function = std::function<Result<std::string>()>;
 
@@ -29,21 +30,16 @@ class TokenCallback {
   TokenCallback(std::nullptr_t) {}
   template <class Callable>
     requires(!std::same_as<Callable, TokenCallback> && std::is_invocable_r_v<Result<std::string>, Callable&>)
-  TokenCallback(Callable callable) : shared_(share(std::move(callable))) {}
+  TokenCallback(Callable callable) : Function(share(std::move(callable))) {}
 
-  explicit operator bool() const { return shared_ != nullptr; }
-  bool operator==(std::nullptr_t) const { return shared_ == nullptr; }
-  /// Calls the function itself.
-  Result<std::string> operator()() const;
+  /// Returns a copy whose objects all use one token, whichever of them has fetched it.
+  [[nodiscard]] TokenCallback for_one_user() const;
 
-  /// The sign-in of all copies; null without a function.
+  /// The sign-in for one more object; null without a function.
   [[nodiscard]] std::shared_ptr<SignIn> sign_in() const;
 
  private:
-  struct Shared;
-  static std::shared_ptr<Shared> share(Function function);
-
-  std::shared_ptr<Shared> shared_;
+  static Function share(Function given);
 };
 
 }  // namespace weir::client

@@ -66,12 +66,7 @@ std::string body_of(const TopicSettings& settings) {
 }
 
 HttpRequest settings_request(std::string_view method, std::string_view name, std::string body = {}) {
-  HttpRequest request{.method = std::string(method),
-                      .target = "/v1/topics/" + percent_encode(name, Slash::keep),
-                      .body = std::move(body)};
-  request.headers.emplace_back("Accept", "application/json");
-  if (!request.body.empty()) { request.headers.emplace_back("Content-Type", "application/json"); }
-  return request;
+  return json_request(std::string(method), "/v1/topics/" + percent_encode(name, Slash::keep), std::move(body));
 }
 
 HttpRequest creation_request(std::string_view name, const TopicSettings& settings) {
@@ -104,6 +99,13 @@ Result<DefaultsAnswer> defaults_answer(Client& client, std::string_view pattern,
   return DefaultsAnswer{.defaults = *std::move(view), .json = std::move(response->body)};
 }
 
+DryRun::Loss loss_from(const boost::json::object& loss) {
+  return {.topic = text_or(loss, "topic"),
+          .events = json_u64(loss, "events").value_or(0),
+          .of = json_u64(loss, "of").value_or(0),
+          .is_removed = json_bool(loss, "removed") == true};
+}
+
 /// Older brokers refuse the parameter, as they do all that they do not know.
 Result<DryRun> dry_run(Client& client, HttpRequest request) {
   add_parameter(request.target, "dry_run", "true");
@@ -111,18 +113,10 @@ Result<DryRun> dry_run(Client& client, HttpRequest request) {
   if (!response) { return std::unexpected(response.error()); }
   const auto all = json_object(response->body).value_or(boost::json::object());
   if (json_bool(all, "dry_run") != true) { return failure(errc::bad_answer, "the response is not that of a dry run"); }
-  DryRun found{.topics = json_u64(all, "topics").value_or(0),
-               .events = json_u64(all, "events").value_or(0),
-               .json = response->body};
-  const auto items = json_items(json_member(response->body, "losses").value_or(""));
-  for (const std::string_view item : items.value_or(std::vector<std::string_view>())) {
-    const auto loss = json_object(item).value_or(boost::json::object());
-    found.losses.push_back({.topic = text_or(loss, "topic"),
-                            .events = json_u64(loss, "events").value_or(0),
-                            .of = json_u64(loss, "of").value_or(0),
-                            .is_removed = json_bool(loss, "removed") == true});
-  }
-  return found;
+  return DryRun{.topics = json_u64(all, "topics").value_or(0),
+                .events = json_u64(all, "events").value_or(0),
+                .losses = list_from(all, "losses", loss_from),
+                .json = response->body};
 }
 
 }  // namespace

@@ -19,7 +19,6 @@ namespace weir::client {
 /// Settings as people write them: "7d", "1GiB", "1000", "off", or "default" for that of a pattern or of the broker.
 /// Empty: not given.
 struct TopicSettings {
-  // NOLINTBEGIN(readability-redundant-member-init): without them g++ warns of every field a caller leaves out.
   std::string age = {};
   std::string bytes = {};
   std::string count = {};
@@ -31,7 +30,7 @@ struct TopicSettings {
   std::string id_reuse = {};              ///< "duplicate": a known id with other content is a duplicate, not an error
   std::string status = {};                ///< "200": the status of a successful publish
   std::string body = {};                  ///< "verbatim": a form keeps its content type
-  std::string query = {};       ///< "ignore": a publish ignores URL parameters, also the id and key of Client::publish
+  std::string query = {};       ///< "ignore": a publish ignores URL parameters, unless it comes from weir's clients
   std::string compact = {};     ///< "true": keep only the latest event of each key; or "false"
   std::string partitions = {};  ///< "12": it never falls, and stays if it is not given
   std::string copied_ids = {};  ///< "keep" or "ignore" the ids that Kafka clients copy; stays if it is not given
@@ -39,7 +38,6 @@ struct TopicSettings {
   /// Only for a pattern. It is replaced as a whole, and stays if it is not given; `Quota{}` removes it.
   std::optional<Quota> quota = {};
   std::string id_join = {};  ///< "escaped": the values of several `id_from` are joined without ambiguity
-  // NOLINTEND(readability-redundant-member-init)
 
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;
 };

@@ -44,6 +44,17 @@ boost::system::error_code finish(boost::asio::io_context& io, tls::Stream& strea
   return ends_in_time(io, stream, limit, done) ? result : out_of_time();
 }
 
+/// Returns the status and the headers of one of Beast's responses, with this body.
+template <class Response>
+HttpResponse response_of(const Response& in, std::string body) {
+  HttpResponse out{.status = in.result_int(), .headers = {}, .body = {}};
+  out.body = std::move(body);
+  for (const auto& field : in) {
+    out.headers.emplace_back(std::string(field.name_string()), std::string(field.value()));
+  }
+  return out;
+}
+
 /// Connects, and encrypts the connection if the endpoint is reached over TLS. The system resolves a host name, with its
 /// own time limit. After an error, the socket is closed.
 [[nodiscard]] std::expected<void, TransportError> connect_to(const Endpoint& endpoint, const Trust& trust,

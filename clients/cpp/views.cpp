@@ -1,7 +1,5 @@
 #include "clients/cpp/views.hpp"
 
-#include <boost/json/array.hpp>
-
 #include "clients/cpp/json_fields.hpp"
 
 namespace weir::client {
@@ -48,21 +46,6 @@ MemberView member_from(const object& in) {
                     .bucket = bucket_from(in)};
 }
 
-object object_from(const object& in, std::string_view name) {
-  const auto* found = json_at(in, name);
-  return found != nullptr && found->is_object() ? found->get_object() : object{};
-}
-
-std::vector<std::string> texts_from(const object& in, std::string_view name) {
-  std::vector<std::string> out;
-  const auto* found = json_at(in, name);
-  if (found == nullptr || !found->is_array()) { return out; }
-  for (const auto& one : found->get_array()) {
-    if (one.is_string()) { out.emplace_back(one.get_string().data(), one.get_string().size()); }
-  }
-  return out;
-}
-
 /// A setting as people write it. Empty if it is missing.
 std::string value_from(const object& in, std::string_view name) {
   if (const auto number = json_u64(in, name)) { return std::to_string(*number); }
@@ -99,17 +82,10 @@ DefaultsView defaults_from(const object& in) {
   return DefaultsView{.pattern = text_or(in, "pattern"), .settings = settings_from(in)};
 }
 
-std::vector<PartitionView> partitions_from(const object& in) {
-  std::vector<PartitionView> partitions;
-  const auto* found = json_at(in, "partitions");
-  if (found == nullptr || !found->is_array()) { return partitions; }
-  for (const auto& one : found->get_array()) {
-    if (!one.is_object()) { continue; }
-    partitions.push_back({.first_offset = json_u64(one.get_object(), "first_offset").value_or(0),
-                          .next_offset = json_u64(one.get_object(), "next_offset").value_or(0),
-                          .bytes = json_u64(one.get_object(), "bytes").value_or(0)});
-  }
-  return partitions;
+PartitionView partition_from(const object& in) {
+  return {.first_offset = json_u64(in, "first_offset").value_or(0),
+          .next_offset = json_u64(in, "next_offset").value_or(0),
+          .bytes = json_u64(in, "bytes").value_or(0)};
 }
 
 TopicView topic_from(const object& in) {
@@ -121,7 +97,7 @@ TopicView topic_from(const object& in) {
                    .bytes = json_u64(in, "bytes").value_or(0),
                    .settings = settings_from(in),
                    .partition_count = json_u64(object_from(in, "settings"), "partitions").value_or(1),
-                   .partitions = partitions_from(in),
+                   .partitions = list_from(in, "partitions", partition_from),
                    .kafka_name = text_or(in, "kafka_name"),
                    .closed = json_bool(in, "closed").value_or(false),
                    .delayed = json_u64(in, "delayed").value_or(0)};
@@ -141,18 +117,6 @@ RaftEventView raft_event_from(const object& in) {
                        .partition = json_partition(in)};
 }
 
-/// Reads the objects of the array `name`; whatever else is in it is passed over.
-template <class T, class Read>
-std::vector<T> list_from(const object& in, std::string_view name, Read read) {
-  std::vector<T> out;
-  const auto* found = json_at(in, name);
-  if (found == nullptr || !found->is_array()) { return out; }
-  for (const auto& one : found->get_array()) {
-    if (one.is_object()) { out.push_back(read(one.get_object())); }
-  }
-  return out;
-}
-
 std::string held_back_from(const object& in) {
   return json_text(in, "node").value_or("") + " (" + json_text(in, "why").value_or("") + ")";
 }
@@ -163,15 +127,11 @@ RaftEntryView raft_entry_from(const object& in) {
                       .command = json_text(in, "command").value_or(""),
                       .bytes = json_u64(in, "bytes").value_or(0),
                       .state = json_text(in, "state").value_or(""),
-                      .events = list_from<RaftEventView>(in, "events", raft_event_from),
+                      .events = list_from(in, "events", raft_event_from),
                       .event_count = 0,
                       .detail = json_text(in, "detail").value_or("")};
   entry.event_count = json_u64(in, "event_count").value_or(entry.events.size());
   return entry;
-}
-
-std::unexpected<Error> not_a(std::string_view what, std::string_view body) {
-  return failure(errc::bad_answer, "the answer is not " + std::string(what) + ": " + std::string(body.substr(0, 200)));
 }
 
 }  // namespace
@@ -189,10 +149,10 @@ Result<ClusterView> decode_cluster(std::string_view body) {
   if (!object || json_at(*object, "members") == nullptr) { return not_a("a cluster", body); }
   return ClusterView{.self = member_from(*object),
                      .leader = json_text(*object, "leader").value_or(""),
-                     .members = list_from<MemberView>(*object, "members", member_from),
+                     .members = list_from(*object, "members", member_from),
                      .level = json_u64(*object, "level").value_or(0),
                      .level_known = json_u64(*object, "level_known").value_or(0),
-                     .held_back = list_from<std::string>(*object, "level_held_back", held_back_from),
+                     .held_back = list_from(*object, "level_held_back", held_back_from),
                      .throttle_bytes_per_s = json_u64(*object, "throttle_bytes_per_s").value_or(0),
                      .throttled_by = json_text(*object, "throttled_by").value_or("")};
 }
@@ -206,7 +166,7 @@ Result<TopicView> decode_topic(std::string_view body) {
 Result<std::vector<TopicView>> decode_topics(std::string_view body) {
   const auto object = json_object(body);
   if (!object || json_at(*object, "topics") == nullptr) { return not_a("a list of topics", body); }
-  return list_from<TopicView>(*object, "topics", topic_from);
+  return list_from(*object, "topics", topic_from);
 }
 
 Result<DefaultsView> decode_defaults(std::string_view body) {
@@ -218,7 +178,7 @@ Result<DefaultsView> decode_defaults(std::string_view body) {
 Result<std::vector<DefaultsView>> decode_defaults_list(std::string_view body) {
   const auto object = json_object(body);
   if (!object || json_at(*object, "defaults") == nullptr) { return not_a("a list of defaults", body); }
-  return list_from<DefaultsView>(*object, "defaults", defaults_from);
+  return list_from(*object, "defaults", defaults_from);
 }
 
 Result<UsageView> decode_usage(std::string_view body) {
@@ -228,14 +188,14 @@ Result<UsageView> decode_usage(std::string_view body) {
   return UsageView{.quota = {.bytes = json_u64(quota, "bytes").value_or(0),
                              .topics = json_u64(quota, "topics").value_or(0),
                              .tenant = json_u64(quota, "tenant").value_or(0)},
-                   .usage = list_from<TenantUsage>(*object, "usage", tenant_usage_from),
+                   .usage = list_from(*object, "usage", tenant_usage_from),
                    .next = text_or(*object, "next")};
 }
 
 Result<std::vector<RaftEntryView>> decode_raft_log(std::string_view body) {
   const auto object = json_object(body);
   if (!object || json_at(*object, "entries") == nullptr) { return not_a("a Raft log", body); }
-  return list_from<RaftEntryView>(*object, "entries", raft_entry_from);
+  return list_from(*object, "entries", raft_entry_from);
 }
 
 Result<VerifiedView> decode_verified(std::string_view body) {

@@ -100,18 +100,6 @@ WebSocket::~WebSocket() = default;
 WebSocket::WebSocket(WebSocket&&) noexcept = default;
 WebSocket& WebSocket::operator=(WebSocket&&) noexcept = default;
 
-namespace {
-
-HttpResponse declined_answer(const ws::response_type& response) {
-  HttpResponse answer{.status = response.result_int(), .headers = {}, .body = response.body()};
-  for (const auto& field : response) {
-    answer.headers.emplace_back(std::string(field.name_string()), std::string(field.value()));
-  }
-  return answer;
-}
-
-}  // namespace
-
 std::expected<WebSocket, WebSocket::ConnectError> WebSocket::connect(const Endpoint& endpoint, std::string_view target,
                                                                      std::string_view subprotocol, Deadline deadline,
                                                                      std::string_view token, const Trust& trust,
@@ -136,7 +124,8 @@ std::expected<WebSocket, WebSocket::ConnectError> WebSocket::connect(const Endpo
     impl->stream.async_handshake(response, endpoint.address(), endpoint.path + std::string(target), done);
   });
   if (error == ws::error::upgrade_declined) {
-    return std::unexpected(ConnectError{endpoint.text() + ": " + error.message(), declined_answer(response)});
+    return std::unexpected(
+        ConnectError{endpoint.text() + ": " + error.message(), response_of(response, response.body())});
   }
   if (error) { return std::unexpected(ConnectError{endpoint.text() + ": " + error.message(), std::nullopt}); }
   return WebSocket(std::move(impl));

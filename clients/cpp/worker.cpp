@@ -7,6 +7,7 @@
 #include <thread>
 #include <utility>
 
+#include "clients/cpp/arguments.hpp"
 #include "clients/cpp/process_local.hpp"
 #include "clients/cpp/text.hpp"
 
@@ -293,7 +294,9 @@ void Worker::Slot::note_served() {
 }
 
 Worker::Worker(ClientOptions client, std::string group, WorkerOptions options)
-    : client_options_(std::move(client)), group_(std::move(group)), options_(std::move(options)) {}
+    : client_options_(std::move(client)), group_(std::move(group)), options_(std::move(options)) {
+  client_options_.token_callback = client_options_.token_callback.for_one_user();
+}
 
 Worker::~Worker() = default;
 
@@ -303,13 +306,7 @@ Result<void> Worker::run(const Handler& handler) {
 }
 
 Result<void> Worker::prepare() {
-  if (options_.max == 0) { return failure(errc::bad_argument, "a worker's claims must have at least one event"); }
-  if (options_.concurrency == 0 || options_.concurrency > kConcurrencyMax) {
-    return failure(errc::bad_argument, "a worker's concurrency must be from 1 to " + std::to_string(kConcurrencyMax));
-  }
-  if ((options_.order != Order::none || options_.lanes != 0) && options_.topics.empty()) {
-    return failure(errc::bad_argument, "a worker that names an order must name the group's topics");
-  }
+  if (auto valid = check_worker(options_); !valid) { return valid; }
   failing_ = false;
   reserved_count_ = 0;
   finished_count_ = 0;

@@ -44,8 +44,7 @@ struct WorkerOptions {
   Order order = Order::none;  ///< as for create_group; needs `topics`
   std::uint64_t lanes = 0;
   /// How many claims are processed at once, up to Worker::kConcurrencyMax. With more than one, each has a thread and a
-  /// connection, so the handler and ClientOptions::token_callback must be thread-safe. The worker's other callbacks
-  /// are called one at a time.
+  /// connection, so the handler must be thread-safe. The callbacks are called one at a time, on any of these threads.
   std::uint64_t concurrency = 1;
   /// Replaces `retry_delay`. It gets the handler's error and GroupClaim::deliveries, and returns up to 12 hours.
   std::function<std::chrono::milliseconds(const Error&, std::uint64_t deliveries)> backoff = {};

@@ -2,14 +2,17 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <array>
 #include <atomic>
 #include <future>
+#include <set>
 #include <stdexcept>
 #include <thread>
 
 #include "clients/cpp/batch_publisher.hpp"
 #include "clients/cpp/sign_in.hpp"
 #include "clients/cpp/subscription.hpp"
+#include "clients/cpp/worker.hpp"
 #include "tests/clients/fake_broker.hpp"
 #include "tests/clients/run_cli.hpp"
 #include "values/base64.hpp"
@@ -57,10 +60,10 @@ std::string await_event(Subscription& subscription, milliseconds timeout = kAmpl
   return "nothing";
 }
 
-std::string jwt_lasting(seconds life) {
+std::string jwt_lasting(seconds life, const std::string& subject = "ann") {
   const auto exp = std::chrono::system_clock::to_time_t(std::chrono::system_clock::now() + life);
   std::string claims;
-  values::append_base64(claims, R"({"exp":)" + std::to_string(exp) + "}");
+  values::append_base64(claims, R"({"sub":")" + subject + R"(","exp":)" + std::to_string(exp) + "}");
   std::erase(claims, '=');
   return "e30." + claims + ".c2ln";
 }
@@ -96,6 +99,77 @@ TEST(Tries, TheCallAfterALostResponseGoesToAnotherMember) {
   Client client(patient({mute.endpoint(), other.endpoint()}));
   EXPECT_EQ(client.publish("t", {}).error().code, errc::outcome_unknown);
   EXPECT_TRUE(client.publish("t", {}));
+}
+
+/// Lets each user of the retry rule try until it gives up, and returns its error.
+using Try = Error (*)(const ClientOptions&);
+constexpr std::array<Try, 3> kUsersOfTries = {
+    [](const ClientOptions& options) { return Client(options).publish("t", {.id = "1"}).error(); },
+    [](const ClientOptions& options) {
+      return Subscription(options, {.pattern = "t", .from = {}, .connect_for = kAmple}).next(kAmple).error();
+    },
+    [](const ClientOptions& options) {
+      BatchPublisher publisher(options);
+      EXPECT_TRUE(publisher.publish("t", std::vector{OutgoingEvent{.id = "1"}}));
+      return publisher.next(kAmple).value().published.error();
+    }};
+
+FakeAnswer problem_of(unsigned status, const std::string& name, const std::string& more = {}) {
+  return {.status = status, .body = R"({"type":"urn:weir:problem:)" + name + '"' + more + "}"};
+}
+
+TEST(Tries, AreTheSameForClientsSubscriptionsAndBatchPublishers) {
+  struct Row {
+    FakeAnswer first;
+    std::size_t of_same_member;  // requests, until one is forbidden
+    std::size_t of_other_member;
+  };
+  const std::string soon = R"(,"retry_after_ms":1)";
+  const std::vector<Row> rows = {{problem_of(503, "no-leader", soon), 1, 1},
+                                 {problem_of(503, "overloaded", soon), 1, 1},
+                                 {problem_of(503, "draining", R"(,"retry_after_ms":5000)"), 1, 1},
+                                 {problem_of(504, "outcome-unknown"), 1, 1},
+                                 {problem_of(408, "timeout"), 1, 1},
+                                 {problem_of(429, "quota", soon), 1, 1},
+                                 {problem_of(429, "rate-limited", soon), 2, 0},
+                                 {problem_of(429, "quota-exceeded"), 1, 0},
+                                 {problem_of(400, "bad-request"), 1, 0},
+                                 {{.status = 429}, 1, 1},
+                                 {{.status = 502}, 1, 1},
+                                 {{.then = FakeAnswer::Then::say_nothing_and_close}, 1, 1}};
+  for (const Row& row : rows) {
+    for (std::size_t user = 0; user < kUsersOfTries.size(); ++user) {
+      SCOPED_TRACE(std::to_string(user) + ": " + std::to_string(row.first.status) + row.first.body);
+      std::atomic<int> asked = 0;
+      const auto respond = [&](const FakeRequest&) { return ++asked == 1 ? row.first : problem_of(403, "forbidden"); };
+      const FakeBroker same(respond);
+      const FakeBroker other(respond);
+      EXPECT_EQ(kUsersOfTries.at(user)(patient({same.endpoint(), other.endpoint()})).code, errc::refused);
+      EXPECT_THAT(same.requests(), SizeIs(row.of_same_member));
+      EXPECT_THAT(other.requests(), SizeIs(row.of_other_member));
+    }
+  }
+}
+
+TEST(Tries, NeedAServer) {
+  for (const Try user : kUsersOfTries) { EXPECT_EQ(user(patient({})).code, errc::bad_argument); }
+}
+
+TEST(Tries, PauseAfterEachRoundWithJitterAndABound) {
+  std::set<milliseconds> pauses;
+  for (int i = 0; i < 100; ++i) { pauses.insert(backoff(2, seconds(1))); }
+  EXPECT_GT(pauses.size(), 10U);
+  EXPECT_GE(*pauses.begin(), milliseconds(100));
+  EXPECT_LE(*pauses.rbegin(), milliseconds(200));
+  EXPECT_LE(backoff(1'000'000, seconds(1)), seconds(1));
+
+  Members members({{.host = "a", .port = 1}, {.host = "b", .port = 1}});
+  Tries tries(kAmple, kAmple);
+  for (const int least_ms : {25, 50, 100, 200, 400, 500, 500}) {
+    const Deadline at_once = tries.next(members).at;
+    EXPECT_LE(at_once, Clock::now());
+    EXPECT_GE(tries.next(members).at, at_once + milliseconds(least_ms));
+  }
 }
 
 TEST(BadGateway, IsALostResponse) {
@@ -171,13 +245,66 @@ TEST(ServerPath, StaysThroughRedirectsAndTheMembersThatBrokersName) {
   }
 }
 
-TEST(SignIn, HappensOnceForAllCopiesOfTheOptions) {
+TEST(SignIn, EachObjectHasTheTokenOfItsOwnUser) {
+  const FakeBroker broker([](const FakeRequest& request) {
+    EXPECT_EQ("Bearer " + request.body, request.authorization);
+    return accept_event(request);
+  });
+  static thread_local std::size_t user = 0;
+  std::atomic<int> running = 0;
+  ClientOptions options = patient({broker.endpoint()});
+  options.token_callback = [&running] {
+    EXPECT_EQ(++running, 1) << "calls overlap";
+    std::this_thread::yield();
+    --running;
+    return "weir_" + std::to_string(user);
+  };
+  const Client outlives_all(options);
+  std::vector<std::jthread> threads(20);
+  for (std::size_t n = 0; n < threads.size(); ++n) {
+    threads[n] = std::jthread([&options, n] {
+      user = n;
+      EXPECT_TRUE(Client(options).publish("t", {.data = "weir_" + std::to_string(n)}));
+    });
+  }
+  threads.clear();
+  EXPECT_THAT(broker.requests(), SizeIs(20));
+}
+
+TEST(SignIn, OnlyTheHoldersOfATokenShareItsRenewal) {
+  std::string next = jwt_lasting(seconds(1'000));
+  int calls = 0;
+  const TokenCallback callback = [&] {
+    ++calls;
+    return next;
+  };
+  std::vector<TokenSource> sources;
+  const auto sign_in = [&] { return sources.emplace_back("", "", callback).current().value(); };
+  const std::string first = sign_in();
+  ASSERT_EQ(sign_in(), first);
+  const std::string of_another_session = next = jwt_lasting(seconds(2'000));
+  ASSERT_EQ(sign_in(), of_another_session);
+
+  const std::string renewed = next = jwt_lasting(seconds(3'000));
+  EXPECT_TRUE(sources[0].replace(first));
+  EXPECT_TRUE(sources[1].replace(first));
+  EXPECT_EQ(calls, 4);
+  EXPECT_EQ(sources[1].current().value(), renewed);
+  EXPECT_EQ(sources[2].current().value(), of_another_session);
+
+  next = jwt_lasting(seconds(3'000), "bob");
+  EXPECT_TRUE(sources[0].replace(renewed));
+  EXPECT_EQ(sources[0].current().value(), next);
+  const std::string own = next = jwt_lasting(seconds(4'000));
+  EXPECT_EQ(sources[1].current().value(), own) << "a token of another user is no renewal";
+}
+
+TEST(SignIn, HappensOnceForAllObjectsOfOneUser) {
   FakeBroker broker(accept_event);
   broker.require_authorization("Bearer weir_2");
   std::atomic<int> calls = 0;
   ClientOptions options = patient({broker.endpoint()});
-  options.token_callback = [&calls] { return "weir_" + std::to_string(++calls); };
-  const Client keeps_the_token(options);
+  options.token_callback = TokenCallback([&calls] { return "weir_" + std::to_string(++calls); }).for_one_user();
   std::vector<std::jthread> threads(20);
   for (std::jthread& thread : threads) {
     thread = std::jthread([options] { EXPECT_TRUE(Client(options).publish("t", {})); });
@@ -186,6 +313,34 @@ TEST(SignIn, HappensOnceForAllCopiesOfTheOptions) {
   EXPECT_EQ(calls, 2);
   options.token_callback = [] { return "weir_of_another_user"; };
   EXPECT_TRUE(Client(options).publish("t", {}).error().needs_token());
+}
+
+TEST(SignIn, HappensOnceForAllThreadsOfAWorker) {
+  const FakeBroker broker([](const FakeRequest&) { return problem_of(404, "not-found"); });
+  int calls = 0;
+  ClientOptions options = patient({broker.endpoint()});
+  options.token_callback = [&calls] { return "weir_" + std::to_string(++calls); };
+  Worker worker(options, "g", {.concurrency = 8});
+  EXPECT_FALSE(worker.run([](const ReceivedEvent&) { return Result<void>(); }));
+  EXPECT_EQ(calls, 1);
+}
+
+TEST(SignIn, TheCallbackIsAStdFunction) {
+  using Function = std::function<Result<std::string>()>;
+  const auto token_of = [](const TokenCallback& callback) { return TokenSource("", "", callback).current().value(); };
+  TokenCallback one = [calls = 0]() mutable { return "weir_" + std::to_string(++calls); };
+  TokenCallback other;
+  one.swap(other);
+  EXPECT_TRUE(one == nullptr);
+  std::swap(one, other);
+  const TokenCallback copy = one;
+  EXPECT_EQ(token_of(one), "weir_1");
+  EXPECT_EQ(token_of(copy), "weir_2") << "copies are one function";
+  Function& function = one;
+  function = [] { return "weir_assigned"; };
+  EXPECT_EQ(token_of(one), "weir_assigned");
+  const Function nothing = other;
+  EXPECT_FALSE(TokenCallback(nothing));
 }
 
 TEST(SignIn, IsRetriedAfterAnErrorAndAnException) {

@@ -46,8 +46,9 @@ void print_all(const ClientOptions& options, const std::string& topic, std::mute
 }
 
 [[noreturn]] void commute(const std::string& server, const std::string& login) {
-  const ClientOptions options{
-      .servers = parse_endpoints(server).value(), .deadline = kCommutePatience, .token_callback = sign_in_at(login)};
+  const ClientOptions options{.servers = parse_endpoints(server).value(),
+                              .deadline = kCommutePatience,
+                              .token_callback = sign_in_at(login).for_one_user()};
   Client client(options);
   std::mutex output;
   std::cin.tie(nullptr);

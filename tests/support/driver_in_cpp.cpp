@@ -1,4 +1,8 @@
 // Lets client_behaviour_test.py use the C++ client. driver_in_python.py lists the commands.
+//
+// `publish` and `publish_all` take a `way`, whose default is the program's argument: "body", "queue" (a
+// BatchPublisher), "batch" or "claiming". The last two take `batch_key`, `expect` (a list) and `commit` (group,
+// cursor). `page` gives a topic's `next_offset`.
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -16,6 +20,7 @@
 #include "clients/cpp/groups.hpp"
 #include "clients/cpp/ids.hpp"
 #include "clients/cpp/keys.hpp"
+#include "clients/cpp/pages.hpp"
 #include "clients/cpp/subscription.hpp"
 #include "clients/cpp/worker.hpp"
 #include "values/base64.hpp"
@@ -39,6 +44,10 @@ std::int64_t times_of(const json::object& object) {
 OutgoingEvent event_of(const json::object& object) {
   OutgoingEvent event{
       .id = text_of(object, "id"), .key = text_of(object, "key"), .content_type = text_of(object, "content_type")};
+  event.source = text_of(object, "source");
+  event.deliver_at = text_of(object, "deliver_at");
+  event.created = text_of(object, "created");
+  event.tombstone = object.contains("tombstone");
   event.last = object.contains("last");
   event.replace = object.contains("replace");
   if (object.contains("ttl_ms")) { event.ttl = std::chrono::milliseconds(object.at("ttl_ms").as_int64()); }
@@ -55,7 +64,7 @@ OutgoingEvent event_of(const json::object& object) {
 }
 
 json::object failed(const Error& error) {
-  if (error.code == errc::refused && error.problem) {
+  if ((error.code == errc::refused || error.code == errc::bad_argument) && error.problem) {
     return {{"error", error.problem->name()},
             {"status", error.problem->status},
             {"reason", error.problem->reason},
@@ -71,6 +80,8 @@ json::object failed(const Error& error) {
 
 class Commands {
  public:
+  explicit Commands(std::string way) : way_(std::move(way)) {}
+
   json::object run(const json::object& command) {
     using Method = json::object (Commands::*)(const json::object&);
     const std::map<std::string, Method> methods = {{"connect", &Commands::connect},
@@ -84,6 +95,7 @@ class Commands {
                                                    {"cancel", &Commands::cancel},
                                                    {"get_key", &Commands::latest},
                                                    {"get", &Commands::get},
+                                                   {"page", &Commands::page},
                                                    {"read", &Commands::read},
                                                    {"state", &Commands::read},
                                                    {"subscribe", &Commands::subscribe},
@@ -114,12 +126,46 @@ class Commands {
     subscription_.reset();
     removed_.clear();
     client_.emplace(std::move(options));
+    publisher_.emplace(client_->options());
     return {};
   }
 
   json::object callbacks(const json::object& /*command*/) { return {{"count", callback_count_}}; }
 
+  [[nodiscard]] std::string way_of(const json::object& command) const {
+    return command.contains("way") ? text_of(command, "way") : way_;
+  }
+
+  Result<BatchPublished> store(const json::object& command, const std::vector<OutgoingEvent>& events) {
+    const std::string way = way_of(command);
+    const std::string topic = text_of(command, "topic");
+    if (way == "body") { return client_.value().publish_body(topic, events.at(0)); }
+    if (way == "queue") {
+      if (auto queued = publisher_.value().publish(topic, events); !queued) { return std::unexpected(queued.error()); }
+      return publisher_->next(std::chrono::hours(1)).value().published;
+    }
+    if (way != "batch" && way != "claiming") { return client_.value().publish_batch(topic, events); }
+    Batch batch{.key = text_of(command, "batch_key")};
+    for (const OutgoingEvent& event : events) { batch.publish.emplace_back(topic, event); }
+    if (const json::value* expect = command.if_contains("expect")) {
+      for (const json::value& next : expect->as_array()) {
+        batch.expect.emplace_back(topic, next.to_number<std::uint64_t>());
+      }
+    }
+    const json::object& commit = command.at("commit").as_object();
+    batch.commit = Batch::Commit{.group = text_of(commit, "group"), .lease = {}, .cursor = text_of(commit, "cursor")};
+    if (way == "batch") { return publish_batch(client_.value(), batch); }
+    const auto claimed = publish_and_claim(client_.value(), batch, {});
+    if (!claimed) { return std::unexpected(claimed.error()); }
+    return claimed->published;
+  }
+
   json::object publish(const json::object& command) {
+    if (!way_of(command).empty()) {
+      const auto stored = store(command, {event_of(command)});
+      if (!stored) { return failed(stored.error()); }
+      return {{"id", stored->results.at(0).id}, {"duplicate", stored->results.at(0).duplicate}};
+    }
     const auto published = client_.value().publish(text_of(command, "topic"), event_of(command));
     if (!published) { return failed(published.error()); }
     return {{"id", published->id}, {"duplicate", published->duplicate}};
@@ -130,7 +176,7 @@ class Commands {
     for (const json::value& event : command.at("events").as_array()) {
       events.insert(events.end(), static_cast<std::size_t>(times_of(command)), event_of(event.as_object()));
     }
-    const auto published = client_.value().publish_batch(text_of(command, "topic"), events);
+    const auto published = store(command, events);
     if (!published) { return failed(published.error()); }
     return {{"count", published->results.size()}};
   }
@@ -164,6 +210,7 @@ class Commands {
     if (child == 0) {
       publish(command);
       client_.reset();
+      publisher_.reset();
       ::_exit(0);
     }
     ::waitpid(child, nullptr, 0);
@@ -198,6 +245,16 @@ class Commands {
     const auto response = client_.value().get(text_of(command, "path"), "");
     if (!response) { return failed(response.error()); }
     return {{"lines", std::ranges::count(response->body, '\n') + (response->body.ends_with('\n') ? 0 : 1)}};
+  }
+
+  json::object page(const json::object& command) {
+    const auto found = client::read(client_.value(), text_of(command, "topic"));
+    if (!found) { return failed(found.error()); }
+    // Programs that were written before it had `next_offset` bind four members.
+    [[maybe_unused]] const auto& [events, next, is_last, is_closed] = *found;
+    json::object result{{"count", events.size()}};
+    if (found->next_offset) { result["next_offset"] = *found->next_offset; }
+    return result;
   }
 
   json::object read(const json::object& command) {
@@ -277,7 +334,9 @@ class Commands {
     return {{"handled", handled}, {"gaps", gaps}};
   }
 
+  std::string way_;
   std::optional<Client> client_;
+  std::optional<BatchPublisher> publisher_;
   std::optional<Subscription> subscription_;
   std::int64_t callback_count_ = 0;
   std::string removed_;  // the cause, until `next` has told it
@@ -286,8 +345,8 @@ class Commands {
 }  // namespace
 }  // namespace weir::client
 
-int main() {
-  weir::client::Commands commands;
+int main(int argc, char** argv) {
+  weir::client::Commands commands(argc > 1 ? argv[1] : "");
   for (std::string line; std::getline(std::cin, line);) {
     std::cout << boost::json::serialize(commands.run(boost::json::parse(line).as_object())) << '\n' << std::flush;
   }

@@ -122,6 +122,8 @@ class Proxy(FaultyServer):
 class Scene:
     """The steps that are carried out beside the client."""
 
+    proxy_class = Proxy
+
     def __init__(self, test, name):
         self.test, self.name = test, name
         self.cluster, self.driver = test.cluster, test.driver
@@ -159,7 +161,7 @@ class Scene:
 
     def proxy(self, faults=(), always=None, uncounted=None, unknown=None, path="", **options):
         """Replaces the client by one that talks to a Proxy."""
-        self.server = self.test.enterContext(Proxy(self.broker, faults, always, uncounted, unknown, path))
+        self.server = self.test.enterContext(self.proxy_class(self.broker, faults, always, uncounted, unknown, path))
         return self.connect(self.server.url + path if path else self.server.address, **options)
 
     def requests(self):

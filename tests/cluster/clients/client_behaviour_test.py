@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The clients in C++, JavaScript and Python, blocking and asyncio, follow every rule of client_behaviour.toml.
+In C++, the rules about publishing run through a Client, and again through a BatchPublisher.
 
     client_behaviour_test.py            all rules with all clients
     client_behaviour_test.py -k Cpp     one client; -k tokens: one area; -k Waiting: the rules that take seconds
@@ -22,20 +23,45 @@ from programs import FOLDER, ROOT, Driver, drivers
 import secrets_in_output
 import skips  # noqa: E402
 from scene import Scene
+from socket_proxy import SocketScene
 
 RULES = tomllib.loads((FOLDER / "client_behaviour.toml").read_text())["rule"]
 LANGUAGES = {"cpp": "C++", "js": "JavaScript", "python": "Python"}
+# Rules of the other areas publish only to set a scene.
+PUBLISHING_AREAS = ("values", "errors", "retries", "links", "rates", "order", "tokens", "topics", "events")
+NOT_FOR_BATCH_PUBLISHER = {
+    "the URL of a server has a path": "an upgrade is never redirected",
+    "a read follows the client's own write, and goes to a follower": "it does not read",
+    "a delayed event has `replace`": "it refuses delays",
+}
+
+
+def applies(rule, client):
+    if client == "queue":
+        publishes = any(step["do"] in ("publish", "publish_all") for step in rule["steps"])
+        if rule["area"] not in PUBLISHING_AREAS or not publishes or rule["when"] in NOT_FOR_BATCH_PUBLISHER:
+            return False
+    return {"asyncio": "python", "queue": "cpp"}.get(client, client) not in rule.get("except", {})
+
+
+def commands():
+    found = drivers()
+    return found | {"queue": (*found["cpp"], "queue")}
+
+
+def scene_for(client, test, name):
+    return (SocketScene if client == "queue" else Scene)(test, name)
 
 
 class Rules:
     """Has a subclass for each client, which gets a test for each rule that applies to it."""
 
-    client = language = ""
+    client = ""
 
     def __init_subclass__(cls):
         super().__init_subclass__()
         for number, rule in enumerate(RULES):
-            if cls.language not in rule.get("except", {}) and "broker" not in rule:
+            if applies(rule, cls.client) and "broker" not in rule:
                 name = re.sub(r"\W+", "_", f"test {rule['area']} {rule['when']}")
                 setattr(cls, name, lambda self, number=number: self.follow(number))
 
@@ -49,36 +75,40 @@ class Rules:
         cls.cluster.wait_for_leader()
         cls.cluster.show_token(cls.cluster.create_token("ops", "admin"))
         (cls.unused_port,) = free_ports(1)
-        cls.driver = Driver(drivers()[cls.client])
+        cls.driver = Driver(commands()[cls.client])
         cls.addClassCleanup(cls.driver.kill)
 
     def follow(self, number):
         self.driver.restart_if_busy()
-        scene = Scene(self, f"rule{number}")
+        scene = scene_for(self.client, self, f"rule{number}")
         for step in RULES[number]["steps"]:
             scene.run(step)
 
 
 class Cpp(Rules, unittest.TestCase):
-    client = language = "cpp"
+    client = "cpp"
+
+
+class CppBatchPublisher(Rules, unittest.TestCase):
+    client = "queue"
 
 
 class JavaScript(Rules, unittest.TestCase):
-    client = language = "js"
+    client = "js"
 
 
 class Python(Rules, unittest.TestCase):
-    client = language = "python"
+    client = "python"
 
 
 class Asyncio(Rules, unittest.TestCase):
-    client, language = "asyncio", "python"
+    client = "asyncio"
 
 
 class Stage:
     """A broker and a driver for one rule and one client. To a Scene, it is the test."""
 
-    def __init__(self, test, rule, command):
+    def __init__(self, test, rule, client):
         self.test, self.rule = test, rule
         self.cluster = self.enterContext(Cluster(1, start=False))
         self.jwt_secret, admin = secrets_in_output.new_secret(), secrets_in_output.new_token("admin")
@@ -87,10 +117,10 @@ class Stage:
         self.cluster.show_token(admin)
         self.cluster.start_all()
         (self.unused_port,) = free_ports(1)
-        self.driver = Driver(command)
+        self.driver = Driver(commands()[client])
         self.addCleanup(self.driver.kill)
         self.cluster.wait_for_leader()
-        self.scene = Scene(self, "rule")
+        self.scene = scene_for(client, self, "rule")
 
     def __getattr__(self, name):
         return getattr(self.test, name)
@@ -103,10 +133,10 @@ class Stage:
 class Waiting(unittest.TestCase):
     def test_the_rules_that_take_seconds_hold_for_all_clients(self):
         stages = {}
-        for client, command in drivers().items():
+        for client in commands():
             for rule in RULES:
-                if "broker" in rule and {"asyncio": "python"}.get(client, client) not in rule.get("except", {}):
-                    stages[client, rule["when"]] = Stage(self, rule, command)
+                if "broker" in rule and applies(rule, client):
+                    stages[client, rule["when"]] = Stage(self, rule, client)
         with ThreadPoolExecutor(len(stages)) as threads:
             outcomes = {name: threads.submit(stage.follow) for name, stage in stages.items()}
         for name, outcome in outcomes.items():

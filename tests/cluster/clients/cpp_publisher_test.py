@@ -14,6 +14,7 @@ import skips
 from broker_client import BrokerClient, Unreachable
 from cluster import TIME_FACTOR, Cluster, free_ports, wait_until
 from cpp_publisher import outcomes_in, start_publisher
+from limping import WiredCluster
 
 KILLS = int(os.environ.get("WEIR_LEADER_KILLS", "3"))
 UNDER_WAY = 10_000
@@ -21,14 +22,16 @@ REFUSALS = {300: "bad-request", 301: "id-reuse"}
 
 
 class Order(unittest.TestCase):
-    def check_order_through(self, faults, *extra):
-        """Publishes while `faults(cluster, wait_for_progress)` runs."""
-        cluster = Cluster(3, start=False)
-        for broker in cluster:
-            broker.extra = list(extra)
-        cluster.start_now = True
+    def check_order_through(self, faults, *extra, cluster=None, first=None):
+        """Publishes while `faults(cluster, wait_for_progress)` runs. `first(cluster)` is the only member that the
+        publisher is given."""
+        if cluster is None:
+            cluster = Cluster(3, start=False)
+            for broker in cluster:
+                broker.extra = list(extra)
+            cluster.start_now = True
         with cluster, tempfile.TemporaryFile("w+") as output:
-            servers = [broker.http_address for broker in cluster]
+            servers = [broker.http_address for broker in ([first(cluster)] if first else cluster)]
             publisher = start_publisher(output, UNDER_WAY, 20, int(60_000 * TIME_FACTOR), *servers)
             self.addCleanup(publisher.kill)
 
@@ -57,6 +60,30 @@ class Order(unittest.TestCase):
             wait_for_progress()
 
         self.check_order_through(faults)
+
+    def check_order_when_cut_off(self, leader):
+        def first(cluster):
+            cluster.make_leader(cluster[leader])
+            return cluster["n1"]
+
+        def faults(cluster, wait_for_progress):
+            member, *others = cluster.brokers
+            wait_for_progress()
+            cluster.cut([member], others)
+            # The request in flight may still be stored; more can only come through another member.
+            position = max(broker.status()["position"] for broker in cluster)
+            cluster.wait_for_position(position + UNDER_WAY + 1, others, bound_s=120)
+            cluster.cut([], [])
+            cluster.wait_for_leader()
+            wait_for_progress()
+
+        self.check_order_through(faults, cluster=WiredCluster(), first=first)
+
+    def test_it_leaves_a_follower_that_is_cut_off(self):
+        self.check_order_when_cut_off(leader="n2")
+
+    def test_it_leaves_a_leader_that_is_cut_off(self):
+        self.check_order_when_cut_off(leader="n1")
 
     def test_overload_changes_no_order(self):
         def faults(cluster, wait_for_progress):
