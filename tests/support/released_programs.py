@@ -14,26 +14,26 @@ from cluster import Cluster, free_ports
 from programs import ROOT, Driver
 from scene import Scene
 
-PATHS = ("clients/js", "clients/python", "tests/cluster/driver_in_*", "tests/cluster/client_behaviour.toml")
-
 
 class Programs:
-    """A mixin. Each language follows the rules of `release`, and `more_rules`."""
+    """A mixin. Each language follows the rules of `release` that need no broker of their own, and `more_rules`."""
 
     release = ""
+    home = "tests/cluster"  # of its drivers and rules
     more_rules = []
     flags = ["--expire-remember", "1s"]
     binary = None
 
     @classmethod
     def setUpClass(cls):
-        archive = subprocess.run(["git", "-C", ROOT, "archive", cls.release, *PATHS], capture_output=True, check=False)
+        paths = ("clients/js", "clients/python", f"{cls.home}/driver_in_*", f"{cls.home}/client_behaviour.toml")
+        archive = subprocess.run(["git", "-C", ROOT, "archive", cls.release, *paths], capture_output=True, check=False)
         if archive.returncode != 0:
             skips.skip(f"this checkout lacks the history of {cls.release}")
         directory = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as files:
             files.extractall(directory)
-        cls.released = directory / "tests/cluster"
+        cls.released = directory / cls.home
         cls.rules = tomllib.loads((cls.released / "client_behaviour.toml").read_text())["rule"] + cls.more_rules
         cluster = Cluster(1, weir=cls.binary)
         cluster["n1"].extra += cls.flags
@@ -45,7 +45,7 @@ class Programs:
         self.driver = Driver(command)
         self.addCleanup(self.driver.kill)
         for number, rule in enumerate(rules):
-            if language not in rule.get("except", {}):
+            if language not in rule.get("except", {}) and "broker" not in rule:
                 with self.subTest(rule["when"]):
                     self.driver.restart_if_busy()
                     scene = Scene(self, f"{client}{number}")
