@@ -1,5 +1,5 @@
 // The C++ library of weir for programs that talk to a broker: everything in the namespace weir::client.
-// packaging/README.md says how to build with it, clients/README.md how to use it.
+// packaging/README.md says how to build with it, clients/cpp/README.md how to use it.
 #pragma once
 
 #include "clients/cpp/batch_publisher.hpp"

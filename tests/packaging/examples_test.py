@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""The C++ examples of clients/README.md in a program outside of weir's folders, which runs against an encrypted cluster
-that asks for a token. $WEIR_BUILD is a build folder with the library in it.
+"""The C++ examples of clients/cpp/README.md in a program outside of weir's folders, which runs against an encrypted
+cluster that asks for a token. $WEIR_BUILD is a build folder with the library in it.
 
     examples_test.py                     with the package weir-dev, unpacked
     examples_test.py Examples.build_git  with FetchContent from a git URL, which compiles the library: minutes
@@ -18,7 +18,7 @@ from pathlib import Path
 from installed_library import BUILD, PROGRAM, ROOT, make_repository, run
 
 WEIR = os.environ.get("WEIR_BINARY", str(BUILD / "weir"))
-EXAMPLES = re.findall(r"```cpp\n(.*?)```", (ROOT / "clients/README.md").read_text(), re.S)
+EXAMPLES = re.findall(r"```cpp\n(.*?)```", (ROOT / "clients/cpp/README.md").read_text(), re.S)
 # What the examples leave to their reader. A handler that gets an event ends its loop, which has no other end.
 SOURCE = """\
 #include <cstdlib>
