@@ -3,6 +3,7 @@
 
 import os
 import shutil
+import subprocess
 import tempfile
 import unittest
 from pathlib import Path
@@ -44,6 +45,20 @@ class Setup(unittest.TestCase):
 
     def test_apt_chooses_among_alternatives(self):
         self.assertRegex(self.install("[build]\nold|new\nhere\nplain\n", "here"), r"^satisfy (-\S+ )+old\|new plain$")
+
+    def test_without_dpkg_or_apt_the_list_is_a_hint(self):
+        self.install("[build]\nlibone-dev\n", "libone-dev")
+        for needed in ("awk", "dirname", "env", "grep", "tr"):
+            (self.folder / needed).symlink_to(shutil.which(needed))
+        for absent in (["dpkg-query"], ["apt-get"], ["dpkg-query", "apt-get"]):
+            with self.subTest(absent):
+                for name in PROGRAMS:
+                    (self.folder / name).chmod(0o644 if name in absent else 0o755)
+                options = {"env": {"PATH": str(self.folder)}, "cwd": self.folder, "capture_output": True, "text": True}
+                ran = subprocess.run([self.folder / "install"], **options)
+                self.assertEqual(ran.returncode, 0, ran.stderr)
+                self.assertIn("equivalents of these Debian packages: libone-dev", ran.stderr)
+                self.assertFalse((self.folder / "asked").exists())
 
     def test_warnings_stop_no_build_for_use(self):
         for target in ("run", "install", "package"):
