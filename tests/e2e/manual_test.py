@@ -31,6 +31,12 @@ class Manual(unittest.TestCase):
         page = (ROOT / "docs/configuration.md").read_text()
         self.assertEqual(page, printed.stdout, "run: weir config reference > docs/configuration.md")
 
+    def test_the_page_of_commands_is_made_from_their_help(self):
+        made = subprocess.check_output([ROOT / "packaging/command_table.py", BINARY], text=True, timeout=120)
+        self.assertIn("| `weir cluster verify", made)
+        advice = "run: packaging/command_table.py build/release/weir > docs/reference/commands.md"
+        self.assertEqual((DOCS / "reference/commands.md").read_text(), made, advice)
+
     def test_a_setting_is_a_main_one_or_marked_as_tuning(self):
         page = (DOCS / "configuration.md").read_text()
         table = page.split("\n## ")[1]
