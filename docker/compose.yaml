@@ -1,3 +1,7 @@
+# One broker without tokens or encryption at localhost:7400, for the examples of README.md:
+#   docker compose -f docker/compose.yaml up --build try
+#   docker compose -f docker/compose.yaml exec try weir bench pub --seconds 2
+#
 # Three brokers on one machine, with tokens and encryption, watched by Prometheus:
 #   docker compose -f docker/compose.yaml up --build
 #   docker compose -f docker/compose.yaml exec n1 weir cluster status
@@ -84,6 +88,17 @@ services:
     ports: ["127.0.0.1:7413:7400"]
     volumes: ["n3:/var/lib/weir", "credentials:/etc/weir:ro"]
 
+  # Anybody who reaches this broker may do everything. So it has a network of its own, and is published only on loopback.
+  try:
+    <<: *container
+    profiles: [try]
+    networks: [try]
+    depends_on:
+      credentials: { condition: service_completed_successfully }
+    command: ["serve", "--insecure", "--advertise-http", "localhost:7400"]
+    ports: ["127.0.0.1:7400:7400"]
+    volumes: ["try:/var/lib/weir"]
+
   # SeaweedFS. Only its S3 gateway listens beyond the container's loopback, and only the network `brokers` reaches that.
   s3:
     image: chrislusf/seaweedfs:4.18
@@ -165,12 +180,14 @@ networks:
     internal: true
   # Only so that the ports above can be published on this machine's loopback.
   published: {}
+  try: {}
 
 volumes:
   credentials: {}
   n1: {}
   n2: {}
   n3: {}
+  try: {}
   s3: {}
   watcher: {}
   prometheus: {}

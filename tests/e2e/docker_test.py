@@ -209,7 +209,7 @@ class Docker(unittest.TestCase):
 
     def test_compose_publishes_on_loopback_alone(self):
         ports = re.findall(r'ports: \["([^"]+)"\]', COMPOSE.read_text())
-        self.assertEqual(len(ports), 5)
+        self.assertEqual(len(ports), 6)
         for port in ports:
             self.assertTrue(port.startswith("127.0.0.1:"), port)
 

@@ -27,7 +27,7 @@ class Compose(unittest.TestCase):
             shutil.copy(HERE / "compose.mjs", folder)
             done = run("node", "compose.mjs", COMPOSE, folder=folder)
             self.assertEqual(done.returncode, 0, done.stderr)
-            self.assertEqual(done.stdout, "weir: credentials n1 n2 n3 s3 watcher prometheus grafana\n")
+            self.assertEqual(done.stdout, "weir: credentials n1 n2 n3 try s3 watcher prometheus grafana\n")
             wrong = Path(folder) / "wrong.yaml"
             wrong.write_text(COMPOSE.read_text().replace("read_only:", "readonly:"))
             self.assertIn("additional properties", run("node", "compose.mjs", wrong, folder=folder).stderr)
