@@ -49,7 +49,7 @@ install(FILES ${texts}/weir.toml DESTINATION share/weir COMPONENT broker)
 install(PROGRAMS prepare.sh DESTINATION share/weir COMPONENT broker)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/weir RENAME copyright COMPONENT broker)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/ DESTINATION share/doc/weir COMPONENT broker FILES_MATCHING PATTERN "*.md"
-        PATTERN images EXCLUDE)
+        PATTERN images EXCLUDE PATTERN examples EXCLUDE)
 install(CODE "set(source \"${CMAKE_CURRENT_SOURCE_DIR}\")" COMPONENT broker)
 install(SCRIPT install_service.cmake COMPONENT broker)
 

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-"""Runs the guides to streamed answers and to a chat from their own text, in Chromium, and kills the leader that the
-pages are connected to. $WEIR_CHAT_MESSAGES: the length of the chat's history. $WEIR_PICTURES: a directory for
-screenshots."""
+"""Runs the examples of docs/guides/browsers.md by its commands, in Chromium, and kills the leader that they are
+connected to. $WEIR_CHAT_MESSAGES: the length of the chat's history. $WEIR_PICTURES: a directory for screenshots."""
 
+import base64
 import json
 import os
 import re
+import shutil
 import socket
 import subprocess
 import sys
@@ -15,11 +16,13 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 import manual  # noqa: E402  (the path comes first)
+import skips  # noqa: E402
 from broker_client import BrokerClient  # noqa: E402
 from browser import Browser  # noqa: E402
-from cluster import LOOPBACK, Broker, binary, free_ports, wait_until  # noqa: E402
+from cluster import LOOPBACK, Broker, Cluster, binary, free_ports, wait_until  # noqa: E402
 from packing import wait_until_packed  # noqa: E402
 
+PAGE = "guides/browsers.md"
 MESSAGES = int(os.environ.get("WEIR_CHAT_MESSAGES", "3000"))
 AUTHORS = 1000
 MARKUP = "<i>1 &lt; 2</i> 日本"
@@ -71,75 +74,61 @@ def listens(port):
 
 
 class Guide(unittest.TestCase):
-    page = ""
-
     def setUp(self):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(ignore_cleanup_errors=True)))
-        (self.folder / "bin").mkdir()
-        (self.folder / "bin/weir").symlink_to(binary())
-        self.env = {**os.environ, "PATH": f"{self.folder}/bin:{os.environ['PATH']}", "WEIR_PACK_AFTER": "1s"}
-        self.env |= {"XDG_RUNTIME_DIR": str(self.folder), "TMPDIR": str(self.folder), "no_proxy": "*"}
-        self.ports = {"8000": free_ports(1)[0]}
-        self.url = f"http://localhost:{self.ports['8000']}"
+        self.examples = Path(shutil.copytree(manual.DOCS / "examples", self.folder / "docs/examples"))
+        (self.folder / "clients").symlink_to(manual.DOCS.parent / "clients")
+        (self.folder / "tmp").mkdir()
+        self.port = free_ports(1)[0]
+        self.url = f"http://localhost:{self.port}"
+        self.env = {**os.environ, "WEIR_BINARY": str(Path(binary()).resolve()), "WEIR_PACK_AFTER": "1s"}
+        self.env |= {"PORT": str(self.port), "TMPDIR": str(self.folder / "tmp"), "no_proxy": "*"}
+        # The examples must not use the cluster of their shell. Nothing listens there.
+        self.env["WEIR_SERVER"] = f"{LOOPBACK}:{free_ports(1)[0]}"
+        self.addCleanup(lambda: self.assertEqual(list((self.folder / "tmp").iterdir()), [], "left behind"))
 
-    def code(self, heading, kind="sh", number=0):
-        """A block of the guide, with the ports of this test."""
-        code = manual.blocks(self.page, heading, kind)[number]
-        code = re.sub(r"\b(8000|740[024])\b", lambda port: str(self.ports[port[0]]), code)
-        return code.replace("../../clients", str(manual.DOCS.parent / "clients"))
-
-    def save(self, heading, kind):
-        name = re.search(r"Save this as `(.+?)`", manual.section(self.page, heading))[1]
-        (self.folder / name).write_text(self.code(heading, kind))
-
-    def start(self, script, log):
-        """The last line of the script replaces the shell, and ends with the test."""
-        *first, last = script.splitlines()
-        line = ["sh", "-ec", "\n".join([*first, f"exec setpriv --pdeathsig TERM env {last}"])]
+    def start(self, command, log):
+        """The command ends with the test."""
+        line = ["bash", "-c", f"exec setpriv --pdeathsig TERM env {command}"]
         with open(self.folder / log, "w") as output:
             streams = {"stdin": subprocess.PIPE, "stdout": output, "stderr": output}
             process = self.enterContext(subprocess.Popen(line, cwd=self.folder, env=self.env, bufsize=0, **streams))
         self.addCleanup(process.terminate)
         return process
 
-    def start_brokers(self, restart_after_s=NEVER_S):
-        """The leader takes the place of the guide's first server."""
-        self.start(f"{self.code('1. Start the brokers').strip()} --port 0 --restart-after {restart_after_s}", "dev.log")
-        said, address = (self.folder / "dev.log").read_text, re.compile(r"(?m)^(n\d) http \S+:(\d+)\s")
-        wait_until(lambda: len(address.findall(said())) == 3, 60, said)
-        admin = self.folder / "cluster/credentials/admin.token"
+    def start_example(self, heading, restart_after_s=NEVER_S):
+        (command,) = manual.blocks(PAGE, heading)
+        self.server = self.start(f"{command.strip()} --restart-after {restart_after_s}", "example.log")
+        said = (self.folder / "example.log").read_text
+        wait_until(lambda: listens(self.port), 60, said, every_s=0.05)
+        self.kill_command = re.search(r".* dev kill leader", said())[0]
+        tokens = [file.read_text().strip() for file in self.folder.glob("tmp/*/cluster/credentials/admin.token")]
         self.brokers = []
-        for name, port in address.findall(said()):
-            broker = Broker(name, self.folder)
-            broker.client = BrokerClient(int(port), token=admin.read_text().strip() if admin.exists() else None)
+        for number, port in enumerate(re.findall(r":(\d+)", re.search(r"brokers are at (\S+)", said())[1]), 1):
+            broker = Broker(f"n{number}", self.folder)
+            broker.client = BrokerClient(int(port), token=tokens[0] if tokens else None)
             self.addCleanup(broker.client.close)
             self.brokers.append(broker)
-        leader = wait_until(self.leader, 60, "a leader", every_s=0.05)
-        self.brokers.sort(key=lambda broker: broker.name != leader)
-        self.ports |= {port: broker.client.port for port, broker in zip(["7400", "7402", "7404"], self.brokers)}
         self.survivor = self.brokers[-1].client
+        self.browser = self.enterContext(Browser(self.folder))
+        self.browser.command("Page.addScriptToEvaluateOnNewDocument", source=WATCH)
 
     def leader(self):
         state = self.brokers[-1].status()
         return state and state["level"] > 1 and state["leader"]
 
-    def start_server(self, heading):
-        self.server = self.start(self.code(heading), "server.log")
-        wait_until(lambda: listens(self.ports["8000"]), 60, (self.folder / "server.log").read_text, every_s=0.05)
-        self.browser = self.enterContext(Browser(self.folder))
-        self.browser.command("Page.addScriptToEvaluateOnNewDocument", source=WATCH)
-
-    def kill_leader(self, command="weir dev kill leader"):
+    def kill_leader(self):
+        """The page's first server becomes the leader before."""
         first = self.brokers[0]
 
-        def leads():  # A busy machine may have elected another.
+        def leads():
             if self.leader() == first.name:
                 return True
             for broker in self.brokers:
                 broker.client.request("POST", "/v1/cluster/transfer", json.dumps({"to": first.name}))
 
         wait_until(leads, 30, f"{first.name} leads", every_s=0.05)
-        killer = self.start(command, "kill.log")
+        killer = self.start(self.kill_command, "kill.log")
         self.addCleanup(lambda: self.assertEqual(killer.wait(), 0, (self.folder / "kill.log").read_text()))
         wait_until(lambda: killer.poll() is not None or not first.status(), 30, "the leader is dead")
 
@@ -155,15 +144,10 @@ class Guide(unittest.TestCase):
 
 
 class Answers(Guide):
-    page = "guides/answers.md"
-
     def start_all(self, model=None, **options):
-        self.start_brokers(**options)
-        for heading, kind in [("2. Generate words", "js"), ("3. Publish them", "js"), ("4. Show them", "html")]:
-            self.save(heading, kind)
         if model:
-            (self.folder / "model.mjs").write_text(model)
-        self.start_server("5. Run it")
+            (self.examples / "answers/model.mjs").write_text(model)
+        self.start_example("A model's answer", **options)
         self.words = []
 
     def ask(self):
@@ -218,10 +202,11 @@ class Answers(Guide):
     def test_an_event_source_gets_the_same_answer_and_stops(self):
         self.start_all(restart_after_s=1)
         self.ask()
-        page = (self.folder / "index.html").read_text()
-        (self.folder / "index.html").write_text(
-            f"{page.partition('<script')[0]}<script>{self.code('Without the client', 'js')}</script>"
-        )
+        file = self.examples / "answers/index.html"
+        page = file.read_text()
+        (script,) = manual.blocks(PAGE, "Without the client", "js")
+        script = script.replace("7400", str(self.brokers[0].client.port))
+        file.write_text(f"{page.partition('<script')[0]}<script>{script}</script>")
         self.reload()
         self.browser.wait_for_text("article", "You asked")
         self.kill_leader()
@@ -229,7 +214,7 @@ class Answers(Guide):
         answer = f"You asked: {MARKUP} {'That depends on many things. ' * 12}I hope this helps."
         self.assertEqual(self.text_of("article"), answer)
 
-        (self.folder / "index.html").write_text(page)
+        file.write_text(page)
         self.reload()
         self.browser.wait_for_text("[role=status]", "Done")
         self.assertEqual(self.text_of("article"), answer)
@@ -237,8 +222,6 @@ class Answers(Guide):
 
 
 class Chat(Guide):
-    page = "guides/chat.md"
-
     def sign_in(self, user, password):
         self.browser.open(self.url)
         self.browser.fill("[name=user]", user)
@@ -262,22 +245,21 @@ class Chat(Guide):
         for page in range(MESSAGES):
             self.others_write(2)
             if page == MESSAGES // 200:
-                self.kill_leader(self.code("4. Run it", number=1))
+                self.kill_leader()
             if self.browser.evaluate(SCROLL_UP) == "This is the beginning.":
                 break
         self.assertIsNone(self.brokers[0].status())
 
     def test_history_is_complete_while_messages_arrive_and_a_closed_tab_goes_offline(self):
-        self.start_brokers()
-        self.save("2. Sign users in", "js")
-        self.save("3. Write the page", "html")
-        self.start_server("4. Run it")
+        self.start_example("A chat")
         self.lines = []
         self.sign_in("ann", "bob")
         self.browser.wait_for_text("[role=alert]", "Wrong name or password")
         self.sign_in("ann", "ann")
         self.browser.wait_for_text("#top", "This is the beginning")
         self.send("ann", "Anybody here?")
+        sign_in = """fetch("/token", {method: "POST", body: '{"user":"ann","password":"ann"}'}).then((r) => r.text())"""
+        self.assertIn("iat", json.loads(base64.urlsafe_b64decode(self.browser.evaluate(sign_in).split(".")[1] + "==")))
         self.browser.open("about:blank")
         for written in range(0, MESSAGES, AUTHORS):
             self.others_write(min(AUTHORS, MESSAGES - written))
@@ -303,6 +285,33 @@ class Chat(Guide):
         self.browser.wait_for_text("#online", "^Online: bob$")
         self.browser.wait_for_text("#new", "ann I have read it all.$")
         self.assertEqual(self.text_of("[role=alert]"), "")
+
+
+class PlainWebSocket(Guide):
+    @skips.unless(skips.node_version() >= skips.NODE_MIN, "it needs a Node with WebSocket")
+    def test_each_event_is_printed_once_through_a_kill_and_a_shutdown(self):
+        cluster = self.enterContext(Cluster(3))
+        (command,) = manual.blocks(PAGE, "A plain WebSocket that resumes")
+        command = command.strip().replace("node ", "node --no-warnings --experimental-websocket ")
+        self.start(f"{command} {','.join(broker.http_address for broker in cluster)}", "events.log")
+        said, expected = (self.folder / "events.log").read_text, []
+
+        def publish_and_see():
+            number = len(expected)
+            expected.append(f"greetings {number} {number}")
+            event = [{"id": str(number), "data": number}]
+            wait_until(
+                lambda: cluster.wait_for_leader().client.publish_lines("greetings", event).status < 300, 60, said
+            )
+            wait_until(lambda: expected[-1] in said(), 60, said, every_s=0.05)
+
+        publish_and_see()
+        for end in (Broker.kill, Broker.terminate):
+            serving = cluster[re.findall(r"Subscribed at (\w+)", said())[-1]]
+            end(serving)
+            publish_and_see()
+            serving.start()
+        self.assertEqual(re.findall(r"(?m)^greetings .*", said()), expected)
 
 
 if __name__ == "__main__":

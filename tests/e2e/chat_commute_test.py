@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The page of the chat guide, in Chromium, on the commute of support/commute.py. Its client also keeps that commute's
+"""The page of the chat example, in Chromium, on the commute of support/commute.py. Its client also keeps that commute's
 20 subscriptions. $WEIR_COMMUTE_SEED and $WEIR_COMMUTE_LAPS are as for cluster/clients/commute_test.py."""
 
 import re
@@ -17,7 +17,7 @@ from cluster import LOOPBACK, wait_until  # noqa: E402
 from commute import BOUND_S, TOPICS, Commute  # noqa: E402
 from commute_login import FIRST_REFRESH_TOKEN  # noqa: E402
 
-GUIDE = "guides/chat.md"
+EXAMPLES = manual.DOCS / "examples"
 CLIENT = Path(__file__).resolve().parents[2] / "clients/js"
 # Stands in for weir.js, so that the test gets the page's client.
 SPY = """import {connect as real} from "./client.js";
@@ -37,13 +37,15 @@ form.requestSubmit();"""
 
 
 class Application(BaseHTTPRequestHandler):
-    """In place of the guide's server. It keeps the user's refresh token."""
+    """In place of the example's server. It keeps the user's refresh token."""
 
     def do_GET(self):  # noqa: N802  (the library's name)
         if script := re.fullmatch(r"/weir-client/(\w+\.js)", self.path):
             self.respond(200, "text/javascript", SPY if script[1] == "weir.js" else (CLIENT / script[1]).read_text())
+        elif self.path == "/servers.js":
+            self.respond(200, "text/javascript", f'export const servers = "{self.server.brokers}";')
         else:
-            self.respond(200, "text/html", self.server.page)
+            self.respond(200, "text/html", (EXAMPLES / "chat/index.html").read_text())
 
     def do_POST(self):  # noqa: N802
         self.rfile.read(int(self.headers["Content-Length"]))
@@ -70,8 +72,7 @@ class Page:
         self.messages = []
 
     def start(self, server, _):
-        (page,) = manual.blocks(GUIDE, "3. Write the page", "html")
-        self.site.page = re.sub(r'(?<=servers: ")[^"]+', server, page)
+        self.site.brokers = server
         self.browser.open(self.url)
 
         def signs_in():
@@ -113,7 +114,7 @@ class ChatOnACommute(unittest.TestCase):
         url = f"http://{LOOPBACK}:{site.server_port}"
         folder = self.enterContext(tempfile.TemporaryDirectory(ignore_cleanup_errors=True))
         browser = self.enterContext(Browser(folder))
-        rights = re.search(r"WEIR_JWT_ALLOW='(.+)'", manual.section(GUIDE, "1. Start the brokers"))[1]
+        rights = re.search(r"WEIR_JWT_ALLOW='(.+)'", (EXAMPLES / "run").read_text())[1]
         with Commute("--http-origins", url, "--jwt-allow", rights) as commute:
             site.login, site.refresh_token = commute.login, FIRST_REFRESH_TOKEN
             commute.ride(page := Page(browser, site, url))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Follows docs/guides/duckdb.md with the real DuckDB. `make sql` runs it."""
+"""Follows docs/guides/integrations.md#duckdb with the real DuckDB. `make sql` runs it."""
 
 import json
 import re
@@ -14,7 +14,7 @@ from api_case import ApiCase  # noqa: E402  (the path comes first)
 from cluster import Cluster  # noqa: E402
 from manual import blocks  # noqa: E402
 
-PAGE = "guides/duckdb.md"
+PAGE = "guides/integrations.md"
 (LOAD,) = blocks(PAGE, "2. Load what is new")
 
 

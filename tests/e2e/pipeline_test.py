@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
-"""Follows docs/guides/pipeline.md: its commands and its workers, as written but on a free port."""
+"""Follows docs/guides/workers.md: its commands and its example's workers, as written but on a free port."""
 
-import os
 import re
 import subprocess
 import sys
@@ -14,26 +13,21 @@ from cluster import TIME_FACTOR, Cluster, wait_until  # noqa: E402  (the path co
 from manual import DOCS, blocks  # noqa: E402
 from transcripts import matches  # noqa: E402
 
-PAGE = "guides/pipeline.md"
+PAGE = "guides/workers.md"
 STEPS = re.findall(r"^## (\d\. .*)", (DOCS / PAGE).read_text(), re.M)
-(PREAMBLE,) = blocks(PAGE, "An order pipeline")
-# The client is installed from its directory.
-ENVIRONMENT = os.environ | {"npm_config_offline": "true", "npm_config_audit": "false"}
 
 
 class Pipeline(unittest.TestCase):
     def setUp(self) -> None:
-        self.root = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="weir-test-")))
-        (self.root / "clients").symlink_to(DOCS.parent / "clients")
         self.broker = self.enterContext(Cluster(1)).wait_for_leader()
-        self.log = self.enterContext((self.root / "workers.log").open("w+"))
+        self.log = self.enterContext(tempfile.NamedTemporaryFile("w+"))
 
     def here(self, text: str) -> str:
         return text.replace("localhost:7400", self.broker.http_address)
 
     def terminal(self, command: str, **options: object) -> subprocess.Popen:
-        line = ["bash", "-ec", PREAMBLE + self.here(command)]
-        return subprocess.Popen(line, cwd=self.root, env=ENVIRONMENT, stdin=subprocess.DEVNULL, text=True, **options)
+        line = ["bash", "-ec", self.here(command)]
+        return subprocess.Popen(line, cwd=DOCS.parent, stdin=subprocess.DEVNULL, text=True, **options)
 
     def output_of(self, command: str) -> str:
         with self.terminal(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
@@ -52,7 +46,7 @@ class Pipeline(unittest.TestCase):
         def difference() -> str:
             return f"$ {command}\n{output}\nthe page says {expected}\n{Path(self.log.name).read_text()[-1000:]}"
 
-        if re.search(r" -d | -X |>>", command):
+        if re.search(r" -d | -X ", command):
             self.assertTrue(agrees(), difference())
         else:
             wait_until(agrees, 60, difference, every_s=0.1)
@@ -65,26 +59,24 @@ class Pipeline(unittest.TestCase):
             self.check_command(command, expected)
 
     def start_workers(self, step: str) -> None:
-        install, start = blocks(PAGE, step)
-        self.assertNotRegex(self.output_of(install), "^exit ")
-        (self.root / "build/pipeline/worker.mjs").write_text(self.here(*blocks(PAGE, step, "js")))
+        (start,) = blocks(PAGE, step)
         for _ in range(2):
-            worker = self.terminal("exec " + start, stdout=self.log, stderr=self.log)
+            worker = self.terminal(f"exec {start.strip()} localhost:7400", stdout=self.log, stderr=self.log)
             self.addCleanup(worker.wait)
             self.addCleanup(worker.kill)
 
     def test_each_step_is_done_once_and_only_the_unpaid_order_is_reminded(self) -> None:
-        self.follow(STEPS[0])
-        self.start_workers(STEPS[1])
-        for step in STEPS[2:]:
+        self.start_workers(STEPS[0])
+        for step in STEPS[1:]:
             self.follow(step)
         # The page says that a payment may come after its reminder.
-        self.output_of("""curl 'localhost:7400/v1/events/orders?key=o-3' -d '{"step":"paid","item":"book"}'""")
+        self.output_of("""curl localhost:7400/v1/events/pipeline/orders?key=o-3 -d '{"step":"paid","item":"book"}'""")
         client = self.broker.client
-        wait_until(lambda: client.get("/v1/groups/shop").json()["unfinished"] == 0, 60, "all is done", every_s=0.1)
-        done = sorted(client.events("done"), key=lambda event: event["key"])
+        wait_until(lambda: client.get("/v1/groups/pipeline").json()["unfinished"] == 0, 60, "all is done", every_s=0.1)
+        done = sorted(client.events("pipeline/done"), key=lambda event: event["key"])
         steps = [f"o-{number} {step}" for number in range(1, 5) for step in ("placed", "paid")]
         self.assertEqual([event["data"] for event in done], steps)
+        self.assertEqual({event["topic"].split("/")[0] for event in client.get("/v1/events/**").lines()}, {"pipeline"})
 
 
 if __name__ == "__main__":

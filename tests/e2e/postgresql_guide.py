@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Follows docs/guides/postgresql.md with the real PostgreSQL, and kills its programs at the worst moments. `make sql`
-runs it."""
+"""Runs docs/examples/outbox with the real PostgreSQL, and kills its programs at the worst moments. `make sql` runs
+it."""
 
 import os
 import signal
@@ -14,11 +14,11 @@ import psycopg
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 from api_case import ApiCase  # noqa: E402  (the path comes first)
-from cluster import Cluster, wait_until  # noqa: E402
+from cluster import Cluster, binary, wait_until  # noqa: E402
 from manual import DOCS, blocks  # noqa: E402
 
-PAGE = "guides/postgresql.md"
-WRITE, RELAY, PROJECT = "1. Write the event in the transaction", "2. Relay the outbox", "3. Project the events"
+EXAMPLE = DOCS / "examples/outbox"
+RELAY, PROJECT = "relay.py", "project.py"
 # PostgreSQL refuses to run as root. In a user namespace it has another number, and can still reach its files.
 NOT_AS_ROOT = ["unshare", "--map-user=1"] if os.getuid() == 0 else []
 
@@ -39,8 +39,7 @@ class Bank(ApiCase):
         self.assertEqual(self.spawn(*NOT_AS_ROOT, "initdb", "--no-sync", "-A", "trust", "-U", "postgres").wait(), 0)
         self.spawn(*NOT_AS_ROOT, "postgres", "-h", "", "-k", self.folder, stop=signal.SIGINT)
         wait_until(lambda: self.spawn("pg_isready").wait() == 0, 60, "PostgreSQL is up", every_s=0.1)
-        for step in (WRITE, PROJECT):
-            self.assertEqual(self.spawn("psql", "-Xc", *blocks(PAGE, step, "sql")).wait(), 0)
+        self.assertEqual(self.spawn("psql", "-Xv", "ON_ERROR_STOP=1", "-f", EXAMPLE / "schema.sql").wait(), 0)
         self.db = self.connect()
 
     def spawn(self, *command, stop=signal.SIGKILL):
@@ -50,7 +49,7 @@ class Bank(ApiCase):
         return process
 
     def start(self, step):
-        return self.spawn(sys.executable, "-c", *blocks(PAGE, step, "python"))
+        return self.spawn(sys.executable, EXAMPLE / step)
 
     def connect(self):
         place = {"host": self.folder, "port": 5432, "user": "postgres", "dbname": "postgres"}
@@ -126,6 +125,22 @@ class Bank(ApiCase):
         self.start(PROJECT)
         self.wait_for("sum(entries) = 1403 FROM totals")
         self.assertEqual(self.db.execute("SELECT * FROM sums").fetchall(), [(0,), (0,)])
+
+    def test_one_command_runs_it_with_its_own_database_and_brokers(self):
+        (command,) = blocks("guides/integrations.md", "PostgreSQL")
+        output = Path(self.folder, "output")
+        options = {"cwd": DOCS.parent, "stdin": subprocess.PIPE, "stdout": self.enterContext(output.open("w"))}
+        with subprocess.Popen(command.split(), env=self.environment | {"WEIR_BINARY": binary()}, **options) as example:
+
+            def shows(row):
+                os.write(example.stdin.fileno(), b"SELECT account || '=' || cents FROM totals;\n")
+                return row in output.read_text()
+
+            os.write(example.stdin.fileno(), b"CALL transfer('cash', 'savings', 100);\n")
+            wait_until(lambda: shows("cash=-1050"), 60, output.read_text, every_s=0.2)
+        self.assertEqual(example.returncode, 0)
+        self.assertEqual(self.broker.client.get("/v1/events/**").lines(), [])
+        self.assertIsNone(self.db.execute("SELECT 1 FROM pg_database WHERE datname LIKE 'weir%'").fetchone())
 
     def test_an_unknown_account_is_refused_and_changes_nothing(self):
         for accounts in (["cash", "nobody"], ["nobody", "cash"]):

@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 """Follows docs/tutorial.md: its commands, its pages in Chromium and its programs, as written but on free ports."""
 
+import base64
 import json
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -27,12 +29,16 @@ class Tutorial(unittest.TestCase):
         (self.root / "build/release").mkdir()
         (self.root / "build/release/weir").symlink_to(Path(binary()).resolve())
         (self.root / "clients").symlink_to(DOCS.parent / "clients")
+        self.example = self.root / "docs/examples/shop"
         self.environment = {**os.environ, "XDG_RUNTIME_DIR": str(self.root), "TMPDIR": str(self.root)}
         self.environment.pop("WEIR_SERVER", None)
         self.ports = {"8000": free_ports(1)[0]}
 
     def block(self, step, kind="sh"):
         (text,) = blocks("tutorial.md", step, kind)
+        return self.here(text)
+
+    def here(self, text):
         return re.sub(r"\b(7400|8000)\b", lambda port: str(self.ports[port[1]]), text)
 
     def terminal(self, command, **options):
@@ -129,6 +135,9 @@ class Tutorial(unittest.TestCase):
         self.expect_board(browser, "espresso: ordered")
         self.order(browser, "latte")
         self.expect_board(browser, "espresso: ordered", "latte: ordered")
+        socket = self.block("3. Show the orders live", "js")
+        browser.run("window.logged = ''; console.log = (line) => (logged += line);" + socket)
+        self.wait(lambda: re.search("espresso.*latte", browser.run("return logged")), "the WebSocket has both orders")
 
         (self.shop / "barista.py").write_text(self.block("4. Add a worker", "python"))
         worker = self.start(self.block("4. Add a worker"))
@@ -152,15 +161,14 @@ class Tutorial(unittest.TestCase):
     def test_customers_sign_in_and_see_only_their_own_orders(self):
         self.start_cluster("7. Require tokens")
         self.check_console("7. Require tokens")
-        login = self.block("8. Add a login service", "python")
-        # Tokens expire during the test.
-        (self.shop / "login.py").write_text(login.replace("+ 300", f"+ {5 * TIME_FACTOR}"))
+        shutil.copytree(DOCS / "examples/shop", self.example)
+        for name in ("login.py", "barista.py", "public/index.html"):
+            text = self.here((self.example / name).read_text())
+            # Tokens expire during the test.
+            (self.example / name).write_text(text.replace("+ 300", f"+ {5 * TIME_FACTOR}"))
         self.start(self.block("8. Add a login service"))
-        self.wait((self.shop / "public").exists, "the page has its directory")
-        step = "9. Show each customer a live table"
-        (self.shop / "public/index.html").write_text(self.block(step, "html"))
-        (self.shop / "barista.py").write_text(self.block(step, "python"))
-        worker = self.start(self.block(step))
+        self.served_page()
+        worker = self.start(self.block("9. Show each customer a live table"))
 
         ann = self.sign_in("ann", "bob")
         ann.wait_for_text("body", "Wrong address or password")
@@ -180,6 +188,8 @@ class Tutorial(unittest.TestCase):
         sessions = "return performance.getEntriesByName(`${location.origin}/session`).length"
         self.wait(lambda: ann.run(sessions) > 1, "the page has renewed its token")
         self.check_console("10. Check the rights")
+        token = bob.evaluate("fetch('/session').then((response) => response.json())")["token"]
+        self.assertIn("iat", json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "==")))
         self.assertIsNotNone(self.output_of(self.block("10. Check the rights")))
         self.order(ann, "espresso")
         self.expect_board(ann, "tea: ready", "espresso: ordered")
