@@ -29,7 +29,7 @@ bool is_json(std::string_view text) {
   constexpr std::size_t kDepthMax = 64;  // as in a broker
   boost::json::parse_options options;
   options.max_depth = kDepthMax;
-  boost::json::error_code error;
+  boost::system::error_code error;
   boost::json::parse(boost::json::string_view(text.data(), text.size()), error, {}, options);
   return !error;
 }

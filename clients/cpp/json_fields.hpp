@@ -85,14 +85,14 @@ inline std::unexpected<Error> not_a(std::string_view what, std::string_view body
 
 /// The text of a JSON string with its quotes; nothing if `json` is another value.
 inline std::optional<std::string> json_string(std::string_view json) {
-  boost::json::error_code error;
+  boost::system::error_code error;
   const auto value = boost::json::parse(boost::json::string_view(json.data(), json.size()), error);
   if (error || !value.is_string()) { return std::nullopt; }
   return std::string(value.get_string().data(), value.get_string().size());
 }
 
 inline std::optional<boost::json::object> json_object(std::string_view text) {
-  boost::json::error_code error;
+  boost::system::error_code error;
   auto value = boost::json::parse(boost::json::string_view(text.data(), text.size()), error);
   if (error || !value.is_object()) { return std::nullopt; }
   return std::move(value.get_object());

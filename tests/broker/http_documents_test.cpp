@@ -32,7 +32,7 @@ void expect_references_to_lead_somewhere(const boost::json::value& document) {
   EXPECT_FALSE(references.empty());
   for (const std::string& reference : references) {
     ASSERT_TRUE(reference.starts_with('#')) << reference;
-    boost::json::error_code code;
+    boost::system::error_code code;
     EXPECT_NE(document.find_pointer(reference.substr(1), code), nullptr) << reference;
   }
 }

@@ -38,7 +38,7 @@ const boost::json::value* claim_at(const boost::json::object& claims, std::strin
 }  // namespace
 
 std::optional<JwtClaims> JwtClaims::decode(std::string_view encoded) {
-  boost::json::error_code error;
+  boost::system::error_code error;
   boost::json::value value = boost::json::parse(decode_base64url(encoded).value_or(""), error);
   if (error || !value.is_object()) { return std::nullopt; }
   return JwtClaims(std::move(value.get_object()));

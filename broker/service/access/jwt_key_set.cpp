@@ -203,7 +203,7 @@ std::expected<JwtKeys, std::string> JwtKey::public_keys(std::string_view text) {
 
 std::expected<JwtKeys, std::string> JwtKey::published_keys(std::string_view text) {
   text.remove_prefix(values::mark_size(text));
-  boost::json::error_code error;
+  boost::system::error_code error;
   const boost::json::value parsed = boost::json::parse(text, error);
   if (const auto* const document = parsed.if_object()) {
     if (auto keys = keys_in_document(*document)) { return *std::move(keys); }

@@ -24,7 +24,7 @@ std::string url_member(const boost::json::object& document, std::string_view nam
 
 std::optional<OpenIdConfiguration> OpenIdConfiguration::parse(std::string_view document) {
   document.remove_prefix(values::mark_size(document));
-  boost::json::error_code error;
+  boost::system::error_code error;
   const boost::json::value parsed = boost::json::parse(document, error);
   if (!parsed.is_object()) { return std::nullopt; }
   OpenIdConfiguration configuration{.issuer = url_member(parsed.get_object(), "issuer"),

@@ -59,7 +59,7 @@ class DuplicateNames {
 
 /// Boost.JSON's handler interface. Events with nothing to check are ignored.
 struct CheckHandler {
-  using Code = boost::json::error_code;
+  using Code = boost::system::error_code;
   using View = boost::json::string_view;
   static constexpr auto kAny = static_cast<std::size_t>(-1);
   static constexpr std::size_t max_object_size = kAny;
@@ -226,7 +226,7 @@ std::optional<JsonFault> parse_for_json_fault(std::string_view text, std::size_t
   boost::json::parse_options options;
   options.max_depth = depth_max;
   boost::json::basic_parser<CheckHandler> parser(options);
-  boost::json::error_code ec;
+  boost::system::error_code ec;
   const std::size_t size = parser.write_some(false, text.data(), text.size(), ec);
   if (!ec && size == text.size()) { return std::nullopt; }
   if (auto read = values::as_utf8(text); !read) { return JsonFault{JsonFaultKind::malformed, std::move(read.error())}; }

@@ -74,7 +74,7 @@ std::string claims_json(boost::json::object claims, const SignOptions& options, 
 ExitCode run_token_sign(const SignOptions& options) {
   const auto lifetime_ms = values::parse_age(options.expires);
   if (!lifetime_ms) { return refuse("--expires must be " + lifetime_ms.error()); }
-  boost::json::error_code error;
+  boost::system::error_code error;
   const boost::json::value more = boost::json::parse(options.claims, error);
   const boost::json::object* const claims = more.if_object();
   if (claims == nullptr || claims->contains("sub") || claims->contains("exp")) {
