@@ -18,6 +18,7 @@
 #include "broker/app/node_log.hpp"
 #include "broker/app/node_peers.hpp"
 #include "broker/app/node_scrub.hpp"
+#include "broker/app/own_durability.hpp"
 #include "broker/app/restored_packs.hpp"
 #include "broker/app/ticker.hpp"
 #include "broker/config/encryption_files.hpp"
@@ -241,6 +242,7 @@ void App::build_node() {
   // With small log files, frequent checkpoints leave little to apply again, and snapshots can be made sooner.
   config.checkpoints.applied_bytes = config_.segment_bytes / 4;
   config.checkpoints.delta_bytes = config_.segment_bytes / 16;
+  state_durability(config_, config.cluster.shared);
   config_.node = config;
   NodeEvents events;
   events.raft = [this](const raft::Event& event) { node_log_.raft(event); };
@@ -323,9 +325,7 @@ void App::start() {
   } else if (loss) {
     log_.warn("the data of this node was deleted; it gets all data from the other members", {{"why", loss->why}});
   }
-  if (config_.durability == storage::Durability::os) {
-    log_.warn("DURABILITY os: nothing is flushed; a power cut loses acknowledged events and may damage the log");
-  }
+  log_durability(config_, log_);
   for (const std::string& remark : config_.remarks) { log_.warn(remark); }
   signals_.start();
   asio::post(core_.context, [this] {

@@ -58,6 +58,7 @@ NodeStatus Node::status() const {
   status.warnings.is_second_cluster = !status.writes_refused.empty() && !parts_->agreement.digest().dispute();
   status.warnings.other_clusters = parts_->formation.other_clusters().warnings();
   status.warnings.settings = parts_->chores.settings.warnings();
+  status.warnings.durability = parts_->chores.settings.durability_warnings();
   status.contact.missing_because = parts_->roster.no_leader_because();
   status.warnings.plain_peers = parts_->roster.plain_peers();
   if (parts_->writes.room() == storage::DiskSpace::nearly_full) {

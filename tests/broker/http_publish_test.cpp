@@ -379,7 +379,7 @@ TEST(Answers, StoredNowIs201AndStoredBeforeIs200) {
   EXPECT_EQ(stored.body,
             "{\"topic\":\"orders/new\",\"offset\":42,\"position\":142,\"cursor\":\"e7.142\",\"id\":\"o-1001\","
             "\"time\":\"2026-11-20T22:50:01.123Z\",\"duplicate\":false}\n");
-  EXPECT_EQ(stored.headers, "Weir-Offset: 42\r\nWeir-Durability: quorum-disk\r\n");
+  EXPECT_EQ(stored.headers, "Weir-Offset: 42\r\n");
   const Response again = publish_response(publish, wire::Published{{result(42, wire::Storing::duplicate)}}, "e7");
   EXPECT_EQ(again.status, 200U);
   EXPECT_TRUE(again.headers.contains("Weir-Duplicate: true\r\n"));
@@ -477,7 +477,7 @@ TEST(Cluster, ShowsWhatThisNodeKnows) {
   EXPECT_EQ(cluster_json(status, counters),
             "{\"node\":\"n1\",\"role\":\"leader\",\"term\":3,\"leader\":\"n1\",\"epoch\":\"e7\",\"cluster_id\":null,"
             "\"phase\":\"running\",\"commit_index\":42,\"applied_index\":42,\"last_index\":43,\"position\":90213,"
-            "\"compared_index\":0,\"level\":1,"
+            "\"compared_index\":0,\"level\":1,\"durability\":\"quorum-disk\","
             "\"members\":[{\"node\":\"n1\",\"role\":\"leader\",\"term\":3,\"last_index\":43,\"commit_index\":42,"
             "\"applied_index\":42,\"match_index\":43,\"healthy\":true,\"http\":\"a:7400\",\"raft\":\"a:7401\","
             "\"fsync_p99_us\":250,\"disk_bytes\":0,\"packs\":0,\"pack_bytes\":0,\"uptime_ms\":0},"

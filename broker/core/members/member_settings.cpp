@@ -54,8 +54,35 @@ std::vector<std::string> MemberSettings::differences() const {
   return texts;
 }
 
+VolatileVoters MemberSettings::volatile_voters() const {
+  VolatileVoters voters;
+  const auto add = [&voters](const std::string& name, const wire::SharedSettings& stated) {
+    if (const auto volatility = volatility_in(stated)) { voters.emplace(name, *volatility); }
+  };
+  if (!members_.are_known()) {
+    add(self_.name(), self_.config().cluster.shared);
+    return voters;
+  }
+  for (const wire::Member& member : members_.all()) {
+    if (member.kind != wire::MemberKind::voter) { continue; }
+    if (member.node == self_.id()) {
+      add(member.name, self_.config().cluster.shared);
+    } else if (const wire::Hello* const hello = hello_of(member)) {
+      add(member.name, hello->settings);
+    } else if (const auto known = volatile_voters_.find(member.name); known != volatile_voters_.end()) {
+      voters.insert(*known);
+    }
+  }
+  return voters;
+}
+
+std::vector<std::string> MemberSettings::durability_warnings() const {
+  return volatility_warnings(volatile_voters());
+}
+
 void MemberSettings::compare() {
   if (!members_.are_known()) { return; }
+  volatile_voters_ = volatile_voters();
   std::vector<std::string> found = differences();
   if (self_.config().members.size() == 1 && members_.all().size() > 1 && members_.include_self()) {
     found.push_back("the setting peers of " + self_.name() +

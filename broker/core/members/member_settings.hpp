@@ -10,6 +10,7 @@
 #include "broker/core/consensus/life.hpp"
 #include "broker/core/consensus/members.hpp"
 #include "broker/core/consensus/self.hpp"
+#include "broker/core/members/durability.hpp"
 #include "broker/core/members/roster.hpp"
 #include "broker/core/ports/retention_limits.hpp"
 
@@ -24,6 +25,9 @@ class MemberSettings {
   void compare();
   /// One for each setting that differs between this node and a connected member, and one if `peers` is outdated.
   [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
+  /// One for each reason why voters would lose acknowledged writes in a power cut. A voter that is not connected counts
+  /// with what it stated last, as the leader may still reach it.
+  [[nodiscard]] std::vector<std::string> durability_warnings() const;
 
   /// Of each limit, the value that deletes least among this node and the connected voters that state one. Empty unless
   /// a majority is connected: what a leader proposes meanwhile could be committed when the others are back.
@@ -40,12 +44,14 @@ class MemberSettings {
   /// Those of the other voters; empty unless a majority is connected.
   [[nodiscard]] std::optional<std::vector<const wire::Hello*>> hellos_of_majority() const;
   [[nodiscard]] std::vector<std::string> differences() const;
+  [[nodiscard]] VolatileVoters volatile_voters() const;
 
   const Self& self_;
   const Members& members_;
   const Roster& roster_;
   const Life& life_;
   std::vector<std::string> warnings_;
+  VolatileVoters volatile_voters_;  ///< at the last comparison
 };
 
 }  // namespace weir::broker

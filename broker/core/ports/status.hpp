@@ -136,6 +136,7 @@ struct NodeWarnings {
   bool is_second_cluster = false;                 ///< they are the reason for NodeStatus::writes_refused
   std::vector<std::string> settings = {};         ///< those that differ between members, or do not fit the cluster
   std::vector<std::uint64_t> damaged_packs = {};  ///< of which no member has had a copy
+  std::vector<std::string> durability = {};  ///< voters that would lose acknowledged writes in a power cut, and why
 };
 
 struct NodeStatus {

@@ -159,10 +159,8 @@ Response publish_response(const PublishRequest& publish, const wire::Outcome& ou
   if (published == nullptr || published->results.size() != publish.ids.size()) {
     return internal_error("the node returned results for a different number of events than were sent");
   }
-  Response response = publish.shape == Shape::batch ? batch_response(publish, *published, epoch)
-                                                    : single_response(publish, published->results.front(), epoch);
-  response.add_header("Weir-Durability", "quorum-disk");
-  return response;
+  return publish.shape == Shape::batch ? batch_response(publish, *published, epoch)
+                                       : single_response(publish, published->results.front(), epoch);
 }
 
 std::string claim_json(const wire::IdClaim& claim, const wire::Claimed& claimed, std::string_view epoch) {
@@ -197,7 +195,6 @@ Response claim_response(const wire::IdClaim& claim, const wire::Outcome& outcome
   }
   const bool now = claimed->state == wire::ClaimState::claimed_now;
   Response response{.status = now ? 201U : 200U, .content_type = "application/json"};
-  response.add_header("Weir-Durability", "quorum-disk");
   response.body = claim_json(claim, *claimed, epoch) + '\n';
   return response;
 }

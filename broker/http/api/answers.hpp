@@ -63,5 +63,7 @@ struct Tally {
 [[nodiscard]] Response bare_ready_response(const NodeStatus& status);
 /// The value of the Weir-Node header: `n2; leader=n1; term=3`.
 [[nodiscard]] std::string node_header(const NodeStatus& status);
+/// Completes the response to a write: Weir-Node, and Weir-Durability if it is a success.
+void add_write_headers(Response& response, const NodeStatus& status);
 
 }  // namespace weir::broker::http

@@ -70,6 +70,11 @@ void append_member(std::string& out, const MemberStatus& member, const NodeStatu
       .end();
 }
 
+/// What an acknowledgement promises. Any voter may be one of its majority, so the weakest one decides.
+std::string_view durability_claim(const NodeStatus& status) {
+  return status.warnings.durability.empty() ? "quorum-disk" : "quorum-memory";
+}
+
 std::string json_array(const std::vector<std::string>& texts) {
   std::string array = "[";
   for (const std::string& text : texts) {
@@ -157,6 +162,10 @@ std::string cluster_json(const NodeStatus& status, const Counters& counters) {
     object.raw("cluster_warnings", json_array(status.warnings.other_clusters));
   }
   if (!status.warnings.settings.empty()) { object.raw("setting_warnings", json_array(status.warnings.settings)); }
+  object.text("durability", durability_claim(status));
+  if (!status.warnings.durability.empty()) {
+    object.raw("durability_warnings", json_array(status.warnings.durability));
+  }
   if (!status.disk.empty()) { object.text("disk", status.disk); }
   if (const Backpressure& limit = counters.packs.backpressure; limit.bytes_per_s > 0) {
     object.number("throttle_bytes_per_s", limit.bytes_per_s).text("throttled_by", limit.member);
@@ -278,6 +287,11 @@ Response bare_ready_response(const NodeStatus& status) {
 
 std::string node_header(const NodeStatus& status) {
   return status.name + "; leader=" + status.leader.value_or("none") + "; term=" + std::to_string(status.term.value);
+}
+
+void add_write_headers(Response& response, const NodeStatus& status) {
+  if (response.status < 300) { response.add_header("Weir-Durability", durability_claim(status)); }
+  response.add_header("Weir-Node", node_header(status));
 }
 
 }  // namespace weir::broker::http

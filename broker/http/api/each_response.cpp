@@ -20,7 +20,6 @@ template <class Append>
 Response outcomes_response(std::string_view topic, const EventOutcomes& outcomes, std::string_view epoch,
                            Append append) {
   Response response{.status = 200, .content_type = "application/json"};
-  response.add_header("Weir-Durability", "quorum-disk");
   JsonObject object(response.body);
   if (!topic.empty()) { object.text("topic", topic); }
   object.raw("results", "[");

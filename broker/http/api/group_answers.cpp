@@ -211,7 +211,6 @@ Response kafka_removal_response(const KafkaGroupInfo& group, const wire::Outcome
                                .detail = "the Kafka group '" + group.name + "' has members; stop its consumers first"});
   }
   Response response{.content_type = "application/json"};
-  response.add_header("Weir-Durability", "quorum-disk");
   JsonObject object(response.body);
   append_kafka_name(object, group);
   object.raw("removed", "true").end();
@@ -230,7 +229,6 @@ Response group_response(const wire::GroupChange& asked, const wire::Outcome& out
   if (changed == nullptr) { return other_answer(); }
   Response response{.status = changed->what == wire::GroupWhat::created ? 201U : 200U,
                     .content_type = "application/json"};
-  response.add_header("Weir-Durability", "quorum-disk");
   JsonObject object(response.body);
   object.text("group", asked.group);
   if (changed->what == wire::GroupWhat::removed) { object.raw("removed", "true"); }
@@ -314,7 +312,6 @@ Response batch_response(const BatchRequest& batch, const wire::Outcome& outcome,
     return to_response(batch_failure(batch, *refused));
   }
   Response response{.status = 200, .content_type = "application/json"};
-  response.add_header("Weir-Durability", "quorum-disk");
   if (batch.lone_commit) {
     response.body = '{' + lone_commit_members(batch) + "}\n";
     return response;

@@ -9,7 +9,7 @@ R"json({
 "headers": {
   "Weir-Request-Id": {"description": "The request's own, if it has one.", "schema": {"type": "string"}},
   "Weir-Node": {"description": "The responding node and the leader that it knows: `n1; leader=n2; term=3`.", "schema": {"type": "string"}},
-  "Weir-Durability": {"description": "`quorum-disk`: fsynced on a majority. `none`: published with `ack=none`.", "schema": {"type": "string"}},
+  "Weir-Durability": {"description": "`quorum-disk`: fsynced on a majority. `quorum-memory`: on a majority, but some voter does not fsync, or uses a tmpfs. `none`: published with `ack=none`.", "schema": {"type": "string"}},
   "Weir-Offset": {"description": "The offset of a single event.", "schema": {"type": "string"}},
   "Weir-Partition": {"description": "The partition of a single event, unless it is 0. Of a stream: the one partition among several that it reads.", "schema": {"type": "string"}},
   "Weir-Created": {"description": "With `application/octet-stream`: the event's `created`.", "schema": {"type": "string"}},
@@ -410,6 +410,8 @@ R"json({
     "throttled_by": {"type": "string", "description": "The member whose backlog sets that limit."},
     "cluster_warnings": {"type": "array", "items": {"type": "string"}, "description": "Nodes of other clusters that this node is in contact with."},
     "setting_warnings": {"type": "array", "items": {"type": "string"}, "description": "Settings that differ between members, or do not fit the cluster."},
+    "durability": {"type": "string", "description": "What an acknowledgement promises, as in Weir-Durability."},
+    "durability_warnings": {"type": "array", "items": {"type": "string"}, "description": "The voters that would lose acknowledged events in a power cut, and why."},
     "writes_refused": {"type": "string"}, "disk": {"type": "string"}, "bucket": {"$ref": "#/components/schemas/Bucket"},
     "members": {"type": "array", "items": {"$ref": "#/components/schemas/Member"}}
   }},
@@ -476,7 +478,8 @@ R"json({
     "subscriptions": {"type": "array", "description": "At most 64, the most behind first.", "items": {"type": "object", "properties": {"topics": {"type": "array", "items": {"type": "string"}}, "partition": {"type": "integer"}, "behind": {"type": "integer"}}}}
   }},
   "Revocation": {"type": "object", "required": ["subject", "issued_before", "until", "ban"], "properties": {
-    "subject": {"type": "string"}, "issued_before": {"type": "string"}, "until": {"type": "string"}, "ban": {"type": "boolean"}, "banned_until": {"type": "string"}
+    "subject": {"type": "string"}, "issued_before": {"type": "string"}, "until": {"type": "string"}, "ban": {"type": "boolean"}, "banned_until": {"type": "string"},
+    "warning": {"type": "string", "description": "In the response to PUT: the subject looks like the name of somebody else."}
   }},
   "Token": {"type": "object", "required": ["name", "allow", "created", "expires"], "properties": {
     "rate": {"type": "string"}, "byte_rate": {"type": "string"},

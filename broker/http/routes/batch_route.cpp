@@ -69,7 +69,7 @@ Answer batch_route(std::shared_ptr<Connection> connection, SharedRequest request
     auto write = [&] { return batch_response(*batch, outcome, status->epoch); };
     response = co_await offload<Response>(*thread, std::move(write));
   }
-  response.add_header("Weir-Node", node_header(*status));
+  add_write_headers(response, *status);
   if (batch->next) { response = co_await with_next(connection, std::move(response), *std::move(batch->next)); }
   co_return response;
 }

@@ -64,6 +64,7 @@ void add_node_warnings(std::vector<std::string>& warnings, const NodeWarnings& n
   }
   warnings.insert(warnings.end(), node.other_clusters.begin(), node.other_clusters.end());
   warnings.insert(warnings.end(), node.settings.begin(), node.settings.end());
+  warnings.insert(warnings.end(), node.durability.begin(), node.durability.end());
 }
 
 /// Publishing and local reads go on, so these do not make a node unready.

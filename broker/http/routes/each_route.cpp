@@ -32,7 +32,7 @@ Answer publish_and_respond(std::shared_ptr<Connection> connection, Parsed parsed
   } else {
     response = co_await offload<Response>(*thread, std::move(write));
   }
-  response.add_header("Weir-Node", node_header(*status));
+  add_write_headers(response, *status);
   co_return response;
 }
 

@@ -47,7 +47,7 @@ Answer change(std::shared_ptr<Connection> connection, wire::GroupChange asked, s
   }
   const auto status = co_await thread->status();
   Response response = group_response(asked, outcome, status->epoch);
-  response.add_header("Weir-Node", node_header(*status));
+  add_write_headers(response, *status);
   co_return response;
 }
 
@@ -157,7 +157,7 @@ Answer remove_kafka_group(std::shared_ptr<Connection> connection, std::string na
   if (!written) { co_return to_response(written.error()); }
   const auto status = co_await thread->status();
   Response response = kafka_removal_response(*group, *written);
-  response.add_header("Weir-Node", node_header(*status));
+  add_write_headers(response, *status);
   co_return response;
 }
 
@@ -262,7 +262,7 @@ Answer group_waiting_route(std::shared_ptr<Connection> connection, SharedRequest
   const Written written = co_await write_for(*connection, plan->change, *timeout);
   if (!written) { co_return to_response(written.error()); }
   Response response = group_response(plan->change, *written, status->epoch, plan->gap);
-  response.add_header("Weir-Node", node_header(*status));
+  add_write_headers(response, *status);
   co_return response;
 }
 

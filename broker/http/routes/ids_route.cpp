@@ -90,7 +90,7 @@ Answer write_claim(std::shared_ptr<Connection> connection, SharedRequest request
   const wire::Outcome& outcome = *written;
   const auto status = co_await thread->status();
   Response response = claim_response(parsed->claim, outcome, status->epoch);
-  response.add_header("Weir-Node", node_header(*status));
+  add_write_headers(response, *status);
   co_return response;
 }
 

@@ -30,7 +30,7 @@ Response accepted(const NodeStatus& status) {
 
 Response empty_batch_response(const PublishRequest& publish, const NodeStatus& status) {
   Response response = publish_response(publish, wire::Published{}, status.epoch);
-  response.add_header("Weir-Node", node_header(status));
+  add_write_headers(response, status);
   return response;
 }
 
@@ -119,7 +119,7 @@ Answer store_publish(std::shared_ptr<Connection> connection, SharedRequest reque
     auto write = [&] { return publish_response(publish, *outcome, after->epoch); };
     response = co_await offload<Response>(*thread, std::move(write));
   }
-  response.add_header("Weir-Node", node_header(*after));
+  add_write_headers(response, *after);
   co_return response;
 }
 

@@ -135,7 +135,7 @@ Answer topics_remove_route(std::shared_ptr<Connection> connection, SharedRequest
   if (!found.next.empty()) { object.text("next", found.next); }
   object.end();
   response.body += '\n';
-  response.add_header("Weir-Durability", "quorum-disk").add_header("Weir-Node", node_header(*status));
+  add_write_headers(response, *status);
   co_return response;
 }
 

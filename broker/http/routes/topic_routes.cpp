@@ -225,7 +225,6 @@ Response topic_response(const wire::TopicChange& asked, const wire::Outcome& out
   }
   Response response = json_response({});
   response.status = changed->what == wire::TopicWhat::created ? 201 : 200;
-  response.add_header("Weir-Durability", "quorum-disk");
   if (asked.is_of_pattern() && changed->what == wire::TopicWhat::removed) {
     JsonObject(response.body)
         .text("pattern", asked.topic)
@@ -291,7 +290,7 @@ Answer change(std::shared_ptr<Connection> connection, SharedRequest request, wir
   const auto known = co_await thread->gateway().topic(asked.topic);
   const auto status = co_await thread->status();
   Response response = topic_response(asked, outcome, known, *thread);
-  response.add_header("Weir-Node", node_header(*status));
+  add_write_headers(response, *status);
   co_return response;
 }
 

@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "broker/core/ports/transaction_info.hpp"
+#include "broker/http/api/answers.hpp"
 #include "broker/http/api/publish_request.hpp"
 #include "broker/http/api/record_fields.hpp"
 #include "broker/http/message/query.hpp"
@@ -181,8 +182,9 @@ Answer transaction_abort_route(std::shared_ptr<Connection> connection, SharedReq
   if (const auto* refused = std::get_if<wire::Refused>(&*written)) {
     co_return to_response(failure_of(*refused, Retry::unsafe));
   }
+  const auto status = co_await connection->thread().status();
   Response response = json_response({});
-  response.add_header("Weir-Durability", "quorum-disk");
+  add_write_headers(response, *status);
   JsonObject object(response.body);
   append_bytes(object, "id", asked->change.transactor.id);
   object.text("state", "aborted").end();

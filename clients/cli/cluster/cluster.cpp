@@ -54,6 +54,7 @@ std::string standing_lines(const std::string& node, const Standing& standing) {
   std::string lines = standing.writes_refused.empty() ? "" : escape(node + ": " + standing.writes_refused) + "\n";
   for (const std::string& warning : standing.cluster_warnings) { lines += escape(warning) + "\n"; }
   for (const std::string& warning : standing.setting_warnings) { lines += escape(warning) + "\n"; }
+  for (const std::string& warning : standing.durability_warnings) { lines += escape(warning) + "\n"; }
   return lines;
 }
 

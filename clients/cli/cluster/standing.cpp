@@ -23,7 +23,9 @@ Standing read_standing(std::string_view cluster_json) {
   return {.cluster_id = client::text_or(*status, "cluster_id"),
           .writes_refused = client::text_or(*status, "writes_refused"),
           .cluster_warnings = warnings_in(*status, "cluster_warnings"),
-          .setting_warnings = warnings_in(*status, "setting_warnings")};
+          .setting_warnings = warnings_in(*status, "setting_warnings"),
+          .durability = client::text_or(*status, "durability"),
+          .durability_warnings = warnings_in(*status, "durability_warnings")};
 }
 
 std::string why_foreign(const Standing& node, const Standing& asked) {

@@ -13,6 +13,8 @@ struct Standing {
   std::string writes_refused = {};  ///< why; empty: they are not
   std::vector<std::string> cluster_warnings = {};
   std::vector<std::string> setting_warnings = {};
+  std::string durability = {};  ///< what an acknowledgement promises
+  std::vector<std::string> durability_warnings = {};
 };
 
 [[nodiscard]] Standing read_standing(std::string_view cluster_json);

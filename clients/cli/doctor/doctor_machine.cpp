@@ -17,6 +17,7 @@
 
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cpp/endpoint.hpp"
+#include "values/file_system.hpp"
 #include "values/secret.hpp"
 
 namespace weir::cli {
@@ -82,6 +83,10 @@ std::expected<std::vector<steady_clock::duration>, std::string> time_flushes(con
 
 Finding examine_flushes(const fs::path& folder) {
   constexpr auto kSlow = std::chrono::milliseconds(10);
+  if (values::is_in_memory(folder.string())) {
+    return {"flushes", Verdict::care,
+            folder.string() + " is in memory (tmpfs), where a power cut loses everything; put the data on a disk"};
+  }
   const auto times = time_flushes(folder);
   if (!times) {
     return {"flushes", Verdict::unknown,

@@ -335,6 +335,7 @@ Findings judge_members(const Members& members) {
   if (known.empty()) { return findings; }
   pass_on_warnings(findings, "other clusters", known, &Standing::cluster_warnings);
   pass_on_warnings(findings, "settings of members", known, &Standing::setting_warnings);
+  pass_on_warnings(findings, "durability", known, &Standing::durability_warnings);
   judge_clocks(findings, known);
   judge_versions(findings, known);
   check_each(findings, "certificates", known, "none ends soon", complain_of_certificates);
