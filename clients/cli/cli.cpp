@@ -22,6 +22,7 @@
 #include "clients/cli/cluster/health.hpp"
 #include "clients/cli/cluster/members.hpp"
 #include "clients/cli/cluster/raft.hpp"
+#include "clients/cli/command_words.hpp"
 #include "clients/cli/completion.hpp"
 #include "clients/cli/doctor/doctor.hpp"
 #include "clients/cli/events/key.hpp"
@@ -132,13 +133,6 @@ ExitCode flush_report(const CLI::App& root, ExitCode code) {
   return flushed;
 }
 
-/// The word that stands where a command was expected; empty if there is none. CLI11 says in both cases that one is
-/// missing.
-std::string unknown_command(CLI::App& root) {
-  const std::vector<std::string> words = root.remaining(true);
-  return last_verb(root).get_require_subcommand_min() == 0 || words.empty() ? std::string() : words.front();
-}
-
 }  // namespace
 
 int run(int argc, char** argv, const ServerCommands& server) {
@@ -150,12 +144,13 @@ int run(int argc, char** argv, const ServerCommands& server) {
   try {
     add_verbs(root, command, server);
     group_commands_in_help(root);
-    root.parse(argc, argv);
-  } catch (const CLI::ParseError& error) {
-    if (const std::string word = unknown_command(root); !word.empty()) {
-      say("weir: there is no command '" + escape(word) + "'; --help lists them");
+    const auto words = arrange_words(root, std::vector<std::string>(argv + std::min(argc, 1), argv + argc));
+    if (!words) {
+      say("weir: " + words.error());
       return static_cast<int>(ExitCode::usage);
     }
+    root.parse(std::vector<std::string>(words->rbegin(), words->rend()));  // CLI11 takes them from the end
+  } catch (const CLI::ParseError& error) {
     return root.exit(error) == 0 ? 0 : static_cast<int>(ExitCode::usage);
   } catch (const std::exception& error) {
     say("weir: " + escape(error.what()));

@@ -87,6 +87,17 @@ Result<T> taken(Result<T> answer) {
   return answer;
 }
 
+/// Of the response to one event, or to a body with several.
+Result<BatchPublished> results_of(const Result<HttpResponse>& response, std::string_view topic) {
+  if (!response) { return std::unexpected(response.error()); }
+  if (auto batch = decode_batch(response->body, topic)) { return batch; }
+  auto one = taken(decode_published(response->body));
+  if (!one) { return std::unexpected(std::move(one.error())); }
+  BatchPublished batch;
+  batch.add(*std::move(one));
+  return batch;
+}
+
 }  // namespace
 
 std::string events_target(std::string_view topic) {
@@ -144,14 +155,15 @@ Result<Published> Client::publish(std::string_view topic, const OutgoingEvent& e
 }
 
 Result<BatchPublished> Client::publish_body(std::string_view topic, const OutgoingEvent& event) {
-  const auto response = post(topic, event);
-  if (!response) { return std::unexpected(response.error()); }
-  if (auto batch = decode_batch(response->body, topic)) { return batch; }
-  auto one = taken(decode_published(response->body));
-  if (!one) { return std::unexpected(std::move(one.error())); }
-  BatchPublished batch;
-  batch.add(*std::move(one));
-  return batch;
+  return results_of(post(topic, event), topic);
+}
+
+Result<BatchPublished> Client::publish_expecting(std::string_view topic, const OutgoingEvent& event,
+                                                 std::uint64_t next_offset) {
+  auto request = publish_request(topic, event);
+  if (!request) { return std::unexpected(request.error()); }
+  add_parameter(request->target, "expect", std::to_string(next_offset));
+  return results_of(event.id.empty() ? ask_leader(*request) : ask_twice(*request), topic);
 }
 
 Result<BatchPublished> Client::publish_batch(std::string_view topic, std::span<const OutgoingEvent> events) {

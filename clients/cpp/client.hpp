@@ -74,6 +74,9 @@ class Client {
 
   /// The same for a content type that may hold a batch (application/x-ndjson): one result for each event.
   [[nodiscard]] Result<BatchPublished> publish_body(std::string_view topic, const OutgoingEvent& event);
+  /// Like publish_body, but only if `next_offset` is the topic's next offset. Otherwise the problem has the status 412.
+  [[nodiscard]] Result<BatchPublished> publish_expecting(std::string_view topic, const OutgoingEvent& event,
+                                                         std::uint64_t next_offset);
 
   /// Stores all events in order, or none. More than 65,536 events or 8 MiB of payload are refused with `too-large`
   /// before anything is sent. Without events, nothing is sent and the result is empty.

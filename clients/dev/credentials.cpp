@@ -110,18 +110,6 @@ Written open_folder_for_credentials(const fs::path& folder) {
   return check_private(folder, ::geteuid());
 }
 
-/// As a shell must read it to get `text` back.
-std::string shell_word(const std::string& text) {
-  const bool is_plain = std::ranges::all_of(text, [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-           std::string_view("/._-+@").contains(c);
-  });
-  if (is_plain) { return text; }
-  std::string word = "'";
-  for (const char c : text) { word += c == '\'' ? std::string("'\\''") : std::string(1, c); }
-  return escape(word + "'");
-}
-
 }  // namespace
 
 std::vector<std::string> DevCredentials::serve_flags(const std::string& node) const {

@@ -163,6 +163,17 @@ TEST(ClusterTransfer, WaitsUntilAnotherLeads) {
   EXPECT_EQ(cluster(broker, {"transfer", "n2"}).out, "n2 is already the leader\n");
 }
 
+TEST(ClusterTransfer, FailsIfAnotherMemberThanTheNamedOneLeads) {
+  FakeBroker broker([&](const FakeRequest&) {
+    broker.set_cluster(view("n1", "n2", broker.endpoint()));
+    return FakeAnswer{.status = 202, .body = "{}"};
+  });
+  broker.set_cluster(view("n1", "n1", broker.endpoint()));
+  const auto ran = cluster(broker, {"transfer", "n3"});
+  EXPECT_EQ(ran.code, 1);
+  EXPECT_THAT(ran.err, HasSubstr("n2 has won the election in place of n3"));
+}
+
 TEST(ClusterTransfer, SaysWhenNobodyTookOver) {
   FakeBroker broker([](const FakeRequest&) { return FakeAnswer{.status = 202, .body = "{}"}; });
   broker.set_cluster(view("n1", "n1", broker.endpoint()));

@@ -62,12 +62,25 @@ Decision take_revocation(wire::TokenChange& change, std::string_view body) {
   return {};
 }
 
-void append_revocation(std::string& json, std::string_view subject, const Revocation& row, std::uint64_t now_ms) {
+/// Lists and logs name principals, which are easily taken for subjects. The subject still counts as it is: backends
+/// pass on any `sub`, and a user who calls herself jwt:bob must not be able to sign bob out.
+std::string subject_warning(std::string_view subject, const TokenTable& tokens) {
+  if (subject.starts_with(kSubjectPrefix)) {
+    return "subject is the claim `sub` itself: for the user who is listed as " + std::string(subject) + ", leave out " +
+           std::string(kSubjectPrefix);
+  }
+  if (!tokens.contains(subject)) { return {}; }
+  return "this revokes only JWTs; the token of the same name works until: weir token rm " + std::string(subject);
+}
+
+void append_revocation(std::string& json, std::string_view subject, const Revocation& row, std::uint64_t now_ms,
+                       std::string_view warning = {}) {
   const bool is_banned = row.banned_until_ms > now_ms;
   JsonObject object(json);
   object.text("subject", subject).text("issued_before", format_time(row.issued_to_ms));
   object.text("until", format_time(row.until_ms)).raw("ban", is_banned ? "true" : "false");
   if (is_banned) { object.text("banned_until", format_time(row.banned_until_ms)); }
+  if (!warning.empty()) { object.text("warning", warning); }
   object.end();
 }
 
@@ -87,7 +100,8 @@ Answer change_revocation(std::shared_ptr<Connection> connection, RevocationAsked
   const Revocation* const stored = connection->thread().credentials().revoked().find(change.subject);
   if (stored != nullptr && stored->until_ms >= row.until_ms) { row = *stored; }
   Response response = json_response({});
-  append_revocation(response.body, change.subject, row, change.asked_ms);
+  const std::string warning = subject_warning(change.subject, *connection->thread().credentials().table());
+  append_revocation(response.body, change.subject, row, change.asked_ms, warning);
   response.body += '\n';
   response.status = std::get<wire::TokenChanged>(*written).what == wire::TokenWhat::created ? 201 : 200;
   co_return response;

@@ -299,7 +299,7 @@ Served serve(Call call, DescribeLogDirsRequest request) {
 Served serve(Call call, DescribeAclsRequest /*request*/) {
   DescribeAclsResponse response;
   response.error = Error::security_disabled;
-  response.text = "weir has no ACLs: rights belong to tokens (weir token list)";
+  response.text = "weir has no ACLs: rights belong to tokens (weir token ls)";
   co_return call.respond(response);
 }
 

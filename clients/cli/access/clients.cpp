@@ -122,6 +122,10 @@ ExitCode run_connection_ls(const ClientListOptions& options, const Invocation& i
     say("these are " + std::to_string(listed->rows.size()) + " of " + std::to_string(listed->total) +
         "; --count 0 lists all");
   }
+  if (listed->rows.empty() && !options.principal.empty() && !options.principal.starts_with(kUserPrefix)) {
+    say("--principal " + shell_word(options.principal) + " means a token; the user of this name is " +
+        shell_word(std::string(kUserPrefix) + options.principal));
+  }
   if (listed->unreachable.empty()) { return ExitCode::ok; }
   return refuse("the connections of " + escape(CLI::detail::join(listed->unreachable, ", ")) +
                 " are missing: no response");
@@ -147,25 +151,56 @@ ExitCode run_revocation_ls(const Invocation& invocation) {
   return ExitCode::ok;
 }
 
-/// `done`: the report for people, if the response has no body.
-ExitCode run_client_change(const Invocation& invocation, const client::HttpRequest& request, const std::string& done) {
+client::Result<client::HttpResponse> ask_for_change(const Invocation& invocation, const client::HttpRequest& request) {
   auto settings = client_options(invocation);
-  if (!settings) { return report(settings.error()); }
-  client::Client broker(*std::move(settings));
-  const auto response = broker.ask_leader(request);
+  if (!settings) { return std::unexpected(settings.error()); }
+  return client::Client(*std::move(settings)).ask_leader(request);
+}
+
+/// For a response without a body. `done`: the report for people.
+ExitCode report_removal(const Invocation& invocation, const client::Result<client::HttpResponse>& response,
+                        const std::string& done) {
   if (!response) { return report(response.error()); }
-  if (invocation.output() != Format::table) {
-    print_data(response->body.empty() ? "{}\n" : response->body);
-  } else {
-    print_data(response->body.empty() ? done + '\n' : revocations_table({response->body}));
+  print_data(invocation.output() == Format::table ? escape(done) + '\n' : "{}\n");
+  return ExitCode::ok;
+}
+
+std::string revocation_target(const std::string& subject) {
+  std::string target = "/v1/revocations";
+  client::add_parameter(target, "subject", subject);
+  return target;
+}
+
+/// The claim `sub` of a user who is named by it, or as lists show the user.
+std::string subject_of(const std::string& name) {
+  return name.starts_with(kUserPrefix) && name != kUserPrefix ? name.substr(kUserPrefix.size()) : name;
+}
+
+ExitCode run_revocation_add(const ClientListOptions& options, const Invocation& invocation) {
+  const std::string body =
+      R"({"for":)" + client::json_quoted(options.duration) + R"(,"ban":)" + (options.bans ? "true}" : "false}");
+  const auto response = ask_for_change(invocation, {.method = "PUT",
+                                                    .target = revocation_target(subject_of(options.subject)),
+                                                    .headers = {{"Content-Type", "application/json"}},
+                                                    .body = body});
+  if (!response) { return report(response.error()); }
+  print_data(invocation.output() == Format::table ? revocations_table({response->body}) : response->body);
+  if (const auto warning = client::json_string(client::json_member(response->body, "warning").value_or(""))) {
+    say("weir: " + escape(*warning));
   }
   return ExitCode::ok;
 }
 
-std::string revocation_target(const ClientListOptions& options) {
-  std::string target = "/v1/revocations";
-  client::add_parameter(target, "subject", options.subject);
-  return target;
+/// A subject that `revocation ls` shows is meant as it is, even if it looks like a principal.
+ExitCode run_revocation_rm(const ClientListOptions& options, const Invocation& invocation) {
+  const auto lift = [&invocation](const std::string& subject) {
+    return ask_for_change(invocation, {.method = "DELETE", .target = revocation_target(subject), .headers = {}});
+  };
+  const auto as_given = lift(options.subject);
+  const bool is_missing = !as_given && as_given.error().problem && as_given.error().problem->status == 404;
+  const std::string subject = is_missing ? subject_of(options.subject) : options.subject;
+  return report_removal(invocation, subject == options.subject ? as_given : lift(subject),
+                        subject + " is no longer revoked");
 }
 
 }  // namespace
@@ -188,8 +223,8 @@ void add_connections(CLI::App& parent, Invocation& invocation, ClientListOptions
   add_shared_options(*close, invocation);
   close->callback([&] {
     const std::string target = "/v1/connections/" + client::percent_encode(options.id, client::Slash::escape);
-    invocation.exit_code = run_client_change(invocation, {.method = "DELETE", .target = target, .headers = {}},
-                                             escape(options.id) + " closed");
+    const auto response = ask_for_change(invocation, {.method = "DELETE", .target = target, .headers = {}});
+    invocation.exit_code = report_removal(invocation, response, options.id + " closed");
   });
 }
 
@@ -198,29 +233,16 @@ void add_revocations(CLI::App& parent, Invocation& invocation, ClientListOptions
   auto* ls = parent.add_subcommand("ls", "List the users who are signed out or banned");
   auto* rm = parent.add_subcommand("rm", "Lift a revocation");
   for (CLI::App* verb : {add, rm}) {
-    verb->add_option("SUBJECT", options.subject, "The claim sub of the user's tokens")
+    verb->add_option("SUBJECT", options.subject, "The user: the claim sub, such as ann, or as lists show it, jwt:ann")
         ->required()
         ->check(check_not_empty, "", "");
   }
   add->add_option("--for", options.duration, "For how long, at least the life of a token: 24h")->required();
   add->add_flag("--ban", options.bans, "Refuse new tokens too");
   for (CLI::App* verb : {add, ls, rm}) { add_shared_options(*verb, invocation); }
-  add->callback([&] {
-    const std::string body =
-        R"({"for":)" + client::json_quoted(options.duration) + R"(,"ban":)" + (options.bans ? "true}" : "false}");
-    invocation.exit_code = run_client_change(invocation,
-                                             {.method = "PUT",
-                                              .target = revocation_target(options),
-                                              .headers = {{"Content-Type", "application/json"}},
-                                              .body = body},
-                                             {});
-  });
+  add->callback([&] { invocation.exit_code = run_revocation_add(options, invocation); });
   ls->callback([&] { invocation.exit_code = run_revocation_ls(invocation); });
-  rm->callback([&] {
-    invocation.exit_code =
-        run_client_change(invocation, {.method = "DELETE", .target = revocation_target(options), .headers = {}},
-                          escape(options.subject) + " is no longer revoked");
-  });
+  rm->callback([&] { invocation.exit_code = run_revocation_rm(options, invocation); });
 }
 
 }  // namespace weir::cli

@@ -11,6 +11,7 @@
 #include <boost/json/serialize.hpp>
 #include <utility>
 
+#include "clients/cli/access/clients.hpp"
 #include "clients/cli/access/token_sign.hpp"
 #include "clients/cli/base/output_file.hpp"
 #include "clients/cli/base/read.hpp"
@@ -161,6 +162,10 @@ ExitCode run_token_ls(const Invocation& invocation) {
 }
 
 ExitCode run_token_rm(const TokenOptions& options, const Invocation& invocation) {
+  if (options.name.starts_with(kUserPrefix)) {
+    return refuse(options.name + " is a user, not a token; sign the user out with: weir revocation add " +
+                  shell_word(options.name) + " --for 24h" + broker_flags(invocation));
+  }
   const auto settings = client_options(invocation);
   if (!settings) { return report(settings.error()); }
   const auto removed = client::Client(*settings).ask_leader(token_request("DELETE", options.name));

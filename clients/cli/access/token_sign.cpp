@@ -62,8 +62,13 @@ std::expected<std::string, std::string> read_jwt_secret(const std::string& path)
 }
 
 std::string claims_json(boost::json::object claims, const SignOptions& options, std::uint64_t lifetime_ms) {
-  const auto end = std::chrono::system_clock::now() + std::chrono::milliseconds(lifetime_ms);
+  const auto now = std::chrono::system_clock::now();
+  const auto end = now + std::chrono::milliseconds(lifetime_ms);
   claims["sub"] = options.subject;
+  // Without it, a token counts as older than every sign-out.
+  if (!claims.contains("iat")) {
+    claims["iat"] = std::chrono::floor<std::chrono::seconds>(now.time_since_epoch()).count();
+  }
   claims["exp"] = std::chrono::ceil<std::chrono::seconds>(end.time_since_epoch()).count();
   if (!options.issuer.empty()) { claims["iss"] = options.issuer; }
   if (!options.audience.empty()) { claims["aud"] = options.audience; }

@@ -5,6 +5,7 @@
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
+#include <algorithm>
 #include <cstdio>
 #include <optional>
 
@@ -23,15 +24,18 @@ Format Invocation::output() const {
   return format == "raw" ? Format::raw : Format::table;
 }
 
-namespace {
-
-/// Converts `500ms` or `1m` to seconds, the option's unit. A number without a unit is in seconds.
 std::string in_seconds(const std::string& text) {
   const auto ms = values::parse_span_ms(text);
   return ms ? std::to_string(static_cast<double>(*ms) / 1000) : std::string(values::bare(text));
 }
 
-}  // namespace
+std::string broker_flags(const Invocation& invocation) {
+  const auto flag = [](const std::string& name, const std::string& value) {
+    return value.empty() ? "" : " " + name + " " + shell_word(value);
+  };
+  return flag("--server", invocation.server) + flag("--ca", invocation.ca_file) +
+         flag("--token-file", invocation.token_file);
+}
 
 void add_broker_options(CLI::App& verb, Invocation& invocation) {
   // CLI11's envname() would also set this one text from the environment for every verb that was not called.
@@ -117,9 +121,26 @@ client::Result<client::Endpoint> address_of_member(const std::string& http, cons
   return client::failure(client::errc::unreachable, "its address " + http + " cannot be used from here");
 }
 
-// A failed write sets the error flag of stdout, which flush_data reads.
+namespace {
+
+bool needs_escapes(std::string_view data) {
+  return std::ranges::any_of(data, [](char c) { return static_cast<unsigned char>(c) >= 0x7F; }) &&
+         is_terminal(Stream::data);
+}
+
+}  // namespace
+
+std::string fit_for_stdout(std::string_view data) {
+  return needs_escapes(data) ? escape_in_json(data) : std::string(data);
+}
+
 void print_data(std::string_view data) {
-  static_cast<void>(std::fwrite(data.data(), 1, data.size(), stdout));
+  needs_escapes(data) ? print_raw(escape_in_json(data)) : print_raw(data);
+}
+
+// A failed write sets the error flag of stdout, which flush_data reads.
+void print_raw(std::string_view bytes) {
+  static_cast<void>(std::fwrite(bytes.data(), 1, bytes.size(), stdout));
 }
 
 ExitCode flush_data(ExitCode code) {

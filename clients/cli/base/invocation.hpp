@@ -45,6 +45,12 @@ void add_time_option(CLI::App& verb, const std::string& name, double& seconds, c
 /// For CLI11's transform(): reads a whole number. CLI11 alone takes 010 for 8, and -1 for the largest number.
 [[nodiscard]] std::string read_whole_number(std::string& text);
 
+/// For CLI11's transform(): converts `500ms` or `1m` to seconds. A number without a unit is in seconds.
+[[nodiscard]] std::string in_seconds(const std::string& text);
+
+/// The options that lead another command to the same brokers, each behind a blank, for advice.
+[[nodiscard]] std::string broker_flags(const Invocation& invocation);
+
 /// Options for the library: the servers (from the flag, the environment or what runs here), the authorities that vouch
 /// for them, the token and the time limit.
 [[nodiscard]] client::Result<client::ClientOptions> client_options(const Invocation& invocation);
@@ -52,8 +58,12 @@ void add_time_option(CLI::App& verb, const std::string& name, double& seconds, c
 /// Where a member that calls itself reachable at `http` can be asked, as `broker` was. The error says why it cannot.
 [[nodiscard]] client::Result<client::Endpoint> address_of_member(const std::string& http, const client::Client& broker);
 
-/// Writes data to stdout. `flush_data` tells whether that succeeded.
+/// Writes JSON, or text that is escaped already, to stdout. `flush_data` tells whether that succeeded.
 void print_data(std::string_view data);
+/// The same for a payload of -o raw, which keeps every byte on a terminal too.
+void print_raw(std::string_view bytes);
+/// What print_data writes: on a terminal, JSON has no character that could move the cursor or reverse text.
+[[nodiscard]] std::string fit_for_stdout(std::string_view data);
 
 /// Flushes stdout and returns `code`. If stdout cannot be written, reports that and returns `refused` in place of `ok`.
 [[nodiscard]] ExitCode flush_data(ExitCode code);

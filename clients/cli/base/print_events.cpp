@@ -8,7 +8,7 @@ namespace weir::cli {
 
 std::string event_text(const client::ReceivedEvent& event, Format format, Label label) {
   if (format == Format::table) { return event_line(event, label); }
-  return (format == Format::raw ? event.data : event.json) + "\n";
+  return (format == Format::raw ? event.data : fit_for_stdout(event.json)) + "\n";
 }
 
 client::Payload payload_for(Format format) {
@@ -23,7 +23,7 @@ PrintedPages print_pages(client::Client& broker, std::string_view pattern, clien
     wanted.limit = std::min(client::PageOptions{}.limit, left);
     const auto page = client::read(broker, pattern, wanted);
     if (!page) { return {.code = report(page.error())}; }
-    for (const client::ReceivedEvent& event : page->events) { print_data(event_text(event, format)); }
+    for (const client::ReceivedEvent& event : page->events) { print_raw(event_text(event, format)); }
     if (flush_data(ExitCode::ok) != ExitCode::ok) { return {.code = ExitCode::refused}; }
     if (page->is_last) { return {}; }
     left -= page->events.size();

@@ -10,7 +10,7 @@
 
 namespace weir::cli {
 
-/// What is printed of an event, with the line break.
+/// What is printed of an event, with the line break: for print_raw.
 [[nodiscard]] std::string event_text(const client::ReceivedEvent& event, Format format, Label label = Label::id);
 [[nodiscard]] client::Payload payload_for(Format format);
 

@@ -53,7 +53,7 @@ ExitCode get_raw(const ReadOptions& options, const Invocation& invocation) {
   const auto next = offset_header(*response, "Weir-Next");
   const bool is_other = offset ? offset != options.offset : next && next != options.offset + 1;
   if (response->status != 200 || is_other) { return no_such_offset(options, invocation, offset ? offset : next); }
-  print_data(response->body);
+  print_raw(response->body);
   return ExitCode::ok;
 }
 

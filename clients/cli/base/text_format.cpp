@@ -110,6 +110,35 @@ std::string escape(std::string_view text) {
   return out;
 }
 
+std::string escape_in_json(std::string_view json) {
+  std::string out;
+  out.reserve(json.size());
+  while (!json.empty()) {
+    const auto length = utf8_character(json);
+    const auto character = json.substr(0, std::max<std::size_t>(length, 1));
+    const char32_t point = length == 0 ? U'\uFFFD' : code_point(character);
+    if (length == 0 || (point >= 0x7F && is_unsafe(point))) {
+      out += "\\u";
+      for (const unsigned shift : {12U, 8U, 4U, 0U}) { out += kHex[(point >> shift) & 15U]; }
+    } else {
+      out += character;
+    }
+    json.remove_prefix(character.size());
+  }
+  return out;
+}
+
+std::string shell_word(std::string_view text) {
+  const bool is_plain = std::ranges::all_of(text, [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+           std::string_view("/._-+@").contains(c);
+  });
+  if (is_plain && !text.empty()) { return std::string(text); }
+  std::string word = "'";
+  for (const char c : text) { word += c == '\'' ? std::string("'\\''") : std::string(1, c); }
+  return escape(word + "'");
+}
+
 std::string milliseconds_text(std::chrono::nanoseconds time) {
   const double ms = std::chrono::duration<double, std::milli>(time).count();
   return fixed(ms, ms < 99.95 ? 1 : 0) + " ms";

@@ -17,6 +17,12 @@ namespace weir::cli {
 /// bidirectional marks and bytes that are not UTF-8 become \n, \r, \t, \xNN or \u{NNNN}.
 [[nodiscard]] std::string escape(std::string_view text);
 
+/// Writes those of these characters that JSON allows in its strings as \uNNNN, which keeps the meaning of JSON text.
+[[nodiscard]] std::string escape_in_json(std::string_view json);
+
+/// As a shell must read it to get `text` back.
+[[nodiscard]] std::string shell_word(std::string_view text);
+
 /// "0.9 ms" below 100 ms, "241 ms" from there.
 [[nodiscard]] std::string milliseconds_text(std::chrono::nanoseconds time);
 

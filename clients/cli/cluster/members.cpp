@@ -172,17 +172,22 @@ ExitCode run_remove(const MemberOptions& options, const Invocation& invocation) 
   return removed ? answer(invocation, removed->body, options.name + " is removed") : fail(removed.error());
 }
 
-/// Waits until a member other than `old_leader` leads.
-ExitCode watch_leader(Client& client, const Invocation& invocation, const std::string& old_leader) {
+/// Waits until a member other than `old_leader` leads. `wanted`: which one it must be; empty: any.
+ExitCode watch_leader(Client& client, const Invocation& invocation, const std::string& old_leader,
+                      const std::string& wanted = {}) {
   const auto deadline = client::Clock::now() + client.options().deadline;
   while (true) {
     const auto view = look(client);
     if (!view) { return report(view.error()); }
     if (!view->leader.empty() && view->leader != old_leader) {
+      if (!wanted.empty() && view->leader != wanted) {
+        return refuse(view->leader + " has won the election in place of " + wanted + "; run the command again");
+      }
       const std::string term = std::to_string(view->self.term.value_or(0));
       return answer(invocation, body_of({{"leader", view->leader}}) + "\n", view->leader + " leads in term " + term);
     }
     if (client::Clock::now() > deadline) {
+      if (view->leader.empty()) { return refuse("no member leads at the moment; see 'weir cluster status'"); }
       return refuse("'" + old_leader + "' still leads, as no other member took over; see 'weir cluster status'");
     }
     std::this_thread::sleep_for(kLook);
@@ -199,7 +204,7 @@ ExitCode run_transfer(const MemberOptions& options, const Invocation& invocation
     return answer(invocation, body_of({{"leader", before->leader}}) + "\n", options.name + " is already the leader");
   }
   const auto asked = client.ask_leader(request_of("POST", "/v1/cluster/transfer", body_of({{"to", options.name}})));
-  return asked ? watch_leader(client, invocation, before->leader) : fail(asked.error());
+  return asked ? watch_leader(client, invocation, before->leader, options.name) : fail(asked.error());
 }
 
 ExitCode run_drain(const MemberOptions& options, const Invocation& invocation) {

@@ -21,7 +21,7 @@ ExitCode run_key_get(const KeyOptions& options, const Invocation& invocation) {
   const client::Payload payload = format == Format::raw ? client::Payload::exact : client::Payload::shown;
   const auto event = client::get_key(broker, options.topic, options.key, {.linearizable = true, .payload = payload});
   if (!event) { return report(event.error()); }
-  print_data(format == Format::raw ? event->data : event_text(*event, format, Label::key));
+  print_raw(format == Format::raw ? event->data : event_text(*event, format, Label::key));
   return ExitCode::ok;
 }
 

@@ -143,15 +143,37 @@ Result<void> take_marks(client::OutgoingEvent& event, const PubOptions& options)
   return {};
 }
 
+/// The command as it was typed, changed to publish each line as JSON.
+std::string command_for_json_lines(const CLI::App& verb) {
+  std::string command = "weir pub";
+  for (const CLI::Option* option : verb.get_options()) {
+    const std::string name = option->get_name();
+    if (name == "--lines" || name == "--expect") { continue; }
+    for (const std::string& value : option->results()) {
+      if (name == "--id") {
+        command.append(" --id-template ").append(shell_word(value + "-{line}"));
+        continue;
+      }
+      if (!option->get_positional()) { command.append(" ").append(name); }
+      if (option->get_items_expected_max() > 0) { command.append(" ").append(shell_word(value)); }
+    }
+  }
+  return command + " --lines --content-type application/json";
+}
+
 /// Takes the type from the file's name if nothing else gives it. A damaged .json file is then refused; without a type
-/// the broker would store it as text.
-void take_type_from_name(client::OutgoingEvent& event, const PubOptions& options) {
-  if (!event.content_type.empty() || options.lines) { return; }
+/// the broker would store it as text. Lines stay text, or a script that retries with the same ids would get 422.
+void take_type_from_name(client::OutgoingEvent& event, const PubOptions& options, const CLI::App& verb) {
+  if (!event.content_type.empty()) { return; }
   const std::string name = values::lower(options.from_file);
-  if (name.ends_with(".json")) { event.content_type = "application/json"; }
-  if (name.ends_with(".ndjson") || name.ends_with(".jsonl")) {
-    say("weir: the whole file is one event; to publish each line, add --lines, or --content-type application/x-ndjson "
-        "if each line is an event as 'weir sub -o ndjson' prints it");
+  const bool has_json_lines = name.ends_with(".ndjson") || name.ends_with(".jsonl");
+  if (options.lines && (has_json_lines || name.ends_with(".json"))) {
+    say("weir: each line is stored as text; to store it as JSON: " + command_for_json_lines(verb));
+  } else if (has_json_lines) {
+    say("weir: the whole file is one event; to publish each line as JSON: " + command_for_json_lines(verb));
+    say("weir: for whole events, as 'weir sub -o ndjson' prints them, the type is application/x-ndjson");
+  } else if (name.ends_with(".json")) {
+    event.content_type = "application/json";
   }
 }
 
@@ -164,6 +186,11 @@ Result<void> check(const PubOptions& options) {
   }
   if (options.lines && !options.id.empty()) {
     return failure(errc::bad_argument, "--id names one event; for --lines use --id-template");
+  }
+  if (options.lines && options.expect) {
+    return failure(errc::bad_argument,
+                   "--expect guards one request, and --lines sends many; without --lines, --content-type "
+                   "application/x-ndjson stores several events together");
   }
   if (!options.lines && (!options.id_template.empty() || options.rate > 0)) {
     return failure(errc::bad_argument, "--id-template and --rate need --lines");
@@ -188,7 +215,8 @@ ExitCode publish_one(const client::OutgoingEvent& event, const PubOptions& optio
   client::Client broker(std::move(*settings));
   broker.learn_members();  // before the clock starts, so that the time shown covers only the publish
   const auto start = client::Clock::now();
-  const auto published = broker.publish_body(options.topic, event);
+  const auto published = options.expect ? broker.publish_expecting(options.topic, event, *options.expect)
+                                        : broker.publish_body(options.topic, event);
   if (!published) { return report(published.error()); }
   if (options.quiet) { return ExitCode::ok; }
   const auto took = client::Clock::now() - start;
@@ -196,13 +224,13 @@ ExitCode publish_one(const client::OutgoingEvent& event, const PubOptions& optio
   return ExitCode::ok;
 }
 
-ExitCode run_pub(const PubOptions& options, const Invocation& invocation) {
+ExitCode run_pub(const CLI::App& verb, const PubOptions& options, const Invocation& invocation) {
   if (auto checked = check(options); !checked) { return report(checked.error()); }
   auto event = shared_parts(options);
   if (!event) { return report(event.error()); }
   if (auto taken = take_schedule(*event, options); !taken) { return report(taken.error()); }
   if (auto taken = take_marks(*event, options); !taken) { return report(taken.error()); }
-  take_type_from_name(*event, options);
+  take_type_from_name(*event, options, verb);
   if (options.data && options.data != "-") {
     event->data = *options.data;
     return publish_one(*event, options, invocation);
@@ -256,6 +284,9 @@ void add_pub(CLI::App& root, Invocation& invocation, PubOptions& options) {
                  "text/csv or a file named .csv, each row is an event. With --content-type "
                  "application/x-ndjson, each "
                  "line is a whole event, as printed by sub -o ndjson");
+  verb->add_option("--expect", options.expect,
+                   "Store the event only if this is the topic's next offset; 0: only as its first. Else exit with 1")
+      ->transform(CLI::Validator(read_whole_number, ""));
   verb->add_option("--from-file", options.from_file, "Read this instead of standard input");
   verb->add_option("--id-template", options.id_template,
                    "With --lines: builds a line's id from {line} (its number, from 1) and {hash} (64-bit FNV-1a of its "
@@ -265,7 +296,7 @@ void add_pub(CLI::App& root, Invocation& invocation, PubOptions& options) {
   verb->add_flag("-q,--quiet", options.quiet, "Do not print a line per event");
   add_shared_options(*verb, invocation);
   verb->footer("Times are UTC. Put a payload that begins with '-' after '--'; '-' alone is standard input.");
-  verb->callback([&] { invocation.exit_code = run_pub(options, invocation); });
+  verb->callback([&, verb] { invocation.exit_code = run_pub(*verb, options, invocation); });
 }
 
 }  // namespace weir::cli

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -21,6 +22,7 @@ struct PubOptions {
   std::string delay;
   std::string deliver_at;
   std::string ttl;
+  std::optional<std::uint64_t> expect;  ///< the topic's next offset
   bool last = false;
   bool replace = false;
   bool lines = false;

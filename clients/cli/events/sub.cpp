@@ -31,7 +31,7 @@ class Printer {
 
   void operator()(const client::ReceivedEvent& event) {
     ++events_;
-    print_data(event_text(event, format_, label_));
+    print_raw(event_text(event, format_, label_));
   }
   void operator()(const client::Lost& lost) const {
     say("connection lost (" + escape(lost.why) + "), going on elsewhere");

@@ -141,7 +141,8 @@ void add_settings(CLI::App& verb, TopicOptions& options) {
   add("--status", options.settings.status, "200: the status of a successful publish, for senders that accept no other");
   add("--body", options.settings.body, "verbatim: a form keeps its content type");
   add("--query", options.settings.query,
-      "ignore: a publish ignores URL parameters other than access_token, such as --id, --key and --last of 'weir pub'");
+      "ignore: a publish ignores URL parameters other than access_token, such as --id, --key and --expect of 'weir "
+      "pub'");
   auto* compact = verb.add_flag("--compact", options.settings.compact,
                                 "Keep only the latest event of each key; --compact=default resets the setting");
   verb.add_flag_callback(

@@ -90,7 +90,7 @@ ExitCode run_topic_delayed(const TopicOptions& options, const Invocation& invoca
     const auto page = client::list_delayed(broker, options.topic, wanted);
     if (!page) { return report(page.error()); }
     for (const client::DelayedEvent& delayed : page->events) {
-      print_data(delayed_event_text(delayed, invocation.output()));
+      print_raw(delayed_event_text(delayed, invocation.output()));
     }
     if (flush_data(ExitCode::ok) != ExitCode::ok) { return ExitCode::refused; }
     left = page->next.empty() ? 0 : left - page->events.size();

@@ -1,0 +1,19 @@
+// Finds the command among the words of a command line, before they are parsed. Pure: no thread rule.
+#pragma once
+
+#include <expected>
+#include <string>
+#include <vector>
+
+namespace CLI {
+class App;
+}
+
+namespace weir::cli {
+
+/// Returns the words in the order that the parser expects: shared options such as --server move behind the command, and
+/// `help COMMAND` becomes `COMMAND --help`. If a word names no command, the error suggests the ones that may be meant.
+[[nodiscard]] std::expected<std::vector<std::string>, std::string> arrange_words(const CLI::App& root,
+                                                                                 const std::vector<std::string>& typed);
+
+}  // namespace weir::cli
