@@ -22,7 +22,9 @@
 #include "clients/cli/base/stop_signals.hpp"
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cpp/client.hpp"
-#include "clients/cpp/event_json.hpp"
+#include "clients/cpp/pages.hpp"
+#include "clients/cpp/topics.hpp"
+#include "values/quantity.hpp"
 #include "wire/entry_limits.hpp"
 
 namespace weir::bench {
@@ -33,7 +35,8 @@ using client::errc;
 using client::failure;
 using client::Result;
 
-constexpr std::string_view kProbeTopic = "bench/probe";
+/// At each end of a topic, to tell whose it is.
+constexpr std::uint64_t kSampledEvents = 100;
 /// Events for `sub`: five seconds at 100,000/s, or 2 s of a fast reader. Enough for a figure, few enough to wait for.
 constexpr std::uint64_t kReadEvents = 500'000;
 constexpr double kFanoutRate = 1000;
@@ -66,6 +69,7 @@ struct Command {
   std::string repeats = "0%";
   bool no_ids = false;
   bool json = false;
+  bool force = false;
 };
 
 std::string random_run() {
@@ -73,20 +77,39 @@ std::string random_run() {
   return fmt::format("{:08x}", device());
 }
 
-/// Asks the broker what its acknowledgements promise, with a publish like those that are measured.
-Result<std::string> find_durability(const Targets& targets, const std::string& run) {
-  client::HttpConnection connection(targets.server(), targets.token, targets.trust);
-  const client::HttpRequest request{.method = "POST",
-                                    .target = client::events_target(kProbeTopic) + "?id=" + run,
-                                    .headers = {{"Content-Type", "text/plain"}},
-                                    .body = run};
-  const auto answer = connection.exchange(request, client::Clock::now() + std::chrono::seconds(10));
-  if (!answer) { return failure(errc::unreachable, answer.error().text); }
-  if (answer->status != 201) {
-    return std::unexpected(
-        client::refusal("the first event", client::decode_problem(answer->status, "", answer->body)));
+/// Whether the topic has, or had, events that no benchmark has made. It is judged by its oldest and newest ones.
+Result<bool> has_foreign_events(client::Client& broker, const std::string& topic) {
+  const auto info = client::topic_info(broker, topic);
+  if (!info) {
+    // The run reports an invalid name, and a missing topic that may not be created.
+    const unsigned status = info.error().problem ? info.error().problem->status : 0;
+    if (status == 400 || status == 404) { return false; }
+    return std::unexpected(info.error());
   }
-  return std::string(answer->header("Weir-Durability"));
+  if (info->topic.delayed > 0) { return true; }
+  if (info->topic.events == 0) { return info->topic.next_offset > 0 && !topic.starts_with("bench/"); }
+  for (const client::PageOrder order : {client::PageOrder::asc, client::PageOrder::desc}) {
+    const auto page =
+        client::read(broker, topic, {.order = order, .limit = kSampledEvents, .payload = client::Payload::exact});
+    if (!page) { return std::unexpected(page.error()); }
+    if (!std::ranges::all_of(page->events, is_bench_payload, &client::ReceivedEvent::data)) { return true; }
+  }
+  return false;
+}
+
+/// Whoever names a topic for `pub` asks for events in it. The other commands sound as if they only read.
+Result<void> check_topic_is_scratch(const Command& command, const client::ClientOptions& settings) {
+  const BenchOptions& options = command.options;
+  if (options.work == Work::pub || options.stored || command.force) { return {}; }
+  client::Client broker(settings);
+  const auto is_foreign = has_foreign_events(broker, options.topic);
+  if (!is_foreign) { return std::unexpected(is_foreign.error()); }
+  if (!*is_foreign) { return {}; }
+  return failure(
+      errc::refused,
+      fmt::format("this would publish filler into {}, which is used for other events; leave --topic out, add "
+                  "--force to publish there, or only read it: weir bench sub --stored --topic {}{}",
+                  options.topic, cli::shell_word(options.topic), cli::broker_flags(command.invocation)));
 }
 
 Result<double> share_of(std::string text) {
@@ -256,10 +279,11 @@ Result<void> verdict_on(const BenchOptions& options, const Tally& tally) {
 
 /// Topics outside bench/ may hold the user's own events, so no command is offered for them.
 std::string removal_line(const BenchOptions& options, const cli::Invocation& invocation) {
-  const bool is_foreign = !options.stored && !options.topic.starts_with("bench/");
-  const std::string stay = is_foreign ? "the events stay in " + cli::escape(options.topic) + "; " : "";
-  const std::string server = invocation.server.empty() ? "" : " --server '" + invocation.server + "'";
-  return fmt::format("clean up     {}weir topic rm --match 'bench/**'{}\n", stay, server);
+  if (options.stored) { return {}; }
+  if (!options.topic.starts_with("bench/")) {
+    return "clean up     the events stay in " + cli::escape(options.topic) + "\n";
+  }
+  return "clean up     weir topic rm --match 'bench/**'" + cli::broker_flags(invocation) + "\n";
 }
 
 Result<void> measure(Command& command, Targets& targets) {
@@ -286,24 +310,36 @@ Result<void> run(const CLI::App& verb, Command& command) {
   if (auto completed = complete(verb, command); !completed) { return completed; }
   auto settings = cli::client_options(command.invocation);
   if (!settings) { return std::unexpected(std::move(settings.error())); }
-  auto targets = find_targets(std::move(*settings));
+  auto targets = find_targets(*settings);
   if (!targets) { return std::unexpected(std::move(targets.error())); }
-  auto durability = find_durability(*targets, command.options.run);
-  if (!durability) { return std::unexpected(std::move(durability.error())); }
-  targets->durability = std::move(*durability);
+  if (verb.count("--topic") > 0) {
+    settings->learning = client::Learning::off;
+    if (auto checked = check_topic_is_scratch(command, *settings); !checked) { return checked; }
+  }
+  for (const std::string& warning : targets->warnings) {
+    cli::say("weir: these figures are not those of durable writes; " + cli::escape(warning));
+  }
   return measure(command, *targets);
+}
+
+/// Converts `1KiB` to bytes. Other text stays, for the option's own check.
+std::string in_bytes(const std::string& text) {
+  const auto bytes = values::parse_size(text, values::kSizeMax);
+  return bytes ? std::to_string(*bytes) : text;
 }
 
 void add_numbers(CLI::App& verb, BenchOptions& options) {
   constexpr std::size_t kPayloadMax = std::size_t{1} << 20U;
   verb.add_option("--payload", options.payload_size,
-                  "Bytes per event; with --data json the average: 160 to 800000, 200 by default")
+                  "Size of an event, such as 1KiB; with --data json the average: 160 to 800000, 200 by default")
+      ->transform(in_bytes, "", "")
       ->check(CLI::Range(kStampSize, kPayloadMax))
       ->capture_default_str();
-  verb.add_option("--seconds", options.seconds, "How long to measure; a maximum for `sub`")
+  verb.add_option("--seconds", options.seconds, "How long to measure, such as 10 or 1m; a maximum for `sub`")
+      ->transform(cli::in_seconds, "", "")
       ->check(CLI::Range(0.1, 3'600.0))
       ->capture_default_str();
-  verb.add_option("--topic", options.topic, "The topic (default: a new one, bench/<8 hex digits>)");
+  verb.add_option("--topic", options.topic, "The topic to publish to (default: a new one, bench/<8 hex digits>)");
   if (options.work == Work::sub) {
     verb.add_option("--events", options.events,
                     "Events to publish first and then read; by default at most 256 MiB, and with --stored all")
@@ -315,6 +351,7 @@ void add_numbers(CLI::App& verb, BenchOptions& options) {
       ->transform(CLI::Validator(cli::read_whole_number, ""))
       ->capture_default_str();
   verb.add_option("--warm-up", options.warm_up_s, "Seconds to run before measuring; with --events, 0 by default")
+      ->transform(cli::in_seconds, "", "")
       ->check(CLI::Range(0.0, 600.0))
       ->capture_default_str();
   verb.add_option("--batch", options.batch, "Events per request (ndjson, bin), of at most 8 MiB together")
@@ -365,6 +402,8 @@ void add_verb(CLI::App& bench, cli::ExitCode& exit_code, Work work, const std::s
     verb->add_flag("--stored", options.stored, "Read what the topic holds already, whatever --payload and --data say");
   }
   if (work != Work::pub) {
+    auto* force = verb->add_flag("--force", command->force, "Publish to --topic even if it is used for other events");
+    if (work == Work::sub) { force->excludes("--stored"); }
     verb->add_option("--readers", options.readers, "Reading connections")
         ->check(CLI::Range(1, 10'000))
         ->capture_default_str();
@@ -382,7 +421,7 @@ void add_bench(CLI::App& root, cli::ExitCode& exit_code) {
   auto* bench = root.add_subcommand("bench", "Measure this cluster");
   bench->require_subcommand(1);
   add_verb(*bench, exit_code, Work::pub, "Measure publishing: events acknowledged per second, and their latency");
-  add_verb(*bench, exit_code, Work::sub, "Measure how fast stored events are read");
+  add_verb(*bench, exit_code, Work::sub, "Publish events, and measure how fast they are read; --stored only reads");
   add_verb(*bench, exit_code, Work::e2e, "Measure the time from sending an event to its arrival at a reader");
   add_verb(*bench, exit_code, Work::fanout, "The same as e2e with many readers");
   bench->footer(

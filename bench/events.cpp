@@ -96,6 +96,15 @@ std::optional<std::uint64_t> stamp_of(std::string_view payload) {
   return ns;
 }
 
+bool is_bench_payload(std::string_view payload) {
+  if (payload.size() >= 2 && payload.starts_with('"')) { payload = payload.substr(1, payload.size() - 2); }
+  if (!stamp_of(payload)) { return false; }
+  if (payload.starts_with(kBeforeStamp)) {
+    return payload.substr(kBeforeStamp.size() + kStampSize).starts_with(kBeforeOrder);
+  }
+  return payload.substr(kStampSize) == letters(payload.size() - kStampSize);
+}
+
 void append_members(std::string& out, const BenchEvent& event) {
   if (!event.id.empty()) { out.append(R"("id":")").append(event.id).append(R"(",)"); }
   const std::string_view quote = event.is_json() ? "" : "\"";

@@ -18,6 +18,9 @@ inline constexpr std::size_t kStampSize = 16;
 /// Returns the stamp of a payload; nothing if it does not begin with one.
 [[nodiscard]] std::optional<std::uint64_t> stamp_of(std::string_view payload);
 
+/// Whether an EventMaker has made this payload, which may be in JSON's quotes.
+[[nodiscard]] bool is_bench_payload(std::string_view payload);
+
 struct BenchEvent {
   std::string id;  ///< empty: none
   std::string body;

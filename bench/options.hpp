@@ -61,6 +61,7 @@ struct Targets {
   client::Trust trust = client::Trust();  ///< who vouches for nodes that are reached over TLS
   /// The servers that the user named, if they are not the members' own addresses. No request goes past them.
   std::vector<client::Endpoint> proxies = {};
+  std::vector<std::string> warnings = {};  ///< why acknowledged events would not survive a power cut
   [[nodiscard]] const Target& leader() const;
   /// Where the load goes: to the first proxy, or else to the leader.
   [[nodiscard]] const client::Endpoint& server() const { return proxies.empty() ? leader().http : proxies.front(); }

@@ -118,7 +118,7 @@ std::string pause_line(const BenchOptions& options, const Tally& tally) {
   return text + "\n";
 }
 
-std::string node_lines(const BenchOptions& options, const Tally& tally) {
+std::string node_lines(const BenchOptions& options, const Targets& targets, const Tally& tally) {
   std::string cpu = "cpu s/M      ";
   std::string disk = "disk         ";
   double all = 0;
@@ -133,7 +133,8 @@ std::string node_lines(const BenchOptions& options, const Tally& tally) {
     all += cost;
     ++known;
     cpu += fmt::format("{} {:.2f}  ", name, cost);
-    disk += fmt::format("{} {:.0f} flushes/s", name, per_second(use.disk_writes, use.seconds));
+    disk += fmt::format("{} {:.0f} {}/s", name, per_second(use.disk_writes, use.seconds),
+                        targets.warnings.empty() ? "flushes" : "writes");
     if (use.disk_writes > 0) {
       disk += fmt::format(" ({:.0f} events each)",
                           static_cast<double>(use.events_stored) / static_cast<double>(use.disk_writes));
@@ -210,7 +211,7 @@ std::string report_text(const BenchOptions& options, const Targets& targets, con
   }
   if (options.readers > 0) { text += rate_line("delivered", tally.delivered, options, tally.seconds) + "\n"; }
   if (options.readers > 0 && options.work != Work::sub) { text += latency_line("delivery ms", tally.delivering); }
-  return text + outcome_line(tally) + pause_line(options, tally) + node_lines(options, tally) +
+  return text + outcome_line(tally) + pause_line(options, tally) + node_lines(options, targets, tally) +
          backlog_lines(options, tally);
 }
 

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "clients/cli/cluster/standing.hpp"
+
 namespace weir::bench {
 
 namespace {
@@ -64,7 +66,12 @@ client::Result<Targets> find_targets(client::ClientOptions options) {
   if (!answer) { return std::unexpected(answer.error()); }
   const auto cluster = client::decode_cluster(answer->body);
   if (!cluster) { return std::unexpected(cluster.error()); }
-  Targets targets{.nodes = {}, .durability = {}, .token = broker.options().token, .trust = broker.trust()};
+  const cli::Standing standing = cli::read_standing(answer->body);
+  Targets targets{.nodes = {},
+                  .durability = standing.durability.empty() ? "unknown" : standing.durability,
+                  .token = broker.options().token,
+                  .trust = broker.trust(),
+                  .warnings = standing.durability_warnings};
   for (const auto& member : cluster->members) {
     if (const auto endpoint = client::parse_endpoint(member.http)) {
       targets.nodes.push_back({member.node, *endpoint, member.node == cluster->leader});

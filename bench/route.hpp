@@ -19,7 +19,7 @@ namespace weir::bench {
 /// The error for a cluster that has responded, but does not serve now.
 [[nodiscard]] client::Error unavailable(std::string text);
 
-/// Asks the servers of `options` for the members. Blocks. The durability is left empty.
+/// Asks the servers of `options` for the members. Blocks.
 [[nodiscard]] client::Result<Targets> find_targets(client::ClientOptions options);
 
 /// Follows the leader during a run. It asks on a thread of its own, so that this does not hold up what is measured.

@@ -278,6 +278,41 @@ class Options(unittest.TestCase):
         self.assertEqual(code, 1)
         self.assertIn("only 30 events could be read", words)
 
+    def test_commands_that_read_put_no_filler_among_other_events(self):
+        def next_offsets():
+            return {row["topic"]: row["next_offset"] for row in self.broker.client.get("/v1/topics").json()["topics"]}
+
+        bench_json(self, self.cluster, "pub", "--topic", "mixed", "--events", 200)
+        for topic, payload in (("orders", "{}"), ("hashes", "5e" * 32), ("mixed", "real"), ("emptied", "gone")):
+            self.assertEqual(self.broker.client.publish(topic, payload, "1").status, 201)
+        self.broker.client.request("PATCH", "/v1/topics/emptied", '{"retention":{"age":"1s"}}')
+        wait_until(lambda: not self.broker.client.get("/v1/topics/emptied").json()["events"], 30, "retention runs")
+        before = next_offsets()
+        for work, topic in zip(
+            ("e2e", "fanout", "sub", "sub", "sub"), ("orders", "orders", "hashes", "mixed", "emptied")
+        ):
+            code, out, words = bench(self.cluster, work, "--topic", topic, "--events", 5)
+            self.assertEqual((code, out), (1, ""), (work, topic, words))
+            self.assertIn("is used for other events", words)
+        advice = shlex.split(bench(self.cluster, "sub", "--topic", "orders")[2].rpartition(": weir ")[2])
+        read = subprocess.run([binary(), *advice], env=BENCH_ENVIRONMENT, capture_output=True, text=True, check=True)
+        self.assertRegex(read.stdout, r"\ndelivered +1 ")
+        self.assertNotIn("clean up", read.stdout)
+        self.assertEqual(next_offsets(), before)
+        bench_json(self, self.cluster, "e2e", "--topic", "orders", "--events", 5, "--force")
+        self.assertEqual(next_offsets(), before | {"orders": 6})
+
+    def test_a_topic_that_is_new_or_has_only_filler_may_be_named_again(self):
+        self.assertEqual(self.broker.client.request("PUT", "/v1/topics/scratch", "{}").status, 201)
+        for protocol, data in (("ws", "text"), ("bin", "json"), ("http", "text"), ("ndjson", "json")):
+            load = ["e2e", "--topic", "scratch", "--events", 3, "--protocol", protocol, "--data", data]
+            self.assertEqual(bench_json(self, self.cluster, *load)["delivered"], 3)
+
+    def test_times_and_sizes_take_units(self):
+        load = ["pub", "--events", 5, "--seconds", "1m", "--warm-up", "0s", "--payload", "1KiB"]
+        figures = bench_json(self, self.cluster, *load)
+        self.assertEqual((figures["payload"], figures["acknowledged"]), (1024, 5))
+
     def test_a_run_without_figures_says_why(self):
         for arguments, why in (
             (["pub", "--topic", "a/**", "--seconds", 3600], "--topic must be a valid name"),
