@@ -23,6 +23,9 @@
 #include "clients/dev/playground/playground.hpp"
 #include "clients/dev/ports.hpp"
 #include "clients/dev/process.hpp"
+#include "values/file_system.hpp"
+#include "values/source.hpp"
+#include "values/typed.hpp"
 
 namespace weir::cli {
 namespace {
@@ -31,6 +34,7 @@ namespace fs = std::filesystem;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
+/// The start is given up after this long without progress.
 constexpr seconds kLeaderTimeout{15};
 constexpr milliseconds kAskEvery{50};
 /// Enough for a node to hand leadership over and flush. After this it gets SIGKILL, which loses nothing acknowledged.
@@ -207,7 +211,10 @@ class DevCluster {
 
   /// An empty error means that a signal asked to stop.
   std::expected<void, std::string> wait_for_leader() {
-    const auto deadline = Clock::now() + kLeaderTimeout;
+    LeaderProbe probe(access_);
+    Leadership leader;
+    std::uint64_t progress = 0;
+    auto deadline = Clock::now() + kLeaderTimeout;
     while (Clock::now() < deadline) {
       if (signals_.wait(Clock::now() + kAskEvery) == SignalQueue::Kind::stop) { return std::unexpected(std::string{}); }
       for (std::size_t n = 0; n < file_.nodes.size(); ++n) {
@@ -219,7 +226,11 @@ class DevCluster {
       }
       restart_due();
       if (auto kept = keep_playground(); !kept) { return kept; }
-      const auto leader = look_for_leader(file_.nodes, access_);
+      leader = probe.look(file_.nodes);
+      if (const std::uint64_t now = leader.answering + leader.applied + (leader.known() ? 1 : 0); now > progress) {
+        progress = now;
+        deadline = Clock::now() + kLeaderTimeout;
+      }
       if (leader.needs_token && access_.token.empty()) {
         return std::unexpected("the data has tokens; " + std::string(kNameAToken));
       }
@@ -232,7 +243,9 @@ class DevCluster {
     if (playground_ != nullptr && !playground_->is_listening()) {
       return std::unexpected("the playground did not listen within 15 s" + last_lines(playground_->log()));
     }
-    return std::unexpected("no leader within 15 s; the last log lines of n1:" + last_lines(log_of(0)));
+    return std::unexpected(std::string(leader.known() ? "not all nodes respond" : "no leader") +
+                           " after 15 s without progress:" + leader.answers +
+                           "\nthe last log lines of n1:" + last_lines(log_of(0)));
   }
 
   void announce(const Leadership& leader) const {
@@ -243,6 +256,12 @@ class DevCluster {
     for (const auto& node : file_.nodes) { text += node.node + " http " + node.http + " raft " + node.raft + "\n"; }
     print_data(text + kafka_settings() + credentials_.commands(url));
     static_cast<void>(flush_data(ExitCode::ok));
+    if (values::is_in_memory(file_.folder.string())) {
+      say("the data is in memory (tmpfs), so no write is durable; --dir names a directory on a disk");
+    }
+    if (!values::bare(values::process_environment("WEIR_SERVER").value_or("")).empty()) {
+      say("WEIR_SERVER is set, so commands go there; for this cluster: unset WEIR_SERVER");
+    }
     say("data in " + file_.folder.string() + (file_.temporary ? ", removed at the end" : "") + "; Ctrl-C stops");
   }
 

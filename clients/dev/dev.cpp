@@ -24,6 +24,7 @@ constexpr std::chrono::seconds kElectionTimeout{15};
 constexpr std::chrono::milliseconds kAskForLeaderEvery{5};
 
 std::string role_text(const DevNode& node, const Leadership& before) {
+  if (!before.known()) { return "no leader was known"; }
   const auto term = " of term " + std::to_string(before.term);
   return (node.node == before.node ? "leader" : "follower") + term;
 }
@@ -32,9 +33,10 @@ ExitCode wait_for_next_leader(const DevFile& dev, const DevNode& killed, const L
                               const DevAccess& access) {
   const auto start = Clock::now();
   const auto line = "killed " + killed.node + " (" + role_text(killed, before) + ")";
+  LeaderProbe probe(access);
   Leadership now;
   while (Clock::now() < start + kElectionTimeout) {
-    now = look_for_leader(dev.nodes, access);
+    now = probe.look(dev.nodes);
     if (now.known() && now.term > before.term) {
       print_data(line + "; " + escape(now.node) + " leads term " + std::to_string(now.term) + " after " +
                  std::to_string(std::chrono::round<std::chrono::milliseconds>(Clock::now() - start).count()) + " ms\n");
@@ -60,7 +62,7 @@ ExitCode run_dev_kill(const DevOptions& options) {
   const auto access = access_to(**dev, options.token_file);
   if (!access) { return report(access.error()); }
   const auto& nodes = (*dev)->nodes;
-  const auto before = look_for_leader(nodes, *access);
+  const auto before = LeaderProbe(*access).look_patiently(nodes);
   if (!before.known() && before.needs_token) {
     return refuse("the nodes ask for a token; " + std::string(kNameAToken));
   }
@@ -95,6 +97,7 @@ void add_dev(CLI::App& root, ExitCode& exit_code, DevOptions& options) {
       ->transform(CLI::Validator(read_whole_number, ""))
       ->needs(kafka);
   dev->add_option("--restart-after", options.restart_after_s, "Seconds until a node that exited is restarted")
+      ->transform(in_seconds, "", "")
       ->check(CLI::Range(0.0, 3'600.0))
       ->capture_default_str();
   dev->add_flag("--verbose", options.verbose, "Write the nodes' logs to stderr, not to files next to their data");

@@ -317,6 +317,15 @@ TEST_F(DevTest, APlaygroundThatNeverListensIsNamedAsTheCause) {
   EXPECT_TRUE(nothing_left());
 }
 
+TEST_F(DevTest, NodesThatRespondSlowlyStillHaveALeader) {
+  Process dev({"dev", "--port", "0", "--restart-after", "1m"}, home_, {"BUSY_MACHINE=1", "WEIR_SERVER=elsewhere:1"});
+  ASSERT_THAT(dev.read_until("Ctrl-C stops"), HasSubstr("Ctrl-C stops"));
+  EXPECT_THAT(dev.read_until("Ctrl-C stops"), HasSubstr("WEIR_SERVER is set, so commands go there"));
+  Process kill_leader({"dev", "kill", "leader"}, home_);
+  EXPECT_EQ(kill_leader.finish(), 0);
+  EXPECT_THAT(kill_leader.read_until(""), HasSubstr("killed n1 (leader of term 1); n2 leads term 2"));
+}
+
 TEST_F(DevTest, KillWithoutADevSaysSo) {
   Process kill_leader({"dev", "kill", "leader"}, home_);
   EXPECT_EQ(kill_leader.finish(), 3);

@@ -1,10 +1,12 @@
 // The command line with a `serve` that is no broker: it answers GET /v1/cluster, and of the nodes it is told of the
 // first one alive calls itself leader, in a term that rises with the number of dead ones before it. Enough to test what
 // `weir dev` does with processes. With PLAYGROUND_HANGS in the environment, the playground never listens.
+// With BUSY_MACHINE, only a client that waits for 300 ms gets a response.
 
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -88,11 +90,14 @@ weir::cli::ExitCode serve(const Settings& settings) {
   const int raft = listen_on(settings.raft);
   ::fcntl(raft, F_SETFL, O_NONBLOCK);
   const int http = listen_on(settings.http);
+  const bool is_busy = std::getenv("BUSY_MACHINE") != nullptr;  // NOLINT(concurrency-mt-unsafe): one thread
   while (true) {
     const int client = ::accept(http, nullptr, nullptr);
     std::string request;
     char byte = 0;
     while (!request.ends_with("\r\n\r\n") && ::read(client, &byte, 1) == 1) { request += byte; }
+    pollfd gives_up{.fd = client, .events = POLLRDHUP, .revents = 0};
+    ::poll(&gives_up, 1, is_busy ? 300 : 0);
     const auto body = cluster_json(settings);
     const auto answer =
         "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body;
