@@ -7,6 +7,9 @@ set -euo pipefail
 weir=${1:-build/release/weir}
 shift $(($# > 0 ? 1 : 0))
 ready_seconds=30
+# These would lead the commands to another cluster, and the brokers to its bucket.
+elsewhere=${WEIR_SERVER:-}
+unset WEIR_SERVER WEIR_CA WEIR_TOKEN WEIR_TOKEN_FILE WEIR_CONFIG "${!WEIR_BUCKET@}"
 folder=$(mktemp -d)
 dev=''
 sub=''
@@ -57,13 +60,20 @@ wait_for() {
   done
 }
 
-http_of_leader() { "$weir" cluster status -o json --timeout 1 | jq -er '.members[] | select(.role == "leader") | .http'; }
+http_of_leader() { "$weir" cluster status -o json | jq -er '.members[] | select(.role == "leader") | .http'; }
 seen() { [ "$(wc -l <"$folder/seen")" -ge "$1" ] && grep -q missed "$folder/resumed"; }
 
 say 'Three brokers on this machine'
 echo '$ weir dev --nodes 3'
 "$weir" dev --nodes 3 "$@" >"$folder/dev" 2>&1 &
 dev=$!
+# Only these brokers are asked. Until they are up, commands would find another `weir dev`, or whatever has port 7400.
+until grep -qs 'Ctrl-C stops' "$folder/dev"; do
+  kill -0 "$dev" 2>/dev/null || { cat "$folder/dev" >&2; exit 1; }
+  sleep 0.1
+done
+WEIR_SERVER=$(awk '$2 == "http" { printf "%s,", $3 }' "$folder/dev")
+export WEIR_SERVER
 wait_for $ready_seconds 'a leader' http_of_leader
 show cluster status
 
@@ -105,9 +115,9 @@ server=$(http_of_leader)
 cat <<END
   Publish:      curl 'http://$server/v1/events/demo/hello?id=first' -d hi
   Subscribe:    new WebSocket('ws://$server/v1/events/demo/hello?from=earliest').onmessage = (m) => console.log(m.data)
-                in Node 22 or a browser's developer tools at the console; or: $weir sub '**' --from earliest
+                in Node 22 or a browser's developer tools at the console; or: $weir sub '**' --from earliest${elsewhere:+ --server $server}
   Deduplicate:  publish again with the same id, and get "duplicate":true
-  Benchmark:    $weir bench pub --seconds 2
+  Benchmark:    $weir bench pub --seconds 2${elsewhere:+ --server $server}
 
 The console: http://$server/ui/#live
 
