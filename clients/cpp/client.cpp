@@ -58,16 +58,18 @@ bool needs_json(const OutgoingEvent& event) {
   return !event.created.empty() || event.key_bytes || !event.raw_headers.empty();
 }
 
-Result<HttpRequest> json_publish_request(std::string_view topic, const OutgoingEvent& event) {
+Result<HttpRequest> json_publish_request(std::string_view topic, const OutgoingEvent& event, std::string_view expect) {
   if (auto valid = check_utf8(topic, "the topic"); !valid) { return std::unexpected(std::move(valid.error())); }
   const auto line = encode_line(event);
   if (!line) { return std::unexpected(line.error()); }
-  return json_request("POST", "/v1/batch",
-                      R"({"publish":[{"topic":)" + json_quoted(topic) + ',' + line->substr(1) + "]}");
+  std::string body = R"({"publish":[{"topic":)" + json_quoted(topic) + ',' + line->substr(1) + ']';
+  if (!expect.empty()) { body += R"(,"expect":{)" + json_quoted(topic) + R"(:{"next":)" + std::string(expect) + "}}"; }
+  return json_request("POST", "/v1/batch", body + '}');
 }
 
-Result<HttpRequest> publish_request(std::string_view topic, const OutgoingEvent& event) {
-  if (needs_json(event)) { return json_publish_request(topic, event); }
+/// `expect`: the topic's next offset; empty: any.
+Result<HttpRequest> publish_request(std::string_view topic, const OutgoingEvent& event, std::string_view expect = {}) {
+  if (needs_json(event)) { return json_publish_request(topic, event, expect); }
   if (auto valid = check_event(event, Encoding::http); !valid) { return std::unexpected(std::move(valid.error())); }
   HttpRequest request{.method = "POST", .target = events_target(topic), .headers = {}, .body = event.data};
   if (const auto schedule = schedule_query(event).value(); !schedule.empty()) { request.target += '?' + schedule; }
@@ -75,6 +77,7 @@ Result<HttpRequest> publish_request(std::string_view topic, const OutgoingEvent&
   add_parameter(request.target, "id", event.id);
   add_parameter(request.target, "source", event.source);
   add_parameter(request.target, "key", event.key);
+  add_parameter(request.target, "expect", expect);
   if (const auto type = stated_type(event); !type.empty()) { request.headers.emplace_back("Content-Type", type); }
   for (const auto& [name, value] : event.headers) { request.headers.emplace_back(wire_header(name), value); }
   return request;
@@ -160,9 +163,8 @@ Result<BatchPublished> Client::publish_body(std::string_view topic, const Outgoi
 
 Result<BatchPublished> Client::publish_expecting(std::string_view topic, const OutgoingEvent& event,
                                                  std::uint64_t next_offset) {
-  auto request = publish_request(topic, event);
+  const auto request = publish_request(topic, event, std::to_string(next_offset));
   if (!request) { return std::unexpected(request.error()); }
-  add_parameter(request->target, "expect", std::to_string(next_offset));
   return results_of(event.id.empty() ? ask_leader(*request) : ask_twice(*request), topic);
 }
 

@@ -1,8 +1,8 @@
 // Lets client_behaviour_test.py use the C++ client. driver_in_python.py lists the commands.
 //
 // `publish` and `publish_all` take a `way`, whose default is the program's argument: "body", "queue" (a
-// BatchPublisher), "batch" or "claiming". The last two take `batch_key`, `expect` (a list) and `commit` (group,
-// cursor). `page` gives a topic's `next_offset`.
+// BatchPublisher), "expecting", "batch" or "claiming". The last three take a list `expect`, and the last two
+// `batch_key` and `commit` (group, cursor). `page` gives a topic's `next_offset`.
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -140,6 +140,10 @@ class Commands {
     const std::string way = way_of(command);
     const std::string topic = text_of(command, "topic");
     if (way == "body") { return client_.value().publish_body(topic, events.at(0)); }
+    if (way == "expecting") {
+      const auto next = command.at("expect").as_array().at(0).to_number<std::uint64_t>();
+      return client_.value().publish_expecting(topic, events.at(0), next);
+    }
     if (way == "queue") {
       if (auto queued = publisher_.value().publish(topic, events); !queued) { return std::unexpected(queued.error()); }
       return publisher_->next(std::chrono::hours(1)).value().published;

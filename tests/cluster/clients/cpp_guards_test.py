@@ -12,7 +12,9 @@ from cluster import Cluster
 from programs import Driver, drivers
 
 BATCH_WAYS = ("batch", "claiming")
-WAYS = ("publish", "publish_all", "body", "queue", *BATCH_WAYS)
+WAYS = ("publish", "publish_all", "body", "queue", "expecting", *BATCH_WAYS)
+# With `created`, a single event is sent as JSON.
+FORMS = ({}, {"created": "5"})
 HOUR_MS = 3_600_000
 # Two events, of which the second has the first one's members unless it names others; and what the topic then has.
 GUARDS = [
@@ -72,6 +74,8 @@ class Guards(unittest.TestCase):
         """Returns the error, if there is one."""
         if way == "publish":
             return self.call("publish", **event).get("error")
+        if way == "expecting":
+            batch.setdefault("expect", [self.state()["next_offset"]])
         return self.call("publish_all", way=way, events=[event], commit=self.commit, **batch).get("error")
 
     def state(self):
@@ -84,8 +88,7 @@ class Guards(unittest.TestCase):
         self.assertEqual({name: state.get(name) for name in wanted}, wanted)
 
     def test_a_guard_of_an_event_holds_in_every_call(self):
-        # With `created`, a single event is sent in another form.
-        for way, (event, second, wanted), form in itertools.product(WAYS, GUARDS, ({}, {"created": "5"})):
+        for way, (event, second, wanted), form in itertools.product(WAYS, GUARDS, FORMS):
             with self.subTest(way=way, event=event, form=form):
                 self.new_topic()
                 errors = [self.publish(way, event | form | members) for members in ({}, second)]
@@ -106,6 +109,13 @@ class Guards(unittest.TestCase):
                 self.new_topic()
                 self.assertEqual([self.publish(way, {"text": "x"}, **batch) for _ in range(2)], errors)
                 self.assert_state({"events": count})
+
+    def test_the_expectation_of_one_event_holds_in_both_forms(self):
+        for form in FORMS:
+            self.new_topic()
+            errors = [self.publish("expecting", form, expect=[0]) for _ in range(2)]
+            self.assertEqual(errors, [None, "expectation-failed"])
+            self.assert_state({"events": 1})
 
     def test_a_page_says_what_to_expect_of_an_emptied_topic(self):
         self.new_topic()
