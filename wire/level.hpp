@@ -66,10 +66,11 @@ enum class Level : std::uint16_t {
   kept_usage = 7,          ///< quotas count large headers; PackAction::recount
   erased_keys = 7,         ///< TopicAction::erase_key
   escaped_ids = 7,         ///< SenderFlag::escaped_ids
+  guarded_rows = 8,        ///< idle rows and ended revocations go only when a RETAIN entry says so
 };
 
 /// The highest level that this build knows.
-inline constexpr Level kLevelKnown = Level::member_checks;
+inline constexpr Level kLevelKnown = Level::guarded_rows;
 
 [[nodiscard]] inline std::string to_string(Level level) {
   return std::to_string(static_cast<unsigned>(level));

@@ -18,7 +18,8 @@ raft::Bytes encode(const RetainEntry& entry) {
   const auto expired = entry.expired.empty() ? 0 : builder.CreateVector(entry.expired);
   const auto forgotten = entry.forgotten.empty() ? 0 : builder.CreateVector(entry.forgotten);
   builder.Finish(fbs::CreateRetainEntry(builder, entry.time_ms, builder.CreateVector(floors), entry.claims_before.value,
-                                        entry.claims_before_ms, expired, forgotten));
+                                        entry.claims_before_ms, expired, forgotten, entry.idle_as_of_ms,
+                                        entry.ended_as_of_ms));
   return release(builder);
 }
 
@@ -34,7 +35,11 @@ std::expected<RetainEntry, Error> decode_retain(const raft::Bytes& data) {
   rules.number(table->time_ms().value_or(0), "time: below 2^62");
   rules.number(table->claims_before(), "claims before: below 2^62");
   rules.number(table->claims_before_ms(), "claims before: below 2^62");
+  rules.number(table->idle_as_of_ms(), "idle as of: below 2^62");
+  rules.number(table->ended_as_of_ms(), "ended as of: below 2^62");
   RetainEntry entry;
+  entry.idle_as_of_ms = table->idle_as_of_ms();
+  entry.ended_as_of_ms = table->ended_as_of_ms();
   entry.claims_before_ms = table->claims_before_ms();
   entry.time_ms = table->time_ms().value_or(0);
   entry.claims_before = raft::Index{table->claims_before()};

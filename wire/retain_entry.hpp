@@ -30,6 +30,9 @@ struct RetainEntry {
   // --- from Level::expiry on: numbers of topics, at most kFloorsMax of each kind
   std::vector<std::uint32_t> expired = {};    ///< each is removed if it is still idle
   std::vector<std::uint32_t> forgotten = {};  ///< each loses its row if it is still expired
+  // --- from Level::guarded_rows on: an entry with the first removes a few of these rows, and nothing else
+  std::uint64_t idle_as_of_ms = 0;   ///< Kafka's groups, producers and transactional ids whose time was over by then
+  std::uint64_t ended_as_of_ms = 0;  ///< revocations that had ended by then
   friend bool operator==(const RetainEntry&, const RetainEntry&) = default;
 };
 /// The most floors that one entry raises. Further ones follow in the next entry.

@@ -77,7 +77,7 @@ struct TokenChange {
   bool in_url = false;           ///< it is accepted as `?access_token=`
   PublishRate rate{};
   std::string subject{};       ///< of a revocation
-  std::uint64_t asked_ms = 0;  ///< of a revocation, by the clock of the node that was asked
+  std::uint64_t asked_ms = 0;  ///< of a revocation, by the cluster's time
   friend bool operator==(const TokenChange&, const TokenChange&) = default;
 
   [[nodiscard]] bool is_revocation() const { return action >= TokenAction::revoke; }

@@ -31,6 +31,7 @@
 #include "broker/runtime/clock.hpp"
 #include "broker/runtime/turn_end.hpp"
 #include "broker/runtime/turn_times.hpp"
+#include "broker/runtime/wall_clock.hpp"
 #include "broker/runtime/web_address.hpp"
 #include "broker/s3/s3_client.hpp"
 #include "broker/service/gateway.hpp"
@@ -262,6 +263,7 @@ void App::build_node() {
   events.revoked = [this](const RevokedSubjects& revoked) { ports_->service().set_revoked(revoked); };
   events.senders = [this](const std::shared_ptr<const SenderTable>& table) { ports_->service().set_senders(table); };
   events.kafka_configs = [this](const auto& table) { ports_->service().set_kafka_configs(table); };
+  events.cluster_time = set_cluster_time;
   events.unsettled = [this] { asio::post(core_.context, [this] { node_->settle(); }); };
   auto founding = [this](std::string cluster_id, raft::Entry entry, Disk::WriteDone done) {
     log_.info("beginning the log of the cluster", {{"cluster", cluster_id}});

@@ -127,7 +127,11 @@ void Node::happened(const raft::Event& event) {
   } else if (std::holds_alternative<raft::MessageRefused>(event)) {
     ++counters_.messages_refused;
   }
-  if (parts_->replica.raft().leader() != raft::kNobody) { catch_up(); }
+  if (const raft::NodeId known = parts_->replica.raft().leader(); known != raft::kNobody) {
+    parts_->log_time.leader_is(known);
+    parts_->life.cluster_time_is(parts_->log_time.cluster_ms(clock_));
+    catch_up();
+  }
   parts_->life.happened(event);
 }
 

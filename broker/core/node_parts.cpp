@@ -50,7 +50,8 @@ Node::Parts::Parts(Node& node, NodeConfig config, storage::Identity identity, ra
 }
 
 std::string Node::Parts::why_writes_refused() {
-  return agreement.digest().dispute() ? agreement.dispute_text() : formation.other_clusters().why_writes_refused();
+  if (agreement.digest().dispute()) { return agreement.dispute_text(); }
+  return log_time.status().is_unset ? std::string(kClockUnset) : formation.other_clusters().why_writes_refused();
 }
 
 void Node::Parts::keep_as_others_would() {

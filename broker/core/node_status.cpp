@@ -55,7 +55,8 @@ NodeStatus Node::status() const {
   status.compared_index = parts_->agreement.digest().compared_index();
   status.level = parts_->levels.status();
   status.writes_refused = parts_->why_writes_refused();
-  status.warnings.is_second_cluster = !status.writes_refused.empty() && !parts_->agreement.digest().dispute();
+  status.warnings.is_second_cluster =
+      !status.writes_refused.empty() && !parts_->agreement.digest().dispute() && !parts_->log_time.status().is_unset;
   status.warnings.other_clusters = parts_->formation.other_clusters().warnings();
   status.warnings.settings = parts_->chores.settings.warnings();
   status.warnings.durability = parts_->chores.settings.durability_warnings();

@@ -7,6 +7,7 @@
 #include "broker/core/groups/dead_letter_writer.hpp"
 #include "broker/core/node_parts.hpp"
 #include "broker/core/writing/expiry_proposals.hpp"
+#include "broker/core/writing/idle_row_proposals.hpp"
 
 namespace weir::broker {
 namespace {
@@ -71,6 +72,7 @@ void Node::Parts::list_tasks(Node& node, Disk& disk, const Clock& clock) {
   tasks.add(chores.retention, kEverySecond, DependsOn::role);
   tasks.add(std::make_unique<ExpiryProposals>(chores.settings, state, replica, log_time, clock), kEvery200Ms,
             DependsOn::role);
+  tasks.add(std::make_unique<IdleRowProposals>(state, replica, log_time, clock), kEverySecond, DependsOn::role);
   tasks.add(std::make_unique<KeyExpiry>(chores.settings, state, replica, log_time, clock, own_write(node)), kEvery50Ms,
             DependsOn::role);
   tasks.add(std::make_unique<DeadLetterWriter>(state, replica, fetching.log, log_time, clock, life, own_write(node)),

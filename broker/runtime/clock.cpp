@@ -36,12 +36,17 @@ const Skew* find_skew() {
 
 }  // namespace
 
-std::uint64_t SystemClock::wall_ms() const {
+std::uint64_t machine_clock_ms() {
   static const Skew* const skew = find_skew();
   const auto since_epoch = std::chrono::system_clock::now().time_since_epoch();
   const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(since_epoch).count() +
                   (skew == nullptr ? 0 : skew->load(std::memory_order_relaxed));
   return ms > 0 ? static_cast<std::uint64_t>(ms) : 0;
+}
+
+std::uint64_t SystemClock::wall_ms() const {
+  const std::uint64_t ms = machine_clock_ms();
+  return ms < kEarliestWallMs ? 0 : ms;
 }
 
 std::uint64_t SystemClock::steady_us() const {

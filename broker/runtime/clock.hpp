@@ -6,6 +6,10 @@
 
 namespace weir::broker {
 
+/// What the wall clock shows, right or wrong. Only for what this machine's clock decides anyway, such as the validity
+/// of certificates. All else goes by wall_clock_ms().
+[[nodiscard]] std::uint64_t machine_clock_ms();
+
 class SystemClock final : public Clock {
  public:
   [[nodiscard]] std::uint64_t wall_ms() const override;

@@ -4,8 +4,8 @@
 
 #include <utility>
 
+#include "broker/runtime/clock.hpp"
 #include "broker/runtime/time_text.hpp"
-#include "broker/runtime/wall_clock.hpp"
 
 namespace weir::broker {
 
@@ -38,7 +38,7 @@ bool ReloadedCredential::look() {
       logged_fault_ = done.error();
     }
   }
-  const std::string notice = end_notice(end_s(), wall_clock_ms() / 1000, source_.name);
+  const std::string notice = end_notice(end_s(), machine_clock_ms() / 1000, source_.name);
   if (!notice.empty() && notice != logged_end_) { warn(notice, "no newer one was found in " + source_.file); }
   logged_end_ = notice;
   return is_another;
@@ -54,7 +54,7 @@ bool ReloadedCredential::read_again() {
 }
 
 std::string ReloadedCredential::complaint() const {
-  const bool is_early = wall_clock_ms() / 1000 < report_.begin_s;
+  const bool is_early = machine_clock_ms() / 1000 < report_.begin_s;
   return is_early || !report_.defect.empty() ? why_refused(report_) : report_.remark;
 }
 
@@ -73,7 +73,7 @@ std::vector<ReloadedCredential::Stamp> ReloadedCredential::stamps() const {
 
 /// Empty if peers accept the certificate at this moment.
 std::string ReloadedCredential::why_refused(const tls::CertificateReport& report) const {
-  if (!report.defect.empty() || report.is_valid_at(wall_clock_ms() / 1000)) { return report.defect; }
+  if (!report.defect.empty() || report.is_valid_at(machine_clock_ms() / 1000)) { return report.defect; }
   return "the certificate in " + source_.file + " is valid only from " + format_time(report.begin_s * 1000) + " to " +
          format_time(report.end_s * 1000) + "; renew it, or correct this machine's clock";
 }

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <system_error>
 
-#include "broker/runtime/wall_clock.hpp"
+#include "broker/runtime/clock.hpp"
 #include "storage/thread_start.hpp"
 #include "values/time.hpp"
 
@@ -24,7 +24,7 @@ constexpr milliseconds kRenewalPauseMax{3'600'000};
 /// Half of what is left of the key, so that the issuer may be down for the other half. nullopt: it has expired.
 std::optional<milliseconds> pause_after(const IssuedKey& key) {
   if (!key.expires_ms) { return kRenewalPauseMax; }
-  const std::uint64_t now_ms = wall_clock_ms();
+  const std::uint64_t now_ms = machine_clock_ms();
   if (*key.expires_ms <= now_ms) { return std::nullopt; }
   return std::min(milliseconds(static_cast<std::int64_t>((*key.expires_ms - now_ms) / 2)), kRenewalPauseMax);
 }

@@ -40,6 +40,7 @@ constexpr std::array kFeatureRows{
     FeatureRow{Feature::lost_objects, "lost_objects", 40, FeatureKind::other, Feature::bucket},
     FeatureRow{Feature::swapped_bucket, "swapped_bucket", 20, FeatureKind::other, Feature::bucket},
     FeatureRow{Feature::limping, "limping", 60},
+    FeatureRow{Feature::wrong_clocks, "wrong_clocks", 30},
     FeatureRow{Feature::disk_images, "disk_images", 50},
     FeatureRow{Feature::topic_changes, "topic_changes", 75},
     FeatureRow{Feature::delays, "delays", 65},

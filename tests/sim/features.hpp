@@ -32,7 +32,8 @@ enum class Feature : std::uint8_t {
   lost_objects,
   swapped_bucket,  ///< it is replaced by an empty one
   // --- hardware
-  limping,  ///< before the run, a cluster of its own lives with slow disks, thin links and a one-way fault
+  limping,       ///< before the run, a cluster of its own lives with slow disks, thin links and a one-way fault
+  wrong_clocks,  ///< before the run, a cluster of its own starts with wrong clocks, and is off for a month
   // --- operators
   disk_images,  ///< images of the members' disks are booted
   // --- clients

@@ -22,6 +22,7 @@ class SimClock final : public broker::Clock {
   explicit SimClock(const Timeline& timeline) : timeline_(timeline) {}
 
   [[nodiscard]] std::uint64_t wall_ms() const override {
+    if (is_unset_) { return 0; }
     return static_cast<std::uint64_t>(static_cast<std::int64_t>(kWallStartMs + timeline_.now_us() / 1000) +
                                       wall_offset_ms_ + glitch_ms_);
   }
@@ -44,8 +45,11 @@ class SimClock final : public broker::Clock {
   /// 0 ends it.
   void set_glitch(std::int64_t ms) {
     glitch_ms_ = ms;
+    is_unset_ = false;
     set_wall(wall_offset_ms_);
   }
+  /// As on a machine without a battery. The next set_glitch() sets it.
+  void unset() { is_unset_ = true; }
   [[nodiscard]] bool has_glitch() const { return glitch_ms_ != 0; }
   /// Call only while the process is not running: within one process, the steady clock must not step.
   void set_rate(std::uint32_t per_mille) {
@@ -63,6 +67,7 @@ class SimClock final : public broker::Clock {
   const Timeline& timeline_;
   std::int64_t wall_offset_ms_ = 0;
   std::int64_t glitch_ms_ = 0;
+  bool is_unset_ = false;
   std::uint64_t suspended_us_ = 0;
   std::uint32_t rate_per_mille_ = 1000;
   std::int64_t offset_max_ms_ = 0;

@@ -17,6 +17,7 @@
 #include "tests/sim/sim_bucket.hpp"
 #include "tests/sim/sim_network.hpp"
 #include "tests/sim/sim_node.hpp"
+#include "tests/sim/wrong_clocks.hpp"
 
 namespace weir::sim {
 namespace {
@@ -189,6 +190,9 @@ Result Simulation::run() {
   if (odd_member_) { odd_member_->start(); }
   if (has(Feature::limping) && world_.settings.mistake == Mistake::none) {
     if (auto found = Limping(world_.settings).run(); !found.empty()) { world_.checkers->verdict.fail(found); }
+  }
+  if (has(Feature::wrong_clocks) && world_.settings.mistake == Mistake::none) {
+    if (auto found = WrongClocks(world_.settings).run(); !found.empty()) { world_.checkers->verdict.fail(found); }
   }
   run_faults();
   if (world_.checkers->verdict.holds()) { run_healed(); }

@@ -1,4 +1,5 @@
-// Lets LogTime look for jumps of the clock, and logs when trouble with it begins and ends. Runs on the core strand.
+// Lets LogTime look for jumps of the clock, logs when trouble with it begins and ends, and passes the cluster's time
+// on. Runs on the core strand.
 #pragma once
 
 #include "broker/core/consensus/life.hpp"

@@ -50,6 +50,10 @@ void Life::revoked_are(const RevokedSubjects& revoked) const {
   if (events_.revoked) { events_.revoked(revoked); }
 }
 
+void Life::cluster_time_is(std::optional<std::uint64_t> ms) const {
+  if (events_.cluster_time) { events_.cluster_time(ms); }
+}
+
 void Life::senders_are(const Senders& senders) {
   if (!events_.senders || senders_ == senders.table() || (!senders_ && senders.empty())) { return; }
   senders_ = senders.table();

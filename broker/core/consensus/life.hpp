@@ -3,8 +3,10 @@
 // Runs on the core strand.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -46,6 +48,8 @@ struct NodeEvents {
   std::function<void(std::shared_ptr<const SenderTable>)> senders = {};
   /// Kafka's configs of topics, likewise.
   std::function<void(std::shared_ptr<const KafkaConfigTable>)> kafka_configs = {};
+  /// The cluster's time (LogTime::cluster_ms): with every tick, and as soon as a leader is known.
+  std::function<void(std::optional<std::uint64_t>)> cluster_time = {};
   /// A write is waiting, or long work has more steps: call Node::settle() soon, but not from this callback. Writes that
   /// arrive until then share a log entry and its flush. Required.
   std::function<void()> unsettled = {};
@@ -85,6 +89,7 @@ class Life {
   // --- for those who serve clients
   void tokens_are(const Tokens& tokens) const;
   void revoked_are(const RevokedSubjects& revoked) const;
+  void cluster_time_is(std::optional<std::uint64_t> ms) const;
   /// Passes them on if they have changed.
   void senders_are(const Senders& senders);
   void kafka_configs_are(const std::shared_ptr<const KafkaConfigTable>& configs);

@@ -242,7 +242,8 @@ void Replica::send(std::vector<raft::Message> messages) {
       if (reply != nullptr && reply->answer == raft::AppendAnswer::matched) {
         acknowledgement_ = Acknowledgement{.message = message, .sent_us = clock_.steady_us()};
       }
-      message.wall_clock_ms = log_time_.own_clock_ms(clock_);
+      const auto cluster_ms = leads() ? log_time_.cluster_ms(clock_) : std::nullopt;
+      message.wall_clock_ms = cluster_ms ? *cluster_ms : log_time_.own_clock_ms(clock_);
       hooks_.stamp(message);
       if (const auto& observer = life_.observer()) { observer->sends(message); }
       const raft::NodeId to = message.to;

@@ -180,7 +180,9 @@ void Tiering::add_bucket(Purged& purged) const {
   if (!archive_) { return; }
   const BucketLimits& limits = link_.limits();
   const std::uint64_t margin_ms = std::clamp(limits.delete_after_ms, kLetGoMarginMinMs, kLetGoMarginMs);
-  purged.bucket_by_ms = node_.clock.wall_ms() + Archive::state_pause_ms(limits) + limits.delete_after_ms + margin_ms;
+  const std::uint64_t now_ms =
+      node_.log_time.cluster_ms(node_.clock).value_or(node_.log_time.own_clock_ms(node_.clock));
+  purged.bucket_by_ms = now_ms + Archive::state_pause_ms(limits) + limits.delete_after_ms + margin_ms;
 }
 
 void Tiering::give_up_pack(std::uint64_t number, GiveUp how, GiveUpDone done) {

@@ -15,6 +15,8 @@ constexpr std::uint32_t kStagedWriteTimeoutMs = 5'000;
 constexpr std::uint64_t kRoundPauseUs = 100'000;
 constexpr std::uint64_t kStuckNoticeEveryUs = 60'000'000;
 constexpr std::size_t kAbortsAtOnce = 64;
+/// After a leap of log time, all transactions may look overdue. Those beyond this many wait for the earlier ones.
+constexpr std::size_t kDeadlineLooks = 1024;
 
 }  // namespace
 
@@ -42,9 +44,16 @@ void TransactionWriter::abort_overdue() {
   const TransactionalId::Index& ids = state_.tables().transactional_ids.index();
   if (ids.deadlines.empty() || aborting_ > 0 || !may_write()) { return; }
   std::vector<wire::Transactor> overdue;
+  const std::uint64_t now = now_ms();
+  const std::vector<TimeLeap> leaps = node_.log_time.leaps();
+  std::size_t looks = kDeadlineLooks;
   for (const auto& [deadline_ms, number] : ids.deadlines) {
-    if (deadline_ms >= now_ms() || overdue.size() == kAbortsAtOnce) { break; }
-    overdue.push_back({.id = ids.active.at(number), .observed = number});
+    if (deadline_ms >= now || overdue.size() == kAbortsAtOnce || looks-- == 0) { break; }
+    const std::string& id = ids.active.at(number);
+    const TransactionalId& row = *state_.tables().transactional_ids.find(id);
+    if (now - row.since_ms > age_in_log_time(row.timeout_ms, leaps)) {
+      overdue.push_back({.id = id, .observed = number});
+    }
   }
   aborting_ = overdue.size();
   for (wire::Transactor& each : overdue) {

@@ -160,12 +160,15 @@ class PeerNetwork {
 
 /// How long a jump of the clock must last before log time follows it: long enough for a time daemon or an alerted
 /// operator to take it back. A virtual machine that was paused gives its events times that are too early for as long.
+/// It is also the grace after a start, in which a wrong clock can be corrected before it deletes anything.
 inline constexpr std::uint64_t kClockJumpHoldMs = 600'000;
+/// The start of 2025, when there was no build of weir yet. A clock that shows an earlier time was never set.
+inline constexpr std::uint64_t kEarliestWallMs = 1'735'689'600'000;
 
 class Clock {
  public:
   virtual ~Clock() = default;
-  [[nodiscard]] virtual std::uint64_t wall_ms() const = 0;    ///< ms since 1970; may jump
+  [[nodiscard]] virtual std::uint64_t wall_ms() const = 0;    ///< ms since 1970; may jump; 0 = the clock is not set
   [[nodiscard]] virtual std::uint64_t steady_us() const = 0;  ///< microseconds; never goes back
   /// The same, but it also counts the time for which the machine was suspended.
   [[nodiscard]] virtual std::uint64_t uptime_us() const { return steady_us(); }

@@ -117,7 +117,12 @@ struct ClockStatus {
   std::uint64_t jump_ms = 0;        ///< the clock has jumped ahead by this much, and log time ignores that
   std::uint64_t follows_in_ms = 0;  ///< for so much longer
   std::uint64_t log_ahead_ms = 0;   ///< log time is ahead of the clock
+  bool is_unset = false;            ///< it has not been set since the start, nor has any that the node knows of
 };
+/// Events would get times that are too early, and look old once the clock is set.
+inline constexpr std::string_view kClockUnset =
+    "this node's clock shows a time before 2025, and no other member has told it the time: writes are refused until "
+    "the clock is set";
 /// For the log and /readyz. Empty without that trouble.
 [[nodiscard]] std::string jump_warning(const ClockStatus& clock);
 [[nodiscard]] std::string log_ahead_warning(const ClockStatus& clock);

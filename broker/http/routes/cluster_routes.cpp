@@ -8,7 +8,7 @@
 #include "broker/http/routes/member_call.hpp"
 #include "broker/http/routes/member_figures.hpp"
 #include "broker/http/routes/route_parts.hpp"
-#include "broker/runtime/wall_clock.hpp"
+#include "broker/runtime/clock.hpp"
 #include "broker/service/metrics/scrape.hpp"
 #include "values/typed.hpp"
 
@@ -84,9 +84,9 @@ Answer ready_route(std::shared_ptr<Connection> connection, SharedRequest /*reque
   const NodeStatus status = co_await thread->gateway().status();
   if (!connection->visitor().is_admitted()) { co_return bare_ready_response(status); }
   std::vector<std::string> warnings = thread->server().config.warnings;
-  std::string end = end_notice(thread->metrics().certificate_end_s, wall_clock_ms() / 1000);
+  std::string end = end_notice(thread->metrics().certificate_end_s, machine_clock_ms() / 1000);
   if (!end.empty()) { warnings.push_back(std::move(end)); }
-  end = end_notice(thread->metrics().member_certificate_end_s, wall_clock_ms() / 1000, kMembersCertificate);
+  end = end_notice(thread->metrics().member_certificate_end_s, machine_clock_ms() / 1000, kMembersCertificate);
   if (!end.empty()) { warnings.push_back(std::move(end)); }
   if (const std::string& keys = thread->credentials().jwt().key_server_warning; !keys.empty()) {
     warnings.push_back(keys);

@@ -21,6 +21,7 @@ constexpr std::uint64_t kRevokedForMsMax = std::uint64_t{10} * 366 * 24 * 60 * 6
 struct RevocationAsked {
   wire::TokenChange change;
   std::uint32_t timeout_ms = 0;
+  std::uint64_t for_ms = 0;  ///< 0 for a lift
 };
 
 std::expected<RevocationAsked, Failure> parse_subject(const Request& request, const HttpLimits& limits) {
@@ -35,11 +36,11 @@ std::expected<RevocationAsked, Failure> parse_subject(const Request& request, co
   RevocationAsked asked{.change = {.name = std::string(wire::kRevocationName), .action = wire::TokenAction::lift},
                         .timeout_ms = *timeout};
   asked.change.subject = subject;
-  asked.change.asked_ms = wall_clock_ms();
   return asked;
 }
 
-Decision take_revocation(wire::TokenChange& change, std::string_view body) {
+Decision take_revocation(RevocationAsked& asked, std::string_view body) {
+  wire::TokenChange& change = asked.change;
   const auto members = members_of_body(body, 1);
   if (!members) { return refuse(members.error()); }
   change.action = wire::TokenAction::revoke;
@@ -49,7 +50,7 @@ Decision take_revocation(wire::TokenChange& change, std::string_view body) {
       if (!ms || *ms == 0 || *ms > kRevokedForMsMax) {
         return refuse("'for' must be a duration such as \"24h\", up to ten years");
       }
-      change.expires_ms = change.asked_ms + *ms;
+      asked.for_ms = *ms;
     } else if (name != "ban") {
       return refuse("a revocation has only 'for' and 'ban'");
     } else if (json_kind(value) != JsonKind::boolean) {
@@ -58,7 +59,7 @@ Decision take_revocation(wire::TokenChange& change, std::string_view body) {
       change.action = value == "true" ? wire::TokenAction::ban : wire::TokenAction::revoke;
     }
   }
-  if (change.expires_ms == 0) { return refuse(R"(say for how long, at least the life of a token: {"for":"24h"})"); }
+  if (asked.for_ms == 0) { return refuse(R"(say for how long, at least the life of a token: {"for":"24h"})"); }
   return {};
 }
 
@@ -86,6 +87,12 @@ void append_revocation(std::string& json, std::string_view subject, const Revoca
 
 /// Lets this node catch up, so that the next request to it sees the change.
 Answer change_revocation(std::shared_ptr<Connection> connection, RevocationAsked asked) {
+  // Only a node that has heard from its leader knows the cluster's time.
+  const auto passed = co_await pass_barrier(connection->thread_ptr(), asked.timeout_ms);
+  if (!passed) { co_return to_response(passed.error()); }
+  asked.change.asked_ms = wall_clock_ms();
+  if (asked.change.asked_ms == 0) { co_return to_response(unfit(std::string(kClockUnset))); }
+  if (asked.for_ms != 0) { asked.change.expires_ms = asked.change.asked_ms + asked.for_ms; }
   const Written written = co_await write_for(*connection, asked.change, asked.timeout_ms);
   if (!written) { co_return to_response(written.error()); }
   if (const auto* refused = std::get_if<wire::Refused>(&*written)) {
@@ -110,9 +117,7 @@ Answer change_revocation(std::shared_ptr<Connection> connection, RevocationAsked
 Answer revocation_put_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   auto asked = parse_subject(*request, connection->thread().limits());
   if (!asked) { co_return to_response(asked.error()); }
-  if (const auto taken = take_revocation(asked->change, request->body); !taken) {
-    co_return to_response(taken.error());
-  }
+  if (const auto taken = take_revocation(*asked, request->body); !taken) { co_return to_response(taken.error()); }
   co_return co_await change_revocation(connection, *asked);
 }
 

@@ -10,8 +10,9 @@ namespace {
 
 static_assert(values::kTokenNameBytesMax == wire::kTokenNameBytesMax);
 
+/// At time 0 the node does not know the time, so any token that expires may have done so.
 bool is_over(std::uint64_t expires_ms, std::uint64_t now_ms) {
-  return expires_ms != 0 && expires_ms <= now_ms;
+  return expires_ms != 0 && (expires_ms <= now_ms || now_ms == 0);
 }
 
 }  // namespace
@@ -49,7 +50,7 @@ void Credentials::set_jwt(JwtRules jwt, KeyRequest request_key) {
 Caller Credentials::owner_of(std::string_view token, std::uint64_t now_ms) const {
   if (is_jwt(token)) {
     const Caller signed_in = verify_jwt(token, jwt_, now_ms).value_or(nullptr);
-    return signed_in && !is_revoked(*signed_in, now_ms) ? signed_in : nullptr;
+    return signed_in && now_ms != 0 && !is_revoked(*signed_in, now_ms) ? signed_in : nullptr;
   }
   constexpr wire::TokenDigest kNobodys{};
   const auto name = values::token_name(token);
@@ -73,6 +74,11 @@ Caller Credentials::owner_of(std::string_view token, std::uint64_t now_ms) const
 
 Failure Credentials::refusal_of(std::string_view token, std::uint64_t now_ms) const {
   if (token.empty()) { return unauthenticated(); }
+  // At time 1 no token has expired, so this only checks the secret.
+  const Caller owner = is_jwt(token) ? nullptr : owner_of(token, 1);
+  if (now_ms == 0 && (is_jwt(token) || owner)) {
+    return behind("this node's clock is not set, so it cannot tell whether the token has expired; retry");
+  }
   if (is_jwt(token)) {
     if (const auto id = unknown_key_id(token, jwt_); id && request_key_ && request_key_(*id)) {
       return behind("this node has not fetched the key of the signed token yet; retry");
@@ -80,8 +86,6 @@ Failure Credentials::refusal_of(std::string_view token, std::uint64_t now_ms) co
     auto verified = verify_jwt(token, jwt_, now_ms);
     return verified ? lapse_of(**verified, now_ms) : std::move(verified.error());
   }
-  // At time 0 no token has expired, so this only checks the secret.
-  const Caller owner = owner_of(token, 0);
   return owner && is_over(owner->expires_ms, now_ms) ? expired_token(owner->expires_ms) : invalid_token();
 }
 

@@ -42,7 +42,7 @@ void add_node(MetricsText& out, const NodeStatus& status) {
   gauge("weir_digest_compared_index", "Log index at which the members' data was last compared.",
         status.compared_index.value);
   gauge("weir_digest_dispute", "1 while the members' data differ without a majority: writes are refused.",
-        status.writes_refused.empty() || status.warnings.is_second_cluster ? 0 : 1);
+        status.writes_refused.empty() || status.warnings.is_second_cluster || status.warnings.clock.is_unset ? 0 : 1);
   gauge("weir_second_cluster", "1 while this lone voter refuses writes because of another cluster.",
         status.warnings.is_second_cluster ? 1 : 0);
   gauge("weir_setting_warnings", "Settings that differ between members, or do not fit the cluster.",

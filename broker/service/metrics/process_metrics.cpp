@@ -11,7 +11,7 @@
 #include <system_error>
 #include <vector>
 
-#include "broker/runtime/wall_clock.hpp"
+#include "broker/runtime/clock.hpp"
 
 namespace weir::broker {
 
@@ -69,7 +69,7 @@ void add_process(MetricsText& out, std::uint64_t start_time_ms) {
   if (::getrlimit(RLIMIT_NOFILE, &limit) == 0) {
     out.gauge("process_max_fds", "Limit of open file descriptors.", limit.rlim_cur);
   }
-  out.gauge_seconds("weir_clock_seconds", "Clock of this machine, in Unix time.", wall_clock_ms() * 1000);
+  out.gauge_seconds("weir_clock_seconds", "Clock of this machine, in Unix time.", machine_clock_ms() * 1000);
 }
 
 void add_disk_room(MetricsText& out, const std::string& folder) {

@@ -4,8 +4,6 @@ log that nobody takes."""
 
 import random
 import socket
-import struct
-import subprocess
 import sys
 import threading
 import time
@@ -18,47 +16,9 @@ import skips
 from broker_client import LOOPBACK
 from cluster import TIME_FACTOR, Cluster, free_ports, wait_until
 from workload import Publisher, check_stored_once
+from wrong_clock import clocks_of
 
 TOPIC = "orders/new"
-
-# Adds the seconds in a file to the time of day of one process. Timers, which must not depend on it, stay as they are.
-CLOCK = r"""
-#define _GNU_SOURCE
-#include <fcntl.h>
-#include <stdlib.h>
-#include <sys/mman.h>
-#include <sys/syscall.h>
-#include <time.h>
-#include <unistd.h>
-
-static const volatile long* ahead_s;
-
-__attribute__((constructor)) static void find_file(void) {
-  const char* name = getenv("TEST_CLOCK");
-  int file = name ? open(name, O_RDONLY) : -1;
-  void* found = file < 0 ? MAP_FAILED : mmap(0, sizeof(long), PROT_READ, MAP_SHARED, file, 0);
-  if (found != MAP_FAILED) ahead_s = found;
-}
-
-int clock_gettime(clockid_t clock, struct timespec* now) {
-  int result = (int)syscall(SYS_clock_gettime, clock, now);
-  if (ahead_s && (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE)) now->tv_sec += *ahead_s;
-  return result;
-}
-"""
-
-
-class Clock:
-    """The time of day as one broker sees it."""
-
-    def __init__(self, broker, library):
-        self.file = broker.data.with_suffix(".clock")
-        self.put_ahead(0)
-        broker.prefix = ["env", f"LD_PRELOAD={library}", f"TEST_CLOCK={self.file}"]
-
-    def put_ahead(self, seconds):
-        with open(self.file, "r+b" if self.file.exists() else "wb") as file:
-            file.write(struct.pack("l", seconds))
 
 
 class Clocks(unittest.TestCase):
@@ -73,11 +33,7 @@ class Clocks(unittest.TestCase):
     @skips.needs("cc")
     def test_one_that_jumps_changes_nothing(self):  # FAULTS 85, 122
         with Cluster(3, start=False) as cluster:
-            library = cluster.folder / "clock.so"
-            subprocess.run(
-                ["cc", "-shared", "-fPIC", "-O1", "-o", library, "-xc", "-"], input=CLOCK.encode(), check=True
-            )
-            clocks = {broker: Clock(broker, library) for broker in cluster}
+            clocks = clocks_of(cluster)
             cluster.start_all()
             leader = cluster.wait_for_leader()
             answer = leader.client.request("PUT", f"/v1/topics/{TOPIC}", '{"retention":{"age":"1d"}}')

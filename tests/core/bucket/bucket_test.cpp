@@ -419,6 +419,21 @@ TEST(Bucket, AnIdleNodeKeepsOneStateAndOnlyProbes) {
   EXPECT_THAT(one.requests, testing::Each(testing::Field(&BucketRequest::key, "c/probe/")));
 }
 
+TEST(Bucket, AStartWithAClockThatIsAheadLeavesTheRestorePointsTheirTime) {
+  BucketNode one;
+  for (int i = 0; i < 2; ++i) {
+    one.put("t");
+    one.pass_ms(kDeleteAfterMs / 3);
+  }
+  const std::vector<std::string> points = one.keys_with("/manifests/");
+  ASSERT_GE(points.size(), 2U);
+  one.clock.wall += 1'000 * kDeleteAfterMs;
+  one.restart();
+  one.pass_ms(FakeClock::kJumpHoldMs - 2'000);
+  EXPECT_THAT(one.keys_with("/manifests/"), testing::IsSupersetOf(points));
+  one.pass_until([&] { return !one.bucket->objects().contains(points.front()); });
+}
+
 TEST(Bucket, AStateFollowsAStartWhoseNewestCheckpointIsInTheLastFile) {
   BucketNode one([](NodeConfig& config) {
     config.packs.after_ms = UINT64_MAX;

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "broker/core/state/tables/schedule/envelope.hpp"
+#include "tests/support/core/kafka_samples.hpp"
 #include "tests/support/core/packed_node.hpp"
 
 namespace weir::broker::test {
@@ -35,6 +36,39 @@ class ClockJumps : public testing::Test {
       if (line.contains('|')) { all += line.substr(line.rfind('|') + 1); }
     }
     return all;
+  }
+  /// Leaves a Kafka group, a producer, an idle and an open transactional id, and a ban for twelve hours.
+  void leave_rows() {
+    alone.write(with_partitions("k", 1));
+    alone.write(record_batch("k", {.id = 7}));
+    alone.write(wire::KafkaChange{.action = wire::KafkaAction::commit, .name = "g", .offsets = {{"k", Offset{1}}}});
+    for (const char* const id : {"idle", "open"}) {
+      alone.write(wire::KafkaChange{.action = wire::KafkaAction::init_transactions,
+                                    .transactor = {.id = id, .timeout_ms = 600'000}});
+    }
+    const auto producer = alone.state().tables().transactional_ids.find("open")->producer;
+    alone.write(wire::KafkaChange{
+        .action = wire::KafkaAction::extend_transaction,
+        .offsets = {{"k"}},
+        .transactor = {
+            .id = "open", .producer_id = producer.id, .epoch = producer.epoch, .observed = kNumberLimit - 1}});
+    ban("spammer");
+  }
+  void ban(const std::string& subject) {
+    alone.write(wire::TokenChange{.name = "jwt",
+                                  .action = wire::TokenAction::ban,
+                                  .expires_ms = alone.clock.wall + (kDayMs / 2),
+                                  .subject = subject,
+                                  .asked_ms = alone.clock.wall});
+  }
+  /// Those of leave_rows() that are left.
+  [[nodiscard]] std::string rows() const {
+    const Tables& tables = alone.state().tables();
+    return std::string(tables.kafka.groups.offsets("g").empty() ? "" : "offset ") +
+           (tables.kafka.producers.rows().empty() ? "" : "producer ") +
+           (tables.transactional_ids.find("idle") == nullptr ? "" : "id ") +
+           (tables.transactional_ids.index().deadlines.empty() ? "" : "transaction ") +
+           (alone.state().revoked().find("spammer") == nullptr ? "" : "ban");
   }
   [[nodiscard]] ClockStatus status() const { return alone.node->status().warnings.clock; }
   [[nodiscard]] auto notices_of(const std::string& text) const {
@@ -142,6 +176,63 @@ TEST_F(ClockJumps, AreRuledOutSoonAfterALongDowntime) {
   start_at(kTodayMs + kDayMs);
   alone.pass_ms(kHoldMs + 5'000);
   EXPECT_EQ(bodies(), "");
+}
+
+TEST_F(ClockJumps, Fault017AtSeveralStartsInARowDeleteNothing) {
+  publish("a");
+  for (const char* const body : {"b", "c", "d"}) {
+    start_at(std::max(alone.clock.wall, kTodayMs + (365 * kDayMs)));
+    publish(body);
+    alone.pass_ms(kHoldMs / 2);
+  }
+  alone.clock.wall -= 365 * kDayMs;
+  alone.pass_ms(kHoldMs);
+  EXPECT_EQ(bodies(), "abcd");
+}
+
+TEST_F(ClockJumps, AtAStartLeaveKafkasRowsTransactionsAndBans) {
+  leave_rows();
+  start_at(kTodayMs + (30 * kDayMs));
+  ban("another");
+  alone.pass_ms(kHoldMs / 2);
+  alone.clock.wall -= 30 * kDayMs;
+  alone.pass_ms(2 * kHoldMs);
+  EXPECT_EQ(rows(), "offset producer id transaction ban");
+}
+
+TEST_F(ClockJumps, AreRuledOutForThoseTooSoonAfterALongDowntime) {
+  leave_rows();
+  start_at(kTodayMs + (30 * kDayMs));
+  alone.pass_ms(kHoldMs - 2'000);
+  EXPECT_EQ(rows(), "offset producer id transaction ban");
+  alone.pass_ms(4'000);
+  EXPECT_EQ(rows(), "");
+}
+
+TEST_F(ClockJumps, ThatLeaveLogTimeAheadForLongerThanAnyGuardEndNoBan) {
+  start_at(kTodayMs + (365 * kDayMs));
+  publish("a");
+  start_at(kTodayMs);
+  alone.clock.suspend_ms(8 * kDayMs);
+  alone.pass_ms(10);
+  ban("spammer");
+  alone.pass_ms(3'000);
+  EXPECT_EQ(rows(), "ban");
+  alone.clock.suspend_ms(kDayMs);
+  alone.pass_ms(3'000);
+  EXPECT_EQ(rows(), "");
+}
+
+TEST_F(ClockJumps, AreAwaitedByANodeWhoseClockIsNotSet) {
+  alone.clock.is_set = false;
+  alone.restart();
+  EXPECT_EQ(alone.publish({.events = {{.body = "a"}}}), "unfit(0)");
+  EXPECT_FALSE(alone.node->status().is_ready());
+  EXPECT_FALSE(alone.node->status().warnings.is_second_cluster);
+  alone.clock.is_set = true;
+  alone.pass_ms(10);
+  EXPECT_EQ(publish("b"), alone.clock.wall);
+  EXPECT_EQ(bodies(), "b");
 }
 
 }  // namespace

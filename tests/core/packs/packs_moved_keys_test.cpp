@@ -87,6 +87,18 @@ class CompactedPartitions : public testing::Test {
   }};
 };
 
+TEST_F(CompactedPartitions, AStartWithAClockThatIsAheadLeavesATombstoneItsTime) {
+  create(1);
+  publish("k", "");
+  one.pack_all();
+  one.clock.wall += 1'000 * kKeptMs;
+  one.restart();
+  one.pass_ms(FakeClock::kJumpHoldMs - 2'000);
+  EXPECT_EQ(left(), Lines{"0 k="});
+  let_all_expire();
+  EXPECT_EQ(left(), Lines{});
+}
+
 TEST_F(CompactedPartitions, ADeleteReachesTheValuesFromBeforeTheTopicGrew) {
   create(1);
   for (int key = 0; key < 12; ++key) { publish(std::to_string(key), "old"); }

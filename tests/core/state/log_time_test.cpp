@@ -93,6 +93,52 @@ TEST(TimeLeaps, AreBoundedAndTheLargestStays) {
   EXPECT_EQ(leaps.all().at(0), TimeLeap{.ms = kTenYearsMs});
 }
 
+TEST(TimeLeaps, IncludeAStartUntilItsGraceIsOver) {
+  TimeLeaps leaps(10'000);
+  leaps.add({.uptime_ms = 500, .now_ms = kNow, .clocks_ms = kNow});
+  leaps.add({.uptime_ms = 4'500, .now_ms = kNow + 4'000, .clocks_ms = kNow + 4'000});
+  EXPECT_EQ(age_in_log_time(4'000, leaps.all()), 4'000U) << "all from before the start is that old";
+  EXPECT_EQ(age_in_log_time(4'001, leaps.all()), UINT64_MAX);
+  leaps.add({.uptime_ms = 10'500, .now_ms = kNow + 10'000, .clocks_ms = kNow + 10'000});
+  EXPECT_EQ(age_in_log_time(60'000, leaps.all()), 60'000U);
+}
+
+TEST(ClusterTime, IsWhatTheLeaderSaysAndUnknownToANodeAlone) {
+  test::FakeClock clock;
+  clock.wall = kNow - kTenYearsMs;
+  LogTime time;
+  EXPECT_EQ(time.cluster_ms(clock), std::nullopt);
+  time.observe(kSecondId, kNow, clock.steady);
+  time.leader_is(kSecondId);
+  clock.pass_ms(250);
+  EXPECT_EQ(time.cluster_ms(clock), kNow + 250);
+  clock.pass_ms(600'000);
+  EXPECT_EQ(time.cluster_ms(clock), std::nullopt);
+}
+
+TEST(ClusterTime, OfTwoClocksIsTheOneThatIsNearerToLogTime) {
+  for (const std::uint64_t wrong : {kNow + kTenYearsMs, kNow - kTenYearsMs}) {
+    test::FakeClock clock;
+    clock.wall = wrong;
+    LogTime time;
+    time.at_least(kNow - 1'000, clock.steady);
+    time.observe(kSecondId, kNow, clock.steady);
+    EXPECT_EQ(time.cluster_ms(clock), kNow);
+  }
+}
+
+TEST(LogTime, LeavesOutAClockThatIsNotSet) {
+  test::FakeClock clock;
+  clock.wall = 0;
+  LogTime time;
+  time.watch(clock);
+  EXPECT_TRUE(time.status().is_unset);
+  time.observe(kSecondId, kNow, clock.steady);
+  time.watch(clock);
+  EXPECT_FALSE(time.status().is_unset);
+  EXPECT_EQ(time.next(clock.wall, clock.steady), kNow);
+}
+
 TEST(LogTime, IsTheMedianOfTheMembersClocks) {
   LogTime time;
   time.observe(kSecondId, kNow + 10, 0);

@@ -52,6 +52,16 @@ TEST(Revocations, AreBoundedAndThoseThatHaveEndedMakeRoom) {
   EXPECT_EQ(table.rows().size(), wire::kRevocationsMax - 15) << "a change removes only a few";
 }
 
+TEST(Revocations, FromLevelEightOnTheTimeInOneChangeEndsNoOther) {
+  for (const wire::Level level : {wire::Level::revocations, wire::Level::guarded_rows}) {
+    Applying log;
+    log.apply(level_entry(level));
+    log.change(revocation(wire::TokenAction::ban, "ann", 100, 900));
+    log.change(revocation(wire::TokenAction::revoke, "bob", 5'000, 6'000));
+    EXPECT_EQ(log.state.revoked().find("ann") != nullptr, level == wire::Level::guarded_rows);
+  }
+}
+
 TEST(Revocations, AStateOfLevelSixKeepsItsVersionAndOneOfLevelSevenHasThem) {
   const auto version_of = [](const std::string& state) { return static_cast<int>(state[12]); };
   Applying log;

@@ -9,6 +9,10 @@
 namespace weir::sim {
 namespace {
 
+[[nodiscard]] bool has_unset_clock(const World& world) {
+  return std::ranges::any_of(world.nodes, [](const auto& node) { return node->clock().wall_ms() == 0; });
+}
+
 [[nodiscard]] wire::IdClaim id_of(const RequestEvent& event) {
   return {.topic = event.topic, .source = {}, .id = event.id};
 }
@@ -232,6 +236,7 @@ void ClientChecker::check_refused(const Attempt& attempt, const wire::Refused& r
     default:
       if (is_refused_claim(attempt, refused.kind) || is_refused_choice(attempt, refused.kind)) { break; }
       if (refused.kind == wire::RefusalKind::unfit && world_.features.has(Feature::other_cluster)) { break; }
+      if (refused.detail == broker::kClockUnset && has_unset_clock(world_)) { break; }
       // Its keys lead to other partitions than its expectation is of.
       if (refused.kind == wire::RefusalKind::conflict && request.expected && world_.has_kafka) { break; }
       fail(request, "a refusal no client should see: " + refused.detail);

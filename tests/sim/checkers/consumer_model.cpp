@@ -92,7 +92,7 @@ void ConsumerModel::forget_topic(const std::string& topic) {
   }
 }
 
-void ConsumerModel::end_entry(std::uint64_t time_ms) {
+void ConsumerModel::end_idle(std::uint64_t time_ms) {
   const auto oldest = std::ranges::min_element(groups_, {}, [](const auto& named) {
     return std::pair(!named.second.generation.members.empty(), named.second.used_ms);
   });

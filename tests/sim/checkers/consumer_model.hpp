@@ -22,7 +22,7 @@ class ConsumerModel {
   /// Requires a change that is of a group. `term` is that of its entry.
   [[nodiscard]] wire::Outcome apply(const wire::KafkaChange& change, raft::Term term, std::uint64_t time_ms);
   /// Removes the group that has been empty for longest, if its time is over.
-  void end_entry(std::uint64_t time_ms);
+  void end_idle(std::uint64_t time_ms);
   void forget_topic(const std::string& topic);
   /// Of a transaction that has ended. False if the group is gone.
   [[nodiscard]] bool store_offset(const std::string& group, const wire::KafkaOffset& offset);

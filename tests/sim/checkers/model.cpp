@@ -12,9 +12,7 @@ void Model::apply(const raft::Entry& entry) {
   applied_index_ = entry.index;
   apply_content(entry);
   schedule_.end_entry();
-  producers_.end_entry(time_ms_, names_);
-  transactions_.end_entry();
-  consumers_.end_entry(time_ms_);
+  if (level_ < wire::Level::guarded_rows) { end_idle_rows(time_ms_); }
   if (events_.empty() && claim_entries_.empty() && packs_.empty()) { first_index_ = entry.index.next(); }
   first_indexes_.push_back(first_index_);
 }

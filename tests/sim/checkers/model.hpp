@@ -260,6 +260,8 @@ class Model {
   [[nodiscard]] bool is_placed(const wire::PublishView& entry, const wire::RequestView& request) const;
   [[nodiscard]] wire::Outcome apply_record_batch(const wire::PublishView& entry, const wire::RequestView& request);
   void apply(const wire::KafkaEntry& entry, raft::Term term);
+  /// One round: a group, a transactional id and a few producers whose time was over by then.
+  void end_idle_rows(std::uint64_t as_of_ms);
   [[nodiscard]] wire::Outcome truncate(const wire::KafkaOffset& before);
   [[nodiscard]] wire::Outcome change_group_or_transaction(wire::KafkaChange change, raft::Term term, wire::Stamp now);
 

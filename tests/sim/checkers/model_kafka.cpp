@@ -96,6 +96,12 @@ wire::Outcome Model::change_group_or_transaction(wire::KafkaChange change, raft:
   return consumers_.apply(change, term, time_ms_);
 }
 
+void Model::end_idle_rows(std::uint64_t as_of_ms) {
+  producers_.end_idle(as_of_ms, names_);
+  transactions_.end_idle(as_of_ms);
+  consumers_.end_idle(as_of_ms);
+}
+
 wire::Outcome Model::truncate(const wire::KafkaOffset& before) {
   if (!has_partition(before.partition)) { return wire::refusal(wire::RefusalKind::no_topic, {}); }
   if (before.offset.value > next_offset(before.partition)) {

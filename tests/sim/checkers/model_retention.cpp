@@ -10,6 +10,14 @@ namespace weir::sim {
 /// From this entry on, nothing below the floors is found, neither events nor their ids.
 void Model::apply(const wire::RetainEntry& entry) {
   pass(entry.time_ms);
+  if (entry.idle_as_of_ms != 0) {
+    if (level_ < wire::Level::guarded_rows || entry.idle_as_of_ms > time_ms_) {
+      return verdict_.fail("entry " + std::to_string(applied_index_.value) + " may not remove idle rows");
+    }
+    constexpr int kRounds = 16;
+    for (int round = 0; round < kRounds; ++round) { end_idle_rows(entry.idle_as_of_ms); }
+    return;
+  }
   for (const auto& floor : entry.floors) {
     const auto known = topics_.find(floor.topic);
     if (known == topics_.end()) { continue; }

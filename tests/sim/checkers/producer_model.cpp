@@ -98,7 +98,7 @@ void ProducerModel::remove_topic(const std::string& topic) {
   for (auto& [key, row] : rows_) { row.is_of_removed_topic = row.is_of_removed_topic || topic_in(key.second) == topic; }
 }
 
-void ProducerModel::end_entry(std::uint64_t time_ms, const std::map<std::uint64_t, std::string>& partitions) {
+void ProducerModel::end_idle(std::uint64_t time_ms, const std::map<std::uint64_t, std::string>& partitions) {
   std::set<std::tuple<std::uint64_t, std::uint64_t, std::ptrdiff_t, std::string>> overdue;
   const auto names = partitions | std::views::values;
   for (const auto& [key, row] : rows_) {

@@ -30,7 +30,7 @@ class ProducerModel {
   void remove_topic(const std::string& topic);
   void forget_topic(const std::string& topic);
   /// Forgets up to 16 rows whose time is over, oldest first. The members' numbers of `partitions` break ties.
-  void end_entry(std::uint64_t time_ms, const std::map<std::uint64_t, std::string>& partitions);
+  void end_idle(std::uint64_t time_ms, const std::map<std::uint64_t, std::string>& partitions);
 
   /// True once a retry has come after the row of its first try was forgotten, or a row has outlived its topic. From
   /// then on, a batch may be stored twice, or be refused in its turn. Being forgotten alone does no harm.

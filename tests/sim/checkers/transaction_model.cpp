@@ -82,10 +82,10 @@ void TransactionModel::become_idle(Row& row, State state) {
   row.idle_since_ms = time_ms_;
 }
 
-void TransactionModel::end_entry() {
+void TransactionModel::end_idle(std::uint64_t time_ms) {
   const auto oldest = std::ranges::min_element(
       rows_, {}, [](const auto& named) { return std::pair(named.second.is_active(), named.second.idle_since_ms); });
-  if (oldest != rows_.end() && !oldest->second.is_active() && oldest->second.idle_since_ms + kIdleIdKeptMs < time_ms_) {
+  if (oldest != rows_.end() && !oldest->second.is_active() && oldest->second.idle_since_ms + kIdleIdKeptMs < time_ms) {
     rows_.erase(oldest);
   }
 }

@@ -52,7 +52,7 @@ class TransactionModel {
   void move(std::uint64_t envelope, std::uint64_t to);
   void remove_topic(const std::string& topic, wire::Stamp now);
   /// Forgets the id that has been idle for longest, if its time is over.
-  void end_entry();
+  void end_idle(std::uint64_t time_ms);
 
   // --- questions
   [[nodiscard]] bool is_staged(std::uint64_t envelope) const { return owners_.contains(envelope); }

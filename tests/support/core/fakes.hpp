@@ -24,7 +24,7 @@ class FakeClock final : public Clock {
  public:
   static constexpr std::uint64_t kJumpHoldMs = 10'000;
 
-  [[nodiscard]] std::uint64_t wall_ms() const override { return wall; }
+  [[nodiscard]] std::uint64_t wall_ms() const override { return is_set ? wall : 0; }
   [[nodiscard]] std::uint64_t steady_us() const override { return steady; }
   [[nodiscard]] std::uint64_t uptime_us() const override { return steady + suspended; }
   [[nodiscard]] std::uint64_t jump_hold_ms() const override { return kJumpHoldMs; }
@@ -39,6 +39,7 @@ class FakeClock final : public Clock {
   std::uint64_t wall = 1'000'000;
   std::uint64_t steady = 5'000'000;
   std::uint64_t suspended = 0;
+  bool is_set = true;
 };
 
 class FakeNetwork final : public PeerNetwork {

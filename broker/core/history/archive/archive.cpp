@@ -212,9 +212,10 @@ void Archive::end_state() {
 void Archive::sweep() {
   const std::uint64_t delay_ms = node_.link.limits().delete_after_ms;
   const std::uint64_t now_ms = node_.now_ms();
+  const std::uint64_t age_ms = age_in_log_time(delay_ms, node_.log_time.leaps());
   check_ = Check::sweeping;
   in_lane(node_.disk, Lane::transfers,
-          Sweep(node_.link.keys(), now_ms - std::min(now_ms, delay_ms), node_.state.packs().stored()),
+          Sweep(node_.link.keys(), now_ms - std::min(now_ms, age_ms), node_.state.packs().stored()),
           scope_.guard([this, delay_ms, now_ms](const BucketResult<Swept>& swept) {
             check_ = swept ? Check::waiting : Check::sweep_due;
             if (!swept) {

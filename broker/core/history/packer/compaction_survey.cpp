@@ -142,15 +142,21 @@ void CompactionSurvey::meet(const OpenPack::Slice& slice, std::span<const OpenPa
   }
 }
 
+bool CompactionSurvey::has_passed(std::uint64_t age_ms, std::uint64_t since_ms) const {
+  return since_ms <= now_ms_ && now_ms_ - since_ms >= age_in_log_time(age_ms, terms_.leaps);
+}
+
 bool CompactionSurvey::is_young(const OpenPack::Event& event, const KafkaConfigs& configs) {
   const std::uint64_t lag_ms = configs.min_lag_ms;
-  if (event.time_ms + lag_ms <= now_ms_) { return false; }
+  if (has_passed(lag_ms, event.time_ms)) { return false; }
   if (wire::is_tombstone(event.content_type, event.body)) {
     cleanable_to_ = std::min(cleanable_to_, event.position.prev());
     keeps_held(values::whole_topic(event.topic));
   }
   const std::uint64_t latest_ms = std::max(lag_ms, configs.max_lag_ms);
-  lower_to(result_.due_ms, event.time_ms + std::min(lag_ms + (lag_ms / kOverdueShare), latest_ms));
+  const bool is_guarded = event.time_ms + lag_ms <= now_ms_;
+  lower_to(result_.due_ms, is_guarded ? now_ms_ + 1 + (lag_ms / kOverdueShare)
+                                      : event.time_ms + std::min(lag_ms + (lag_ms / kOverdueShare), latest_ms));
   return true;
 }
 
@@ -230,6 +236,7 @@ bool CompactionSurvey::expires(const KeyScan::Tombstone& tombstone) {
        ++wait) {
     if (wait->second <= event.position) { until_ms = std::max(until_ms, wait->first.second); }
   }
+  if (!has_passed(kept_ms(event), until_ms - kept_ms(event))) { until_ms = std::max(until_ms, now_ms_ + 1); }
   const std::uint64_t due_ms = until_ms + (kept_ms(event) / kOverdueShare);
   lower_to(cleaning_ms_, due_ms);
   auto& last_expired = findings_[tombstone.pack].last_expired;

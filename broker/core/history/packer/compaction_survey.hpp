@@ -34,6 +34,7 @@ struct CompactionTerms {
   std::vector<std::string> held = {};               ///< the topics whose retention waits (RetentionWatch::take_held)
   std::set<std::string, std::less<>> pressed = {};  ///< those that must lose all that is replaced, as a quota is full
   std::set<ErasedKey::Key> erased = {};
+  std::vector<TimeLeap> leaps = {};
 };
 
 struct CompactionResult {
@@ -77,6 +78,8 @@ class CompactionSurvey {
   /// The same for a slice. Appends the positions of the latter to `erased`.
   void meet(const OpenPack::Slice& slice, std::span<const OpenPack::Event> events, std::vector<KeyScan::Event>& met,
             std::vector<Position>& erased, Finding& finding);
+  /// Whether `age_ms` have passed since this log time, by the guarded age.
+  [[nodiscard]] bool has_passed(std::uint64_t age_ms, std::uint64_t since_ms) const;
   /// Whether the event is younger than its topic's minimum lag. Then it neither goes nor replaces anything.
   [[nodiscard]] bool is_young(const OpenPack::Event& event, const KafkaConfigs& configs);
   void take(const std::vector<KeyScan::Event>& events, std::size_t pack, Finding& finding);

@@ -378,6 +378,7 @@ void PackProposals::compact(Rewrite rewrite) {
     looked_at.erased_keys = state_.tables().erased_keys.digest();
     looked_at.pressed = pressed_in_packs();
     CompactionTerms terms{.configs = looked_at.configs, .waits = tombstone_waits_, .held = held_in_packs()};
+    terms.leaps = log_time_.leaps();
     for (const auto& [topic, position] : looked_at.pressed) { terms.pressed.insert(terms.pressed.end(), topic); }
     for (const auto& [key, row] : state_.tables().erased_keys.rows()) { terms.erased.insert(terms.erased.end(), key); }
     CompactionSurvey survey(state_.shelf(), looked_at.left_out, std::move(rules), std::move(terms), limits_, rewrite,

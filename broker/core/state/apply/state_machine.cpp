@@ -8,6 +8,7 @@
 
 #include "broker/core/names/internal_topics.hpp"
 #include "broker/core/state/apply/expired_tokens.hpp"
+#include "broker/core/state/apply/idle_rows.hpp"
 #include "broker/core/state/apply/kafka_commits.hpp"
 #include "broker/core/state/apply/key_erasure.hpp"
 #include "broker/core/state/apply/publishing/publish_pass.hpp"
@@ -128,10 +129,7 @@ Applied StateMachine::apply_at_once(const DecodedEntry& entry, const Past& past)
   } else if (const auto* group_entry = entry.group()) {
     for (const auto& asked : group_entry->changes) { applied.outcomes.push_back(change(asked)); }
   } else if (const auto* token_entry = entry.token()) {
-    for (const auto& asked : token_entry->changes) {
-      applied.outcomes.push_back(asked.is_revocation() ? change_revocations(tables_.revocations, asked)
-                                                       : change_making_room(tables_.tokens, asked, time_ms_, level()));
-    }
+    for (const auto& asked : token_entry->changes) { applied.outcomes.push_back(change(asked)); }
   } else if (const auto* kafka_entry = entry.kafka()) {
     for (const auto& asked : kafka_entry->changes) {
       applied.outcomes.push_back(change(asked, entry.term, wire::stamp_of(entry.index, applied.outcomes.size())));
@@ -210,6 +208,12 @@ void StateMachine::change_senders(const wire::TopicChange& asked, wire::TopicCha
   if (changed.senders == tables_.senders.of(asked.topic)) { return; }
   tables_.senders.set(asked.topic, changed.senders);
   if (changed.what == wire::TopicWhat::unchanged) { changed.what = wire::TopicWhat::changed; }
+}
+
+wire::Outcome StateMachine::change(const wire::TokenChange& asked) {
+  if (!asked.is_revocation()) { return change_making_room(tables_.tokens, asked, time_ms_, level()); }
+  if (level() < wire::Level::guarded_rows) { remove_ended_revocations(tables_.revocations, asked.asked_ms); }
+  return change_revocations(tables_.revocations, asked);
 }
 
 wire::Outcome StateMachine::change(const wire::GroupChange& asked) {
@@ -332,6 +336,7 @@ void StateMachine::note_removal() {
 // --- retention. A floor holds from the moment its entry is applied; memory follows in small steps.
 
 void StateMachine::retain(const wire::RetainEntry& entry) {
+  if (level() >= wire::Level::guarded_rows && entry.idle_as_of_ms != 0) { return remove_rows(tables_, entry); }
   const bool has_packs = level() >= wire::Level::packs;
   for (const auto& floor : entry.floors) {
     const auto topic = tables_.topics.find(floor.topic);
@@ -385,7 +390,7 @@ void StateMachine::trim() {
   tables_.leased_ids.drop_ended(time_ms_, kLeasesDropped);
   tables_.leased_ids.free_forgotten(kLeasesDropped);
   tables_.schedule.drop_cancelled(kScheduleLooks);
-  tables_.kafka.expire(time_ms_);
+  if (level() < wire::Level::guarded_rows) { remove_idle_rows(tables_, time_ms_); }
 }
 
 void StateMachine::free_packed() {

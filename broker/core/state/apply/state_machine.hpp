@@ -108,6 +108,7 @@ class StateMachine : public StateView {
   [[nodiscard]] std::optional<wire::Refused> refuse_senders(const wire::TopicChange& asked) const;
   /// The topic has changed as asked; its settings for senders follow.
   void change_senders(const wire::TopicChange& asked, wire::TopicChanged& changed);
+  wire::Outcome change(const wire::TokenChange& asked);
   wire::Outcome change(const wire::GroupChange& asked);
   wire::Outcome put_group(const wire::GroupChange& asked);
   wire::Outcome give_back(const wire::GroupChange& asked);

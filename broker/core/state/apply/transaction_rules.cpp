@@ -345,10 +345,6 @@ bool TransactionRules::drop(Position position, std::size_t& budget) {
 
 void TransactionRules::finish(Applied& applied) {
   WEIR_CHECK(discarded_.empty() && removed_.empty());
-  const auto& idle = tables_.transactional_ids.index().idle;
-  if (!idle.empty() && idle.begin()->first + kTransactionalIdKeptMs < state_.time_ms()) {
-    tables_.transactional_ids.erase(std::string(idle.begin()->second));
-  }
   applied.transactions = ends_;
   applied.touched.insert(applied.touched.end(), unstaged_.begin(), unstaged_.end());
 }

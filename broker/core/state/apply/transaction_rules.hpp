@@ -41,7 +41,7 @@ class TransactionRules {
   // --- the end of the entry
   /// Drops the batches of aborted transactions and removed topics. False: `looks` did not suffice.
   [[nodiscard]] bool go_on(std::size_t looks);
-  /// Forgets an id whose time is over, and reports what the entry did.
+  /// Reports what the entry did.
   void finish(Applied& applied);
 
  private:

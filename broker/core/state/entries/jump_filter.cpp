@@ -4,11 +4,10 @@
 #include <cstdlib>
 #include <utility>
 
+#include "broker/core/ports/ports.hpp"
+
 namespace weir::broker {
 namespace {
-
-/// The start of 2025. A clock that shows an earlier time was never set.
-constexpr std::uint64_t kEarliestWallMs = 1'735'689'600'000;
 
 [[nodiscard]] std::int64_t ms_between(std::uint64_t from_ms, std::uint64_t to_ms) {
   return static_cast<std::int64_t>(to_ms) - static_cast<std::int64_t>(from_ms);
@@ -41,6 +40,7 @@ void JumpFilter::add(const Sample& sample, std::uint64_t log_ms) {
 /// A jump since the last sample does not count until the next one has judged it.
 std::uint64_t JumpFilter::filtered(std::uint64_t wall_ms, std::uint64_t steady_us) const {
   if (!last_) { return wall_ms; }
+  if (last_->wall_ms == 0) { return 0; }
   const std::uint64_t expected_ms = last_->wall_ms + ((steady_us - last_->steady_us) / 1000);
   const std::uint64_t shown_ms = is_jump(ms_between(expected_ms, wall_ms)) ? expected_ms : wall_ms;
   return shown_ms - std::min(shown_ms, held_ms());

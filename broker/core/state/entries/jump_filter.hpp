@@ -24,7 +24,7 @@ class JumpFilter {
 
   /// The first sample is believed. `log_ms` is the time of the latest log entry.
   void add(const Sample& sample, std::uint64_t log_ms);
-  /// The time to go by, when the clock shows this.
+  /// The time to go by, when the clock shows this. 0 while the clock is not set.
   [[nodiscard]] std::uint64_t filtered(std::uint64_t wall_ms, std::uint64_t steady_us) const;
 
   /// By how much filtered() is behind the clock, and for how much longer.

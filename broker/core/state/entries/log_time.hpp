@@ -26,6 +26,8 @@ class LogTime {
   void watch(const Clock& clock);
   /// A message from `peer` arrived at `steady_us` by our clock. It was sent at `wall_ms` by the peer's.
   void observe(raft::NodeId peer, std::uint64_t wall_ms, std::uint64_t steady_us);
+  /// Its messages state the cluster's time instead of its own.
+  void leader_is(raft::NodeId leader) { leader_ = leader; }
   /// The log has an entry with this time, so no later entry may have an earlier one.
   void at_least(std::uint64_t time_ms, std::uint64_t steady_us);
 
@@ -35,8 +37,11 @@ class LogTime {
   [[nodiscard]] std::uint64_t now(std::uint64_t own_wall_ms, std::uint64_t steady_us) const;
   /// The same by a Clock, and no earlier than the time of what was applied.
   [[nodiscard]] std::uint64_t now(std::uint64_t applied_ms, const Clock& clock) const;
-  /// What this node tells its peers of its clock.
+  /// What this node tells its peers of its clock, unless it leads.
   [[nodiscard]] std::uint64_t own_clock_ms(const Clock& clock) const;
+  /// The cluster's time: what most clocks show, which a follower learns from its leader. Unlike log time, it may go
+  /// back. Empty if this node knows no clock but its own.
+  [[nodiscard]] std::optional<std::uint64_t> cluster_ms(const Clock& clock) const;
 
   // Both are as of the last watch().
   [[nodiscard]] std::vector<TimeLeap> leaps() const { return leaps_.all(); }
@@ -49,12 +54,19 @@ class LogTime {
     std::uint64_t steady_us = 0;
   };
 
+  /// What a peer's clock shows now; empty if it was not heard of lately.
+  [[nodiscard]] static std::optional<std::uint64_t> advanced(const Stamp& stamp, std::uint64_t steady_us);
+  /// Those that are known and set, ascending.
+  [[nodiscard]] std::vector<std::uint64_t> clocks(std::uint64_t own_wall_ms, std::uint64_t steady_us) const;
+  /// 0 if there is no such clock.
   [[nodiscard]] std::uint64_t median(std::uint64_t own_wall_ms, std::uint64_t steady_us) const;
   /// The least that log time has come to, whatever the clocks say.
   [[nodiscard]] std::uint64_t slowest(std::uint64_t steady_us) const;
 
   JumpFilter own_clock_;
   std::map<raft::NodeId, Stamp> peers_;
+  raft::NodeId leader_;             ///< the last one that was known
+  bool has_known_time_ = false;     ///< some clock has been set, since the start
   std::uint64_t latest_ms_ = 0;     ///< of all entries that this node has stamped or applied
   std::optional<Stamp> slow_from_;  ///< the last of these times that came from the clocks or from another leader
   TimeLeaps leaps_;

@@ -11,13 +11,6 @@ namespace {
 
 /// Of more leaps, the smallest is forgotten.
 constexpr std::size_t kLeapsSeenMax = 64;
-/// If the log has no entry for longer than this, either nothing happened, or a node has started with a wrong clock. The
-/// most common such error is a time zone.
-constexpr std::uint64_t kUsualSilenceMs = 1'800'000;
-
-[[nodiscard]] std::uint64_t long_silence(std::uint64_t previous_ms, std::uint64_t time_ms) {
-  return previous_ms != 0 && time_ms > previous_ms + kUsualSilenceMs ? time_ms - previous_ms : 0;
-}
 
 }  // namespace
 
@@ -45,11 +38,6 @@ void TimeLeaps::remember(const Seen& leap) {
   if (seen_.size() > kLeapsSeenMax) { seen_.erase(std::ranges::min_element(seen_, {}, &Seen::ms)); }
 }
 
-void TimeLeaps::add_entry(std::uint64_t time_ms) {
-  if (time_ms <= entry_ms_) { return; }
-  if (const std::uint64_t ms = long_silence(std::exchange(entry_ms_, time_ms), time_ms); ms != 0) { silence_ms_ = ms; }
-}
-
 std::vector<TimeLeap> TimeLeaps::all() const {
   if (!last_) { return {}; }
   const Sample now = *last_;
@@ -60,8 +48,9 @@ std::vector<TimeLeap> TimeLeaps::all() const {
   if (ahead_since_ms_) {
     leaps.push_back({.ms = now.now_ms - now.clocks_ms, .ago_ms = now.uptime_ms - *ahead_since_ms_});
   }
-  const std::uint64_t silence_ms = std::max(silence_ms_, long_silence(entry_ms_, now.now_ms));
-  if (silence_ms != 0 && now.uptime_ms - started_ms_ < probation_ms_) { leaps.push_back({.ms = silence_ms}); }
+  // Nothing tells how far the clock of this start, or of an earlier one, has carried log time.
+  const std::uint64_t running_ms = now.uptime_ms - started_ms_;
+  if (running_ms < grace_ms_) { leaps.push_back({.ms = UINT64_MAX, .ago_ms = running_ms}); }
   return leaps;
 }
 

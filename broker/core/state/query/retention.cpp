@@ -43,6 +43,11 @@ void RetentionWatch::set_limits(const RetentionLimits& limits) {
   if (std::exchange(limits_, limits) != limits) { begin_anew(); }
 }
 
+void RetentionWatch::allow_for(std::vector<TimeLeap> leaps) {
+  if (leaps.size() < leaps_.size()) { begin_anew(); }
+  leaps_ = std::move(leaps);
+}
+
 void RetentionWatch::clear() {
   queue_.clear();
   known_ = {};

@@ -63,8 +63,8 @@ class RetentionWatch {
   void changed_under(std::string_view prefix);
   /// The envelopes below this offset may go. `topic` is one of kEnvelopeTopics.
   void keep_envelopes_from(std::string_view topic, Offset offset);
-  /// Events may be younger than log time says, by these.
-  void allow_for(std::vector<TimeLeap> leaps) { leaps_ = std::move(leaps); }
+  /// Events may be younger than log time says, by these. If one has gone, all topics are looked at again.
+  void allow_for(std::vector<TimeLeap> leaps);
 
   /// What is to be removed as of log time `now_ms`; nothing if all topics that were looked at are within their limits.
   /// Names at most wire::kFloorsMax topics, so ask again once the entry is applied. Claims only follow the broker's age

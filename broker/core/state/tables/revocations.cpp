@@ -8,15 +8,8 @@
 namespace weir::broker {
 namespace {
 
-/// With each change, so the table shrinks faster than it can grow. Members must agree on it.
+/// Members must agree on it.
 constexpr std::size_t kEndedRemovedAtOnce = 16;
-
-void remove_ended(Revocations& table, std::uint64_t now_ms) {
-  const auto& by_end = table.index().by_end;
-  for (std::size_t left = kEndedRemovedAtOnce; left > 0 && !by_end.empty() && by_end.begin()->first <= now_ms; --left) {
-    table.erase(std::string(by_end.begin()->second));
-  }
-}
 
 }  // namespace
 
@@ -71,8 +64,18 @@ void RevocationIndex::remove(const std::string& subject, const Revocation& row) 
   by_end.erase({row.until_ms, subject});
 }
 
+bool has_ended_revocation(const Revocations& table, std::uint64_t now_ms) {
+  return !table.index().by_end.empty() && table.index().by_end.begin()->first <= now_ms;
+}
+
+void remove_ended_revocations(Revocations& table, std::uint64_t now_ms) {
+  for (std::size_t left = kEndedRemovedAtOnce; left > 0 && has_ended_revocation(table, now_ms); --left) {
+    table.erase(std::string(table.index().by_end.begin()->second));
+  }
+}
+
 wire::Outcome change_revocations(Revocations& table, const wire::TokenChange& asked) {
-  remove_ended(table, asked.asked_ms);
+  if (table.rows().size() >= wire::kRevocationsMax) { remove_ended_revocations(table, asked.asked_ms); }
   const Revocation* const known = table.find(asked.subject);
   const bool is_in_force = known != nullptr && known->until_ms > asked.asked_ms;
   if (asked.action == wire::TokenAction::lift) {

@@ -60,7 +60,11 @@ struct RevocationIndex {
 };
 using Revocations = IndexedTable<std::string, Revocation, RevocationIndex>;
 
-/// Requires TokenChange::is_revocation(). A second revocation of a subject never weakens the first.
+[[nodiscard]] bool has_ended_revocation(const Revocations& table, std::uint64_t now_ms);
+/// A few of them, those that ended first.
+void remove_ended_revocations(Revocations& table, std::uint64_t now_ms);
+/// Requires TokenChange::is_revocation(). A second revocation of a subject never weakens the first. In a full table,
+/// those that have ended make room.
 wire::Outcome change_revocations(Revocations& table, const wire::TokenChange& asked);
 
 }  // namespace weir::broker

@@ -190,9 +190,7 @@ void KafkaGroups::remove(const std::string& name) {
 }
 
 void KafkaGroups::expire(std::uint64_t time_ms) {
-  if (!idle_.empty() && idle_.begin()->first + kEmptyGroupKeptMs < time_ms) {
-    remove(std::string(idle_.begin()->second));
-  }
+  if (has_expired(time_ms)) { remove(std::string(idle_.begin()->second)); }
 }
 
 // --- checkpoints

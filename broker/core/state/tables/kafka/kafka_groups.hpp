@@ -77,6 +77,9 @@ class KafkaGroups {
   void forget_topic(std::string_view topic);
   /// Removes one group whose time is over.
   void expire(std::uint64_t time_ms);
+  [[nodiscard]] bool has_expired(std::uint64_t time_ms) const {
+    return !idle_.empty() && idle_.begin()->first + kEmptyGroupKeptMs < time_ms;
+  }
 
   /// 0 while there are none.
   [[nodiscard]] std::uint64_t digest() const { return groups_.digest() ^ commits_.digest(); }

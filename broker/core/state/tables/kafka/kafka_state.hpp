@@ -21,11 +21,6 @@ struct KafkaState {
   [[nodiscard]] std::uint64_t digest() const {
     return producers.digest() ^ std::rotl(groups.digest(), 1) ^ std::rotl(notes.table().digest(), 2);
   }
-  /// Called with each applied entry.
-  void expire(std::uint64_t time_ms) {
-    producers.expire(time_ms);
-    groups.expire(time_ms);
-  }
 
   // --- checkpoints, as in SavedTable
   void save(ImageWriter& image) const {

@@ -7,7 +7,7 @@ namespace {
 
 /// So many ids for each millisecond of log time. They stay below 2^62 for 2,000 years.
 constexpr unsigned kIdBitsPerMs = 16;
-/// With each applied entry. An entry that adds more is soon followed by others.
+/// With each call of expire(). Members must agree on it.
 constexpr std::size_t kProducerRowsExpired = 16;
 constexpr std::size_t kSavedBatchBytes = 4 + 4 + 8;
 
@@ -83,10 +83,7 @@ void Producers::stored(const wire::ProducerBatch& producer, Partition partition,
 }
 
 void Producers::expire(std::uint64_t time_ms) {
-  for (std::size_t left = kProducerRowsExpired;
-       left > 0 && !by_use_.empty() && by_use_.begin()->first + kProducerKeptMs < time_ms; --left) {
-    forget_oldest();
-  }
+  for (std::size_t left = kProducerRowsExpired; left > 0 && has_expired(time_ms); --left) { forget_oldest(); }
 }
 
 void Producers::forget_oldest() {

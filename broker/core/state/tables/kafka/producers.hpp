@@ -68,6 +68,10 @@ class Producers {
   /// The topic is forgotten. Its producers may continue in a new one of that name.
   void forget(TopicId topic);
 
+  /// Whether expire() would forget a row.
+  [[nodiscard]] bool has_expired(std::uint64_t time_ms) const {
+    return !by_use_.empty() && by_use_.begin()->first + kProducerKeptMs < time_ms;
+  }
   [[nodiscard]] const SavedTable<Key, Row>::Rows& rows() const { return table_.rows(); }
   /// 0 until there has been a producer.
   [[nodiscard]] std::uint64_t digest() const { return table_.digest() ^ last_id_ ^ (forgotten_to_ << 1U); }

@@ -1,0 +1,47 @@
+// The life of a cluster whose machines boot with wrong clocks (docs/design/deletions.md#by-age). A seed draws which of
+// them do, how often, and what their clocks show. Besides the usual checks, a clock that is corrected within the grace
+// must delete nothing, and a right one must delete on time. All times here are true ones. One thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "tests/sim/dice.hpp"
+#include "tests/sim/script.hpp"
+
+namespace weir::sim {
+
+class WrongClocks {
+ public:
+  explicit WrongClocks(const Settings& settings);
+  /// Returns the first violation; empty = there was none.
+  [[nodiscard]] std::string run();
+
+ private:
+  // --- the chapters
+  void store();
+  void boot_wrong();
+  void stay_off_for_a_month();
+  void age_as_usual();
+
+  /// One member, all but one, or all.
+  [[nodiscard]] std::vector<SimNode*> draw_machines();
+  void boot_once(const std::vector<SimNode*>& machines);
+  [[nodiscard]] std::string next_id() { return "e" + std::to_string(++events_); }
+  [[nodiscard]] std::size_t events_gone() const;
+  /// The Kafka group, on a member that has applied all that is committed.
+  [[nodiscard]] bool is_group_gone() const;
+  [[nodiscard]] bool is_any_gone() const { return events_gone() > 0 || is_group_gone(); }
+  void fail(const std::string& what) { script_.world.checkers->verdict.fail(what); }
+  [[nodiscard]] Model& model() const { return script_.world.checkers->model; }
+  [[nodiscard]] std::uint64_t now_us() const { return script_.world.timeline.now_us(); }
+
+  Dice dice_;
+  Script script_;
+  std::string boots_;  ///< for people
+  std::size_t events_ = 0;
+};
+
+}  // namespace weir::sim
