@@ -95,6 +95,24 @@ DELETING_SOURCES = set(
     segment_open segment_seal sweep""".split()
 )
 
+# A machine's clock may be wrong. Only these read it; all else goes by LogTime or by wall_clock_ms().
+RAW_CLOCK = re.compile(
+    r"\b(system_clock|machine_clock_ms|CLOCK_REALTIME|gettimeofday)\b|\btime\((nullptr|NULL|0)\)" r"|(\.|->)wall_ms\(\)"
+)
+GIVEN_TO_LOG_TIME = re.compile(r"\blog_time_?\.(next|now)\(\s*[\w.]+$")
+RAW_CLOCK_SOURCES = {
+    "broker/core/state/entries/log_time": "it outvotes the clock",
+    "broker/runtime/clock": "it is the clock",
+    "broker/runtime/wall_clock": "it outvotes the clock",
+    "broker/runtime/reloaded_credential": "TLS checks certificates by it",
+    "broker/http/routes/cluster_routes": "the same",
+    "broker/http/message/response": "the header Date",
+    "broker/s3/key_renewal": "requests are signed with it",
+    "broker/s3/transport": "the same",
+    "broker/service/metrics/process_metrics": "it reports the clock",
+    "broker/watch/view": "it shows what happened on this machine",
+}
+
 LINES_MAX_RAFT = 400
 LINES_MAX = 500
 LINES_MAX_TESTS = 800
@@ -261,6 +279,13 @@ def deletions_are_listed(source):
     if source.is_cpp and source.folder in ("broker", "storage") and source.path.stem not in DELETING_SOURCES:
         for match in DELETION.finditer(source.code):
             yield line_of(source.code, match.start()), "list it in docs/design/deletions.md and in DELETING_SOURCES"
+
+
+def raw_clocks_are_listed(source):
+    if source.is_cpp and source.folder == "broker" and str(source.path.with_suffix("")) not in RAW_CLOCK_SOURCES:
+        for match in RAW_CLOCK.finditer(source.code):
+            if not GIVEN_TO_LOG_TIME.search(source.code, max(0, match.start() - 80), match.start()):
+                yield line_of(source.code, match.start()), "this machine's clock: use LogTime or wall_clock_ms()"
 
 
 def lmdb_has_one_includer(source):
@@ -525,6 +550,7 @@ RULES = [
     core_has_no_shell,
     tasks_have_one_shape,
     deletions_are_listed,
+    raw_clocks_are_listed,
     lmdb_has_one_includer,
     generated_headers_stay_in_wire,
     file_length,
