@@ -9,6 +9,7 @@
 #include <array>
 #include <cerrno>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <string_view>
 #include <system_error>
@@ -30,7 +31,7 @@ constexpr std::string_view kGenerationPrefix = "gen-";
 constexpr std::size_t kGenerationDigits = 6;
 /// No generation in use has this number.
 constexpr const char* kGivenUpName = "/gen-000000";
-/// Stands in DAMAGED if no generation is kept. Earlier releases require a name there.
+/// Stands in DAMAGED if no generation is kept, or none is condemned. Earlier releases require a name there.
 constexpr std::string_view kNoGeneration = "gen-999999";
 constexpr mode_t kFolderMode = 0700;
 constexpr const char* kDamagedName = "/DAMAGED";
@@ -266,12 +267,10 @@ std::expected<std::string, Error> DataFolder::begin_generation() {
 std::expected<void, Error> DataFolder::finish_generation() {
   const std::string generation = next_generation();
   if (auto synced = sync_folder(generation); !synced) { return synced; }
-  if (auto named = put_in_place(path_, path_ + "/CURRENT", generation.substr(path_.size() + 1) + "\n"); !named) {
-    return named;
-  }
+  const bool is_first = !generation_;
+  if (auto named = switch_to(generation.substr(path_.size() + 1)); !named) { return named; }
   // The generation is in use whether this succeeds or not. The next start tries again.
-  if (!generation_) { static_cast<void>(unlink((path_ + "/CREATING").c_str())); }
-  generation_ = generation;
+  if (is_first) { static_cast<void>(unlink((path_ + "/CREATING").c_str())); }
   return {};
 }
 
@@ -356,6 +355,14 @@ bool Damage::keeps_data() const {
   return kept != kNoGeneration;
 }
 
+bool Damage::is_taken_back() const {
+  return condemned == kNoGeneration;
+}
+
+bool Damage::is_refutable() const {
+  return keeps_data() && kept == condemned && why.contains("/" + kept + "/");
+}
+
 bool DataFolder::is_condemned() const {
   return damage_ && generation_ && path_ + "/" + damage_->condemned == *generation_;
 }
@@ -363,13 +370,22 @@ bool DataFolder::is_condemned() const {
 std::expected<void, Error> DataFolder::condemn(const std::string& why, OldData old) {
   const std::string name = generation_->substr(path_.size() + 1);
   Damage damage{.condemned = name, .kept = old == OldData::kept ? name : std::string(kNoGeneration), .why = why};
-  if (damage_ && damage_->keeps_data()) { damage.kept = damage_->kept; }
+  if (damage_ && damage_->keeps_data()) {
+    if (is_failed_read(why)) {
+      return std::unexpected(Error{Errc::io, why + " (" + damage_->kept + " is set aside already, so this stays)"});
+    }
+    damage.kept = damage_->kept;
+  }
   // On a full disk, DAMAGED needs the space of what holds no data.
   if (auto removed = remove_other_generations(); !removed) { return removed; }
   for (const char* ballast : {SegmentFiles::kReserveName, SegmentFiles::kNextName}) {
     static_cast<void>(unlink((*generation_ + "/" + ballast).c_str()));
   }
   if (auto removed = remove_seals(*generation_); !removed) { return removed; }
+  return write_damage(std::move(damage));
+}
+
+std::expected<void, Error> DataFolder::write_damage(Damage damage) {
   const std::string text = damage.condemned + "\n" + damage.kept + "\n" + damage.why + "\n";
   if (auto written = put_in_place(path_, path_ + kDamagedName, text); !written) { return written; }
   damage_ = std::move(damage);
@@ -390,6 +406,37 @@ std::expected<std::vector<std::string>, Error> DataFolder::forget_damage() {
   damage_.reset();
   if (left.front() == generation_ || !file_exists(left.front()).value_or(true)) { left.clear(); }
   return left;
+}
+
+// After a crash between the two steps, the copy is still condemned, and is verified again.
+std::expected<void, Error> DataFolder::take_back() {
+  WEIR_CHECK(damage_ && damage_->is_refutable());
+  if (auto switched = switch_to(damage_->kept); !switched) { return switched; }
+  const std::string none(kNoGeneration);
+  return write_damage({.condemned = none, .kept = none, .why = damage_->why});
+}
+
+std::expected<void, Error> DataFolder::switch_to(const std::string& name) {
+  auto named = put_in_place(path_, path_ + "/CURRENT", name + "\n");
+  if (named) { look_at(name); }
+  return named;
+}
+
+std::expected<std::string, Error> DataFolder::save(const std::string& name) {
+  const std::string generation = path_ + "/" + name;
+  WEIR_CHECK(generation != generation_, name);
+  std::string saved = path_ + "/saved-XXXXXX";
+  if (mkdtemp(saved.data()) == nullptr) { return failure_errno(saved, "make the folder"); }
+  auto done = write_file(saved + "/LOCK", "");
+  if (done) { done = put_in_place(saved, saved + "/CURRENT", name + "\n"); }
+  if (done) { done = sync_folder(path_); }
+  if (done && std::rename(generation.c_str(), (saved + "/" + name).c_str()) != 0) {
+    done = failure_errno(generation, "move");
+  }
+  if (done) { done = sync_folder(saved); }
+  if (done) { done = sync_folder(path_); }
+  if (!done) { return std::unexpected(std::move(done.error())); }
+  return saved;
 }
 
 }  // namespace weir::storage

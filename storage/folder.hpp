@@ -6,7 +6,8 @@
 //   <folder>/gen-000001/          state.mdb, segment-*.mdb, checkpoint-*.wck
 //   <folder>/gen-000002/          a leader's snapshot, until it is complete and CURRENT names it
 //   <folder>/restoring/           exists while a backup is restored; without CURRENT, no store may be created here
-//   <folder>/DAMAGED              names a generation that must not be used again; it is kept until the node is whole
+//   <folder>/DAMAGED              names a generation that is set aside; it is kept until the node is whole
+//   <folder>/saved-XXXXXX/        a data folder of its own, with a copy that only an operator may delete
 //
 // Thread rule: used by the thread that opens the store. Holds the lock until it is destroyed.
 #pragma once
@@ -29,12 +30,17 @@ inline constexpr const char* kRestoringName = "/restoring";
 
 /// The content of DAMAGED (docs/design/log.md#damage).
 struct Damage {
-  std::string condemned;  ///< name of the generation that must not be used again
+  std::string condemned;  ///< name of the generation that must not be used
   std::string kept;       ///< the first generation condemned since the node was last whole; it is not removed
   std::string why;
 
   /// False: `kept` names a generation that cannot exist.
   [[nodiscard]] bool keeps_data() const;
+  /// The copy that was set aside is in use again, and the cluster has yet to accept it.
+  [[nodiscard]] bool is_taken_back() const;
+  /// Verifying the kept copy's files can refute the reason. That is not so if it differs from the majority's, or is an
+  /// older copy, or if a later generation was condemned too: the node may have acknowledged more with that one.
+  [[nodiscard]] bool is_refutable() const;
 };
 
 /// What becomes of a generation that is condemned.
@@ -81,7 +87,8 @@ class DataFolder {
   [[nodiscard]] std::expected<void, Error> sync() const;
 
   /// Marks the current generation as unusable; durable on return. Also removes its seals, so that everything is
-  /// verified if somebody deletes DAMAGED. Requires a current generation.
+  /// verified before it is used again. Requires a current generation. A failed read sets no second generation aside
+  /// (`io`): that one would be deleted, and may be whole.
   [[nodiscard]] std::expected<void, Error> condemn(const std::string& why, OldData old);
   /// Removes the files of the current generation if it is condemned and not kept.
   [[nodiscard]] std::expected<void, Error> empty_condemned();
@@ -89,6 +96,15 @@ class DataFolder {
   [[nodiscard]] bool is_condemned() const;
   /// The node is whole again: removes DAMAGED. Returns paths that were kept until now, for the caller to remove.
   [[nodiscard]] std::expected<std::vector<std::string>, Error> forget_damage();
+  /// Makes the kept generation the current one again. Requires that it has been verified.
+  [[nodiscard]] std::expected<void, Error> take_back();
+  /// Makes the generation of this name the current one, durably.
+  [[nodiscard]] std::expected<void, Error> switch_to(const std::string& name);
+  /// The same for this object alone: CURRENT stays as it is.
+  void look_at(const std::string& name) { generation_ = path_ + "/" + name; }
+  /// Moves a generation that is not the current one out of reach of all removals. Returns its new data folder.
+  [[nodiscard]] std::expected<std::string, Error> save(const std::string& name);
+  [[nodiscard]] const std::string& path() const { return path_; }
 
  private:
   DataFolder(std::string path, int lock) : path_(std::move(path)), lock_(lock) {}
@@ -98,6 +114,7 @@ class DataFolder {
   /// Removes what is left if the last step of adopt(), or of finish_generation(), was cut short.
   [[nodiscard]] std::expected<void, Error> remove_creation_marks() const;
   [[nodiscard]] std::expected<void, Error> find_damage();
+  [[nodiscard]] std::expected<void, Error> write_damage(Damage damage);
   [[nodiscard]] std::string next_generation() const;
   [[nodiscard]] std::expected<std::vector<std::string>, Error> other_generations() const;
 

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <filesystem>
 #include <memory>
 #include <optional>
 #include <span>
@@ -238,12 +239,7 @@ void describe_state(const StateRows& state, const LinePrinter& print) {
   print("  segments    " + std::to_string(state.segments.size()));
 }
 
-}  // namespace
-
-std::expected<void, Error> check_folder(const std::string& folder, const LinePrinter& print) {
-  auto opened = open_folder(folder);
-  if (!opened) { return std::unexpected(std::move(opened.error())); }
-  const std::string& generation = *opened->generation();
+Done check_generation(const std::string& generation, const LinePrinter& print) {
   const auto state = read_state(generation);
   if (!state) { return std::unexpected(state.error()); }
   describe_state(*state, print);
@@ -283,15 +279,76 @@ std::expected<void, Error> check_folder(const std::string& folder, const LinePri
   return {};
 }
 
-std::expected<Identity, Error> identity_of_folder(const std::string& folder) {
+std::optional<StoredCopy::End> end_of_log(const std::string& generation) {
+  const auto state = read_state(generation);
+  if (!state) { return std::nullopt; }
+  const auto log = recover_log(generation, std::span(state->segments).last(1), Seals::unused);
+  if (!log) { return std::nullopt; }
+  if (!log->lost.empty()) {
+    const raft::Entry& last = log->lost.back().entries.back();
+    return StoredCopy::End{.term = last.term, .index = last.index};
+  }
+  const raft::Term term = log->term_runs.empty() ? log->heads.back().previous_term : log->term_runs.back().term;
+  return StoredCopy::End{.term = term, .index = log->last_index};
+}
+
+/// Adds nothing if the generation was deleted, or has never joined a cluster.
+void add_copy(const DataFolder& folder, const std::string& name, std::vector<StoredCopy>& copies) {
+  const std::string generation = folder.path() + "/" + name;
+  const std::optional<Damage>& damage = folder.damage();
+  const bool is_set_aside = damage && (name == damage->kept || name == damage->condemned);
+  std::error_code code;
+  if (is_set_aside && (std::filesystem::is_empty(generation, code) || code == std::errc::no_such_file_or_directory)) {
+    return;
+  }
+  auto verified = identity_of_generation(generation);
+  if (verified && verified->cluster_id.empty()) { return; }
+  if (auto whole = check_generation(generation, [](const std::string& /*line*/) {}); !whole) {
+    verified = std::unexpected(std::move(whole.error()));
+  }
+  copies.push_back({.generation = name,
+                    .why_set_aside = is_set_aside ? damage->why : "",
+                    .verified = std::move(verified),
+                    .end = end_of_log(generation)});
+}
+
+}  // namespace
+
+std::expected<void, Error> check_folder(const std::string& folder, const LinePrinter& print) {
   auto opened = open_folder(folder);
   if (!opened) { return std::unexpected(std::move(opened.error())); }
-  const auto state = read_state(*opened->generation());
+  if (const auto& damage = opened->damage(); damage && damage->keeps_data() && !opened->is_condemned()) {
+    print(damage->kept + "  was set aside, and is not checked here: `weir recover` shows what it has");
+  }
+  return check_generation(*opened->generation(), print);
+}
+
+std::expected<Identity, Error> identity_of_generation(const std::string& generation) {
+  const auto state = read_state(generation);
   if (!state) { return std::unexpected(state.error()); }
   return Identity{.node = state->identity.node,
                   .incarnation = state->identity.incarnation,
-                  .cluster_id = state->identity.cluster_id,
-                  .lost_data = opened->damage().has_value()};
+                  .cluster_id = state->identity.cluster_id};
+}
+
+std::expected<Identity, Error> identity_of_folder(const std::string& folder) {
+  auto opened = open_folder(folder);
+  if (!opened) { return std::unexpected(std::move(opened.error())); }
+  auto identity = identity_of_generation(*opened->generation());
+  if (identity) { identity->lost_data = opened->damage().has_value(); }
+  return identity;
+}
+
+std::expected<std::vector<StoredCopy>, Error> copies_in(const std::string& folder) {
+  auto opened = open_folder(folder);
+  if (!opened) { return std::unexpected(std::move(opened.error())); }
+  std::vector<StoredCopy> copies;
+  const std::string current = std::filesystem::path(*opened->generation()).filename();
+  add_copy(*opened, current, copies);
+  if (const auto& damage = opened->damage(); damage && damage->keeps_data() && damage->kept != current) {
+    add_copy(*opened, damage->kept, copies);
+  }
+  return copies;
 }
 
 std::expected<void, Error> dump_folder(const std::string& folder, const LinePrinter& print) {

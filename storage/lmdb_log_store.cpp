@@ -8,6 +8,7 @@
 
 #include "storage/file.hpp"
 #include "storage/generation.hpp"
+#include "storage/inspect.hpp"
 
 namespace weir::storage {
 namespace {
@@ -23,6 +24,35 @@ std::vector<raft::Index> config_entries_of(const RecoveredLog& log) {
     }
   }
   return indexes;
+}
+
+/// For a node that nobody else could give its data.
+std::expected<void, Error> take_back_if_whole(DataFolder& folder, const std::string& node_name) {
+  const Damage damage = *folder.damage();
+  const std::string found = "was found damaged: " + damage.why;
+  if (!damage.is_refutable()) {
+    return in_file(*folder.generation(),
+                   {Errc::damaged, found + " (to have it verified again, remove " + folder.path() + "/DAMAGED)"});
+  }
+  if (auto whole = verify_quarantined(folder.path(), damage, node_name); !whole) { return whole; }
+  return folder.take_back();
+}
+
+/// Leaves the folder with a generation to open.
+std::expected<void, Error> provide_generation(DataFolder& folder, const LmdbLogStore::Options& options,
+                                              const SegmentOptions& segment_options) {
+  if (!options.generation.empty()) {
+    folder.look_at(options.generation);
+    return {};
+  }
+  if (folder.is_condemned() && !options.rejoin) {
+    if (auto taken = take_back_if_whole(folder, options.node_name); !taken) { return taken; }
+  }
+  if (auto emptied = folder.empty_condemned(); !emptied) { return emptied; }
+  if (!folder.generation() || folder.is_condemned()) {
+    if (auto created = create_generation(folder, options.node_name, segment_options); !created) { return created; }
+  }
+  return folder.remove_other_generations();
 }
 
 }  // namespace
@@ -55,6 +85,12 @@ std::expected<std::unique_ptr<LmdbLogStore>, Error> LmdbLogStore::open(const Opt
   }
   auto store = open_folder(options);
   if (store || store.error().code != Errc::damaged || !options.rejoin) { return store; }
+  const auto passed = has_passed(options.folder, store.error().text, options.reread_pause);
+  if (!passed) { return std::unexpected(passed.error()); }
+  if (*passed) {
+    store = open_folder(options);
+    if (store || store.error().code != Errc::damaged || is_failed_read(store.error().text)) { return store; }
+  }
   if (auto condemned = condemn_folder(options.folder, store.error().text); !condemned) {
     return std::unexpected(std::move(condemned.error()));
   }
@@ -65,19 +101,8 @@ std::expected<std::unique_ptr<LmdbLogStore>, Error> LmdbLogStore::open_folder(co
   const SegmentOptions segment_options{.segment_bytes = options.segment_bytes, .durability = options.durability};
   auto folder = DataFolder::open(options.folder);
   if (!folder) { return std::unexpected(std::move(folder.error())); }
-  if (folder->is_condemned() && !options.rejoin) {
-    return in_file(*folder->generation(),
-                   {Errc::damaged, "was found damaged: " + folder->damage()->why +
-                                       " (to have it verified again, remove " + options.folder + "/DAMAGED)"});
-  }
-  if (auto emptied = folder->empty_condemned(); !emptied) { return std::unexpected(std::move(emptied.error())); }
-  if (!folder->generation() || folder->is_condemned()) {
-    if (auto created = create_generation(*folder, options.node_name, segment_options); !created) {
-      return std::unexpected(std::move(created.error()));
-    }
-  }
-  if (auto removed = folder->remove_other_generations(); !removed) {
-    return std::unexpected(std::move(removed.error()));
+  if (auto provided = provide_generation(*folder, options, segment_options); !provided) {
+    return std::unexpected(std::move(provided.error()));
   }
   auto opened = open_generation(*folder->generation(), options.node_name, segment_options);
   if (!opened) { return std::unexpected(std::move(opened.error())); }
@@ -199,11 +224,20 @@ std::expected<void, Error> LmdbLogStore::roll() {
   return writer_.roll();
 }
 
-std::expected<void, Error> LmdbLogStore::forget_damage() {
+std::expected<std::optional<std::string>, Error> LmdbLogStore::forget_damage() {
+  std::optional<std::string> saved;
+  if (const auto& damage = folder_.damage(); damage && damage->keeps_data()) {
+    const auto old = identity_of_generation(folder_.path() + "/" + damage->kept);
+    if (old && !old->cluster_id.empty() && old->cluster_id != identity_.cluster_id) {
+      auto moved = folder_.save(damage->kept);
+      if (!moved) { return std::unexpected(std::move(moved.error())); }
+      saved = *std::move(moved);
+    }
+  }
   auto left = folder_.forget_damage();
   if (!left) { return std::unexpected(std::move(left.error())); }
   files_.segment_files()->remove(*std::move(left));
-  return {};
+  return saved;
 }
 
 // --- reading

@@ -24,6 +24,7 @@
 #include "storage/log/log_writer.hpp"
 #include "storage/log/segment.hpp"
 #include "storage/log_store.hpp"
+#include "storage/quarantine.hpp"
 
 namespace weir::storage {
 
@@ -49,10 +50,13 @@ class LmdbLogStore final : public LogStore {
     std::uint64_t segment_bytes = kSegmentBytes;
     Durability durability = Durability::two_flushes;  ///< brokers use one_flush unless told otherwise
     /// The node has other members to copy from. So if its data is damaged, that is set aside, and the store opens empty
-    /// (Identity::lost_data).
+    /// (Identity::lost_data). Otherwise data that was set aside is verified again, and used if it is whole.
     bool rejoin = false;
     /// The transfer of a snapshot that has paused for this long may have to start over.
     std::chrono::milliseconds snapshot_idle = std::chrono::minutes(1);
+    std::chrono::milliseconds reread_pause = kRereadPause;
+    /// For `weir recover`: opens the generation of this name, whatever CURRENT and DAMAGED say, and removes no other.
+    std::string generation = {};
   };
 
   /// Opens the folder, or creates it with a fresh incarnation. Verifies every byte of the log. For a file with a seal,
@@ -104,9 +108,9 @@ class LmdbLogStore final : public LogStore {
   // --- damage and repair
   /// Why earlier data was set aside or deleted; empty = none was. Never changes.
   [[nodiscard]] const std::optional<Damage>& loss() const { return loss_; }
-  /// The node has caught up with its cluster, so the damaged data is removed in the background. Called by the writing
-  /// thread.
-  [[nodiscard]] std::expected<void, Error> forget_damage();
+  /// The node has caught up with its cluster, so the damaged data is removed in the background. But data of another
+  /// cluster may be ahead of this one: it is saved, and the result says where. Called by the writing thread.
+  [[nodiscard]] std::expected<std::optional<std::string>, Error> forget_damage();
 
   /// Continues the log as that of another cluster, for `weir restore` and `weir recover`. `entries` begin with its
   /// CONFIG, in a higher term than all before it. Then the folder gets the cluster's id. If this is interrupted, no

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <stdexcept>
+#include <system_error>
 #include <thread>
 #include <utility>
 
@@ -49,9 +50,6 @@ namespace asio = boost::asio;
 constexpr std::chrono::milliseconds kStopTimeout{9'000};
 /// How long sessions have to say goodbye. Together with drain_timeout_ms, this stays below kStopTimeout.
 constexpr std::uint32_t kHttpStopTimeoutMs = 3'000;
-/// After it found its data damaged, the node starts again, empty. The process exits at this count: a disk that keeps
-/// damaging data must not be trusted for ever.
-constexpr int kDamagesMax = 3;
 /// How often memory use is checked. Much less can be allocated in between than is kept free.
 constexpr std::chrono::milliseconds kMemoryPause{100};
 
@@ -176,6 +174,7 @@ int App::run() {
   open_client_ports(std::move(certificates), *bucket);
   start();
   core_.run();
+  if (loss_) { loss_->has_failed_write = !store_->tidy_up(); }
   log_.info("stopped", {{"exit_code", exit_code_}});
   return exit_code_;
 }
@@ -319,13 +318,12 @@ void App::start() {
                         {"last_index", store_->recovered().last_index.value},
                         {"segment_bytes", config_.segment_bytes},
                         {"net_threads", config_.net_threads}});
-  if (const auto& loss = store_->loss(); loss && loss->keeps_data()) {
-    log_.error(
-        "DAMAGED: the data of this node was set aside in its folder; the node starts empty and gets all data from "
-        "the other members",
-        {{"why", loss->why}});
-  } else if (loss) {
-    log_.warn("the data of this node was deleted; it gets all data from the other members", {{"why", loss->why}});
+  if (const auto& damage = store_->loss()) {
+    arrival_->watch(std::make_unique<QuarantineWatch>(*damage, config_, *node_, clock_, log_, [this](DataLoss loss) {
+      if (loss_ || stage_ != Stage::serving) { return; }
+      loss_ = std::move(loss);
+      asio::post(core_.context, [this] { stop(1); });
+    }));
   }
   log_durability(config_, log_);
   for (const std::string& remark : config_.remarks) { log_.warn(remark); }
@@ -453,28 +451,28 @@ void App::stop_disk() {
 int live(RunningSettings& settings) {
   const Config& config = settings.config();
   TokenSettings tokens = config.tokens;
-  for (int damages = 0;;) {
+  DataLosses losses;
+  for (Hangup hangup = take_signals();;) {
     std::optional<DataLoss> loss;
     int exit_code = 0;
     bool is_to_stop = false;
     {
-      App app(settings, tokens, take_signals());
+      App app(settings, tokens, hangup);
       exit_code = app.run();
       loss = app.loss();
       is_to_stop = app.was_told_to_stop();
     }
     if (!loss) { return exit_code; }
-    if (loss->of == DataLoss::Of::own_cluster) {
-      if (auto done = give_up_own_cluster(config, *loss); !done) { fail_start(done.error()); }
-      if (is_to_stop) { return exit_code; }
-      continue;
-    }
-    const std::string advice = may_rejoin(config) ? "" : advice_on_missing_pack(config.data, config.node.name);
-    if (!advice.empty()) { throw TransientFailure(advice); }
-    if (auto done = storage::condemn_folder(config.data, loss->why, loss->old); !done) { fail_start(done.error()); }
-    damages += loss->old == storage::OldData::kept ? 1 : 0;
-    if (is_to_stop || !may_rejoin(config) || damages == kDamagesMax) { return exit_code; }
+    hangup = take_signals();
+    const auto then = losses.handle(config, *loss);
+    if (!then) { fail_start(then.error()); }
+    if (is_to_stop || *then == DataLosses::Then::exit) { return exit_code; }
   }
+}
+
+int fail_for_now(const std::exception& failure) {
+  write_briefly(STDERR_FILENO, "weir: " + std::string(failure.what()) + "\n");
+  return 1;
 }
 
 }  // namespace
@@ -487,8 +485,9 @@ int run_broker(RunningSettings settings) {
   try {
     return live(settings);
   } catch (const TransientFailure& failure) {
-    write_briefly(STDERR_FILENO, "weir: " + std::string(failure.what()) + "\n");
-    return 1;
+    return fail_for_now(failure);
+  } catch (const std::system_error& failure) {  // of the disk, or no thread can be started: no setting is wrong
+    return fail_for_now(failure);
   }
 }
 

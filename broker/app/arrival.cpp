@@ -30,6 +30,7 @@ Arrival::Arrival(const Node& node, storage::LmdbLogStore& store, DiskThread& dis
       is_damaged_(store.loss().has_value()) {}
 
 void Arrival::tick() {
+  if (quarantine_) { quarantine_->tick(); }
   if ((is_announced_ && !is_damaged_) || --ticks_to_look_ > 0) { return; }
   ticks_to_look_ = kTicksPerLook;
   const NodeStatus status = node_.status();
@@ -48,17 +49,20 @@ void Arrival::announce_leader(const NodeStatus& status) {
   arrived_();
 }
 
-/// The damaged copy can go once this node is a voter again.
+/// The damaged copy can go once this node is a voter again. One that was taken back is accepted as any kind of member.
 void Arrival::notice_recovery(const NodeStatus& status) {
   const auto self = std::ranges::find(status.members, status.node, &MemberStatus::node);
-  const bool votes = self != status.members.end() && self->kind == wire::MemberKind::voter &&
-                     self->incarnation == store_.identity().incarnation;
-  if (!votes) { return; }
+  if (self == status.members.end() || self->incarnation != store_.identity().incarnation) { return; }
+  if (self->kind != wire::MemberKind::voter && !store_.loss()->is_taken_back()) { return; }
   is_damaged_ = false;
-  const auto& loss = store_.loss();
-  log_.info(loss && loss->keeps_data() ? "has all data again; the damaged copy was removed" : "has all data again");
   disk_.between_writes([this] {
-    if (auto forgotten = store_.forget_damage(); !forgotten) { log_.warn(forgotten.error().text); }
+    const auto saved = store_.forget_damage();
+    if (!saved) { return log_.warn(saved.error().text); }
+    if (*saved) {
+      return log_.warn("has all data again; the copy that was set aside is of another cluster, and was saved",
+                       {{"folder", **saved}});
+    }
+    log_.info(store_.loss()->keeps_data() ? "has all data again; the damaged copy was removed" : "has all data again");
   });
 }
 

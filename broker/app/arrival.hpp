@@ -3,9 +3,12 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
+#include <utility>
 
 #include "broker/app/disk_thread.hpp"
+#include "broker/app/quarantine_watch.hpp"
 #include "broker/core/node.hpp"
 #include "broker/runtime/log.hpp"
 #include "storage/lmdb_log_store.hpp"
@@ -22,6 +25,8 @@ class Arrival {
   Arrival(const Node& node, storage::LmdbLogStore& store, DiskThread& disk, Log& log, std::string console,
           std::function<void()> arrived);
 
+  /// For a node that has lost its data, or set it aside.
+  void watch(std::unique_ptr<QuarantineWatch> quarantine) { quarantine_ = std::move(quarantine); }
   /// With every tick of the node.
   void tick();
 
@@ -35,6 +40,7 @@ class Arrival {
   Log& log_;
   std::string console_;
   std::function<void()> arrived_;
+  std::unique_ptr<QuarantineWatch> quarantine_;
   bool is_announced_ = false;
   bool is_damaged_;  ///< data was lost, and not everything has been received again
   int ticks_to_look_ = 0;

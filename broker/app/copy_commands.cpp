@@ -216,7 +216,7 @@ void add_restore(CLI::App& root, const std::function<void(int exit_code)>& repor
 
 void recover(const std::string& folder, Recover how, Transactors transactors,
              const std::function<void(int exit_code)>& report) {
-  const auto life = recover_folder(folder, how, transactors);
+  const auto life = recover_folder(folder, how, transactors, [](const std::string& line) { say(stdout, line); });
   if (!life) { return fail(life.error(), report); }
   if (how == Recover::go) {
     print_new_life(*life);
@@ -232,6 +232,7 @@ void recover(const std::string& folder, Recover how, Transactors transactors,
       "This would make the folder a new cluster of one. Events that this node did not have are lost, even if they were "
       "acknowledged. Events that it had are kept, even if they were never committed. Recent cursors become invalid. If "
       "several nodes are left, choose the one with the highest term, and among these the one with the highest entry. "
+      "Any other loses the events between its position and that one's. "
       "Never do this while a majority can come back. To do it, add --yes");
   report(kRefused);
 }

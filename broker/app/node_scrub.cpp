@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "broker/process/process_memory.hpp"
+#include "storage/file.hpp"
 
 namespace weir::broker {
 
@@ -12,7 +13,8 @@ std::unique_ptr<storage::Scrub> start_scrub(storage::LmdbLogStore& store, const 
                                             const boost::asio::any_io_executor& core, const Log& log) {
   const auto damaged = [&node, &log, core](const storage::Error& error) {
     boost::asio::post(core, [&node, &log, why = error.text] {
-      log.error("a stored file is damaged", {{"why", why}});
+      log.error(storage::is_failed_read(why) ? "a stored file cannot be read" : "a stored file is damaged",
+                {{"why", why}});
       node.stop_damaged(why);
     });
   };

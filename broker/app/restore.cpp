@@ -344,20 +344,14 @@ std::expected<NewCluster, storage::Error> restore_backup(const BackupSource& sou
 }
 
 std::expected<NewCluster, storage::Error> recover_folder(const std::string& folder, Recover how,
-                                                         Transactors transactors) {
-  const auto identity = storage::identity_of_folder(folder);
-  if (!identity) { return std::unexpected(identity.error()); }
-  if (identity->lost_data || identity->cluster_id.empty()) {
-    return failure(storage::Errc::setup, folder + ": " +
-                                             (identity->lost_data ? "this node's data was damaged and set aside"
-                                                                  : "this node has not joined a cluster") +
-                                             ": there is nothing to recover here; use another node's folder");
+                                                         Transactors transactors, const CopyNotes& note) {
+  const auto best = find_best_copy(folder, note);
+  if (!best) { return std::unexpected(best.error()); }
+  if (how == Recover::go) {
+    if (auto used = use_copy(folder, *best, note); !used) { return std::unexpected(std::move(used.error())); }
   }
-  // A normal start trusts the seals of verified files. Here the data may be the last copy, so every byte is checked.
-  if (auto whole = storage::check_folder(folder, [](const std::string& /*line*/) {}); !whole) {
-    return std::unexpected(std::move(whole.error()));
-  }
-  auto store = storage::LmdbLogStore::open({.folder = folder, .node_name = identity->node});
+  auto store =
+      storage::LmdbLogStore::open({.folder = folder, .node_name = best->identity.node, .generation = best->generation});
   if (!store) { return std::unexpected(std::move(store.error())); }
   const raft::Recovered& found = (*store)->recovered();
   RestoredProducers fenced;
@@ -367,7 +361,7 @@ std::expected<NewCluster, storage::Error> recover_folder(const std::string& fold
   NewCluster life{.before = *before, .after = *std::move(before), .fenced = std::move(fenced)};
   if (how == Recover::look) { return life; }
   const wire::ConfigEntry config =
-      successor_of(life.before.config, committed_in(life.before, *identity), (*store)->identity());
+      successor_of(life.before.config, committed_in(life.before, best->identity), (*store)->identity());
   const auto begun = begin_life(**store, config, found.last_index, found.hard_state.current_term, life.fenced);
   if (!begun) { return std::unexpected(begun.error()); }
   auto after = contents_after_change(**store, *begun);

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/app/best_copy.hpp"
 #include "broker/app/restored_producers.hpp"
 #include "broker/core/history/checkpoints/log_contents.hpp"
 #include "storage/bucket/object_store.hpp"
@@ -69,9 +70,10 @@ enum class Recover : std::uint8_t {
   look = 1,  ///< only report what was found; `after` equals `before`
   go = 2,
 };
-/// Makes a stopped node the only member of a new cluster that continues its log. Verifies all of the log first.
-[[nodiscard]] std::expected<NewCluster, storage::Error> recover_folder(const std::string& folder, Recover how,
-                                                                       Transactors transactors = Transactors::fence);
+/// Makes a stopped node the only member of a new cluster that continues the best copy of its log.
+[[nodiscard]] std::expected<NewCluster, storage::Error> recover_folder(
+    const std::string& folder, Recover how, Transactors transactors = Transactors::fence,
+    const CopyNotes& note = [](const std::string&) {});
 
 struct GivenUpFiles {
   NewCluster life;

@@ -154,6 +154,7 @@ TEST_F(LmdbErase, DamagedDataStaysUntilTheNodeHasCaughtUp) {
   store_ = open(data_);
   EXPECT_TRUE(waits(*store_));
   EXPECT_THAT(files_with(data_, entry_marker(2)), Not(IsEmpty()));
+  ASSERT_TRUE(store_->create_cluster("c-7hq2", founding()).has_value());
   ASSERT_TRUE(store_->forget_damage().has_value());
   ASSERT_TRUE(erases(*store_));
   EXPECT_THAT(files_with(data_, entry_marker(2)), IsEmpty());

@@ -22,16 +22,22 @@ std::atomic<const Range*>& unreadable() {
   return range;
 }
 
+std::atomic<std::int64_t>& failures_left() {
+  static std::atomic<std::int64_t> count = 0;
+  return count;
+}
+
 bool is_unreadable(int file, std::uint64_t offset, std::uint64_t size) {
   const Range* const range = unreadable();
   struct stat status{};
   return range != nullptr && offset < range->end && offset + size > range->begin && fstat(file, &status) == 0 &&
-         status.st_dev == range->device && status.st_ino == range->file;
+         status.st_dev == range->device && status.st_ino == range->file && failures_left()-- > 0;
 }
 
 }  // namespace
 
-UnreadableBytes::UnreadableBytes(const std::string& path, std::uint64_t begin, std::uint64_t end) {
+UnreadableBytes::UnreadableBytes(const std::string& path, std::uint64_t begin, std::uint64_t end, std::int64_t times) {
+  failures_left() = times;
   struct stat status{};
   stat(path.c_str(), &status);
   // Kept: a thread may still look at it when the test has gone on.

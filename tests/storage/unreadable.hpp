@@ -7,10 +7,10 @@
 
 namespace weir::storage {
 
-/// While it lives, whoever reads one of these bytes of the file gets EIO.
+/// While it lives, whoever reads one of these bytes of the file gets EIO; `times` times at most.
 class UnreadableBytes {
  public:
-  UnreadableBytes(const std::string& path, std::uint64_t begin, std::uint64_t end);
+  UnreadableBytes(const std::string& path, std::uint64_t begin, std::uint64_t end, std::int64_t times = INT64_MAX);
   UnreadableBytes(const UnreadableBytes&) = delete;
   UnreadableBytes& operator=(const UnreadableBytes&) = delete;
   ~UnreadableBytes();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/core/consensus/configuration.hpp"
+#include "broker/core/members/quarantine.hpp"
 
 namespace weir::broker {
 namespace {
@@ -51,9 +52,8 @@ std::expected<void, std::string> Roster::judge(const wire::Hello& hello) {
   }
   if (known != nullptr && !hello.cluster_id.empty() && known->incarnation != hello.incarnation && has_leader) {
     remember_stranger(hello);
-    return std::unexpected("'" + hello.node +
-                           "' comes with another data folder than the member of that name; "
-                           "it must be removed and admitted anew");
+    return std::unexpected("'" + hello.node + "' " + std::string(kOtherFolderRefusal) +
+                           "; it must be removed and admitted anew");
   }
   return judge_copy(hello);
 }

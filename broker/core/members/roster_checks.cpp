@@ -87,7 +87,11 @@ void Roster::learn(raft::NodeId from, const PeerLife& life, const wire::AckRepor
 void Roster::disconnect_suspects() {
   for (const auto& [node, peer] : peers_) {
     const bool is_replaced = replica_.leads() && replaced_at(peer) != raft::Index{};
-    if (is_replaced || history_.contradiction(peer)) { network_.disconnect(node); }
+    // A copy that was taken back from quarantine learns only from a refusal that it is too late.
+    const auto* known = members_.find(node);
+    const bool is_too_late = replica_.leads() && peer.lost_data && shares_cluster(node) && known != nullptr &&
+                             known->incarnation != peer.incarnation;
+    if (is_replaced || is_too_late || history_.contradiction(peer)) { network_.disconnect(node); }
   }
 }
 
