@@ -34,6 +34,7 @@ enum class Feature : std::uint8_t {
   // --- hardware
   limping,       ///< before the run, a cluster of its own lives with slow disks, thin links and a one-way fault
   wrong_clocks,  ///< before the run, a cluster of its own starts with wrong clocks, and is off for a month
+  read_errors,   ///< before the run, a cluster of its own has reads that fail for a while
   // --- operators
   disk_images,  ///< images of the members' disks are booted
   // --- clients

@@ -107,6 +107,9 @@ class SimDiskThread final : public broker::Disk {
   void slow_down(std::uint32_t flush_us) { usual_flush_us_ = flush_us; }
   /// Sets the minimum duration of reads.
   void slow_down_reads(std::uint64_t us) { read_us_ = us; }
+  /// See SimDisk::fail_reads.
+  void fail_reads() { image_.fail_reads(); }
+  void heal_reads() { image_.heal_reads(); }
   /// Makes the next flush fail.
   void fail_next() { fail_next_ = true; }
   /// Runs `task` in the middle of the next flush.

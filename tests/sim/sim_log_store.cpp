@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "raft/check.hpp"
+#include "storage/file.hpp"
 #include "storage/log/write_plan.hpp"
 #include "tests/sim/memory_id_run.hpp"
 #include "tests/sim/sim_snapshot.hpp"
@@ -123,6 +124,7 @@ std::expected<std::unique_ptr<SimLogStore>, Error> SimLogStore::open(SimDisk& di
   }
   std::unique_ptr<SimLogStore> store(new SimLogStore(disk));
   disk.open_ = true;
+  disk.heal_reads();
   disk.fail_next_.reset();
   disk.fail_next_save_.reset();
   disk.packs_->fail_next_put.reset();
@@ -288,6 +290,7 @@ std::expected<storage::Checkpoint, Error> SimLogStore::checkpoint(raft::Index in
   const auto found = std::ranges::find(disk_.checkpoints_, index, &storage::Checkpoint::index);
   const std::string name = "the checkpoint of entry " + std::to_string(index.value);
   if (found == disk_.checkpoints_.end()) { return std::unexpected(Error{Errc::gone, name + " is not kept"}); }
+  if (disk_.is_unreadable_) { return std::unexpected(Error{Errc::damaged, storage::kUnreadableText}); }
   if (disk_.rotten_checkpoints_.contains(index)) { return std::unexpected(Error{Errc::damaged, name + " is rotten"}); }
   return *found;
 }
@@ -453,6 +456,7 @@ std::expected<std::vector<raft::Entry>, Error> SimLogStore::read(raft::Index fir
   if (first < disk_.first_index_ && first <= last) {
     return std::unexpected(Error{Errc::gone, "entry " + std::to_string(first.value) + " was dropped from the log"});
   }
+  if (disk_.is_unreadable_) { return std::unexpected(Error{Errc::damaged, storage::kUnreadableText}); }
   const raft::Index end = std::min(last, disk_.last_index());
   for (raft::Index index = first; index <= end; index = index.next()) {
     if (disk_.rotten_.contains(index)) {

@@ -50,6 +50,12 @@ class SimDisk {
   /// Makes the next save fail with `code` and leave nothing. The store continues.
   void fail_next_save(storage::Errc code) { fail_next_save_ = code; }
 
+  /// Reads of the log and of checkpoints fail, until this is undone or the store is opened again.
+  void fail_reads() { is_unreadable_ = true; }
+  void heal_reads() { is_unreadable_ = false; }
+  /// The data was set aside, and is taken back (storage::Identity::lost_data).
+  void mark_as_lost() { identity_.lost_data = true; }
+
   /// Flips a bit in the entry's record: reading it, and opening the disk, return `damaged`.
   void flip_bit(raft::Index index) { rotten_.insert(index); }
 
@@ -142,6 +148,7 @@ class SimDisk {
   std::optional<storage::Errc> fail_next_save_;
   std::optional<std::size_t> tear_next_;
   std::uint64_t writes_done_ = 0;
+  bool is_unreadable_ = false;
   bool open_ = false;
 };
 

@@ -233,9 +233,10 @@ void SimNode::wipe() {
 
 const SimDisk* SimNode::disk_of(std::uint64_t incarnation) const {
   if (this->incarnation() == incarnation) { return image_.get(); }
-  const auto lost =
-      std::ranges::find(lost_, incarnation, [](const auto& disk) { return disk->identity().incarnation; });
-  return lost == lost_.end() ? nullptr : lost->get();
+  // A disk that was taken back may be lost again.
+  const auto lost = std::ranges::find(lost_.rbegin(), lost_.rend(), incarnation,
+                                      [](const auto& disk) { return disk->identity().incarnation; });
+  return lost == lost_.rend() ? nullptr : lost->get();
 }
 
 void SimNode::set_peers(std::vector<std::string> peers) {
