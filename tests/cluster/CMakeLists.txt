@@ -25,9 +25,10 @@ add_executable(s3_driver ../support/s3_driver.cpp)
 target_compile_options(s3_driver PRIVATE -O0 -g0)
 target_link_libraries(s3_driver PRIVATE weir_options weir_broker)
 
-# failing_disk.py and limping.py preload them into brokers. They define functions that fortified headers would wrap.
+# failing_disk.py, read_errors_test.py and limping.py preload them into brokers. They define functions that fortified
+# headers would wrap.
 if(NOT WEIR_SANITIZE)
-  foreach(module failing_disk slow_machine)
+  foreach(module failing_disk other_lmdb slow_machine)
     add_library(${module} MODULE ../support/${module}.cpp)
     set_target_properties(${module} PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
     target_compile_options(${module} PRIVATE -O0 -g0 -U_FORTIFY_SOURCE)
@@ -41,6 +42,8 @@ if(WEIR_SANITIZE)
   weir_skipped_test(cluster_memory_test "a sanitizer needs more memory than this test allows a broker")
   list(REMOVE_ITEM tests ${CMAKE_CURRENT_SOURCE_DIR}/disks/fault_sweep_test.py)
   weir_skipped_test(cluster_fault_sweep_test "a sanitizer replaces the same functions as the failing disk")
+  list(REMOVE_ITEM tests ${CMAKE_CURRENT_SOURCE_DIR}/disks/read_errors_test.py)
+  weir_skipped_test(cluster_read_errors_test "a sanitizer replaces the same functions as the failing disk")
   list(REMOVE_ITEM tests ${CMAKE_CURRENT_SOURCE_DIR}/members/limping_test.py)
   weir_skipped_test(cluster_limping_test "a sanitizer replaces the same functions as the slow machine")
 endif()

@@ -25,6 +25,9 @@
 namespace {
 
 constexpr std::size_t kPageBytes = 4096;
+/// Values of FAILING_DISK_TIMES, as in failing_disk.py.
+constexpr long kOutage = -1;
+constexpr long kThatKind = -2;
 
 /// The records that failing_disk.py replays.
 enum class Note : char {
@@ -54,9 +57,12 @@ struct Disk {
   std::string failing_call = setting("FAILING_DISK_CALL");
   std::string failing_kind = setting("FAILING_DISK_KIND");
   long calls_to_failure = number_setting("FAILING_DISK_NTH");
-  /// 1, 2, or 0: every later call of that name, whatever its file.
+  /// 1 or 2; 0: every later call of that name, whatever its file; kThatKind: on that kind of file; or kOutage.
   long failures = number_setting("FAILING_DISK_TIMES");
-  long error = number_setting("FAILING_DISK_ERRNO");  ///< 0 = kill the process
+  /// How many calls an outage fails, whatever their names and files. EROFS spares those that only read.
+  long outage = number_setting("FAILING_DISK_OUTAGE");
+  std::string only_while = setting("FAILING_DISK_WHILE");  ///< a path: calls fail, and count, only while it exists
+  long error = number_setting("FAILING_DISK_ERRNO");       ///< 0 = kill the process
   int record =
       static_cast<int>(syscall(SYS_openat, AT_FDCWD, (root + "-record").c_str(), O_WRONLY | O_APPEND | O_CLOEXEC));
   std::set<ino_t> in_use;  ///< written or mapped by this process, so eviction would skip their pages
@@ -88,17 +94,41 @@ void note(Note what, ino_t inode, std::int64_t number = 0, std::string_view byte
   syscall(SYS_writev, disk->record, parts.data(), parts.size());
 }
 
+enum class Effect : std::uint8_t { reads = 1, changes = 2 };
+
+Effect effect_of(std::string_view name) {
+  const bool reads = name == "read" || name == "stat" || name == "access" || name == "mmap" || name == "advise";
+  return reads ? Effect::reads : Effect::changes;
+}
+
+/// Requires the mutex.
+bool is_to_fail(std::string_view name, std::string_view kind, Effect effect) {
+  if (!disk->only_while.empty() && syscall(SYS_faccessat, AT_FDCWD, disk->only_while.c_str(), F_OK) != 0) {
+    return false;
+  }
+  const bool is_same = (name == disk->failing_call || disk->failing_call == "any") &&
+                       (kind == disk->failing_kind || disk->failing_kind == "any");
+  if (is_same) { --disk->calls_to_failure; }
+  if (disk->calls_to_failure > 0) { return false; }
+  if (disk->failures == kOutage) {
+    return name != "advise" && (disk->error != EROFS || effect == Effect::changes) && disk->outage-- > 0;
+  }
+  if (disk->failures == kThatKind) { return is_same; }
+  return disk->failures == 0 ? name == disk->failing_call : is_same && -disk->calls_to_failure < disk->failures;
+}
+
 /// One call. While a watched one lives, no other runs, and the test does not kill the process.
 class Call {
  public:
-  Call(std::string_view name, std::string_view path) { begin(name, path); }
+  Call(std::string_view name, std::string_view path) { begin(name, path, effect_of(name)); }
+  Call(std::string_view name, std::string_view path, Effect effect) { begin(name, path, effect); }
   Call(std::string_view name, int descriptor) {
     if (disk == nullptr || descriptor < 0) { return; }
     std::array<char, 32> link{};
     std::array<char, 1024> path{};
     static_cast<void>(std::snprintf(link.data(), link.size(), "/proc/self/fd/%d", descriptor));
     const ssize_t size = readlink(link.data(), path.data(), path.size());
-    if (size > 0) { begin(name, {path.data(), static_cast<std::size_t>(size)}); }
+    if (size > 0) { begin(name, {path.data(), static_cast<std::size_t>(size)}, effect_of(name)); }
   }
   Call(const Call&) = delete;
   Call& operator=(const Call&) = delete;
@@ -122,17 +152,13 @@ class Call {
   [[nodiscard]] bool has_effect() const { return is_watched_ && !fails(); }
 
  private:
-  void begin(std::string_view name, std::string_view path) {
+  void begin(std::string_view name, std::string_view path, Effect effect) {
     is_watched_ = disk != nullptr && !disk->root.empty() && path.starts_with(disk->root) && !path.contains("-lock");
     if (!is_watched_) { return; }
     disk->mutex.lock();
     flock(disk->record, LOCK_EX);
     const std::string kind = kind_of(path);
-    const bool is_same = name == disk->failing_call && kind == disk->failing_kind;
-    if (is_same) { --disk->calls_to_failure; }
-    const bool is_hit =
-        disk->calls_to_failure <= 0 &&
-        (disk->failures == 0 ? name == disk->failing_call : is_same && -disk->calls_to_failure < disk->failures);
+    const bool is_hit = is_to_fail(name, kind, effect);
     note(Note::call, 0, is_hit ? 1 : 0, std::string(name).append(" ").append(kind));
     if (is_hit && disk->error == 0) { kill(getpid(), SIGKILL); }
     if (is_hit) { error_ = static_cast<int>(disk->error); }
@@ -226,7 +252,7 @@ int open(const char* path, int flags, ...) {
   va_start(rest, flags);
   const mode_t mode = (flags & O_CREAT) != 0 || (flags & O_TMPFILE) == O_TMPFILE ? va_arg(rest, mode_t) : 0;
   va_end(rest);
-  Call call("open", path);
+  Call call("open", path, (flags & O_ACCMODE) == O_RDONLY ? Effect::reads : Effect::changes);
   const bool is_new = call.is_watched() && syscall(SYS_faccessat, AT_FDCWD, path, F_OK) != 0;
   const auto descriptor = static_cast<int>(call.make(SYS_openat, AT_FDCWD, path, flags, mode));
   if (call.has_effect() && is_new) { note(Note::created, status_of(descriptor).st_ino); }

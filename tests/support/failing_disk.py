@@ -23,6 +23,9 @@ PAGE = 4096
 ZEROS = bytes(PAGE)
 HEAD = struct.Struct("4q")
 ONCE, TWICE, FOR_GOOD = 1, 2, 0
+OUTAGE = -1  # the next calls fail too, whatever they are; with EROFS, those that change something
+THAT_KIND = -2  # every later call of that name on that kind of file
+ANY = "any"  # call or kind
 
 
 class Fault(NamedTuple):
@@ -31,9 +34,11 @@ class Fault(NamedTuple):
     nth: int
     error: str  # the name of an errno, or KILL
     times: int = ONCE
+    outage: int = 0  # how many calls an OUTAGE fails
 
     def __str__(self):
-        times = "" if self.error == "KILL" else {ONCE: " once", TWICE: " twice", FOR_GOOD: " for good"}[self.times]
+        words = {ONCE: "once", TWICE: "twice", FOR_GOOD: "for good", THAT_KIND: "on all such files"}
+        times = "" if self.error == "KILL" else " " + words.get(self.times, f"for {self.outage} calls")
         return f"{self.call} {self.nth} of {self.kind}: {self.error}{times}"
 
 
@@ -114,8 +119,9 @@ class FailingDisk:
         self.inodes[path.stat().st_ino] = found
         return found
 
-    def env(self, fault: Fault | None = None):
-        """Returns the variables for the next process. The calls of earlier ones count towards `fault`."""
+    def env(self, fault: Fault | None = None, only_while: Path | None = None):
+        """Returns the variables for the next process. The calls of earlier ones count towards `fault`, which strikes
+        only once; unless it strikes `only_while` that file exists."""
         self.replay()
         evicted = Path(f"{self.root}-evicted")
         shutil.rmtree(evicted, ignore_errors=True)
@@ -129,9 +135,10 @@ class FailingDisk:
         library = Path(binary()).with_name("failing_disk.so")
         assert library.exists(), f"{library} is missing: build the target failing_disk"
         variables = {"ROOT": self.root}
-        if fault and not self.is_hit:
-            variables.update(CALL=fault.call, KIND=fault.kind, NTH=fault.nth - self.counts[fault.call, fault.kind])
-            variables.update(TIMES=fault.times, ERRNO=getattr(errno, fault.error, 0))
+        if fault and (only_while or not self.is_hit):
+            nth = fault.nth if only_while else fault.nth - self.counts[fault.call, fault.kind]
+            variables.update(CALL=fault.call, KIND=fault.kind, NTH=nth, WHILE=only_while or "")
+            variables.update(TIMES=fault.times, OUTAGE=fault.outage, ERRNO=getattr(errno, fault.error, 0))
         return {"LD_PRELOAD": str(library), **{f"FAILING_DISK_{name}": str(each) for name, each in variables.items()}}
 
     def kill(self, broker):

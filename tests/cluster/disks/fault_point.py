@@ -12,7 +12,7 @@ import time
 
 from broker_client import Unreachable
 from cluster import BROKEN, TIME_FACTOR, Broker, binary, wait_until
-from failing_disk import FailingDisk
+from failing_disk import ONCE, TWICE, FailingDisk
 
 TOPIC = "orders"
 SMALL, LARGE = 100, 40_000
@@ -96,14 +96,17 @@ def check_events(broker, acknowledged, was_full=False):
 
 
 class Point:
-    def __init__(self, folder, fault, cuts_power, dice: random.Random | None):
-        """`fault`: None for a run that only counts calls. `cuts_power`: right after the fault; a second cut follows."""
+    def __init__(self, folder, fault, cuts_power, dice: random.Random | None, restart_fault=None):
+        """`fault`: None for a run that only counts calls. `cuts_power`: right after the fault; a second cut follows.
+        `restart_fault`: hits the first start after `fault`."""
+        self.restart_fault = restart_fault
         self.folder, self.fault, self.cuts_power, self.dice = folder, fault, cuts_power, dice
         self.root = folder / "disk"
         self.data = self.root / "data"
         self.acknowledged = []
         self.brokers = []
         self.published = 0
+        self.was_hit = False  # by `fault`
         self.counts = None  # of the calls that a fault may hit
 
     def mount(self, template=None, name="data"):
@@ -181,27 +184,39 @@ class Point:
                 "a failed flush of the log stops the node",
             )
         self.disk.kill(node)
-        assert node.process.returncode in (0, 1, 2, -signal.SIGKILL), f"it ended with {node.process.returncode}"
+        assert node.process.returncode in (0, 1, -signal.SIGKILL), f"it ended with {node.process.returncode}"
         assert not BROKEN.search(node.log_text()), "an invariant is broken"
         self.end_fault()
+        if self.restart_fault:
+            self.restart_under_fault(node)
+
+    def restart_under_fault(self, node):
+        """The node starts, or exits with 1: after 2, its supervisor would leave it down."""
+        node.env = self.disk.env(self.restart_fault, only_while=self.root)
+        refusal = start_or_refusal(node)
+        self.disk.kill(node)
+        assert node.process.returncode in (1, -signal.SIGKILL), f"it ended with {node.process.returncode}: {refusal}"
+        assert not BROKEN.search(node.log_text()), "an invariant is broken"
+        assert not self.disk.replay().repeated_flushes, f"a failed flush was repeated: {self.disk.repeated_flushes}"
 
     def end_fault(self):
         self.counts = self.disk.replay().counts.copy()
+        self.was_hit = self.disk.is_hit
         assert not self.disk.repeated_flushes, f"a failed flush was repeated: {self.disk.repeated_flushes}"
         if self.cuts_power:
             self.disk.cut_power()
 
-    def forgive_read_error(self):
-        """A node that could not read its data has marked it as damaged, and says how to have it verified again."""
+    def check_evidence(self):
+        """Only a read that keeps failing may mark the data as damaged. The next start then verifies it again."""
         damaged = self.data / "DAMAGED"
         if damaged.exists():
             why = damaged.read_text()
-            assert self.fault.call == "read" and "cannot be read" in why, f"the data is called damaged: {why}"
-            damaged.unlink()
+            has_lasted = self.restart_fault or self.fault.times not in (ONCE, TWICE)
+            assert has_lasted and "cannot be read" in why, f"the data is called damaged: {why}"
 
     def try_restart(self, node):
         """On a disk that works again. Returns None, or the refusal."""
-        self.forgive_read_error()
+        self.check_evidence()
         node.env = self.disk.env()
         return start_or_refusal(node)
 
@@ -227,8 +242,6 @@ class Point:
         """What the member would have after a power cut, without the help of the others."""
         copy = self.folder / f"copy-{len(self.brokers)}"
         self.disk.copy_durable(copy)
-        if self.fault and self.fault.call == "read":
-            (copy / "data" / "DAMAGED").unlink(missing_ok=True)
         code, said = self.run(["recover", "--data", copy / "data", "--yes"], {})
         assert code == 0, f"what the member has cannot be recovered: {said}"
         alone = self.lone_node(name, copy / "data")

@@ -378,3 +378,4 @@ SCENES = {
     "certificate": (functools.partial(certificate, False), 1),
     "renewal": (functools.partial(certificate, True), 1),
 }
+NODE_SCENES = ("one-flush", "pause", "two-flushes", "truncation", "snapshot-receiver", "snapshot-sender")

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""For each seed, one file-system call of a real node or command fails once, twice or for good, or the process is killed
-at it. Then comes a restart, with or without a power cut, and later another cut. Every acknowledged event and id must be
-there, or the node must refuse for a true reason (FAULTS 41, 46, 51).
+"""For each seed, one file-system call of a real node or command fails once, twice or for good, or begins an outage of
+the whole disk, or the process is killed at it. Then comes a restart, with or without a power cut, which another outage
+may hit, and later another cut. Every acknowledged event and id must be there, or the node must refuse for a true reason
+(FAULTS 41, 46, 51).
 
 A seed picks among the calls of a run without a fault. Threads may reorder those, so each line names its fault."""
 
@@ -17,9 +18,9 @@ import traceback
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-from failing_disk import FOR_GOOD, ONCE, TWICE, Fault
+from failing_disk import ANY, FOR_GOOD, ONCE, OUTAGE, TWICE, Fault
 from fault_point import Point
-from fault_scenes import SCENES, Templates
+from fault_scenes import NODE_SCENES, SCENES, Templates
 
 SCENE_OF_SEED = [name for name, (_, share) in SCENES.items() for _ in range(share)]
 NO_ROOM = ("EIO", "ENOSPC")
@@ -36,6 +37,14 @@ CALLS = {
     "mmap": (1, ("ENOMEM",)),
     **{call: (1, ("EIO",)) for call in ("read", "unlink", "rmdir", "stat", "access")},
 }
+OUTAGE_ERRORS = ("EIO", "EROFS")
+OUTAGE_CALLS = (3, 10, 30, 1000)
+# About as many as a start makes.
+START_CALLS = 120
+
+
+def outage(dice, call, kind, nth):
+    return Fault(call, kind, nth, dice.choice(OUTAGE_ERRORS), OUTAGE, dice.choice(OUTAGE_CALLS))
 
 
 class Sweep(contextlib.AbstractContextManager):
@@ -50,14 +59,15 @@ class Sweep(contextlib.AbstractContextManager):
         self.templates.close()
         shutil.rmtree(self.folder, ignore_errors=True)
 
-    def run(self, scene, fault, cuts_power=False, dice=None):
+    def run(self, scene, fault, cuts_power=False, dice=None, restart_fault=None):
         """Returns the point. Raises AssertionError unless it holds."""
         folder = Path(tempfile.mkdtemp(dir=self.folder))
-        point = Point(folder, fault, cuts_power, dice)
+        point = Point(folder, fault, cuts_power, dice, restart_fault)
         try:
             SCENES[scene][0](point, self.templates)
         except Exception as error:
-            raise AssertionError(f"{scene}, {fault}, power cut: {cuts_power}: {error}\n{point.close()}") from error
+            what = f"{scene}, {fault}, power cut: {cuts_power}, at the restart: {restart_fault}"
+            raise AssertionError(f"{what}: {error}\n{point.close()}") from error
         finally:
             point.close()
             shutil.rmtree(folder)
@@ -79,9 +89,15 @@ class Sweep(contextlib.AbstractContextManager):
             ((call, kind),) = dice.choices(known, [CALLS[call][0] * counts[call, kind] ** 0.5 for call, kind in known])
             error = "KILL" if dice.random() < 0.3 else dice.choice(CALLS[call][1])
             fault = Fault(call, kind, dice.randint(1, counts[call, kind]), error, dice.choice((ONCE, TWICE, FOR_GOOD)))
-            point = self.run(scene, fault, cuts_power, dice)
-            if point.disk.is_hit:
-                return f"{scene}, {fault}{', power cut' if cuts_power else ''}"
+            restart_fault = None
+            if scene in NODE_SCENES and dice.random() < 0.25:
+                fault = outage(dice, call, kind, fault.nth)
+            if scene in NODE_SCENES and dice.random() < 0.3:
+                restart_fault = outage(dice, ANY, ANY, dice.randint(1, START_CALLS))
+            point = self.run(scene, fault, cuts_power, dice, restart_fault)
+            if point.was_hit:
+                then = f", at the restart {restart_fault}" if restart_fault else ""
+                return f"{scene}, {fault}{', power cut' if cuts_power else ''}{then}"
             # This run had fewer of those calls.
             counts = point.counts
 

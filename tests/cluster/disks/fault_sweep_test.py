@@ -3,7 +3,7 @@
 
 import unittest
 
-from fault_sweep import FOR_GOOD, SCENE_OF_SEED, SCENES, Fault, Sweep
+from fault_sweep import ANY, FOR_GOOD, OUTAGE, SCENE_OF_SEED, SCENES, Fault, Sweep
 
 
 class FaultSweep(unittest.TestCase):
@@ -26,6 +26,12 @@ class FaultSweep(unittest.TestCase):
     def test_a_restart_flushes_the_names_that_it_finds(self):
         self.check("one-flush", "fsync", "data", 3, "KILL")  # the one after the rename to CURRENT
         self.check("one-flush", "fsync", "disk", 1, "EIO")
+
+    def test_a_disk_that_turns_read_only_ends_the_node_and_its_restart_with_1(self):
+        fault, again = Fault("write", "segment.mdb", 5, "EROFS", OUTAGE, 1000), Fault(
+            ANY, ANY, 1, "EROFS", OUTAGE, 1000
+        )
+        self.assertTrue(self.sweep.run("pause", fault, restart_fault=again).was_hit)
 
     def test_a_flush_that_finds_no_room_is_not_repeated(self):
         self.check("two-flushes", "fdatasync", "begun.mdb", 4, "ENOSPC")
