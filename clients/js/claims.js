@@ -14,6 +14,7 @@ const kReasonMax = 500;
 const kSpareIdsMax = 64;
 
 /**
+ * @typedef {import("./identity.js").Identity} Identity
  * @typedef {import("./requests.js").Requests} Requests
  * @typedef {import("./requests.js").Wishes} Wishes
  * @typedef {import("./weir.js").CallOptions} CallOptions
@@ -25,6 +26,7 @@ const kSpareIdsMax = 64;
  * @property {number} max
  * @property {number} lease
  * @property {ClaimId} id
+ * @property {Identity} identity which also renews, commits and gives back what was claimed
  * @property {(error: WeirError) => void} onGap
  * @property {boolean} [prefersSocket] The caller makes enough requests to be worth a WebSocket.
  *
@@ -116,13 +118,13 @@ export class Claims {
   /**
    * Lends an id to a caller that has none: that of an earlier call which asked for the same and got no lease.
    * @template T
-   * @param {{max?: number, lease?: number, onGap?: Terms["onGap"]}} options
+   * @param {{max?: number, lease?: number, onGap?: Terms["onGap"], identity?: Identity}} options
    * @param {(terms: Terms) => Promise<T>} call
    */
-  async withTerms({max = kClaimEvents, lease, onGap = console.warn}, call) {
+  async withTerms({max = kClaimEvents, lease, onGap = console.warn, identity = this.requests.newIdentity()}, call) {
     lease ||= kLeaseMs;
     const at = this.#spare.findIndex((spare) => spare.max === max && spare.lease === lease);
-    const terms = {max, lease, onGap, id: at < 0 ? new ClaimId() : this.#spare.splice(at, 1)[0].id};
+    const terms = {max, lease, onGap, identity, id: at < 0 ? new ClaimId() : this.#spare.splice(at, 1)[0].id};
     const {leasedAt} = terms.id;
     try {
       return await call(terms);
@@ -143,7 +145,7 @@ export class Claims {
     const query = {...plain, claim_id: terms.id.use()};
     const frame = terms.prefersSocket ? JSON.stringify({op: "claim", group: this.group, ...query}) : undefined;
     const send = (/** @type {Wishes} */ form) =>
-      this.requests.send("POST", path, {...form, repeat: true, wait, deadline, signal});
+      this.requests.send("POST", path, {...form, identity: terms.identity, repeat: true, wait, deadline, signal});
     const sent = this.#age.send(() => send({query, frame}), () => send({query: plain}));
     const {response, text, body} = await sent.catch((error) => {
       throw olderMembers(error) ?? error;
@@ -159,11 +161,12 @@ export class Claims {
    * Sends a commit, and with `terms` takes the next claim. An older broker returns no `next`.
    * @param {import("./publishing.js").Write} write
    * @param {Terms | undefined} terms
+   * @param {Identity} identity
    * @param {CallOptions & {hasOwnTraces?: boolean}} options
    */
-  async commit(write, terms, {deadline, signal, hasOwnTraces}) {
+  async commit(write, terms, identity, {deadline, signal, hasOwnTraces}) {
     // Not behind the client's publishes: a long queue would cost the lease.
-    const send = (/** @type {Wishes} */ wishes) => store(this.requests, write, {...wishes, hasOwnTraces});
+    const send = (/** @type {Wishes} */ wishes) => store(this.requests, write, {...wishes, identity, hasOwnTraces});
     if (!terms) return send({deadline, signal});
     const query = {next: terms.max, next_lease: inMs(terms.lease), claim_id: terms.id.use(), data: "base64"};
     const frame = terms.prefersSocket ? batchFrame(write, query) : undefined;
@@ -174,12 +177,12 @@ export class Claims {
   }
 
   /** @param {any} body @param {Terms} terms @param {string} context @param {string} [text] of the response */
-  #claimed(body, {id, onGap}, context, text) {
+  #claimed(body, {id, identity, onGap}, context, text) {
     let claim;
     try {
       const response = typeof body === "string" ? JSON.parse(body) : body;
       if (!response.lease || (response.group ?? this.group) !== this.group) throw new Error("no claim of this group");
-      claim = new Claim(this, response);
+      claim = new Claim(this, identity, response);
     } catch {
       throw unknownAnswer(context, text ?? JSON.stringify(body));
     }
@@ -192,10 +195,12 @@ export class Claims {
 /** @implements {PromisedClaim} */
 export class Claim {
   #claims;
+  #identity;
 
-  /** @param {Claims} claims @param {Record<string, any>} response */
-  constructor(claims, {lease, generation, expires, deliveries, cursor, gap, events = []}) {
+  /** @param {Claims} claims @param {Identity} identity @param {Record<string, any>} response */
+  constructor(claims, identity, {lease, generation, expires, deliveries, cursor, gap, events = []}) {
     this.#claims = claims;
+    this.#identity = identity;
     this.lease = /** @type {string} */ (lease);
     this.generation = /** @type {number} */ (generation);
     this.expires = /** @type {string} */ (expires);
@@ -210,7 +215,7 @@ export class Claim {
     const results = new EncodedEvents().addAll(publish, "publish");
     const {next: max, nextLease: lease, onGap, deadline, signal} = options;
     if (max === undefined) return this.commitEncoded(results, undefined, options);
-    return this.#claims.withTerms({max, lease, onGap}, async (terms) => {
+    return this.#claims.withTerms({max, lease, onGap, identity: this.#identity}, async (terms) => {
       const result = await this.commitEncoded(results, terms, options);
       if (result.next !== undefined) return result;
       // As with a broker that knows `next`, a claim that fails does not fail the commit.
@@ -226,7 +231,7 @@ export class Claim {
   commitEncoded(results, next, options = {}) {
     const {through = this.cursor, expect} = options;
     const commit = {group: this.#claims.group, lease: this.lease, cursor: through};
-    return this.#claims.commit(batchWrite(results, {commit, expect}), next, options);
+    return this.#claims.commit(batchWrite(results, {commit, expect}), next, this.#identity, options);
   }
 
   /** @param {number} [span] @param {CallOptions} [options] */
@@ -252,6 +257,7 @@ export class Claim {
   /** @param {string} verb @param {Record<string, string | undefined>} about @param {Wishes} [options] */
   #change(verb, about, options) {
     const path = `${encodeURIComponent(this.#claims.group)}/${verb}`;
-    return change(this.#claims.requests, "POST", path, {...options, body: {lease: this.lease, ...about}, repeat: true});
+    const body = {lease: this.lease, ...about};
+    return change(this.#claims.requests, "POST", path, {...options, body, identity: this.#identity, repeat: true});
   }
 }

@@ -33,14 +33,15 @@ const kOfflineAfter = 4;
 const kNoSocket = {status: 426, ok: false, headers: {get: () => null}, text: async () => ""};
 
 /**
+ * @typedef {import("./identity.js").Identity} Identity
  * @typedef {import("./members.js").Member} Member
  * @typedef {import("./requests.js").Exchange} Exchange
  * @typedef {import("./requests.js").Request} Request
  * @typedef {import("./weir.js").State} State
  * @typedef {"connecting" | "live" | "stale"} Health
  * @typedef {{stop: (reason: unknown) => void}} Subscriber
- * @typedef {import("./requests.js").Wishes & {isFirm?: boolean}} Wishes `isFirm`: the caller has set this deadline, so
- *     it includes the wait behind other subscriptions
+ * @typedef {import("./requests.js").Wishes & {identity: Identity, isFirm?: boolean}} Wishes `isFirm`: the caller has
+ *     set this deadline, so it includes the wait behind other subscriptions
  * @typedef {{request: Request, tries: Tries, onProgress: () => void, isQueued: boolean}} Attempt
  *
  * @typedef {object} Stream The messages of one subscription on one connection.
@@ -55,6 +56,7 @@ const kNoSocket = {status: 426, ok: false, headers: {get: () => null}, text: asy
 export class Connection {
   #requests;
   #openSocket;
+  #socketIdentity;
   #mayUseHttp;
   /** @type {"websocket" | "http"} */
   #transport;
@@ -90,6 +92,7 @@ export class Connection {
     const {openSocket, mayUseHttp} = chooseStreams(options);
     this.#requests = requests;
     this.#openSocket = openSocket;
+    this.#socketIdentity = requests.newIdentity();
     this.#mayUseHttp = mayUseHttp;
     this.#transport = openSocket ? "websocket" : "http";
     this.#turns = new Turns(options, requests.members);
@@ -110,6 +113,11 @@ export class Connection {
     const own = (/** @type {State} */ state) => listener(state);
     this.#listeners.add(own);
     return () => void this.#listeners.delete(own);
+  }
+
+  /** For a new subscription. A WebSocket has one token, so those that may come to share one have one identity. */
+  identity() {
+    return this.#openSocket ? this.#socketIdentity : this.#requests.newIdentity();
   }
 
   /** @param {Subscriber} subscriber */
@@ -189,13 +197,13 @@ export class Connection {
     }};
     const isPaused = () => this.#isOffline || (attempt.isQueued && !isFirm && this.#backoff.failures === 0);
     const countdown = new Countdown(deadline, isPaused, () => {
-      stop.abort(this.#requests.tokens.trouble ?? tries.summary());
+      stop.abort(wishes.identity.trouble ?? tries.summary());
     });
     const unwatch = onAbort(signal, () => stop.abort(signal?.reason));
     this.#attempts++;
     try {
       const result = await work(attempt);
-      this.#onReached();
+      this.#onReached(wishes.identity);
       return result;
     } finally {
       countdown.stop();
@@ -211,14 +219,14 @@ export class Connection {
    */
   async #openFeed({request, tries, onProgress}) {
     // A WebSocket has no Weir-Min-Cursor. A page does without: it would pay with two round trips.
-    if (!kIsBrowser) await this.#requests.awaitOwnWrites(request.wishes.signal);
+    if (!kIsBrowser) await this.#requests.awaitOwnWrites(request.wishes);
     /** @type {import("./transports.js").Transport} */
     const transport = async (member, {path}, span) => {
       const query = new URLSearchParams(path.slice(path.indexOf("?")));
       while (this.#transport === "websocket") {
         if (span.isOver) throw span.reason;
         const shared = [...this.#sockets].find((one) => one.member === member && !one.isFull);
-        this.#useToken();
+        this.#useToken(this.#socketIdentity);
         const socket = shared ?? this.#newSocket(member);
         const replied = socket.subscribe(query, span, () => (span.touch(), onProgress()));
         if (!shared) socket.connect(/** @type {import("./socket_calls.js").Open} */ (this.#openSocket));
@@ -321,34 +329,37 @@ export class Connection {
     this.#turns.endAll();
   }
 
-  /** Gives the sockets the latest token, and plans its renewal. */
-  #useToken() {
-    const token = this.#requests.tokens.last;
+  /**
+   * Gives the sockets the latest token, and plans its renewal.
+   * @param {Identity} identity
+   */
+  #useToken(identity) {
+    const token = identity.last;
     if (token === this.#token) return;
     this.#token = token;
     for (const socket of this.#sockets) socket.authenticate(token);
-    this.#renewLater(token);
+    this.#renewLater(identity, token);
   }
 
-  /** @param {string} token */
-  #renewLater(token) {
-    const {tokens} = this.#requests;
-    const ms = tokens.renewalIn(token);
+  /** @param {Identity} identity @param {string} token */
+  #renewLater(identity, token) {
+    const ms = identity.renewalIn(token);
     clearTimeout(this.#renewalTimer);
     if (ms > kTimerMax) return;
     this.#renewalTimer = setTimeout(async () => {
-      await tokens.renew(token);
+      await identity.renew(token);
       if (this.#token !== token) return;
-      if (tokens.last === token) this.#renewLater(token);
-      else this.#useToken();
+      if (identity.last === token) this.#renewLater(identity, token);
+      else this.#useToken(identity);
     }, ms);
     this.#renewalTimer.unref?.();
   }
 
-  #onReached() {
+  /** @param {Identity} identity */
+  #onReached(identity) {
     if (this.#subscribers.size === 0) return;
     this.#backoff.reset();
-    this.#useToken();
+    this.#useToken(identity);
     this.#onHeard();
   }
 

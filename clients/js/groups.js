@@ -75,7 +75,9 @@ export class Group {
    */
   async run(topics, handler, options = {}) {
     const creation = creationOf(topics, options);
-    await this.#runWorker(new Worker((terms, wishes) => this.#claim(creation, terms, wishes), handler, options));
+    /** @type {import("./worker.js").Take} */
+    const take = (terms, wishes) => this.#claim(creation, terms, wishes);
+    await this.#runWorker(new Worker(take, this.#requests.newIdentity(), handler, options));
   }
 
   /** @param {string | string[]} topics @param {import("./weir.js").CreateOptions} options */

@@ -96,6 +96,8 @@ function isRefusal(error) {
 
 export class PublishQueue {
   #requests;
+  /** Calls share requests, and so a token. */
+  #identity;
   #bytesMax;
   /**
    * The calls that are not settled, the oldest first.
@@ -137,6 +139,7 @@ export class PublishQueue {
   constructor(requests, {queueBytes = 64 * 2 ** 20}) {
     if (typeof queueBytes !== "number" || !(queueBytes > 0)) throw badArgument("queueBytes must be a number above 0");
     this.#requests = requests;
+    this.#identity = requests.newIdentity();
     this.#bytesMax = queueBytes;
     this.#pace = new Pace(requests.answerTimeout);
     this.#stalls = new Stalls(requests.deadline, () => this.#calls.size > 0, (ms) => this.#postpone(ms));
@@ -410,7 +413,7 @@ export class PublishQueue {
     try {
       const hasOwnTraces = calls.length > 1 || calls[0] !== this.#opener;
       const signal = stop?.signal ?? (kEndsWithRequest && hasOwnTraces ? undefined : calls[0].signal);
-      const wishes = {...request.wishes, hasOwnTraces, signal, isPaced: true};
+      const wishes = {...request.wishes, identity: this.#identity, hasOwnTraces, signal, isPaced: true};
       const response = await this.#requests.sendNow({...request, wishes}, tries, end - began);
       const size = calls.reduce((sum, call) => sum + call.size, 0);
       this.#pace.succeeded({calls: calls.length, size}, performance.now() - began);

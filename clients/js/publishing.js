@@ -169,11 +169,11 @@ export function cancelWrite(topic, id, source) {
  * @param {Write} write
  * @param {import("./requests.js").Wishes} options
  */
-export async function store(requests, write, {query, frame, hasOwnTraces, deadline, signal}) {
+export async function store(requests, write, {query, frame, identity, hasOwnTraces, deadline, signal}) {
   const {method, path, wishes} = write.request;
   const {headers, body} = wishes;
   try {
-    const all = {headers, body, query, frame, hasOwnTraces, repeat: true, deadline, signal};
+    const all = {headers, body, query, frame, identity, hasOwnTraces, repeat: true, deadline, signal};
     return resultOf(write, await requests.send(method, path, all));
   } catch (error) {
     throw explain(error, write.events, body);

@@ -3,11 +3,11 @@
 import {bytesOf, makeId, textOf} from "./encoding.js";
 import {WeirError, badArgument, closedError, problemOf} from "./error.js";
 import {Gate} from "./gate.js";
+import {identitiesOf} from "./identity.js";
 import {encodeJson, entriesOf} from "./json.js";
 import {Members, pauseAfter} from "./members.js";
 import {kEndsWithRequest, kIsBrowser} from "./runtime.js";
 import {Span} from "./span.js";
-import {TokenSource} from "./token.js";
 import {kOwnTraces, untraced} from "./trace.js";
 import {chooseTransports, textOfReply} from "./transports.js";
 import {Failure, Tries, judge} from "./tries.js";
@@ -32,9 +32,11 @@ const kJson = /[/+]json\b/i;
 const kSendsRequestId = "process" in globalThis && !kIsBrowser;
 
 /**
+ * @typedef {import("./identity.js").Identity} Identity
  * @typedef {import("./members.js").Member} Member
  * @typedef {import("./transports.js").Reply} Reply
  * @typedef {object} OwnWishes
+ * @property {Identity} [identity] Default: a new one, which serves only this request.
  * @property {number} [wait] for how many milliseconds the broker was told to hold the request
  * @property {boolean} [isStream]
  * @property {boolean} [isRaw] The user has written the request, and gets the headers of the response.
@@ -47,6 +49,7 @@ const kSendsRequestId = "process" in globalThis && !kIsBrowser;
  * @typedef {import("./weir.js").RequestOptions & OwnWishes} Wishes
  * @typedef {Omit<Wishes, "headers" | "body"> & {headers?: Record<string, string>, body?: string | Uint8Array}} Encoded
  * @typedef {{method: string, path: string, context: string, repeat: boolean, wishes: Encoded}} Request
+ * @typedef {Request & {identity: Identity}} Signed
  * @typedef {{member: Member, response: Reply, text: string, body: any, span: Span, token: string}} Exchange
  */
 
@@ -158,7 +161,7 @@ export class Requests {
   constructor(options) {
     const {servers, learnMembers = true, deadline = 10_000, answerTimeout = 6_000, silenceTimeout = 40_000} = options;
     this.members = new Members(servers);
-    this.tokens = new TokenSource(options);
+    this.newIdentity = identitiesOf(options);
     this.#transports = chooseTransports(options);
     this.deadline = deadline;
     this.answerTimeout = answerTimeout;
@@ -224,8 +227,10 @@ export class Requests {
    */
   async sendNow(request, tries, ms) {
     const span = new Span(Math.ceil(ms), request.wishes.signal);
+    const {method, path, context, repeat, wishes} = request;
+    const identity = wishes.identity ?? this.newIdentity();
     try {
-      return await this.#authenticated(request, tries, span);
+      return await this.#authenticated({method, path, context, repeat, wishes, identity}, tries, span);
     } finally {
       span.close();
     }
@@ -233,13 +238,13 @@ export class Requests {
 
   /**
    * Waits until the member that is asked first has applied this client's writes, if it can be reached.
-   * @param {AbortSignal | undefined} signal
+   * @param {Wishes} wishes
    */
-  async awaitOwnWrites(signal) {
+  async awaitOwnWrites({identity, signal}) {
     const {cursor} = this.#written;
     if (!cursor) return;
     if (this.#barrier?.cursor !== cursor) {
-      this.#barrier = {cursor, applied: this.send("GET", "/v1/topics", {query: {limit: 1}})};
+      this.#barrier = {cursor, applied: this.send("GET", "/v1/topics", {query: {limit: 1}, identity})};
     }
     const span = new Span(Infinity, signal);
     await span.race(this.#barrier.applied).catch(() => {});
@@ -267,15 +272,15 @@ export class Requests {
   /**
    * Sends the request with the current token and, after a 401, once more if there is a new one. That one is replaced
    * in turn only if it has expired on its way, or after other failures, during which it may have.
-   * @param {Request} request
+   * @param {Signed} request
    * @param {Tries} tries
    * @param {Span} span
    */
   async #authenticated(request, tries, span) {
-    const {signal} = request.wishes;
+    const {identity, wishes: {signal}} = request;
     if (this.#isClosed) throw closedError();
     try {
-      await this.tokens.update(span.left, signal);
+      await identity.update(span.left, signal);
       for (let replacedAt = -1, expiries = 0; ; replacedAt = tries.count) {
         try {
           return await this.#repeat(request, tries, span);
@@ -286,7 +291,7 @@ export class Requests {
             if (!error.problem.expired || pause + kWayBackMs >= span.left) throw error;
             await span.pause(pause);
           }
-          if (!(await this.tokens.replace(tries.token, span.left, signal))) throw error;
+          if (!(await identity.replace(tries.token, span.left, signal))) throw error;
           this.members.hearAgain();
         }
       }
@@ -297,7 +302,7 @@ export class Requests {
   }
 
   /**
-   * @param {Request} request
+   * @param {Signed} request
    * @param {Tries} tries
    * @param {Span} span
    */
@@ -323,7 +328,7 @@ export class Requests {
 
   /**
    * @param {Member} member
-   * @param {Request} request
+   * @param {Signed} request
    * @param {Tries} tries
    * @param {Span} span
    */
@@ -332,11 +337,11 @@ export class Requests {
     try {
       // Only a member that has answered gets the request: a browser does not tell a refused connection from a lost
       // answer.
-      await span.race(this.#heard(member, tries));
+      await span.race(this.#heard(member, request.identity, tries));
       // The span's own timer is late while a page computes.
       if (span.left <= 0) throw new Error("the time was up before the request was sent");
       tries.isInFlight = true;
-      tries.token = this.tokens.last;
+      tries.token = request.identity.last;
       // Nothing is gained by giving up a request that cannot be retried.
       const silence = request.repeat ? this.answerTimeout * tries.patience + (request.wishes.wait ?? 0) : Infinity;
       exchange = await this.#exchange(member, this.#inTime(request, span.left), span.left, silence);
@@ -349,7 +354,7 @@ export class Requests {
       tries.isInFlight = false;
     }
     const {response, text} = exchange;
-    if (response.type === "opaqueredirect" || response.status === 307) return this.#follow(exchange, span);
+    if (response.type === "opaqueredirect" || response.status === 307) return this.#follow(exchange, request, span);
     if (!response.ok) return judge(request, response, text);
     this.members.prefer(member);
     if (request.method !== "GET" && kStoresEvents.test(request.path)) this.#noteWritten(exchange.body?.cursor);
@@ -366,7 +371,7 @@ export class Requests {
 
   /**
    * Lets the broker give up first, as it knows whether something was stored.
-   * @param {Request} request
+   * @param {Signed} request
    * @param {number} left
    */
   #inTime(request, left) {
@@ -379,13 +384,13 @@ export class Requests {
   /**
    * Sends a request to one member and returns its whole answer; of a stream, the head.
    * @param {Member} member
-   * @param {Pick<Request, "method" | "path" | "wishes">} request
+   * @param {Pick<Signed, "method" | "path" | "wishes" | "identity">} request
    * @param {number} left
    * @param {number} silence for how long no byte may move
    * @returns {Promise<Exchange>}
    */
-  async #exchange(member, {method, path, wishes}, left, silence) {
-    const token = this.tokens.last;
+  async #exchange(member, {method, path, wishes, identity}, left, silence) {
+    const token = identity.last;
     const headers = Object.assign({}, wishes.headers);
     if (token) headers.authorization = `Bearer ${token}`;
     const id = kSendsRequestId ? makeId() : undefined;
@@ -418,12 +423,13 @@ export class Requests {
   /**
    * Settles when the member has said who is in the cluster, now or lately.
    * @param {Member} member
+   * @param {Identity} identity
    * @param {Tries} tries
    */
-  #heard(member, tries) {
+  #heard(member, identity, tries) {
     const now = performance.now();
     if (member.heard && now < member.staleAt) return member.heard;
-    const heard = this.#hear(member, tries.hearingPatience(member));
+    const heard = this.#hear(member, identity, tries.hearingPatience(member));
     const share = () => {
       member.staleAt = now + kHearAgainMs;
       return member.heard = heard;
@@ -434,10 +440,11 @@ export class Requests {
   /**
    * Asks a member who is in the cluster.
    * @param {Member} member
+   * @param {Identity} identity
    * @param {number} patience
    */
-  async #hear(member, patience) {
-    const request = {method: "GET", path: "/v1/cluster", wishes: {}};
+  async #hear(member, identity, patience) {
+    const request = {method: "GET", path: "/v1/cluster", wishes: {}, identity};
     const {response, text, body} = await this.#exchange(member, request, kHearAgainMs, kHearingMs * patience);
     // A broker that refuses this will refuse the request itself, and say why.
     if (!this.#learns || problemOf(text)) return;
@@ -451,11 +458,12 @@ export class Requests {
   /**
    * Goes on with the leader. Browsers hide where a redirect leads.
    * @param {Exchange} exchange
+   * @param {Signed} request
    * @param {Span} span
    */
-  async #follow({member, response}, span) {
+  async #follow({member, response}, {identity}, span) {
     // The leader may have joined since the members were learned.
-    await span.race(this.#hear(member, 1)).catch(() => {});
+    await span.race(this.#hear(member, identity, 1)).catch(() => {});
     const location = response.headers.get("Location");
     const to = location ? this.members.addressOf(new URL(location, member.origin)) : this.#leader;
     const text = `${member.host}: redirected to ${to}`;

@@ -22,6 +22,7 @@ const kWorkedMs = 5_000;
 export class Subscription {
   #requests;
   #connection;
+  #identity;
   #topics;
   #options;
   #tell;
@@ -70,6 +71,7 @@ export class Subscription {
   constructor(requests, connection, topics, options) {
     this.#requests = requests;
     this.#connection = connection;
+    this.#identity = connection.identity();
     this.#topics = [topics].flat();
     this.#options = options;
     this.#tell = options.onNotice ?? (() => {});
@@ -219,7 +221,7 @@ export class Subscription {
   #wishes(until) {
     const [topic, partition, {key}] = [this.#topics, this.#partition, this.#options];
     const query = {topic, partition, follow: 1, from: this.#from(), until, key, data: "base64"};
-    return {query, signal: this.#stop.signal, ...this.#limit()};
+    return {query, identity: this.#identity, signal: this.#stop.signal, ...this.#limit()};
   }
 
   /**
@@ -229,7 +231,8 @@ export class Subscription {
   #page = (parameters, deadline) => {
     const query = {topic: this.#topics, partition: this.#partition, limit: 1, ...parameters};
     const limit = deadline === undefined ? this.#limit() : {deadline};
-    return this.#connection.read({query, headers: {Accept: "application/json"}, signal: this.#stop.signal, ...limit});
+    const headers = {Accept: "application/json"};
+    return this.#connection.read({query, headers, identity: this.#identity, signal: this.#stop.signal, ...limit});
   };
 
   /** The cursor behind all that was acknowledged before. As for a stream, a missing topic is no error. */
@@ -301,6 +304,6 @@ export class Subscription {
     if (error.code !== "unauthenticated") throw error;
     const {token} = /** @type {Opened} */ (this.#opened).stream;
     this.#connection.report(this, "connecting");
-    if (!(await this.#requests.tokens.replace(token, Infinity, this.#stop.signal))) throw error;
+    if (!(await this.#identity.replace(token, Infinity, this.#stop.signal))) throw error;
   }
 }

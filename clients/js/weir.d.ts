@@ -68,8 +68,9 @@ export interface ConnectOptions {
 export type State = "idle" | "connecting" | "live" | "stale" | "offline" | "signed-out" | "closed";
 
 /**
- * Returns the current token. It is called before requests and connections, so cache a token that is expensive to get.
- * One call runs at a time, and those who need a token meanwhile share its result.
+ * Returns the current token. It is called for each request, one call at a time, so cache a token that is expensive to
+ * get. It runs in the caller's asynchronous context. Only queued publishes, and subscriptions that share a WebSocket,
+ * share its result.
  *
  * - `expiring`: the JWT of the subscriptions ends soon. A new one replaces it on their open WebSocket.
  * - `rejected`: a broker has responded with 401. The same token, or none, ends the call or subscription.

@@ -70,6 +70,7 @@ const isTransient = (/** @type {any} */ {safeToRetry, status, code}) =>
 
 export class Worker {
   #take;
+  #identity;
   #handler;
   #options;
   /** Ends with the caller's signal, or when a loop has failed. */
@@ -79,16 +80,18 @@ export class Worker {
 
   /**
    * @param {Take} take
+   * @param {import("./identity.js").Identity} identity
    * @param {import("./weir.js").Handler} handler
    * @param {import("./weir.js").RunOptions} options
    */
-  constructor(take, handler, options) {
+  constructor(take, identity, handler, options) {
     if (typeof handler !== "function") throw badArgument("run() needs a function that is given the events");
     const {max = kClaimEvents, concurrency = 1, renewFor = kRenewForMs, delay = kDelayMs, signal, onError} = options;
     if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > kConcurrencyMax) {
       throw badArgument(`concurrency must be a whole number from 1 to ${kConcurrencyMax}`);
     }
     this.#take = take;
+    this.#identity = identity;
     this.#handler = handler;
     this.#options = {max, concurrency, lease: options.lease || kLeaseMs, renewFor, delay, signal, onError};
     this.#running = new Span(Infinity, signal);
@@ -118,8 +121,9 @@ export class Worker {
     const {max, lease} = this.#options;
     const running = this.#running;
     const onGap = (/** @type {unknown} */ error) => this.#report(error, []);
+    const terms = {max, lease, onGap, id: new ClaimId(), identity: this.#identity, prefersSocket: true};
     /** @type {Slot} */
-    const slot = {terms: {max, lease, onGap, id: new ClaimId(), prefersSocket: true}, next: null, mayHoldLease: false};
+    const slot = {terms, next: null, mayHoldLease: false};
     let failures = 0;
     while (!running.isOver) {
       try {

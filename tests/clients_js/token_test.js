@@ -1,6 +1,7 @@
 // Tokens that change while a client runs.
 
 import assert from "node:assert/strict";
+import {AsyncLocalStorage} from "node:async_hooks";
 import {rmSync, writeFileSync} from "node:fs";
 import {join} from "node:path";
 import {test} from "node:test";
@@ -112,4 +113,113 @@ test("a new token that expires on its way is replaced too", (t) => inVirtualTime
   assert.deepEqual(asked.map(tokenOf), ["t1", "t2", "t3", "t4"]);
   const weir = connect({servers, token: () => `t${++made}`, ...fakeBroker(expired)});
   await assert.rejects(weir.publish("a", 1), {code: "unauthenticated", status: 401});
+}));
+
+/** A server's client. `as(name, call)` serves a user, whose token is `tokens[name]` after `signIn`. */
+function startServer(clock, {respond, signIn = () => {}, options}) {
+  const user = new AsyncLocalStorage();
+  const tokens = {ann: "ann", bob: "bob"};
+  const calls = {running: 0, most: 0, all: 0};
+  const token = async ({rejected}) => {
+    calls.all++;
+    calls.most = Math.max(calls.most, ++calls.running);
+    await clock.advance(100).finally(() => calls.running--);
+    if (rejected) signIn(user.getStore(), tokens);
+    return tokens[user.getStore()] ?? assert.fail("no session");
+  };
+  const {fetch, asked} = fakeBroker(respond);
+  const weir = connect({servers, token, fetch, ...options});
+  return {weir, asked, tokens, calls, as: (name, call) => user.run(name, call)};
+}
+
+const pageOf = (request) => Response.json({events: [eventAt(1, tokenOf(request))]});
+const readsOf = async (weir, options) => (await weir.read("a", options)).events[0].data;
+
+test("calls that overlap each send the token of their own user", (t) => inVirtualTime(t, async (clock) => {
+  const respond = (request) => {
+    const event = eventAt(1, tokenOf(request));
+    if (request.url.searchParams.has("follow")) return openStream(request, () => event);
+    return Response.json({...event, events: [event], lease: "L1", expires: tokenOf(request)});
+  };
+  const {weir, as, calls} = startServer(clock, {respond});
+  const group = weir.group("g");
+  const kinds = {
+    read: () => readsOf(weir),
+    getKey: async () => (await weir.getKey("a", "k")).data,
+    request: async () => (await weir.request("GET", "/v1/events/a")).body.expires,
+    info: async () => (await group.info()).expires,
+    async subscribe() {
+      for await (const {data} of weir.subscribe("a")) return data;
+    },
+    async renew() {
+      const claim = await group.claim("a");
+      await claim.renew();
+      return claim.events[0].data === claim.expires && claim.expires;
+    },
+  };
+  for (const [kind, call] of Object.entries(kinds)) {
+    const names = ["ann", "bob", "bob", "ann"];
+    assert.deepEqual(await Promise.all(names.map((name) => as(name, call))), names, kind);
+  }
+  assert.equal(calls.most, 1);
+}));
+
+test("a retry keeps its user's token while others ask for theirs", (t) => inVirtualTime(t, async (clock) => {
+  const outage = () => problem(503, "no-leader", {safe_to_retry: true, retry_after_ms: 500});
+  const respond = (request, count) => (count === 1 ? outage() : pageOf(request));
+  const {weir, as} = startServer(clock, {respond});
+  assert.deepEqual(await Promise.all(["ann", "bob"].map((name) => as(name, () => readsOf(weir)))), ["ann", "bob"]);
+}));
+
+test("a user for whom the callback throws gets no token and delays nobody", (t) => inVirtualTime(t, async (clock) => {
+  const {weir, as, asked} = startServer(clock, {respond: pageOf});
+  await as("ann", () => readsOf(weir));
+  const refused = [() => readsOf(weir), () => weir.subscribe("a").next()].map((call) =>
+    assert.rejects(as("visitor", call), {code: "unauthenticated", message: /no session/}));
+  await clock.advance(5_000);
+  assert.equal(await as("bob", () => readsOf(weir, {deadline: 500})), "bob");
+  await Promise.all(refused);
+  assert.deepEqual(asked.map(tokenOf), ["ann", "bob"]);
+}));
+
+test("users whose common token is rejected each sign in for themselves", (t) => inVirtualTime(t, async (clock) => {
+  const signedIn = [];
+  const signIn = (name, tokens) => signedIn.push(tokens[name] = name);
+  const respond = (request) => (tokenOf(request) === "guest" ? problem(401, "unauthenticated") : pageOf(request));
+  const {weir, as, tokens} = startServer(clock, {respond, signIn});
+  tokens.ann = tokens.bob = "guest";
+  const names = ["ann", "ann", "bob", "ann", "bob"];
+  assert.deepEqual(await Promise.all(names.map((name) => as(name, () => readsOf(weir)))), names);
+  assert.deepEqual(signedIn, ["ann", "bob"]);
+}));
+
+test("calls share a sign-in that brings no other token", (t) => inVirtualTime(t, async (clock) => {
+  let signIns = 0;
+  const {weir, as} = startServer(clock, {respond: () => problem(401, "unauthenticated"), signIn: () => signIns++});
+  await Promise.all([1, 2, 3, 4].map(() => assert.rejects(as("ann", () => readsOf(weir)), {status: 401})));
+  assert.equal(signIns, 1);
+}));
+
+test("the callback is not called for those who have given up waiting for it", (t) => inVirtualTime(t, async (clock) => {
+  const {weir, as, calls} = startServer(clock, {respond: pageOf});
+  await Promise.allSettled(Array.from({length: 20}, () => as("ann", () => readsOf(weir, {deadline: 250}))));
+  await clock.advance(3_000);
+  assert.deepEqual([calls.all, calls.most], [3, 1]);
+}));
+
+test("publishes and streams keep their token while the callback throws", (t) => inVirtualTime(t, async (clock) => {
+  const cut = {control: "problem", type: "urn:weir:problem:stopping", status: 503, safe_to_retry: true};
+  const messages = [eventAt(1), cut, eventAt(2)];
+  const respond = (request) =>
+    (request.method === "POST" ? stored(request) : openStream(request, () => messages.shift()));
+  const {weir, as, tokens, asked} = startServer(clock, {respond});
+  await as("ann", async () => {
+    await weir.publish("a", 1);
+    for await (const {data} of weir.subscribe("a")) {
+      delete tokens.ann;
+      if (data === 2) break;
+    }
+    await weir.publish("a", 2);
+  });
+  assert.deepEqual(asked.map(tokenOf), Array(4).fill("ann"));
 }));
