@@ -1,5 +1,6 @@
 // Claims: how a lease is taken, and a commit that stores results with it and takes the next in the same round trip.
 
+import {checkCall} from "./arguments.js";
 import {EncodedEvents, inMs, makeId} from "./encoding.js";
 import {gapError, unknownAnswer} from "./error.js";
 import {WeirEvent} from "./events.js";
@@ -210,9 +211,10 @@ export class Claim {
     this.events = /** @type {object[]} */ (events).map((event) => new WeirEvent(event));
   }
 
-  /** @param {(import("./weir.js").NewEvent & {topic: string})[]} [publish] @param {CommitOptions} [options] */
-  async commit(publish = [], options = {}) {
-    const results = new EncodedEvents().addAll(publish, "publish");
+  /** @param {(import("./weir.js").NewEvent & {topic: string})[]} [publish] */
+  async commit(publish) {
+    const options = checkCall("commit", arguments);
+    const results = new EncodedEvents().addAll(publish ?? [], "publish", "eventWithTopic");
     const {next: max, nextLease: lease, onGap, deadline, signal} = options;
     if (max === undefined) return this.commitEncoded(results, undefined, options);
     return this.#claims.withTerms({max, lease, onGap, identity: this.#identity}, async (terms) => {
@@ -234,14 +236,15 @@ export class Claim {
     return this.#claims.commit(batchWrite(results, {commit, expect}), next, this.#identity, options);
   }
 
-  /** @param {number} [span] @param {CallOptions} [options] */
-  async renew(span = kLeaseMs, options) {
-    this.expires = (await this.#change("renew", {for: inMs(span)}, options)).expires;
+  /** @param {number} [span] */
+  async renew(span) {
+    const options = checkCall("renew", arguments);
+    this.expires = (await this.#change("renew", {for: inMs(span ?? kLeaseMs)}, options)).expires;
   }
 
-  /** @param {import("./weir.js").NackOptions} options */
-  async nack({delay, reason, count = true, ...options} = {}) {
-    const about = {delay: inMs(delay), reason: reason === undefined || reason === null ? undefined : reasonOf(reason)};
+  async nack() {
+    const {delay, reason, count = true, ...options} = checkCall("nack", arguments);
+    const about = {delay: inMs(delay), reason: reason === undefined ? undefined : reasonOf(reason)};
     if (!count) {
       try {
         await this.#change("nack", {...about, count: "false"}, {...options, giveUpOn: "older-members"});

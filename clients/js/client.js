@@ -1,14 +1,16 @@
-// What connect() returns. The types and their documentation are in weir.d.ts.
+// What connect() returns. The types and their documentation are in weir.d.ts. A call takes its options, the last
+// argument, from checkCall().
 
+import {checkCall, checkPart} from "./arguments.js";
 import {Connection} from "./connection.js";
-import {EncodedEvents, flagOf} from "./encoding.js";
+import {EncodedEvents, eventOf} from "./encoding.js";
 import {WeirError, closedError} from "./error.js";
 import {Group} from "./groups.js";
 import {getKey, keyText} from "./keys.js";
 import {newerClaims, olderMembers, reasonOfError} from "./older_brokers.js";
 import {readPage} from "./pages.js";
 import {PublishQueue} from "./publish_queue.js";
-import {batchWrite, cancelWrite, checkTopic, topicWrite} from "./publishing.js";
+import {batchKey, batchWrite, cancelWrite, topicWrite} from "./publishing.js";
 import {Requests} from "./requests.js";
 import {Subscription} from "./subscription.js";
 import {Table} from "./table.js";
@@ -43,7 +45,10 @@ class Client {
   }
 
   /** A field, so that it can be passed on without its object. */
-  onState = (/** @type {(state: import("./weir.js").State) => void} */ listener) => this.#connection.onState(listener);
+  onState = (/** @type {(state: import("./weir.js").State) => void} */ listener) => {
+    checkCall("onState", [listener]);
+    return this.#connection.onState(listener);
+  };
 
   close() {
     return this.#closed ??= this.#close();
@@ -63,13 +68,15 @@ class Client {
    * @param {string} topic
    * @param {any} data
    * @param {import("./weir.js").EventOptions & PublishOptions} options
-   * @returns {Promise<any>}
    */
   async publish(topic, data, options = {}) {
-    const {expect, deadline, signal} = options;
-    // A spread would take twice as long.
-    const events = new EncodedEvents().add(Object.assign({}, options, {data}), undefined);
-    checkTopic(topic);
+    return this.#publish(topic, eventOf(checkCall("publish", arguments), data, options));
+  }
+
+  /** @param {string} topic @param {import("./weir.js").NewEvent & PublishOptions} event @returns {Promise<any>} */
+  async #publish(topic, event) {
+    const {expect, deadline, signal} = event;
+    const events = new EncodedEvents().add(event, undefined);
     const write = expect === undefined ? undefined : topicWrite(topic, events, expect);
     const {results, cursor} = await this.#queue.add({topic, events, write, expect}, deadline, signal);
     const [{partition, offset, position, id, duplicate, state, deliverAt}] = results;
@@ -77,11 +84,11 @@ class Client {
     return {topic, cursor, ...(partition && {partition}), offset, position, id, duplicate};
   }
 
-  /** @param {string} topic @param {Iterable<import("./weir.js").NewEvent>} events @param {PublishOptions} options */
-  async publishAll(topic, events, {expect, deadline, signal, last, ...defaults} = {}) {
-    const encoded = new EncodedEvents(defaults).addAll(events, "events", () => undefined);
-    if (flagOf(last, "last")) encoded.markLast();
-    checkTopic(topic);
+  /** @param {string} topic @param {Iterable<import("./weir.js").NewEvent>} events */
+  async publishAll(topic, events) {
+    const {expect, deadline, signal, last, ...defaults} = checkCall("publishAll", arguments);
+    const encoded = new EncodedEvents(defaults).addAll(events, "events", "event");
+    if (last) encoded.markLast();
     if (encoded.lines.length === 0) return {topic, results: [], stored: 0, duplicates: 0, cursor: ""};
     const write = topicWrite(topic, encoded, expect);
     const result = await this.#queue.add({topic, events: encoded, write, expect}, deadline, signal);
@@ -89,16 +96,19 @@ class Client {
     return result;
   }
 
-  /** @param {import("./weir.js").Batch} batch @param {import("./weir.js").CallOptions} options */
-  async batch({publish = [], ...conditions}, {deadline, signal} = {}) {
-    const events = new EncodedEvents().addAll(publish, "publish");
+  /** @param {import("./weir.js").Batch} batch */
+  async batch(batch) {
+    const {idempotencyKey, deadline, signal} = checkCall("batch", arguments);
+    const {publish = [], ...conditions} = checkPart("batch", batch, "");
+    const key = batchKey(idempotencyKey);
+    const events = new EncodedEvents({idempotencyKey: key}).addAll(publish, "publish", "eventWithTopic");
     if (events.lines.length === 0 && !conditions.commit) return {results: [], stored: 0, duplicates: 0, cursor: null};
-    return this.#queue.add({topic: "", events, write: batchWrite(events, conditions)}, deadline, signal);
+    return this.#queue.add({topic: "", events, write: batchWrite(events, conditions, key)}, deadline, signal);
   }
 
-  /** @param {string} topic @param {string | number} id @param {import("./weir.js").CancelOptions} options */
-  async cancel(topic, id, {source, deadline, signal} = {}) {
-    checkTopic(topic);
+  /** @param {string} topic @param {string | number} id */
+  async cancel(topic, id) {
+    const {source, deadline, signal} = checkCall("cancel", arguments);
     const write = cancelWrite(topic, id, source);
     try {
       // In the queue, so that it neither overtakes the publish nor meets a later one with the same id.
@@ -111,32 +121,34 @@ class Client {
     }
   }
 
-  /** @param {string} topic @param {string | number} key @param {import("./weir.js").GetKeyOptions} options */
-  getKey(topic, key, options = {}) {
-    return getKey(this.#requests, topic, key, options);
+  /** @param {string} topic @param {string | number} key */
+  async getKey(topic, key) {
+    return getKey(this.#requests, topic, key, checkCall("getKey", arguments));
   }
 
-  /** @param {string} topic @param {string | number} key @param {import("./weir.js").DeleteKeyOptions} options */
-  async deleteKey(topic, key, options = {}) {
-    return this.publish(topic, null, {...options, key: keyText(key) || undefined, tombstone: true});
+  /** @param {string} topic @param {string | number} key */
+  async deleteKey(topic, key) {
+    const options = checkCall("deleteKey", arguments);
+    return this.#publish(topic, {...options, data: null, key: keyText(key) || undefined, tombstone: true});
   }
 
   ready() {
     return this.#queue.ready();
   }
 
-  /** @param {string | string[]} topics @param {import("./weir.js").ReadOptions} options */
-  read(topics, options = {}) {
-    return readPage(this.#requests, topics, options);
+  /** @param {string | string[]} topics */
+  async read(topics) {
+    return readPage(this.#requests, topics, checkCall("read", arguments));
   }
 
-  /** @param {string | string[]} topics @param {import("./weir.js").SubscribeOptions} options */
-  subscribe(topics, options = {}) {
-    return new Subscription(this.#requests, this.#connection, topics, options).events();
+  /** @param {string | string[]} topics */
+  subscribe(topics) {
+    return new Subscription(this.#requests, this.#connection, topics, checkCall("subscribe", arguments)).events();
   }
 
-  /** @param {string | string[]} topics @param {import("./weir.js").TableOptions} options */
-  table(topics, options = {}) {
+  /** @param {string | string[]} topics */
+  table(topics) {
+    const options = checkCall("table", arguments);
     const names = [topics].flat();
     /** @type {Table} */
     const table = new Table((how) => this.subscribe(names, how), options, () => this.#tables.delete(table));
@@ -146,6 +158,7 @@ class Client {
 
   /** @param {string} name */
   group(name) {
+    checkCall("group", arguments);
     return new Group(this.#requests, name, {age: this.#brokerAge, runWorker: (worker) => this.#run(worker)});
   }
 
@@ -157,12 +170,13 @@ class Client {
     return running.finally(() => this.#workers.delete(worker));
   }
 
-  /** @param {string} method @param {string} path @param {import("./weir.js").RequestOptions} options */
-  async request(method, path, options) {
+  /** @param {string} method @param {string} path */
+  async request(method, path) {
+    const options = checkCall("request", arguments);
     const {response, body} = await this.#requests.send(method.toUpperCase(), path, {...options, isRaw: true});
     return {status: response.status, headers: /** @type {Headers} */ (response.headers), body};
   }
 }
 
 /** @type {typeof import("./weir.js").connect} */
-export const connect = (options) => new Client(options);
+export const connect = (...given) => new Client(checkCall("connect", given));

@@ -1,16 +1,15 @@
 // Events on their way to a broker. Each is encoded when it is handed over: later changes do not reach it.
 
+import {checkPart} from "./arguments.js";
 import {WeirError, badArgument} from "./error.js";
 import {WeirEvent, fitsCharset, isJsonType} from "./events.js";
-import {encodeJson, entriesOf} from "./json.js";
+import {bytesOf, encodeJson, entriesOf} from "./json.js";
 import {withActiveTrace} from "./trace.js";
 
 // The limits of the API. A broker's settings can lower them, but not raise them.
 const kEventBytesMax = 2 ** 20;
 export const kBatchBytesMax = 8 * 2 ** 20;
 const kBatchEventsMax = 65_536;
-const kDelayMaxMs = 366 * 24 * 3_600_000;
-const kTtlMaxMs = kDelayMaxMs;
 // Arguments of one call are bounded; this many are safe everywhere.
 const kBytesAtOnce = 8_192;
 const kEncoder = new TextEncoder();
@@ -52,15 +51,6 @@ export function utf8Size(text) {
 }
 
 /**
- * The bytes of an ArrayBuffer or of a view of one, without a copy; undefined for other values.
- * @param {unknown} value
- */
-export function bytesOf(value) {
-  if (value instanceof ArrayBuffer) return new Uint8Array(value);
-  return ArrayBuffer.isView(value) ? new Uint8Array(value.buffer, value.byteOffset, value.byteLength) : undefined;
-}
-
-/**
  * An id, a key, a header or a parameter as text: 0 is "0", and a Date is its time in UTC. Undefined if it is not set.
  * @param {any} given
  * @param {string} name what errors call it
@@ -87,38 +77,22 @@ export const inMs = (time) => (time ? `${Math.ceil(time)}ms` : undefined);
 function dueOf({delay, deliverAt}, path) {
   const hasTime = deliverAt !== undefined && deliverAt !== null;
   if (delay === undefined || delay === null) {
-    if (!hasTime) return undefined;
-    const time = typeof deliverAt === "string" || deliverAt instanceof Date ? deliverAt : "";
-    if (time === "" || (typeof time !== "string" && Number.isNaN(time.getTime()))) {
-      throw badArgument(`${path}deliverAt must be a valid Date or a time such as "2030-01-31T09:00:00Z"`);
-    }
-    return {deliver_at: textOf(time, `${path}deliverAt`)};
+    return hasTime ? {deliver_at: textOf(deliverAt, `${path}deliverAt`)} : undefined;
   }
   if (hasTime) throw badArgument(`pass either ${path}delay or ${path}deliverAt`);
-  const isValid = typeof delay === "number" && delay >= 0 && delay <= kDelayMaxMs;
-  if (!isValid) throw badArgument(`${path}delay must be a number of milliseconds from 0 to 366 days`);
   return {delay: inMs(delay) ?? "0s"};
-}
-
-/** @param {unknown} given @param {string} name */
-export function flagOf(given, name) {
-  if (typeof (given ?? false) !== "boolean") throw badArgument(`${name} must be true or false`);
-  return given ? true : undefined;
 }
 
 /**
  * The members `last`, `ttl` and `replace`; undefined if the event has none. The broker checks how they combine.
  * @param {NewEvent} event
  * @param {import("./weir.js").LifetimeOptions | undefined} defaults
- * @param {string} path what errors put before the name of a member
  */
-function marksOf(event, defaults, path) {
+function marksOf(event, defaults) {
   const ttl = event.ttl ?? defaults?.ttl ?? undefined;
   const replace = event.replace ?? defaults?.replace;
   if (ttl === undefined && !replace && !event.last) return undefined;
-  const isValid = ttl === undefined || (typeof ttl === "number" && ttl > 0 && ttl <= kTtlMaxMs);
-  if (!isValid) throw badArgument(`${path}ttl must be a number of milliseconds from 1 to 366 days`);
-  return {last: flagOf(event.last, `${path}last`), ttl: inMs(ttl), replace: flagOf(replace, `${path}replace`)};
+  return {last: event.last || undefined, ttl: inMs(ttl), replace: replace || undefined};
 }
 
 /** @param {Uint8Array} bytes */
@@ -200,8 +174,6 @@ function rawPart(part, given, name) {
 function recordOf({created, key, keyBytes, rawHeaders}, path) {
   if ((created ?? keyBytes ?? rawHeaders ?? undefined) === undefined) return undefined;
   const bytes = bytesOf(keyBytes);
-  if (keyBytes && !bytes) throw badArgument(`${path}keyBytes must be an ArrayBuffer or a view of one`);
-  if (rawHeaders && !Array.isArray(rawHeaders)) throw badArgument(`${path}rawHeaders must be an array`);
   return {
     created: textOf(created, `${path}created`),
     key_base64: bytes && (key ?? undefined) === undefined ? base64Of(bytes) : undefined,
@@ -210,6 +182,18 @@ function recordOf({created, key, keyBytes, rawHeaders}, path) {
       ...rawPart("value", header?.value, `${path}rawHeaders[${n}]`),
     })),
   };
+}
+
+/**
+ * The event of publish().
+ * @param {any} checked its options, which become the event
+ * @param {unknown} data
+ * @param {any} given its options as they were passed, which may be an event that was read
+ */
+export function eventOf(checked, data, given) {
+  checked.data = data;
+  if (given && "position" in given) checked.position = given.position;
+  return checked;
 }
 
 /** @param {string} detail */
@@ -230,21 +214,27 @@ export class EncodedEvents {
   #due;
   #defaults;
   #endsWithLast = false;
+  #idPrefix;
 
-  /** @param {import("./weir.js").PublishOptions} [options] a delay, `ttl` and `replace` for events without their own */
+  /**
+   * @param {import("./weir.js").PublishOptions & {idempotencyKey?: string}} [options] a delay, `ttl` and `replace` for
+   *     events without their own, and the key of their batch
+   */
   constructor(options) {
     this.#defaults = options;
     this.#due = options && dueOf(options, "");
+    this.#idPrefix = options?.idempotencyKey && `${options.idempotencyKey}:`;
   }
 
   /**
-   * Encodes an event. If it throws, nothing was added.
+   * Encodes an event that was checked. If it throws, nothing was added.
    * @param {NewEvent} event
    * @param {unknown} topic undefined if the URL names it
    * @param {string} path what errors put before the name of a member, such as `events[3].`
    */
   add(event, topic, path = "") {
-    const ownId = textOf(event.id, `${path}id`);
+    // With random ids, a batch that is sent again with its key would be another batch.
+    const ownId = textOf(event.id, `${path}id`) ?? (this.#idPrefix && this.#idPrefix + this.lines.length);
     const about = {
       topic: textOf(topic, `${path}topic`),
       id: ownId ?? makeId(),
@@ -255,7 +245,7 @@ export class EncodedEvents {
     };
     const due = dueOf(event, path) ?? this.#due;
     const record = recordOf(event, path);
-    const marks = marksOf(event, this.#defaults, path);
+    const marks = marksOf(event, this.#defaults);
     if (due || record || marks) Object.assign(about, due, record, marks);
     const {member, size} = payloadOf(event, about.content_type, `${path}data`);
     if (size > kEventBytesMax) throw tooLarge(`${path}data has ${size} bytes, and an event holds at most 1 MiB`);
@@ -277,17 +267,15 @@ export class EncodedEvents {
   }
 
   /**
-   * Encodes each event before it takes the next: a generator may yield one object again and again.
+   * Checks and encodes each event before it takes the next: a generator may yield one object again and again.
    * @param {Iterable<NewEvent & {topic?: string}>} events
    * @param {string} name what errors call them
-   * @param {(event: {topic?: string}) => unknown} topicOf
+   * @param {"event" | "eventWithTopic"} part
    */
-  addAll(events, name, topicOf = ({topic}) => topic) {
-    if (typeof events?.[Symbol.iterator] !== "function") throw badArgument(`${name} must be an array or an iterable`);
+  addAll(events, name, part) {
     for (const event of events) {
-      const path = `${name}[${this.lines.length}]`;
-      if (typeof event !== "object" || event === null) throw badArgument(`${path} must be an event: {data: …}`);
-      this.add(event, topicOf(event), `${path}.`);
+      const path = `${name}[${this.lines.length}].`;
+      this.add(event, checkPart(part, event, path).topic, path);
     }
     return this;
   }

@@ -1,5 +1,6 @@
 // Consumer groups: events that no other worker has, the settings of a group, and the replay of its dead letters.
 
+import {checkCall} from "./arguments.js";
 import {Claims, change} from "./claims.js";
 import {textOf} from "./encoding.js";
 import {badArgument, unknownAnswer} from "./error.js";
@@ -7,7 +8,6 @@ import {Worker} from "./worker.js";
 
 // A claim waits in steps, so that one that lost its broker has time left for another.
 const kClaimStepMs = 5_000;
-const kLanesMax = 1_024;
 
 /**
  * @typedef {import("./claims.js").Creation} Creation
@@ -23,11 +23,7 @@ const keyOf = (topics) => JSON.stringify([...topics].sort());
 
 /** @param {unknown} order @param {number | undefined} lanes */
 function checkOrder(order, lanes) {
-  if (order !== undefined && order !== "key" && order !== "topic") throw badArgument('order must be "key" or "topic"');
-  if (lanes === undefined) return;
-  if (!order) throw badArgument("lanes goes with an order");
-  const isValid = Number.isInteger(lanes) && lanes >= 1 && lanes <= kLanesMax;
-  if (!isValid) throw badArgument(`lanes must be a whole number from 1 to ${kLanesMax}`);
+  if (lanes !== undefined && !order) throw badArgument("lanes goes with an order");
 }
 
 /**
@@ -62,26 +58,25 @@ export class Group {
     this.name = name;
   }
 
-  /** @param {string | string[] | null} topics @param {import("./weir.js").ClaimOptions} options */
-  async claim(topics, options = {}) {
+  /** @param {string | string[] | null} topics */
+  async claim(topics) {
+    const options = checkCall("claim", arguments);
     const creation = creationOf(topics, options);
     return this.#claims.withTerms(options, (terms) => this.#claim(creation, terms, options));
   }
 
-  /**
-   * @param {string | string[] | null} topics
-   * @param {import("./weir.js").Handler} handler
-   * @param {import("./weir.js").RunOptions} options
-   */
-  async run(topics, handler, options = {}) {
+  /** @param {string | string[] | null} topics @param {import("./weir.js").Handler} handler */
+  async run(topics, handler) {
+    const options = checkCall("run", arguments);
     const creation = creationOf(topics, options);
     /** @type {import("./worker.js").Take} */
     const take = (terms, wishes) => this.#claim(creation, terms, wishes);
     await this.#runWorker(new Worker(take, this.#requests.newIdentity(), handler, options));
   }
 
-  /** @param {string | string[]} topics @param {import("./weir.js").CreateOptions} options */
-  async create(topics, {deadline, signal, ...options} = {}) {
+  /** @param {string | string[]} topics */
+  async create(topics) {
+    const {deadline, signal, ...options} = checkCall("create", arguments);
     const creation = creationOf(topics, options);
     if (!creation) throw badArgument("create() needs the topics of the group");
     const {topic: patterns, from: cursor, order, lanes} = creation;
@@ -90,44 +85,47 @@ export class Group {
     this.#createdWith = creation;
   }
 
-  /** @param {CallOptions} options */
-  async info({deadline, signal} = {}) {
-    return (await this.#requests.send("GET", `/v1/groups/${encodeURIComponent(this.name)}`, {deadline, signal})).body;
+  async info() {
+    const options = checkCall("info", arguments);
+    return (await this.#requests.send("GET", `/v1/groups/${encodeURIComponent(this.name)}`, options)).body;
   }
 
-  /** @param {import("./weir.js").Order | null} order @param {CallOptions & {lanes?: number}} options */
-  async setOrder(order, {lanes, deadline, signal} = {}) {
-    if (order === undefined) throw badArgument('setOrder() needs "key", "topic" or null');
-    checkOrder(order ?? undefined, lanes);
+  /** @param {import("./weir.js").Order | null} order */
+  async setOrder(order) {
+    const {lanes, deadline, signal} = checkCall("setOrder", arguments);
+    checkOrder(order, lanes);
     await this.#put({order, lanes}, {deadline, signal, repeat: true});
     this.#createdWith &&= {...this.#createdWith, order: order ?? undefined, lanes};
   }
 
-  /** @param {string | Date} cursor @param {CallOptions} [options] */
-  seek(cursor, options) {
-    return this.#put({cursor}, options);
+  /** @param {string | Date} cursor */
+  async seek(cursor) {
+    return this.#put({cursor}, checkCall("seek", arguments));
   }
 
-  /** @param {number} offset @param {string} [topic] @param {CallOptions & {partition?: number}} options */
-  seekTo(offset, topic, {partition, ...options} = {}) {
+  /** @param {number} offset @param {string} [topic] */
+  async seekTo(offset, topic) {
+    const {partition, ...options} = checkCall("seekTo", arguments);
     return this.#put({offset, topic, partition}, options);
   }
 
-  /** @param {number} maxDeliveries @param {string} topic @param {CallOptions} [options] */
-  async setDeadLetters(maxDeliveries, topic, options) {
+  /** @param {number} maxDeliveries @param {string} topic */
+  async setDeadLetters(maxDeliveries, topic) {
+    const options = checkCall("setDeadLetters", arguments);
     const isOff = maxDeliveries === 0 && topic === "";
     const body = {max_deliveries: isOff ? null : maxDeliveries, dead_letter: isOff ? null : topic};
     await this.#put(body, {...options, repeat: true});
   }
 
-  /** @param {string} cursor @param {import("./weir.js").WaitingAction} action @param {CallOptions} options */
-  async resolveWaiting(cursor, action, {deadline, signal} = {}) {
+  /** @param {string} cursor @param {import("./weir.js").WaitingAction} action */
+  async resolveWaiting(cursor, action) {
+    const {deadline, signal} = checkCall("resolveWaiting", arguments);
     const path = `${encodeURIComponent(this.name)}/waiting`;
     await change(this.#requests, "POST", path, {body: {cursor, action}, deadline, signal});
   }
 
-  /** @param {import("./weir.js").ReplayOptions} options */
-  async replay({from, until, topic, key, reason, dryRun, deadline, signal} = {}) {
+  async replay() {
+    let {from, until, topic, key, reason, dryRun, deadline, signal} = checkCall("replay", arguments);
     const path = `${encodeURIComponent(this.name)}/replay`;
     const totals = {matched: 0, replayed: 0, duplicates: 0};
     while (true) {

@@ -119,6 +119,15 @@ export function encodeJson(root, name) {
 }
 
 /**
+ * The bytes of an ArrayBuffer or of a view of one, without a copy; undefined for other values.
+ * @param {unknown} value
+ */
+export function bytesOf(value) {
+  if (value instanceof ArrayBuffer) return new Uint8Array(value);
+  return ArrayBuffer.isView(value) ? new Uint8Array(value.buffer, value.byteOffset, value.byteLength) : undefined;
+}
+
+/**
  * The names and values of a plain object, a Map, Headers, URLSearchParams or a list of pairs.
  * @param {any} named
  * @param {string} name what errors call it

@@ -4,7 +4,7 @@ import {textOf} from "./encoding.js";
 import {WeirError, badArgument, unknownAnswer} from "./error.js";
 import {WeirEvent} from "./events.js";
 import {olderMembers} from "./older_brokers.js";
-import {checkTopic, escaped} from "./publishing.js";
+import {escaped} from "./publishing.js";
 
 /**
  * A key as text. A missing one is refused: it would silently mean the events without a key.
@@ -23,7 +23,6 @@ export function keyText(key) {
  * @param {import("./weir.js").GetKeyOptions} options
  */
 export async function getKey(requests, topic, key, {consistency, deadline, signal}) {
-  checkTopic(topic);
   const path = `/v1/keys/${escaped(topic)}`;
   const query = {key: keyText(key) || undefined, consistency, data: "base64"};
   try {

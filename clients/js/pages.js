@@ -1,11 +1,16 @@
 // One page of stored events, in either direction.
 
 import {textOf} from "./encoding.js";
-import {unknownAnswer} from "./error.js";
+import {badArgument, unknownAnswer} from "./error.js";
 import {WeirEvent} from "./events.js";
 import {olderMembers} from "./older_brokers.js";
 
 const kHeaders = {Accept: "application/json", Prefer: "full-cursors"};
+
+/** As `expect`, undefined would mean a write without a condition. */
+function noOffset() {
+  throw badArgument("this page has no nextOffset: read forward in a single topic and partition, not beyond its end");
+}
 
 /**
  * @param {import("./requests.js").Requests} requests
@@ -24,7 +29,9 @@ export async function readPage(requests, topics, {from, order, limit, key, parti
     // There is no cursor for an offset or a time that has yet to come.
     const next = body.cursor ? `${order === "desc" ? "before" : "after"}:${body.cursor}` : textOf(from, "from") ?? "";
     const events = body.events.map((/** @type {any} */ event) => new WeirEvent(event));
-    return {events, next, isLast: body.up_to_date, isClosed: response.headers.get("Weir-Closed") === "true"};
+    const page = {events, next, isLast: body.up_to_date, isClosed: response.headers.get("Weir-Closed") === "true"};
+    if (body.cursor && typeof body.next === "number") return {...page, nextOffset: body.next};
+    return /** @type {any} */ (Object.defineProperty(page, "nextOffset", {get: noOffset}));
   } catch (error) {
     throw olderMembers(error) ?? error;
   }

@@ -1,7 +1,7 @@
 // A client's publishes, in the order of the calls. One request is in flight, because a second could overtake a first
 // that is retried. It carries as many of the oldest calls as can share it.
 
-import {WeirError, badArgument, closedError, copyOf, fromProblem, unknownAnswer} from "./error.js";
+import {WeirError, closedError, copyOf, fromProblem, unknownAnswer} from "./error.js";
 import {pauseAfter} from "./members.js";
 import {looseBatches} from "./older_brokers.js";
 import {Pace} from "./pace.js";
@@ -137,7 +137,6 @@ export class PublishQueue {
 
   /** @param {import("./requests.js").Requests} requests @param {{queueBytes?: number}} options */
   constructor(requests, {queueBytes = 64 * 2 ** 20}) {
-    if (typeof queueBytes !== "number" || !(queueBytes > 0)) throw badArgument("queueBytes must be a number above 0");
     this.#requests = requests;
     this.#identity = requests.newIdentity();
     this.#bytesMax = queueBytes;

@@ -91,16 +91,6 @@ export const escaped = (topic) => topic.split("/").map(encodeURIComponent).join(
 export const pathOf = (topic) => `/v1/events/${escaped(topic)}`;
 
 /**
- * Refuses what cannot be part of a path, whether or not the event will travel with its topic there.
- * @param {unknown} topic
- */
-export function checkTopic(topic) {
-  if (typeof topic !== "string") throw badArgument(`a topic is a string such as "orders/new", not ${String(topic)}`);
-  textOf(topic, "topic");
-  if (/(^|\/)\.\.?(\/|$)/.test(topic)) throw badArgument(`the topic '${topic}' has a level that is . or ..`);
-}
-
-/**
  * Stores all events in one topic, or none.
  * @param {string} topic
  * @param {EncodedEvents} events
@@ -115,21 +105,38 @@ export function topicWrite(topic, events, expect) {
 }
 
 /**
+ * The idempotency key that a program has given a batch, as text.
+ * @param {unknown} given
+ */
+export function batchKey(given) {
+  const key = textOf(given, "idempotencyKey");
+  // Runtimes differ in how they encode other characters in a header.
+  if (key === undefined || /^[ -~]+$/.test(key)) return key;
+  throw badArgument("idempotencyKey must be printable ASCII, and not empty; encodeURIComponent() makes it so");
+}
+
+/**
  * Stores the events and the commit in one log entry, or nothing.
  * @param {EncodedEvents} events
  * @param {Omit<import("./weir.js").Batch, "publish">} conditions
+ * @param {string} [ownKey]
  * @returns {Write}
  */
-export function batchWrite(events, {commit, expect}) {
-  const next = entriesOf(expect, "expect").map(([topic, offset]) => [topic, {next: offset}]);
+export function batchWrite(events, {commit, expect}, ownKey) {
+  /** @type {Map<string, {next: unknown}>} */
+  const next = new Map();
+  for (const [topic, offset] of entriesOf(expect, "expect")) {
+    if (next.has(topic) && next.get(topic)?.next !== offset) throw badArgument(`expect has two offsets for '${topic}'`);
+    next.set(topic, {next: offset});
+  }
   const members = [`"publish":[${events.lines.join()}]`];
   if (commit) members.push(`"commit":${encodeJson(commit, "commit")}`);
-  if (next.length > 0) members.push(`"expect":${encodeJson(Object.fromEntries(next), "expect")}`);
+  if (next.size > 0) members.push(`"expect":${encodeJson(Object.fromEntries(next), "expect")}`);
   // The key makes a retry known even to topics that ignore ids. A commit alone is known by its lease.
-  const key = events.lines.length > 0 ? makeId() : undefined;
+  const key = events.lines.length > 0 ? ownKey ?? makeId() : undefined;
   /** @type {Record<string, string>} */
   const headers = {"Content-Type": "application/json"};
-  if (key) headers["Idempotency-Key"] = `"${key}"`;
+  if (key) headers["Idempotency-Key"] = JSON.stringify(key);
   return {request: requestOf("POST", "/v1/batch", {body: `{${members.join()}}`, headers, repeat: true}), events, key};
 }
 
@@ -139,7 +146,7 @@ export function batchWrite(events, {commit, expect}) {
  * @param {object} query its parameters, of which there is at least one
  */
 export function batchFrame({request, key}, query) {
-  const head = key ? `{"op":"batch","idempotency_key":"${key}"` : '{"op":"batch"';
+  const head = key ? `{"op":"batch","idempotency_key":${JSON.stringify(key)}` : '{"op":"batch"';
   return `${head},${JSON.stringify(query).slice(1, -1)},${String(request.wishes.body).slice(1)}`;
 }
 

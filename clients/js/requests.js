@@ -1,10 +1,10 @@
 // Requests to the cluster: each finds a member that answers, and is repeated if it may be.
 
-import {bytesOf, makeId, textOf} from "./encoding.js";
+import {makeId, textOf} from "./encoding.js";
 import {WeirError, badArgument, closedError, problemOf} from "./error.js";
 import {Gate} from "./gate.js";
 import {identitiesOf} from "./identity.js";
-import {encodeJson, entriesOf} from "./json.js";
+import {bytesOf, encodeJson, entriesOf} from "./json.js";
 import {Members, pauseAfter} from "./members.js";
 import {kEndsWithRequest, kIsBrowser} from "./runtime.js";
 import {Span} from "./span.js";

@@ -76,7 +76,6 @@ export function chooseStreams({fetch, transport = "auto"}) {
     if (!open || kEndsWithRequest) throw badArgument("subscriptions cannot share a WebSocket in this runtime");
     return {openSocket: open, mayUseHttp: false};
   }
-  if (transport !== "auto") throw badArgument('transport must be "auto", "websocket" or "http"');
   // Node has no limit on connections.
   const prefersHttp = fetch || !open || open === openNodeSocket || kEndsWithRequest;
   return prefersHttp ? {openSocket: undefined, mayUseHttp: true} : {openSocket: open, mayUseHttp: canStream()};

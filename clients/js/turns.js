@@ -1,7 +1,6 @@
 // A browser opens six HTTP/1.1 connections to a host. If it has more subscriptions without a WebSocket, they take turns
 // on four, and two are left for publishes and reads.
 
-import {badArgument} from "./error.js";
 import {Gate} from "./gate.js";
 import {kIsBrowser} from "./runtime.js";
 
@@ -32,8 +31,6 @@ export class Turns {
 
   /** @param {{httpStreams?: number}} options @param {import("./members.js").Members} members */
   constructor({httpStreams}, members) {
-    const isValid = httpStreams === undefined || (typeof httpStreams === "number" && httpStreams >= 1);
-    if (!isValid) throw badArgument("httpStreams must be a number from 1");
     const permits = Math.floor(httpStreams ?? (kIsBrowser ? kBrowserStreams : Infinity));
     this.#gate = new Gate(permits);
     this.#isLimited = permits < Infinity;

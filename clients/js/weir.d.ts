@@ -129,8 +129,8 @@ export interface Weir {
    *
    * @example await weir.batch({publish: [{topic: "debits", data: 5}, {topic: "credits", data: 5}]});
    */
-  batch(batch: Batch<Undelayed>, options?: CallOptions): Promise<BatchStored>;
-  batch(batch: Batch<DelayOptions>, options?: CallOptions): Promise<BatchStored<Scheduled>>;
+  batch(batch: Batch<Undelayed>, options?: BatchOptions): Promise<BatchStored>;
+  batch(batch: Batch<DelayOptions>, options?: BatchOptions): Promise<BatchStored<Scheduled>>;
   /**
    * Cancels a delayed event, which frees its id. False: no event waits with this id; it was delivered, cancelled before
    * or never scheduled. If a response is lost and the retry finds the id free, the result is true. It takes effect in
@@ -319,6 +319,14 @@ export interface Batch<Delay = DelayOptions> {
   expect?: Named<number>;
 }
 
+export interface BatchOptions extends CallOptions {
+  /**
+   * Stands for this batch, in printable ASCII: sending it again stores nothing, and another batch with this key is
+   * `id-reuse`. Events without an id get `KEY:INDEX`, counted from 0. Default: a key that is made for this call.
+   */
+  idempotencyKey?: string | number;
+}
+
 export interface BatchStored<Delayed = never> {
   results: ((Published & {time: string}) | Delayed)[];
   stored: number;
@@ -387,6 +395,11 @@ export interface Page<T = any> {
   events: WeirEvent<T>[];
   /** The `from` of the next page in the same direction. */
   next: string;
+  /**
+   * The offset after this page. If it `isLast`, that is the topic's next offset, for `expect`, even if all events were
+   * removed. Throws `bad-argument` for `desc`, for several topics or partitions, and for a `from` beyond the end.
+   */
+  readonly nextOffset: number;
   /** No further event exists now in that direction. */
   isLast: boolean;
   /** The page is of a single topic, which is closed. */

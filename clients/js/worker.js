@@ -1,15 +1,14 @@
 // The loops of Group.run(): claim, handle, commit and take the next claim. What cannot be finished is given back.
 
+import {checkCall} from "./arguments.js";
 import {ClaimId, kClaimEvents, kLeaseMs} from "./claims.js";
-import {EncodedEvents} from "./encoding.js";
+import {EncodedEvents, eventOf} from "./encoding.js";
 import {badArgument} from "./error.js";
 import {pauseAfter} from "./members.js";
 import {Renewals} from "./renewals.js";
 import {Span} from "./span.js";
 
 const kRenewForMs = 600_000;
-// No group has more leases.
-const kConcurrencyMax = 1_024;
 const kDelayMs = 1_000;
 // An event that fails stays away for twice as long each time, up to this.
 const kDelayMaxMs = 60_000;
@@ -55,7 +54,7 @@ class Transaction {
   /** @param {string} topic @param {unknown} data @param {import("./weir.js").EventOptions} about */
   publish(topic, data, about = {}) {
     if (this.#isOver) throw badArgument("the handler is done and its batch sent: await everything before it returns");
-    this.#events.add({...about, data}, topic);
+    this.#events.add(eventOf(checkCall("tx.publish", arguments), data, about), topic);
   }
 
   end() {
@@ -85,11 +84,7 @@ export class Worker {
    * @param {import("./weir.js").RunOptions} options
    */
   constructor(take, identity, handler, options) {
-    if (typeof handler !== "function") throw badArgument("run() needs a function that is given the events");
     const {max = kClaimEvents, concurrency = 1, renewFor = kRenewForMs, delay = kDelayMs, signal, onError} = options;
-    if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > kConcurrencyMax) {
-      throw badArgument(`concurrency must be a whole number from 1 to ${kConcurrencyMax}`);
-    }
     this.#take = take;
     this.#identity = identity;
     this.#handler = handler;

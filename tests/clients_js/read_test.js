@@ -25,6 +25,21 @@ test("pages", async (t) => {
     assert.deepEqual(dataOf(await weir.read("a", {order: "desc", key: 0, from: `before:${event.cursor}`})), [2, 0]);
   });
 
+  await t.test("have the offset to expect, also of a topic that was removed", async () => {
+    const append = async () => weir.publish("cart", 1, {expect: (await weir.read("cart")).nextOffset});
+    assert.deepEqual([(await append()).offset, (await append()).offset], [0, 1]);
+    const part = await weir.read("cart", {limit: 1});
+    await assert.rejects(weir.publish("cart", 1, {expect: part.nextOffset}), {code: "expectation-failed"});
+    await weir.request("DELETE", "/v1/topics/cart");
+    await assert.rejects(weir.publish("cart", 1, {expect: 0}), {code: "expectation-failed"});
+    assert.equal((await append()).offset, 2);
+  });
+
+  await t.test("without such an offset let no write go without its condition", async () => {
+    const pages = [await weir.read("*"), await weir.read("a", {order: "desc"}), await weir.read("a", {from: 9})];
+    for (const page of pages) assert.throws(() => page.nextOffset, {code: "bad-argument"});
+  });
+
   await t.test("are empty where nothing is stored yet", async () => {
     assert.deepEqual(await weir.read("a", {from: 9}), {events: [], next: "9", isLast: true, isClosed: false});
     assert.deepEqual(dataOf(await weir.read("none", {order: "desc"})), []);

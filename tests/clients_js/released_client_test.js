@@ -1,7 +1,9 @@
-// The client of release 92a7117, from Git's history, with a broker that has keys, compaction and wide names.
+// Released clients, from Git's history, work with a broker that has keys, compaction and wide names. Today's client
+// takes the tokens and values that theirs took.
 
 import assert from "node:assert/strict";
 import {spawnSync} from "node:child_process";
+import {symlinkSync} from "node:fs";
 import {join} from "node:path";
 import {test} from "node:test";
 import {fileURLToPath, pathToFileURL} from "node:url";
@@ -10,13 +12,15 @@ import {all, kBoundMs, startCluster, temporaryFolder, waitUntil} from "./cluster
 import {unless} from "./skips.js";
 
 const kRoot = fileURLToPath(new URL("../..", import.meta.url));
-const archive = spawnSync("git", ["-C", kRoot, "archive", "92a7117", "clients/js"]);
-const needsHistory = unless(archive.status === 0, "this checkout lacks the history of 92a7117");
+const archiveOf = (release, path) => spawnSync("git", ["-C", kRoot, "archive", release, path]);
+const needsHistory = (release) =>
+  unless(archiveOf(release, "clients/js").status === 0, `this checkout lacks the history of ${release}`);
 
-async function importReleased() {
+/** Returns a folder that has this path of the release. */
+function extract(release, path) {
   const folder = temporaryFolder();
-  assert.equal(spawnSync("tar", ["-x", "-C", folder], {input: archive.stdout}).status, 0);
-  return import(pathToFileURL(join(folder, "clients/js/weir.js")));
+  assert.equal(spawnSync("tar", ["-x", "-C", folder], {input: archiveOf(release, path).stdout}).status, 0);
+  return folder;
 }
 
 /** Reads until the subscription has caught up. A gap is an error. */
@@ -30,10 +34,11 @@ async function untilCaughtUp(weir, topics, from) {
 const pairs = (events) => events.map(({key, data}) => [key, data]);
 const keyed = (...entries) => entries.map(([key, data]) => ({key, data}));
 
-test("the released client", needsHistory, async (t) => {
+async function checkClient(t, release) {
   const cluster = await startCluster(t, {nodes: 1, settings: {WEIR_COMPACT_TOMBSTONES: "1s"}});
   const current = cluster.connect();
-  const released = (await importReleased()).connect({servers: cluster.servers, deadline: kBoundMs});
+  const {connect} = await import(pathToFileURL(join(extract(release, "clients/js"), "clients/js/weir.js")));
+  const released = connect({servers: cluster.servers, deadline: kBoundMs});
   const topic = "shop/ann@example.com/日本語/a|b=c,d:e";
   await released.publishAll(topic, keyed(["x", 1], ["y", 1], ["x", 2], ["z", 1], ["w", 1], ["w", 2]));
   await current.deleteKey(topic, "z");
@@ -77,4 +82,19 @@ test("the released client", needsHistory, async (t) => {
     const rest = await all(released, "shop/**", {from: `after:${gap.problem.cursor}`});
     assert.deepEqual(pairs(rest), [[undefined, "last"]]);
   });
-});
+}
+
+for (const release of ["92a7117", "afda9e1"]) {
+  test(`the client of ${release}`, needsHistory(release), (t) => checkClient(t, release));
+}
+
+for (const release of ["abd742a", "afda9e1"]) {
+  test(`today's client passes the tests of tokens and values of ${release}`, needsHistory(release), () => {
+    const folder = extract(release, "tests/clients_js");
+    symlinkSync(join(kRoot, "clients"), join(folder, "clients"));
+    for (const name of ["token_test.js", "values_test.js"]) {
+      const {status, stdout} = spawnSync(process.execPath, [join(folder, "tests/clients_js", name)]);
+      assert.equal(status, 0, String(stdout));
+    }
+  });
+}
