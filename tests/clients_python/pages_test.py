@@ -39,6 +39,20 @@ class Pages:
         self.assertEqual(self.read(from_=9), weir.Page([], "9", True))
         self.assertEqual(self.done(self.client.read("none", order="desc")).events, [])
 
+    def test_a_page_has_the_offset_to_expect_also_of_a_topic_that_was_removed(self):
+        def append(expect):
+            return self.done(self.client.publish(self.name, "decided", expect=expect)).offset
+
+        self.assertRaises(weir.ExpectationFailedError, append, self.read(limit=1).next_offset)
+        self.assertEqual(append(self.read().next_offset), 5)
+        self.direct.request("DELETE", f"/v1/topics/{self.name}")
+        self.assertRaises(weir.ExpectationFailedError, append, 0)
+        self.assertEqual(append(self.read(linear=True).next_offset), 6)
+
+    def test_a_page_without_such_an_offset_lets_no_write_go_without_its_condition(self):
+        for page in (self.read("none"), self.read(order="desc"), self.read(from_=9)):
+            self.assertRaisesRegex(ValueError, "no next_offset", getattr, page, "next_offset")
+
     def test_an_unknown_order_is_refused(self):
         self.assertRaisesRegex(ValueError, "order must be", self.read, order="down")
 

@@ -107,9 +107,7 @@ class BeforeKeys(ReleasedClient, unittest.TestCase):
     release = "92a7117"
 
 
-class LastRelease(ReleasedClient, unittest.TestCase):
-    release = "abd742a"
-
+class WithTodaysInterface(ReleasedClient):
     def test_todays_client_has_its_names_and_their_parameters(self) -> None:
         today = interface_of(weir)
         for name, before in interface_of(self.weir).items():
@@ -120,6 +118,14 @@ class LastRelease(ReleasedClient, unittest.TestCase):
                     self.assertEqual((new.kind, new.default), (old.kind, old.default), old.name)
                     self.assertTrue(old.kind is old.KEYWORD_ONLY or today[name][place] is new, f"{old.name} has moved")
                 self.assertEqual([new.name for new in now.values() if new.default is new.empty], [])
+
+
+class BeforeTokenRenewal(WithTodaysInterface, unittest.TestCase):
+    release = "abd742a"
+
+
+class LastRelease(WithTodaysInterface, unittest.TestCase):
+    release = "afda9e1"
 
 
 if __name__ == "__main__":

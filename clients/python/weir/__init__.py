@@ -21,6 +21,8 @@ from weir.producer import Producer
 from weir.rows import Change
 from weir.transport import Answer
 
+__version__ = "0.4.0"
+
 __all__ = [
     "Answer",
     "Batch",

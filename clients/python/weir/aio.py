@@ -18,6 +18,7 @@ from typing import Any, TypeVar
 from weir.aio_groups import Batch, Claim, Group
 from weir.aio_publisher import Publisher
 from weir.aio_table import Table
+from weir.arguments import checked, raising
 from weir.asynchronous import AsyncTransport
 from weir.events import Event, Notice, OutgoingEvent, Published, tombstone_of
 from weir.keys import key_request, latest_event
@@ -44,14 +45,10 @@ T = TypeVar("T")
 def _encoded_now(encode: Callable[[], E], send: Callable[[E], Coroutine[Any, Any, T]]) -> Coroutine[Any, Any, T]:
     """Encodes at once: under gather() or create_task(), a coroutine starts when its arguments may have changed. An
     error is raised where the result is awaited."""
-
-    async def fail(error: Exception) -> T:
-        raise error
-
     try:
         return send(encode())
     except Exception as error:
-        return fail(error)
+        return raising(error)
 
 
 class Client:
@@ -80,6 +77,7 @@ class Client:
             `reconnect`. Then its exception is raised.
     """
 
+    @checked
     def __init__(
         self,
         server: str | Iterable[str] | None = None,
@@ -123,6 +121,7 @@ class Client:
         await self._leases.close(sys.exception())
         await self._publisher.get().close()
 
+    @checked
     def publish(
         self,
         topic: str,
@@ -184,6 +183,7 @@ class Client:
     async def _store(self, ticket: int, outgoing: Outgoing) -> list[Published]:
         return await self._publisher.get().store(ticket, outgoing) if outgoing.events else []
 
+    @checked
     def publish_all(self, topic: str, events: Iterable[Any]) -> Coroutine[Any, Any, list[Published]]:
         """Stores all events in order, or none. Each is an OutgoingEvent, or only its data. The call keeps its
         place among those of publish().
@@ -195,6 +195,7 @@ class Client:
         ticket = next(self._tickets)
         return _encoded_now(lambda: Outgoing.all(topic, events), lambda outgoing: self._store(ticket, outgoing))
 
+    @checked
     def get_key(self, topic: str, key: Name, *, linear: bool = False) -> Coroutine[Any, Any, Event | None]:
         """Returns the latest event of a key, or None if it has none or is deleted.
 
@@ -211,6 +212,7 @@ class Client:
             lambda: key_request(topic, key, linear=linear), lambda request: latest_event(self._session, request)
         )
 
+    @checked
     def delete_key(
         self, topic: str, key: Name, *, id: Name | None = None, source: Name | None = None, expect: int | None = None
     ) -> Coroutine[Any, Any, Published]:
@@ -225,6 +227,7 @@ class Client:
             lambda: Outgoing.one(topic, tombstone_of(key, id, source), expect), lambda one: self._store_one(ticket, one)
         )
 
+    @checked
     def cancel(self, topic: str, id: Name, *, source: Name | None = None) -> Coroutine[Any, Any, bool]:
         """Cancels the delayed event with this id, which is then free again. Returns whether it cancelled one: False if
         the id is unknown, or its event was delivered or cancelled before. Publishes in flight go first.
@@ -245,7 +248,8 @@ class Client:
 
         return _encoded_now(lambda: cancel_request(topic, id, source), send)
 
-    def batch(self) -> "Batch":
+    @checked
+    def batch(self, *, idempotency_key: Name | None = None) -> "Batch":
         """Collects events for several topics. They are stored atomically at the end of the `async with` block, after
         the events of the publishes that are in flight then.
 
@@ -254,9 +258,16 @@ class Client:
             async with client.batch() as batch:
                 batch.publish("orders/new", {"sku": "D4"})
                 batch.publish("log", "one more order")
-        """
-        return OrderedBatch(self._session, lambda: self._publisher.get().wait_for_earlier(next(self._tickets)))
 
+        Args:
+            idempotency_key: Stands for this batch, in printable ASCII: sending it again stores nothing, and another
+                batch with this key is "id-reuse". Events without an id get KEY:INDEX, counted from 0.
+        """
+        return OrderedBatch(
+            self._session, idempotency_key, lambda: self._publisher.get().wait_for_earlier(next(self._tickets))
+        )
+
+    @checked
     async def read(
         self,
         *topics: str,
@@ -284,6 +295,7 @@ class Client:
         """
         return await PageQuery(topics, from_, order, limit, key, partition, linear=linear).read(self._session)
 
+    @checked
     def subscribe(
         self,
         *topics: str,
@@ -310,6 +322,7 @@ class Client:
         """
         return Subscription(Reader(self._session, topics, from_, key, partition, until))
 
+    @checked
     def table(self, *topics: str, on_change: OnChange | None = None, on_live: OnLive | None = None) -> Table:
         """Returns a live table: the latest event of each key of these topics and patterns.
 
@@ -328,6 +341,7 @@ class Client:
         """
         return Table(Reader(self._session, topics, "state", None), on_change, on_live)
 
+    @checked
     def group(self, name: str) -> "Group":
         """Returns the consumer group of this name, without sending a request.
 
@@ -340,6 +354,7 @@ class Client:
         """
         return Group(self._session, self._leases, name)
 
+    @checked
     def request(
         self,
         method: str,
@@ -412,8 +427,8 @@ class Subscription:
 class OrderedBatch(Batch):
     """A batch that does not overtake earlier publishes. Its Idempotency-Key needs a request of its own."""
 
-    def __init__(self, session: Session, wait_for_earlier: Callable[[], Awaitable[float]]) -> None:
-        super().__init__(session)
+    def __init__(self, session: Session, key: Name | None, wait_for_earlier: Callable[[], Awaitable[float]]) -> None:
+        super().__init__(session, key=key)
         self._wait_for_earlier = wait_for_earlier
 
     async def _store(self, timeout_s: float | None = None) -> list[Published]:

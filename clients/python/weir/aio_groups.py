@@ -7,6 +7,7 @@ from collections.abc import AsyncIterator, Callable
 from types import TracebackType
 from typing import Any
 
+from weir.arguments import checked
 from weir.batches import Contents
 from weir.claim_requests import ClaimOptions
 from weir.events import Event, Gap
@@ -19,6 +20,7 @@ from weir.workers import Flag, Handlers, Workers
 class Group(NamedGroup):
     """A consumer group, whose workers share the events of its topics."""
 
+    @checked
     def claims(
         self,
         *topics: str,
@@ -63,6 +65,7 @@ class Group(NamedGroup):
         claimer.loop = weakref.ref(loop)
         return loop
 
+    @checked
     async def run(
         self,
         handler: Callable[["Claim", "Batch"], object],
@@ -110,6 +113,7 @@ class Group(NamedGroup):
         workers = Workers(self, (Claim, Batch), options, Handlers(handler, on_error, stop), concurrency, _awaited)
         await _run_as_tasks(workers)
 
+    @checked
     async def create(
         self, *topics: str, from_: Start | None = None, order: Order | None = None, lanes: int | None = None
     ) -> None:
@@ -123,6 +127,7 @@ class Group(NamedGroup):
         """
         await self._create(topics, from_, order, lanes)
 
+    @checked
     async def set_order(self, order: Order | None, lanes: int | None = None) -> None:
         """Sets which events the group hands out in order. While events are leased or wait for a retry, a change fails
         with "conflict".
@@ -150,6 +155,7 @@ class Group(NamedGroup):
         """
         return await self._info()
 
+    @checked
     async def replay(
         self,
         *,
@@ -177,6 +183,7 @@ class Group(NamedGroup):
         """
         return await self._replay(start, until, topic=topic, key=key, reason=reason, dry_run=dry_run)
 
+    @checked
     async def resolve_waiting(self, cursor: str, action: WaitingAction) -> None:
         """Ends the wait of one event that has failed. info() has its cursor in "oldest_waiting".
 
@@ -189,16 +196,19 @@ class Group(NamedGroup):
         """
         await self._resolve_waiting(cursor, action)
 
+    @checked
     async def seek(self, cursor: Start) -> str:
         """Moves the group to a cursor, "earliest", "latest", a datetime or a timedelta (that long ago), which cancels
         its leases. Returns the cursor after which it continues."""
         return await self._seek(cursor)
 
+    @checked
     async def seek_to(self, offset: int, topic: str | None = None, *, partition: int = 0) -> str:
         """Moves the group to the event at this offset of `topic`, which is needed if the group reads several."""
         return await self._seek_to(offset, topic, partition)
 
-    async def set_dead_letters(self, max_deliveries: int, topic: str) -> None:
+    @checked
+    async def set_dead_letters(self, max_deliveries: int, topic: str | None) -> None:
         """Events that have failed in `max_deliveries` redeliveries go to `topic`. 0 and "" turn that off."""
         await self._set_dead_letters(max_deliveries, topic)
 
@@ -250,6 +260,7 @@ class Claim(Claimed):
     """Events that no other worker has until the lease expires. Iterate over them, then finish them with batch() or
     commit(), or give them back with nack()."""
 
+    @checked
     def batch(self, upto: Event | None = None) -> "Batch":
         """At the end of the `async with` block, atomically stores the events that were published in it and finishes
         the claimed ones; only those up to and including `upto` if it is given.
@@ -258,15 +269,18 @@ class Claim(Claimed):
         reason. Cancellation, KeyboardInterrupt and SystemExit do not count as a delivery."""
         return Batch(self._session, self, upto)
 
+    @checked
     async def commit(self, upto: Event | None = None) -> None:
         """Finishes the events, or those up to and including `upto`. Raises LeaseLostError if the lease has expired."""
         async with self.batch(upto):
             pass
 
+    @checked
     async def renew(self, span: float = 30.0) -> None:
         """Makes the lease last `span` seconds from now on. Raises LeaseLostError if it has expired."""
         await self._renew(span)
 
+    @checked
     async def nack(self, delay: float = 0.0, reason: str = "", *, count: bool = True) -> None:
         """Gives back the unfinished events, which are redelivered one at a time after `delay` seconds. The first line
         of `reason` is kept for the dead letter. With `count=False`, this delivery does not count towards the group's

@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator
 from types import TracebackType
 from typing import Any
 
+from weir.arguments import checked
 from weir.batches import Contents
 from weir.blocking import Latch, complete, start_daemon
 from weir.claim_requests import WAIT_S, ClaimOptions
@@ -22,6 +23,7 @@ from weir.workers import Flag, Handlers, Unawaited, Workers
 class Group(NamedGroup):
     """A consumer group, whose workers share the events of its topics."""
 
+    @checked
     def claims(
         self,
         *topics: str,
@@ -66,6 +68,7 @@ class Group(NamedGroup):
         claimer.loop = weakref.ref(loop)
         return loop
 
+    @checked
     def run(
         self,
         handler: Callable[["Claim", "Batch"], object],
@@ -121,6 +124,7 @@ class Group(NamedGroup):
             _run_on_threads(workers, self._session.timeout_s)
         workers.raise_failure()
 
+    @checked
     def create(
         self, *topics: str, from_: Start | None = None, order: Order | None = None, lanes: int | None = None
     ) -> None:
@@ -134,6 +138,7 @@ class Group(NamedGroup):
         """
         complete(self._create(topics, from_, order, lanes))
 
+    @checked
     def set_order(self, order: Order | None, lanes: int | None = None) -> None:
         """Sets which events the group hands out in order. While events are leased or wait for a retry, a change fails
         with "conflict".
@@ -161,6 +166,7 @@ class Group(NamedGroup):
         """
         return complete(self._info())
 
+    @checked
     def replay(
         self,
         *,
@@ -188,6 +194,7 @@ class Group(NamedGroup):
         """
         return complete(self._replay(start, until, topic=topic, key=key, reason=reason, dry_run=dry_run))
 
+    @checked
     def resolve_waiting(self, cursor: str, action: WaitingAction) -> None:
         """Ends the wait of one event that has failed. info() has its cursor in "oldest_waiting".
 
@@ -200,16 +207,19 @@ class Group(NamedGroup):
         """
         complete(self._resolve_waiting(cursor, action))
 
+    @checked
     def seek(self, cursor: Start) -> str:
         """Moves the group to a cursor, "earliest", "latest", a datetime or a timedelta (that long ago), which cancels
         its leases. Returns the cursor after which it continues."""
         return complete(self._seek(cursor))
 
+    @checked
     def seek_to(self, offset: int, topic: str | None = None, *, partition: int = 0) -> str:
         """Moves the group to the event at this offset of `topic`, which is needed if the group reads several."""
         return complete(self._seek_to(offset, topic, partition))
 
-    def set_dead_letters(self, max_deliveries: int, topic: str) -> None:
+    @checked
+    def set_dead_letters(self, max_deliveries: int, topic: str | None) -> None:
         """Events that have failed in `max_deliveries` redeliveries go to `topic`. 0 and "" turn that off."""
         complete(self._set_dead_letters(max_deliveries, topic))
 
@@ -280,6 +290,7 @@ class Claim(Claimed):
     """Events that no other worker has until the lease expires. Iterate over them, then finish them with batch() or
     commit(), or give them back with nack()."""
 
+    @checked
     def batch(self, upto: Event | None = None) -> "Batch":
         """At the end of the `with` block, atomically stores the events that were published in it and finishes the
         claimed ones; only those up to and including `upto` if it is given.
@@ -288,15 +299,18 @@ class Claim(Claimed):
         reason. KeyboardInterrupt and SystemExit do not count as a delivery."""
         return Batch(self._session, self, upto)
 
+    @checked
     def commit(self, upto: Event | None = None) -> None:
         """Finishes the events, or those up to and including `upto`. Raises LeaseLostError if the lease has expired."""
         with self.batch(upto):
             pass
 
+    @checked
     def renew(self, span: float = 30.0) -> None:
         """Makes the lease last `span` seconds from now on. Raises LeaseLostError if it has expired."""
         complete(self._renew(span))
 
+    @checked
     def nack(self, delay: float = 0.0, reason: str = "", *, count: bool = True) -> None:
         """Gives back the unfinished events, which are redelivered one at a time after `delay` seconds. The first line
         of `reason` is kept for the dead letter. With `count=False`, this delivery does not count towards the group's

@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from types import TracebackType
 from typing import Any
 
+from weir.arguments import checked
 from weir.blocking import BlockingTransport, complete
 from weir.blocking_groups import Batch, Group
 from weir.blocking_table import Table
@@ -66,6 +67,7 @@ class Client:
             `reconnect`. Then its exception is raised.
     """
 
+    @checked
     def __init__(
         self,
         server: str | Iterable[str] | None = None,
@@ -117,6 +119,7 @@ class Client:
         complete(self._session.transport.close())
         complete(self._leases.close(sys.exception()))
 
+    @checked
     def publish(
         self,
         topic: str,
@@ -167,6 +170,7 @@ class Client:
         )
         return complete(self._session.store(Outgoing.one(topic, event, expect)))[0]
 
+    @checked
     def publish_all(self, topic: str, events: Iterable[Any]) -> list[Published]:
         """Stores all events in order, or none. Each is an OutgoingEvent, or only its data.
 
@@ -176,6 +180,7 @@ class Client:
         """
         return complete(self._session.store(Outgoing.all(topic, events)))
 
+    @checked
     def get_key(self, topic: str, key: Name, *, linear: bool = False) -> Event | None:
         """Returns the latest event of a key, or None if it has none or is deleted.
 
@@ -190,6 +195,7 @@ class Client:
         """
         return complete(latest_event(self._session, key_request(topic, key, linear=linear)))
 
+    @checked
     def delete_key(
         self, topic: str, key: Name, *, id: Name | None = None, source: Name | None = None, expect: int | None = None
     ) -> Published:
@@ -201,6 +207,7 @@ class Client:
         """
         return complete(self._session.store(Outgoing.one(topic, tombstone_of(key, id, source), expect)))[0]
 
+    @checked
     def cancel(self, topic: str, id: Name, *, source: Name | None = None) -> bool:
         """Cancels the delayed event with this id, which is then free again. Returns whether it cancelled one: False if
         the id is unknown, or its event was delivered or cancelled before.
@@ -216,6 +223,7 @@ class Client:
         """
         return complete(cancel_event(self._session, cancel_request(topic, id, source)))
 
+    @checked
     def producer(self, *, timeout: float | None = None, queue_bytes: int = QUEUE_BYTES) -> Producer:
         """Returns a producer, whose publish() returns a future instead of waiting for the response.
 
@@ -238,7 +246,8 @@ class Client:
         self._producers.add(weakref.ref(producer, self._producers.discard))
         return producer
 
-    def batch(self) -> "Batch":
+    @checked
+    def batch(self, *, idempotency_key: Name | None = None) -> "Batch":
         """Collects events for several topics. They are stored atomically at the end of the `with` block.
 
         Example::
@@ -246,9 +255,14 @@ class Client:
             with client.batch() as batch:
                 batch.publish("orders/new", {"sku": "D4"})
                 batch.publish("log", "one more order")
-        """
-        return Batch(self._session)
 
+        Args:
+            idempotency_key: Stands for this batch, in printable ASCII: sending it again stores nothing, and another
+                batch with this key is "id-reuse". Events without an id get KEY:INDEX, counted from 0.
+        """
+        return Batch(self._session, key=idempotency_key)
+
+    @checked
     def read(
         self,
         *topics: str,
@@ -276,6 +290,7 @@ class Client:
         """
         return complete(PageQuery(topics, from_, order, limit, key, partition, linear=linear).read(self._session))
 
+    @checked
     def subscribe(
         self,
         *topics: str,
@@ -302,6 +317,7 @@ class Client:
         """
         return Subscription(Reader(self._session, topics, from_, key, partition, until))
 
+    @checked
     def table(self, *topics: str, on_change: OnChange | None = None, on_live: OnLive | None = None) -> Table:
         """Returns a live table: the latest event of each key of these topics and patterns.
 
@@ -320,6 +336,7 @@ class Client:
         """
         return Table(Reader(self._session, topics, "state", None), on_change, on_live, self._session.timeout_s)
 
+    @checked
     def group(self, name: str) -> "Group":
         """Returns the consumer group of this name, without sending a request.
 
@@ -332,6 +349,7 @@ class Client:
         """
         return Group(self._session, self._leases, name)
 
+    @checked
     def request(
         self,
         method: str,

@@ -54,8 +54,6 @@ class OutgoingEvent:
 
 
 def tombstone_of(key: Name, event_id: Name | None, source: Name | None) -> OutgoingEvent:
-    if key is None:
-        raise TypeError('a key is needed; "" stands for the events that have none')
     return OutgoingEvent(None, event_id, source, key, tombstone=True)
 
 

@@ -11,8 +11,6 @@ from weir.values import Name, name_text
 
 
 def key_request(topic: str, key: Name, *, linear: bool) -> Request:
-    if not isinstance(topic, str):
-        raise TypeError(f"topic must be a str, not {type(topic).__name__}")
     query = {"data": "base64"}
     if text := name_text(key, "key"):
         query["key"] = text

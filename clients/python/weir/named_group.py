@@ -41,13 +41,11 @@ def order_members(order: Order | None, lanes: int | None) -> dict[str, str | int
     return {"order": order, "lanes": whole_number(lanes, "lanes", 1, LANES_MAX)}
 
 
-def whole_number(value: object, argument: str, least: int, most: int | None = None) -> int:
-    if isinstance(value, bool) or not isinstance(value, int):
-        raise TypeError(f"{argument} must be an int, not {type(value).__name__}")
+def whole_number(value: int, argument: str, least: int, most: int | None = None) -> int:
     if value < least or (most is not None and value > most):
         bounds = f"at least {least}" if most is None else f"between {least} and {most}"
         raise ValueError(f"{argument} must be {bounds}, not {value}")
-    return value
+    return int(value)
 
 
 class NamedGroup:
@@ -87,7 +85,7 @@ class NamedGroup:
         named = {name: value for name, value in (("topic", topic), ("partition", partition)) if value}
         return await self._put({"offset": offset, **named}, repeatable=False)
 
-    async def _set_dead_letters(self, max_deliveries: int, topic: str) -> None:
+    async def _set_dead_letters(self, max_deliveries: int, topic: str | None) -> None:
         is_off = max_deliveries == 0 and not topic
         await self._put(
             {"max_deliveries": None if is_off else max_deliveries, "dead_letter": None if is_off else topic}

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any
 
+from weir.arguments import Parameters
 from weir.errors import WeirError
 from weir.events import BYTES, JSON, TEXT, OutgoingEvent, charset, is_json, media_type
 from weir.older_brokers import older_members
@@ -21,6 +22,7 @@ BATCH_BYTES_MAX = 8 * 1024 * 1024
 BATCH_EVENTS_MAX = 65_536
 
 ascii_json = json.JSONEncoder(check_circular=False, separators=(",", ":")).encode
+EVENT_FIELDS = Parameters(OutgoingEvent)
 
 
 def encode(data: Any, content_type: str | None) -> tuple[bytes, str]:
@@ -48,8 +50,6 @@ class Encoded:
 
 
 def encode_event(topic: str, event: OutgoingEvent) -> Encoded:
-    if not isinstance(topic, str):
-        raise TypeError(f"topic must be a str, not {type(topic).__name__}")
     if event.tombstone and event.data not in (None, b""):
         raise ValueError("a tombstone has no data; pass None")
     payload, content_type = (b"", "") if event.tombstone else encode(event.data, event.content_type)
@@ -94,8 +94,6 @@ def schedule_member(event: OutgoingEvent) -> str:
 
 def mark_members(event: OutgoingEvent) -> str:
     """Returns `replace`, `ttl` and `last`, each after a comma. The broker checks that they fit the event."""
-    if not isinstance(event.last, bool) or not isinstance(event.replace, bool):
-        raise TypeError("last and replace must be True or False")
     members = ',"replace":true' if event.replace else ""
     if event.ttl is not None:
         members += f',"ttl":"{delay_text(event.ttl, "ttl")}"'
@@ -165,11 +163,13 @@ class Outgoing:
 
     @classmethod
     def all(cls, topic: str, events: Iterable[Any]) -> "Outgoing":
-        if isinstance(events, (str, bytes, bytearray, memoryview, Mapping)):
+        if isinstance(events, (bytearray, memoryview, Mapping)):
             raise TypeError("publish_all() takes a list of events; publish() stores one")
         outgoing = cls()
         for index, event in enumerate(events):
             try:
+                if isinstance(event, OutgoingEvent):
+                    EVENT_FIELDS.check((), vars(event))
                 outgoing.add(topic, event if isinstance(event, OutgoingEvent) else OutgoingEvent(event))
             except (TypeError, ValueError, WeirError) as error:
                 error.add_note(f"This is the event at index {index}. Nothing was stored.")

@@ -1,7 +1,7 @@
 """One page of stored events, in either direction."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Literal
 from urllib.parse import quote, urlencode
 
@@ -25,6 +25,18 @@ class Page:
     next: str  #: the `from_` of the next page in the same direction
     is_last: bool  #: no further event exists now in that direction
     is_closed: bool = False  #: its only topic is closed, and gets no new events
+    _next_offset: int | None = field(default=None, repr=False, compare=False)
+
+    @property
+    def next_offset(self) -> int:
+        """The offset after this page. If it `is_last`, that is the topic's next offset, for `expect`, even if all
+        events were removed. Raises ValueError for "desc", several topics or partitions, and a start beyond the end."""
+        # As `expect`, None would mean a write without a condition.
+        if self._next_offset is None:
+            raise ValueError(
+                "this page has no next_offset: read forward in a single topic and partition, not beyond its end"
+            )
+        return self._next_offset
 
 
 class PageQuery:
@@ -74,4 +86,5 @@ class PageQuery:
         # There is no cursor for an offset or a time that has yet to come.
         following = f"{self._side}:{body['cursor']}" if body["cursor"] else self._start
         events = [Event.from_json(event) for event in body["events"]]
-        return Page(events, following, body["up_to_date"], headers.get("weir-closed") == "true")
+        next_offset = body.get("next") if body["cursor"] else None
+        return Page(events, following, body["up_to_date"], headers.get("weir-closed") == "true", next_offset)

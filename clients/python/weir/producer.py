@@ -11,6 +11,7 @@ from concurrent.futures import Future
 from types import TracebackType
 from typing import Any
 
+from weir.arguments import checked
 from weir.blocking import complete, start_daemon
 from weir.errors import WeirError, closed
 from weir.events import OutgoingEvent, Published, tombstone_of
@@ -70,6 +71,7 @@ class Producer:
         self._is_closed = True
         self._sender.get().finish(should_raise=error is None)
 
+    @checked
     def publish(
         self,
         topic: str,
@@ -105,12 +107,14 @@ class Producer:
         )
         return self._sender.get().publish(Outgoing.one(topic, event, expect))
 
+    @checked
     def delete_key(
         self, topic: str, key: Name, *, id: Name | None = None, source: Name | None = None
     ) -> Future[Published]:
         """Queues a tombstone as publish() queues an event, with the arguments of Client.delete_key()."""
         return self._sender.get().publish(Outgoing.one(topic, tombstone_of(key, id, source), None))
 
+    @checked
     def flush(self, timeout: float | None = None) -> None:
         """Waits until every event that was published before is stored or has failed.
 

@@ -11,8 +11,6 @@ from weir.values import Name, name_text
 
 
 def cancel_request(topic: str, event_id: Name, source: Name | None) -> Request:
-    if not isinstance(topic, str):
-        raise TypeError(f"topic must be a str, not {type(topic).__name__}")
     query = {"id": name_text(event_id, "id")}
     if not query["id"]:
         raise ValueError("id is empty")

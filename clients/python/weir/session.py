@@ -20,6 +20,7 @@ from weir.tokens import Token
 from weir.traces import OWN_TRACES, untraced
 from weir.transport import ANSWER_S, Answer, NoAnswer, NotSent, Patience, Request, Response, Transport, whole
 from weir.tries import WAY_BACK_S, Tries
+from weir.values import quoted
 from weir.written import READS_REPLICA, STORES_EVENTS
 
 T = TypeVar("T")
@@ -187,7 +188,7 @@ class Session:
         timeout_s: float | None = None,
     ) -> Answer:
         path = f"/v1/batch{query and '?'}{query}"
-        headers = {"Content-Type": JSON} | ({"Idempotency-Key": f'"{key}"'} if key else {})
+        headers = {"Content-Type": JSON} | ({"Idempotency-Key": quoted(key)} if key else {})
         body = outgoing.body(commit)
         request = Request("POST", path, body, headers, takes_timeout=True, is_named_by=outgoing.is_named_by)
         try:

@@ -159,8 +159,6 @@ def start_text(start: Start) -> str:
         if start < timedelta():
             raise ValueError("a timedelta means that long ago, so it cannot be negative")
         return duration(start.total_seconds())
-    if isinstance(start, bool) or not isinstance(start, (str, int, date)):
-        raise TypeError(f"a start must be a str, an offset, a datetime or a timedelta, not {type(start).__name__}")
     return str(start)
 
 
@@ -175,8 +173,6 @@ def timedelta_of(text: str) -> timedelta:
 
 def delay_text(delay: Delay, argument: str = "delay") -> str:
     """Rounds up to the broker's milliseconds, so that no event is early."""
-    if isinstance(delay, bool) or not isinstance(delay, (int, float, timedelta)):
-        raise TypeError(f"{argument} must be seconds or a timedelta, not {type(delay).__name__}")
     seconds = delay.total_seconds() if isinstance(delay, timedelta) else delay
     if not 0 <= seconds <= timedelta.max.total_seconds():
         raise ValueError(f"{argument} must be between 0 seconds and 366 days, not {delay}")
@@ -187,8 +183,6 @@ def moment_text(moment: Moment) -> str:
     """Rounds up as delay_text() does. The broker checks text."""
     if isinstance(moment, str):
         return moment
-    if not isinstance(moment, datetime):
-        raise TypeError(f"deliver_at must be a datetime or RFC 3339 text, not {type(moment).__name__}")
     if moment.utcoffset() is None:
         raise ValueError("deliver_at has no time zone; give it one, or call its astimezone() for local time")
     try:

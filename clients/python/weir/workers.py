@@ -5,8 +5,9 @@ import inspect
 import random
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
-from typing import Generic, Protocol, TypeVar
+from typing import Generic, Protocol, TypeVar, runtime_checkable
 
+from weir.arguments import ADVICE
 from weir.batches import Contents
 from weir.claim_requests import WAIT_S, ClaimOptions
 from weir.errors import WeirError
@@ -21,6 +22,7 @@ B = TypeVar("B", bound=Contents)
 CONCURRENCY_MAX = LANES_MAX
 
 
+@runtime_checkable
 class Flag(Protocol):
     """Such as threading.Event and asyncio.Event."""
 
@@ -58,12 +60,8 @@ class Workers(Generic[C, B]):
     ) -> None:
         """`finish` gets what a function of the user returns, and awaits it if that is needed."""
         handler = handlers.handler
-        if not callable(handler) or inspect.isgeneratorfunction(handler) or inspect.isasyncgenfunction(handler):
-            raise TypeError("run() takes the handler first, a function of a claim and a batch, and then the topics")
-        if handlers.on_error is not None and not callable(handlers.on_error):
-            raise TypeError("on_error must be a function of an exception and a claim")
-        if handlers.stop is not None and not hasattr(handlers.stop, "is_set"):
-            raise TypeError("stop must be an Event of threading or asyncio")
+        if inspect.isgeneratorfunction(handler) or inspect.isasyncgenfunction(handler):
+            raise TypeError(f"the handler must not be a generator{ADVICE['handler']}")
         count = whole_number(concurrency, "concurrency", 1, CONCURRENCY_MAX)
         make_claim, self._make_batch = kinds
         self.claimers = [Claimer(group, make_claim, options, self._is_stopped) for _ in range(count)]
