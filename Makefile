@@ -90,7 +90,8 @@ fmt: tools-check ## format C++ and Python in place
 
 version: ## give the JavaScript and Python clients the version of CMakeLists.txt
 	version=$$(sed -nE 's/^project\(weir VERSION ([0-9.]+).*/\1/p' CMakeLists.txt); \
-	  sed -i -E 's/^( *"?version"? ?[:=] )"[^"]*"/\1"'$$version'"/' clients/js/package.json clients/python/pyproject.toml
+	  sed -i -E 's/^([ "_]*version["_]* ?[:=] )"[^"]*"/\1"'$$version'"/' clients/js/package.json \
+	  clients/python/pyproject.toml clients/python/weir/__init__.py
 
 sim: ## run the cluster simulator: make sim SEEDS=1000 FIRST_SEED=1
 	$(configure) >/dev/null
