@@ -173,6 +173,10 @@ std::optional<BatchOutcome> BatchPublisher::next(milliseconds timeout) {
 /// Connects, or sends and receives one message, at most until the deadline. Requires a batch in the queue.
 void BatchPublisher::step(Deadline deadline) {
   deadline = std::min(deadline, deadline_of(queue_.front()));
+  // A broker speaks unasked only to end the connection. A request that is sent there would have an unknown outcome.
+  if (socket_ && !in_flight_) {
+    if (const auto message = socket_->receive(Clock::now()); !message || *message) { socket_.close(); }
+  }
   send_request(deadline);
   if (in_flight_) { await_response(deadline); }
   give_up_late();

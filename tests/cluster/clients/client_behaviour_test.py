@@ -32,6 +32,7 @@ PUBLISHING_AREAS = ("values", "errors", "retries", "links", "rates", "order", "t
 NOT_FOR_BATCH_PUBLISHER = {
     "the URL of a server has a path": "an upgrade is never redirected",
     "a read follows the client's own write, and goes to a follower": "it does not read",
+    "a request gets a 401": "that ends its connection, so only events with ids are retried: cpp_publisher_test.py",
     "a delayed event has `replace`": "it refuses delays",
 }
 

@@ -15,6 +15,8 @@ from broker_client import BrokerClient, Unreachable
 from cluster import TIME_FACTOR, Cluster, free_ports, wait_until
 from cpp_publisher import outcomes_in, start_publisher
 from limping import WiredCluster
+from programs import Driver, drivers
+from scene import Scene
 
 KILLS = int(os.environ.get("WEIR_LEADER_KILLS", "3"))
 UNDER_WAY = 10_000
@@ -113,6 +115,36 @@ class Order(unittest.TestCase):
                     thread.join()
 
         self.check_order_through(faults, "--limit-pending-requests", "1")
+
+
+class Idle(unittest.TestCase):
+    def follow(self, *steps):
+        for step in steps:
+            self.scene.run(step)
+
+    def setUp(self):
+        self.cluster = self.enterContext(Cluster(1))
+        self.cluster.show_token(self.cluster.create_token("ops", "admin"))
+        (self.unused_port,) = free_ports(1)
+        self.driver = Driver((*drivers()["cpp"], "queue"))
+        self.addCleanup(self.driver.kill)
+        self.scene = Scene(self, "idle")
+
+    def test_a_connection_that_has_ended_makes_no_outcome_unknown(self):
+        self.follow({"do": "publish", "text": "a"})
+        self.cluster["n1"].restart()
+        self.follow({"do": "publish", "text": "b"}, {"do": "stored", "texts": ["a", "b"]})
+
+    def test_an_event_with_an_id_is_retried_with_the_next_token(self):
+        self.follow(
+            {"do": "new_token"},
+            {"do": "connect", "token_callback": "$file"},
+            {"do": "publish", "text": "a"},
+            {"do": "new_token"},
+            {"do": "revoke", "token": 0},
+            {"do": "publish", "text": "b", "id": "1"},
+            {"do": "stored", "texts": ["a", "b"]},
+        )
 
 
 class Memory(unittest.TestCase):
