@@ -200,6 +200,13 @@ class Console(CommandCase):
         self.browser.press("dialog button", "Ban")
         self.browser.wait_for_text("[aria-label=Revocations] [role=status]", "may or may not have happened")
 
+    def test_a_ban_of_a_listed_name_shows_the_brokers_warning(self):
+        self.open("clients")
+        self.browser.fill("[name=subject]", "jwt:bob")
+        self.browser.press("[aria-label=Revocations] button", "Ban")
+        self.browser.press("dialog button", "Ban")
+        self.browser.wait_for_text("[aria-label=Revocations] [role=status]", "leave out jwt:")
+
     def test_only_what_is_durable_is_shown_on_disk(self):
         self.open("live")
         script = """import("./raft.js").then(({Raft}) => {
