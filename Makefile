@@ -21,6 +21,10 @@ RELEASE ?= afda9e1
 ifdef WEIR_RELEASED_BINARY
 export override WEIR_RELEASED_BINARY := $(abspath $(WEIR_RELEASED_BINARY))
 endif
+# Brokers keep their data there, and claim no durability in memory. Debian 13 has /tmp in memory.
+ifeq ($(shell stat -f -c %T "$${TMPDIR:-/tmp}"),tmpfs)
+export TMPDIR := /var/tmp
+endif
 release := build/release
 # make install: where to. DESTDIR is put before it.
 PREFIX ?= /usr/local
