@@ -1,3 +1,6 @@
+// It defines pread, which fortified headers would define too.
+#undef _FORTIFY_SOURCE
+
 #include "tests/storage/unreadable.hpp"
 
 #include <sys/stat.h>
