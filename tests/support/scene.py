@@ -18,6 +18,8 @@ from stream_cutter import PLACES, WAYS, Cut, Cutter
 from faulty_server import FaultyServer  # noqa: E402  (the path comes first)
 
 BOUND_S = 20
+# Encoding 65,537 events takes a client seconds of processor time, and far longer on a busy machine.
+BULK_BOUND_S = 120
 # Longer than the 6 s for which a client's first try may be silent.
 SLOW_S = 6.5
 # The members of a result that a step describes with a regular expression.
@@ -145,11 +147,11 @@ class Scene:
 
     def command(self, verb, in_background=False, **arguments):
         self.driver.send({"do": verb, "topic": self.name, **arguments})
-        return None if in_background else self.result()
+        return None if in_background else self.result(BULK_BOUND_S if "times" in arguments else BOUND_S)
 
-    def result(self):
+    def result(self, bound_s=BOUND_S):
         """Of the command that runs in the background."""
-        result = self.driver.receive(BOUND_S * TIME_FACTOR)
+        result = self.driver.receive(bound_s * TIME_FACTOR)
         if "bytes" in result:
             result["text"] = base64.b64decode(result["bytes"]).decode(errors="replace")
         return result
