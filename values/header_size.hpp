@@ -1,4 +1,4 @@
-// How much of an event's headers counts against a quota (docs/api/quotas.md). Pure: no thread rule.
+// How much of an event's headers counts against a quota (docs/api/topics.md#quotas). Pure: no thread rule.
 #pragma once
 
 #include <algorithm>

@@ -35,7 +35,7 @@ struct Take {
   Position position;
 };
 
-/// Of a request whose events another cluster has accepted. No id refuses them (docs/api/standby.md#storing-copies).
+/// Of a request whose events another cluster has accepted. No id refuses them (docs/api/cluster.md#storing-copies).
 struct CopyTerms {
   bool stores_duplicates = false;
   bool passes_quotas = false;

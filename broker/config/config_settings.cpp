@@ -266,7 +266,7 @@ constexpr std::array kAddresses = row::section(
             {.help = "Address and port for clients",
              .values = "An address of this machine, such as `0.0.0.0:7400`; port 0 takes a free port",
              .advice = "Any address other than loopback needs what [protects a "
-                       "broker](api/connections.md#addresses-and-https), or `insecure`."},
+                       "broker](api.md#addresses-and-https), or `insecure`."},
             [](Config& c, std::string_view t) { return set_endpoint(c.http, t); },
             [](const Config& c) { return c.http.text(); }),
         row::other(

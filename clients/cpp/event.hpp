@@ -37,7 +37,7 @@ struct OutgoingEvent {
   std::optional<std::chrono::milliseconds> delay = {};
   std::string deliver_at = {};  ///< RFC 3339
   bool tombstone = false;       ///< it deletes `key`, and has neither data nor a content type
-  /// What a Kafka record can have besides (docs/api/kafka.md).
+  /// What a Kafka record can have besides (docs/api/senders.md#events-of-kafka-clients).
   std::string created = {};                   ///< the producer's time: RFC 3339, or ms since 1970
   std::optional<std::string> key_bytes = {};  ///< any bytes, also none; overrides `key`
   std::vector<RawHeader> raw_headers = {};    ///< stored in this order, before `headers`

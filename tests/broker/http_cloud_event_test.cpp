@@ -1,4 +1,4 @@
-// CloudEvents in and out (docs/api/cloudevents.md).
+// CloudEvents in and out (docs/api/senders.md#cloudevents).
 #include <gtest/gtest.h>
 
 #include <string>

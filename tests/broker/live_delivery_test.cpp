@@ -187,7 +187,7 @@ class LiveDelivery : public testing::Test {
   [[nodiscard]] const Stored& stored_at(Position position) const {
     return *std::ranges::lower_bound(log, position, {}, &Stored::position);
   }
-  /// By the rule of docs/api/batches.md, it has applied no part of a batch, and holds none back while it is idle.
+  /// By the rule of docs/api/publishing.md, it has applied no part of a batch, and holds none back while it is idle.
   void check_batches(const Subscriber& subscriber) const {
     const std::vector<Position>& got = subscriber.got;
     for (const std::size_t count : subscriber.caught_up_after) {

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Closed topics, expiry and quotas as Kafka's clients meet them (docs/api/expiry.md, docs/api/quotas.md)."""
+"""Closed topics, expiry and quotas as Kafka's clients meet them (docs/api/topics.md)."""
 
 import json
 import unittest

@@ -1,4 +1,4 @@
-// What a standby asks for and gets besides events (docs/api/standby.md). Values only: no thread rule.
+// What a standby asks for and gets besides events (docs/api/cluster.md). Values only: no thread rule.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Marks the events of an atomic batch, so that readers see where it ends (docs/api/batches.md). No thread rule.
+// Marks the events of an atomic batch, so that readers see where it ends (docs/api/publishing.md). No thread rule.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// Parses batches: events of several topics, group commits, expectations (docs/api/batches.md). Pure: no thread rule.
+// Parses batches: events of several topics, group commits, expectations (docs/api/publishing.md). Pure: no thread rule.
 #pragma once
 
 #include <cstdint>

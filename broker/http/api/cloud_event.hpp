@@ -1,4 +1,4 @@
-// CloudEvents 1.0.2: from clients, and back to them (docs/api/cloudevents.md). Their id and source tell events apart,
+// CloudEvents 1.0.2: from clients, and back to them (docs/api/senders.md). Their id and source tell events apart,
 // their partitionkey is the key, and their other attributes are stored as headers that begin with `ce-`. Pure: no
 // thread rule.
 #pragma once

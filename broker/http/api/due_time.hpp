@@ -1,4 +1,4 @@
-// Reads when a delayed event is due (docs/api/delays.md). No thread rule.
+// Reads when a delayed event is due (docs/api/publishing.md#delayed-events). No thread rule.
 #pragma once
 
 #include <expected>

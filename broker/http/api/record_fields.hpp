@@ -1,5 +1,5 @@
 // What a Kafka record has beyond the usual members of an event: a producer's time, keys of any bytes, and headers of
-// any form (docs/api/kafka.md). Pure: no thread rule.
+// any form (docs/api/senders.md#events-of-kafka-clients). Pure: no thread rule.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Reads and writes a pattern's quota and its usage as JSON (docs/api/quotas.md). Pure: no thread rule.
+// Reads and writes a pattern's quota and its usage as JSON (docs/api/topics.md#quotas). Pure: no thread rule.
 #pragma once
 
 #include <expected>

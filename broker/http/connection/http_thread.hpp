@@ -19,7 +19,7 @@ using Clock = std::chrono::steady_clock;
 struct HttpConfig {
   std::string address;  ///< IP literal
   std::uint16_t port = 7400;
-  /// `Origin`s allowed besides the broker's own address (docs/api/connections.md).
+  /// `Origin`s allowed besides the broker's own address (docs/api.md#connections).
   std::vector<std::string> origins = {};
   bool loopback_only = true;    ///< then `Host` must be a loopback name
   bool behind_proxy = false;    ///< a proxy encrypts, and says so in X-Forwarded-Proto

@@ -1,4 +1,4 @@
-// Batches: events of several topics, with commits and expectations (docs/api/batches.md).
+// Batches: events of several topics, with commits and expectations (docs/api/publishing.md#batches).
 #include "broker/http/routes/batch_route.hpp"
 
 #include <utility>

@@ -1,4 +1,4 @@
-// Atomic batches: events of several topics, with commits and expectations (docs/api/batches.md).
+// Atomic batches: events of several topics, with commits and expectations (docs/api/publishing.md#batches).
 #pragma once
 
 #include "broker/http/routes/route.hpp"

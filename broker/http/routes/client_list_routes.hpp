@@ -1,4 +1,4 @@
-// Lists the connections of clients, and closes one (docs/api/clients.md).
+// Lists the connections of clients, and closes one (docs/api/cluster.md#who-is-connected).
 #pragma once
 
 #include "broker/http/routes/route.hpp"

@@ -1,4 +1,5 @@
-// /v1/keys: the latest event of a key, and its deletion (docs/api/state.md#keys). Runs on the connection's net thread.
+// /v1/keys: the latest event of a key, and its deletion (docs/api/reading.md#keys). Runs on the connection's net
+// thread.
 #pragma once
 
 #include "broker/http/routes/route.hpp"

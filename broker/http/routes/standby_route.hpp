@@ -1,4 +1,4 @@
-// The feed for standbys (docs/api/standby.md). Runs on the connection's net thread.
+// The feed for standbys (docs/api/cluster.md#the-feed-for-standbys). Runs on the connection's net thread.
 #pragma once
 
 #include "broker/http/routes/route.hpp"

@@ -1,4 +1,4 @@
-// Lists the delayed events that wait for a topic (docs/api/delays.md).
+// Lists the delayed events that wait for a topic (docs/api/publishing.md#delayed-events).
 #pragma once
 
 #include "broker/http/routes/route.hpp"

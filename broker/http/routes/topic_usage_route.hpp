@@ -1,4 +1,4 @@
-// Shows how much of a pattern's quota is used (docs/api/quotas.md).
+// Shows how much of a pattern's quota is used (docs/api/topics.md#quotas).
 #pragma once
 
 #include "broker/http/routes/route.hpp"

@@ -1,4 +1,4 @@
-// Lists, shows and aborts the transactions of Kafka's clients (docs/api/transactions.md).
+// Lists, shows and aborts the transactions of Kafka's clients (docs/api/cluster.md#kafka-transactions).
 #pragma once
 
 #include "broker/http/routes/route.hpp"

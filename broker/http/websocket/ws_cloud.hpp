@@ -1,5 +1,5 @@
 // The messages of subprotocol cloudevents.json: CloudEvents in both directions, and nothing else
-// (docs/api/cloudevents.md). Pure: no thread rule.
+// (docs/api/senders.md#cloudevents). Pure: no thread rule.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// What an operator sees of a connection (docs/api/clients.md). Values only: no thread rule.
+// What an operator sees of a connection (docs/api/cluster.md#who-is-connected). Values only: no thread rule.
 #pragma once
 
 #include <boost/asio/ip/tcp.hpp>

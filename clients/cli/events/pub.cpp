@@ -113,7 +113,7 @@ Result<client::OutgoingEvent> shared_parts(const PubOptions& options) {
 }
 
 Result<void> take_schedule(client::OutgoingEvent& event, const PubOptions& options) {
-  constexpr std::uint64_t kDelayMaxMs = std::uint64_t{366} * 24 * 60 * 60 * 1000;  // docs/api/delays.md
+  constexpr std::uint64_t kDelayMaxMs = std::uint64_t{366} * 24 * 60 * 60 * 1000;  // docs/api/publishing.md
   if (!options.delay.empty()) {
     const auto delay_ms = values::parse_span_ms(options.delay);
     if (!delay_ms || *delay_ms > kDelayMaxMs) {

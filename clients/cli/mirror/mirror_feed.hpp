@@ -1,4 +1,4 @@
-// A page of a cluster's feed for standbys (docs/api/standby.md). The thread rule is that of the Client.
+// A page of a cluster's feed for standbys (docs/api/cluster.md). The thread rule is that of the Client.
 #pragma once
 
 #include <cstdint>

@@ -79,7 +79,7 @@ bool is_rfc3339(const std::string& text) {
          values::parse_time(text);
 }
 
-/// Stored headers are strings; this one names the attributes that had another type (docs/api/cloudevents.md).
+/// Stored headers are strings; this one names the attributes that had another type (docs/api/senders.md#cloudevents).
 bool has_cloud_type(const EventMetadata& metadata, std::string_view name, std::string_view type) {
   const std::string entry = std::string(",").append(name).append("=").append(type).append(",");
   return (',' + client::text_or(metadata.headers, "weir-ce-types") + ',').contains(entry);

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Listing connections and closing one (docs/api/clients.md)."""
+"""Listing connections and closing one (docs/api/cluster.md#who-is-connected)."""
 
 import json
 import os

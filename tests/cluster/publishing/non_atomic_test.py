@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""With atomic=false each event of a request succeeds or fails by itself (docs/api/batches.md#non-atomic-batches).
+"""With atomic=false each event of a request succeeds or fails by itself (docs/api/publishing.md#non-atomic-batches).
 Requests go to a follower of one cluster, in which publishing creates no topics."""
 
 import collections

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Closing, expiry, times to live, replacing, and the batch mark (docs/api/expiry.md), through a follower."""
+"""Closing, expiry, times to live, replacing, and the batch mark (docs/api/topics.md), through a follower."""
 
 import json
 import sys

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Quotas, their usage, and the removal of topics by pattern (docs/api/quotas.md, docs/api/topics.md)."""
+"""Quotas, their usage, and the removal of topics by pattern (docs/api/topics.md)."""
 
 import json
 import sys

@@ -1,4 +1,4 @@
-// Requests that a standby stores whatever its ids and quotas say (docs/api/standby.md#storing-copies).
+// Requests that a standby stores whatever its ids and quotas say (docs/api/cluster.md#storing-copies).
 #include <gtest/gtest.h>
 
 #include "broker/core/state/tables/schedule/envelope.hpp"

@@ -1,4 +1,4 @@
-// What quotas count besides the payloads that were published: compaction, and large headers (docs/api/quotas.md).
+// What quotas count besides the payloads that were published: compaction, and large headers (docs/api/topics.md).
 #include <gtest/gtest.h>
 
 #include "broker/core/state/tables/schedule/envelope.hpp"
