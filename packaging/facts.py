@@ -35,7 +35,7 @@ class Command:
 
 @dataclass
 class Setting:
-    """One setting. Texts are Markdown. `preset` and `values` are the cells of its table."""
+    """One setting. Texts are Markdown."""
 
     section: str
     key: str
@@ -93,19 +93,19 @@ def settings(binary: Path) -> list[Setting]:
     for section in page.split("\n## ")[1:]:
         title, *parts = section.split("\n### ")
         for part in parts:
-            key, text = part.split("\n", 1)
-            about, table, advice = re.split(r"^((?:\|.*\n)+)", text, maxsplit=1, flags=re.M)
-            flag, variables, preset, values = table.splitlines()[2].strip("| ").split(" | ")
+            key, about, summary, *advice = map(joined, part.strip().split("\n\n"))
+            names, preset, values = re.split(r"\. (?:Default|Values): ", summary.removesuffix("."))
+            flag, *variables = re.findall(r"`([^`]+)`", names)
             found.append(
                 Setting(
                     section=title.split("\n")[0],
                     key=key.strip("`"),
-                    help=joined(about),
-                    flag=flag.strip("`"),
-                    variables=re.findall(r"`([^`]+)`", variables),
+                    help=about,
+                    flag=flag,
+                    variables=variables,
                     preset=preset,
                     values=values,
-                    advice=joined(advice),
+                    advice=" ".join(advice),
                 )
             )
     return found

@@ -15,53 +15,30 @@ namespace {
 
 constexpr std::string_view kIntroduction = R"(# Configuration
 
-This page lists all settings of `weir serve`, with their defaults and when to change them. Most clusters need only the
-main settings. The others are marked *Tuning*: leave them at their defaults unless you have a reason.
+This page lists all settings of `weir serve`; `weir config reference` prints it. Most clusters need only the main ones.
+Leave those that are marked *Tuning* at their defaults unless you have a reason.
 
 ## Main settings
 
-| setting | default | purpose | goes with |
-|---|---|---|---|
+| settings | purpose |
+|---|---|
 )";
 
 constexpr std::string_view kHowToSet = R"(
-[Operating weir](operating.md#settings-that-matter-first) says which of them to decide before you go live.
-
 ## How settings are given
 
-A setting is a flag, an environment variable, or a line in a TOML file. If it is given more than once, the flag wins,
-then the environment, then the file.
+A setting is a flag, an environment variable, or a line in the TOML file that `--config` or `WEIR_CONFIG` names, [as in
+this example](operating.md#start-three-brokers). The flag wins, then the environment, then the file. In the file,
+`listen` below `[http]` is the same as `http.listen`, and an unknown key is an error. An unknown `WEIR_` variable is
+only logged, and an empty one counts as not set.
 
-Settings are read when the broker starts, and again on SIGHUP (`systemctl reload weir`), together with the files of
-certificates and of the members' secret. Some settings then take effect, which their descriptions say. The log names the
-others that have changed: they need a restart. If there is an error, the log says so, and nothing changes.
+`weir config show` takes the same flags as `weir serve`, and prints every value in force with its origin.
 
-```toml
-# weir serve --config weir.toml, or WEIR_CONFIG=weir.toml
-node = "n1"
-data = "/var/lib/weir"
-peers = ["n1=10.0.0.1:7401", "n2=10.0.0.2:7401", "n3=10.0.0.3:7401"]
-admin_token_file = "/etc/weir/admin.token"
+On SIGHUP (`systemctl reload weir`), the broker rereads its settings, certificates and secrets. Settings that are marked
+*SIGHUP reloads it* take effect; the log names other changed ones, which need a restart. An error changes nothing.
 
-[http]
-listen = "10.0.0.1:7400"
-tls_cert = "/etc/weir/cert.pem"
-tls_key = "/etc/weir/key.pem"
-
-[raft]
-secret_file = "/etc/weir/members.secret"
-
-[retention]
-age = "7d"
-```
-
-`weir config show` takes the same flags as `weir serve` and prints every value in force and where it came from. An
-unknown key in the file is an error. An unknown `WEIR_` variable is only logged, and an empty one counts as not set.
-
-Members compare the settings that are marked *Must be equal on all members*. `/readyz`, `weir doctor` and the log name a
+Members compare the settings that are marked *Members must agree*. `/readyz`, `weir doctor` and the log name a
 difference; `#` and a number stand for a value that is not shown.
-
-`weir config reference` prints this page, which is made from the source: do not edit it.
 
 ## How values are written
 
@@ -101,9 +78,7 @@ constexpr auto kMainSettings = std::to_array<MainSetting>({
     {"jwt.allow", "the rights of signed-in users", "jwt.allow_max"},
     {"jwt.rate", "how fast each of them may publish", "jwt.burst jwt.byte_rate"},
     {"topics.auto_create", "whether the first event creates its topic"},
-    {"retention.age", "how long events are kept"},
-    {"retention.bytes", "how many bytes of events are kept"},
-    {"retention.count", "how many events are kept"},
+    {"retention.age", "which events are kept", "retention.bytes retention.count"},
     {"pack.erase_within", "when deleted events have left all disks"},
     {"bucket.url", "tiered storage in S3",
      "bucket.addressing bucket.region bucket.credentials_file bucket.ca bucket.proxy bucket.encryption "
@@ -115,8 +90,8 @@ constexpr auto kMainSettings = std::to_array<MainSetting>({
     {"log.level", "what the broker logs", "log.format"},
 });
 
-constexpr std::string_view kOnSignal = "A change takes effect on SIGHUP.";
-constexpr std::string_view kMustBeEqual = "Must be equal on all members.";
+constexpr std::string_view kOnSignal = "SIGHUP reloads it.";
+constexpr std::string_view kMustBeEqual = "Members must agree.";
 
 [[nodiscard]] std::string code(std::string_view text) {
   return '`' + std::string(text) + '`';
@@ -154,27 +129,20 @@ constexpr std::string_view kMustBeEqual = "Must be equal on all members.";
 }
 
 void add_main_setting(std::string& out, const MainSetting& row) {
-  const auto setting = std::ranges::find(settings(), row.key, &Setting::key);
-  WEIR_CHECK(setting != settings().end());
-  std::string links;
-  for (const std::string& key : values::split_list(row.companions)) {
-    links += (links.empty() ? "" : ", ") + link_to_setting(key);
-  }
-  out += "| " + link_to_setting(row.key) + " | " + preset_text(*setting) + " | " + std::string(row.purpose) + " | " +
-         links + " |\n";
+  WEIR_CHECK(std::ranges::find(settings(), row.key, &Setting::key) != settings().end());
+  out += "| " + link_to_setting(row.key);
+  for (const std::string& key : values::split_list(row.companions)) { out += ", " + link_to_setting(key); }
+  out += " | " + std::string(row.purpose) + " |\n";
 }
 
+/// packaging/facts.py reads these paragraphs, for the manual page and the package's file of settings.
 void add_setting(std::string& out, const Setting& setting) {
   const SettingText& text = setting.text;
-  std::string variables;
-  for (const std::string& name : environment_names(setting)) {
-    variables += (variables.empty() ? "" : "<br>") + code(name);
-  }
+  std::string names = code("--" + std::string(setting.flag));
+  for (const std::string& name : environment_names(setting)) { names += ", " + code(name); }
   out += "\n### " + code(setting.key) + "\n\n";
   out += paragraph((is_tuning(setting) ? "Tuning: " : "") + std::string(text.help) + '.') + '\n';
-  out += "| flag | environment | default | values |\n|---|---|---|---|\n";
-  out += "| " + code("--" + std::string(setting.flag)) + " | " + variables + " | " + preset_text(setting) + " | " +
-         values_text(setting) + " |\n";
+  out += paragraph(names + ". Default: " + preset_text(setting) + ". Values: " + values_text(setting) + '.');
   std::string advice(text.advice);
   if (changes_on_signal(setting.key)) { advice += (advice.empty() ? "" : " ") + std::string(kOnSignal); }
   if (must_be_equal(setting.key)) { advice += (advice.empty() ? "" : " ") + std::string(kMustBeEqual); }
