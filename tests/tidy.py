@@ -272,7 +272,7 @@ def tasks_have_one_shape(source):
     if source.is_cpp and source.path.parts[:2] == ("broker", "core") and source.path.parts[2] != "tasks":
         for way, text in OWN_TASK_WAYS.items():
             for match in re.finditer(way, source.code):
-                yield line_of(source.code, match.start()), f"{text} (docs/design/tasks.md)"
+                yield line_of(source.code, match.start()), f"{text} (docs/design.md#background-tasks)"
 
 
 def deletions_are_listed(source):

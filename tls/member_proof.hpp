@@ -1,5 +1,5 @@
 // How members prove to each other that they belong to the cluster, before anything of Raft is read: by a secret that
-// all of them share, or by certificates that carry their names (docs/design/members.md#proof). Immutable; shared by
+// all of them share, or by certificates that carry their names (docs/design/consensus.md#proof). Immutable; shared by
 // threads.
 #pragma once
 

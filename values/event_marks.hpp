@@ -1,5 +1,5 @@
 // What an event says besides its content: that it closes its topic, has a time to live, and so on. Marks are stored as
-// headers, so that every format carries them (docs/design/expiry.md#marks). Pure: no thread rule.
+// headers, so that every format carries them (docs/design/state.md#marks). Pure: no thread rule.
 #pragma once
 
 #include <charconv>

@@ -36,7 +36,7 @@ inline constexpr std::string_view kTombstoneType = "application/vnd.weir.tombsto
   return body.empty() && content_type == kTombstoneType;
 }
 
-/// 128-bit XXH3. Equal hashes are only a hint: the stored event decides (docs/design/ids.md#recognising-an-id).
+/// 128-bit XXH3. Equal hashes are only a hint: the stored event decides (docs/design/publishing.md#recognising-an-id).
 struct Hash128 {
   std::uint64_t high = 0;
   std::uint64_t low = 0;

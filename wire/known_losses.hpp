@@ -1,4 +1,5 @@
-// The removed events for which a reader or a group needs no gap (docs/design/gaps.md). Values only: no thread rule.
+// The removed events for which a reader or a group needs no gap (docs/design/reading.md#gaps). Values only: no thread
+// rule.
 #pragma once
 
 #include "raft/types.hpp"

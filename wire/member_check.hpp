@@ -1,6 +1,6 @@
-// The messages with which members detect copies of each other's data directories (docs/design/members.md#older-copies),
-// and say whether they serve clients. Only a node that knows Level::member_checks gets them. Each may be lost, so
-// senders repeat them. Values only: no thread rule.
+// The messages with which members detect copies of each other's data directories
+// (docs/design/consensus.md#older-copies), and say whether they serve clients. Only a node that knows
+// Level::member_checks gets them. Each may be lost, so senders repeat them. Values only: no thread rule.
 #pragma once
 
 #include <cstdint>

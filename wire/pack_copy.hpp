@@ -1,5 +1,5 @@
-// The copy of a pack in the bucket, as the log records it and as members talk about it (docs/design/bucket.md).
-// Values only: no thread rule.
+// The copy of a pack in the bucket, as the log records it and as members talk about it
+// (docs/design/packs.md#the-bucket). Values only: no thread rule.
 #pragma once
 
 #include <array>

@@ -37,7 +37,7 @@ struct LostTombstone {
 };
 inline constexpr std::size_t kLostTombstonesMax = 4096;
 
-/// What a merge leaves out besides what retention has ended (docs/design/keys.md#compaction).
+/// What a merge leaves out besides what retention has ended (docs/design/state.md#compaction).
 struct Compaction {
   PositionSet events = {};
   std::vector<LostTombstone> tombstones = {};  ///< among those events

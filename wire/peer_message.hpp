@@ -154,7 +154,7 @@ enum class CopyStep : std::uint8_t {
   unable = 5,  ///< this member cannot do it now
   bad = 6,     ///< the copy is missing or wrong; also without an order
 };
-/// One step on a pack's way into the bucket (docs/design/bucket.md#upload).
+/// One step on a pack's way into the bucket (docs/design/packs.md#upload).
 struct CopyMessage {
   CopyStep step = CopyStep::working;
   std::uint64_t order = 0;  ///< chosen by the leader, and returned in the response; 0 = none

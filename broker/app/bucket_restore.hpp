@@ -1,4 +1,4 @@
-// Restores a cluster from what it has kept in its bucket (docs/design/bucket.md#restore). Any thread; blocks.
+// Restores a cluster from what it has kept in its bucket (docs/design/packs.md#restore). Any thread; blocks.
 #pragma once
 
 #include <cstdint>

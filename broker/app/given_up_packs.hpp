@@ -1,4 +1,4 @@
-// What a restore, or a stopped node, loses with the packs that it gives up (docs/design/bucket.md#restore).
+// What a restore, or a stopped node, loses with the packs that it gives up (docs/design/packs.md#restore).
 // Any thread; blocks.
 #pragma once
 

@@ -1,5 +1,5 @@
 // Turns a log into that of a new cluster of one: restored from a backup, or recovered from what one node still has
-// (docs/design/snapshots.md#restore-and-recover). For data folders that no node uses. Any thread; blocks.
+// (docs/design/log.md#restore-and-recover). For data folders that no node uses. Any thread; blocks.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// The evicted packs of a data folder that is being restored (docs/design/bucket.md#restore). Any thread; blocks, and
+// The evicted packs of a data folder that is being restored (docs/design/packs.md#restore). Any thread; blocks, and
 // makes several requests at a time.
 #pragma once
 

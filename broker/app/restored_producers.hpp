@@ -1,4 +1,4 @@
-// Fences the transactional producers in a log that may have lost its end (docs/design/transactions.md#restores).
+// Fences the transactional producers in a log that may have lost its end (docs/design/kafka.md#restores).
 // Pure: no thread rule.
 #pragma once
 

@@ -1,4 +1,4 @@
-// The background work of a node: a row for each task, in the order of a tick (docs/design/tasks.md).
+// The background work of a node: a row for each task, in the order of a tick (docs/design.md#background-tasks).
 #include <memory>
 
 #include "broker/core/consensus/clock_watch.hpp"

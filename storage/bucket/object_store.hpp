@@ -1,4 +1,4 @@
-// A bucket of objects, as weir uses it (docs/design/bucket.md). Keys are relative to the configured prefix.
+// A bucket of objects, as weir uses it (docs/design/packs.md#the-bucket). Keys are relative to the configured prefix.
 //
 // Every call blocks for a bounded time, and has made its retries when it fails. The error is `bad_object` if the object
 // is missing, archived or shorter than asked for, and `bucket_down` for everything else. Bytes are not verified here.

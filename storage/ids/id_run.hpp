@@ -1,5 +1,5 @@
 // A run: the ids of one part of the log, sorted on disk, with a filter in memory. Runs hold the ids that memory has no
-// room for (storage/README.md has the bytes; docs/design/ids.md#ids-on-disk).
+// room for (storage/README.md has the bytes; docs/design/publishing.md#ids-on-disk).
 //
 // A run never changes, so any thread may use it.
 #pragma once

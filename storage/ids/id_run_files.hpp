@@ -103,7 +103,7 @@ class IdRunFiles {
   const std::string chain_;
   const std::string begun_;   ///< the path of a run until it is complete
   std::mutex taking_mutex_;   // held by take_ids()
-  mutable std::mutex mutex_;  // protects runs_ (docs/design/ids.md#ids-on-disk)
+  mutable std::mutex mutex_;  // protects runs_ (docs/design/publishing.md#ids-on-disk)
   IdRuns runs_;
   std::uint64_t merge_step_ids_ = UINT64_MAX;
   std::list<Merge> merges_;  ///< that go on, in the order of the log

@@ -1,4 +1,4 @@
-// Who keeps the log from being removed (docs/design/snapshots.md).
+// Who keeps the log from being removed (docs/design/log.md#snapshots).
 #include "broker/core/history/checkpoints/log_holds.hpp"
 
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """A request that its client has given up joins no later transaction, and a healthy client is never taken for such a
-one (docs/design/transactions.md#late-requests). A request that is sent on a connection that the producer has left is
+one (docs/design/kafka.md#late-requests). A request that is sent on a connection that the producer has left is
 what a relay has delayed."""
 
 import socket

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Transactions, request by request (docs/design/transactions.md)."""
+"""Transactions, request by request (docs/design/kafka.md#transactions)."""
 
 import gzip
 import json

@@ -1,5 +1,5 @@
 // A log goes on as another cluster's at once or not at all; a folder into which a backup is restored is nothing before
-// it is whole (FAULTS 27; docs/design/snapshots.md#restore-and-recover).
+// it is whole (FAULTS 27; docs/design/log.md#restore-and-recover).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

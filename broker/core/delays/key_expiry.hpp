@@ -1,4 +1,4 @@
-// On the leader, publishes a tombstone for each key whose time to live is over (docs/design/expiry.md#times-to-live).
+// On the leader, publishes a tombstone for each key whose time to live is over (docs/design/state.md#times-to-live).
 // Apply takes it only if the key has had no event since, so any write here may be lost or doubled.
 // Runs on the core strand. Everything that it is given outlives it.
 #pragma once

@@ -1,6 +1,6 @@
 // On the leader, publishes delayed events when they are due, and moves the envelopes that EnvelopeSweep names
-// (docs/design/schedule.md). Apply takes each only while it is still scheduled, so any write here may be lost or
-// doubled. Runs on the core strand. Everything that it is given outlives it.
+// (docs/design/groups.md#delayed-events). Apply takes each only while it is still scheduled, so any write here may be
+// lost or doubled. Runs on the core strand. Everything that it is given outlives it.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Tells a standby what a read of events does not: which delayed events wait or have ended, and whose settings have
-// changed (docs/design/schedule.md#standbys). The recent changes are only in this node's memory, and are no part of the
+// changed (docs/design/groups.md#standbys). The recent changes are only in this node's memory, and are no part of the
 // state. Runs on the core strand. Everything that it is given outlives it.
 #pragma once
 

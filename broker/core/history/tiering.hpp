@@ -1,5 +1,5 @@
-// The parts of a node that write to the bucket and free its disk, and how they are connected (docs/design/bucket.md).
-// Runs on the core strand. Everything that it is given outlives it.
+// The parts of a node that write to the bucket and free its disk, and how they are connected
+// (docs/design/packs.md#the-bucket). Runs on the core strand. Everything that it is given outlives it.
 #pragma once
 
 #include <deque>

@@ -1,5 +1,5 @@
 // What one connection's client is known to have observed of its transactions, so that apply can refuse a late request
-// of an earlier one (docs/design/transactions.md#late-requests). The connection owns it. An object belongs to one
+// of an earlier one (docs/design/kafka.md#late-requests). The connection owns it. An object belongs to one
 // thread at a time. Deterministic.
 #pragma once
 

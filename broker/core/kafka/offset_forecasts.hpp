@@ -1,5 +1,5 @@
 // A staged batch is told the offset that its first record is expected to get. That is right only for a partition's
-// only writer, which this finds out (docs/design/transactions.md#staging). Members do not compare it.
+// only writer, which this finds out (docs/design/kafka.md#staging). Members do not compare it.
 // Runs on the core strand.
 #pragma once
 

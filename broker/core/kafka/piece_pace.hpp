@@ -1,4 +1,4 @@
-// Decides when a leader may write the next piece of a large transaction (docs/design/transactions.md#publishing). No
+// Decides when a leader may write the next piece of a large transaction (docs/design/kafka.md#committing). No
 // client sends those, so nothing else would slow them down. Runs on the core strand. The time is passed in.
 #pragma once
 

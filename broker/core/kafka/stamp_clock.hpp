@@ -1,5 +1,5 @@
 // Tells the Kafka port where the log stood when a connection or a request arrived
-// (docs/design/transactions.md#late-requests). The core strand changes it, and any thread reads it.
+// (docs/design/kafka.md#late-requests). The core strand changes it, and any thread reads it.
 #pragma once
 
 #include <atomic>

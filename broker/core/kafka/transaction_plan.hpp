@@ -1,4 +1,4 @@
-// Chooses the staged batches that a leader writes next (docs/design/transactions.md#publishing).
+// Chooses the staged batches that a leader writes next (docs/design/kafka.md#committing).
 // Runs on the core strand, within one call.
 #pragma once
 

@@ -1,6 +1,6 @@
 // On the leader, publishes committed transactions, moves the envelopes of open ones, and aborts those whose time is
-// over (docs/design/transactions.md). Apply checks each write against the tables, so any may be lost or doubled. Runs
-// on the core strand. Everything that it is given outlives it.
+// over (docs/design/kafka.md#transactions). Apply checks each write against the tables, so any may be lost or doubled.
+// Runs on the core strand. Everything that it is given outlives it.
 #pragma once
 
 #include <cstddef>

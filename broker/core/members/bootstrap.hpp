@@ -1,4 +1,4 @@
-// How empty nodes become a cluster, once (docs/design/members.md#founding).
+// How empty nodes become a cluster, once (docs/design/consensus.md#founding).
 // Runs on the core strand. Pure: it decides what to do, and does nothing itself.
 #pragma once
 

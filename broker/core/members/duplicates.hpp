@@ -1,6 +1,6 @@
 // Tells a member that has restarted from one that runs twice, as when a disk image is booted beside it. Both call with
 // the member's incarnation and a new boot nonce, and the old connection may look open in both cases. So the connected
-// process is probed (docs/design/members.md#duplicates).
+// process is probed (docs/design/consensus.md#duplicates).
 // Runs on the core strand. The network outlives it.
 #pragma once
 

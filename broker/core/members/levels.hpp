@@ -1,5 +1,5 @@
 // The cluster's feature level. The leader raises it when all members allow that, and it is in force from its log entry
-// on (wire/level.hpp, docs/design/members.md#feature-levels).
+// on (wire/level.hpp, docs/design/consensus.md#feature-levels).
 // Runs on the core strand. Everything that it is given outlives it.
 #pragma once
 

@@ -1,5 +1,5 @@
 // Compares the settings that must be equal on all members, which each states in its hello, and finds the retention that
-// a leader may apply while they differ (docs/design/members.md#settings-that-must-be-equal).
+// a leader may apply while they differ (docs/design/consensus.md#settings-that-must-be-equal).
 // Runs on the core strand. Everything that it is given outlives it.
 #pragma once
 

@@ -1,4 +1,4 @@
-// How CONFIG changes: at an operator's request, and automatically on the leader (docs/design/members.md#changes).
+// How CONFIG changes: at an operator's request, and automatically on the leader (docs/design/consensus.md#changes).
 // Pure functions: no thread rule.
 #pragma once
 

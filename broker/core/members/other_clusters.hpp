@@ -1,6 +1,6 @@
 // Nodes of other clusters that this node meets in handshakes, and whether it may go on acknowledging writes
-// (docs/design/members.md#other-clusters). Only a lone voter ever stops: it has no majority that could tell it that it
-// is the second copy of a history.
+// (docs/design/consensus.md#other-clusters). Only a lone voter ever stops: it has no majority that could tell it that
+// it is the second copy of a history.
 // Runs on the core strand. Everything that it is given outlives it.
 #pragma once
 

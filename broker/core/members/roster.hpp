@@ -1,5 +1,5 @@
 // The peers of a node: which are connected, which were refused, and which returned with less data than they had or at
-// another address (FAULTS 25, 81; docs/design/members.md). Decides whose messages count.
+// another address (FAULTS 25, 81; docs/design/consensus.md#members). Decides whose messages count.
 // Runs on the core strand. Everything that it is given outlives it.
 #pragma once
 

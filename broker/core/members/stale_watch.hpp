@@ -1,4 +1,4 @@
-// Measures how far this member's readers are behind the cluster, in time (docs/design/members.md#stale-members). A
+// Measures how far this member's readers are behind the cluster, in time (docs/design/consensus.md#stale-members). A
 // follower asks the leader for its commit index, as a linear read does. That needs contact in both directions and a
 // leader with a majority, and leaders of all releases respond to it. Pure: its owner sends the probes.
 // Times are in ms that this node has run, so that a pause of the process is not taken for silence.

@@ -9,9 +9,9 @@
 
 namespace weir::broker {
 
-/// Delayed events wait here, each in an envelope (docs/design/schedule.md).
+/// Delayed events wait here, each in an envelope (docs/design/groups.md#delayed-events).
 inline constexpr std::string_view kScheduleTopic = "$scheduled";
-/// So do the record batches of Kafka's transactions (docs/design/transactions.md).
+/// So do the record batches of Kafka's transactions (docs/design/kafka.md#transactions).
 inline constexpr std::string_view kStagingTopic = "$staged";
 inline constexpr std::array kEnvelopeTopics{kScheduleTopic, kStagingTopic};
 /// With a group's name behind it: the dead letters that were replayed to it (docs/design/groups.md#replay).

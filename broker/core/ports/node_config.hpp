@@ -15,7 +15,7 @@ namespace weir::broker {
 /// How many topics, or parts of rows, one turn may look at. This takes a fraction of a millisecond.
 inline constexpr std::size_t kLooksPerTurn = 4096;
 
-/// Who readmits a member that lost its disk (docs/design/members.md#lost-data).
+/// Who readmits a member that lost its disk (docs/design/consensus.md#lost-data).
 enum class Readmission : std::uint8_t {
   automatic = 1,  ///< the leader, as soon as the member returns with an empty folder
   by_hand = 2,    ///< an operator, who removes the member and adds it again
@@ -38,7 +38,7 @@ struct CheckpointLimits {
   std::size_t ids_bytes = SIZE_MAX;
 };
 
-/// How a node uses its bucket, if it has one (docs/design/bucket.md).
+/// How a node uses its bucket, if it has one (docs/design/packs.md#the-bucket).
 struct BucketLimits {
   /// Events that are stored in the bucket leave the disk at this age, or earlier if it fills up.
   std::uint64_t keep_local_ms = std::uint64_t{24} * 60 * 60 * 1000;

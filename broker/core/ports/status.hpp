@@ -29,7 +29,7 @@ enum class Phase : std::uint8_t {
 };
 [[nodiscard]] std::string_view to_string(Phase phase);
 
-/// Whether a member's readers may be missing committed events (docs/design/members.md#stale-members).
+/// Whether a member's readers may be missing committed events (docs/design/consensus.md#stale-members).
 enum class Staleness : std::uint8_t {
   none = 1,
   lagging = 2,  ///< it makes progress, but is far behind
@@ -80,7 +80,7 @@ struct LeaderContact {
   std::optional<raft::SnapshotProgress> snapshot = {};  ///< that this node is receiving
 };
 
-/// What a node knows of its bucket (docs/design/bucket.md). All is 0 without one.
+/// What a node knows of its bucket (docs/design/packs.md#the-bucket). All is 0 without one.
 struct BucketStatus {
   bool is_configured = false;
   bool is_read_only = false;
@@ -191,7 +191,7 @@ struct DiskCounters {
   std::uint64_t scrub_passes = 0;
 };
 
-/// The ids that a node remembers (docs/design/ids.md).
+/// The ids that a node remembers (docs/design/publishing.md#ids).
 struct IdCounters {
   std::uint64_t in_memory = 0;
   std::uint64_t memory_bytes = 0;

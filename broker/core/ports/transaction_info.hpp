@@ -1,4 +1,4 @@
-// What operators learn of Kafka's transactions (docs/design/transactions.md). Values only: no thread rule.
+// What operators learn of Kafka's transactions (docs/design/kafka.md#transactions). Values only: no thread rule.
 #pragma once
 
 #include <cstddef>

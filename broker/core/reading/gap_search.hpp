@@ -1,4 +1,4 @@
-// Finds out whether a forward read is due a gap (docs/design/gaps.md).
+// Finds out whether a forward read is due a gap (docs/design/reading.md#gaps).
 // Runs on the core strand. The state and the selector outlive it.
 #pragma once
 

@@ -1,4 +1,4 @@
-// Reads by key: the state of some topics, and the last events of one key (docs/design/keys.md).
+// Reads by key: the state of some topics, and the last events of one key (docs/design/state.md#keys).
 // Runs on the core strand. Everything that it is given outlives it; open reads end as those of LogReader do.
 #pragma once
 

@@ -1,5 +1,5 @@
 // Where the latest event of each key of some topics is. It is derived from their events, and not saved or compared
-// (docs/design/keys.md#reading-the-state). One thread at a time.
+// (docs/design/state.md#reading-the-state). One thread at a time.
 #pragma once
 
 #include <algorithm>

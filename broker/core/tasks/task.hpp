@@ -1,5 +1,5 @@
-// A part of the node that does work by itself, without a request (docs/design/tasks.md). It overrides what it needs,
-// and has a row in the node's TaskList, which calls these.
+// A part of the node that does work by itself, without a request (docs/design.md#background-tasks). It overrides what
+// it needs, and has a row in the node's TaskList, which calls these.
 // Runs on the core strand.
 #pragma once
 

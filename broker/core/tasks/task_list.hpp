@@ -1,6 +1,6 @@
-// All background work of a node, in the order in which it runs (docs/design/tasks.md). The list decides what is ticked
-// when, and it alone cancels work at an install or a change of role.
-// Runs on the core strand. The tasks outlive its calls, which may nest: a tick may lead to any of the others.
+// All background work of a node, in the order in which it runs (docs/design.md#background-tasks). The list decides what
+// is ticked when, and it alone cancels work at an install or a change of role. Runs on the core strand. The tasks
+// outlive its calls, which may nest: a tick may lead to any of the others.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// On the leader, proposes to remove idle topics, and later to forget them (docs/design/expiry.md).
+// On the leader, proposes to remove idle topics, and later to forget them (docs/design/state.md#expiry).
 // Runs on the core strand. Everything that it is given outlives it.
 #pragma once
 

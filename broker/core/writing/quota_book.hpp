@@ -1,4 +1,4 @@
-// How much each tenant uses of the quotas of patterns (docs/design/expiry.md#quotas). Every node counts for itself, and
+// How much each tenant uses of the quotas of patterns (docs/design/state.md#quotas). Every node counts for itself, and
 // apply never looks here. Runs on the core strand. The state outlives it.
 #pragma once
 

@@ -1,4 +1,4 @@
-// On the leader, refuses the writes that would exceed the quota of a pattern (docs/design/expiry.md#quotas).
+// On the leader, refuses the writes that would exceed the quota of a pattern (docs/design/state.md#quotas).
 // Runs on the core strand. Everything that it is given outlives it.
 #pragma once
 

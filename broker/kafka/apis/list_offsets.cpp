@@ -54,7 +54,7 @@ asio::awaitable<SoughtRecord> listed_offset(Call call, Place place, std::int64_t
 }
 
 /// Where state is restored from, a `read_uncommitted` end covers the transactions that may still commit
-/// (docs/design/transactions.md#publishing). Partitions in which one has not ended in time get an error that clients
+/// (docs/design/kafka.md#committing). Partitions in which one has not ended in time get an error that clients
 /// retry.
 asio::awaitable<std::vector<Place>> await_ends(Call call, std::vector<ListOffsetsRequest::Partition*> asked,
                                                std::vector<Place> places) {

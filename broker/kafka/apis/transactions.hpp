@@ -1,4 +1,4 @@
-// What the requests of a transactional producer share (docs/design/kafka.md#transactions). Runs on the connection's net
+// What the requests of a transactional producer share (docs/design/kafka.md#error-codes). Runs on the connection's net
 // thread.
 #pragma once
 

@@ -1,7 +1,7 @@
 // Cursors as clients see them: `<epoch>.<position>` (docs/api.md). A cursor can carry more than a position:
 // `<epoch>.<baseline>_<position>~<known losses>-<events left>`. Pure: no thread rule.
 //
-// Released clients take cursors apart, which limits what can be added (docs/design/gaps.md#released-clients).
+// Released clients take cursors apart, which limits what can be added (docs/design/reading.md#losses-in-a-cursor).
 #pragma once
 
 #include <cstdint>

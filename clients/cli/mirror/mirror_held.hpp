@@ -1,5 +1,5 @@
 // How a standby holds the source's delayed events: as the state of a compacted topic at the target, where nothing
-// delivers them (docs/design/schedule.md#standbys). Changes are elements of a batch, separated by commas, so that they
+// delivers them (docs/design/groups.md#standbys). Changes are elements of a batch, separated by commas, so that they
 // are stored atomically with a checkpoint. The thread rule is that of the Client.
 #pragma once
 

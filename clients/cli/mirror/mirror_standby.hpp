@@ -1,5 +1,5 @@
 // What a mirror does besides with --standby: it copies settings, and keeps the events that the target holds equal to
-// those that wait at the source (docs/design/schedule.md#standbys). It returns changes as steps, and assumes that they
+// those that wait at the source (docs/design/groups.md#standbys). It returns changes as steps, and assumes that they
 // are stored; if they are not, forget() makes it read the target again. One thread at a time.
 #pragma once
 

@@ -242,7 +242,7 @@ class Ids(unittest.TestCase):
 
 
 class IdsOnDisk(unittest.TestCase):
-    """Memory holds hardly any ids: all but the newest are in files (docs/design/ids.md#ids-on-disk)."""
+    """Memory holds hardly any ids: all but the newest are in files (docs/design/publishing.md#ids-on-disk)."""
 
     BATCH = 200
     BATCHES = 30

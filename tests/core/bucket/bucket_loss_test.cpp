@@ -1,5 +1,5 @@
 // A bucket that loses objects, is deleted, or has another history: weir evicts and deletes only on evidence, and calls
-// nothing safe that it has not checked (docs/design/bucket.md).
+// nothing safe that it has not checked (docs/design/packs.md#the-bucket).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-// What reads of evicted events download, and what they keep in memory (docs/design/bucket.md#reading).
+// What reads of evicted events download, and what they keep in memory (docs/design/packs.md#evicted-reads).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-// Packs on their way into the bucket, off the disk, and out of the bucket again (docs/design/bucket.md).
+// Packs on their way into the bucket, off the disk, and out of the bucket again (docs/design/packs.md#the-bucket).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

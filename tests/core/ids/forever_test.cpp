@@ -1,4 +1,4 @@
-// Topics whose dedup is forever: ids outlive their events (docs/design/ids.md#ids-kept-forever).
+// Topics whose dedup is forever: ids outlive their events (docs/design/publishing.md#ids-kept-forever).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-// Ids that workers claim for a while or for good, renew and release (docs/design/ids.md#claims).
+// Ids that workers claim for a while or for good, renew and release (docs/design/publishing.md#claims).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -1,4 +1,5 @@
-// Ids that left memory (docs/design/ids.md#ids-on-disk): whatever has moved to the disk, and when, the same answers.
+// Ids that left memory (docs/design/publishing.md#ids-on-disk): whatever has moved to the disk, and when, the same
+// answers.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -1,4 +1,5 @@
-// Ids whose `dedup` duration outlives the retention of their events (docs/design/ids.md#ids-that-outlive-retention).
+// Ids whose `dedup` duration outlives the retention of their events
+// (docs/design/publishing.md#ids-that-outlive-retention).
 #include <gtest/gtest.h>
 
 #include "tests/support/core/packed_node.hpp"

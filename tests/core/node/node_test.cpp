@@ -404,7 +404,7 @@ TEST(Node, Fault024AnAdmittedNodeStartsFromTheFirstConfigAndIsNoVoterInItsOwnEye
   EXPECT_FALSE(wiped.network.take<wire::FirstConfig>().empty()) << "n2 may have missed that it was admitted";
 }
 
-// A restored log begins with the CONFIG of the old cluster (docs/design/snapshots.md#restore-and-recover).
+// A restored log begins with the CONFIG of the old cluster (docs/design/log.md#restore-and-recover).
 TEST(Node, Fault025ANodeThatIsLetIntoARestoredClusterIsOfThatOneAndShowsNoEpochOfTheOld) {
   NodeFixture fresh;
   fresh.make_empty("n1", 900);

@@ -1,4 +1,4 @@
-// The shape of background work (docs/design/tasks.md).
+// The shape of background work (docs/design.md#background-tasks).
 #include <gtest/gtest.h>
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// Compaction and reads by key on one node (docs/design/keys.md).
+// Compaction and reads by key on one node (docs/design/state.md#keys).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

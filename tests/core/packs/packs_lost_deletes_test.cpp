@@ -1,4 +1,5 @@
-// Deleted keys under limits of size, in topics with partitions that are not compacted (docs/design/keys.md#retention).
+// Deleted keys under limits of size, in topics with partitions that are not compacted
+// (docs/design/state.md#retention-of-keys).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-// Compaction of keys that stand in several partitions, and under Kafka's configs (docs/design/keys.md).
+// Compaction of keys that stand in several partitions, and under Kafka's configs (docs/design/state.md#keys).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-// A reader or a group gets a gap exactly when it has missed something (docs/design/gaps.md).
+// A reader or a group gets a gap exactly when it has missed something (docs/design/reading.md#gaps).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

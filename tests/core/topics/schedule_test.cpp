@@ -1,4 +1,5 @@
-// Delayed events: what apply decides, and how a leader delivers them and frees their space (docs/design/schedule.md).
+// Delayed events: what apply decides, and how a leader delivers them and frees their space
+// (docs/design/groups.md#delayed-events).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

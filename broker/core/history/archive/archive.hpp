@@ -1,5 +1,5 @@
 // On the leader, keeps a copy of the cluster in the bucket from which it can be restored: states, and the log behind
-// them. Also has what is older deleted (docs/design/bucket.md#the-archive).
+// them. Also has what is older deleted (docs/design/packs.md#the-archive).
 // Runs on the core strand. One object serves one term as leader.
 #pragma once
 

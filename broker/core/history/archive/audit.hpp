@@ -1,4 +1,4 @@
-// Compares the bucket's listing with all that a restore of the newest state needs (docs/design/bucket.md#the-audit).
+// Compares the bucket's listing with all that a restore of the newest state needs (docs/design/packs.md#the-audit).
 // Blocks: only in a lane that may wait for the bucket.
 #pragma once
 

@@ -1,5 +1,5 @@
 // On the leader, stores one state in the bucket: a backup without the packs that have a copy there, and then its
-// manifest (docs/design/bucket.md#the-archive).
+// manifest (docs/design/packs.md#the-archive).
 // Runs on the core strand.
 #pragma once
 

@@ -1,4 +1,4 @@
-// Deletes the objects of a cluster that no state which stays can need (docs/design/bucket.md#deleting). It decides by
+// Deletes the objects of a cluster that no state which stays can need (docs/design/packs.md#deleting). It decides by
 // what the bucket holds, so it is right on any member and at any time.
 // One thread at a time, in a lane that may wait for the bucket.
 #pragma once

@@ -1,4 +1,4 @@
-// On the leader, stores the applied log entries from one entry on in the bucket (docs/design/bucket.md#the-archive).
+// On the leader, stores the applied log entries from one entry on in the bucket (docs/design/packs.md#the-archive).
 // Runs on the core strand.
 #pragma once
 

@@ -1,5 +1,5 @@
 // On the leader, keeps the UploadBound: it records where the last term with uploads has ended, and that its own term
-// has some, before they begin (docs/design/bucket.md#copied-disks). A leader without a bucket does the former too. Runs
+// has some, before they begin (docs/design/packs.md#copied-disks). A leader without a bucket does the former too. Runs
 // on the core strand. Everything that it is given outlives it.
 #pragma once
 

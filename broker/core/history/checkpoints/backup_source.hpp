@@ -1,5 +1,5 @@
 // The source of a backup: everything that was applied here. Whoever writes the backup asks for one part after the
-// other, and the disk's reader thread reads it. Nothing is kept in memory (docs/design/snapshots.md#backup).
+// other, and the disk's reader thread reads it. Nothing is kept in memory (docs/design/log.md#backup).
 // Runs on the core strand. Everything that it is given outlives it.
 #pragma once
 

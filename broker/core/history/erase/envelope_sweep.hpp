@@ -1,5 +1,5 @@
 // Decides when the unused envelopes of delayed events, or of transactions, leave the disks
-// (docs/design/schedule.md#space). A topic loses events only at its beginning, so the envelopes of events that still
+// (docs/design/groups.md#space). A topic loses events only at its beginning, so the envelopes of events that still
 // wait must sometimes move to its end. Runs on the core strand, and matters only on the leader. Everything that it is
 // given outlives it.
 #pragma once

@@ -1,5 +1,5 @@
 // The objects of packs that were found missing or wrong. Each is read again as a whole, with growing pauses, until it
-// is good, replaced or no longer needed (docs/design/bucket.md#wrong-bytes).
+// is good, replaced or no longer needed (docs/design/packs.md#wrong-bytes).
 // Runs on the core strand. Everything that it is given outlives it.
 #pragma once
 

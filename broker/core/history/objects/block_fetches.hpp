@@ -1,6 +1,6 @@
 // Lets work on packs read evicted events without ever waiting in its lane: a step that misses blocks fails, they are
-// fetched, and the step runs again (docs/design/bucket.md#reading). Work that needs the same blocks shares a download.
-// Runs on the core strand. Everything that it is given outlives it.
+// fetched, and the step runs again (docs/design/packs.md#evicted-reads). Work that needs the same blocks shares a
+// download. Runs on the core strand. Everything that it is given outlives it.
 #pragma once
 
 #include <cstddef>

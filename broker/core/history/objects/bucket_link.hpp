@@ -20,7 +20,7 @@ class BucketLink {
   void keep_objects_for(std::uint64_t ms) { limits_.delete_after_ms = ms; }
   [[nodiscard]] ObjectKeys keys() const { return ObjectKeys(self_.cluster_id()); }
   /// The topic whose existence records that the bucket has another history under this cluster's id
-  /// (docs/design/bucket.md#copied-disks).
+  /// (docs/design/packs.md#copied-disks).
   [[nodiscard]] std::string fence_topic() const { return "$fenced/" + self_.cluster_id(); }
   [[nodiscard]] bool is_fenced() const { return state_.topics().find_live(fence_topic()).has_value(); }
   /// Nothing may be uploaded, evicted or deleted.

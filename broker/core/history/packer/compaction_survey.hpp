@@ -1,5 +1,5 @@
 // Finds the packed events of compacted topics that a later one replaces, and the tombstones whose time is over
-// (docs/design/keys.md#compaction). Only the leader does this: its merges name the events that go.
+// (docs/design/state.md#compaction). Only the leader does this: its merges name the events that go.
 // One thread at a time, never the core strand.
 #pragma once
 

@@ -1,5 +1,5 @@
-// The rules by which a later event of a key removes an earlier one (docs/design/keys.md#partitions). It is shown events
-// from the newest to the oldest, and remembers their keys. One thread at a time.
+// The rules by which a later event of a key removes an earlier one (docs/design/state.md#partitions). It is shown
+// events from the newest to the oldest, and remembers their keys. One thread at a time.
 //
 // A *series* is the events of one key in one partition. Those with an empty key and those without a key are two series
 // of the same key.

@@ -1,6 +1,6 @@
 // A merge replaces the jobs of earlier merges in its stretch, so a member that lags skips those. If one of them got a
 // copy, the objects of its inputs are deleted in time, and that copy may be all that is left of their events. It then
-// serves as the input of the later merge (docs/design/bucket.md#deleting).
+// serves as the input of the later merge (docs/design/packs.md#deleting).
 #pragma once
 
 #include <vector>

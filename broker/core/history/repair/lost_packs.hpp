@@ -1,5 +1,5 @@
 // On the leader, gives up a pack whose object is lost. A topic loses events only at its beginning, so each topic of the
-// pack then begins behind it, and readers get a gap (docs/design/bucket.md#wrong-bytes).
+// pack then begins behind it, and readers get a gap (docs/design/packs.md#wrong-bytes).
 // Runs on the core strand. Everything that it is given outlives it.
 #pragma once
 

@@ -1,5 +1,5 @@
 // Compares the copies that the log has recorded with the bucket's listing. Each member does so by itself: it is what an
-// eviction in an outage relies on (docs/design/bucket.md#eviction).
+// eviction in an outage relies on (docs/design/packs.md#eviction).
 // Runs on the core strand. Everything that it is given outlives it.
 #pragma once
 

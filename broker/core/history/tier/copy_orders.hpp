@@ -1,5 +1,5 @@
 // On the leader, gets a verified copy of each pack into the bucket: one member uploads it, another reads it back, and
-// then the log records it (docs/design/bucket.md#upload).
+// then the log records it (docs/design/packs.md#upload).
 // Runs on the core strand. Everything that it is given outlives it. One object serves one term as leader.
 #pragma once
 

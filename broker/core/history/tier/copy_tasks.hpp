@@ -1,4 +1,4 @@
-// Carries out the leader's orders to upload a pack or to verify its copy (docs/design/bucket.md#upload).
+// Carries out the leader's orders to upload a pack or to verify its copy (docs/design/packs.md#upload).
 // Runs on the core strand. Everything that it is given outlives it.
 #pragma once
 

@@ -1,4 +1,4 @@
-// Takes the events of stored packs off this node's disk (docs/design/bucket.md#eviction). Each member decides alone.
+// Takes the events of stored packs off this node's disk (docs/design/packs.md#eviction). Each member decides alone.
 // Runs on the core strand. Everything that it is given outlives it.
 #pragma once
 

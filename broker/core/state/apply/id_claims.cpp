@@ -1,4 +1,4 @@
-// Claims of ids (docs/design/ids.md#claims): what a DEDUP entry does.
+// Claims of ids (docs/design/publishing.md#claims): what a DEDUP entry does.
 #include <algorithm>
 #include <string>
 #include <utility>

@@ -1,4 +1,4 @@
-// Deletes a key of a closed topic (docs/design/keys.md#closed-topics). Runs on the core strand. Deterministic.
+// Deletes a key of a closed topic (docs/design/state.md#closed-topics). Runs on the core strand. Deterministic.
 #pragma once
 
 #include "broker/core/state/apply/topic_lifecycle.hpp"

@@ -1,4 +1,4 @@
-// What each table does when a topic ends (docs/design/expiry.md#what-depends-on-a-topic).
+// What each table does when a topic ends (docs/design/state.md#what-depends-on-a-topic).
 // Runs on the core strand. Deterministic.
 #pragma once
 

@@ -1,5 +1,5 @@
-// What one log entry does to Kafka's transactions (docs/design/transactions.md). It lives while that entry is applied.
-// Runs on the core strand. Deterministic.
+// What one log entry does to Kafka's transactions (docs/design/kafka.md#transactions). It lives while that entry is
+// applied. Runs on the core strand. Deterministic.
 #pragma once
 
 #include <cstddef>

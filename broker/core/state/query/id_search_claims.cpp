@@ -1,4 +1,4 @@
-// What IdSearch knows of claims of ids (docs/design/ids.md#claims).
+// What IdSearch knows of claims of ids (docs/design/publishing.md#claims).
 #include <algorithm>
 #include <string>
 

@@ -1,6 +1,6 @@
-// Finds the removed events that a reader has yet to be told of (docs/design/gaps.md). It works in steps, like the
-// searches of topic_search.hpp, and alternates between the losses and the matching topics.
-// Runs on the core strand. The selector and the state outlive it. What is lost between two steps may be found or not.
+// Finds the removed events that a reader has yet to be told of (docs/design/reading.md#gaps). It works in steps, like
+// the searches of topic_search.hpp, and alternates between the losses and the matching topics. Runs on the core strand.
+// The selector and the state outlive it. What is lost between two steps may be found or not.
 #pragma once
 
 #include <cstddef>

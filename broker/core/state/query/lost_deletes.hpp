@@ -1,5 +1,5 @@
 // Which values may have been deleted by a tombstone that retention has removed from another partition
-// (docs/design/keys.md#retention). Runs on the core strand. Deterministic.
+// (docs/design/state.md#retention-of-keys). Runs on the core strand. Deterministic.
 #pragma once
 
 #include <optional>

@@ -1,5 +1,5 @@
 // Whether the new events of one request may be stored, as far as their marks and closed topics decide that
-// (docs/design/expiry.md#marks). Runs on the core strand. Deterministic.
+// (docs/design/state.md#marks). Runs on the core strand. Deterministic.
 #pragma once
 
 #include <cstdint>

@@ -76,7 +76,7 @@ class RetentionWatch {
   [[nodiscard]] bool found(const PackedFloor& packed);
 
   // --- A compacted topic with partitions keeps a tombstone beyond its limits of size until no other partition has a
-  // value that it deletes (docs/design/keys.md#retention).
+  // value that it deletes (docs/design/state.md#retention-of-keys).
   /// The topics that wait for that since the last call, and how far the log must be packed to find out.
   [[nodiscard]] TopicPositions take_held() { return std::exchange(held_, {}); }
   /// No tombstone of the topic up to this position deletes a value of another partition any more.

@@ -1,5 +1,5 @@
 // Whether a record batch may join a transaction, and whether staged ones may be published
-// (docs/design/transactions.md). Runs on the core strand. Deterministic.
+// (docs/design/kafka.md#transactions). Runs on the core strand. Deterministic.
 #pragma once
 
 #include <expected>
@@ -44,7 +44,7 @@ struct Staging {
 /// Whether Kafka's groups can have an offset there. From Level::lifecycle on, offsets outlive an expired topic.
 [[nodiscard]] bool takes_commits(const Tables& tables, std::string_view partition);
 
-// --- all or nothing (docs/design/transactions.md#all-or-nothing)
+// --- all or nothing (docs/design/kafka.md#all-or-nothing)
 
 /// One for each transaction that has reserved this id.
 [[nodiscard]] std::vector<StagedId::Key> reservations_of(const Tables& tables, storage::IdHash hash);

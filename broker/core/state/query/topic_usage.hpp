@@ -1,4 +1,4 @@
-// What a topic or a later partition counts against quotas (docs/design/expiry.md#quotas). Runs on the core strand.
+// What a topic or a later partition counts against quotas (docs/design/state.md#quotas). Runs on the core strand.
 #pragma once
 
 #include <cstdint>

@@ -75,7 +75,7 @@ class PackTable {
   /// The log time since which removals have waited for an ERASE entry; 0 = none waits.
   [[nodiscard]] std::uint64_t unerased_since_ms() const { return unerased_since_ms_; }
 
-  // --- compaction (docs/design/keys.md#compaction)
+  // --- compaction (docs/design/state.md#compaction)
   /// Every event that it has removed was replaced up to here.
   [[nodiscard]] Position replaced_to() const { return replaced_to_; }
   /// Keys that were deleted up to here have no older event left.

@@ -1,5 +1,5 @@
 // How far the leaders of this log can have uploaded it. A bucket with a later entry has another history
-// (docs/design/bucket.md#copied-disks). Values only: no thread rule.
+// (docs/design/packs.md#copied-disks). Values only: no thread rule.
 #pragma once
 
 #include "raft/types.hpp"

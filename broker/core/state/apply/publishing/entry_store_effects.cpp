@@ -61,7 +61,7 @@ void EntryStore::take_delayed(const wire::Take& take) {
   tables_.schedule.add(moved.position, std::move(event));
 }
 
-// --- keys, and the closing of a topic (docs/design/expiry.md#marks)
+// --- keys, and the closing of a topic (docs/design/state.md#marks)
 
 /// A delayed event gets its timer even if the table has filled up since.
 void EntryStore::follow_marks(const PublishPlan& plan, std::uint32_t ordinal) {

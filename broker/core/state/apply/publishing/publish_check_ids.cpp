@@ -1,4 +1,4 @@
-// How a retry is recognised: by the ids of its events, or by the key of its batch (docs/design/ids.md).
+// How a retry is recognised: by the ids of its events, or by the key of its batch (docs/design/publishing.md#ids).
 #include <string>
 #include <utility>
 

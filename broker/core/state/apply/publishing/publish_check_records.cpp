@@ -1,4 +1,4 @@
-// The rules for Kafka's record batches, and what transactions ask of other writes (docs/design/transactions.md).
+// The rules for Kafka's record batches, and what transactions ask of other writes (docs/design/kafka.md#transactions).
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -69,7 +69,7 @@ PublishCheck::Progress PublishCheck::records_fit_topic(Budget& /*budget*/) {
   return Progress::passed;
 }
 
-// --- all or nothing (docs/design/transactions.md#all-or-nothing)
+// --- all or nothing (docs/design/kafka.md#all-or-nothing)
 
 PublishCheck::Progress PublishCheck::staged_ids_are_free(Budget& budget) {
   const wire::PublishView& records = plan_.staging->content.records;

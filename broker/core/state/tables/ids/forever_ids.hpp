@@ -1,5 +1,5 @@
-// Ids that outlive their events (docs/design/ids.md#ids-kept-forever). Exact: a row contains the whole source and id,
-// and a hash only says where to look.
+// Ids that outlive their events (docs/design/publishing.md#ids-kept-forever). Exact: a row contains the whole source
+// and id, and a hash only says where to look.
 // Runs on the core strand. Deterministic.
 #pragma once
 
@@ -73,7 +73,7 @@ class ForeverIds {
   bool visit(Walk& walk, std::size_t bytes, const Visit& found) const;
 
  private:
-  /// Its slot in its table, and about its place there (docs/design/ids.md#limit-and-cost).
+  /// Its slot in its table, and about its place there (docs/design/publishing.md#limit-and-cost).
   static constexpr std::size_t kRowBytes = 80;
   class Table;
 

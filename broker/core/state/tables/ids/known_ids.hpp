@@ -1,5 +1,5 @@
-// Every id that apply has seen: ids of events, ids of claims, and keys of batches (docs/design/ids.md). IdSearch finds
-// out what that means for a new event.
+// Every id that apply has seen: ids of events, ids of claims, and keys of batches (docs/design/publishing.md#ids).
+// IdSearch finds out what that means for a new event.
 // Runs on the core strand. Deterministic.
 #pragma once
 

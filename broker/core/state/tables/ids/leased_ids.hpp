@@ -1,5 +1,5 @@
-// Ids that are claimed for a while (docs/design/ids.md#leases). Those that are claimed for good are among KnownIds.
-// Runs on the core strand. Deterministic: the only clock is the log time that it is given.
+// Ids that are claimed for a while (docs/design/publishing.md#leases). Those that are claimed for good are among
+// KnownIds. Runs on the core strand. Deterministic: the only clock is the log time that it is given.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
 // What entries added to the state: rows of the event index, and ids. Checkpoints store these deltas one by one, as the
-// whole would be too much to write each time (docs/design/snapshots.md#checkpoints).
+// whole would be too much to write each time (docs/design/log.md#checkpoints).
 // DeltaWriter runs on the core strand; reading runs on any thread.
 //
 // A delta is a WSTD image (state_image.hpp) behind its size (u64), since several may stand in a row. Its version is 5.

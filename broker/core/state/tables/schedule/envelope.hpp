@@ -1,5 +1,5 @@
 // How a delayed event is stored until it is due: as an event of kScheduleTopic, with its own topic and its time in two
-// headers (docs/design/schedule.md). Values only: no thread rule.
+// headers (docs/design/groups.md#delayed-events). Values only: no thread rule.
 #pragma once
 
 #include <cstdint>

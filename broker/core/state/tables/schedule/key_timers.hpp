@@ -1,4 +1,4 @@
-// The keys whose latest event has a time to live (docs/design/expiry.md#times-to-live).
+// The keys whose latest event has a time to live (docs/design/state.md#times-to-live).
 // Runs on the core strand. Deterministic.
 #pragma once
 

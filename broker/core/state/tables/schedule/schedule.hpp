@@ -1,5 +1,5 @@
-// The delayed events that wait: when each is due, its id, and where its envelope is (docs/design/schedule.md).
-// Runs on the core strand. Deterministic.
+// The delayed events that wait: when each is due, its id, and where its envelope is
+// (docs/design/groups.md#delayed-events). Runs on the core strand. Deterministic.
 #pragma once
 
 #include <cstddef>

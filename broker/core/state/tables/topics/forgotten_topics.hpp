@@ -1,5 +1,5 @@
 // All that is left of forgotten topics: for each of a few patterns, how far they had events
-// (docs/design/expiry.md#forgetting). Runs on the core strand. Deterministic.
+// (docs/design/state.md#forgetting). Runs on the core strand. Deterministic.
 #pragma once
 
 #include <cstddef>

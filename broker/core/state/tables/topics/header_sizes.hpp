@@ -1,4 +1,4 @@
-// What the large headers of retained events count against quotas (docs/design/expiry.md#quotas). Neither the index nor
+// What the large headers of retained events count against quotas (docs/design/state.md#quotas). Neither the index nor
 // the directory of a pack knows that, so this table has it by ranges of offsets. Runs on the core strand.
 // Deterministic.
 #pragma once

@@ -1,6 +1,6 @@
 // Where the deletes of keys have gone in topics with partitions. A limit of size can remove a tombstone from one
 // partition while another keeps an older value, and this table keeps that value out of the state
-// (docs/design/keys.md#retention). Runs on the core strand. Deterministic.
+// (docs/design/state.md#retention-of-keys). Runs on the core strand. Deterministic.
 #pragma once
 
 #include <cstdint>
@@ -70,7 +70,7 @@ using DeletedKeys = SavedTable<DeletedKey::Key, DeletedKey>;
 /// About 8 MiB.
 inline constexpr std::size_t kErasedKeysMax = 100'000;
 
-/// A key that was deleted from a closed topic, which takes no tombstone (docs/design/keys.md#closed-topics).
+/// A key that was deleted from a closed topic, which takes no tombstone (docs/design/state.md#closed-topics).
 struct ErasedKey {
   using Key = DeletedKey::Key;
 

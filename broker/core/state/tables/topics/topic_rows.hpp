@@ -54,7 +54,7 @@ struct Topic {
   };
   Dates dates = {};
 
-  // --- from Level::expiry on (docs/design/expiry.md)
+  // --- from Level::expiry on (docs/design/state.md#expiry)
   /// Ids from before this entry, and events up to this position, are those of a forgotten topic of the same name.
   /// Both are 0 if it was created at an earlier level.
   raft::Index created_at = {};

@@ -83,7 +83,7 @@ class Topics {
   /// Whether any topic has Topic::has_holes.
   [[nodiscard]] bool has_holes() const { return has_holes_; }
 
-  // --- how long they remember ids (docs/design/ids.md#how-long-an-id-is-remembered)
+  // --- how long they remember ids (docs/design/publishing.md#how-long-an-id-is-remembered)
   /// Unset for a topic that does not exist.
   [[nodiscard]] wire::Setting dedup(std::string_view name) const;
   /// The same for an id that comes now: if the topic does not exist, the setting that it will get.

@@ -1,4 +1,4 @@
-// Topics: how they begin, close, expire and are forgotten (docs/design/expiry.md), and what they lose.
+// Topics: how they begin, close, expire and are forgotten (docs/design/state.md#expiry), and what they lose.
 #include <algorithm>
 
 #include "broker/core/state/tables/topics/topics.hpp"
@@ -145,7 +145,7 @@ void Topics::list_end(TopicId id, const Topic& topic) {
   if (topic.may_be_forgotten()) { expired_.put({topic.remembered_from_ms(), id}); }
 }
 
-// --- what each has lost, and by which entry (docs/design/gaps.md)
+// --- what each has lost, and by which entry (docs/design/reading.md#gaps)
 
 TopicLoss Topics::loss(TopicId topic, Position known) const {
   const Topic lost = rows_[topic];

@@ -1,4 +1,4 @@
-// How the record batches of transactions stand in the log (docs/design/transactions.md#staging).
+// How the record batches of transactions stand in the log (docs/design/kafka.md#staging).
 // Values only: no thread rule.
 #pragma once
 

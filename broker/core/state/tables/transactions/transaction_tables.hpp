@@ -1,5 +1,5 @@
-// The tables of Kafka's transactions (docs/design/transactions.md). A transaction's number is the stamp that opened it.
-// TransactionRules changes them. Runs on the core strand. Deterministic.
+// The tables of Kafka's transactions (docs/design/kafka.md#transactions). A transaction's number is the stamp that
+// opened it. TransactionRules changes them. Runs on the core strand. Deterministic.
 #pragma once
 
 #include <cstddef>
