@@ -112,6 +112,16 @@ class NewLines(unittest.TestCase):
         (self.repository / "b.cpp").write_text('#include "b.hpp"\n' + body.replace("int number_5;", "int x;\nint y;"))
         self.assertEqual(self.new_lines(), [{"name": "b.cpp", "lines": [[7, 8]]}])
 
+    def test_a_comment_is_no_new_code_unless_it_speaks_to_the_linter(self):
+        (self.repository / "a.cpp").write_text("// see here\n  // NOLINTNEXTLINE\nint a;\n")
+        run(self.repository, "git", "add", "a.cpp")
+        self.commit("landed")
+        self.commit("next")
+        (self.repository / "a.cpp").write_text("/// see there\n  // NOLINTNEXTLINE\nint a;\n")
+        self.assertNotIn("a.cpp", self.new_files(None, "HEAD^"))
+        (self.repository / "a.cpp").write_text("// see here\nint a;\n")
+        self.assertIn("a.cpp", self.new_files(None, "HEAD^"))
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)
