@@ -21,7 +21,6 @@ namespace {
 
 /// Enough to keep the log busy from one connection.
 constexpr std::size_t kInFlightMax = 4096;
-constexpr std::size_t kInFlightBytesMax = std::size_t{16} << 20U;
 /// Deferred writes take no quota yet. At this many the session is saturated, and further ones fail as overloaded.
 constexpr std::size_t kDeferredMax = 2;
 /// A throttled connection looks again after this time at the latest, as the rate and the other publishers change.
@@ -198,12 +197,13 @@ void ClientSession::submit(WriteRequest request, WriteOptions options, Done done
 }
 
 PublishLane::Done ClientSession::holding_quota(std::size_t bytes, Done done) {
-  in_flight_bytes_ += bytes;
+  window_.sent(bytes);
   fair_.begin_write(bytes);
-  return [weak = weak_from_this(), bytes, done = std::move(done)](wire::Outcome outcome) mutable {
+  return [weak = weak_from_this(), bytes, sent_at = SteadyClock::now(),
+          done = std::move(done)](wire::Outcome outcome) mutable {
     if (const auto self = weak.lock()) {
       --self->in_flight_;
-      self->in_flight_bytes_ -= bytes;
+      self->window_.answered(bytes, sent_at, SteadyClock::now());
       self->fair_.end_write(bytes);
     }
     done(std::move(outcome));
@@ -237,7 +237,7 @@ void ClientSession::release() {
 bool ClientSession::is_saturated() const {
   // The next message may be another sign-in, and a deferred write must not get that source.
   if (!deferred_.empty() && has_own_source(caller())) { return true; }
-  return deferred_.size() >= kDeferredMax || in_flight_ >= kInFlightMax || in_flight_bytes_ >= kInFlightBytesMax ||
+  return deferred_.size() >= kDeferredMax || in_flight_ >= kInFlightMax || window_.is_full() ||
          (in_flight_ > 0 && !fair_.may_write()) || (is_throttled_ && resume_ && !announced_bytes_);
 }
 

@@ -16,6 +16,7 @@
 
 #include "broker/service/access/visitor.hpp"
 #include "broker/service/failure.hpp"
+#include "broker/service/quota/write_window.hpp"
 #include "broker/service/session/fair_client.hpp"
 #include "broker/service/thread/net_thread.hpp"
 #include "broker/service/write/write_content.hpp"
@@ -156,7 +157,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   std::uint32_t rate_refusal_ms_ = 0;
   std::function<void()> resume_;
   std::size_t in_flight_ = 0;
-  std::size_t in_flight_bytes_ = 0;  ///< of those that took quota of their own
+  WriteWindow window_;  ///< counts those that took quota of their own
   std::vector<Deferred> deferred_;
   std::shared_ptr<EventMerger> merger_;  ///< null until the client pipelines many events; then all writes pass it
   SharedPipeline pipeline_;              ///< of Kafka's record batches; null until there is one

@@ -1,0 +1,94 @@
+#include "broker/service/quota/write_window.hpp"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <deque>
+
+namespace weir::broker {
+namespace {
+
+/// One connection that sends whenever its window lets it, to a log that stores writes one after the other.
+class WindowedFlood {
+ public:
+  using Duration = WriteWindow::Clock::duration;
+  static constexpr std::size_t kWriteBytes = std::size_t{128} << 10U;
+  static constexpr std::chrono::milliseconds kStoreTime{4};
+
+  struct Seen {
+    double busy = 0;     ///< the part of the time in which the log had work
+    Duration queue_max;  ///< the longest that another client's write would have waited for the log
+  };
+
+  /// `round_trip` is what a write takes besides its turn in the log: fsyncs, and the way to the followers.
+  Seen run(Duration round_trip, Duration time) {
+    Seen seen{.queue_max = Duration::zero()};
+    for (const auto end = now_ + time; now_ < end;) {
+      while (!window_.is_full()) {
+        window_.sent(kWriteBytes);
+        log_is_free_ = std::max(log_is_free_, now_) + kStoreTime;
+        writes_.push_back({.sent = now_, .answered = log_is_free_ + round_trip});
+      }
+      seen.queue_max = std::max(seen.queue_max, log_is_free_ - now_);
+      now_ = std::max(now_, writes_.front().answered);
+      window_.answered(kWriteBytes, writes_.front().sent, now_);
+      writes_.pop_front();
+      seen.busy += std::chrono::duration<double>(kStoreTime) / time;
+    }
+    return seen;
+  }
+
+ private:
+  struct Write {
+    WriteWindow::Clock::time_point sent;
+    WriteWindow::Clock::time_point answered;
+  };
+
+  WriteWindow window_;
+  WriteWindow::Clock::time_point now_{std::chrono::hours(1)};
+  WriteWindow::Clock::time_point log_is_free_;
+  std::deque<Write> writes_;
+};
+
+TEST(WriteWindow, AFloodKeepsTheLogBusyAndItsQueueShort) {
+  using std::chrono::milliseconds;
+  WindowedFlood flood;
+  EXPECT_EQ(flood.run(milliseconds(2), std::chrono::seconds(1)).queue_max, milliseconds(512));
+  const auto seen = flood.run(milliseconds(2), std::chrono::seconds(20));
+  EXPECT_GT(seen.busy, 0.99);
+  EXPECT_LT(seen.queue_max, milliseconds(100));
+}
+
+TEST(WriteWindow, SlowDisksAndFarMembersGetAWiderWindow) {
+  for (const int round_trip_ms : {20, 100, 400}) {
+    WindowedFlood flood;
+    EXPECT_GT(flood.run(std::chrono::milliseconds(round_trip_ms), std::chrono::minutes(2)).busy, 0.95) << round_trip_ms;
+  }
+}
+
+TEST(WriteWindow, ItFollowsAClusterThatBecomesSlowAndFastAgain) {
+  using std::chrono::milliseconds;
+  using std::chrono::seconds;
+  WindowedFlood flood;
+  flood.run(milliseconds(2), seconds(10));
+  flood.run(milliseconds(200), seconds(10));
+  EXPECT_GT(flood.run(milliseconds(200), seconds(60)).busy, 0.95);
+  flood.run(milliseconds(2), seconds(70));
+  EXPECT_LT(flood.run(milliseconds(2), seconds(20)).queue_max, milliseconds(100));
+}
+
+TEST(WriteWindow, ASingleWriteOfAnySizeMayAlwaysFollow) {
+  WriteWindow window;
+  const WriteWindow::Clock::time_point began{std::chrono::hours(1)};
+  for (const int latency_ms : {1, 1000, 100'000}) {
+    window.sent(WriteWindow::kBytesMax);
+    EXPECT_TRUE(window.is_full());
+    window.answered(WriteWindow::kBytesMax, began, began + std::chrono::milliseconds(latency_ms));
+    EXPECT_FALSE(window.is_full());
+  }
+}
+
+}  // namespace
+}  // namespace weir::broker
