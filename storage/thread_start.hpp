@@ -2,6 +2,7 @@
 #pragma once
 
 #include <pthread.h>
+#include <sched.h>
 #include <sys/resource.h>
 
 #include <csignal>
@@ -9,14 +10,22 @@
 namespace weir::storage {
 
 /// Names the calling thread (at most 15 bytes) and blocks SIGINT and SIGTERM in it, because the main thread handles
-/// them.
-inline void begin_thread(const char* name) {
+/// them. Like that one, it may preempt another thread when it wakes: for threads on the path of every commit.
+inline void begin_urgent_thread(const char* name) {
   ::pthread_setname_np(::pthread_self(), name);
   sigset_t handled;
   ::sigemptyset(&handled);
   ::sigaddset(&handled, SIGINT);
   ::sigaddset(&handled, SIGTERM);
   ::pthread_sigmask(SIG_BLOCK, &handled, nullptr);
+}
+
+/// When this thread wakes, it preempts none, and finds more to do when its turn comes
+/// (docs/design/limits.md#scheduling).
+inline void begin_thread(const char* name) {
+  begin_urgent_thread(name);
+  const sched_param none{};
+  static_cast<void>(::sched_setscheduler(0, SCHED_BATCH, &none));
 }
 
 /// For threads whose work can wait: if processors are busy, other threads come first.

@@ -481,7 +481,6 @@ int run_broker(RunningSettings settings) {
   fill_standard_descriptors();
   report_crashes();
   std::signal(SIGPIPE, SIG_IGN);
-  wake_without_haste();
   try {
     return live(settings);
   } catch (const TransientFailure& failure) {

@@ -186,7 +186,7 @@ void DiskThread::stop(std::move_only_function<void()> stopped) {
 }
 
 void DiskThread::run_writer() {
-  storage::begin_thread("weir-disk");
+  storage::begin_urgent_thread("weir-disk");
   // The retries of a write that finds no room may fsync, and get nowhere.
   storage::after_own_flush() = [this] {
     if (!waits_for_room_.load(std::memory_order_relaxed)) { flushes_.fetch_add(1, std::memory_order_relaxed); }

@@ -29,14 +29,15 @@ struct SchedulingAttributes {
   std::uint64_t period_ns = 0;
 };
 
-/// A thread that wakes waits until the running one has used its slice, so a lone job asks for the shortest. Several
-/// jobs mean a backlog. They keep the usual slice, with which more is done. Kernels before 6.12 have only that.
+/// A net thread that wakes waits until the running thread has used its slice, so a lone job asks for the shortest.
+/// Several jobs mean a backlog, and get more done in long slices. The core and the disk thread have shorter ones, and
+/// therefore preempt them. Kernels before 6.12 have one slice for all.
 void choose_slice(std::size_t jobs) {
-  constexpr std::uint64_t kUsualNs = 0;
+  constexpr std::uint64_t kLongNs = 4'000'000;
   constexpr std::uint64_t kShortestNs = 100'000;
   const SchedulingAttributes attributes{.policy = static_cast<std::uint32_t>(::sched_getscheduler(0)),
                                         .nice = ::getpriority(PRIO_PROCESS, 0),
-                                        .runtime_ns = jobs > 1 ? kUsualNs : kShortestNs};
+                                        .runtime_ns = jobs > 1 ? kLongNs : kShortestNs};
   static_cast<void>(::syscall(SYS_sched_setattr, 0, &attributes, 0));
 }
 

@@ -1,7 +1,6 @@
 #include "broker/process/process.hpp"
 
 #include <fcntl.h>
-#include <sched.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -70,11 +69,6 @@ std::uint16_t free_port(const std::string& host) {
   if (!code) { acceptor.bind(any, code); }
   if (code) { throw TransientFailure("no free port on " + host + ": " + code.message()); }
   return acceptor.local_endpoint(code).port();
-}
-
-void wake_without_haste() {
-  const sched_param none{};
-  static_cast<void>(::sched_setscheduler(0, SCHED_BATCH, &none));
 }
 
 bool is_usage(const storage::Error& error) {

@@ -30,10 +30,6 @@ void fill_standard_descriptors();
 /// For `--http HOST:0`: other members are told the port before the HTTP server runs. Throws TransientFailure.
 [[nodiscard]] std::uint16_t free_port(const std::string& host);
 
-/// Applies to all threads created from now on: a thread that wakes does not interrupt a running one, and finds more to
-/// do when its turn comes (docs/design/limits.md#scheduling).
-void wake_without_haste();
-
 /// True if the caller must change something (a path, an owner, the folder) and the disk is fine: exit code 2, not 1.
 [[nodiscard]] bool is_usage(const storage::Error& error);
 

@@ -501,7 +501,7 @@ TEST_F(DiskThreadTest, OnlyALoneDraftRunsInShortTimeSlices) {
   };
   EXPECT_LT(slice_of_a_draft(), usual_ns);
   hold(Lane::drafting);
-  EXPECT_EQ(slice_of_a_draft(), usual_ns);
+  EXPECT_GT(slice_of_a_draft(), usual_ns);
   lane_gate_.release();
   run_until([this] { return done_.size() == 2; });
   EXPECT_LT(slice_of_a_draft(), usual_ns);

@@ -2,6 +2,7 @@
 """What machines do to brokers that are well: clocks that jump, a pause of all members, a slow line between them, and a
 log that nobody takes."""
 
+import os
 import random
 import socket
 import sys
@@ -19,6 +20,23 @@ from workload import Publisher, check_stored_once
 from wrong_clock import clocks_of
 
 TOPIC = "orders/new"
+
+
+class Scheduling(unittest.TestCase):
+    @skips.unless(os.sched_getscheduler(0) == os.SCHED_OTHER, "the broker would inherit another policy")
+    def test_only_the_threads_of_every_commit_preempt_others(self):
+        with Cluster(1) as cluster:
+            pid = cluster.wait_for_leader().process.pid
+            wanted = {"main": os.SCHED_OTHER, "weir-disk": os.SCHED_OTHER}
+            wanted |= dict.fromkeys(("weir-net", "weir-pack", "weir-shelve"), os.SCHED_BATCH)
+
+            def policies():
+                found = {"main": os.sched_getscheduler(pid)}
+                for task in Path(f"/proc/{pid}/task").iterdir():
+                    found[(task / "comm").read_text().strip()] = os.sched_getscheduler(int(task.name))
+                return found
+
+            wait_until(lambda: wanted.items() <= policies().items(), 10, "each thread has its policy")
 
 
 class Clocks(unittest.TestCase):
