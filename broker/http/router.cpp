@@ -76,4 +76,16 @@ std::expected<Match, Problem> find_route(const Request& request) {
   return Match{route, *std::move(name)};
 }
 
+std::optional<Problem> misplaced_dry_run(const Route& route, const Request& request) {
+  if (request.body.empty() || route.operation->body_bytes_max != nullptr || !route.is(kByLeader | kAudited)) {
+    return std::nullopt;
+  }
+  const std::string_view described = route.operation->description;
+  constexpr std::array<std::string_view, 3> kSpellings = {"dry_run", "dry-run", "dryRun"};
+  const auto is_in_body = [&request](std::string_view name) { return request.body.contains(name); };
+  if (described.contains("\"requestBody\"") || std::ranges::none_of(kSpellings, is_in_body)) { return std::nullopt; }
+  const std::string remedy = described.contains("dry_run") ? "use ?dry_run=true" : "it has no dry run";
+  return problem_of(bad_request("this route reads no body, and nothing was changed; " + remedy));
+}
+
 }  // namespace weir::broker::http

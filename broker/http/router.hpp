@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <expected>
+#include <optional>
 #include <string>
 
 #include "broker/http/api/problem.hpp"
@@ -21,5 +22,8 @@ struct Match {
 };
 
 [[nodiscard]] std::expected<Match, Problem> find_route(const Request& request);
+
+/// Refuses a change whose body asks for a dry run, if its route reads no body and would carry it out.
+[[nodiscard]] std::optional<Problem> misplaced_dry_run(const Route& route, const Request& request);
 
 }  // namespace weir::broker::http

@@ -54,6 +54,21 @@ class Slips(CommandCase):
         self.assertEqual((self.weir("topic", "info", "dry/a"), self.weir("topic", "defaults")), before)
         self.assertIn("not found", self.weir_error("topic", "rm", "dry/none", "--dry-run"))
 
+    def test_a_dry_run_in_a_body_that_is_not_read_is_refused(self):
+        self.fill("kept", 2)
+        for method, path, remedy in [
+            ("DELETE", "/v1/topics/kept", "use ?dry_run=true"),
+            ("DELETE", "/v1/topics?match=kept", "use ?dry_run=true"),
+            ("POST", "/v1/cluster/purge", "it has no dry run"),
+            ("DELETE", "/v1/tokens/none", "it has no dry run"),
+        ]:
+            for body in ('{"dry_run":true}', '{"dryRun":true}', "dry-run=1"):
+                refused = self.broker.client.request(method, path, body)
+                self.assertEqual(refused.status, 400, (path, body))
+                self.assertIn(remedy, refused.json()["detail"], path)
+        self.assertEqual(self.weir_json("topic", "rm", "kept", "--dry-run")[0]["events"], 2)
+        self.assertEqual(self.broker.client.request("DELETE", "/v1/topics/kept", "{}").status // 100, 2)
+
     def test_a_dry_run_of_an_age_counts_only_the_older_events(self):
         def lost():
             return self.weir_json("topic", "set", "aged", "--retention-age", "3s", "--dry-run")[0]["events"]
