@@ -21,7 +21,8 @@ namespace weir::bench {
 /// measured.
 [[nodiscard]] inline std::string_view remedy_for(std::string_view problem) {
   if (problem == "too-large" || problem == "HTTP 413") { return "lower --payload or --batch, or raise the limit"; }
-  if (problem == "unauthenticated" || problem == "forbidden") { return "the token must allow publishing to --topic"; }
+  if (problem == "unauthenticated") { return "the token must allow publishing to --topic"; }
+  if (problem == "forbidden") { return "the token does not allow pub:TOPIC for the topics of --topic"; }
   if (problem == "bad-request" || problem == "not-found" || problem == "topic-closed") {
     return "--topic must be a valid name of an open topic, or of one that may be created";
   }

@@ -404,7 +404,7 @@ class AccessMatrix(unittest.TestCase):
             )
             said = ran.stderr.decode()
             self.assertFalse(any(shown in said for shown in token.values()), "an error shows the token (FAULTS 113)")
-            refusals = {"401": "show a valid token", "403": "does not allow|only as itself|refused with forbidden"}
+            refusals = {"401": "show a valid token", "403": "does not allow|only as itself"}
             for status, words in refusals.items():
                 if re.search(words, said):
                     self.assertEqual(ran.returncode, 1, said)
