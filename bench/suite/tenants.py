@@ -13,7 +13,7 @@ from .testbed import MIB, P50, P99, Testbed, ask, figures_of, generate
 from .users import signed
 
 USER_RATE, TIMES, QUOTA_MIB, OTHERS = 20, 100, 4, 100
-PROBE = "pub:bench/probe"  # `weir bench` publishes there first
+PROBE = "pub:bench/probe"  # `weir bench` of a release before 0.4 publishes there first
 ALONE = "nobody else"
 # By row: the tenant, which has a token file of its name, and the problem that it must get.
 OFFENDERS = {

@@ -49,7 +49,7 @@ def signed(secret: str, subject: str) -> str:
     def encoded(data: bytes) -> bytes:
         return base64.urlsafe_b64encode(data).rstrip(b"=")
 
-    parts = ({"alg": "HS256"}, {"sub": subject, "exp": int(time.time()) + 3600})
+    parts = ({"alg": "HS256"}, {"sub": subject, "iat": int(time.time()), "exp": int(time.time()) + 3600})
     message = b".".join(encoded(json.dumps(part).encode()) for part in parts)
     return (message + b"." + encoded(hmac.digest(secret.encode(), message, "sha256"))).decode()
 
