@@ -31,7 +31,7 @@
 namespace weir::broker {
 namespace {
 
-/// Exit code 1 (clients/README.md).
+/// Exit code 1 (clients/cli/README.md).
 constexpr int kRefused = 1;
 constexpr std::chrono::seconds kProgressEvery{1};
 

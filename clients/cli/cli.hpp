@@ -14,7 +14,7 @@ class App;
 /// broker; clients/ never includes broker/.
 namespace weir::cli {
 
-/// Exit codes. Scripts rely on them (clients/README.md).
+/// Exit codes. Scripts rely on them (clients/cli/README.md).
 enum class ExitCode : int { ok = 0, refused = 1, usage = 2, unreachable = 3, outcome_unknown = 4 };
 
 /// What the settings of a broker on this machine say that `weir doctor` has to know.
