@@ -14,7 +14,16 @@ from s3_stand_in import StandIn  # noqa: E402
 from secrets_in_output import new_token  # noqa: E402
 from authority import Authority, SecureClient  # noqa: E402
 
-ROWS = re.findall(r"^\| `(\w+)(?:\{(.*?)\})?` \| (\w+) \|", (DOCS / "reference/metrics.md").read_text(), re.M)
+ROWS = [
+    (name, labels, meaning)
+    for names, meaning in re.findall(r"^\| (`.*?) \| (.*) \|$", (DOCS / "reference/metrics.md").read_text(), re.M)
+    for name, labels in re.findall(r"`(\w+)(?:\{(.*?)\})?`", names)
+]
+
+
+def type_of(name, meaning):
+    """By the page's own rule."""
+    return "counter" if name.endswith("_total") else "histogram" if meaning.startswith("histogram of ") else "gauge"
 
 
 def is_ready(broker):
@@ -65,7 +74,7 @@ class Metrics(unittest.TestCase):
 
     def test_the_page_has_each_metric_once_with_its_type(self):
         served = re.findall(r"^# TYPE (\w+) (\w+)$", self.served, re.M)
-        self.assertCountEqual([(name, kind) for name, _, kind in ROWS], served)
+        self.assertCountEqual([(name, type_of(name, meaning)) for name, _, meaning in ROWS], served)
 
     def test_the_page_has_the_labels_of_each_series(self):
         listed = {name: set(filter(None, labels.split(","))) for name, labels, _ in ROWS}
