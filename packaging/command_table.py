@@ -10,11 +10,11 @@ from facts import Command, ask, commands
 
 HEAD = """# Commands
 
-This page is generated from the help. `weir COMMAND --help` and `man weir` explain each option, and [the
-clients' page](../../clients/README.md) has the details of input and output.
+This page is generated from the help. `weir COMMAND --help` and `man weir` explain each option, and [the command
+line's page](../../clients/cli/README.md) has the details of input, output and exit codes.
 
 Commands use the brokers in `--server`, else in `WEIR_SERVER`, else a running `weir dev`, else `127.0.0.1:7400`.
-They send the token in `--token-file`, else `WEIR_TOKEN`, else `WEIR_TOKEN_FILE`.
+They send the token in the file `--token-file`, else `WEIR_TOKEN`, else the one in the file `WEIR_TOKEN_FILE`.
 """
 
 
