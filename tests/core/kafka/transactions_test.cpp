@@ -91,6 +91,24 @@ TEST_F(Transactions, ASequenceNumberOfAnAbortedBatchIsNotAcknowledgedAgain) {
   EXPECT_EQ(stage(by, 0, {""}), "out_of_sequence(0)");
 }
 
+TEST_F(Transactions, RecordsWhoseHeaderNamesWouldFillAPackersMemoryFollowInPieces) {
+  constexpr std::uint32_t kRecords = 700;
+  const std::string name(10'000, 'n');
+  const auto by = begin("a");
+  for (std::uint32_t sequence = 0; sequence < 3 * kRecords; sequence += kRecords) {
+    wire::PublishBuilder builder;
+    builder.set_producer({.id = by.producer_id, .epoch = by.epoch, .sequence = sequence});
+    for (std::uint32_t i = 0; i < kRecords; ++i) {
+      builder.add({.topic = "t", .headers = {{.name = name, .value = "v"}}, .body = "body"});
+    }
+    on.write(staging_request(wire::PublishView::verify(builder.finish().value()).value(), "a", by.observed).value());
+  }
+  EXPECT_EQ(ask(by, commit_transaction), "done");
+  EXPECT_EQ(end_of("t"), 2'100U);
+  const TopicId topic = on.state().topics().find("t").value();
+  EXPECT_EQ(on.state().events().part_at(topic, Offset{0}).value().part.count, 2 * kRecords);
+}
+
 TEST_F(Transactions, AnIdWithTheSameContentIsStoredOnce) {
   on.publish({.events = {{.id = "before"}}});
   const auto by = begin("a");

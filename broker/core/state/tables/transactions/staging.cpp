@@ -17,6 +17,16 @@ namespace {
 constexpr std::string_view kStagedByHeader = "$transaction";
 constexpr std::string_view kObservedHeader = "$observed";
 
+/// A pack stores the name of a header with each event, so a small entry could otherwise take much memory there.
+std::span<const TakenBatch> within_header_names(std::span<const TakenBatch> batches) {
+  std::size_t name_bytes = 0;
+  for (std::size_t count = 0; count < batches.size(); ++count) {
+    name_bytes += batches[count].records.columns().header_name_bytes();
+    if (count > 0 && name_bytes > wire::kHeaderNameBytesMax) { return batches.first(count); }
+  }
+  return batches;
+}
+
 }  // namespace
 
 std::optional<wire::PublishView> staging_request(const wire::PublishView& batch, std::string_view transactional_id,
@@ -62,6 +72,7 @@ std::optional<StagedRecords> open_staged(const wire::EventView& envelope) {
 wire::PublishView publishing_request(std::span<const TakenBatch> batches) {
   constexpr std::array<std::uint32_t, 1> kFirstRow{};
   constexpr std::array<std::uint64_t, 1> kNoProducer{};
+  batches = within_header_names(batches);
   std::vector<wire::PublishColumns> parts(batches.size());
   std::vector<const wire::PublishColumns*> in_order;
   for (const TakenBatch& batch : batches) {

@@ -33,7 +33,8 @@ struct TakenBatch {
   wire::PublishView records;
 };
 
-/// The one request with which a leader publishes these batches. Requires at least one, and that they fit an entry.
+/// The one request with which a leader publishes these batches, or the first ones that stay within
+/// wire::kHeaderNameBytesMax. Requires at least one, and that they fit an entry.
 [[nodiscard]] wire::PublishView publishing_request(std::span<const TakenBatch> batches);
 
 /// Whether a leader publishes staged batches with this request, or moves their envelopes.
