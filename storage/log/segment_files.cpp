@@ -267,7 +267,7 @@ void SegmentFiles::run(const std::stop_token& stop) {
   begin_thread("weir-segments");
   std::unique_lock lock(mutex_);
   const auto can_remove = [this] { return !to_remove_.empty() || !to_close_.empty(); };
-  const auto has_work = [&] { return can_remove() || (wanted_ && reserve_uses_ == 0); };
+  const auto has_work = [&] { return can_remove() || should_make_file(); };
   while (!stop.stop_requested()) {
     // The disk is looked at even without work. A removed file frees its space only when its last reader closes it, and
     // others use the disk too. While events are refused, no write would look.
@@ -315,7 +315,7 @@ bool SegmentFiles::pause_removal(std::chrono::steady_clock::duration took, const
   look_at_disk();
   if (is_filling_up()) { return false; }
   std::unique_lock lock(mutex_);
-  const auto is_file_wanted = [this] { return wanted_ && reserve_uses_ == 0; };
+  const auto is_file_wanted = [this] { return should_make_file(); };
   if (changed_.wait_for(lock, stop, took, is_file_wanted) && !stop.stop_requested()) { return make_files(lock); }
   return !stop.stop_requested();
 }

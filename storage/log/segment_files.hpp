@@ -126,6 +126,7 @@ class SegmentFiles {
   [[nodiscard]] bool remove_path(const std::string& path, const std::stop_token& stop);
   /// Leaves the disk to others for as long as a step of a removal took. False: the space is needed now.
   [[nodiscard]] bool pause_removal(std::chrono::steady_clock::duration took, const std::stop_token& stop);
+  [[nodiscard]] bool should_make_file() const { return wanted_ && reserve_uses_ == 0; }
   /// False: there was not enough room.
   bool make_files(std::unique_lock<std::mutex>& lock);
   /// Removes the reserve and the next file, once neither is being made.
