@@ -201,6 +201,28 @@ def pause(point, _):
     point.check_lone_node(node)
 
 
+def large_file(point, _):
+    """A log file that is large enough to be unlinked first, and then shrunk in steps."""
+    point.mount()
+    node = point.lone_node()
+    node.extra[node.extra.index("--segment-bytes") + 1] = "12MiB"
+    with point.under_fault(node):
+        point.start_with_fault(node)
+        for number in range(9):
+            point.until(node, functools.partial(is_stored, node, "other", {"id": f"{number}", "data": "x" * 10**6}))
+        point.publish(node, 3, LARGE)
+        before = truncations(point)
+        point.until(node, lambda: purge(node, 1))
+        assert point.fault or truncations(point) >= before + 3, "the scene does not show what it is named for"
+        point.publish(node, 2, SMALL)
+    point.restart(node)
+    point.check_lone_node(node)
+
+
+def truncations(point):
+    return sum(count for (call, _), count in point.disk.replay().counts.items() if call == "truncate")
+
+
 def two_of_three(point, member, other, has_happened):
     """`member` runs on the failing disk. Without the third, it has taken part in every acknowledgement."""
     point.acknowledged += Templates.EVENTS
@@ -377,5 +399,6 @@ SCENES = {
     "token": (token, 1),
     "certificate": (functools.partial(certificate, False), 1),
     "renewal": (functools.partial(certificate, True), 1),
+    "large-file": (large_file, 2),
 }
-NODE_SCENES = ("one-flush", "pause", "two-flushes", "truncation", "snapshot-receiver", "snapshot-sender")
+NODE_SCENES = ("one-flush", "pause", "two-flushes", "large-file", "truncation", "snapshot-receiver", "snapshot-sender")
