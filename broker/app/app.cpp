@@ -347,7 +347,8 @@ void App::watch_memory() {
   ticks_to_weigh_ = static_cast<std::uint32_t>(kMemoryPause.count()) / config_.node.tick_ms;
   const std::uint64_t in_use = memory_in_use();
   // Not on this thread, as the kernel may need a few milliseconds.
-  if (in_use > config_.memory_max / 8 * 7) { asio::post(nets_.front()->context, give_back_unused_memory); }
+  asio::post(nets_.front()->context,
+             in_use > config_.memory_max / 8 * 7 ? give_back_unused_memory : give_back_idle_memory);
   const std::uint64_t left = ports_->service().fit_memory(in_use, config_.memory_max);
   node_->set_memory(left > config_.memory_max / 32 ? MemoryLeft::enough : MemoryLeft::none);
 }

@@ -7,6 +7,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "broker/process/process_memory.hpp"
 #include "storage/flush_watch.hpp"
 #include "storage/thread_start.hpp"
 
@@ -55,6 +56,7 @@ DiskThread::DiskThread(storage::LogStore& store, boost::asio::any_io_executor co
   });
   builder_ = std::jthread([this] {
     storage::begin_background_thread("weir-shelve");
+    keep_freed_memory_of_thread();
     run_lane(building_jobs_);
   });
 }

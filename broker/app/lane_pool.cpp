@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "broker/process/process_memory.hpp"
 #include "storage/thread_start.hpp"
 
 namespace weir::broker {
@@ -50,6 +51,7 @@ LanePool::LanePool(const char* name, std::size_t threads, Priority priority, con
     threads_.emplace_back([this, name] {
       storage::begin_thread(name);
       if (priority_ == Priority::low) { static_cast<void>(::setpriority(PRIO_PROCESS, 0, kPoolNice)); }
+      if (priority_ == Priority::low) { keep_freed_memory_of_thread(); }
       context_.run();
     });
   }

@@ -13,6 +13,9 @@
 /// A function of jemalloc. It is null in builds with another allocator.
 extern "C" int mallctl(const char* name, void* old_value, std::size_t* old_size, void* new_value, std::size_t new_size)
     __attribute__((weak));
+/// jemalloc's options. Freed neighbours coalesce, and by default it takes new pages rather than split a free extent
+/// that is 64 times the size of a request.
+extern "C" const char* const malloc_conf = "lg_extent_max_active_fit:64";
 
 namespace weir::broker {
 namespace {
@@ -31,6 +34,11 @@ constexpr std::uint64_t kNoLimit = std::numeric_limits<std::uint64_t>::max();
   std::string name;
   std::uint64_t kib = 0;
   return in >> name >> kib && name == "MemTotal:" ? kib << 10U : kNoLimit;
+}
+
+void tell_all_arenas(const char* command) {
+  const std::string name = std::string("arena.4096.") + command;  // MALLCTL_ARENAS_ALL
+  if (mallctl != nullptr) { static_cast<void>(mallctl(name.c_str(), nullptr, nullptr, nullptr, 0)); }
 }
 
 }  // namespace
@@ -54,8 +62,22 @@ std::uint64_t memory_in_use() {
 }
 
 void give_back_unused_memory() {
-  // 4096 is MALLCTL_ARENAS_ALL.
-  if (mallctl != nullptr) { static_cast<void>(mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0)); }
+  tell_all_arenas("purge");
+}
+
+void keep_freed_memory_of_thread() {
+  unsigned arena = 0;
+  std::size_t size = sizeof arena;
+  if (mallctl == nullptr || mallctl("arenas.create", &arena, &size, nullptr, 0) != 0) { return; }
+  // Free extents of this size are purged at once. Versions before 5.3 have neither that rule nor the setting.
+  std::size_t threshold = std::numeric_limits<std::size_t>::max();
+  const std::string setting = "arena." + std::to_string(arena) + ".oversize_threshold";
+  static_cast<void>(mallctl(setting.c_str(), nullptr, nullptr, &threshold, sizeof threshold));
+  static_cast<void>(mallctl("thread.arena", nullptr, nullptr, &arena, sizeof arena));
+}
+
+void give_back_idle_memory() {
+  tell_all_arenas("decay");
 }
 
 }  // namespace weir::broker

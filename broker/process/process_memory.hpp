@@ -16,4 +16,10 @@ namespace weir::broker {
 /// Makes the allocator return unused memory to the system, if it supports that.
 void give_back_unused_memory();
 
+/// For a thread that frees tens of MiB and needs as much again, job after job. The allocator would return that memory
+/// to the system at once, and each page would cost a fault. From now on it keeps the pages for about ten seconds.
+void keep_freed_memory_of_thread();
+/// Returns those that have been unused for so long. The allocator itself looks only while a thread is busy.
+void give_back_idle_memory();
+
 }  // namespace weir::broker

@@ -27,8 +27,8 @@ class Arena {
   }
 
  private:
-  /// The allocator keeps chunks of this size for the next pack. The ever larger ones of a
-  /// std::pmr::monotonic_buffer_resource go back to the kernel, and each of their pages costs a fault.
+  /// Chunks of one size fit into whatever the last pack has freed, unlike the ever larger ones of a
+  /// std::pmr::monotonic_buffer_resource.
   static constexpr std::size_t kChunkBytes = std::size_t{256} << 10U;
   /// A larger value gets a chunk of its own, so that little of each chunk is left unused.
   static constexpr std::size_t kSharedBytesMax = kChunkBytes / 16;
