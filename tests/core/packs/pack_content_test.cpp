@@ -4,8 +4,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
+#include <iterator>
 #include <memory>
 #include <random>
 #include <string>
@@ -13,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/core/history/shelf/pack_keys.hpp"
 #include "broker/core/state/tables/ids/packed_ids.hpp"
 #include "tests/sim/sim_pack_store.hpp"
 
@@ -24,6 +27,9 @@ constexpr std::uint64_t kMixedRowCount = 6'000;
 /// Rows of every kind, for many blocks. The expected facts depend on each detail here.
 class MixedRows {
  public:
+  static constexpr std::array<std::string_view, 6> kTopics{"a",   "a$1", "a$12",
+                                                           "a-b", "a/b", "shop/orders/europe/north"};
+
   /// They are those of the positions from `first` on.
   MixedRows(std::uint64_t first, PackContent& content) : first_(first), random_(first), content_(content) {
     offsets_.fill(first);
@@ -39,8 +45,6 @@ class MixedRows {
   }
 
  private:
-  static constexpr std::array<std::string_view, 6> kTopics{"a",   "a$1", "a$12",
-                                                           "a-b", "a/b", "shop/orders/europe/north"};
   /// With zero bytes, ids of different sources can have the same key.
   static constexpr std::array<std::string_view, 5> kSources{"", "", "s", {"s\0", 2}, {"s\0x", 3}};
 
@@ -139,6 +143,33 @@ TEST(PackContent, OfACutIsThatOfEarlierReleasesAtAnyLevelOfCompression) {
                 testing::ElementsAre(0x2dafadabc590cd64U, 3411798U, 6000U, 6U, 5375U, 594U, 1700000000000U,
                                      1700000000856U, 0U));
   }
+}
+
+TEST(PackContent, GivesTheKeysThatItsFileHas) {
+  const PackRules rules{RuleCopy(PackJob{})};
+  PackContent content(rules);
+  MixedRows(1, content).add_all();
+  PackContent::Encoded encoded = content
+                                     .encode({.number = 9,
+                                              .first_index = raft::Index{1},
+                                              .last_index = raft::Index{8},
+                                              .after = {},
+                                              .last_position = {}},
+                                             storage::packs::kLightZstdLevel)
+                                     .value();
+  const auto reader =
+      storage::packs::PackReader::open(storage::packs::reading(encoded.bytes.view()), encoded.bytes.size());
+  const auto ids = reader.value().ids().value();
+  std::vector<storage::IdKey> expected;
+  expected.reserve(MixedRows::kTopics.size());
+  for (const std::string_view topic : MixedRows::kTopics) { expected.push_back(key_of_topic(topic)); }
+  for (std::size_t number = 0; number < ids.block_count(); ++number) {
+    const auto block = ids.block(number).value();
+    std::ranges::transform(block.rows, std::back_inserter(expected), key_of_id);
+  }
+  std::ranges::sort(expected);
+  std::ranges::sort(encoded.keys);
+  EXPECT_TRUE(encoded.keys == expected);
 }
 
 TEST(PackContent, OfAMergeIsThatOfEarlierReleases) {

@@ -82,7 +82,12 @@ using EntryEffects = std::map<raft::Index, EntryEffect>;
 class EntryEvents {
  public:
   EntryEvents(const DecodedEntry& entry, const EntryEffect& effect, PackContent& content)
-      : entry_(entry), events_(*entry.publish()), effect_(effect), content_(content), places_(events_.event_count()) {}
+      : entry_(entry),
+        events_(*entry.publish()),
+        columns_(events_.columns()),
+        effect_(effect),
+        content_(content),
+        places_(events_.event_count()) {}
 
   /// False: the entry does not fit its row.
   [[nodiscard]] bool add() {
@@ -92,7 +97,7 @@ class EntryEvents {
       if (is_key(id)) {
         add_key(number);
       } else if (number < places_.size() && places_[number].position != Position{}) {
-        add_id(number);
+        add_id(number, id.hash);
       } else {
         return false;
       }
@@ -101,10 +106,16 @@ class EntryEvents {
   }
 
  private:
-  /// Valid until the next call.
-  [[nodiscard]] const wire::EventView& event_at(std::uint32_t ordinal) {
-    events_.read_event(ordinal, event_);
-    return event_;
+  /// Encoded. Ordinals must rise from call to call.
+  [[nodiscard]] std::string_view held_headers(std::uint32_t ordinal) {
+    headers_.clear();
+    for (; next_header_ < columns_.header_count() && columns_.header_event[next_header_] <= ordinal; ++next_header_) {
+      if (columns_.header_event[next_header_] < ordinal) { continue; }
+      storage::packs::append_header(headers_,
+                                    {columns_.header_name.at(next_header_), columns_.header_value.at(next_header_)});
+    }
+    if (headers_ != held_headers_) { held_headers_ = content_.hold(headers_); }
+    return held_headers_;
   }
 
   [[nodiscard]] std::string_view held(wire::Hash128 digest) {
@@ -117,20 +128,20 @@ class EntryEvents {
     std::vector<std::uint32_t> lasts(events_.topics().size());
     std::uint32_t stored = 0;
     auto skip = row.skipped.begin();
-    for (std::uint32_t i = 0; i < events_.event_count(); ++i) {
+    for (std::uint32_t i = 0; i < columns_.event_count(); ++i) {
       if (skip != row.skipped.end() && *skip == i) {
         ++skip;
         continue;
       }
-      lasts[events_.topic_number(i)] = stored;
+      lasts[columns_.topic.number(i)] = stored;
       places_[i].position = row.first_position + stored++;
     }
     std::vector<TopicPart> parts = row.topics;
     std::ranges::sort(parts, {}, &TopicPart::last);
     std::vector<std::uint32_t> counts(lasts.size());
-    for (std::uint32_t i = 0; i < events_.event_count(); ++i) {
+    for (std::uint32_t i = 0; i < columns_.event_count(); ++i) {
       if (places_[i].position == Position{}) { continue; }
-      const std::uint32_t topic = events_.topic_number(i);
+      const std::uint32_t topic = columns_.topic.number(i);
       const auto part = std::ranges::lower_bound(parts, lasts[topic], {}, &TopicPart::last);
       if (part == parts.end() || part->last != lasts[topic] || counts[topic] == part->count) { return false; }
       places_[i].offset = part->first_offset + counts[topic]++;
@@ -140,23 +151,17 @@ class EntryEvents {
   }
 
   void add_event(std::uint32_t ordinal, Offset entry_offset) {
-    const wire::EventView& event = event_at(ordinal);
-    headers_.clear();
-    for (const wire::Header& header : event.headers) {
-      storage::packs::append_header(headers_, {header.name, header.value});
-    }
-    if (headers_ != held_headers_) { held_headers_ = content_.hold(headers_); }
-    content_.add(storage::packs::Event{.topic = event.topic,
+    content_.add(storage::packs::Event{.topic = columns_.topic.at(ordinal),
                                        .offset = places_[ordinal].offset,
                                        .position = places_[ordinal].position,
                                        .time_ms = effect_.row->time_ms,
                                        .entry_offset = entry_offset,
-                                       .source = event.source,
-                                       .id = event.id,
-                                       .key = event.key,
-                                       .content_type = event.content_type,
-                                       .headers = held_headers_,
-                                       .body = event.body});
+                                       .source = columns_.source.at(ordinal),
+                                       .id = columns_.id.at(ordinal),
+                                       .key = columns_.key.at(ordinal),
+                                       .content_type = columns_.content_type.at(ordinal),
+                                       .headers = held_headers(ordinal),
+                                       .body = columns_.body.at(ordinal)});
   }
 
   /// The key of a batch has the number of its request where an id has its ordinal.
@@ -165,11 +170,10 @@ class EntryEvents {
            id.hash == hash_of_batch(events_.request(id.place.ordinal).request_id);
   }
 
-  void add_id(std::uint32_t ordinal) {
-    const wire::EventView& event = event_at(ordinal);
-    storage::packs::Id id{.topic = event.topic,
-                          .source = event.source,
-                          .id = event.id,
+  void add_id(std::uint32_t ordinal, storage::IdHash hash) {
+    storage::packs::Id id{.topic = columns_.topic.at(ordinal),
+                          .source = columns_.source.at(ordinal),
+                          .id = columns_.id.at(ordinal),
                           .kind = storage::packs::IdKind::event,
                           .log_index = entry_.index,
                           .offset = places_[ordinal].offset,
@@ -177,16 +181,19 @@ class EntryEvents {
                           .time_ms = effect_.row->time_ms,
                           .request_number = events_.number_of(events_.request_of(ordinal))};
     if (!content_.rules().keeps(id)) { return; }
-    id.content_digest = held(wire::normal_content_digest(event));
-    content_.add(id);
+    id.content_digest = held(wire::normal_content_digest({.key = columns_.key.at(ordinal),
+                                                          .content_type = columns_.content_type.at(ordinal),
+                                                          .body = columns_.body.at(ordinal)}));
+    content_.add_kept(id, key_of(hash));
   }
 
   void add_key(std::uint32_t number) {
     const wire::RequestView request = events_.request(number);
     BatchDigest digest(request.commits);
     BatchResults results;
+    wire::EventView event;
     for (std::uint32_t i = request.first_event; i < request.first_event + request.event_count; ++i) {
-      const wire::EventView& event = event_at(i);
+      events_.read_event(i, event);
       digest.add(event);
       results.events.push_back(places_[i]);
       results.events.back().partition = values::split_partition(event.topic).number;
@@ -205,11 +212,12 @@ class EntryEvents {
 
   const DecodedEntry& entry_;
   const wire::PublishView& events_;
+  const wire::PublishColumns& columns_;
   const EntryEffect& effect_;
   PackContent& content_;
   std::vector<BatchResults::Stored> places_;  ///< by ordinal
-  wire::EventView event_;
-  std::string headers_;            ///< of that event, encoded
+  std::uint32_t next_header_ = 0;
+  std::string headers_;            ///< of the last event, encoded
   std::string_view held_headers_;  ///< the same; neighbours with equal headers share them
 };
 
@@ -240,7 +248,7 @@ class EntryEvents {
     if (has_events) { return std::unexpected(unexpectedly_hollow(entry.index)); }
     return {};
   }
-  const auto decoded = decode(entry);
+  const auto decoded = decode_verified(entry);
   if (!decoded) { return std::unexpected(not_understood(decoded.error())); }
   bool fits = false;
   if (const auto* events = (*decoded)->publish()) {

@@ -81,18 +81,17 @@ std::optional<PackResult<PackDraft>> PackDrafting::operator()(const storage::Log
 PackResult<PackDraft> PackDrafting::finish(const storage::LogStore& log) {
   // They are large, so they are freed here and not on the core strand.
   const auto rules = std::move(rules_);
-  auto content = std::move(content_);
+  const auto content = std::move(content_);
   if (in_log_) {
     const auto added = add_stretch(log, *in_log_, *content);
     if (!added) { return failed_in(nullptr, added.error()); }
     draft_.logged_bytes = *added;
-    draft_.keys = content->keys();
   }
   if (content->is_empty()) { return std::move(draft_); }
   auto encoded = content->encode(draft_.row, zstd_level_);
   if (!encoded) { return failed_in(nullptr, std::move(encoded.error())); }
-  content.reset();
   draft_.facts = encoded->facts;
+  draft_.keys = std::move(encoded->keys);
   return with_checked_file(std::move(draft_), std::move(encoded->bytes));
 }
 

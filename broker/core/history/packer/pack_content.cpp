@@ -11,6 +11,7 @@
 #include "broker/core/history/shelf/pack_keys.hpp"
 #include "storage/packs/id_order.hpp"
 #include "storage/prefetch.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
 namespace {
@@ -38,16 +39,29 @@ void prefetch_texts(const storage::packs::Id& id) {
 
 /// Sorted rows lie scattered over far more memory than the processor's cache holds.
 template <class Row>
+void prefetch_after(const std::vector<const Row*>& rows, std::size_t number) {
+  if (number + (2 * kRowsAhead) >= rows.size()) { return; }
+  prefetch_start(rows[number + (2 * kRowsAhead)], sizeof(Row) + kCacheLineBytes - 1);
+  prefetch_texts(*rows[number + kRowsAhead]);
+}
+
+template <class Row>
 [[nodiscard]] storage::packs::PackWriter::Done write_scattered(storage::packs::PackWriter& writer,
                                                                const std::vector<const Row*>& rows) {
   for (std::size_t i = 0; i < rows.size(); ++i) {
-    if (i + (2 * kRowsAhead) < rows.size()) {
-      prefetch_start(rows[i + (2 * kRowsAhead)], sizeof(Row) + kCacheLineBytes - 1);
-      prefetch_texts(*rows[i + kRowsAhead]);
-    }
+    prefetch_after(rows, i);
     if (auto added = writer.add(*rows[i]); !added) { return added; }
   }
   return {};
+}
+
+[[nodiscard]] raft::Bytes joined(const std::vector<std::string>& parts) {
+  std::size_t size = 0;
+  for (const std::string& part : parts) { size += part.size(); }
+  const auto bytes = std::make_shared<std::string>();
+  bytes->reserve(size);
+  for (const std::string& part : parts) { bytes->append(part); }
+  return {bytes, *bytes};
 }
 
 }  // namespace
@@ -61,10 +75,8 @@ PackContent::OfTopic& PackContent::topic_named(std::string_view name) {
     const std::string_view own = hold(name);
     const TopicRule& rule = rules_.rule(name);
     found = topics_
-                .emplace(own, OfTopic{.name = own,
-                                      .first_retained = rule.first_offset,
-                                      .created_after = rule.created_after,
-                                      .events = {}})
+                .emplace(own,
+                         OfTopic{.name = own, .first_retained = rule.first_offset, .created_after = rule.created_after})
                 .first;
   }
   last_topic_ = &found->second;
@@ -77,16 +89,23 @@ void PackContent::add(const storage::packs::Event& event) {
       rules_.compacted().contains(event.position)) {
     return;
   }
-  facts_.topics += topic.events.empty() ? 1 : 0;
+  if (topic.events.empty()) {
+    ++facts_.topics;
+    keys_.push_back(key_of_topic(topic.name));
+  }
   ++facts_.events;
   facts_.weight += weight_of(event);
   topic.events.push_back(arena_.copy_value(event));
 }
 
 void PackContent::add(const storage::packs::Id& id) {
+  if (rules_.keeps(id)) { add_kept(id, key_of_id(id)); }
+}
+
+void PackContent::add_kept(const storage::packs::Id& id, storage::IdKey key) {
   using storage::packs::IdKind;
-  if (!rules_.keeps(id)) { return; }
-  ids_.push_back(arena_.copy_value(id));
+  topic_named(values::whole_topic(id.topic)).ids.push_back(arena_.copy_value(id));
+  keys_.push_back(key);
   ++facts_.ids;
   if (id.kind == IdKind::event) { return; }
   ++facts_.other_ids;
@@ -130,24 +149,14 @@ PackResult<void> PackContent::add_pack(const BuiltPack& pack) {
   for (std::size_t number = 0; number < ids->block_count(); ++number) {
     const auto block = ids->block(number);
     if (!block) { return failed_in(pack.file, block.error()); }
-    const std::size_t before = ids_.size();
+    const std::uint64_t before = facts_.ids;
     for (const storage::packs::Id& id : block->rows) { add(id); }
-    if (ids_.size() > before) { hold(block->blocks.front()); }
+    if (facts_.ids > before) { hold(block->blocks.front()); }
   }
   return {};
 }
 
 // --- what becomes of it
-
-std::vector<storage::IdKey> PackContent::keys() const {
-  std::vector<storage::IdKey> all;
-  all.reserve(facts_.topics + facts_.ids);
-  for (const auto& [name, topic] : topics_) {
-    if (!topic.events.empty()) { all.push_back(key_of_topic(name)); }
-  }
-  for (const storage::packs::Id* const id : ids_) { all.push_back(key_of_id(*id)); }
-  return all;
-}
 
 bool PackContent::OfTopic::has(Offset offset) const {
   if (events.empty() || offset < events.front()->offset || offset > events.back()->offset) { return false; }
@@ -155,47 +164,57 @@ bool PackContent::OfTopic::has(Offset offset) const {
   return !has_holes || std::ranges::binary_search(events, offset, {}, &storage::packs::Event::offset);
 }
 
-void PackContent::count_loose_ids() {
-  for (const storage::packs::Id* const id : ids_) {
-    if (id->kind != storage::packs::IdKind::event || topic_named(id->topic).has(id->offset)) { continue; }
-    ++facts_.loose_ids;
-    facts_.weight += kRowWeight + text_bytes(*id);
-  }
+void PackContent::count_if_loose(const storage::packs::Id& id) {
+  if (id.kind != storage::packs::IdKind::event || topic_named(id.topic).has(id.offset)) { return; }
+  ++facts_.loose_ids;
+  facts_.weight += kRowWeight + text_bytes(id);
 }
 
-PackContent::Written PackContent::write_events(storage::packs::PackWriter& writer) const {
-  std::vector<const OfTopic*> sorted;
+/// The sort key of an id begins with its whole topic and a zero byte, which no name has. So ids are sorted topic by
+/// topic.
+PackContent::Written PackContent::write_rows(storage::packs::PackWriter& writer) {
+  std::vector<OfTopic*> sorted;
   sorted.reserve(topics_.size());
-  for (const auto& [name, topic] : topics_) { sorted.push_back(&topic); }
+  for (auto& [name, topic] : topics_) { sorted.push_back(&topic); }
   std::ranges::sort(sorted, {}, &OfTopic::name);
   for (const OfTopic* const topic : sorted) {
     if (auto written = write_scattered(writer, topic->events); !written) { return written; }
   }
+  for (OfTopic* const topic : sorted) {
+    if (auto written = write_ids(writer, topic->ids); !written) { return written; }
+  }
   return {};
 }
 
-PackContent::Written PackContent::write_ids(storage::packs::PackWriter& writer) {
-  storage::packs::sort_ids(ids_);
-  return write_scattered(writer, ids_);
+/// The first pass brings the rows into the processor's cache, unless the topic has much of the pack.
+PackContent::Written PackContent::write_ids(storage::packs::PackWriter& writer,
+                                            std::vector<const storage::packs::Id*>& ids) {
+  for (std::size_t i = 0; i < ids.size(); ++i) {
+    prefetch_after(ids, i);
+    count_if_loose(*ids[i]);
+  }
+  if (ids.size() > 1) { storage::packs::sort_ids(ids); }
+  return write_scattered(writer, ids);
 }
 
 std::expected<PackContent::Encoded, storage::Error> PackContent::encode(const PackRow& row, int zstd_level) {
-  count_loose_ids();
-  const auto bytes = std::make_shared<std::string>();
-  // Pages that stay unused cost nothing, whereas growing would copy all others, and fault them in again.
-  bytes->reserve(facts_.weight);
-  const auto append = [&bytes](std::string_view more) {
-    bytes->append(more);
+  std::vector<std::string> blocks;
+  const auto append = [&blocks](std::string_view block) {
+    blocks.emplace_back(block);
     return Written();
   };
   storage::packs::PackWriter writer(
       {.number = row.number, .first_index = row.first_index, .last_index = row.last_index}, append, zstd_level);
-  if (auto written = write_events(writer); !written) { return std::unexpected(std::move(written.error())); }
-  if (auto written = write_ids(writer); !written) { return std::unexpected(std::move(written.error())); }
+  if (auto written = write_rows(writer); !written) { return std::unexpected(std::move(written.error())); }
   const auto trailer = writer.finish();
   if (!trailer) { return std::unexpected(trailer.error()); }
   facts_.content_digest = trailer->content_digest();
-  return Encoded{.facts = facts_, .bytes = raft::Bytes(bytes, *bytes)};
+  // The file takes the memory of the rows.
+  last_topic_ = nullptr;
+  topics_.clear();
+  held_.clear();
+  arena_ = Arena();
+  return Encoded{.facts = facts_, .bytes = joined(blocks), .keys = std::move(keys_)};
 }
 
 }  // namespace weir::broker

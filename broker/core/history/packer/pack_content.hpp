@@ -26,6 +26,8 @@ class PackContent {
   // point into what is held here.
   void add(const storage::packs::Event& event);
   void add(const storage::packs::Id& id);
+  /// For a caller that has asked the rules, and knows key_of_id().
+  void add_kept(const storage::packs::Id& id, storage::IdKey key);
   void hold(raft::Bytes bytes) { held_.push_back(std::move(bytes)); }
   /// Returns a copy that is held here.
   [[nodiscard]] std::string_view hold(std::string_view text) { return arena_.copy_text(text); }
@@ -34,14 +36,13 @@ class PackContent {
   [[nodiscard]] PackResult<void> add_pack(const BuiltPack& pack);
 
   [[nodiscard]] bool is_empty() const { return facts_.events == 0 && facts_.ids == 0; }
-  /// Of its topics and ids, for the runs.
-  [[nodiscard]] std::vector<storage::IdKey> keys() const;
 
   struct Encoded {
     PackFacts facts;
     raft::Bytes bytes;
+    std::vector<storage::IdKey> keys;  ///< of its topics and ids, for the runs
   };
-  /// Call once, and last.
+  /// Call once, and last: it frees the rows.
   [[nodiscard]] std::expected<Encoded, storage::Error> encode(const PackRow& row, int zstd_level);
 
  private:
@@ -49,7 +50,8 @@ class PackContent {
     std::string_view name;
     Offset first_retained;
     Position created_after;
-    std::vector<const storage::packs::Event*> events;
+    std::vector<const storage::packs::Event*> events{};
+    std::vector<const storage::packs::Id*> ids{};  ///< of all partitions, at the first; keys of batches have no name
 
     [[nodiscard]] bool has(Offset offset) const;
   };
@@ -59,16 +61,16 @@ class PackContent {
   /// The event with copies of its texts, which are held here.
   [[nodiscard]] storage::packs::Event held_copy(storage::packs::Event event);
   /// An id weighs nothing while its event is there.
-  void count_loose_ids();
-  [[nodiscard]] Written write_events(storage::packs::PackWriter& writer) const;
-  [[nodiscard]] Written write_ids(storage::packs::PackWriter& writer);
+  void count_if_loose(const storage::packs::Id& id);
+  [[nodiscard]] Written write_rows(storage::packs::PackWriter& writer);
+  [[nodiscard]] Written write_ids(storage::packs::PackWriter& writer, std::vector<const storage::packs::Id*>& ids);
 
   const PackRules& rules_;
   Arena arena_;  ///< has the rows
   std::vector<raft::Bytes> held_;
   std::unordered_map<std::string_view, OfTopic> topics_;
   OfTopic* last_topic_ = nullptr;
-  std::vector<const storage::packs::Id*> ids_;
+  std::vector<storage::IdKey> keys_;
   PackFacts facts_;
 };
 
