@@ -20,7 +20,17 @@ constexpr std::size_t kOwnTablesBytesMin = 512;
 constexpr std::size_t kSmallColumnBytes = 4096;
 /// It also looks for longer matches, in a table that fits the processor's first cache. 0 leaves both to the level.
 constexpr int kLightMatchBytesMin = 7;
-constexpr int kLightHashBits = 13;
+constexpr int kLightHashBits = 11;
+/// And it skips this many bytes after a miss. Skipping more saves little more time, and makes JSON a tenth larger.
+constexpr int kLightSkippedBytes = 2;
+
+/// zstd would stop compressing literals when it skips, which doubles the size of random ids. The parameter against that
+/// (ZSTD_c_literalCompressionMode) is not in its stable API, so a library that refuses it does not skip.
+int light_skipped_bytes(ZSTD_CCtx* context) {
+  constexpr int kAlways = 1;
+  return ZSTD_isError(ZSTD_CCtx_setParameter(context, ZSTD_c_experimentalParam5, kAlways)) == 0 ? kLightSkippedBytes
+                                                                                                : 0;
+}
 
 /// Whether the tables should change behind this column. What precedes `begin` is compressed already.
 bool ends_tables(const RawBlock& block, std::size_t column, std::size_t begin, bool is_light) {
@@ -74,11 +84,13 @@ std::expected<std::string, Error> BlockCompressor::compress(const RawBlock& bloc
   ZSTD_CCtx* const context = context_.get();
   if (context == nullptr) { return compression_failed("no memory"); }
   const bool is_light = level_ < ZSTD_CLEVEL_DEFAULT;
-  for (const std::size_t code : {ZSTD_CCtx_reset(context, ZSTD_reset_session_only),
-                                 ZSTD_CCtx_setParameter(context, ZSTD_c_compressionLevel, level_),
-                                 ZSTD_CCtx_setParameter(context, ZSTD_c_minMatch, is_light ? kLightMatchBytesMin : 0),
-                                 ZSTD_CCtx_setParameter(context, ZSTD_c_hashLog, is_light ? kLightHashBits : 0),
-                                 ZSTD_CCtx_setPledgedSrcSize(context, block.bytes.size())}) {
+  for (const std::size_t code :
+       {ZSTD_CCtx_reset(context, ZSTD_reset_session_only),
+        ZSTD_CCtx_setParameter(context, ZSTD_c_compressionLevel, level_),
+        ZSTD_CCtx_setParameter(context, ZSTD_c_minMatch, is_light ? kLightMatchBytesMin : 0),
+        ZSTD_CCtx_setParameter(context, ZSTD_c_hashLog, is_light ? kLightHashBits : 0),
+        ZSTD_CCtx_setParameter(context, ZSTD_c_targetLength, is_light ? light_skipped_bytes(context) : 0),
+        ZSTD_CCtx_setPledgedSrcSize(context, block.bytes.size())}) {
     if (ZSTD_isError(code) != 0) { return compression_failed(ZSTD_getErrorName(code)); }
   }
   const std::string_view raw = block.bytes;

@@ -44,6 +44,25 @@ bool is_index_of(const std::vector<IndexRow>& index, const Section& section) {
          std::ranges::is_sorted(index, {}, &IndexRow::last_key);
 }
 
+bool are_sorted(const std::vector<Slice>& slices) {
+  return std::ranges::is_sorted(slices, {}, &Slice::topic);
+}
+
+/// A block stores a text that repeats only once, so the addresses show that most neighbours differ only in their ids.
+bool are_sorted(const std::vector<Id>& ids) {
+  const auto is_shared = [](std::string_view one, std::string_view other) {
+    return one.data() == other.data() && one.size() == other.size();
+  };
+  std::string key;
+  std::string other_key;
+  return std::ranges::is_sorted(ids, [&](const Id& one, const Id& other) {
+    if (is_shared(one.topic, other.topic) && is_shared(one.source, other.source)) { return one.id < other.id; }
+    write_sort_key(key, one);
+    write_sort_key(other_key, other);
+    return key < other_key;
+  });
+}
+
 /// What ends a file: a trailer, or the note of an evicted pack.
 struct Ending {
   std::string bytes;
@@ -86,14 +105,10 @@ template <class Row>
 std::expected<Rows<Row>, Error> SortedReader<Row>::block(std::size_t number) const {
   auto read = rows_of<Row>(read_raw(read_at_, section_, handle(number)));
   if (!read) { return read; }
-  std::string previous(number == 0 ? std::string_view() : index_.rows[number - 1].last_key);
-  std::string key;
-  for (const Row& row : read->rows) {
-    write_sort_key(key, row);
-    if (key < previous) { return damaged("the rows of a block are out of order"); }
-    previous.swap(key);
-  }
-  if (read->rows.empty() || previous != index_.rows[number].last_key) {
+  const std::vector<Row>& rows = read->rows;
+  const bool follows = number == 0 || rows.empty() || index_.rows[number - 1].last_key <= sort_key(rows.front());
+  if (!follows || !are_sorted(rows)) { return damaged("the rows of a block are out of order"); }
+  if (rows.empty() || sort_key(rows.back()) != index_.rows[number].last_key) {
     return damaged("a block does not end as its index says");
   }
   return read;
