@@ -73,12 +73,14 @@ void remove_begun(const std::string& generation, const std::string& begun) {
   }
 }
 
+/// Runs up to this size share a class, so a merged one is written again with the next small ones. Each further class
+/// would add filters to every look-up. A full pack has fewer keys, and four have more.
+constexpr std::uint64_t kSmallRunIds = std::uint64_t{1} << 18U;
+
 /// Runs of about the same size have the same number.
 unsigned size_class(std::uint64_t size) {
   unsigned number = 0;
-  for (constexpr std::uint64_t kSmallest = std::uint64_t{1} << 20U; size > kSmallest; size /= IdRunFiles::kFanIn) {
-    ++number;
-  }
+  for (; size > kSmallRunIds; size /= IdRunFiles::kFanIn) { ++number; }
   return number;
 }
 

@@ -297,6 +297,17 @@ TEST_F(IdRunFilesTest, ManyBecomeOne) {
   expect_all(1, 400);
 }
 
+TEST_F(IdRunFilesTest, TheKeysOfFullPacksAreWrittenOnceForEachSize) {
+  reopen();
+  constexpr std::uint64_t kEntriesOfPack = 1'500;  // of 50 ids
+  for (std::uint64_t pack = 1; pack <= 4; ++pack) { add(pack * kEntriesOfPack); }
+  ASSERT_THAT(files_->runs(), SizeIs(1));
+  const auto merged = files_->runs().front();
+  for (std::uint64_t pack = 5; pack <= 8; ++pack) { add(pack * kEntriesOfPack); }
+  ASSERT_THAT(files_->runs(), SizeIs(2));
+  EXPECT_EQ(files_->runs().front(), merged);
+}
+
 TEST_F(IdRunFilesTest, SmallOnesDoNotPileUpBeforeAndBehindLargeOnes) {
   reopen();
   constexpr std::uint64_t kEntriesOfLarge = 21'000;  // of 50 ids: more than 2^20
