@@ -24,7 +24,8 @@ constexpr std::uint64_t kIndexLimit = std::uint64_t{1} << 46U;
 constexpr std::uint64_t kElsewhere = std::uint64_t{1} << 63U;
 /// Sweeping a shard copies the ids that stay. Each pack forgets a small part of all ids, so without a pace the whole
 /// table would be copied for each. So many ids may be copied for each call of sweep(), and for each new id.
-constexpr std::size_t kCopiesPerSweep = 512;
+/// There are about a thousand calls a second: enough for an idle node, and too few to set the pace of a busy one.
+constexpr std::size_t kCopiesPerSweep = 32;
 constexpr std::size_t kCopiesPerInsert = 2;
 /// A free slot. An id whose fingerprint would be this has the next one.
 constexpr std::uint32_t kEmpty = 0;
