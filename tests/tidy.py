@@ -11,6 +11,7 @@ import ast
 import os
 import re
 import sys
+from collections import Counter
 from pathlib import Path, PurePosixPath
 from urllib.parse import unquote
 
@@ -122,6 +123,8 @@ CLASS_FOLDERS = {"broker", "storage"}
 CLASS_FIELDS_MAX = 25
 CLASS_SOURCES_MAX = 3
 FILE_BYTES_MAX = 512 * 1024
+# For all pages under docs/ together, so that the manual can still be read: new text has to replace old.
+MANUAL_WORDS_MAX = 73_000
 
 BANNED_NAMES = {"util", "utils", "helper", "helpers", "common", "misc", "manager"}
 FREE_NAMES = {"CMakeLists.txt", "CMakePresets.json", "Dockerfile", "Makefile", "LICENSE"}
@@ -651,6 +654,16 @@ def dead_links(path, text, page_of):
             yield line_of(text, start), f"{target} has no heading for {anchor}"
 
 
+def manual_length(sources_read: list[Source]) -> str | None:
+    """What to say if the manual is too long. As for `wc -w`, a word is whatever stands between white space."""
+    pages = [source for source in sources_read if source.folder == "docs" and source.suffix == ".md"]
+    words = Counter({page.path: len(page.text.split()) for page in pages})
+    if words.total() <= MANUAL_WORDS_MAX:
+        return None
+    largest = ", ".join(f"{path} ({count})" for path, count in words.most_common(3))
+    return f"{words.total()} words under docs/, {MANUAL_WORDS_MAX} at most: cut repetition; the largest are {largest}"
+
+
 def page_text(root, path):
     place = root / path
     return place.read_text(errors="replace") if place.is_file() else "" if place.is_dir() else None
@@ -671,6 +684,9 @@ def check(root):
     for path, text in spread_classes(read):
         count += 1
         print(f"{path}:1: [spread_classes] {text}")
+    if text := manual_length(read):
+        count += 1
+        print(f"docs/README.md:1: [manual_length] {text}")
     citing = {str(one.path): one.text for one in read if one.suffix != ".md" and str(one.path) not in QUOTES_OFFENCES}
     for path, line, text in fault_catalogue((root / FAULTS).read_text(), citing) if (root / FAULTS).is_file() else ():
         count += 1
@@ -686,7 +702,7 @@ def check(root):
 
 
 def self_test():
-    from tidy_cases import BAD, CLEAN, FAULT_TABLES, LINKS, SPREAD
+    from tidy_cases import BAD, CLEAN, FAULT_TABLES, LINKS, MANUALS, SPREAD
 
     failures = []
     for rule_name, path, text in BAD:
@@ -706,6 +722,9 @@ def self_test():
         read = [Source(path, b"void A::run() {}\nint A::Part::size() const { return B::size(); }\n") for path in paths]
         if (found := len(list(spread_classes(read)))) != wanted:
             failures.append(f"spread_classes found {found} offences, not {wanted}, in {paths}")
+    for pages, wanted in MANUALS:
+        if (found := manual_length([Source(path, b"word\n" * words) for path, words in pages.items()])) != wanted:
+            failures.append(f"manual_length said {found!r}, not {wanted!r}, of {pages}")
     for rule in RULES:
         if rule.__name__ not in {name for name, _, _ in BAD}:
             failures.append(f"rule {rule.__name__} has no case that breaks it")

@@ -1,6 +1,7 @@
 """What tests/tidy.py --self-test reads: BAD holds (rule, path, text) that the rule must catch, CLEAN holds (path, text)
 that no rule may accuse, FAULT_TABLES holds (rows, texts of files, offences in it), LINKS holds (path, text, pages that
-there are, offences in it), SPREAD holds (sources that define the same two classes, offences in them)."""
+there are, offences in it), SPREAD holds (sources that define the same two classes, offences in them), MANUALS holds
+(words of each file, the complaint about them)."""
 
 HEADER = "// Values only: no thread rule.\n#pragma once\n"
 
@@ -167,6 +168,15 @@ CLEAN = [
 SPREAD = [
     (["broker/a.cpp", "broker/b.cpp", "broker/c/d.cpp", "storage/a.cpp"], 0),
     (["broker/a.cpp", "broker/b.cpp", "broker/c/d.cpp", "broker/c/e.cpp"], 2),
+]
+
+MANUALS = [
+    ({"docs/a.md": 70_000, "docs/api/b.md": 3_000, "docs/examples/c.py": 1, "README.md": 1, "raft/docs/d.md": 1}, None),
+    (
+        {"docs/a.md": 1, "docs/api/b.md": 3_000, "docs/c.md": 60_000, "docs/design/d.md": 10_000},
+        "73001 words under docs/, 73000 at most: cut repetition; "
+        "the largest are docs/c.md (60000), docs/design/d.md (10000), docs/api/b.md (3000)",
+    ),
 ]
 
 FAULT_TABLES = [
