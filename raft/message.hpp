@@ -30,6 +30,8 @@ enum class VoteKind : std::uint8_t {
 
 enum class VoteAnswer : std::uint8_t { granted = 1, refused = 2 };
 enum class AppendAnswer : std::uint8_t { matched = 1, conflict = 2 };
+/// When a follower learns of a new commit index if there are no entries to send with it.
+enum class CommitNotice : std::uint8_t { at_once = 1, may_wait = 2 };
 
 /// §5.2, §5.4.1. In a pre-vote Message::term is the term the candidate would start.
 struct RequestVote {
@@ -68,6 +70,8 @@ struct AppendEntriesReply {
   Term conflict_term;
   Index conflict_index;
   ReadContext read_context;  ///< as in the request
+  /// The shell sets this, as it knows whether a client waits at this follower.
+  CommitNotice commit_notice = CommitNotice::at_once;
 
   friend bool operator==(const AppendEntriesReply&, const AppendEntriesReply&) = default;
 };

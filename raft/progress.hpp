@@ -125,7 +125,13 @@ class Progress {
   [[nodiscard]] bool heartbeat_due() const { return heartbeat_due_; }
   /// An AppendEntries with `leader_commit` was sent. Any AppendEntries serves as a heartbeat.
   void told(Index leader_commit);
-  [[nodiscard]] Index told_commit() const { return told_commit_; }
+  /// Whether it lacks this commit index, and no reply is expected that would lead to another message.
+  [[nodiscard]] bool lacks_commit(Index commit_index) const {
+    return state_ == ProgressState::replicate && idle() && told_commit_ < commit_index;
+  }
+  /// As in its latest reply.
+  void asks_for(CommitNotice notice) { commit_notice_ = notice; }
+  [[nodiscard]] CommitNotice commit_notice() const { return commit_notice_; }
 
   // --- linear reads
   /// The follower answered a message of this read round.
@@ -166,6 +172,7 @@ class Progress {
   std::optional<std::uint32_t> last_round_ticks_;  ///< of the last round that ended
   bool rounds_are_even_ = false;                   ///< it took about as long as the one before
   bool heartbeat_due_ = false;
+  CommitNotice commit_notice_ = CommitNotice::at_once;
   Index told_commit_;                  ///< the highest leader_commit that was sent
   std::uint64_t confirmed_round_ = 0;  ///< never falls
 };

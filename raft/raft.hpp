@@ -147,6 +147,8 @@ class Raft {
   /// Leader only: hands over to the most up-to-date voter, or to `to` (thesis §3.10). Ignored on other members, and if
   /// `to` is not another voter. Given up after an election timeout, plus what that voter needs for two writes.
   void transfer_leadership(NodeId to = kNobody);
+  /// Leader only. With may_wait, followers that allow it learn of a commit only with the next entries or heartbeat.
+  void set_commit_notices(CommitNotice notices);
 
   [[nodiscard]] Output take_output();
   [[nodiscard]] bool has_output() const;
@@ -173,6 +175,8 @@ class Raft {
   [[nodiscard]] Index configuration_index() const { return configurations_.latest_index(); }
   /// Leader: one per other member; others: empty.
   [[nodiscard]] std::vector<ProgressView> progress() const;
+  /// Whether a follower would get a message after set_commit_notices(CommitNotice::at_once).
+  [[nodiscard]] bool holds_commit_notice() const;
   /// Of the snapshot that this member is receiving from its leader.
   [[nodiscard]] std::optional<SnapshotProgress> snapshot_progress() const;
   /// Ticks until this member, hearing nothing, starts an election; 0 for a leader.
@@ -208,6 +212,7 @@ class Raft {
     std::uint64_t read_round = 0;       ///< the latest round; every AppendEntries carries it
     bool read_round_open = false;       ///< it began in this turn: none of its messages has left yet
     std::optional<Transfer> transfer;
+    CommitNotice commit_notices = CommitNotice::at_once;
   };
   /// What the leader could do for one follower right now.
   enum class Sending : std::uint8_t { nothing, heartbeat, entries, catch_up, snapshot };

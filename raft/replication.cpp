@@ -108,10 +108,20 @@ Raft::Sending Raft::due(const Progress& follower) const {
     if (follower.may_catch_up()) { return Sending::catch_up; }
   }
   // A new commit index travels with the next entries. If none are on their way, it is sent alone, so that subscribers
-  // on an idle cluster need not wait for a heartbeat.
-  const bool news =
-      follower.state() == ProgressState::replicate && follower.idle() && follower.told_commit() < commit_index_;
+  // on an idle cluster need not wait for a heartbeat. It waits only if both sides allow that.
+  const bool may_wait =
+      leadership_->commit_notices == CommitNotice::may_wait && follower.commit_notice() == CommitNotice::may_wait;
+  const bool news = follower.lacks_commit(commit_index_) && !may_wait;
   return follower.heartbeat_due() || news ? Sending::heartbeat : Sending::nothing;
+}
+
+void Raft::set_commit_notices(CommitNotice notices) {
+  if (leadership_) { leadership_->commit_notices = notices; }
+}
+
+bool Raft::holds_commit_notice() const {
+  const auto lacks_commit = [this](const Progress& follower) { return follower.lacks_commit(commit_index_); };
+  return leadership_ && std::ranges::any_of(leadership_->followers, lacks_commit);
 }
 
 /// Whether the term at `prev_log_index` is known and the log still has everything after it.
@@ -235,6 +245,7 @@ void Raft::on(const Message& message, const AppendEntriesReply& reply) {
     return;  // it was a member when it was asked
   }
   follower->heard();
+  follower->asks_for(reply.commit_notice);
   confirm_reads(*follower, reply.read_context);
   if (reply.answer == AppendAnswer::matched) {
     follower->matched(reply.match_index);

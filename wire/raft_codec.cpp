@@ -64,7 +64,8 @@ struct BodyEncoder {
     return {
         fbs::Body::AppendEntriesReply,
         fbs::CreateAppendEntriesReply(builder, static_cast<fbs::AppendAnswer>(reply.answer), reply.match_index.value,
-                                      reply.conflict_term.value, reply.conflict_index.value, &context)
+                                      reply.conflict_term.value, reply.conflict_index.value, &context,
+                                      reply.commit_notice == raft::CommitNotice::may_wait)
             .Union()};
   }
   Body operator()(const raft::ReadIndexRequest& request) const {
@@ -187,9 +188,12 @@ raft::AppendEntriesReply decode_body(const fbs::AppendEntriesReply& table, raft:
   rules.number(table.match_index(), "match_index: below 2^62");
   rules.that(table.conflict_term() <= term.value, "conflict_term: not above the message's term");
   rules.number(table.conflict_index(), "conflict_index: below 2^62");
-  return {static_cast<raft::AppendAnswer>(table.answer()), raft::Index{table.match_index()},
-          raft::Term{table.conflict_term()}, raft::Index{table.conflict_index()},
-          from_fbs(table.read_context(), rules)};
+  return {static_cast<raft::AppendAnswer>(table.answer()),
+          raft::Index{table.match_index()},
+          raft::Term{table.conflict_term()},
+          raft::Index{table.conflict_index()},
+          from_fbs(table.read_context(), rules),
+          table.commit_may_wait() ? raft::CommitNotice::may_wait : raft::CommitNotice::at_once};
 }
 
 raft::ReadIndexRequest decode_body(const fbs::ReadIndexRequest& table, Rules& rules) {

@@ -264,6 +264,9 @@ void App::build_node() {
   events.kafka_configs = [this](const auto& table) { ports_->service().set_kafka_configs(table); };
   events.cluster_time = set_cluster_time;
   events.unsettled = [this] { asio::post(core_.context, [this] { node_->settle(); }); };
+  events.settle_after = [this](std::uint64_t us) {
+    ticker_.once_after(std::chrono::microseconds(us), [this] { node_->settle(); });
+  };
   auto founding = [this](std::string cluster_id, raft::Entry entry, Disk::WriteDone done) {
     log_.info("beginning the log of the cluster", {{"cluster", cluster_id}});
     disk_->create_cluster(std::move(cluster_id), std::move(entry), std::move(done));

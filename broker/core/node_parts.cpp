@@ -152,7 +152,8 @@ Replica::Hooks Node::Parts::replica_hooks(Node& node) {
             tasks.install();
             recovery.installing(snapshot);
           },
-      .installed = [this] { recovery.installed(); }};
+      .installed = [this] { recovery.installed(); },
+      .has_waiting_clients = [this] { return reads.has_waiting_clients() || writes.pending() > 0; }};
 }
 
 Applier::Hooks Node::Parts::applier_hooks(Node& node) {

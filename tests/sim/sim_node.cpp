@@ -95,7 +95,8 @@ broker::NodeEvents SimNode::events() {
                 const bool blames_itself = text.contains("is damaged") && !world_.had_damaged_pack.contains(this);
                 if (blames_itself && world_.bucket != nullptr) { raise_alarm(text); }
               },
-          .unsettled = [this] { later(0, [this] { node_->settle(); }); }};
+          .unsettled = [this] { later(0, [this] { node_->settle(); }); },
+          .settle_after = [this](std::uint64_t us) { later(us, [this] { node_->settle(); }); }};
 }
 
 void SimNode::beware_of(const std::string& text) {

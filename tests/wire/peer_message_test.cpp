@@ -213,6 +213,16 @@ TEST(PeerMessage, Fault088LiesAboutTheStateAreRefused) {
   EXPECT_TRUE(refused([](auto& m) { m.report_wanted = raft::Index{kTooHigh}; }));
 }
 
+TEST(PeerMessage, AReplySaysWhetherACommitMayWait) {
+  raft::AppendEntriesReply reply{raft::AppendAnswer::matched, raft::Index{1}, {}, {}, {}};
+  for (const auto notice : {raft::CommitNotice::at_once, raft::CommitNotice::may_wait}) {
+    reply.commit_notice = notice;
+    const auto read = round_trip(message(5, reply));
+    ASSERT_TRUE(read);
+    EXPECT_EQ(std::get<raft::AppendEntriesReply>(std::get<raft::Message>(*read).body).commit_notice, notice);
+  }
+}
+
 TEST(PeerMessage, Fault088LiesOfAHelloAreRefused) {
   const std::map<std::string, std::function<void(Hello&)>> lies{
       {"no version", [](auto& h) { h.version_min = 0; }},

@@ -53,6 +53,9 @@ struct NodeEvents {
   /// A write is waiting, or long work has more steps: call Node::settle() soon, but not from this callback. Writes that
   /// arrive until then share a log entry and its flush. Required.
   std::function<void()> unsettled = {};
+  /// Call Node::settle() after this many microseconds. A later call may replace this one. Without this callback, a
+  /// leader announces each commit at once (CommitHold).
+  std::function<void(std::uint64_t us)> settle_after = {};
 };
 
 class Life {
@@ -81,6 +84,9 @@ class Life {
   [[nodiscard]] bool may_rejoin() const { return static_cast<bool>(events_.rejoin); }
   /// Stops the node, and has the app start it again without its cluster. Requires may_rejoin().
   void rejoin(const std::string& why);
+  [[nodiscard]] bool has_timer() const { return static_cast<bool>(events_.settle_after); }
+  /// Requires has_timer().
+  void settle_after(std::uint64_t us) const { events_.settle_after(us); }
 
   // --- for the app's log
   void notice(const std::string& text) const;

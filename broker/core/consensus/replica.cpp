@@ -16,6 +16,8 @@ constexpr std::size_t kRecentWrites = 512;
 constexpr std::size_t kPieceBytesMax = std::size_t{16} << 20U;
 /// On top of its timeout, an fsync may take this many times as long as the recent writes.
 constexpr std::uint64_t kUsualWritesAllowed = 3;
+/// A client that polls, or that writes and then reads, still counts between its requests.
+constexpr std::uint64_t kClientLingerUs = 1'000'000;
 
 [[nodiscard]] std::string seconds_text(std::uint64_t us) {
   const std::uint64_t tenths = us / 100'000;
@@ -96,7 +98,12 @@ std::expected<raft::Index, raft::ChangeError> Replica::change_membership(raft::P
 }
 
 std::optional<raft::Output> Replica::next_output() {
-  if (stopped_ || !raft_->has_output()) { return std::nullopt; }
+  if (stopped_) { return std::nullopt; }
+  const std::uint64_t hold_us = hold_commit_notices();
+  if (!raft_->has_output()) {
+    if (hold_us > 0 && raft_->holds_commit_notice() && commit_hold_.take_timer()) { life_.settle_after(hold_us); }
+    return std::nullopt;
+  }
   raft::Output output = raft_->take_output();
   note_commit();
   // Before the messages leave that follow from these events.
@@ -105,6 +112,29 @@ std::optional<raft::Output> Replica::next_output() {
   write(output);
   hold_or_send(std::move(output.messages_after_persist));
   return output;
+}
+
+/// Returns for how much longer they are held.
+std::uint64_t Replica::hold_commit_notices() {
+  if (!leads() || !life_.has_timer()) {
+    commit_hold_ = CommitHold(raft_->commit_index());
+    return 0;
+  }
+  const std::uint64_t now_us = clock_.steady_us();
+  commit_hold_.observe(raft_->commit_index(), now_us);
+  const std::uint64_t left_us = commit_hold_.left_us(now_us);
+  raft_->set_commit_notices(left_us > 0 ? raft::CommitNotice::may_wait : raft::CommitNotice::at_once);
+  return left_us;
+}
+
+void Replica::note_client() {
+  has_client_until_us_ = clock_.steady_us() + kClientLingerUs;
+}
+
+raft::CommitNotice Replica::wanted_commit_notice() const {
+  const bool has_clients =
+      clock_.steady_us() < has_client_until_us_ || !hooks_.has_waiting_clients || hooks_.has_waiting_clients();
+  return has_clients ? raft::CommitNotice::at_once : raft::CommitNotice::may_wait;
 }
 
 void Replica::serve_followers(raft::Output& output) {
@@ -130,6 +160,7 @@ void Replica::write(raft::Output& output) {
   if (!output.append.empty()) {
     writing.term = output.append.back().term;
     writing.index = output.append.back().index;
+    commit_hold_.appended(writing.since_us);
   }
   writing_.push_back(writing);
   disk_.write({.hard_state = output.hard_state,
@@ -148,12 +179,12 @@ void Replica::written(const std::expected<void, storage::Error>& result) {
   WEIR_CHECK(!writing_.empty());
   const Writing done = writing_.front();
   writing_.pop_front();
-  ++disk_writes_;
+  ++writes_.count;
   disk_done_us_ = clock_.steady_us();
   const std::uint64_t took_us = disk_done_us_ - done.since_us;
-  disk_write_us_ += took_us;
-  recent_write_us_.push_back(took_us);
-  if (recent_write_us_.size() > kRecentWrites) { recent_write_us_.pop_front(); }
+  writes_.total_us += took_us;
+  writes_.recent_us.push_back(took_us);
+  if (writes_.recent_us.size() > kRecentWrites) { writes_.recent_us.pop_front(); }
   if (Observer* observer = life_.close_observer()) { observer->written(done.index, took_us); }
   watch_disk();
   release_held();
@@ -236,14 +267,17 @@ void Replica::release_held() {
 }
 
 void Replica::send(std::vector<raft::Message> messages) {
+  if (messages.empty()) { return; }
+  const auto cluster_ms = leads() ? log_time_.cluster_ms(clock_) : std::nullopt;
+  const std::uint64_t wall_clock_ms = cluster_ms ? *cluster_ms : log_time_.own_clock_ms(clock_);
   for (auto& message : messages) {
     if (hooks_.may_send(message)) {
-      const auto* const reply = std::get_if<raft::AppendEntriesReply>(&message.body);
+      auto* const reply = std::get_if<raft::AppendEntriesReply>(&message.body);
+      if (reply != nullptr) { reply->commit_notice = wanted_commit_notice(); }
       if (reply != nullptr && reply->answer == raft::AppendAnswer::matched) {
         acknowledgement_ = Acknowledgement{.message = message, .sent_us = clock_.steady_us()};
       }
-      const auto cluster_ms = leads() ? log_time_.cluster_ms(clock_) : std::nullopt;
-      message.wall_clock_ms = cluster_ms ? *cluster_ms : log_time_.own_clock_ms(clock_);
+      message.wall_clock_ms = wall_clock_ms;
       hooks_.stamp(message);
       if (const auto& observer = life_.observer()) { observer->sends(message); }
       const raft::NodeId to = message.to;
@@ -353,8 +387,8 @@ void Replica::watch_disk() {
 bool Replica::hangs() const {
   if (writing_.empty()) { return false; }
   constexpr std::size_t kWritesLookedAt = 3;
-  std::uint64_t usual_us = recent_write_us_.empty() ? 0 : disk_stall_timeout_us_;
-  for (const std::uint64_t took_us : recent_write_us_ | std::views::reverse | std::views::take(kWritesLookedAt)) {
+  std::uint64_t usual_us = writes_.recent_us.empty() ? 0 : disk_stall_timeout_us_;
+  for (const std::uint64_t took_us : writes_.recent_us | std::views::reverse | std::views::take(kWritesLookedAt)) {
     usual_us = std::min(usual_us, took_us);
   }
   const std::uint64_t began_us = std::max(writing_.front().since_us, disk_done_us_);
@@ -399,8 +433,8 @@ void Replica::fail(const storage::Error& error) {
 }
 
 std::uint64_t Replica::disk_write_us_p99() const {
-  if (recent_write_us_.empty()) { return write_under_way_us(); }
-  std::vector<std::uint64_t> sorted(recent_write_us_.begin(), recent_write_us_.end());
+  if (writes_.recent_us.empty()) { return write_under_way_us(); }
+  std::vector<std::uint64_t> sorted(writes_.recent_us.begin(), writes_.recent_us.end());
   const auto place = sorted.begin() + static_cast<std::ptrdiff_t>((sorted.size() - 1) * 99 / 100);
   std::ranges::nth_element(sorted, place);
   return std::max(*place, write_under_way_us());

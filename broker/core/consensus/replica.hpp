@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/core/consensus/commit_hold.hpp"
 #include "broker/core/consensus/life.hpp"
 #include "broker/core/consensus/slow_leader.hpp"
 #include "broker/core/ports/node_config.hpp"
@@ -38,6 +39,8 @@ class Replica : public Task {
     std::function<void(const raft::Snapshot&)> installing;
     /// The snapshot is durable, and the store's checkpoints are now those of the snapshot.
     std::function<void()> installed;
+    /// Whether a subscriber or a request waits for what this node applies next. Without this hook, one always does.
+    std::function<bool()> has_waiting_clients = {};
   };
 
   struct Limits {
@@ -68,6 +71,8 @@ class Replica : public Task {
   /// The same for a PACK entry, which gets its log time here.
   [[nodiscard]] std::expected<raft::Index, raft::ProposeError> propose(wire::PackEntry entry);
   void read_index(raft::ReadContext context) { raft_->read_index(context); }
+  /// A client reads here, or writes through this node. It may be back soon, so commits must not reach this node late.
+  void note_client();
   void applied(raft::Index index) { raft_->applied(index); }
   /// The store holds a checkpoint of `index` or later, so followers that need entries up to there get a snapshot. Does
   /// nothing while a snapshot is being installed here, or sent to a follower that would have to start over: a later
@@ -94,8 +99,8 @@ class Replica : public Task {
   }
   /// How many writes of entries the disk has not finished. Requires that next_output() has nothing left.
   [[nodiscard]] std::size_t appends_in_flight() const;
-  [[nodiscard]] std::uint64_t disk_writes() const { return disk_writes_; }
-  [[nodiscard]] std::uint64_t disk_write_us() const { return disk_write_us_; }
+  [[nodiscard]] std::uint64_t disk_writes() const { return writes_.count; }
+  [[nodiscard]] std::uint64_t disk_write_us() const { return writes_.total_us; }
   /// The 99th percentile of the latest writes, or the duration of the current one if that is longer.
   [[nodiscard]] std::uint64_t disk_write_us_p99() const;
   /// The write under way has made no progress for Limits::disk_stall_timeout_ms longer than the last ones suggest.
@@ -122,6 +127,13 @@ class Replica : public Task {
     std::uint64_t flushes = 0;       ///< Disk::flushes() at the last look
   };
 
+  /// Of the writes that the disk has finished.
+  struct WriteTimes {
+    std::uint64_t count = 0;
+    std::uint64_t total_us = 0;
+    std::deque<std::uint64_t> recent_us;  ///< the last kRecentWrites
+  };
+
   /// The latest reply that has told a leader how much of its log is durable here.
   struct Acknowledgement {
     raft::Message message;
@@ -131,6 +143,8 @@ class Replica : public Task {
   void write(raft::Output& output);
   void written(const std::expected<void, storage::Error>& result);
   void note_commit();
+  [[nodiscard]] std::uint64_t hold_commit_notices();
+  [[nodiscard]] raft::CommitNotice wanted_commit_notice() const;
   void judge_own_disk(const Writing& done);
   [[nodiscard]] bool waits_for_hard_state() const;
   [[nodiscard]] bool waits_for_pieces() const;
@@ -166,14 +180,14 @@ class Replica : public Task {
   std::uint64_t disk_done_us_ = 0;  ///< when the disk last finished a write, a piece or an fsync
   std::optional<Acknowledgement> acknowledgement_;
   SlowLeader slow_leader_;
+  CommitHold commit_hold_{raft::Index{}};
+  std::uint64_t has_client_until_us_ = 0;
   TickKind tick_kind_ = TickKind::timely;
   bool stalled_ = false;
   std::set<storage::Errc> snapshot_failures_;  ///< since the log last moved on; each has been reported once
   std::uint64_t stalled_since_us_ = 0;         ///< 0 = no stall has been reported that still lasts
   bool stopped_ = false;
-  std::uint64_t disk_writes_ = 0;
-  std::uint64_t disk_write_us_ = 0;
-  std::deque<std::uint64_t> recent_write_us_;  ///< the last kRecentWrites
+  WriteTimes writes_;
 };
 
 }  // namespace weir::broker

@@ -24,9 +24,9 @@ class LiveSource {
   void interrupt();
   /// Hands over what was collected.
   void flush(Position stale_before);
+  [[nodiscard]] bool has_subscribers() const;
 
  private:
-  [[nodiscard]] bool has_subscribers() const;
   void describe_events(const DecodedEntry& entry, AppliedEntry& described) const;
 
   const LocalState& state_;

@@ -16,6 +16,7 @@ constexpr std::size_t kTopicsMatchedMax = 4096;
 }  // namespace
 
 void Reads::start(Selector selector, From from, LogReader::StartDone done) {
+  replica_.note_client();
   if (auto* const key = std::get_if<FromKey>(&from)) {
     done = [this, selector, key = std::move(*key),
             done = std::move(done)](std::expected<ReadStart, StartError> end) mutable {
@@ -27,6 +28,7 @@ void Reads::start(Selector selector, From from, LogReader::StartDone done) {
 }
 
 void Reads::read(const Selector& selector, ReadState from, ReadLimits limits, LogReader::BatchDone done) {
+  replica_.note_client();
   if (life_.has_failed()) {
     // A damaged node serves nothing.
     done(std::unexpected(ReadError::damaged));
@@ -71,6 +73,7 @@ bool Reads::has_missed_removal(const Selector& selector, raft::Index read_at) co
 }
 
 void Reads::wait_applied(Position position, std::uint32_t timeout_ms, Reached done) {
+  replica_.note_client();
   if (life_.has_failed()) {
     done(false);
     return;
@@ -117,6 +120,7 @@ void Reads::is_spelt_with_plus(const wire::IdClaim& id,
 }
 
 void Reads::barrier(std::uint64_t deadline_us, Reached done) {
+  replica_.note_client();
   if (life_.has_failed()) {
     done(false);
     return;

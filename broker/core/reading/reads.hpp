@@ -83,6 +83,10 @@ class Reads : public Task {
   void tick() override;
   void stop(const std::string& why) override;
   [[nodiscard]] std::size_t waiting() const { return waiters_.size(); }
+  /// Whether anybody waits for what this node applies next.
+  [[nodiscard]] bool has_waiting_clients() const {
+    return waiters_.size() > 0 || !applied_waits_.empty() || !barriers_.empty() || live_.has_subscribers();
+  }
 
  private:
   struct AppliedWait {

@@ -179,6 +179,7 @@ bool Writes::accept(WriteRequest request, std::uint32_t timeout_ms, Done done, c
     return false;
   }
   if (brings_events(job.request)) { growth_.observe(storage::DiskSpace::enough); }
+  if (!replica_.leads()) { replica_.note_client(); }
   pending_bytes_ += bytes;
   job.done = [this, token = scope().token(), bytes, done = std::move(done)](wire::Outcome outcome) mutable {
     if (!token.is_cancelled()) {

@@ -132,7 +132,7 @@ class Writes : public Task {
 
   const Self& self_;
   const LocalState& state_;
-  const Replica& replica_;
+  Replica& replica_;
   const Levels& levels_;
   const MemberChanges& changes_;
   const Roster& roster_;

@@ -98,6 +98,7 @@ void NodeFixture::make(storage::Identity identity, raft::Recovered recovered) {
   events.tokens = [this](std::shared_ptr<const TokenTable> table) { tokens.push_back(std::move(table)); };
   events.senders = [this](std::shared_ptr<const SenderTable> table) { senders.push_back(std::move(table)); };
   events.unsettled = unsettled ? unsettled : [this] { wants_turn_ = true; };
+  events.settle_after = [this](std::uint64_t us) { timers_us.push_back(us); };
   node = std::make_unique<Node>(
       std::move(config), std::move(identity), std::move(recovered), disk, network, clock,
       [this](std::string cluster_id, raft::Entry entry, Disk::WriteDone done) {
@@ -153,10 +154,12 @@ bool NodeFixture::answer_peers() {
       receive(*peer, asked->term, raft::RequestVoteReply{.kind = vote->kind, .answer = raft::VoteAnswer::granted});
       answered = true;
     } else if (const auto* append = std::get_if<raft::AppendEntries>(&asked->body)) {
+      ++appends_received[*peer];
       raft::AppendEntriesReply reply;
       reply.answer = raft::AppendAnswer::matched;
       reply.match_index = append->prev_log_index + append->entries.size();
       reply.read_context = append->read_context;
+      if (commit_notices.contains(*peer)) { reply.commit_notice = commit_notices.at(*peer); }
       receive(*peer, asked->term, reply);
       answered = true;
     }

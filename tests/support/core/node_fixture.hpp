@@ -72,6 +72,10 @@ class NodeFixture {
   std::function<void(NodeConfig&)> adapt = [](NodeConfig&) {};
   /// NodeEvents::unsettled of the next node. If it is empty, the functions above end with take_turns().
   std::function<void()> unsettled;
+  /// What these peers ask for in every reply; the others want each commit at once.
+  std::map<std::string, raft::CommitNotice> commit_notices;
+  std::map<std::string, std::size_t> appends_received;  ///< by obedient peers: AppendEntries, with entries or not
+  std::vector<std::uint64_t> timers_us;                 ///< from NodeEvents::settle_after; the test lets them expire
   std::unique_ptr<Node> node;
 
  private:
