@@ -3,6 +3,7 @@
 
 #include "wire/dictionary.hpp"
 #include "wire/entry_limits.hpp"
+#include "wire/flat.hpp"
 #include "wire/publish_columns.hpp"
 #include "wire/rules.hpp"
 
@@ -225,6 +226,12 @@ std::expected<raft::Bytes, Error> PublishBuilder::finish() {
   auto data = write_publish({&part, 1}, 0);
   if (data.size() > kEntryBytesMax) { return too_large(kEntryBytesMax, "bytes, encoded"); }
   return data;
+}
+
+std::expected<PublishView, Error> PublishBuilder::finish_view() {
+  auto data = finish();
+  if (!data) { return std::unexpected(std::move(data.error())); }
+  return PublishView(aligned(*std::move(data)));
 }
 
 }  // namespace weir::wire

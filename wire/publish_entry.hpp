@@ -41,6 +41,8 @@ struct CopyTerms {
   bool passes_quotas = false;
 };
 
+class PublishView;
+
 /// Builds one publish request. Use it once: add events, then finish().
 class PublishBuilder {
  public:
@@ -67,6 +69,8 @@ class PublishBuilder {
   /// The finished FlatBuffer, time 0. too_large above kEntryBytesMax or kBatchEventsMax; malformed if it breaks a rule
   /// of the format (no event, a topic not of 1 to 255 bytes, an id above 256 bytes, an offset of 2^62 or more).
   [[nodiscard]] std::expected<raft::Bytes, Error> finish();
+  /// The same, ready to be read. It costs less than PublishView::verify, as finish() has checked the rules.
+  [[nodiscard]] std::expected<PublishView, Error> finish_view();
 
  private:
   struct Columns;
@@ -151,7 +155,9 @@ class PublishView {
                            std::span<const std::uint64_t> numbers);
   friend raft::Bytes excerpt(const PublishView& entry, std::uint32_t first, std::uint32_t count, std::uint64_t time_ms);
   friend raft::Bytes with_topics(const PublishView& request, std::span<const std::string_view> topics);
-  PublishView() = default;
+  friend class PublishBuilder;
+  /// Requires an aligned FlatBuffer of this schema, with a time. Checks nothing.
+  explicit PublishView(raft::Bytes data);
   struct State;
   std::shared_ptr<const State> state_;
 };

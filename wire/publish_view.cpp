@@ -71,6 +71,11 @@ Rows rows_with(std::span<const std::uint32_t> column, std::uint32_t value) {
 
 }  // namespace
 
+PublishView::PublishView(raft::Bytes data) {
+  const auto& entry = *flatbuffers::GetRoot<fbs::PublishEntry>(data.data());
+  state_ = std::make_shared<const State>(State{std::move(data), entry.time_ms().value_or(0), columns_of(entry)});
+}
+
 std::expected<PublishView, Error> PublishView::verify(raft::Bytes data) {
   if (data.size() > kMergedBytesMax) {
     return std::unexpected(Error{Errc::too_large, "PUBLISH entry: " + std::to_string(data.size()) + " bytes"});
@@ -87,10 +92,8 @@ std::expected<PublishView, Error> PublishView::verify(raft::Bytes data) {
       return malformed("PUBLISH entry: expectations, commits, takes, producers or request numbers are not aligned");
     }
   }
-  auto state = std::make_shared<State>(State{std::move(data), *entry->time_ms(), columns_of(*entry)});
-  if (const char* rule = broken_rule(state->columns)) { return malformed(std::string("PUBLISH entry: ") + rule); }
-  PublishView view;
-  view.state_ = std::move(state);
+  PublishView view(std::move(data));
+  if (const char* rule = broken_rule(view.columns())) { return malformed(std::string("PUBLISH entry: ") + rule); }
   return view;
 }
 

@@ -1,5 +1,7 @@
 #include "broker/http/session.hpp"
 
+#include <boost/asio/post.hpp>
+#include <boost/asio/use_awaitable.hpp>
 #include <optional>
 #include <string>
 #include <utility>
@@ -313,6 +315,10 @@ asio::awaitable<void> serve(SharedConnection connection, SharedEncoders encoders
     const Next next = co_await serve_request(connection, encoders, std::move(parser));
     if (next == Next::close) { co_return; }
     turn = Turn::later;
+    // A read right after the response would find nothing. After the lane's other responses, it often finds a request.
+    if (connection->thread().lane().has_more_answers() && connection->input().empty()) {
+      co_await asio::post(connection->thread().executor(), asio::use_awaitable);
+    }
   }
   connection->part();
 }

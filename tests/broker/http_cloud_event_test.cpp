@@ -24,7 +24,7 @@ std::expected<wire::PublishView, std::string> published(const std::string& type,
   if (!parsed) {
     return std::unexpected(std::to_string(problem_of(parsed.error()).status) + ' ' + parsed.error().detail);
   }
-  return wire::PublishView::verify(std::move(parsed->bytes)).value();
+  return wire::PublishView::verify(parsed->events.value().bytes()).value();
 }
 
 std::expected<wire::PublishView, std::string> structured(const std::string& members, std::vector<Field> fields = {}) {

@@ -39,7 +39,7 @@ unsigned status_of(const Post& post, const HttpLimits& limits = {}) {
 wire::PublishView view_of(const Post& post) {
   auto parsed = parse(post);
   EXPECT_TRUE(parsed) << parsed.error().detail;
-  return wire::PublishView::verify(std::move(parsed->bytes)).value();
+  return wire::PublishView::verify(parsed->events.value().bytes()).value();
 }
 
 std::string line_of(const ReadEvent& event, DataForm form = DataForm::natural, ShowCursor cursor = ShowCursor::no) {

@@ -32,7 +32,7 @@ std::vector<std::string> stored(const Sent& sent, const HttpLimits& limits = {},
                                 const wire::SenderSettings& of_topic = {}) {
   auto parsed = read_sent(sent, limits, of_topic);
   if (!parsed) { return {std::to_string(problem_of(parsed.error()).status) + ' ' + parsed.error().detail}; }
-  const auto view = wire::PublishView::verify(std::move(parsed->bytes)).value();
+  const auto view = wire::PublishView::verify(parsed->events.value().bytes()).value();
   std::vector<std::string> events;
   for (std::uint32_t i = 0; i < view.event_count(); ++i) {
     const wire::EventView event = view.event(i);
@@ -142,7 +142,7 @@ TEST(Senders, TheTopicSaysWhatTheUrlDoesNot) {
   EXPECT_TRUE(in_topic({"", kAsJson, "[1]"}).front().starts_with("400 line 1: the event has no id"));
   auto parsed = read_sent({"", {kAsJson[0], {"x-a", "1"}}, R"({"id":"a"})"}, {}, topic).value();
   EXPECT_EQ(parsed.shape, Shape::single) << "one value is one event";
-  const auto view = wire::PublishView::verify(std::move(parsed.bytes)).value();
+  const auto view = wire::PublishView::verify(parsed.events.value().bytes()).value();
   EXPECT_EQ(view.event(0).headers, (std::vector<wire::Header>{{"x-a", "1"}}));
 }
 
@@ -177,7 +177,7 @@ TEST(Senders, HeadersAreKeptOnRequest) {
   const std::vector<Field> fields = {
       kAsJson[0], {"x-github-event", "push"}, {"via", "a"}, {"via", "b"}, {"weir-h-n", "1"}};
   auto parsed = read_sent({"keep=X-GitHub-Event,Via,x-missing", fields, "1"}).value();
-  const auto view = wire::PublishView::verify(std::move(parsed.bytes)).value();
+  const auto view = wire::PublishView::verify(parsed.events.value().bytes()).value();
   EXPECT_EQ(view.event(0).headers,
             (std::vector<wire::Header>{{"n", "1"}, {"x-github-event", "push"}, {"via", "a, b"}}));
   for (const char* secret : {"Authorization", "cookie", "proxy-authorization"}) {

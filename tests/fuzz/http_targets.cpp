@@ -36,7 +36,7 @@ broker::Lineage lineage() {
 
 void promise_storable(const http::PublishRequest& request) {
   if (request.invalid.size() == request.ids.size()) { return; }
-  const auto view = wire::PublishView::verify(request.bytes);
+  const auto view = wire::PublishView::verify(request.events.value().bytes());
   promise(view.has_value(), "what the edge built verifies");
   promise(view->event_count() + request.invalid.size() == request.ids.size(), "one id, or none, an event");
 }

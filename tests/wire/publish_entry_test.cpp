@@ -17,6 +17,19 @@ Errc code_of(const std::expected<raft::Bytes, Error>& data) {
   return data ? Errc{} : data.error().code;
 }
 
+TEST(PublishEntry, FinishesAsAViewOfBytesThatVerify) {
+  PublishBuilder builder;
+  builder.add({.topic = "orders", .id = "a1", .body = "{}"});
+  builder.expect("orders", Offset{7});
+  const auto view = builder.finish_view();
+  ASSERT_TRUE(view);
+  EXPECT_TRUE(PublishView::verify(view->bytes()));
+  EXPECT_THAT(view->topics(), ElementsAre("orders"));
+  EXPECT_EQ(view->id(0), "a1");
+  EXPECT_EQ(view->request(0).expectations.at(0).next, Offset{7});
+  EXPECT_FALSE(PublishBuilder().finish_view()) << "a request has an event";
+}
+
 TEST(PublishEntry, ShowsWhatWasAdded) {
   const Request request = full_request();
   const PublishView view = viewed(built(request));

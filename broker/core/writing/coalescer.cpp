@@ -21,6 +21,8 @@ namespace {
 constexpr std::size_t kAppendCostTarget = std::size_t{1} << 20U;
 /// Encoding, verifying and applying one more entry takes about as long as this much data in an entry.
 constexpr std::size_t kEntryCostBytes = 1024;
+/// Usually all waiting writes share the first entry of an append. Its list is allocated once, for up to this many.
+constexpr std::size_t kJobsReservedMax = 256;
 
 /// Counts the topics of an append, roughly: those whose hashes end alike are taken for one.
 class TopicCount {
@@ -118,7 +120,8 @@ std::vector<Coalescer::Jobs> Coalescer::gather() {
     const bool changes_kind = !entries.empty() && command_of(entries.back().back().request) != command_of(next.request);
     cost += expanded_bytes(next) + (topics.add(next.request) * kTopicCostBytes) + (changes_kind ? kEntryCostBytes : 0);
     if (!entries.empty() && cost > kAppendCostTarget) { break; }
-    if (entries.empty() || changes_kind) { entries.emplace_back(); }
+    if (entries.empty()) { entries.emplace_back().reserve(std::min(waiting_.size(), kJobsReservedMax)); }
+    if (changes_kind) { entries.emplace_back(); }
     entries.back().push_back(std::move(next));
   }
   return entries;

@@ -180,9 +180,9 @@ std::expected<PublishRequest, Failure> parse_publish(const Request& request, std
     return publish;
   }
   if (*expected_next) { expect_end(builder, values::partition_name(topic, *partition), **expected_next); }
-  auto bytes = builder.finish();
-  if (!bytes) { return std::unexpected(too_large(std::move(bytes.error().text))); }
-  publish.bytes = std::move(*bytes);
+  auto events = builder.finish_view();
+  if (!events) { return std::unexpected(too_large(std::move(events.error().text))); }
+  publish.events = *std::move(events);
   return publish;
 }
 

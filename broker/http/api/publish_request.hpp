@@ -15,6 +15,7 @@
 #include "broker/service/limits.hpp"
 #include "broker/service/write/event_outcome.hpp"
 #include "raft/types.hpp"
+#include "wire/publish_entry.hpp"
 #include "wire/topic.hpp"
 
 namespace weir::broker::http {
@@ -23,11 +24,11 @@ enum class Shape : std::uint8_t { single = 1, batch = 2 };
 enum class Ack : std::uint8_t { quorum = 1, none = 2 };
 
 struct PublishRequest {
-  raft::Bytes bytes;  ///< built by wire::PublishBuilder; none if there is no valid event
+  std::optional<wire::PublishView> events;  ///< the valid ones, if there are any
   std::string topic;
   std::vector<std::string> ids;      ///< one per event; empty = none
   std::vector<std::uint32_t> lines;  ///< of a batch: the line of each event, from 1
-  InvalidEvents invalid;             ///< with Atomic::no; they count in `ids` and `lines`, and are not in `bytes`
+  InvalidEvents invalid;             ///< with Atomic::no; they count in `ids` and `lines`, and are not in `events`
   Shape shape = Shape::single;
   Atomic atomic = Atomic::yes;
   Ack ack = Ack::quorum;

@@ -143,7 +143,8 @@ std::string_view reason_phrase(unsigned status) {
 
 std::string head_text(const Response& response, BodyFraming framing, After after, const Request& request) {
   std::string head;
-  head.reserve(320 + response.headers.size());
+  // The caller appends the body.
+  head.reserve(320 + response.headers.size() + (framing == BodyFraming::length ? response.body.size() : 0));
   head += "HTTP/1.1 "sv;
   head += std::to_string(response.status);
   head += ' ';

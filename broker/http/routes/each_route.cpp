@@ -14,10 +14,11 @@ namespace weir::broker::http {
 namespace {
 
 template <class Parsed>
-Answer publish_and_respond(std::shared_ptr<Connection> connection, Parsed parsed, TopicRefusal topic_refusal) {
+Answer publish_and_respond(std::shared_ptr<Connection> connection, Parsed parsed, raft::Bytes valid,
+                           TopicRefusal topic_refusal) {
   const auto& thread = connection->thread_ptr();
   const auto began = Clock::now();
-  EachPublish publish{.valid = std::move(parsed.bytes),
+  EachPublish publish{.valid = std::move(valid),
                       .invalid = std::move(parsed.invalid),
                       .topic_refusal = topic_refusal,
                       .timeout_ms = parsed.timeout_ms};
@@ -39,12 +40,15 @@ Answer publish_and_respond(std::shared_ptr<Connection> connection, Parsed parsed
 }  // namespace
 
 Answer serve_each(std::shared_ptr<Connection> connection, BatchRequest batch) {
-  return publish_and_respond(std::move(connection), std::move(batch), TopicRefusal::fails_events);
+  raft::Bytes valid = std::move(batch.bytes);
+  return publish_and_respond(std::move(connection), std::move(batch), std::move(valid), TopicRefusal::fails_events);
 }
 
 /// Shippers look only at the status. If the one topic of the URL takes no events, they must not be told 200.
 Answer serve_each(std::shared_ptr<Connection> connection, PublishRequest publish) {
-  return publish_and_respond(std::move(connection), std::move(publish), TopicRefusal::fails_request);
+  raft::Bytes valid = publish.events ? publish.events->bytes() : raft::Bytes{};
+  publish.events.reset();
+  return publish_and_respond(std::move(connection), std::move(publish), std::move(valid), TopicRefusal::fails_request);
 }
 
 }  // namespace weir::broker::http

@@ -62,12 +62,17 @@ WriteOptions options_of(NetThread& thread, const Request& request, std::uint32_t
   return options;
 }
 
+/// Requires a request that has valid events.
+WriteContent take_events(PublishRequest& publish) {
+  return WriteRequest(std::move(publish.events).value());
+}
+
 /// ack=none: nobody waits for the outcome.
 Answer publish_unacknowledged(std::shared_ptr<Connection> connection, PublishRequest publish,
                               std::shared_ptr<const NodeStatus> status) {
   if (connection->session()->is_restricted()) {
     // Such a caller must receive its 403 or 429, and must learn nothing about the ids of other sources.
-    const Written written = co_await write_for(*connection, std::move(publish.bytes), publish.timeout_ms);
+    const Written written = co_await write_for(*connection, take_events(publish), publish.timeout_ms);
     if (!written) { co_return to_response(written.error()); }
     if (!std::holds_alternative<wire::Refused>(*written)) { co_return accepted(*status); }
     co_return publish_response(publish, *written, status->epoch);
@@ -76,11 +81,11 @@ Answer publish_unacknowledged(std::shared_ptr<Connection> connection, PublishReq
   UnacknowledgedPublish asked{.topic = std::move(publish.topic),
                               .expected_next = publish.expected_next,
                               .expected_partition = publish.expected_partition,
-                              .lone_event = is_lone ? std::optional(publish.bytes) : std::nullopt};
+                              .lone_event = is_lone ? std::optional(publish.events->bytes()) : std::nullopt};
   const auto refused = co_await certain_refusal(connection->thread_ptr(), std::move(asked));
   if (refused) { co_return to_response(*refused); }
   if (!connection->visitor().is_admitted()) { co_return to_response(connection->visitor().refusal()); }
-  connection->session()->write(std::move(publish.bytes), {.timeout_ms = publish.timeout_ms},
+  connection->session()->write(take_events(publish), {.timeout_ms = publish.timeout_ms},
                                [](const Written& /*written*/) {});
   co_return accepted(*status);
 }
@@ -106,7 +111,7 @@ Answer store_publish(std::shared_ptr<Connection> connection, SharedRequest reque
   }
   const WriteOptions options = options_of(*thread, *request, publish.timeout_ms, began);
   const Written outcome =
-      co_await result_of(*connection->session(), &ClientSession::write, std::move(publish.bytes), options);
+      co_await result_of(*connection->session(), &ClientSession::write, take_events(publish), options);
   if (!outcome) { co_return to_response(outcome.error()); }
   thread->metrics().publish_took(std::chrono::duration_cast<std::chrono::microseconds>(Clock::now() - began));
   // The first publish to a new node may have waited for the cluster to be founded, so read the epoch afterwards.

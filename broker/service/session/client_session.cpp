@@ -88,7 +88,8 @@ void ClientSession::publish(const wire::EventView& event, std::optional<Offset> 
     wire::PublishBuilder builder;
     builder.add(event);
     if (expected) { builder.expect(destination(event), *expected); }
-    write(builder.finish().value_or(raft::Bytes{}), options, std::move(done));
+    auto request = builder.finish_view();
+    write(request ? WriteContent(WriteRequest(*std::move(request))) : raft::Bytes{}, options, std::move(done));
     return;
   }
   ++in_flight_;

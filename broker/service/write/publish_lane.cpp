@@ -24,6 +24,7 @@ void PublishLane::write(WriteRequest request, WriteOptions options, Done done, S
   auto requests = requests_.lock();
   if (!requests) {
     requests = std::make_shared<Requests>();
+    requests->reserve(last_gathered_);
     requests_ = requests;
     gather(requests, 0);
   }
@@ -38,6 +39,7 @@ void PublishLane::gather(std::shared_ptr<Requests> requests, std::size_t seen_co
       return;
     }
     self->requests_.reset();
+    self->last_gathered_ = std::min(requests->size(), 2 * kGatheredMax);
     asio::post(self->core_, [self, gathered = std::move(*requests)]() mutable { self->take(std::move(gathered)); });
   });
 }
@@ -87,6 +89,11 @@ void PublishLane::arrived(std::shared_ptr<Answers> answers) {
   }
   arrived_ = answers;
   hand_out(std::move(answers));
+}
+
+bool PublishLane::has_more_answers() const {
+  const auto answers = hands_out_ ? arrived_.lock() : nullptr;
+  return answers && !answers->empty();
 }
 
 void PublishLane::after_answers(std::move_only_function<void()> task) {

@@ -42,8 +42,11 @@ class PublishLane : public std::enable_shared_from_this<PublishLane> {
   /// this, but ClientSession::write(). `pipeline` is for Kafka's record batches, and only for them (Node::produce).
   void write(WriteRequest request, WriteOptions options, Done done, SharedPipeline pipeline = nullptr);
 
-  /// Net thread. True while a `done` runs: others may follow. `task` runs after all that have arrived by then.
+  /// Net thread. True while a `done` runs: others may follow.
   [[nodiscard]] bool hands_out() const { return hands_out_; }
+  /// The same, if others do follow.
+  [[nodiscard]] bool has_more_answers() const;
+  /// `task` runs after all that have arrived by now.
   void after_answers(std::move_only_function<void()> task);
 
  private:
@@ -80,6 +83,7 @@ class PublishLane : public std::enable_shared_from_this<PublishLane> {
   std::weak_ptr<Requests> requests_;  ///< net thread; bounded by the node and by the sessions' own limits
   std::weak_ptr<Answers> answers_;    ///< core strand
   std::weak_ptr<Answers> arrived_;    ///< net thread; as many as there are writes under way
+  std::size_t last_gathered_ = 0;     ///< net thread; the next hand-over is likely to have as many
   bool hands_out_ = false;
 };
 
