@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <string_view>
 #include <utility>
 
+#include "broker/core/names/internal_topics.hpp"
 #include "broker/core/state/apply/digest.hpp"
 #include "broker/core/state/tables/groups/dead_letter.hpp"
 #include "values/partition_name.hpp"
@@ -21,6 +23,8 @@ constexpr std::uint64_t kPutOffUs = 10'000'000;
 constexpr std::uint64_t kLookPauseUs = 200'000;
 /// How many groups one look goes through.
 constexpr std::size_t kGroupsPerLook = 32;
+/// A round takes two fsyncs. Its letters leave most of PendingLimits::bytes_max to clients, even with 1 MiB each.
+constexpr std::size_t kLettersPerRound = 16;
 constexpr std::size_t kLetterIdBytesMax = 256;  // docs/api/limits.md
 
 /// A forgotten name begins again at offset 0. Without the position, a letter could pass for that of an earlier event.
@@ -44,53 +48,57 @@ constexpr std::size_t kLetterIdBytesMax = 256;  // docs/api/limits.md
 }  // namespace
 
 void DeadLetterWriter::tick() {
-  if (is_busy_ || state_.groups().at_limit().empty() || !replica_.leads() || clock_.steady_us() < next_look_us_) {
+  if (in_flight_ > 0 || state_.groups().at_limit().empty() || !replica_.leads() || clock_.steady_us() < next_look_us_) {
     return;
   }
-  if (auto dead = next_dead()) {
-    claim(*std::move(dead));
-  } else {
-    next_look_us_ = clock_.steady_us() + kLookPauseUs;
-  }
+  std::vector<Dead> round = next_round();
+  if (round.empty()) { next_look_us_ = clock_.steady_us() + kLookPauseUs; }
+  in_flight_ = round.size();
+  for (Dead& dead : round) { claim(std::move(dead)); }
 }
 
-std::optional<DeadLetterWriter::Dead> DeadLetterWriter::next_dead() {
+std::vector<DeadLetterWriter::Dead> DeadLetterWriter::next_round() {
   const auto& names = state_.groups().at_limit();
   std::erase_if(put_off_, [&names](const auto& entry) { return !names.contains(entry.first); });
   const std::uint64_t now_ms = log_time_.now(state_.time_ms(), clock_);
+  std::vector<Dead> round;
   auto place = names.upper_bound(last_);
-  for (std::size_t left = std::min(names.size(), kGroupsPerLook); left > 0; --left, ++place) {
+  for (std::size_t left = std::min(names.size(), kGroupsPerLook); left > 0 && round.size() < kLettersPerRound;
+       --left, ++place) {
     if (place == names.end()) { place = names.begin(); }
     last_ = *place;
-    if (auto dead = next_dead(last_, *state_.groups().find(last_), now_ms)) { return dead; }
+    std::ranges::move(dead_of(last_, kLettersPerRound - round.size(), now_ms), std::back_inserter(round));
   }
-  return std::nullopt;
+  return round;
 }
 
-std::optional<DeadLetterWriter::Dead> DeadLetterWriter::next_dead(const std::string& name, const Group& group,
-                                                                  std::uint64_t now_ms) const {
-  const auto known = put_off_.find(name);
-  if (known != put_off_.end() && clock_.steady_us() < known->second.until_us) { return std::nullopt; }
-  const Position tried = known == put_off_.end() ? Position{} : known->second.after;
-  std::optional<Dead> first;
+/// After a failure, a group tries one event: the first behind the one that failed, or else its first.
+std::vector<DeadLetterWriter::Dead> DeadLetterWriter::dead_of(const std::string& name, std::size_t count_max,
+                                                              std::uint64_t now_ms) const {
+  std::vector<Dead> found;
+  const auto failed = put_off_.find(name);
+  const bool has_failed = failed != put_off_.end();
+  if (has_failed && clock_.steady_us() < failed->second.until_us) { return found; }
+  const Position tried = has_failed ? failed->second.after : Position{};
+  const Group& group = *state_.groups().find(name);
   for (const auto& [key, range] : group.ranges.dying()) {
     if (!group.is_dead(*range, now_ms)) { break; }
-    if (first && range->to <= tried) { continue; }
-    first = Dead{.group = name,
-                 .order = group.order,
-                 .lane = range->lane,
-                 .from = range->from,
-                 .to = range->to,
-                 .deliveries = range->deliveries,
-                 .reason = range->why_waiting(),
-                 .topic = group.dead_letters.topic};
-    if (range->to > tried) { break; }
+    if (!found.empty() && range->to <= tried) { continue; }
+    if (has_failed) { found.clear(); }
+    found.push_back({.group = name,
+                     .order = group.order,
+                     .lane = range->lane,
+                     .from = range->from,
+                     .to = range->to,
+                     .deliveries = range->deliveries,
+                     .reason = range->why_waiting(),
+                     .topic = group.dead_letters.topic});
+    if (has_failed ? range->to > tried : found.size() == count_max) { break; }
   }
-  return first;
+  return found;
 }
 
 void DeadLetterWriter::claim(Dead dead) {
-  is_busy_ = true;
   wire::GroupChange change{.group = dead.group,
                            .action = wire::GroupAction::claim,
                            .lease_ms = kLetterLeaseMs,
@@ -109,7 +117,7 @@ void DeadLetterWriter::claim(Dead dead) {
       return;
     }
     // The group has changed, or this node takes no writes. If the event is still dead, the next look finds it.
-    is_busy_ = false;
+    --in_flight_;
     next_look_us_ = clock_.steady_us() + kLookPauseUs;
   });
 }
@@ -129,7 +137,7 @@ void DeadLetterWriter::read(Dead dead) {
                  if (batch) {
                    store(std::move(dead), batch->events);
                  } else {
-                   is_busy_ = false;  // the event is dead again once the lease has expired
+                   --in_flight_;  // the event is dead again once the lease has expired
                  }
                }));
 }
@@ -198,12 +206,12 @@ void DeadLetterWriter::pass_over(const Dead& dead) {
                "'");
   wire::GroupChange change{
       .group = dead.group, .action = wire::GroupAction::commit, .to = dead.to, .lease = dead.lease};
-  write(std::move(change), [this](const wire::Outcome& /*outcome*/) { is_busy_ = false; });
+  write(std::move(change), [this](const wire::Outcome& /*outcome*/) { --in_flight_; });
 }
 
 /// After a refusal, the event stays with its group. It is dead again once the lease has expired.
 void DeadLetterWriter::stored(const Dead& dead, const wire::Outcome& outcome) {
-  is_busy_ = false;
+  --in_flight_;
   const auto* refused = std::get_if<wire::Refused>(&outcome);
   if (refused == nullptr) {
     put_off_.erase(dead.group);

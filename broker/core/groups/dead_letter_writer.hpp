@@ -1,17 +1,18 @@
 // On the leader, takes events that no worker could process to the dead-letter topic of their group
-// (docs/design/groups.md#dead-letters). It works like a worker: it claims one event, and then stores the letter and the
+// (docs/design/groups.md#dead-letters). It works like a worker: it claims an event, and then stores the letter and the
 // commit in one batch. So a leader that dies on the way leaves a lease that expires, and the next one begins again.
 // Runs on the core strand. Everything that it is given outlives it.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <expected>
 #include <functional>
 #include <map>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "broker/core/consensus/life.hpp"
 #include "broker/core/consensus/replica.hpp"
@@ -37,10 +38,10 @@ class DeadLetterWriter : public Task {
         life_(life),
         write_(std::move(write)) {}
 
-  /// Begins with the next dead event, if this node leads and is done with the last one.
+  /// Begins a round of dead events, which share their fsyncs, if this node leads and the last round has ended.
   void tick() override;
-  /// The event is dead again once its lease has expired.
-  void reset() override { is_busy_ = false; }
+  /// The events are dead again once their leases have expired.
+  void reset() override { in_flight_ = 0; }
 
  private:
   /// An event on its way.
@@ -62,8 +63,8 @@ class DeadLetterWriter : public Task {
     std::string why;
   };
 
-  [[nodiscard]] std::optional<Dead> next_dead();
-  [[nodiscard]] std::optional<Dead> next_dead(const std::string& name, const Group& group, std::uint64_t now_ms) const;
+  [[nodiscard]] std::vector<Dead> next_round();
+  [[nodiscard]] std::vector<Dead> dead_of(const std::string& name, std::size_t count_max, std::uint64_t now_ms) const;
   void claim(Dead dead);
   void read(Dead dead);
   /// `events` begins with the dead event, unless retention has removed it.
@@ -84,7 +85,7 @@ class DeadLetterWriter : public Task {
   const Clock& clock_;
   const Life& life_;
   OwnWrite write_;
-  bool is_busy_ = false;
+  std::size_t in_flight_ = 0;  ///< events of the current round
   std::uint64_t next_look_us_ = 0;
   std::string last_;  ///< the group that was looked at last
   std::map<std::string, PutOff, std::less<>> put_off_;

@@ -101,6 +101,28 @@ TEST_F(DeadLetters, AreStoredWithTheStepPastTheEvent) {
   EXPECT_EQ(headers, expected);
 }
 
+TEST_F(DeadLetters, OfSeveralEventsShareTheirFsyncs) {
+  start();
+  for (const std::uint64_t position : {1U, 2U}) {
+    for (const auto kind : {wire::ClaimKind::events, wire::ClaimKind::single}) {
+      write(wire::GroupChange{.group = "g",
+                              .action = GroupAction::claim,
+                              .from = Position{position - 1},
+                              .to = Position{position},
+                              .lease_ms = 60'000,
+                              .kind = kind});
+      const std::uint64_t lease = alone.node->group("g")->leases.at(0).lease;
+      write(wire::GroupChange{.group = "g", .action = GroupAction::nack, .lease = lease, .reason = "no price"});
+    }
+  }
+  pass_ms(300);
+  EXPECT_EQ(alone.node->group("g")->committed, Position{2});
+  const wire::PublishView batch = last_batch();
+  ASSERT_EQ(batch.request_count(), 2U) << "one entry has both letters";
+  EXPECT_EQ(batch.id(0), "g/t/0");
+  EXPECT_EQ(batch.id(1), "g/t/1");
+}
+
 TEST_F(DeadLetters, AnEventGetsOneHoweverOftenItDies) {
   start();
   kill_first();
