@@ -117,12 +117,15 @@ void make_results_queueable(Connection& connection, Response& response) {
                           "ids can be sent again safely"});
 }
 
-void become_websocket(Connection& connection, SharedEncoders encoders, const Request& request, Subprotocol protocol,
-                      Match match) {
+std::expected<void, Problem> become_websocket(Connection& connection, SharedEncoders encoders, const Request& request,
+                                              const Match& match) {
+  const auto protocol = check_upgrade(request);
+  if (!protocol) { return std::unexpected(protocol.error()); }
   // /v1/ws names no topic; the other routes subscribe to what they would read.
   std::optional<std::string> name;
-  if (match.route->needs != Needs::nothing) { name = std::move(match.name); }
-  start_websocket(connection, std::move(encoders), request, protocol, name);
+  if (match.route->needs != Needs::nothing) { name = match.name; }
+  start_websocket(connection, std::move(encoders), request, *protocol, name);
+  return {};
 }
 
 Transport transport_of(const Request& request, const std::expected<Match, Problem>& match) {
@@ -192,12 +195,9 @@ asio::awaitable<Next> serve_request(SharedConnection connection, SharedEncoders 
     connection->begin_request(request->caller);
   }
   if (match && transport == Transport::websocket) {
-    const auto protocol = check_upgrade(*request);
-    if (protocol) {
-      become_websocket(*connection, std::move(encoders), *request, *protocol, *std::move(match));
-      co_return Next::close;
-    }
-    match = std::unexpected(protocol.error());
+    const auto upgraded = become_websocket(*connection, std::move(encoders), *request, *match);
+    if (upgraded) { co_return Next::close; }
+    match = std::unexpected(upgraded.error());
   }
   if (!match) { audit_request(*connection, *request, nullptr, to_response(match.error())); }
   if (!match && request->framing != BodyCoding::none) {
