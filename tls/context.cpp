@@ -4,6 +4,7 @@
 #include <openssl/ssl.h>
 
 #include <cerrno>
+#include <fstream>
 #include <string_view>
 #include <system_error>
 
@@ -19,6 +20,8 @@ constexpr std::string_view kHttp11 = "\x08http/1.1";
 /// What a server accepts, in its order of preference.
 constexpr std::string_view kServedProtocols = "\x08http/1.1\x08http/1.0";
 
+constexpr std::streamsize kPemBytesMax = std::streamsize{1} << 20U;
+
 /// A file that cannot be read has no TLS error, but one of the system.
 Failed failed(const std::string& file, const std::string& what) {
   // What follows the system's error in the queue differs between versions of OpenSSL.
@@ -30,6 +33,12 @@ Failed failed(const std::string& file, const std::string& what) {
   if (is_unreadable) {
     ERR_clear_error();
     return Failed(file + " cannot be read: " + std::generic_category().message(system_error));
+  }
+  // To OpenSSL, a read that fails looks like the end of the file.
+  if (std::ifstream again(file, std::ios::binary); again.ignore(kPemBytesMax).bad()) {
+    const int read_error = errno;
+    ERR_clear_error();
+    return Failed(file + " cannot be read: " + std::generic_category().message(read_error));
   }
   return Failed(file + ' ' + what + ": " + take_error().message());
 }

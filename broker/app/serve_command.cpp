@@ -3,11 +3,16 @@
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
+#include <algorithm>
+#include <array>
+#include <cerrno>
 #include <cstdio>
 #include <map>
 #include <memory>
 #include <stdexcept>
 #include <string>
+#include <string_view>
+#include <system_error>
 #include <utility>
 
 #include "broker/app/app.hpp"
@@ -65,6 +70,25 @@ using Options = std::map<std::string, CLI::Option*, std::less<>>;
   return std::move(*loaded);
 }
 
+/// Goes by the text, which is all that the readers of settings, secrets and certificates keep of an error.
+[[nodiscard]] bool is_system_failure(std::string_view why) {
+  constexpr std::array kFailures{EIO, ESTALE, EROFS, EBADMSG, EUCLEAN, ENOMEM, ENFILE};
+  return std::ranges::any_of(kFailures,
+                             [why](int code) { return why.contains(std::generic_category().message(code)); });
+}
+
+/// A file that the disk does not return is no wrong setting: the next start may succeed.
+[[nodiscard]] int run_serve(ConfigSources given) {
+  try {
+    LoadedConfig loaded = load(given);
+    return run_broker({std::move(loaded), std::move(given)});
+  } catch (const std::runtime_error& failure) {
+    if (!is_system_failure(failure.what())) { throw; }
+    static_cast<void>(std::fputs(("weir: " + std::string(failure.what()) + "\n").c_str(), stderr));
+    return 1;
+  }
+}
+
 void print_settings(const LoadedConfig& loaded, const std::string& format) {
   for (const std::string& remark : loaded.config.remarks) {
     static_cast<void>(std::fputs(("weir: " + remark + "\n").c_str(), stderr));
@@ -97,11 +121,7 @@ void add_inspection(CLI::App& parent, const char* name, const char* help, Inspec
 
 void add_server_commands(CLI::App& root, const std::function<void(int exit_code)>& report) {
   CLI::App* serve = root.add_subcommand("serve", "Run one broker");
-  serve->callback([options = add_settings(*serve), report] {
-    ConfigSources given = sources(*options);
-    LoadedConfig loaded = load(given);
-    report(run_broker({std::move(loaded), std::move(given)}));
-  });
+  serve->callback([options = add_settings(*serve), report] { report(run_serve(sources(*options))); });
 
   CLI::App* config = root.add_subcommand("config", "The broker's settings");
   config->require_subcommand(1);

@@ -9,7 +9,6 @@
 #include <cmath>
 #include <filesystem>
 #include <fstream>
-#include <iterator>
 #include <optional>
 #include <string_view>
 #include <system_error>
@@ -76,7 +75,8 @@ std::expected<std::string, std::string> read_text(const std::string& path) {
     return std::unexpected("it is a folder; Docker creates one if the file to be mounted does not exist");
   }
   std::ifstream in(path, std::ios::binary);
-  const std::string text{std::istreambuf_iterator<char>(in), {}};
+  std::string text;
+  for (char byte = 0; in.get(byte);) { text += byte; }
   if (!in.is_open() || in.bad()) {
     return std::unexpected("cannot be read: " + std::generic_category().message(errno));
   }

@@ -4,6 +4,7 @@ files (FAULTS 44; docs/design/log.md#damage)."""
 
 import shutil
 import sys
+import tempfile
 import unittest
 from pathlib import Path
 
@@ -129,6 +130,21 @@ class ReadErrors(unittest.TestCase):
         self.assertRegex(said, r"unusable: gen-000001 \(set aside\) ends at entry \d+ .* only it has are lost")
         (saved,) = rotten.data.glob(f"saved-*/gen-000001/{path.name}")
         self.assertEqual(saved.read_bytes(), content)
+
+    def test_a_failed_read_of_a_file_that_a_setting_names_is_no_wrong_setting(self):
+        unreadable = "/proc/self/mem"  # nothing is mapped at its start, so a read fails with EIO
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        serve = ("serve", "--data", folder / "data", "--http", "127.0.0.1:0", "--raft", "127.0.0.1:0")
+        for flags in (
+            ["--config"],
+            ["--admin-token-file"],
+            ["--jwt-secret-file"],
+            ["--http-tls-cert", "--http-tls-key"],
+        ):
+            with self.subTest(flags):
+                said = weir(*serve, *(word for flag in flags for word in (flag, unreadable)), code=1)
+                self.assertIn("cannot be read: Input/output error", said)
+                weir(*serve, *(word for flag in flags for word in (flag, folder / "missing")), code=2)
 
     def test_a_library_of_another_format_stops_the_start_and_changes_nothing(self):
         self.start(3)
