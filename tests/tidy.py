@@ -10,6 +10,8 @@ Python's standard library only. One rule is one function that yields (line, text
 import ast
 import os
 import re
+import shutil
+import subprocess
 import sys
 from collections import Counter
 from pathlib import Path, PurePosixPath
@@ -17,6 +19,7 @@ from urllib.parse import unquote
 
 from sim.mutants.weave import TABLE, copy_of
 
+EARLIEST_CLOCK = "broker/runtime/clock.hpp"
 SKIPPED_FOLDERS = {".git", "build", ".cache", "node_modules", "__pycache__"}
 CPP = {".cpp", ".hpp", ".h"}
 CODE = CPP | {".py", ".sh", ".js", ".fbs"}
@@ -52,7 +55,7 @@ LAYERS = {
     "broker/core/": "node groups/ kafka/ delays/ writing/ reading/ applying/ history/ members/ consensus/ state/ tasks/"
     " ports/ names/",
     "broker/core/history/": "packing,tiering tier/ archive/ repair/ erase/ packer/ checkpoints/ read/ objects/ shelf/",
-    "broker/core/state/": "apply/ query/ tables/ saving/ entries/",
+    "broker/core/state/": "apply/ query/ entries/log_time tables/ saving/ entries/",
     "broker/service/": "service,listener groups/ read/ session/ thread/ metrics/ quota/ access/ gateway,certificates"
     " write/ failure,limits",
     "broker/http/": "server,session,admission,request_audit,route_table,router documents/ websocket/ routes/"
@@ -669,6 +672,18 @@ def page_text(root, path):
     return place.read_text(errors="replace") if place.is_file() else "" if place.is_dir() else None
 
 
+def stale_earliest_clock(root):
+    """A clock before kEarliestWallMs counts as not set. That must refuse no right clock, and move on with the years."""
+    if not (root / EARLIEST_CLOCK).is_file() or not (root / ".git").exists() or not shutil.which("git"):
+        return
+    committed = subprocess.run(["git", "-C", root, "log", "-1", "--format=%ct"], capture_output=True, text=True).stdout
+    stated = re.search(r"kEarliestWallMs = ([\d']+)", (root / EARLIEST_CLOCK).read_text())
+    if not stated:
+        yield "kEarliestWallMs is not here"
+    elif committed and not 180 <= (int(committed) - int(stated[1].replace("'", "")) / 1000) / 86_400 <= 730:
+        yield "set kEarliestWallMs to a day that is half a year to two years before the last commit"
+
+
 def check(root):
     count = files = 0
     read = list(sources(root))
@@ -694,6 +709,9 @@ def check(root):
     for line, text in copy_of(root)[1] if (root / TABLE).is_file() else ():
         count += 1
         print(f"{TABLE}:{line}: [deliberate_mistakes] {text}")
+    for text in stale_earliest_clock(root):
+        count += 1
+        print(f"{EARLIEST_CLOCK}:1: [stale_earliest_clock] {text}")
     if not files:
         print(f"tidy: nothing to read under {root}")
         return 1

@@ -66,7 +66,7 @@ enum class Level : std::uint16_t {
   kept_usage = 7,          ///< quotas count large headers; PackAction::recount
   erased_keys = 7,         ///< TopicAction::erase_key
   escaped_ids = 7,         ///< SenderFlag::escaped_ids
-  guarded_rows = 8,        ///< idle rows and ended revocations go only when a RETAIN entry says so
+  guarded_rows = 8,        ///< RETAIN entries note leaps of log time, and remove idle rows and ended revocations
 };
 
 /// The highest level that this build knows.

@@ -17,9 +17,11 @@ raft::Bytes encode(const RetainEntry& entry) {
   }
   const auto expired = entry.expired.empty() ? 0 : builder.CreateVector(entry.expired);
   const auto forgotten = entry.forgotten.empty() ? 0 : builder.CreateVector(entry.forgotten);
+  const TimeNote note = entry.time_note.value_or(TimeNote{});
+  const fbs::TimeNote time_note(note.leap_ms, note.doubt_ms, note.doubted_until_ms, note.lead_ms, note.settles);
   builder.Finish(fbs::CreateRetainEntry(builder, entry.time_ms, builder.CreateVector(floors), entry.claims_before.value,
                                         entry.claims_before_ms, expired, forgotten, entry.idle_as_of_ms,
-                                        entry.ended_as_of_ms));
+                                        entry.ended_as_of_ms, entry.time_note ? &time_note : nullptr));
   return release(builder);
 }
 
@@ -38,6 +40,15 @@ std::expected<RetainEntry, Error> decode_retain(const raft::Bytes& data) {
   rules.number(table->idle_as_of_ms(), "idle as of: below 2^62");
   rules.number(table->ended_as_of_ms(), "ended as of: below 2^62");
   RetainEntry entry;
+  if (const auto* const note = table->time_note()) {
+    rules.number(note->leap_ms() | note->doubt_ms() | note->doubted_until_ms() | note->lead_ms(),
+                 "time note: below 2^62");
+    entry.time_note = {.leap_ms = note->leap_ms(),
+                       .doubt_ms = note->doubt_ms(),
+                       .doubted_until_ms = note->doubted_until_ms(),
+                       .lead_ms = note->lead_ms(),
+                       .settles = note->settles()};
+  }
   entry.idle_as_of_ms = table->idle_as_of_ms();
   entry.ended_as_of_ms = table->ended_as_of_ms();
   entry.claims_before_ms = table->claims_before_ms();

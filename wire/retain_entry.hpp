@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,15 @@ struct Floor {
   std::uint64_t bytes = 0;   ///< of the bodies that go
   friend bool operator==(const Floor&, const Floor&) = default;
 };
+/// What the leader knows of log time. Both spans end with the entry's time: first the doubted one, then the leap.
+struct TimeNote {
+  std::uint64_t leap_ms = 0;           ///< so much log time has not passed
+  std::uint64_t doubt_ms = 0;          ///< so much lies across a start, and may not have passed
+  std::uint64_t doubted_until_ms = 0;  ///< the log time at which the grace of that start ends
+  std::uint64_t lead_ms = 0;           ///< if it settles: by how much log time is ahead of the clocks
+  bool settles = false;                ///< all doubts end: the last `lead_ms` of them have not passed, and the rest has
+  friend bool operator==(const TimeNote&, const TimeNote&) = default;
+};
 struct RetainEntry {
   std::uint64_t time_ms = 0;
   std::vector<Floor> floors;           ///< at most kFloorsMax
@@ -33,6 +43,7 @@ struct RetainEntry {
   // --- from Level::guarded_rows on: an entry with the first removes a few of these rows, and nothing else
   std::uint64_t idle_as_of_ms = 0;   ///< Kafka's groups, producers and transactional ids whose time was over by then
   std::uint64_t ended_as_of_ms = 0;  ///< revocations that had ended by then
+  std::optional<TimeNote> time_note = {};  ///< from the same level on; an entry with it does nothing else
   friend bool operator==(const RetainEntry&, const RetainEntry&) = default;
 };
 /// The most floors that one entry raises. Further ones follow in the next entry.

@@ -101,7 +101,7 @@ void Node::joined(wire::ConfigEntry config, raft::Recovered recovered) {
   parts_->replica.begin(parts_->self.raft_config(), std::move(recovered));
   parts_->recovery.restore();
   if (parts_->life.has_failed()) { return; }
-  parts_->log_time.at_least(parts_->state.time_ms(), clock_.steady_us());
+  parts_->log_time.applied(parts_->state.time_ms(), parts_->state.logged_leaps(), clock_);
   parts_->life.tokens_are(parts_->state.tokens());
   parts_->life.revoked_are(parts_->state.revoked());
   parts_->life.senders_are(parts_->state.senders());
@@ -172,7 +172,7 @@ void Node::applied(const DecodedEntry& entry, Applied& applied) {
   ends.aborted += applied.transactions.aborted;
   ends.dropped_records += applied.transactions.dropped_records;
   parts_->fetching.pace.applied(applied.outcomes.size(), entry.data_bytes);
-  parts_->log_time.at_least(parts_->state.time_ms(), clock_.steady_us());
+  parts_->log_time.applied(parts_->state.time_ms(), parts_->state.logged_leaps(), clock_);
   if (entry.level() != nullptr) {
     parts_->levels.check();
     parts_->life.progress("the cluster is at feature level " + to_string(parts_->state.level()) +
@@ -244,7 +244,7 @@ void Node::members_changed() {
 
 /// A snapshot was installed. All parts see a jump forward, as if everything in between had been applied at once.
 void Node::skipped(raft::Index reached, raft::Entry config) {
-  parts_->log_time.at_least(parts_->state.time_ms(), clock_.steady_us());
+  parts_->log_time.applied(parts_->state.time_ms(), parts_->state.logged_leaps(), clock_);
   parts_->life.tokens_are(parts_->state.tokens());
   parts_->life.revoked_are(parts_->state.revoked());
   parts_->life.senders_are(parts_->state.senders());

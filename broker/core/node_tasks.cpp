@@ -8,6 +8,7 @@
 #include "broker/core/node_parts.hpp"
 #include "broker/core/writing/expiry_proposals.hpp"
 #include "broker/core/writing/idle_row_proposals.hpp"
+#include "broker/core/writing/time_proposals.hpp"
 
 namespace weir::broker {
 namespace {
@@ -69,6 +70,7 @@ void Node::Parts::list_tasks(Node& node, Disk& disk, const Clock& clock) {
   tasks.add(hasten_compaction, kEvery200Ms, DependsOn::role);
 
   // --- what a leader writes by itself
+  tasks.add(std::make_unique<TimeProposals>(state, replica, log_time, clock), kEvery200Ms, DependsOn::role);
   tasks.add(chores.retention, kEverySecond, DependsOn::role);
   tasks.add(std::make_unique<ExpiryProposals>(chores.settings, state, replica, log_time, clock), kEvery200Ms,
             DependsOn::role);

@@ -364,7 +364,7 @@ void Simulation::finish_events() {
 std::string Simulation::event_left() const {
   if (auto left = transactions_ ? transactions_->work_left() : std::string(); !left.empty()) { return left; }
   const Model& model = world_.checkers->model;
-  if (const ModelDelayed* const overdue = model.schedule().overdue(model.time_ms())) {
+  if (const ModelDelayed* const overdue = model.schedule().overdue(model.time_ms(), model.ids().leaps())) {
     return "the delayed event '" + overdue->body + "' is not delivered";
   }
   if (const auto position = world_.checkers->groups.unfinished(model.log())) {

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <array>
 #include <memory>
+#include <utility>
 
+#include "broker/core/state/tables/schedule/envelope.hpp"
 #include "tests/sim/workload/kafka_write.hpp"
 
 namespace weir::sim {
@@ -22,6 +24,7 @@ constexpr std::int64_t kWrongMonthMs = kWrongHourMs * 24 * 30;
 constexpr std::array<std::int64_t, 6> kBootErrorsMs{10 * kWrongHourMs / 60, 2 * kWrongHourMs, kWrongMonthMs,
                                                     12 * kWrongMonthMs,     -kWrongMonthMs,   0};
 constexpr const char* kIdleGroup = "idle";
+constexpr const char* kDelayedTopic = "later";
 
 void keep_briefly(broker::NodeConfig& config) {
   config.retention.age_ms = kWrongClocksKeptMs;
@@ -37,16 +40,40 @@ WrongClocks::WrongClocks(const Settings& settings)
 std::string WrongClocks::run() {
   const Verdict& verdict = script_.world.checkers->verdict;
   for (const auto chapter : {&WrongClocks::store, &WrongClocks::boot_wrong, &WrongClocks::stay_off_for_a_month,
-                             &WrongClocks::age_as_usual}) {
+                             &WrongClocks::age_as_usual, &WrongClocks::correct_and_restart}) {
     if (verdict.holds()) { (this->*chapter)(); }
   }
   return verdict.holds() ? "" : verdict.violation() + "; with wrong clocks at the boots of" + boots_;
 }
 
+bool WrongClocks::write(const broker::WriteRequest& request) {
+  const auto is_done = std::make_shared<bool>(false);
+  SimNode& leader = script_.leader();
+  leader.later(0, [&leader, request, is_done] {
+    leader.node().write(request, 1'000, [is_done](const wire::Outcome& outcome) {
+      *is_done = !std::holds_alternative<wire::Refused>(outcome);
+    });
+  });
+  return script_.run_until([&is_done] { return *is_done; });
+}
+
+bool WrongClocks::prepare() {
+  wire::TopicChange change{.topic = "t", .action = wire::TopicAction::put, .settings = {}};
+  change.settings.dedup_ms = {.kind = wire::Setting::Kind::value, .value = kWrongClocksKeptMs};
+  const std::string due = broker::due_after(kWrongHourMs);
+  wire::PublishBuilder builder;
+  builder.add(broker::in_envelope({.topic = kDelayedTopic, .body = "late"}, due));
+  return write(change) && write(broker::to_write_request(builder.finish().value()).value());
+}
+
+bool WrongClocks::is_delivered() const {
+  return model().schedule().count_of(kDelayedTopic) == 0;
+}
+
 void WrongClocks::store() {
   const bool is_raised = script_.run_until([this] { return model().level() == wire::kLevelKnown; });
   const std::string id = next_id();
-  if (!is_raised || script_.ask(script_.leader(), id, id) != "stored 0") {
+  if (!is_raised || !prepare() || script_.ask(script_.leader(), id, id) != "stored 0") {
     return fail("the first event is not stored");
   }
   const auto is_committed = std::make_shared<bool>(false);
@@ -86,13 +113,18 @@ void WrongClocks::boot_once(const std::vector<SimNode*>& machines) {
 
 void WrongClocks::boot_wrong() {
   const std::vector<SimNode*> machines = draw_machines();
+  const std::uint64_t began_us = now_us();
   for (std::uint32_t left = dice_.between(1, 4); left > 0; --left) { boot_once(machines); }
+  // For a member that keeps running, the majority's clocks have made one leap, with one grace.
+  const bool is_believed = machines.size() == 2 && now_us() - began_us + kSecond > kSimJumpHoldMs * kMillisecond;
   for (SimNode* const machine : machines) { machine->clock().set_glitch(0); }
   if (dice_.chance(1, 2)) { script_.crash_and_start(script_.leader()); }
   if (script_.run_until([this] { return is_any_gone(); }, (kSimJumpHoldMs * kMillisecond) + (3 * kSecond))) {
     fail(std::string("clocks that were corrected within the grace have deleted ") +
          (is_group_gone() ? "the offsets of a group" : "events"));
   }
+  if (retry_first() != "duplicate 0") { fail("clocks that were corrected within the grace have ended an id"); }
+  if (is_delivered() && !is_believed) { fail("clocks that were corrected within the grace have ended a delay"); }
 }
 
 void WrongClocks::stay_off_for_a_month() {
@@ -106,10 +138,14 @@ void WrongClocks::stay_off_for_a_month() {
   if (script_.run_until([this] { return is_any_gone(); }, kGraceUsMin)) {
     return fail("something is deleted within the grace after a start");
   }
-  const auto is_all_gone = [this] { return events_gone() == model().events().size() && is_group_gone(); };
+  const auto is_all_gone = [this] {
+    return std::cmp_equal(events_gone(), std::ranges::count(model().events(), "t", &ModelEvent::topic)) &&
+           is_group_gone() && is_delivered();
+  };
   if (!script_.run_until(is_all_gone, kGraceUsMax - kGraceUsMin + kDeletionUsMax)) {
     fail("what is a month old outlasts the grace");
   }
+  if (!retry_first().starts_with("stored")) { fail("an id that is a month old outlasts the grace"); }
 }
 
 void WrongClocks::age_as_usual() {
@@ -124,8 +160,25 @@ void WrongClocks::age_as_usual() {
   if (!script_.run_until(is_gone, kDeletionUsMax)) { fail("right clocks do not delete an event on time"); }
 }
 
+/// All clocks turn out to be behind. Log time follows their correction, and then every node forgets that it saw one.
+void WrongClocks::correct_and_restart() {
+  const std::string id = next_id();
+  if (!script_.ask(script_.leader(), id, id).starts_with("stored")) { return fail("the last event is not stored"); }
+  for (const auto& node : script_.world.nodes) { node->clock().set_glitch(kWrongMonthMs); }
+  const std::uint64_t leapt_ms = model().time_ms() + (kWrongMonthMs / 2);
+  static_cast<void>(script_.run_until([&] { return model().time_ms() > leapt_ms; }, kGraceUsMax + kSecond));
+  for (const auto& node : script_.world.nodes) { node->crash(); }
+  for (const auto& node : script_.world.nodes) { node->start(); }
+  const auto is_gone = [this] { return model().events().back().removed_by.has_value(); };
+  if (script_.run_until(is_gone, (kSimJumpHoldMs * kMillisecond) + (3 * kSecond))) {
+    return fail("a restart has made a leap count as age");
+  }
+  if (!script_.ask(script_.leader(), id, id).starts_with("duplicate")) { return fail("a leap has ended an id"); }
+  if (!script_.run_until(is_gone, kWrongClocksKeptMs * kMillisecond)) { fail("a leap keeps an event beyond its time"); }
+}
+
 std::size_t WrongClocks::events_gone() const {
-  const auto is_gone = [](const ModelEvent& event) { return event.removed_by.has_value(); };
+  const auto is_gone = [](const ModelEvent& event) { return event.topic == "t" && event.removed_by.has_value(); };
   return static_cast<std::size_t>(std::ranges::count_if(model().events(), is_gone));
 }
 

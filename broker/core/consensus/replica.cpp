@@ -29,6 +29,14 @@ void show_output(Observer& observer, const raft::Output& output) {
   if (output.commit_to && observer.looks_closely()) { observer.committed(*output.commit_to); }
 }
 
+[[nodiscard]] std::vector<raft::Proposal> one_proposal(raft::Command command, raft::Bytes data) {
+  raft::Proposal proposal{.command = command, .checksum = 0, .data = std::move(data)};
+  proposal.checksum = wire::entry_checksum(proposal.command, proposal.data.view());
+  std::vector<raft::Proposal> proposals;
+  proposals.push_back(std::move(proposal));
+  return proposals;
+}
+
 }  // namespace
 
 Replica::Replica(Limits limits, Disk& disk, PeerNetwork& network, Clock& clock, LogTime& log_time, Life& life,
@@ -76,7 +84,19 @@ void Replica::tick() {
 
 std::expected<raft::Index, raft::ProposeError> Replica::propose(std::vector<raft::Proposal> proposals) {
   if (stopped_) { return std::unexpected(raft::ProposeError::not_leader); }
-  return raft_->propose(std::move(proposals));
+  if (const auto noted = propose_leap(); !noted) { return std::unexpected(noted.error()); }
+  const auto index = raft_->propose(std::move(proposals));
+  if (index) { log_time_.proposed(raft_->current_term(), clock_); }
+  return index;
+}
+
+std::expected<void, raft::ProposeError> Replica::propose_leap() {
+  const auto entry = leads() ? log_time_.leap_entry(raft_->current_term(), clock_) : std::nullopt;
+  if (!entry) { return {}; }
+  const auto index = raft_->propose(one_proposal(raft::Command::retain, wire::encode(*entry)));
+  if (!index) { return std::unexpected(index.error()); }
+  log_time_.proposed(raft_->current_term(), clock_);
+  return {};
 }
 
 std::expected<raft::Index, raft::ProposeError> Replica::propose(wire::PackEntry entry) {
@@ -85,11 +105,7 @@ std::expected<raft::Index, raft::ProposeError> Replica::propose(wire::PackEntry 
 }
 
 std::expected<raft::Index, raft::ProposeError> Replica::propose(raft::Command command, raft::Bytes data) {
-  raft::Proposal proposal{.command = command, .checksum = 0, .data = std::move(data)};
-  proposal.checksum = wire::entry_checksum(proposal.command, proposal.data.view());
-  std::vector<raft::Proposal> proposals;
-  proposals.push_back(std::move(proposal));
-  return propose(std::move(proposals));
+  return propose(one_proposal(command, std::move(data)));
 }
 
 std::expected<raft::Index, raft::ChangeError> Replica::change_membership(raft::Proposal proposal) {

@@ -70,6 +70,8 @@ class Replica : public Task {
   [[nodiscard]] std::expected<raft::Index, raft::ProposeError> propose(raft::Command command, raft::Bytes data);
   /// The same for a PACK entry, which gets its log time here.
   [[nodiscard]] std::expected<raft::Index, raft::ProposeError> propose(wire::PackEntry entry);
+  /// Proposes the leap of log time that the log lacks, if there is one. Each proposal begins with this.
+  [[nodiscard]] std::expected<void, raft::ProposeError> propose_leap();
   void read_index(raft::ReadContext context) { raft_->read_index(context); }
   /// A client reads here, or writes through this node. It may be back soon, so commits must not reach this node late.
   void note_client();

@@ -1,6 +1,7 @@
 #include "broker/core/delays/schedule_writer.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "broker/core/state/tables/schedule/envelope.hpp"
@@ -87,11 +88,24 @@ std::uint64_t ScheduleWriter::now_ms() const {
   return log_time_.now(state_.time_ms(), clock_);
 }
 
+SkippedTimes ScheduleWriter::skipped_times() const {
+  return {state_.tables().leaps, now_ms(), log_time_.cluster_ms(clock_).value_or(log_time_.own_clock_ms(clock_)),
+          clock_.jump_hold_ms()};
+}
+
 ScheduleWriter::Rows ScheduleWriter::due(std::uint64_t time_ms) const {
+  const SkippedTimes skipped = skipped_times();
+  const Schedule::Queue& queue = state_.schedule().queue();
+  auto first = queue.begin();
+  while (first != queue.end()) {
+    const auto end_ms = skipped.end_of(first->first.first);
+    if (!end_ms) { break; }
+    first = queue.lower_bound({*end_ms + 1, Position{}});
+  }
   return first_rows(
-      state_.schedule(), state_.schedule().queue(),
+      state_.schedule(), std::ranges::subrange(first, queue.end()),
       [](const auto& queued) -> const Schedule::Row& { return *queued.second; },
-      [time_ms](const ScheduledEvent& event) { return event.due_ms > time_ms; },
+      [&](const ScheduledEvent& event) { return event.due_ms > time_ms || skipped.end_of(event.due_ms).has_value(); },
       [](const ScheduledEvent& /*event*/) { return true; });
 }
 
@@ -99,12 +113,13 @@ ScheduleWriter::Rows ScheduleWriter::to_move() const {
   const std::uint64_t now = now_ms();
   const EnvelopeSweep::Moves moves = sweep_.moves(now);
   const std::uint64_t soon_ms = now + kTooSoonToMoveMs;
+  const SkippedTimes skipped = skipped_times();
   return first_rows(
       state_.schedule(), state_.schedule().rows(), std::identity{},
       [moves](const ScheduledEvent& event) {
         return event.offset >= moves.before && event.stored_ms >= moves.before_ms;
       },
-      [soon_ms](const ScheduledEvent& event) { return event.due_ms > soon_ms; });
+      [&](const ScheduledEvent& event) { return event.due_ms > soon_ms || skipped.end_of(event.due_ms).has_value(); });
 }
 
 EnvelopeCache::Places ScheduleWriter::missing(const Rows& rows) const {
@@ -118,6 +133,10 @@ EnvelopeCache::Places ScheduleWriter::missing(const Rows& rows) const {
 /// Writes as many of the rows as are at hand, in their order. If the first is not, reads them.
 void ScheduleWriter::go_on(Job& job) {
   if (job.is_busy || clock_.steady_us() < job.not_before_us || !may_write()) { return; }
+  // What is due depends on this leap, once it is applied. If it is refused, the next tick proposes it again.
+  if (const wire::TimeNote leap = log_time_.unapplied(clock_); leap.leap_ms != 0 || leap.doubt_ms > kBelievedGapMsMax) {
+    return static_cast<void>(replica_.propose_leap());
+  }
   Rows rows = job.purpose == Purpose::deliver ? due(now_ms()) : to_move();
   const auto first_missing =
       std::ranges::find_if(rows, [this](const Schedule::Row* row) { return envelopes_.find(row->first) == nullptr; });

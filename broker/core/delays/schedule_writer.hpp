@@ -10,6 +10,7 @@
 #include "broker/core/consensus/life.hpp"
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/delays/envelope_cache.hpp"
+#include "broker/core/delays/skipped_times.hpp"
 #include "broker/core/history/erase/envelope_sweep.hpp"
 #include "broker/core/ports/write_job.hpp"
 #include "broker/core/state/entries/log_time.hpp"
@@ -45,6 +46,7 @@ class ScheduleWriter : public Task {
 
   [[nodiscard]] bool may_write() const;
   [[nodiscard]] std::uint64_t now_ms() const;
+  [[nodiscard]] SkippedTimes skipped_times() const;
   /// Both return the rows for one write.
   [[nodiscard]] Rows due(std::uint64_t time_ms) const;
   [[nodiscard]] Rows to_move() const;

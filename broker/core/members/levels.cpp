@@ -14,7 +14,11 @@ bool Levels::raise() {
   is_due_ = false;
   const wire::Level allowed = level_allowed(members_.config(), self_.hello(), roster_.connected()).level;
   if (allowed <= next()) { return false; }
-  const wire::LevelEntry entry{.time_ms = log_time_.next(clock_.wall_ms(), clock_.steady_us()), .level = allowed};
+  // Until the log is applied, this node cannot tell whether its clock would make log time leap.
+  const bool knows_time = replica_.is_in_own_term(state_.applied_index());
+  const wire::LevelEntry entry{
+      .time_ms = knows_time ? log_time_.next(clock_.wall_ms(), clock_.steady_us()) : state_.time_ms(),
+      .level = allowed};
   // Refused while leadership is being handed over or too much is uncommitted. After look_again() it is tried again.
   if (!replica_.propose(raft::Command::level, wire::encode(entry))) { return false; }
   proposed_ = allowed;

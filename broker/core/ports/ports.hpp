@@ -162,8 +162,6 @@ class PeerNetwork {
 /// operator to take it back. A virtual machine that was paused gives its events times that are too early for as long.
 /// It is also the grace after a start, in which a wrong clock can be corrected before it deletes anything.
 inline constexpr std::uint64_t kClockJumpHoldMs = 600'000;
-/// The start of 2025, when there was no build of weir yet. A clock that shows an earlier time was never set.
-inline constexpr std::uint64_t kEarliestWallMs = 1'735'689'600'000;
 
 class Clock {
  public:

@@ -121,8 +121,8 @@ struct ClockStatus {
 };
 /// Events would get times that are too early, and look old once the clock is set.
 inline constexpr std::string_view kClockUnset =
-    "this node's clock shows a time before 2025, and no other member has told it the time: writes are refused until "
-    "the clock is set";
+    "this node's clock shows a time before its build, and no other member has told it the time: writes are refused "
+    "until the clock is set";
 /// For the log and /readyz. Empty without that trouble.
 [[nodiscard]] std::string jump_warning(const ClockStatus& clock);
 [[nodiscard]] std::string log_ahead_warning(const ClockStatus& clock);

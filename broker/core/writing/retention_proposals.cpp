@@ -31,6 +31,7 @@ void RetentionProposals::applied(const DecodedEntry& entry, const Applied& appli
 
 void RetentionProposals::tick() {
   if (!replica_.leads() || state_.applied_index() < proposed_ || is_asking_packs_) { return; }
+  if (!replica_.is_in_own_term(state_.applied_index())) { return; }  // it may not know of a leap yet
   const auto limits = settings_.retention();
   if (!limits) { return; }
   watch_.set_limits(*limits);

@@ -37,6 +37,17 @@ class ClockJumps : public testing::Test {
     }
     return all;
   }
+  void give_ids_a_window(std::uint64_t window_ms) {
+    wire::TopicChange change{.topic = "t", .action = wire::TopicAction::put, .settings = {}};
+    change.settings.dedup_ms = {.kind = wire::Setting::Kind::value, .value = window_ms};
+    alone.write(change);
+  }
+  /// Whether an event with this id is stored now.
+  bool stores(const std::string& id) {
+    const Position before = alone.state().last_position();
+    alone.publish({.events = {{.id = id, .body = id}}});
+    return alone.state().last_position() != before;
+  }
   /// Leaves a Kafka group, a producer, an idle and an open transactional id, and a ban for twelve hours.
   void leave_rows() {
     alone.write(with_partitions("k", 1));
@@ -221,6 +232,82 @@ TEST_F(ClockJumps, ThatLeaveLogTimeAheadForLongerThanAnyGuardEndNoBan) {
   alone.clock.suspend_ms(kDayMs);
   alone.pass_ms(3'000);
   EXPECT_EQ(rows(), "");
+}
+
+TEST_F(ClockJumps, ThatWereFollowedAreRememberedAfterARestart) {
+  publish("a");
+  alone.clock.wall += kDayMs;
+  alone.pass_ms(kHoldMs + 1'000);
+  alone.restart();
+  alone.pass_ms(kHoldMs + 3'000);
+  EXPECT_EQ(bodies(), "a");
+  alone.pass_ms(kKeptMs - kHoldMs);
+  EXPECT_EQ(bodies(), "");
+}
+
+TEST_F(ClockJumps, AtAStartEndNoIdThoughItIsPacked) {
+  give_ids_a_window(kKeptMs);
+  EXPECT_TRUE(stores("a"));
+  start_at(kTodayMs + kDayMs);
+  EXPECT_FALSE(stores("a"));
+  alone.pack_all();
+  give_ids_a_window(kKeptMs + 1);
+  EXPECT_FALSE(stores("a"));
+  start_at(alone.clock.wall - kDayMs);
+  alone.pass_ms(2 * kHoldMs);
+  EXPECT_FALSE(stores("a"));
+  alone.pass_ms(2 * kKeptMs);
+  EXPECT_TRUE(stores("a"));
+}
+
+TEST_F(ClockJumps, AreRuledOutForIdsAfterTheGrace) {
+  give_ids_a_window(kKeptMs);
+  EXPECT_TRUE(stores("a"));
+  start_at(kTodayMs + kDayMs);
+  EXPECT_FALSE(stores("a"));
+  alone.pass_ms(kHoldMs + 500);
+  EXPECT_TRUE(stores("a"));
+  EXPECT_TRUE(alone.state().leaps().empty());
+}
+
+TEST_F(ClockJumps, AtAStartLeaveLaterIdsTheirWindow) {
+  give_ids_a_window(1'000);
+  start_at(kTodayMs + kDayMs);
+  EXPECT_TRUE(stores("a"));
+  alone.pass_ms(1'100);
+  EXPECT_TRUE(stores("a"));
+}
+
+TEST_F(ClockJumps, AtAStartLeaveDelayedEventsToTheirTime) {
+  alone.publish({.events = {{.body = "a", .due = due_at(kTodayMs + kDayMs)}}});
+  start_at(kTodayMs + (365 * kDayMs));
+  alone.pass_ms(kHoldMs / 2);
+  EXPECT_EQ(bodies(), "");
+  alone.clock.wall = kTodayMs + kHoldMs;
+  alone.publish({.events = {{.body = "b", .due = due_after(1'000)}}});
+  alone.pass_ms(2 * kHoldMs);
+  EXPECT_EQ(bodies(), "b");
+  alone.clock.suspend_ms(kTodayMs + kDayMs - alone.clock.wall - 1'000);
+  alone.pass_ms(500);
+  EXPECT_THAT(bodies(), testing::Not(testing::HasSubstr("a")));
+  alone.pass_ms(1'000);
+  EXPECT_THAT(bodies(), testing::HasSubstr("a"));
+}
+
+TEST_F(ClockJumps, AreRuledOutForDelayedEventsAfterTheGrace) {
+  alone.publish({.events = {{.body = "a", .due = due_after(kDayMs / 2)}}});
+  start_at(kTodayMs + kDayMs);
+  alone.pass_ms(kHoldMs + 1'000);
+  EXPECT_EQ(bodies(), "a");
+}
+
+TEST_F(ClockJumps, AreNotSuspectedOfAShortDowntimeAfterALongSilence) {
+  alone.publish({.events = {{.body = "a", .due = due_at(kTodayMs + kDayMs + 60'000)}}});
+  alone.clock.suspend_ms(kDayMs);
+  alone.pass_ms(1'000);
+  start_at(alone.clock.wall + 120'000);
+  alone.pass_ms(1'000);
+  EXPECT_EQ(bodies(), "a");
 }
 
 TEST_F(ClockJumps, AreAwaitedByANodeWhoseClockIsNotSet) {

@@ -1,4 +1,5 @@
 #include "broker/core/state/entries/log_time.hpp"
+#include "broker/core/state/tables/leap_table.hpp"
 
 #include <gtest/gtest.h>
 
@@ -81,6 +82,33 @@ TEST(TimeLeaps, CountOnlyForAgesThatReachBackBeforeThem) {
   EXPECT_EQ(age_in_log_time(2'000, leaps.all()), 2'000U);
   EXPECT_EQ(age_in_log_time(2'001, leaps.all()), 62'001U);
   EXPECT_EQ(age_in_log_time(0, leaps.all()), 0U);
+}
+
+TEST(LeapTable, KeepsOfItsDoubtsWhatLogTimeLeadsBy) {
+  LeapTable table;
+  table.apply({.leap_ms = 100, .doubt_ms = 9'000, .doubted_until_ms = 3'000}, 1'000, 2'000);
+  EXPECT_EQ(table.as_of(2'050), (std::vector<TimeLeap>{{.ms = 100, .ago_ms = 50}, {.ms = 900, .ago_ms = 50}}));
+  EXPECT_EQ(table.lead_ms(2'050), 950U);
+  EXPECT_EQ(table.doubted_until_ms(), 3'000U);
+  table.apply({.lead_ms = 300, .settles = true}, 2'000, 3'000);
+  EXPECT_EQ(table.as_of(3'000), (std::vector<TimeLeap>{{.ms = 100, .ago_ms = 1'000}, {.ms = 300, .ago_ms = 1'000}}));
+  EXPECT_EQ(table.doubted_until_ms(), std::nullopt);
+}
+
+TEST(LeapTable, IsBoundedAndSaved) {
+  LeapTable table;
+  for (std::uint64_t i = 1; i <= 2 * kLeapsMax; ++i) {
+    table.apply({.leap_ms = 1'000 - i}, i * 1'000, (i + 1) * 1'000);
+  }
+  EXPECT_EQ(table.rows().size(), kLeapsMax);
+  EXPECT_EQ(table.rows().begin()->second.ms, 999U);
+  ImageWriter image;
+  table.save(image);
+  const std::string saved = image.finish(kStateMagic, kStateVersion);
+  auto reader = ImageReader::open(saved, kStateMagic).value();
+  LeapTable restored;
+  ASSERT_TRUE(restored.restore(reader));
+  EXPECT_EQ(restored.digest(), table.digest());
 }
 
 TEST(TimeLeaps, AreBoundedAndTheLargestStays) {

@@ -240,7 +240,7 @@ TEST(TableCosts, OfPacksDoNotGrowEither) {
 }
 
 TEST(TableCosts, AreMeasuredForEveryTableThatGrows) {
-  std::set<std::string> measured{"levels", "upload_bound", "packs"};
+  std::set<std::string> measured{"levels", "upload_bound", "packs", "leaps"};
   for (const TableUse& use : all_uses()) { measured.insert(use.tables.begin(), use.tables.end()); }
   const std::set<std::string> tables{
 #define WEIR_TABLE(Class, member, section, lifecycle) #member,

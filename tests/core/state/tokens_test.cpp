@@ -122,6 +122,8 @@ TEST(Tokens, ThoseThatExpiredLongestAgoMakeRoomFromLevel5On) {
   };
   EXPECT_EQ(create(99'000, wire::Level::deliveries), "quota(0)");
   EXPECT_EQ(create(100, wire::Level::packs), "quota(0)");
+  EXPECT_EQ(text_of(change_making_room(tokens, new_reader("early"), 99'000, wire::kLevelKnown, 98'900)), "quota(0)")
+      << "log time may be that far ahead";
   EXPECT_EQ(create(101, wire::Level::packs), "created");
   EXPECT_FALSE(tokens.table()->contains("u1"));
   EXPECT_TRUE(tokens.table()->contains("u2"));

@@ -34,7 +34,7 @@ void IdModel::follow_window(Topic& topic) const {
   } else if (topic.dedup.kind != wire::Setting::Kind::value) {
     return;
   }
-  while (!topic.by_time.empty() && topic.by_time.begin()->first + topic.dedup.value < time_ms_) {
+  while (!topic.by_time.empty() && topic.by_time.begin()->first < leaps_.before(time_ms_, topic.dedup.value)) {
     forget(*topic.by_time.begin()->second);
     topic.by_time.erase(topic.by_time.begin());
   }

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "raft/entry.hpp"
+#include "tests/sim/checkers/leap_model.hpp"
 #include "wire/dedup_entry.hpp"
 #include "wire/topic.hpp"
 
@@ -39,6 +40,8 @@ class IdModel {
   // --- changes, all as of the entry that began last
   /// `time_ms` is the log time. Leases and windows that are over by then end with this entry.
   void begin(raft::Index index, std::uint64_t time_ms);
+  /// Comes before the begin() of its entry, whose log time is `time_ms`.
+  void note(const wire::TimeNote& note, std::uint64_t time_ms) { leaps_.apply(note, time_ms_, time_ms); }
   /// Returns null if the topic remembers no ids.
   KnownId* add_event(const Id& id, std::uint64_t position);
   /// The same for the key of a batch, as far as one of its events decides how long that is known.
@@ -54,6 +57,7 @@ class IdModel {
   void remove_topic(const std::string& topic);
 
   // --- questions
+  [[nodiscard]] const LeapModel& leaps() const { return leaps_; }
   [[nodiscard]] bool remembers_ids(const std::string& topic) const;
   /// Whether an id that retention passes now stays until its window ends.
   [[nodiscard]] bool outlives_retention(const std::string& topic) const;
@@ -97,6 +101,7 @@ class IdModel {
 
   raft::Index index_;
   std::uint64_t time_ms_ = 0;
+  LeapModel leaps_;
   std::map<Id, std::list<KnownId>> ids_;  ///< oldest first; only the last may still be known
   std::map<Id, std::list<KnownId>> releases_;
   std::list<KnownId> keys_;

@@ -9,6 +9,11 @@ namespace weir::sim {
 
 /// From this entry on, nothing below the floors is found, neither events nor their ids.
 void Model::apply(const wire::RetainEntry& entry) {
+  if (entry.time_note) {
+    if (level_ < wire::Level::guarded_rows) { verdict_.fail("a leap of log time is noted below its feature level"); }
+    ids_.note(*entry.time_note, std::max(time_ms_, entry.time_ms));
+    return pass(entry.time_ms);
+  }
   pass(entry.time_ms);
   if (entry.idle_as_of_ms != 0) {
     if (level_ < wire::Level::guarded_rows || entry.idle_as_of_ms > time_ms_) {

@@ -85,9 +85,9 @@ const ModelDelayed* ScheduleModel::find(std::string_view topic, std::string_view
   return found == waiting_.end() ? nullptr : found->second;
 }
 
-const ModelDelayed* ScheduleModel::overdue(std::uint64_t time_ms) const {
-  const auto found =
-      std::ranges::find_if(waiting_, [time_ms](const auto& row) { return row.second->due_ms <= time_ms; });
+const ModelDelayed* ScheduleModel::overdue(std::uint64_t time_ms, const LeapModel& leaps) const {
+  const auto found = std::ranges::find_if(
+      waiting_, [&](const auto& row) { return row.second->due_ms <= time_ms && !leaps.skips(row.second->due_ms); });
   return found == waiting_.end() ? nullptr : found->second;
 }
 

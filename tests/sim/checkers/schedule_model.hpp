@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/core/history/shelf/local_state.hpp"
+#include "tests/sim/checkers/leap_model.hpp"
 #include "tests/sim/checkers/verdict.hpp"
 #include "tests/sim/history.hpp"
 #include "wire/publish_entry.hpp"
@@ -62,8 +63,8 @@ class ScheduleModel {
   [[nodiscard]] bool waits_up_to(std::uint64_t position) const {
     return !waiting_.empty() && waiting_.begin()->first <= position;
   }
-  /// A waiting event that is due by this log time; null if there is none.
-  [[nodiscard]] const ModelDelayed* overdue(std::uint64_t time_ms) const;
+  /// A waiting event that is due by this log time, and not at one that was skipped; null if there is none.
+  [[nodiscard]] const ModelDelayed* overdue(std::uint64_t time_ms, const LeapModel& leaps) const;
   /// All that were ever scheduled, oldest first.
   [[nodiscard]] const std::deque<ModelDelayed>& all() const { return all_; }
   /// A member has as many delayed events as the model had after the same entry.

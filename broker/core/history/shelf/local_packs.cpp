@@ -10,12 +10,18 @@ namespace weir::broker {
 namespace {
 
 constexpr std::size_t kPackJobBytes = PackRow::kSavedBytes + 1 + (3 * sizeof(std::uint64_t));
+/// Added to the source of a saved job.
+constexpr std::uint8_t kJobHasLeaps = 128;
 
 [[nodiscard]] std::optional<PackJob> restore_job(ImageReader& image) {
+  const PackRow row = PackRow::restore(image);
+  const std::uint8_t source = image.u8();
   PackJob job{
-      .row = PackRow::restore(image),
-      .source = static_cast<PackSource>(image.u8()),
+      .row = row,
+      .source = static_cast<PackSource>(source % kJobHasLeaps),
       .horizon = {.time_ms = image.u64(), .claims_before = raft::Index{image.u64()}, .claims_before_ms = image.u64()}};
+  job.horizon.leaps.resize(source >= kJobHasLeaps ? image.count(sizeof(TimeLeap)) : 0);
+  for (TimeLeap& leap : job.horizon.leaps) { leap = {.ms = image.u64(), .ago_ms = image.u64()}; }
   std::vector<wire::PositionSet::Word> words(image.count(sizeof(wire::PositionSet::Word)));
   for (auto& word : words) { word = {.number = image.u64(), .bits = image.u64()}; }
   auto compacted = wire::PositionSet::of_words(std::move(words));
@@ -132,10 +138,15 @@ void LocalPacks::save_jobs(ImageWriter& image) const {
   image.number(static_cast<std::uint32_t>(jobs_.size()));
   for (const PackJob& each : jobs_) {
     each.row.save(image);
-    image.number(static_cast<std::uint8_t>(each.source));
     const Horizon& horizon = each.horizon;
+    image.number(static_cast<std::uint8_t>(static_cast<int>(each.source) + (horizon.leaps.empty() ? 0 : kJobHasLeaps)));
     for (const std::uint64_t number : {horizon.time_ms, horizon.claims_before.value, horizon.claims_before_ms}) {
       image.number(number);
+    }
+    if (!horizon.leaps.empty()) { image.number(static_cast<std::uint32_t>(horizon.leaps.size())); }
+    for (const TimeLeap& leap : horizon.leaps) {
+      image.number(leap.ms);
+      image.number(leap.ago_ms);
     }
     image.number(static_cast<std::uint32_t>(each.compacted->words().size()));
     for (const auto& word : each.compacted->words()) {

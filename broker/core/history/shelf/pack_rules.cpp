@@ -84,14 +84,15 @@ bool PackRules::keeps(const storage::packs::Id& id) const {
     const auto results = decode_batch_results(id.detail);
     const auto is_retained = [this, &id](const auto& last) {
       const TopicRule& own = rule(last.first);
-      return id.log_index >= own.created_at && own.knows_event(last.second, id.time_ms, copy_.horizon_.time_ms);
+      return id.log_index >= own.created_at &&
+             own.knows_event(last.second, id.time_ms, copy_.horizon_.time_ms, copy_.horizon_.leaps);
     };
     return results && (results->last_offsets.empty() || std::ranges::any_of(results->last_offsets, is_retained));
   }
   const TopicRule& own = rule(id.topic);
   if (id.kind != storage::packs::IdKind::event) { return keeps_claim(id, own); }
   return id.log_index >= own.created_at && id.offset >= own.first_id_offset() &&
-         id.time_ms >= own.ids_from(copy_.horizon_.time_ms);
+         id.time_ms >= own.ids_from(copy_.horizon_.time_ms, copy_.horizon_.leaps);
 }
 
 bool PackRules::keeps_claim(const storage::packs::Id& id, const TopicRule& own) const {
@@ -102,7 +103,7 @@ bool PackRules::keeps_claim(const storage::packs::Id& id, const TopicRule& own) 
     // It was made when its name needed no row, and counts again if that row is forgotten.
     if (!own.pinned) { return true; }
   }
-  return id.log_index >= own.claims_before && id.time_ms >= own.ids_from(horizon.time_ms);
+  return id.log_index >= own.claims_before && id.time_ms >= own.ids_from(horizon.time_ms, horizon.leaps);
 }
 
 }  // namespace weir::broker

@@ -78,7 +78,7 @@ class PackRules {
   [[nodiscard]] const TopicRule& rule(std::string_view topic) const;
   /// Ids of this topic from before this log time are forgotten.
   [[nodiscard]] std::uint64_t ids_from(std::string_view topic) const {
-    return rule(topic).ids_from(copy_.horizon_.time_ms);
+    return rule(topic).ids_from(copy_.horizon_.time_ms, copy_.horizon_.leaps);
   }
   [[nodiscard]] bool keeps(const storage::packs::Id& id) const;
   [[nodiscard]] bool is_compacted(std::string_view topic) const;

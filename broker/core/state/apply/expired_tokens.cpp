@@ -27,13 +27,13 @@ void remove_expired(Tokens& tokens, std::uint64_t time_ms) {
 }  // namespace
 
 wire::Outcome change_making_room(Tokens& tokens, const wire::TokenChange& asked, std::uint64_t time_ms,
-                                 wire::Level level) {
+                                 wire::Level level, std::uint64_t lead_ms) {
   wire::Outcome outcome = tokens.change(asked, time_ms);
   const auto* const refused = std::get_if<wire::Refused>(&outcome);
   if (refused == nullptr || refused->kind != wire::RefusalKind::quota || level < wire::Level::token_room) {
     return outcome;
   }
-  remove_expired(tokens, time_ms);
+  remove_expired(tokens, time_ms - lead_ms);
   return tokens.change(asked, time_ms);
 }
 

@@ -9,8 +9,9 @@
 
 namespace weir::broker {
 
-/// Tokens::change. From level 5 on, a full table first loses the tokens that expired longest ago.
+/// Tokens::change. From level 5 on, a full table first loses the tokens that expired longest ago. Log time may be
+/// ahead by `lead_ms`.
 [[nodiscard]] wire::Outcome change_making_room(Tokens& tokens, const wire::TokenChange& asked, std::uint64_t time_ms,
-                                               wire::Level level);
+                                               wire::Level level, std::uint64_t lead_ms = 0);
 
 }  // namespace weir::broker

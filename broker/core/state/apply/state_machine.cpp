@@ -85,7 +85,11 @@ std::optional<Applied> StateMachine::go_on(std::size_t looks) {
   const DecodedEntry& entry = *applying_->entry;
   const raft::Index index_before = std::exchange(applied_index_, entry.index);
   const std::uint64_t time_before = std::exchange(time_ms_, std::max(time_ms_, entry.time_ms()));
-  tables_.topics.set_time(time_ms_);
+  if (const auto* const noted = entry.retain();
+      noted != nullptr && noted->time_note && logged_leaps() != nullptr && !applying_->done) {
+    tables_.leaps.apply(*noted->time_note, time_before, time_ms_);
+  }
+  tables_.topics.set_time(time_ms_, leaps());
   if (!applying_->events && !applying_->done) { applying_->done = apply_at_once(entry, applying_->past); }
   if (applying_->events ? !applying_->events->resume(looks) : !follow_up(looks)) {
     applied_index_ = index_before;
@@ -211,9 +215,10 @@ void StateMachine::change_senders(const wire::TopicChange& asked, wire::TopicCha
 }
 
 wire::Outcome StateMachine::change(const wire::TokenChange& asked) {
-  if (!asked.is_revocation()) { return change_making_room(tables_.tokens, asked, time_ms_, level()); }
+  const std::uint64_t lead_ms = tables_.leaps.lead_ms(time_ms_);
+  if (!asked.is_revocation()) { return change_making_room(tables_.tokens, asked, time_ms_, level(), lead_ms); }
   if (level() < wire::Level::guarded_rows) { remove_ended_revocations(tables_.revocations, asked.asked_ms); }
-  return change_revocations(tables_.revocations, asked);
+  return change_revocations(tables_.revocations, asked, lead_ms == 0 ? UINT64_MAX : time_ms_ - lead_ms);
 }
 
 wire::Outcome StateMachine::change(const wire::GroupChange& asked) {
@@ -336,6 +341,7 @@ void StateMachine::note_removal() {
 // --- retention. A floor holds from the moment its entry is applied; memory follows in small steps.
 
 void StateMachine::retain(const wire::RetainEntry& entry) {
+  if (entry.time_note) { return; }
   if (level() >= wire::Level::guarded_rows && entry.idle_as_of_ms != 0) { return remove_rows(tables_, entry); }
   const bool has_packs = level() >= wire::Level::packs;
   for (const auto& floor : entry.floors) {

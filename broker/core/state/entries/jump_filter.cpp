@@ -4,10 +4,11 @@
 #include <cstdlib>
 #include <utility>
 
-#include "broker/core/ports/ports.hpp"
-
 namespace weir::broker {
 namespace {
+
+/// The start of 2025, before any log.
+constexpr std::uint64_t kPastMs = 1'735'689'600'000;
 
 [[nodiscard]] std::int64_t ms_between(std::uint64_t from_ms, std::uint64_t to_ms) {
   return static_cast<std::int64_t>(to_ms) - static_cast<std::int64_t>(from_ms);
@@ -19,7 +20,7 @@ namespace {
 
 /// The clock was behind a time that has passed for certain, and the jump has brought it nearer to that.
 [[nodiscard]] bool is_correction(std::uint64_t wall_ms, std::int64_t jump_ms, std::uint64_t log_ms) {
-  const std::int64_t ahead_ms = ms_between(std::max(log_ms, kEarliestWallMs), wall_ms);
+  const std::int64_t ahead_ms = ms_between(std::max(log_ms, kPastMs), wall_ms);
   return jump_ms > 0 && std::abs(ahead_ms) < std::abs(ahead_ms - jump_ms);
 }
 

@@ -1,6 +1,9 @@
 #include "broker/core/state/entries/log_time.hpp"
 
 #include <algorithm>
+#include <iterator>
+
+#include "broker/core/state/tables/leap_table.hpp"
 
 namespace weir::broker {
 namespace {
@@ -12,23 +15,37 @@ constexpr std::uint64_t kStampLifeUs = 600'000'000;
 /// after two.
 constexpr std::uint64_t kSlowMillisecondUs = 2'000;
 
+/// The log time at which the first doubt begins; UINT64_MAX if there is none.
+[[nodiscard]] std::uint64_t doubted_from_ms(const LeapTable& leaps) {
+  const auto first =
+      std::ranges::find_if(leaps.rows(), [](const auto& row) { return row.second.doubted_until_ms != 0; });
+  return first == leaps.rows().end() ? UINT64_MAX : first->first - first->second.ms;
+}
+
 }  // namespace
 
 void LogTime::watch(const Clock& clock) {
-  const JumpFilter::Sample sample{
-      .wall_ms = clock.wall_ms(), .steady_us = clock.steady_us(), .uptime_us = clock.uptime_us()};
-  own_clock_.add(sample, latest_ms_);
-  const std::uint64_t clocks_ms = median(sample.wall_ms, sample.steady_us);
-  const std::uint64_t now_ms = std::max(clocks_ms, slowest(sample.steady_us));
-  leaps_.add({.uptime_ms = sample.uptime_us / 1000, .now_ms = now_ms, .clocks_ms = clocks_ms});
+  own_clock_.add({.wall_ms = clock.wall_ms(), .steady_us = clock.steady_us(), .uptime_us = clock.uptime_us()},
+                 latest_ms_);
+  sample(clock);
+  const std::uint64_t clocks_ms = sampled_.clocks_ms;
+  const std::uint64_t now_ms = sampled_.now_ms;
   // A follower knows only two clocks. If the leader's is behind, so is their median, and nothing is wrong here.
-  const std::uint64_t own_ms = own_clock_.filtered(sample.wall_ms, sample.steady_us);
+  const std::uint64_t own_ms = own_clock_ms(clock);
   const std::uint64_t ahead_ms = now_ms - std::min(now_ms, std::max(clocks_ms, own_ms));
   has_known_time_ = has_known_time_ || clocks_ms != 0;
   status_ = {.jump_ms = own_clock_.held_ms(),
              .follows_in_ms = own_clock_.follows_in_ms(),
              .log_ahead_ms = has_known_time_ && ahead_ms > kClockStepMsMax ? ahead_ms : 0,
              .is_unset = !has_known_time_};
+}
+
+void LogTime::sample(const Clock& clock) {
+  const std::uint64_t steady_us = clock.steady_us();
+  const std::uint64_t clocks_ms = median(clock.wall_ms(), steady_us);
+  sampled_ = {
+      .uptime_ms = clock.uptime_us() / 1000, .now_ms = std::max(clocks_ms, slowest(steady_us)), .clocks_ms = clocks_ms};
+  leaps_.add(sampled_);
 }
 
 void LogTime::observe(raft::NodeId peer, std::uint64_t wall_ms, std::uint64_t steady_us) {
@@ -39,6 +56,14 @@ void LogTime::at_least(std::uint64_t time_ms, std::uint64_t steady_us) {
   if (time_ms <= latest_ms_) { return; }
   slow_from_ = Stamp{.wall_ms = time_ms, .steady_us = steady_us};
   latest_ms_ = time_ms;
+}
+
+void LogTime::applied(std::uint64_t time_ms, const LeapTable* leaps, const Clock& clock) {
+  at_least(time_ms, clock.steady_us());
+  if (time_ms != applied_.time_ms) { applied_ = {.time_ms = time_ms, .uptime_ms = clock.uptime_us() / 1000}; }
+  logged_ = leaps;
+  // What the log only doubts, this node may have seen leap. It must still know that if it settles the doubt.
+  if (leaps != nullptr) { leaps_.logged_to(std::min(time_ms, doubted_from_ms(*leaps))); }
 }
 
 std::uint64_t LogTime::next(std::uint64_t own_wall_ms, std::uint64_t steady_us) {
@@ -72,6 +97,63 @@ std::optional<std::uint64_t> LogTime::cluster_ms(const Clock& clock) const {
   const std::uint64_t lower_ms = known[(known.size() - 1) / 2];
   const std::uint64_t upper_ms = known[known.size() / 2];
   return slowest(steady_us) > lower_ms + ((upper_ms - lower_ms) / 2) ? upper_ms : lower_ms;
+}
+
+std::optional<wire::RetainEntry> LogTime::leap_entry(raft::Term term, const Clock& clock) {
+  const Anchor& anchor = term == proposed_in_ && proposed_.time_ms >= applied_.time_ms ? proposed_ : applied_;
+  if (gap_since(anchor, clock) == 0) { return std::nullopt; }
+  sample(clock);  // a peer's message may have moved the median since the last tick
+  const wire::TimeNote note = leap_since(anchor, clock);
+  if (note == wire::TimeNote{}) { return std::nullopt; }
+  wire::RetainEntry entry;
+  entry.time_ms = next(clock.wall_ms(), clock.steady_us());
+  entry.time_note = note;
+  return entry;
+}
+
+void LogTime::proposed(raft::Term term, const Clock& clock) {
+  if (term == proposed_in_ && latest_ms_ == proposed_.time_ms) { return; }
+  proposed_in_ = term;
+  proposed_ = {.time_ms = latest_ms_, .uptime_ms = clock.uptime_us() / 1000};
+}
+
+std::uint64_t LogTime::gap_since(const Anchor& anchor, const Clock& clock) const {
+  if (logged_ == nullptr || anchor.time_ms == 0) { return 0; }
+  const std::uint64_t expected_ms = anchor.time_ms + ((clock.uptime_us() / 1000) - anchor.uptime_ms);
+  const std::uint64_t now_ms = now(latest_ms_, clock);
+  return now_ms > expected_ms + kClockStepMsMax ? now_ms - expected_ms : 0;
+}
+
+/// What this node has not seen leap lies before its start. After the grace, that is believed.
+wire::TimeNote LogTime::leap_since(const Anchor& anchor, const Clock& clock) const {
+  const std::uint64_t gap_ms = gap_since(anchor, clock);
+  wire::TimeNote note{.leap_ms = std::min(gap_ms, leaps_.seen_after(anchor.time_ms))};
+  if (gap_ms > note.leap_ms + kClockStepMsMax && leaps_.grace_left_ms() > 0) {
+    note.doubt_ms = gap_ms - note.leap_ms;
+    note.doubted_until_ms = now(latest_ms_, clock) + leaps_.grace_left_ms();
+  }
+  return note;
+}
+
+std::optional<wire::TimeNote> LogTime::settlement() const {
+  const auto until_ms = logged_ == nullptr ? std::nullopt : logged_->doubted_until_ms();
+  if (!until_ms || sampled_.now_ms < *until_ms || leaps_.grace_left_ms() > 0 || status_.is_unset) {
+    return std::nullopt;
+  }
+  const std::uint64_t seen_ms = leaps_.seen_after(doubted_from_ms(*logged_));
+  return wire::TimeNote{.lead_ms = std::max(leaps_.lead_ms(), seen_ms), .settles = true};
+}
+
+std::vector<TimeLeap> LogTime::leaps() const {
+  std::vector<TimeLeap> leaps = leaps_.all();
+  if (logged_ == nullptr) { return leaps; }
+  // A leap that the log does not have yet must not age those that it has.
+  std::uint64_t now_ms = std::max(sampled_.now_ms, applied_.time_ms);
+  const std::uint64_t expected_ms =
+      applied_.time_ms + sampled_.uptime_ms - std::min(sampled_.uptime_ms, applied_.uptime_ms);
+  now_ms -= std::min(now_ms - std::min(now_ms, expected_ms), leaps_.seen_after(applied_.time_ms));
+  std::ranges::copy(logged_->as_of(now_ms), std::back_inserter(leaps));
+  return leaps;
 }
 
 std::uint64_t LogTime::slowest(std::uint64_t steady_us) const {

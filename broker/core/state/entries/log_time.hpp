@@ -12,8 +12,11 @@
 #include "broker/core/state/entries/jump_filter.hpp"
 #include "broker/core/state/entries/time_leaps.hpp"
 #include "raft/types.hpp"
+#include "wire/retain_entry.hpp"
 
 namespace weir::broker {
+
+class LeapTable;
 
 /// Log time is the median of the members' wall clocks, each without its jumps. A peer's clock is known from its last
 /// message, and advanced from there by this node's steady clock. Log time never goes back: while it is ahead of that
@@ -30,6 +33,8 @@ class LogTime {
   void leader_is(raft::NodeId leader) { leader_ = leader; }
   /// The log has an entry with this time, so no later entry may have an earlier one.
   void at_least(std::uint64_t time_ms, std::uint64_t steady_us);
+  /// The log is applied up to this time. `leaps` is its table, which outlives this; null below Level::guarded_rows.
+  void applied(std::uint64_t time_ms, const LeapTable* leaps, const Clock& clock);
 
   /// The time for the next entry, in ms since 1970; never goes back.
   [[nodiscard]] std::uint64_t next(std::uint64_t own_wall_ms, std::uint64_t steady_us);
@@ -43,8 +48,19 @@ class LogTime {
   /// back. Empty if this node knows no clock but its own.
   [[nodiscard]] std::optional<std::uint64_t> cluster_ms(const Clock& clock) const;
 
+  // --- what the leader of a term writes into the log
+  /// The entry that must precede the next one, if log time has advanced by more than this node has seen pass.
+  [[nodiscard]] std::optional<wire::RetainEntry> leap_entry(raft::Term term, const Clock& clock);
+  /// The log has all leaps up to the latest time that was given to an entry.
+  void proposed(raft::Term term, const Clock& clock);
+  /// How far log time has leapt since the last entry that is applied.
+  [[nodiscard]] wire::TimeNote unapplied(const Clock& clock) const { return leap_since(applied_, clock); }
+  /// Empty unless the log has doubts, and both their grace and that of this node are over.
+  [[nodiscard]] std::optional<wire::TimeNote> settlement() const;
+
   // Both are as of the last watch().
-  [[nodiscard]] std::vector<TimeLeap> leaps() const { return leaps_.all(); }
+  /// Those in the log, and those that only this node knows.
+  [[nodiscard]] std::vector<TimeLeap> leaps() const;
   [[nodiscard]] const ClockStatus& status() const { return status_; }
 
  private:
@@ -54,6 +70,16 @@ class LogTime {
     std::uint64_t steady_us = 0;
   };
 
+  /// A time in the log, and this node's uptime when it learned of that.
+  struct Anchor {
+    std::uint64_t time_ms = 0;
+    std::uint64_t uptime_ms = 0;
+  };
+
+  void sample(const Clock& clock);
+  /// The log time since then that this node has not seen pass; 0 if that is little, or no leader can note it.
+  [[nodiscard]] std::uint64_t gap_since(const Anchor& anchor, const Clock& clock) const;
+  [[nodiscard]] wire::TimeNote leap_since(const Anchor& anchor, const Clock& clock) const;
   /// What a peer's clock shows now; empty if it was not heard of lately.
   [[nodiscard]] static std::optional<std::uint64_t> advanced(const Stamp& stamp, std::uint64_t steady_us);
   /// Those that are known and set, ascending.
@@ -70,6 +96,11 @@ class LogTime {
   std::uint64_t latest_ms_ = 0;     ///< of all entries that this node has stamped or applied
   std::optional<Stamp> slow_from_;  ///< the last of these times that came from the clocks or from another leader
   TimeLeaps leaps_;
+  TimeLeaps::Sample sampled_;
+  const LeapTable* logged_ = nullptr;
+  Anchor applied_;
+  Anchor proposed_;
+  raft::Term proposed_in_;  ///< what was proposed in an earlier term may be lost
   ClockStatus status_;
 };
 

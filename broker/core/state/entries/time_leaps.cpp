@@ -1,18 +1,11 @@
 #include "broker/core/state/entries/time_leaps.hpp"
 
 #include <algorithm>
-#include <cstddef>
 #include <utility>
 
 #include "broker/core/state/entries/jump_filter.hpp"
 
 namespace weir::broker {
-namespace {
-
-/// Of more leaps, the smallest is forgotten.
-constexpr std::size_t kLeapsSeenMax = 64;
-
-}  // namespace
 
 std::uint64_t age_in_log_time(std::uint64_t age_ms, std::span<const TimeLeap> leaps) {
   std::uint64_t sum_ms = age_ms;
@@ -27,7 +20,10 @@ void TimeLeaps::add(const Sample& sample) {
   const Sample last = std::exchange(last_, sample).value_or(sample);
   const std::uint64_t expected_ms = last.now_ms + (sample.uptime_ms - last.uptime_ms);
   if (sample.now_ms > expected_ms + kClockStepMsMax) {
-    remember({.ms = sample.now_ms - expected_ms, .uptime_ms = sample.uptime_ms});
+    remember({.ms = sample.now_ms - expected_ms,
+              .uptime_ms = sample.uptime_ms,
+              .to_ms = sample.now_ms,
+              .is_for_log = is_logging_});
   }
   const bool is_ahead = sample.now_ms > sample.clocks_ms + kClockStepMsMax;
   ahead_since_ms_ = is_ahead ? std::optional(ahead_since_ms_.value_or(sample.uptime_ms)) : std::nullopt;
@@ -35,7 +31,7 @@ void TimeLeaps::add(const Sample& sample) {
 
 void TimeLeaps::remember(const Seen& leap) {
   seen_.push_back(leap);
-  if (seen_.size() > kLeapsSeenMax) { seen_.erase(std::ranges::min_element(seen_, {}, &Seen::ms)); }
+  if (seen_.size() > kLeapsMax) { seen_.erase(std::ranges::min_element(seen_, {}, &Seen::ms)); }
 }
 
 std::vector<TimeLeap> TimeLeaps::all() const {
@@ -45,13 +41,30 @@ std::vector<TimeLeap> TimeLeaps::all() const {
   leaps.reserve(seen_.size());
   for (const Seen& leap : seen_) { leaps.push_back({.ms = leap.ms, .ago_ms = now.uptime_ms - leap.uptime_ms}); }
   // Log time that is ahead of the clocks has leapt, perhaps before this node started.
-  if (ahead_since_ms_) {
-    leaps.push_back({.ms = now.now_ms - now.clocks_ms, .ago_ms = now.uptime_ms - *ahead_since_ms_});
-  }
+  if (ahead_since_ms_) { leaps.push_back({.ms = lead_ms(), .ago_ms = now.uptime_ms - *ahead_since_ms_}); }
   // Nothing tells how far the clock of this start, or of an earlier one, has carried log time.
-  const std::uint64_t running_ms = now.uptime_ms - started_ms_;
-  if (running_ms < grace_ms_) { leaps.push_back({.ms = UINT64_MAX, .ago_ms = running_ms}); }
+  if (grace_left_ms() > 0) { leaps.push_back({.ms = UINT64_MAX, .ago_ms = grace_ms_ - grace_left_ms()}); }
   return leaps;
+}
+
+void TimeLeaps::logged_to(std::uint64_t time_ms) {
+  is_logging_ = true;
+  std::erase_if(seen_, [time_ms](const Seen& leap) { return leap.is_for_log && leap.to_ms <= time_ms; });
+}
+
+std::uint64_t TimeLeaps::seen_after(std::uint64_t time_ms) const {
+  std::uint64_t sum_ms = 0;
+  for (const Seen& leap : seen_) { sum_ms += leap.to_ms > time_ms ? leap.ms : 0; }
+  return sum_ms;
+}
+
+std::uint64_t TimeLeaps::lead_ms() const {
+  return last_ && ahead_since_ms_ ? last_->now_ms - last_->clocks_ms : 0;
+}
+
+std::uint64_t TimeLeaps::grace_left_ms() const {
+  const std::uint64_t running_ms = last_ ? last_->uptime_ms - started_ms_ : 0;
+  return running_ms < grace_ms_ ? grace_ms_ - running_ms : 0;
 }
 
 }  // namespace weir::broker

@@ -327,10 +327,12 @@ wire::EventResult IdSearch::original(const IdMatch& match) const {
 raft::Index IdSearch::first_remembered(std::string_view topic, std::uint64_t now_ms) const {
   const wire::Setting dedup = state_.topics().dedup(topic);
   if (dedup.kind == wire::Setting::Kind::off) { return kNoEntry; }
-  if (dedup.kind != wire::Setting::Kind::value || now_ms <= dedup.value) { return state_.first_needed(); }
+  if (dedup.kind != wire::Setting::Kind::value) { return state_.first_needed(); }
+  const std::uint64_t window_ms = age_in_log_time(dedup.value, state_.tables().leaps.as_of(now_ms));
+  if (now_ms <= window_ms) { return state_.first_needed(); }
   // Log time never falls along the log: up to the last event before the window everything is older than the window.
   const EventIndex& events = state_.events();
-  const auto before = events.index_of(events.first_at(now_ms - dedup.value).prev());
+  const auto before = events.index_of(events.first_at(now_ms - window_ms).prev());
   return before ? std::max(state_.first_needed(), before->next()) : state_.first_needed();
 }
 
@@ -353,7 +355,7 @@ bool IdSearch::is_kept(const PackedId& packed) const {
   const Topics& topics = state_.topics();
   const auto is_retained = [&](std::string_view name, Offset offset) {
     const auto topic = topics.find_as_of(packed.row.log_index, name);
-    return topic && topics[*topic].rule().knows_event(offset, packed.row.time_ms, state_.time_ms());
+    return topic && topics[*topic].rule().knows_event(offset, packed.row.time_ms, state_.time_ms(), state_.leaps());
   };
   if (packed.row.log_index < state_.first_index()) { return false; }
   switch (packed.kind) {
@@ -398,7 +400,7 @@ bool IdSearch::is_above_floor(const IdMatch& match, TopicId topic) const {
 
 /// The window includes its last moment: an id of time t is known until t + window.
 bool IdSearch::is_in_window(std::uint64_t time_ms, TopicId topic) const {
-  return time_ms >= state_.topics()[topic].rule().ids_from(state_.time_ms());
+  return time_ms >= state_.topics()[topic].rule().ids_from(state_.time_ms(), state_.leaps());
 }
 
 /// A batch that stored nothing, because all its events were duplicates, is remembered for as long as anything before it
@@ -414,7 +416,8 @@ bool IdSearch::is_batch_kept(const IdMatch& match) const {
     if (!given) { continue; }
     stored_any = true;
     const auto topic = state_.topics().find_as_of(match.entry->index, topic_of(events, i));
-    if (topic && state_.topics()[*topic].rule().knows_event(given->offset, given->time_ms, state_.time_ms())) {
+    if (topic &&
+        state_.topics()[*topic].rule().knows_event(given->offset, given->time_ms, state_.time_ms(), state_.leaps())) {
       return true;
     }
   }

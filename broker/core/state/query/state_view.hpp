@@ -9,6 +9,7 @@
 #include <optional>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "broker/core/state/tables/built_history.hpp"
 #include "broker/core/state/tables/tables.hpp"
@@ -52,6 +53,13 @@ class StateView {
   [[nodiscard]] wire::Level level() const { return tables_.levels.level(); }
   [[nodiscard]] std::optional<raft::Index> level_since(wire::Level level) const { return tables_.levels.since(level); }
 
+  /// Null while the level is too low for the log to have them.
+  [[nodiscard]] const LeapTable* logged_leaps() const {
+    return level() >= wire::Level::guarded_rows ? &tables_.leaps : nullptr;
+  }
+  /// For what apply ends by age.
+  [[nodiscard]] std::vector<TimeLeap> leaps() const { return tables_.leaps.as_of(time_ms_); }
+
   /// Whether all members agree on the entry of each loss, so that a cursor can name one.
   [[nodiscard]] bool dates_losses() const { return level() >= wire::Level::dated_losses; }
 
@@ -71,7 +79,10 @@ class StateView {
   /// Where the next cut begins.
   [[nodiscard]] raft::Index first_uncut() const { return std::max(first_index_, packs().packed_to().next()); }
   [[nodiscard]] Horizon horizon() const {
-    return {.time_ms = time_ms_, .claims_before = ids().claims_before(), .claims_before_ms = ids().claims_before_ms()};
+    return {.time_ms = time_ms_,
+            .claims_before = ids().claims_before(),
+            .claims_before_ms = ids().claims_before_ms(),
+            .leaps = leaps()};
   }
   /// Whether something of this entry is retained. Such an entry is never hollow.
   [[nodiscard]] bool retains(raft::Index index) const {

@@ -8,7 +8,7 @@
 //
 // WSTM holds the small tables, whole. It has version 5, version 6 from feature level 2 on, version 7 once there is a
 // token, and version 8 while a group has dead letters or events that were given back or handed out alone, an id is
-// claimed with a lease, or a topic has settings for senders. Levels 5 to 7 have versions 9 to 11.
+// claimed with a lease, or a topic has settings for senders. Levels 5 to 8 have versions 9 to 12.
 // Older versions can be read: 1 has no settings, 1 and 2 have no groups, 1 to 3 have no ids that outlive their events.
 //
 //     16 applied index u64      24 log time u64, ms         32 last position u64
@@ -105,6 +105,9 @@
 //     each topic, each earlier rule and each of the KeyTimers is a row of wire/state.fbs, behind its size u32
 //     the tables that came with this version are a count u32 and so many such rows
 //
+// Version 12 adds the section of the LeapTable. In a job whose source has + 128, the leaps of its Horizon follow that:
+// a count u32, then so many {ms u64, ago u64}.
+//
 // A reader refuses later versions and left-over bytes.
 #pragma once
 
@@ -132,7 +135,8 @@ inline constexpr std::uint16_t kVersionWithDeliveries = 8;
 inline constexpr std::uint16_t kVersionWithPacks = 9;
 inline constexpr std::uint16_t kVersionOfLevel6 = 10;
 inline constexpr std::uint16_t kVersionOfLevel7 = 11;
-inline constexpr std::uint16_t kStateVersion = kVersionOfLevel7;  ///< the newest that can be read
+inline constexpr std::uint16_t kVersionOfLevel8 = 12;
+inline constexpr std::uint16_t kStateVersion = kVersionOfLevel8;  ///< the newest that can be read
 inline constexpr std::uint16_t kDeltaVersion = 5;
 
 /// The size of what both kinds begin with.

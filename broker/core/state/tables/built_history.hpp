@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 
+#include "broker/core/state/entries/time_leaps.hpp"
 #include "broker/core/state/saving/row_saving.hpp"
 #include "broker/core/state/tables/pack_table.hpp"
 #include "storage/ids/id_run.hpp"
@@ -19,6 +20,7 @@ struct Horizon {
   std::uint64_t time_ms = 0;
   raft::Index claims_before;
   std::uint64_t claims_before_ms = 0;
+  std::vector<TimeLeap> leaps = {};
 };
 
 /// What has ordered a pack: a cut of the log, or a merge of packs.

@@ -74,8 +74,10 @@ void remove_ended_revocations(Revocations& table, std::uint64_t now_ms) {
   }
 }
 
-wire::Outcome change_revocations(Revocations& table, const wire::TokenChange& asked) {
-  if (table.rows().size() >= wire::kRevocationsMax) { remove_ended_revocations(table, asked.asked_ms); }
+wire::Outcome change_revocations(Revocations& table, const wire::TokenChange& asked, std::uint64_t trusted_ms) {
+  if (table.rows().size() >= wire::kRevocationsMax) {
+    remove_ended_revocations(table, std::min(asked.asked_ms, trusted_ms));
+  }
   const Revocation* const known = table.find(asked.subject);
   const bool is_in_force = known != nullptr && known->until_ms > asked.asked_ms;
   if (asked.action == wire::TokenAction::lift) {

@@ -64,7 +64,8 @@ using Revocations = IndexedTable<std::string, Revocation, RevocationIndex>;
 /// A few of them, those that ended first.
 void remove_ended_revocations(Revocations& table, std::uint64_t now_ms);
 /// Requires TokenChange::is_revocation(). A second revocation of a subject never weakens the first. In a full table,
-/// those that have ended make room.
-wire::Outcome change_revocations(Revocations& table, const wire::TokenChange& asked);
+/// those make room that have ended by the time of the change, and by `trusted_ms`.
+wire::Outcome change_revocations(Revocations& table, const wire::TokenChange& asked,
+                                 std::uint64_t trusted_ms = UINT64_MAX);
 
 }  // namespace weir::broker

@@ -244,6 +244,7 @@ constexpr auto kSectionsByTag = [] {
 }  // namespace
 
 std::uint16_t version_for(const Tables& tables) {
+  if (tables.levels.level() >= wire::Level::guarded_rows) { return kVersionOfLevel8; }
   if (tables.levels.level() >= wire::Level::revocations) { return kVersionOfLevel7; }
   if (tables.levels.level() >= wire::Level::saved_state_10) { return kVersionOfLevel6; }
   if (tables.levels.level() >= wire::Level::packs) { return kVersionWithPacks; }

@@ -6,6 +6,7 @@
 #include "broker/core/state/tables/ids/known_ids.hpp"
 #include "broker/core/state/tables/ids/leased_ids.hpp"
 #include "broker/core/state/tables/kafka/kafka_state.hpp"
+#include "broker/core/state/tables/leap_table.hpp"
 #include "broker/core/state/tables/level_raises.hpp"
 #include "broker/core/state/tables/pack_table.hpp"
 #include "broker/core/state/tables/revocations.hpp"

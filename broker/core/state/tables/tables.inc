@@ -35,3 +35,4 @@ WEIR_TABLE(StagedIds, staged_ids, table<&Tables::staged_ids>(kVersionOfLevel7, 3
 WEIR_TABLE(DeletedKeys, deleted_keys, table<&Tables::deleted_keys>(kVersionOfLevel7, 36), kDeletedKeysLifecycle)
 WEIR_TABLE(HeaderSizes, header_sizes, table<&Tables::header_sizes>(kVersionOfLevel7, 37), kHeaderSizesLifecycle)
 WEIR_TABLE(ErasedKeys, erased_keys, table<&Tables::erased_keys>(kVersionOfLevel7, 38), kErasedKeysLifecycle)
+WEIR_TABLE(LeapTable, leaps, table<&Tables::leaps>(kVersionOfLevel8, 39), kUnaffected)

@@ -12,9 +12,9 @@ constexpr std::size_t kRuleRecordBytes = (5 * sizeof(std::uint64_t)) + 1;
 
 }  // namespace
 
-std::uint64_t TopicRule::ids_from(std::uint64_t now_ms) const {
+std::uint64_t TopicRule::ids_from(std::uint64_t now_ms, std::span<const TimeLeap> leaps) const {
   if (dedup.kind != wire::Setting::Kind::value && dedup.kind != wire::Setting::Kind::off) { return ids_from_ms; }
-  return std::max(ids_from_ms, now_ms - std::min(now_ms, dedup.value));
+  return std::max(ids_from_ms, now_ms - std::min(now_ms, age_in_log_time(dedup.value, leaps)));
 }
 
 void RuleHistory::keep(std::uint64_t oldest, std::uint64_t newest) {

@@ -5,10 +5,12 @@
 
 #include <cstdint>
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "broker/core/state/entries/time_leaps.hpp"
 #include "broker/core/state/saving/state_image.hpp"
 #include "raft/entry.hpp"
 #include "values/number.hpp"
@@ -29,12 +31,13 @@ struct TopicRule {
   friend bool operator==(const TopicRule&, const TopicRule&) = default;
 
   /// At log time `now_ms`, ids from before this time are forgotten.
-  [[nodiscard]] std::uint64_t ids_from(std::uint64_t now_ms) const;
+  [[nodiscard]] std::uint64_t ids_from(std::uint64_t now_ms, std::span<const TimeLeap> leaps) const;
   /// The ids of events below this offset are gone, whatever their window.
   [[nodiscard]] Offset first_id_offset() const { return Offset{first_offset.value - outlived}; }
   /// Whether an event that was stored at `stored_ms` is retained, or is removed and still recognises its retry.
-  [[nodiscard]] bool knows_event(Offset offset, std::uint64_t stored_ms, std::uint64_t now_ms) const {
-    return offset >= first_offset || (offset >= first_id_offset() && stored_ms >= ids_from(now_ms));
+  [[nodiscard]] bool knows_event(Offset offset, std::uint64_t stored_ms, std::uint64_t now_ms,
+                                 std::span<const TimeLeap> leaps) const {
+    return offset >= first_offset || (offset >= first_id_offset() && stored_ms >= ids_from(now_ms, leaps));
   }
 };
 

@@ -340,7 +340,9 @@ void Topics::amend(TopicId topic, const wire::TopicSettings& own, Presence prese
   }
   unlist_end(topic, amended);
   count_settings(amended, ~std::uint64_t{0});
-  if (settings.dedup_ms != amended.settings.dedup_ms) { amended.ids_from_ms = amended.rule().ids_from(when.time_ms); }
+  if (settings.dedup_ms != amended.settings.dedup_ms) {
+    amended.ids_from_ms = amended.rule().ids_from(when.time_ms, leaps_);
+  }
   // A round that was surveyed before may still be on its way into the log, unless no topic was ever compacted.
   if (settings.compact == true && amended.settings.compact != true && has_holes_) {
     amended.dates.compacted_after = std::max(amended.dates.compacted_after, when.packed_to);

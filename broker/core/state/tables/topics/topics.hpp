@@ -167,8 +167,11 @@ class Topics {
     std::uint64_t time_ms = 0;  ///< 0 below Level::packs, where a longer window brings ids back
     Position packed_to = {};    ///< PackTable::last_position
   };
-  /// The log time of the entry that is being applied.
-  void set_time(std::uint64_t time_ms) { time_ms_ = time_ms; }
+  /// The log time of the entry that is being applied, and the leaps before it.
+  void set_time(std::uint64_t time_ms, std::vector<TimeLeap> leaps = {}) {
+    time_ms_ = time_ms;
+    leaps_ = std::move(leaps);
+  }
   void set_level(wire::Level level) { level_ = level; }
   /// This entry has raised the level to Level::expiry.
   void allow_expiry(raft::Index index) { rows_from_ = index; }
@@ -301,6 +304,7 @@ class Topics {
   BlockSet<Timed> expired_;
   raft::Index rows_from_{kNumberLimit};
   std::uint64_t time_ms_ = 0;
+  std::vector<TimeLeap> leaps_;
   wire::Level level_ = wire::Level::first;
   std::vector<TopicId> touched_;
   EventIndex events_;

@@ -1,0 +1,34 @@
+#include "broker/core/writing/time_proposals.hpp"
+
+#include <cstdint>
+
+namespace weir::broker {
+namespace {
+
+/// A start doubts all time since the last entry, and a long doubt holds delayed events back. While some wait, the log
+/// therefore gets an entry at least so often.
+constexpr std::uint64_t kSilenceMsMax = 600'000;
+
+}  // namespace
+
+/// What a later tick finds again is proposed again, so refusals need no handling.
+void TimeProposals::tick() {
+  if (!replica_.leads() || state_.applied_index() < proposed_) { return; }
+  if (state_.logged_leaps() == nullptr || !replica_.is_in_own_term(state_.applied_index())) { return; }
+  // A doubt can wait for the next entry. A leap cannot: after a restart, it would age the events like a downtime.
+  const bool has_leapt = state_.last_position() != Position{} && log_time_.unapplied(clock_).leap_ms != 0;
+  if (has_leapt && !replica_.propose_leap()) { return; }
+  wire::RetainEntry entry;
+  entry.time_note = due_note();
+  if (!entry.time_note) { return; }
+  entry.time_ms = log_time_.next(clock_.wall_ms(), clock_.steady_us());
+  proposed_ = replica_.propose(raft::Command::retain, wire::encode(entry)).value_or(raft::Index{});
+}
+
+std::optional<wire::TimeNote> TimeProposals::due_note() const {
+  if (const auto settlement = log_time_.settlement()) { return settlement; }
+  const bool is_silent = log_time_.now(state_.time_ms(), clock_) > state_.time_ms() + kSilenceMsMax;
+  return is_silent && !state_.schedule().rows().empty() ? std::optional(wire::TimeNote{}) : std::nullopt;
+}
+
+}  // namespace weir::broker
