@@ -39,7 +39,7 @@ std::string jump_warning(const ClockStatus& clock) {
   if (clock.jump_ms == 0) { return {}; }
   return "this node's clock has jumped ahead by " + values::show_rough_age(clock.jump_ms) +
          ": log time ignores that for another " + values::show_rough_age(clock.follows_in_ms) +
-         "; correct the clock, or if it is right, wait or restart the node";
+         "; correct the clock, or if it is right, wait";
 }
 
 std::string log_ahead_warning(const ClockStatus& clock) {

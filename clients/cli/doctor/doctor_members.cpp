@@ -145,7 +145,7 @@ std::string complain_of_log_time(const MemberExam& member) {
   const auto span = [](double seconds) { return values::show_rough_age(static_cast<std::uint64_t>(seconds * 1000)); };
   if (const double jump_s = metric(member, "weir_clock_jump_seconds").value_or(0); jump_s > 0) {
     return "has a clock that has jumped ahead by " + span(jump_s) +
-           ", which log time ignores for now; if the clock is right, wait or restart the node";
+           ", which log time ignores for now; if the clock is right, wait";
   }
   const double ahead_s = metric(member, "weir_log_time_ahead_seconds").value_or(0);
   if (ahead_s <= 0) { return {}; }
