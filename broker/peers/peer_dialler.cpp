@@ -268,6 +268,7 @@ void PeerDialler::write_next() {
   admit_bulk();
   if (queue_.empty()) { return; }
   std::vector<asio::const_buffer> buffers;
+  buffers.reserve(queue_.front().frame.parts.size());
   std::size_t bytes = 0;
   while (writing_ < queue_.size()) {
     const wire::EncodedFrame& frame = queue_[writing_].frame;

@@ -83,22 +83,15 @@ void PeerPort::flush_after_turn() {
 
 void PeerPort::flush() {
   flush_is_due = false;
-  struct Parcel {
-    std::shared_ptr<PeerDialler> dialler;
-    std::vector<OutboundMessage> messages;
-  };
-  std::vector<Parcel> parcels;
+  const bool is_one_strand = io == core;
   for (auto& [id, outlet] : outlets) {
-    if (!outlet.outbox.empty()) { parcels.push_back({outlet.dialler, std::exchange(outlet.outbox, {})}); }
-  }
-  if (parcels.empty()) { return; }
-  auto deliver = [parcels = std::move(parcels)] {
-    for (const Parcel& parcel : parcels) { parcel.dialler->send(parcel.messages); }
-  };
-  if (io == core) {
-    deliver();
-  } else {
-    asio::post(io, std::move(deliver));
+    if (outlet.outbox.empty()) { continue; }
+    if (is_one_strand) {
+      outlet.dialler->send(std::exchange(outlet.outbox, {}));
+    } else {
+      asio::post(io,
+                 [dialler = outlet.dialler, messages = std::exchange(outlet.outbox, {})] { dialler->send(messages); });
+    }
   }
 }
 

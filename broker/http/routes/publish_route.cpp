@@ -115,16 +115,15 @@ Answer store_publish(std::shared_ptr<Connection> connection, SharedRequest reque
   if (!outcome) { co_return to_response(outcome.error()); }
   thread->metrics().publish_took(std::chrono::duration_cast<std::chrono::microseconds>(Clock::now() - began));
   // The first publish to a new node may have waited for the cluster to be founded, so read the epoch afterwards.
-  auto after = status;
-  if (status->epoch.empty()) { after = co_await thread->status(); }
+  if (status->epoch.empty()) { status = co_await thread->status(); }
   Response response;
   if (publish.ids.size() < kLongAnswerEvents) {
-    response = publish_response(publish, *outcome, after->epoch);
+    response = publish_response(publish, *outcome, status->epoch);
   } else {
-    auto write = [&] { return publish_response(publish, *outcome, after->epoch); };
+    auto write = [&] { return publish_response(publish, *outcome, status->epoch); };
     response = co_await offload<Response>(*thread, std::move(write));
   }
-  add_write_headers(response, *after);
+  add_write_headers(response, *status);
   co_return response;
 }
 
@@ -158,7 +157,8 @@ Answer publish_route(std::shared_ptr<Connection> connection, SharedRequest reque
   }
   if (!publish) { co_return to_response(publish.error()); }
   const bool wants_200 = publish->wants_200;
-  Response response = co_await store_publish(connection, request, *std::move(publish), status, began);
+  Response response =
+      co_await store_publish(std::move(connection), std::move(request), *std::move(publish), std::move(status), began);
   if (wants_200 && (response.status == 201 || response.status == 202)) { response.status = 200; }
   co_return response;
 }
