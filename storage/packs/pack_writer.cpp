@@ -33,14 +33,15 @@ PackWriter::PackWriter(PackName name, Append append, int zstd_level)
 
 PackWriter::Done PackWriter::add(const Event& event) {
   WEIR_CHECK(!have_events_ended_);
+  const bool is_same_topic = !slices_.empty() && slices_.back().first == event.topic;
   if (!slices_.empty()) {
     const auto& [topic, slice] = slices_.back();
-    WEIR_CHECK(topic == event.topic ? slice.precedes(event) : topic < event.topic, topic, event.offset);
+    WEIR_CHECK(is_same_topic ? slice.precedes(event) : topic < event.topic, topic, event.offset);
   }
   if (is_full_for(event_block_, text_bytes(event), kEventBlockBytes)) {
     if (auto ended = end_event_block(); !ended) { return ended; }
   }
-  if (slices_.empty() || slices_.back().first != event.topic) {
+  if (slices_.empty() || !is_same_topic) {
     slices_.emplace_back(event.topic, Slice{.first_row = event_block_.row_count()});
   }
   const auto bound = timestamp_bound(event);

@@ -10,6 +10,7 @@
 #include "broker/core/history/shelf/pack_keys.hpp"
 #include "broker/core/state/entries/decoded_entry.hpp"
 #include "broker/core/state/saving/checkpoint_frames.hpp"
+#include "storage/prefetch.hpp"
 #include "values/partition_name.hpp"
 #include "wire/publish_columns.hpp"
 
@@ -19,6 +20,10 @@ namespace {
 constexpr std::size_t kStretchReadBytes = std::size_t{4} << 20U;
 /// The least that the log takes for an entry or an id, besides the bodies.
 constexpr std::uint64_t kLoggedBytesMin = 16;
+/// Bodies are prefetched so many events ahead, by cache lines. The processor finds the rest of a long one by itself.
+constexpr std::uint32_t kBodiesAhead = 4;
+constexpr std::size_t kPrefetchStride = 64;
+constexpr std::size_t kPrefetchedBytesMax = 512;
 
 /// What apply made of one entry.
 struct EntryEffect {
@@ -170,6 +175,18 @@ class EntryEvents {
            id.hash == hash_of_batch(events_.request(id.place.ordinal).request_id);
   }
 
+  /// Nothing has read the bodies since the whole entry was verified, so they have left the processor's cache.
+  [[nodiscard]] wire::Hash128 content_digest_of(std::uint32_t ordinal) {
+    const std::string_view ahead = columns_.body.at(std::min(ordinal + kBodiesAhead, columns_.event_count() - 1));
+    for (std::size_t at = 0; at < std::min(ahead.size(), kPrefetchedBytesMax); at += kPrefetchStride) {
+      storage::prefetch_line(&ahead[at]);
+    }
+    digested_.key = columns_.key.at(ordinal);
+    digested_.content_type = columns_.content_type.at(ordinal);
+    digested_.body = columns_.body.at(ordinal);
+    return wire::normal_content_digest(digested_);
+  }
+
   void add_id(std::uint32_t ordinal, storage::IdHash hash) {
     storage::packs::Id id{.topic = columns_.topic.at(ordinal),
                           .source = columns_.source.at(ordinal),
@@ -181,9 +198,7 @@ class EntryEvents {
                           .time_ms = effect_.row->time_ms,
                           .request_number = events_.number_of(events_.request_of(ordinal))};
     if (!content_.rules().keeps(id)) { return; }
-    id.content_digest = held(wire::normal_content_digest({.key = columns_.key.at(ordinal),
-                                                          .content_type = columns_.content_type.at(ordinal),
-                                                          .body = columns_.body.at(ordinal)}));
+    id.content_digest = held(content_digest_of(ordinal));
     content_.add_kept(id, key_of(hash));
   }
 
@@ -216,6 +231,7 @@ class EntryEvents {
   const EntryEffect& effect_;
   PackContent& content_;
   std::vector<BatchResults::Stored> places_;  ///< by ordinal
+  wire::EventView digested_;
   std::uint32_t next_header_ = 0;
   std::string headers_;            ///< of the last event, encoded
   std::string_view held_headers_;  ///< the same; neighbours with equal headers share them
