@@ -24,6 +24,8 @@ struct Floor {
   friend bool operator==(const Floor&, const Floor&) = default;
 };
 /// What the leader knows of log time. Both spans end with the entry's time: first the doubted one, then the leap.
+/// A note without a span that does not settle has the lag in `lead_ms`: how far the leader's clock is ahead of log
+/// time.
 struct TimeNote {
   std::uint64_t leap_ms = 0;           ///< so much log time has not passed
   std::uint64_t doubt_ms = 0;          ///< so much lies across a start, and may not have passed

@@ -160,13 +160,14 @@ void WrongClocks::age_as_usual() {
   if (!script_.run_until(is_gone, kDeletionUsMax)) { fail("right clocks do not delete an event on time"); }
 }
 
-/// All clocks turn out to be behind. Log time follows their correction, and then every node forgets that it saw one.
+/// All clocks turn out to be behind. Before or after log time follows their correction, every node forgets it.
 void WrongClocks::correct_and_restart() {
   const std::string id = next_id();
   if (!script_.ask(script_.leader(), id, id).starts_with("stored")) { return fail("the last event is not stored"); }
   for (const auto& node : script_.world.nodes) { node->clock().set_glitch(kWrongMonthMs); }
   const std::uint64_t leapt_ms = model().time_ms() + (kWrongMonthMs / 2);
-  static_cast<void>(script_.run_until([&] { return model().time_ms() > leapt_ms; }, kGraceUsMax + kSecond));
+  const std::uint64_t running_us = dice_.chance(1, 2) ? kGraceUsMax + kSecond : 2 * kSecond;
+  static_cast<void>(script_.run_until([&] { return model().time_ms() > leapt_ms; }, running_us));
   for (const auto& node : script_.world.nodes) { node->crash(); }
   for (const auto& node : script_.world.nodes) { node->start(); }
   const auto is_gone = [this] { return model().events().back().removed_by.has_value(); };

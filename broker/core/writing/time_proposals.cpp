@@ -1,5 +1,6 @@
 #include "broker/core/writing/time_proposals.hpp"
 
+#include <algorithm>
 #include <cstdint>
 
 namespace weir::broker {
@@ -28,7 +29,11 @@ void TimeProposals::tick() {
 std::optional<wire::TimeNote> TimeProposals::due_note() const {
   if (const auto settlement = log_time_.settlement()) { return settlement; }
   const bool is_silent = log_time_.now(state_.time_ms(), clock_) > state_.time_ms() + kSilenceMsMax;
-  return is_silent && !state_.schedule().rows().empty() ? std::optional(wire::TimeNote{}) : std::nullopt;
+  const std::uint64_t lag_ms = state_.last_position() == Position{} ? 0 : log_time_.lag_ms(clock_);
+  const std::uint64_t noted_ms = state_.tables().leaps.lag_ms();
+  const bool has_changed = std::max(lag_ms, noted_ms) - std::min(lag_ms, noted_ms) > kClockStepMsMax;
+  if (!has_changed && (!is_silent || state_.schedule().rows().empty())) { return std::nullopt; }
+  return wire::TimeNote{.lead_ms = lag_ms};
 }
 
 }  // namespace weir::broker

@@ -245,6 +245,31 @@ TEST_F(ClockJumps, ThatWereFollowedAreRememberedAfterARestart) {
   EXPECT_EQ(bodies(), "");
 }
 
+TEST_F(ClockJumps, ThatWereHeldBackAreRememberedAfterRestarts) {
+  publish("a");
+  alone.clock.wall += kDayMs;
+  alone.pass_ms(1'000);
+  start_at(alone.clock.wall - kDayMs);
+  alone.pass_ms(1'000);
+  start_at(alone.clock.wall + kDayMs);
+  alone.pass_ms(kHoldMs + 3'000);
+  EXPECT_EQ(bodies(), "a");
+  alone.pass_ms(kKeptMs - kHoldMs);
+  EXPECT_EQ(bodies(), "");
+}
+
+TEST_F(ClockJumps, ThatWereTakenBackLeaveALaterDowntimeItsAge) {
+  alone.pass_ms(kHoldMs);
+  publish("a");
+  alone.clock.wall += kDayMs;
+  alone.pass_ms(1'000);
+  alone.clock.wall -= kDayMs;
+  alone.pass_ms(1'000);
+  start_at(alone.clock.wall + kDayMs);
+  alone.pass_ms(kHoldMs + 3'000);
+  EXPECT_EQ(bodies(), "");
+}
+
 TEST_F(ClockJumps, AtAStartEndNoIdThoughItIsPacked) {
   give_ids_a_window(kKeptMs);
   EXPECT_TRUE(stores("a"));

@@ -124,15 +124,24 @@ std::uint64_t LogTime::gap_since(const Anchor& anchor, const Clock& clock) const
   return now_ms > expected_ms + kClockStepMsMax ? now_ms - expected_ms : 0;
 }
 
-/// What this node has not seen leap lies before its start. After the grace, that is believed.
+/// What no leader has seen leap or lag lies before this node's start. After the grace, that is believed.
 wire::TimeNote LogTime::leap_since(const Anchor& anchor, const Clock& clock) const {
   const std::uint64_t gap_ms = gap_since(anchor, clock);
-  wire::TimeNote note{.leap_ms = std::min(gap_ms, leaps_.seen_after(anchor.time_ms))};
+  if (gap_ms == 0) { return {}; }
+  wire::TimeNote note{.leap_ms = std::min(gap_ms, leaps_.seen_after(anchor.time_ms) + logged_->lag_ms())};
   if (gap_ms > note.leap_ms + kClockStepMsMax && leaps_.grace_left_ms() > 0) {
     note.doubt_ms = gap_ms - note.leap_ms;
     note.doubted_until_ms = now(latest_ms_, clock) + leaps_.grace_left_ms();
   }
   return note;
+}
+
+/// A clock that this node has just started with refutes no lag.
+std::uint64_t LogTime::lag_ms(const Clock& clock) const {
+  const std::uint64_t wall_ms = std::min(clock.wall_ms(), kNumberLimit - 1);
+  const std::uint64_t ahead_ms = wall_ms - std::min(wall_ms, now(latest_ms_, clock));
+  const std::uint64_t kept_ms = logged_ != nullptr && leaps_.grace_left_ms() > 0 ? logged_->lag_ms() : 0;
+  return std::max(ahead_ms > kClockStepMsMax ? ahead_ms : 0, kept_ms);
 }
 
 std::optional<wire::TimeNote> LogTime::settlement() const {
@@ -151,7 +160,11 @@ std::vector<TimeLeap> LogTime::leaps() const {
   std::uint64_t now_ms = std::max(sampled_.now_ms, applied_.time_ms);
   const std::uint64_t expected_ms =
       applied_.time_ms + sampled_.uptime_ms - std::min(sampled_.uptime_ms, applied_.uptime_ms);
-  now_ms -= std::min(now_ms - std::min(now_ms, expected_ms), leaps_.seen_after(applied_.time_ms));
+  const std::uint64_t gap_ms = now_ms - std::min(now_ms, expected_ms);
+  const std::uint64_t seen_ms = std::min(gap_ms, leaps_.seen_after(applied_.time_ms));
+  const std::uint64_t lagged_ms = std::min(gap_ms - seen_ms, logged_->lag_ms());
+  if (lagged_ms > kClockStepMsMax) { leaps.push_back({.ms = lagged_ms}); }
+  now_ms -= seen_ms + lagged_ms;
   std::ranges::copy(logged_->as_of(now_ms), std::back_inserter(leaps));
   return leaps;
 }

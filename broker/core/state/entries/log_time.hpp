@@ -55,6 +55,9 @@ class LogTime {
   void proposed(raft::Term term, const Clock& clock);
   /// How far log time has leapt since the last entry that is applied.
   [[nodiscard]] wire::TimeNote unapplied(const Clock& clock) const { return leap_since(applied_, clock); }
+  /// By how much log time is behind this node's clock, jumps included. If the clock is right, events get times that are
+  /// too early, and a restart would make the step to the right time look like a downtime.
+  [[nodiscard]] std::uint64_t lag_ms(const Clock& clock) const;
   /// Empty unless the log has doubts, and both their grace and that of this node are over.
   [[nodiscard]] std::optional<wire::TimeNote> settlement() const;
 

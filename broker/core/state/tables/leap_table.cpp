@@ -6,6 +6,15 @@
 #include "broker/core/state/saving/schema_row.hpp"
 
 namespace weir::broker {
+namespace {
+
+constexpr std::uint64_t kLagKey = 1;
+
+[[nodiscard]] auto without_lag(const LeapTable::Rows& rows) {
+  return std::ranges::subrange(rows.upper_bound(kLagKey), rows.end());
+}
+
+}  // namespace
 
 void LeapRow::compared(ImageWriter& image, std::uint64_t to_ms) const {
   for (const std::uint64_t each : {to_ms, ms, doubted_until_ms}) { image.number(each); }
@@ -31,6 +40,18 @@ void LeapTable::apply(const wire::TimeNote& note, std::uint64_t from_ms, std::ui
   const std::uint64_t doubt_ms = std::min(note.doubt_ms, to_ms - from_ms - leap_ms);
   add(to_ms - leap_ms, {.ms = doubt_ms, .doubted_until_ms = note.doubted_until_ms});
   add(to_ms, {.ms = leap_ms});
+  const bool states_lag = note.leap_ms == 0 && note.doubt_ms == 0 && !note.settles;
+  set_lag(states_lag ? note.lead_ms : lag_ms() - std::min(lag_ms(), leap_ms));
+}
+
+void LeapTable::set_lag(std::uint64_t ms) {
+  if (lag_ms() != 0) { erase(kLagKey); }
+  add(kLagKey, {.ms = ms});
+}
+
+std::uint64_t LeapTable::lag_ms() const {
+  const LeapRow* const row = find(kLagKey);
+  return row == nullptr ? 0 : row->ms;
 }
 
 void LeapTable::add(std::uint64_t to_ms, LeapRow row) {
@@ -57,7 +78,7 @@ std::vector<TimeLeap> LeapTable::as_of(std::uint64_t now_ms) const {
   std::vector<TimeLeap> leaps;
   leaps.reserve(rows().size());
   std::uint64_t later_ms = 0;
-  for (const auto& [to_ms, row] : std::views::reverse(rows())) {
+  for (const auto& [to_ms, row] : std::views::reverse(without_lag(rows()))) {
     leaps.push_back({.ms = row.ms, .ago_ms = now_ms - std::min(now_ms, to_ms + later_ms)});
     later_ms += row.ms;
   }
@@ -68,7 +89,7 @@ std::vector<TimeLeap> LeapTable::as_of(std::uint64_t now_ms) const {
 std::uint64_t LeapTable::lead_ms(std::uint64_t now_ms) const {
   std::uint64_t lead_ms = 0;
   std::uint64_t at_ms = 0;
-  for (const auto& [to_ms, row] : rows()) {
+  for (const auto& [to_ms, row] : without_lag(rows())) {
     lead_ms -= std::min(lead_ms, to_ms - row.ms - at_ms);
     lead_ms += row.ms;
     at_ms = to_ms;

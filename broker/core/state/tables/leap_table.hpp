@@ -22,7 +22,7 @@ struct LeapRow {
   std::uint64_t restore(ImageReader& image);
 };
 
-/// Holds at most kLeapsMax rows, which do not overlap.
+/// Holds at most kLeapsMax rows, which do not overlap. The lag is a row that ends before any log.
 class LeapTable : public SavedTable<std::uint64_t, LeapRow> {
  public:
   /// The entry with this note has moved log time from `from_ms` to `to_ms`.
@@ -32,11 +32,14 @@ class LeapTable : public SavedTable<std::uint64_t, LeapRow> {
   [[nodiscard]] std::vector<TimeLeap> as_of(std::uint64_t now_ms) const;
   /// The most by which log time can be ahead of right clocks.
   [[nodiscard]] std::uint64_t lead_ms(std::uint64_t now_ms) const;
+  /// By how much a leader has last found log time behind its clock. So much of the next gap is a leap.
+  [[nodiscard]] std::uint64_t lag_ms() const;
   /// When the doubts can be settled; empty if there are none.
   [[nodiscard]] std::optional<std::uint64_t> doubted_until_ms() const;
 
  private:
   void add(std::uint64_t to_ms, LeapRow row);
+  void set_lag(std::uint64_t ms);
   void settle(std::uint64_t lead_ms);
 };
 
