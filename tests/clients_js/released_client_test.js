@@ -76,7 +76,8 @@ async function checkClient(t, release) {
     const [{cursor}] = await untilCaughtUp(released, "shop/**", "earliest");
     await released.request("PATCH", `/v1/topics/${encodeURI(topic)}`, {body: {retention: {count: 1}}});
     await released.publish(topic, "last");
-    await waitUntil(async () => (await all(current, topic)).length === 1, "retention removes events");
+    const overtaken = (error) => (error.code === "gap" ? [] : Promise.reject(error));
+    await waitUntil(async () => (await all(current, topic).catch(overtaken)).length === 1, "retention removes events");
     const gap = await all(released, "shop/**", {from: `after:${cursor}`}).catch((error) => error);
     assert.equal(gap.code, "gap");
     const rest = await all(released, "shop/**", {from: `after:${gap.problem.cursor}`});
