@@ -67,7 +67,7 @@ class Slips(CommandCase):
                 self.assertEqual(refused.status, 400, (path, body))
                 self.assertIn(remedy, refused.json()["detail"], path)
         self.assertEqual(self.weir_json("topic", "rm", "kept", "--dry-run")[0]["events"], 2)
-        self.assertEqual(self.broker.client.request("DELETE", "/v1/topics/kept", "{}").status // 100, 2)
+        self.assertEqual(self.broker.client.request("POST", "/v1/cluster/verify", "{}").status, 200)
 
     def test_a_dry_run_of_an_age_counts_only_the_older_events(self):
         def lost():
