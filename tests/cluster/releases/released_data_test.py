@@ -90,6 +90,11 @@ class FirstRelease(OneBroker):
         self.start(98)
         self.check_everything()
 
+    def test_everything_in_it_is_there_while_a_rollback_is_possible(self):
+        self.broker.extra += ["--hold-level", "7"]
+        self.start(98)
+        self.check_everything(believes_clock=True)
+
     def test_everything_in_it_is_there_once_it_is_packed(self):
         self.start(98)
         served = {topic: self.broker.client.read_all(topic) for topic in OFFSETS}
@@ -107,7 +112,8 @@ class FirstRelease(OneBroker):
         self.assertTrue({topic: self.broker.client.read_all(topic) for topic in OFFSETS} == served)
         self.assertEqual(self.ask("POST", "/v1/events/paid?id=p-0&key=k0", {"n": 0}, 200)["offset"], 0)
 
-    def check_everything(self):
+    def check_everything(self, believes_clock=False):
+        wait_until(lambda: self.broker.status()["level"] > 1, 10, "alone, it goes on to the newest level")
         topics = self.broker.client.get("/v1/topics").json()["topics"]
         self.assertEqual({t["topic"]: (t["first_offset"], t["next_offset"]) for t in topics}, OFFSETS)
         self.assertEqual(
@@ -119,7 +125,8 @@ class FirstRelease(OneBroker):
             known = self.ask("POST", f"/v1/events/paid?id=p-{n}&key=k{n}", {"n": n}, 200)
             self.assertEqual((known["offset"], known["duplicate"]), (n, True), "ids outlive their events")
         self.ask("POST", "/v1/events/paid?id=p-0", {"n": 7}, 422)
-        self.ask("PUT", "/v1/ids/readings?id=claimed", None, 201)  # it was claimed for 12 hours, which are over
+        # It was claimed for 12 hours, which are over. From level 8 on, that counts only after the grace of this start.
+        self.ask("PUT", "/v1/ids/readings?id=claimed", None, 201 if believes_clock else 200)
         self.ask("POST", "/v1/events/readings?id=claimed", 1, 409)
         batch = {
             "publish": [{"topic": "invoices", "id": "i-1", "data": {"n": 1}}],
@@ -128,8 +135,6 @@ class FirstRelease(OneBroker):
         self.ask("POST", "/v1/batch", batch, 200, Idempotency_Key='"batch-1"')
         group = self.broker.client.get("/v1/groups/workers").json()
         self.assertEqual(group["cursor"], self.cursor(13))
-
-        wait_until(lambda: self.broker.status()["level"] > 1, 10, "alone, it goes on to the newest level")
         self.assertEqual(self.ask("POST", "/v1/events/gone", 2, 201)["offset"], 1, "a removed topic keeps its count")
 
     def cursor(self, position):
