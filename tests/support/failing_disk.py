@@ -68,6 +68,7 @@ class Content:
             self.cached[number] = self.cached[number][: max(size - number * PAGE, 0)].ljust(PAGE, b"\0")
             self.dirty.add(number)
         self.size = size
+        self.has_failed_flush &= size > 0  # a file that is written anew relies on no page that was dropped
 
     def flush(self, numbers):
         self.durable.update((number, self.cached[number]) for number in numbers)

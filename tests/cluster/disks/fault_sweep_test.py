@@ -36,6 +36,9 @@ class FaultSweep(unittest.TestCase):
     def test_a_flush_that_finds_no_room_is_not_repeated(self):
         self.check("two-flushes", "fdatasync", "begun.mdb", 4, "ENOSPC")
 
+    def test_a_pack_whose_file_can_be_neither_flushed_nor_removed_is_written_anew(self):
+        self.check("one-flush", "fsync", "pack.new", 1, "EIO", OUTAGE, 3)
+
     def test_a_failed_flush_of_a_received_snapshot_loses_nothing(self):
         last = self.sweep.calls_of("snapshot-receiver")["fsync", "segment.mdb"]
         self.check("snapshot-receiver", "fsync", "segment.mdb", last, "EIO")
