@@ -258,6 +258,18 @@ TEST_F(ClockJumps, ThatWereHeldBackAreRememberedAfterRestarts) {
   EXPECT_EQ(bodies(), "");
 }
 
+TEST_F(ClockJumps, ThatWereFollowedAtOnceByAnIdleNodeAreRememberedAfterARestart) {
+  publish("a");
+  start_at(kTodayMs - kDayMs);
+  alone.pass_ms(1'000);
+  alone.clock.wall = kTodayMs + (kDayMs / 2);
+  alone.pass_ms(1'000);
+  EXPECT_EQ(status().jump_ms, 0U);
+  alone.restart();
+  alone.pass_ms(kHoldMs + 3'000);
+  EXPECT_EQ(bodies(), "a");
+}
+
 TEST_F(ClockJumps, ThatWereTakenBackLeaveALaterDowntimeItsAge) {
   alone.pass_ms(kHoldMs);
   publish("a");
