@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
 namespace weir::broker {
 namespace {
@@ -26,12 +27,14 @@ void TimeProposals::tick() {
   proposed_ = replica_.propose(raft::Command::retain, wire::encode(entry)).value_or(raft::Index{});
 }
 
-std::optional<wire::TimeNote> TimeProposals::due_note() const {
+std::optional<wire::TimeNote> TimeProposals::due_note() {
   if (const auto settlement = log_time_.settlement()) { return settlement; }
   const bool is_silent = log_time_.now(state_.time_ms(), clock_) > state_.time_ms() + kSilenceMsMax;
   const std::uint64_t lag_ms = state_.last_position() == Position{} ? 0 : log_time_.lag_ms(clock_);
   const std::uint64_t noted_ms = state_.tables().leaps.lag_ms();
-  const bool has_changed = std::max(lag_ms, noted_ms) - std::min(lag_ms, noted_ms) > kClockStepMsMax;
+  const bool differs = std::max(lag_ms, noted_ms) - std::min(lag_ms, noted_ms) > kClockStepMsMax;
+  // After a suspension, the other members' clocks seem to be behind until their next message.
+  const bool has_changed = std::exchange(lag_differed_, differs) && differs;
   if (!has_changed && (!is_silent || state_.schedule().rows().empty())) { return std::nullopt; }
   return wire::TimeNote{.lead_ms = lag_ms};
 }

@@ -20,13 +20,14 @@ class TimeProposals : public Task {
   void reset() override { proposed_ = {}; }
 
  private:
-  [[nodiscard]] std::optional<wire::TimeNote> due_note() const;
+  [[nodiscard]] std::optional<wire::TimeNote> due_note();
 
   const StateView& state_;
   Replica& replica_;
   LogTime& log_time_;
   const Clock& clock_;
-  raft::Index proposed_;  ///< the next entry is proposed once this one is applied
+  raft::Index proposed_;       ///< the next entry is proposed once this one is applied
+  bool lag_differed_ = false;  ///< from the log's, at the last tick
 };
 
 }  // namespace weir::broker
