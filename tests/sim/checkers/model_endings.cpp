@@ -110,6 +110,8 @@ void Model::forget(std::uint32_t number) {
 std::string Model::ending_left() const {
   for (const auto& [name, topic] : topics_) {
     if (!topic.timers.empty()) { return "a key of " + name + " gets no tombstone for its ttl"; }
+    // An event whose time a leap has skipped waits for the clocks, and keeps its topic alive.
+    if (schedule_.has_skipped(name, ids_.leaps())) { continue; }
     if (expire_ms(name, topic) != 0) { return "topic " + name + " does not expire"; }
     if (topic.may_be_forgotten()) { return "topic " + name + " is not forgotten"; }
   }

@@ -127,6 +127,9 @@ void Model::apply(const wire::TopicEntry& entry) {
       if (is_closed(change.topic)) { topics_.at(change.topic).erased_keys.insert(change.key); }
     } else if (change.action == wire::TopicAction::put) {
       if (change.partitions != 0 && change.partitions < partition_count(change.topic)) { continue; }
+      // Only an event brings an expired topic back with its own `expire`. A PUT creates it with the settings it names.
+      const auto gone = topics_.find(change.topic);
+      if (gone != topics_.end() && gone->second.is_removed) { gone->second.expire_ms.reset(); }
       Topic& topic = open_topic(change.topic);
       if (change.partitions != 0) { topic.partitions = change.partitions; }
       if (change.settings.expire_ms) { topic.expire_ms = change.settings.expire_ms; }

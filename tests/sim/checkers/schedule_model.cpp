@@ -91,6 +91,11 @@ const ModelDelayed* ScheduleModel::overdue(std::uint64_t time_ms, const LeapMode
   return found == waiting_.end() ? nullptr : found->second;
 }
 
+bool ScheduleModel::has_skipped(const std::string& topic, const LeapModel& leaps) const {
+  return std::ranges::any_of(
+      waiting_, [&](const auto& row) { return row.second->topic == topic && leaps.skips(row.second->due_ms); });
+}
+
 void ScheduleModel::check(const std::string& name, const broker::LocalState& state) const {
   const std::uint64_t index = state.applied_index().value;
   if (state.is_applying() || index >= counts_.size() || state.schedule().size() == counts_[index]) { return; }

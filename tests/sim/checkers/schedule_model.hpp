@@ -65,6 +65,7 @@ class ScheduleModel {
   }
   /// A waiting event that is due by this log time, and not at one that was skipped; null if there is none.
   [[nodiscard]] const ModelDelayed* overdue(std::uint64_t time_ms, const LeapModel& leaps) const;
+  [[nodiscard]] bool has_skipped(const std::string& topic, const LeapModel& leaps) const;
   /// All that were ever scheduled, oldest first.
   [[nodiscard]] const std::deque<ModelDelayed>& all() const { return all_; }
   /// A member has as many delayed events as the model had after the same entry.
