@@ -166,7 +166,7 @@ void WrongClocks::correct_and_restart() {
   if (!script_.ask(script_.leader(), id, id).starts_with("stored")) { return fail("the last event is not stored"); }
   for (const auto& node : script_.world.nodes) { node->clock().set_glitch(kWrongMonthMs); }
   const std::uint64_t leapt_ms = model().time_ms() + (kWrongMonthMs / 2);
-  const std::uint64_t running_us = dice_.chance(1, 2) ? kGraceUsMax + kSecond : 2 * kSecond;
+  const std::uint64_t running_us = dice_.chance(1, 2) ? kGraceUsMax + kSecond : 4 * kSecond;
   static_cast<void>(script_.run_until([&] { return model().time_ms() > leapt_ms; }, running_us));
   for (const auto& node : script_.world.nodes) { node->crash(); }
   for (const auto& node : script_.world.nodes) { node->start(); }

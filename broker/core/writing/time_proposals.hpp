@@ -26,8 +26,8 @@ class TimeProposals : public Task {
   Replica& replica_;
   LogTime& log_time_;
   const Clock& clock_;
-  raft::Index proposed_;       ///< the next entry is proposed once this one is applied
-  bool lag_differed_ = false;  ///< from the log's, at the last tick
+  raft::Index proposed_;     ///< the next entry is proposed once this one is applied
+  int differing_ticks_ = 0;  ///< for so long, the lag has not fitted the one in the log
 };
 
 }  // namespace weir::broker

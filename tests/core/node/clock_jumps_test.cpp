@@ -248,9 +248,9 @@ TEST_F(ClockJumps, ThatWereFollowedAreRememberedAfterARestart) {
 TEST_F(ClockJumps, ThatWereHeldBackAreRememberedAfterRestarts) {
   publish("a");
   alone.clock.wall += kDayMs;
-  alone.pass_ms(1'000);
+  alone.pass_ms(2'000);
   start_at(alone.clock.wall - kDayMs);
-  alone.pass_ms(1'000);
+  alone.pass_ms(2'000);
   start_at(alone.clock.wall + kDayMs);
   alone.pass_ms(kHoldMs + 3'000);
   EXPECT_EQ(bodies(), "a");
@@ -274,9 +274,9 @@ TEST_F(ClockJumps, ThatWereTakenBackLeaveALaterDowntimeItsAge) {
   alone.pass_ms(kHoldMs);
   publish("a");
   alone.clock.wall += kDayMs;
-  alone.pass_ms(1'000);
+  alone.pass_ms(2'000);
   alone.clock.wall -= kDayMs;
-  alone.pass_ms(1'000);
+  alone.pass_ms(2'000);
   start_at(alone.clock.wall + kDayMs);
   alone.pass_ms(kHoldMs + 3'000);
   EXPECT_EQ(bodies(), "");
