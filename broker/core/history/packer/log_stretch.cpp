@@ -20,10 +20,9 @@ namespace {
 constexpr std::size_t kStretchReadBytes = std::size_t{4} << 20U;
 /// The least that the log takes for an entry or an id, besides the bodies.
 constexpr std::uint64_t kLoggedBytesMin = 16;
-/// Bodies are prefetched so many events ahead, by cache lines. The processor finds the rest of a long one by itself.
+/// Bodies are prefetched so many events ahead.
 constexpr std::uint32_t kBodiesAhead = 4;
-constexpr std::size_t kPrefetchStride = 64;
-constexpr std::size_t kPrefetchedBytesMax = 512;
+constexpr std::size_t kBodyLinesMax = 8;
 
 /// What apply made of one entry.
 struct EntryEffect {
@@ -178,9 +177,7 @@ class EntryEvents {
   /// Nothing has read the bodies since the whole entry was verified, so they have left the processor's cache.
   [[nodiscard]] wire::Hash128 content_digest_of(std::uint32_t ordinal) {
     const std::string_view ahead = columns_.body.at(std::min(ordinal + kBodiesAhead, columns_.event_count() - 1));
-    for (std::size_t at = 0; at < std::min(ahead.size(), kPrefetchedBytesMax); at += kPrefetchStride) {
-      storage::prefetch_line(&ahead[at]);
-    }
+    storage::prefetch_start(ahead.data(), ahead.size(), kBodyLinesMax);
     digested_.key = columns_.key.at(ordinal);
     digested_.content_type = columns_.content_type.at(ordinal);
     digested_.body = columns_.body.at(ordinal);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -16,20 +15,13 @@
 namespace weir::broker {
 namespace {
 
-constexpr std::size_t kCacheLineBytes = 64;
 /// The texts of a row are prefetched this many rows ahead, and the row itself twice as far.
 constexpr std::size_t kRowsAhead = 8;
-
-/// The processor finds the rest of a long range by itself.
-void prefetch_start(const void* begin, std::size_t size) {
-  for (std::size_t at = 0; at < std::min(size, 4 * kCacheLineBytes); at += kCacheLineBytes) {
-    storage::prefetch_line(static_cast<const char*>(begin) + at);
-  }
-}
+constexpr std::size_t kLinesMax = 4;
 
 void prefetch_texts(const storage::packs::Event& event) {
   storage::prefetch_line(event.id.data());
-  prefetch_start(event.body.data(), event.body.size());
+  storage::prefetch_start(event.body.data(), event.body.size(), kLinesMax);
 }
 
 void prefetch_texts(const storage::packs::Id& id) {
@@ -41,7 +33,7 @@ void prefetch_texts(const storage::packs::Id& id) {
 template <class Row>
 void prefetch_after(const std::vector<const Row*>& rows, std::size_t number) {
   if (number + (2 * kRowsAhead) >= rows.size()) { return; }
-  prefetch_start(rows[number + (2 * kRowsAhead)], sizeof(Row) + kCacheLineBytes - 1);
+  storage::prefetch_start(rows[number + (2 * kRowsAhead)], sizeof(Row) + storage::kCacheLineBytes - 1, kLinesMax);
   prefetch_texts(*rows[number + kRowsAhead]);
 }
 
@@ -58,10 +50,10 @@ template <class Row>
 [[nodiscard]] raft::Bytes joined(const std::vector<std::string>& parts) {
   std::size_t size = 0;
   for (const std::string& part : parts) { size += part.size(); }
-  const auto bytes = std::make_shared<std::string>();
-  bytes->reserve(size);
-  for (const std::string& part : parts) { bytes->append(part); }
-  return {bytes, *bytes};
+  std::string bytes;
+  bytes.reserve(size);
+  for (const std::string& part : parts) { bytes += part; }
+  return raft::Bytes::own(std::move(bytes));
 }
 
 }  // namespace
