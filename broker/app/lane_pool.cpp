@@ -50,8 +50,10 @@ LanePool::LanePool(const char* name, std::size_t threads, Priority priority, con
   while (threads_.size() < threads) {
     threads_.emplace_back([this, name] {
       storage::begin_thread(name);
-      if (priority_ == Priority::low) { static_cast<void>(::setpriority(PRIO_PROCESS, 0, kPoolNice)); }
-      if (priority_ == Priority::low) { keep_freed_memory_of_thread(); }
+      if (priority_ == Priority::low) {
+        static_cast<void>(::setpriority(PRIO_PROCESS, 0, kPoolNice));
+        keep_freed_memory_of_thread();
+      }
       context_.run();
     });
   }
