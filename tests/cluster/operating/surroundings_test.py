@@ -2,6 +2,7 @@
 """What machines do to brokers that are well: clocks that jump, a pause of all members, a slow line between them, and a
 log that nobody takes."""
 
+import contextlib
 import os
 import random
 import socket
@@ -33,7 +34,8 @@ class Scheduling(unittest.TestCase):
             def policies():
                 found = {"main": os.sched_getscheduler(pid)}
                 for task in Path(f"/proc/{pid}/task").iterdir():
-                    found[(task / "comm").read_text().strip()] = os.sched_getscheduler(int(task.name))
+                    with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # the thread has ended
+                        found[(task / "comm").read_text().strip()] = os.sched_getscheduler(int(task.name))
                 return found
 
             wait_until(lambda: wanted.items() <= policies().items(), 10, "each thread has its policy")
