@@ -61,6 +61,11 @@ ConnectionInfo ClientSession::describe(std::string_view protocol, std::uint64_t 
           .queued_bytes = queued_bytes};
 }
 
+void ClientSession::report(Limit limit, std::string_view detail) {
+  const std::string_view by = visitor_.was_admitted() && caller() ? caller()->name : std::string_view();
+  thread_->server().config.limit_log->report(limit, {.from = address_text(address()), .by = by, .detail = detail});
+}
+
 void ClientSession::write(WriteContent content, WriteOptions options, Done done) {
   ++in_flight_;
   if (auto* bytes = std::get_if<raft::Bytes>(&content)) {

@@ -47,6 +47,8 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   [[nodiscard]] Traffic& traffic() { return traffic_; }
   /// `protocol` is a literal. The protocol adds its subscriptions.
   [[nodiscard]] ConnectionInfo describe(std::string_view protocol, std::uint64_t queued_bytes) const;
+  /// Counts and logs that this client has reached a limit.
+  void report(Limit limit, std::string_view detail = {});
 
   /// Authenticates the principal, authorizes the write, takes its quota, and hands it to the lane. Writes reach the log
   /// in the order of the calls; record batches do so even while the leader changes. `done` runs later, and need not

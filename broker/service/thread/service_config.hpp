@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/runtime/histogram.hpp"
+#include "broker/runtime/limit_log.hpp"
 #include "broker/runtime/log.hpp"
 #include "broker/service/access/credentials.hpp"
 #include "broker/service/certificates.hpp"
@@ -21,6 +22,7 @@ struct ServiceConfig {
   std::optional<AdminToken> admin = {};  ///< if there is one, everybody needs a token
   JwtRules jwt = {};                     ///< likewise if it has keys
   const Log* log = nullptr;              ///< for changes that clients make, and by whom; outlives the service
+  std::shared_ptr<LimitLog> limit_log = std::make_shared<LimitLog>(nullptr);  ///< shared with the peer port
   /// Their files have been read, and they belong to the service. Null: clients' connections are not encrypted.
   std::shared_ptr<Certificates> certificates = nullptr;
   /// Reloaded together with `certificates`; its expiry is reported. Null: members do not authenticate.
