@@ -6,6 +6,7 @@
 
 #include "broker/kafka/protocol/frame.hpp"
 #include "broker/kafka/protocol/record_messages.hpp"
+#include "broker/kafka/protocol/transaction_messages.hpp"
 #include "broker/kafka/records/batch_reader.hpp"
 #include "broker/kafka/records/batch_writer.hpp"
 #include "broker/kafka/records/copied_id.hpp"
@@ -26,6 +27,35 @@ std::expected<wire::PublishView, Refusal> stored(const Record& record) {
 
 std::string type_of(std::string_view value, std::optional<std::string_view> declared = {}) {
   return std::string(stored({.value = value, .headers = {{"content-type", declared}}}).value().event(0).content_type);
+}
+
+/// The code as the response to this request has it on the wire.
+int code_sent(const Api& api, std::int16_t version, Error error) {
+  std::string request;
+  append_number(request, api.key);
+  append_number(request, version);
+  request.append(6, '\0');
+  std::string_view frame = request;
+  TxnResponse response{.error = error};
+  const std::string sent = encode_response(take_header(frame).value(), response);
+  return ByteReader(std::string_view(sent).substr(sent.size() - 2)).number<std::int16_t>();
+}
+
+TEST(KafkaErrors, AVersionGetsNoCodeAtWhichItsClientsWouldNotRetryOrAbort) {
+  const auto around = [](const Api& api, std::int16_t first, Error error) {
+    return std::pair(code_sent(api, static_cast<std::int16_t>(first - 1), error), code_sent(api, first, error));
+  };
+  EXPECT_EQ(around(ProduceRequest::kApi, 4, Error::kafka_storage_error), std::pair(6, 56));
+  EXPECT_EQ(around(FetchRequest::kApi, 6, Error::kafka_storage_error), std::pair(6, 56));
+  EXPECT_EQ(around(ListOffsetsRequest::kApi, 5, Error::offset_not_available), std::pair(5, 78));
+  EXPECT_EQ(around(ProduceRequest::kApi, 5, Error::unknown_producer_id), std::pair(45, 59));
+  EXPECT_EQ(around(EndTxnRequest::kApi, 1, Error::unknown_producer_id), std::pair(49, 59));
+  EXPECT_EQ(around(InitProducerIdRequest::kApi, 4, Error::producer_fenced), std::pair(47, 90));
+  EXPECT_EQ(around(EndTxnRequest::kApi, 2, Error::producer_fenced), std::pair(47, 90));
+  EXPECT_EQ(around(TxnOffsetCommitRequest::kApi, 3, Error::producer_fenced), std::pair(47, 47));
+  EXPECT_EQ(around(OffsetCommitRequest::kApi, 8, Error::group_id_not_found), std::pair(22, 22));
+  EXPECT_EQ(around(DeleteGroupsRequest::kApi, 1, Error::group_id_not_found), std::pair(69, 69));
+  EXPECT_EQ(around(ProduceRequest::kApi, 8, Error::invalid_record), std::pair(87, 87));
 }
 
 TEST(KafkaRecords, ARecordComesBackAsItWas) {

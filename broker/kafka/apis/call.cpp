@@ -22,7 +22,7 @@ namespace {
 constexpr std::array<std::string_view, 5> kInternalToKafka{
     "__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata", "__remote_log_metadata"};
 
-[[nodiscard]] Error produce_error(FailureKind kind) {
+[[nodiscard]] Error produce_error(FailureKind kind, Error otherwise) {
   switch (kind) {
     case FailureKind::unauthenticated:
     case FailureKind::forbidden:
@@ -51,7 +51,7 @@ constexpr std::array<std::string_view, 5> kInternalToKafka{
     case FailureKind::outcome_unknown:
       return Error::request_timed_out;
     default:
-      return Error::invalid_record;
+      return otherwise;
   }
 }
 
@@ -84,7 +84,7 @@ constexpr std::array<std::string_view, 5> kInternalToKafka{
     case FailureKind::bad_request:
       return Error::invalid_request;
     default:
-      return failure.is_transient() ? Error::not_controller : produce_error(failure.kind);
+      return failure.is_transient() ? Error::not_controller : produce_error(failure.kind, Error::invalid_request);
   }
 }
 
@@ -161,8 +161,8 @@ Refusal refusal_of(const Written& refused, Asked asked) {
   Failure failure = by_cluster == nullptr ? refused.error() : failure_of(*by_cluster, Retry::unsafe);
   Error error = asked == Asked::group ? group_error(failure.kind) : admin_error(failure);
   if (asked == Asked::produce) {
-    error =
-        (by_cluster == nullptr ? std::nullopt : producer_error(by_cluster->kind)).value_or(produce_error(failure.kind));
+    error = (by_cluster == nullptr ? std::nullopt : producer_error(by_cluster->kind))
+                .value_or(produce_error(failure.kind, Error::invalid_record));
   }
   return {.error = error, .text = std::move(failure.detail)};
 }

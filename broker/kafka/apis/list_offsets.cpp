@@ -20,8 +20,6 @@ namespace {
 constexpr std::chrono::seconds kSeeksWithin{5};
 /// The first version that may ask for ListOffsetsRequest::kLargestTimestamp.
 constexpr int kListWithLargestTimestamp = 7;
-/// The first version whose clients know OFFSET_NOT_AVAILABLE.
-constexpr int kListWithOffsetNotAvailable = 5;
 /// A live producer ends its transaction much sooner. Meanwhile the connection serves nothing else.
 constexpr std::uint32_t kAwaitTransactionsMs = 3000;
 
@@ -69,10 +67,8 @@ asio::awaitable<std::vector<Place>> await_ends(Call call, std::vector<ListOffset
   if (ends.empty()) { co_return places; }
   const std::vector<std::string> unsettled =
       co_await call.gateway().await_transactions(std::move(names), kAwaitTransactionsMs);
-  const Error not_yet =
-      call.version() >= kListWithOffsetNotAvailable ? Error::offset_not_available : Error::leader_not_available;
   for (Place* place : ends) {
-    if (std::ranges::binary_search(unsettled, place->name)) { place->error = not_yet; }
+    if (std::ranges::binary_search(unsettled, place->name)) { place->error = Error::offset_not_available; }
   }
   Places found = co_await look_up(call, std::move(places));
   co_return std::move(found.all);

@@ -22,8 +22,6 @@ constexpr std::size_t kEventsPerRead = 4096;
 constexpr std::size_t kBytesPerRead = std::size_t{1} << 20U;
 /// A reader that is further behind than this takes turns with others.
 constexpr std::uint64_t kCaughtUpEvents = 1024;
-/// The first version of Fetch whose clients know KAFKA_STORAGE_ERROR.
-constexpr int kFetchWithStorageError = 6;
 
 /// How many events are likely to fill `bytes`. Those beyond are read twice; but with one too few, another read follows.
 [[nodiscard]] std::size_t events_for(std::size_t bytes, std::size_t record_bytes) {
@@ -51,10 +49,9 @@ Pattern pattern_of(const std::string& partition) {
   return Pattern::partition(topic, number);
 }
 
-Error read_error(const Call& call, ReadError error) {
+Error read_error(ReadError error) {
   const bool is_of_storage = error == ReadError::mending || error == ReadError::bucket_unavailable;
-  return is_of_storage && call.version() >= kFetchWithStorageError ? Error::kafka_storage_error
-                                                                   : Error::not_leader_or_follower;
+  return is_of_storage ? Error::kafka_storage_error : Error::not_leader_or_follower;
 }
 
 PartitionRead::PartitionRead(Call call, std::string partition, Offset from, std::string& records)
@@ -93,7 +90,7 @@ asio::awaitable<Error> PartitionRead::start() {
   const From from(FromOffset{cursor_.next});
   const ReadTurns::Place turn = co_await ReadTurns::take(call_.thread().turns(), ReadTurn::start);
   const auto start = co_await call_.gateway().start_read(selector, from);
-  if (!start) { co_return read_error(call_, ReadError::mending); }
+  if (!start) { co_return read_error(ReadError::mending); }
   if (cursor_.next < start->first_offset) { co_return Error::offset_out_of_range; }
   cursor_.selector = selector;
   cursor_.state = start->state;
@@ -110,7 +107,7 @@ asio::awaitable<Error> PartitionRead::read_some(Offset end, Limits limits) {
   const ReadLimits wanted{.events_max = size.events, .bytes_max = size.bytes};
   const auto batch = co_await result_of(call_.gateway(), &Gateway::read, cursor_.selector, cursor_.state, wanted,
                                         call_.thread().executor());
-  if (!batch) { co_return read_error(call_, batch.error()); }
+  if (!batch) { co_return read_error(batch.error()); }
   // Other fetches have grown meanwhile, and taken of the room that this one began with.
   const Room room = call_.connection->room();
   const std::size_t before = records_.size();

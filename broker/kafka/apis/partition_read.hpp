@@ -13,7 +13,7 @@ namespace weir::broker::kafka {
 /// `partition`: values::partition_name.
 [[nodiscard]] Pattern pattern_of(const std::string& partition);
 /// Codes that clients retry. Never REQUEST_TIMED_OUT, at which Java's `poll` throws.
-[[nodiscard]] Error read_error(const Call& call, ReadError error);
+[[nodiscard]] Error read_error(ReadError error);
 
 class PartitionRead {
  public:

@@ -23,24 +23,18 @@ namespace {
   return begins ? Error::concurrent_transactions : Error::coordinator_load_in_progress;
 }
 
-/// Clients that know PRODUCER_FENCED take the older code for one that they can recover from (KIP-588).
-[[nodiscard]] Error fenced(wire::KafkaAction action, int version) {
-  const int first_version = action == wire::KafkaAction::init_transactions ? 4 : 2;
-  const bool knows_it = action != wire::KafkaAction::stage_offsets && version >= first_version;
-  return knows_it ? Error::producer_fenced : Error::invalid_producer_epoch;
-}
-
-[[nodiscard]] Error transaction_error(wire::RefusalKind kind, wire::KafkaAction action, int version) {
+[[nodiscard]] Error transaction_error(wire::RefusalKind kind, wire::KafkaAction action) {
   switch (kind) {
     case wire::RefusalKind::old_epoch:
-      return fenced(action, version);
+      return Error::producer_fenced;
     case wire::RefusalKind::no_transactional_id:
       return Error::invalid_producer_id_mapping;
     case wire::RefusalKind::no_transaction:
       return Error::invalid_txn_state;
     case wire::RefusalKind::id_reuse:
     case wire::RefusalKind::topic_closed:
-      return Error::transaction_abortable;
+      // TRANSACTION_ABORTABLE needs EndTxn 4. This is the one older code at which both Java and librdkafka abort.
+      return Error::unknown_producer_id;
     case wire::RefusalKind::transaction_busy:
     case wire::RefusalKind::maybe_late:
       return retry_here(action);
@@ -62,14 +56,14 @@ namespace {
   }
 }
 
-[[nodiscard]] Changed transaction_outcome(Written written, wire::KafkaAction action, int version) {
+[[nodiscard]] Changed transaction_outcome(Written written, wire::KafkaAction action) {
   if (!written) {
     const bool is_forbidden = written.error().kind == FailureKind::forbidden;
     return refused(is_forbidden ? Error::transactional_id_authorization_failed : Error::coordinator_not_available,
                    std::move(written.error().detail));
   }
   if (const auto* const by_cluster = std::get_if<wire::Refused>(&*written)) {
-    return refused(transaction_error(by_cluster->kind, action, version), by_cluster->detail);
+    return refused(transaction_error(by_cluster->kind, action), by_cluster->detail);
   }
   return *std::move(written);
 }
@@ -173,7 +167,7 @@ asio::awaitable<Changed> change_transaction(Call call, TransactionalProducer pro
     }
   }
   if (written) { stamps.answered(ticket, *written); }
-  co_return transaction_outcome(std::move(written), change.action, call.version());
+  co_return transaction_outcome(std::move(written), change.action);
 }
 
 Served init_transactions(Call call, InitProducerIdRequest request) {
@@ -185,8 +179,7 @@ Served init_transactions(Call call, InitProducerIdRequest request) {
   }
   WriteRequest init(*std::move(change));
   Written written = co_await write_request(call, std::move(init));
-  if (const Changed changed =
-          transaction_outcome(std::move(written), wire::KafkaAction::init_transactions, call.version())) {
+  if (const Changed changed = transaction_outcome(std::move(written), wire::KafkaAction::init_transactions)) {
     const auto& given = std::get<wire::KafkaChanged>(*changed);
     response.producer_id = static_cast<std::int64_t>(given.number);
     response.epoch = static_cast<std::int16_t>(given.epoch);
@@ -240,6 +233,10 @@ Served serve(Call call, EndTxnRequest request) {
   const Changed changed = co_await change_transaction(call, request.producer, std::move(decision));
   TxnResponse response;
   if (!changed) { response.error = changed.error().error; }
+  if (response.error == Error::unknown_producer_id) {
+    call.connection->log_refusal("refused the commit of a Kafka transaction", request.producer.transactional_id,
+                                 changed.error().text.value_or(""));
+  }
   call.respond(response);
 }
 

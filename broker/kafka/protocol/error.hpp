@@ -68,7 +68,10 @@ enum class Error : std::int16_t {
   producer_fenced = 90,
   unknown_topic_id = 100,
   transactional_id_not_found = 105,
-  transaction_abortable = 120,
 };
+
+/// The code for this version of an API: an older one, if its clients would not retry or abort at `error`. As in Kafka,
+/// a permanent error such as INVALID_RECORD goes to all versions, since clients take an unknown code for permanent.
+[[nodiscard]] Error for_version(Error error, std::int16_t api_key, std::int16_t version);
 
 }  // namespace weir::broker::kafka

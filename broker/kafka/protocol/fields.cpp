@@ -20,9 +20,9 @@ void Fields::field(bool& value) {
 }
 
 void Fields::field(Error& value) {
-  std::int16_t number = std::to_underlying(value);
+  std::int16_t number = std::to_underlying(for_version(value, version_.api_key, version_.number));
   field(number);
-  value = Error{number};
+  if (out_ == nullptr) { value = Error{number}; }
 }
 
 void Fields::field(std::string& value) {

@@ -30,6 +30,7 @@ struct Api {
 struct Version {
   std::int16_t number = 0;
   bool is_flexible = false;
+  std::int16_t api_key = -1;  ///< if it is known, errors are written as for_version() has them
 };
 
 using NullableText = std::optional<std::string>;

@@ -11,6 +11,7 @@ std::optional<RequestHeader> take_header(std::string_view& frame) {
   RequestHeader header;
   header.key = in.number<std::int16_t>();
   header.version.number = in.number<std::int16_t>();
+  header.version.api_key = header.key;
   header.correlation = in.number<std::int32_t>();
   header.client_id = in.take(static_cast<std::uint64_t>(std::max<int>(0, in.number<std::int16_t>())));
   if (!in.intact()) { return std::nullopt; }
