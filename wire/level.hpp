@@ -67,6 +67,7 @@ enum class Level : std::uint16_t {
   erased_keys = 7,         ///< TopicAction::erase_key
   escaped_ids = 7,         ///< SenderFlag::escaped_ids
   guarded_rows = 8,        ///< RETAIN entries note leaps of log time, and remove idle rows and ended revocations
+  refused_commits = 8,     ///< TransactionState::refused
 };
 
 /// The highest level that this build knows.

@@ -77,6 +77,17 @@ class Outcomes(TransactionCase):
         results = old.send(b"x"), old.add(), old.add_group(), old.send_offset(1), old.commit(), old.abort(), old.init()
         self.assertEqual(results, (OLD_EPOCH, FENCED, FENCED, OLD_EPOCH, FENCED, FENCED, FENCED))
 
+    def test_a_refused_commit_and_its_retry_get_a_code_that_their_version_has(self):
+        producer = Producer(self.connect(), self.name, self.name)
+        self.client.create(self.name)
+        self.succeed(producer.init(), producer.add(), producer.send(b"lost"))
+        self.assertEqual(self.leader.client.request("POST", f"/v1/events/{self.name}?last=1", "0").status, 201)
+        self.assertEqual([producer.commit(), producer.commit(via=self.connect())], [wire.UNKNOWN_PRODUCER] * 2)
+        producer.version = 0
+        self.assertEqual([producer.commit(), producer.abort()], [wire.WRONG_PRODUCER, 0])
+        self.assertEqual(producer.described()["state"], "CompleteAbort")
+        wait_until(lambda: "was closed, so the transaction is aborted" in self.leader.log_text(), 20, "it is logged")
+
     def test_a_new_producer_aborts_and_fences_the_old_one(self):
         old, new = self.begun(b"old"), self.begun(b"new")
         self.check_fenced(old)

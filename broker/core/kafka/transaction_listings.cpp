@@ -10,7 +10,7 @@ namespace {
   TransactionInfo info{.id = std::string(id),
                        .producer_id = row.producer.id,
                        .epoch = row.producer.epoch,
-                       .state = row.state,
+                       .state = row.state == TransactionState::refused ? TransactionState::aborted : row.state,
                        .timeout_ms = row.timeout_ms,
                        .sent_offsets = row.sent_offsets};
   if (!row.is_active()) { return info; }

@@ -11,7 +11,14 @@
 namespace weir::broker {
 
 /// Numbers are in the saved state: never re-used.
-enum class TransactionState : std::uint8_t { empty = 1, open = 2, publishing = 3, committed = 4, aborted = 5 };
+enum class TransactionState : std::uint8_t {
+  empty = 1,
+  open = 2,
+  publishing = 3,
+  committed = 4,
+  aborted = 5,
+  refused = 6,  ///< aborted in place of its commit; a TransactionInfo has `aborted`
+};
 
 /// A transactional id, and its latest transaction.
 struct TransactionInfo {

@@ -32,6 +32,7 @@ std::string_view transaction_state_name(TransactionState state) {
     case TransactionState::committed:
       return "committed";
     case TransactionState::aborted:
+    case TransactionState::refused:
       return "aborted";
     case TransactionState::empty:
       break;

@@ -161,6 +161,8 @@ TEST_F(Transactions, WhatTakesAnIdOrClosesTheTopicFailsTheCommit) {
     on.pack_all();
     on.restart();
     EXPECT_THAT(ask(by, commit_transaction), StartsWith(rivals[number].second)) << number;
+    on.restart();
+    EXPECT_THAT(ask(by, commit_transaction), StartsWith("id_reuse(0")) << "the retry of " << number;
     EXPECT_EQ(ask(by, abort_transaction), "done");
     EXPECT_EQ(end_of("debit"), 0U) << number;
   }

@@ -187,6 +187,7 @@ void TransactionModel::remove_topic(const std::string& topic, wire::Stamp now) {
 
 wire::Outcome TransactionModel::end(Row& row, const wire::KafkaChange& change, wire::Stamp now) {
   const bool commits = change.action == wire::KafkaAction::commit_transaction;
+  if (commits && row.state == State::refused) { return refused_as(wire::RefusalKind::id_reuse); }
   if (row.state != State::open) {
     if (commits != (row.state == State::publishing || row.state == State::committed)) {
       return refused_as(wire::RefusalKind::no_transaction);
@@ -210,7 +211,7 @@ wire::Outcome TransactionModel::end(Row& row, const wire::KafkaChange& change, w
   } else {
     ++coverage_.aborted_transactions;
     row.aborted = now;
-    become_idle(row, State::aborted);
+    become_idle(row, is_refused && level_ >= wire::Level::refused_commits ? State::refused : State::aborted);
   }
   if (is_refused) { return refused_as(wire::RefusalKind::topic_closed); }
   return wire::KafkaChanged{.number = now};

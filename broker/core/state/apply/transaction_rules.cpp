@@ -21,6 +21,11 @@ constexpr std::uint16_t kUsedUpEpoch = wire::kEpochLimit - 1;
   return wire::refusal(wire::RefusalKind::no_transaction, "the transaction is not open");
 }
 
+/// The cause is not kept. Clients get one code for all of check_commit().
+[[nodiscard]] wire::Refused refused_before() {
+  return wire::refusal(wire::RefusalKind::id_reuse, "this commit was refused before, so the transaction is aborted");
+}
+
 /// The keys of a transaction's rows.
 template <class Table>
 [[nodiscard]] auto keys_of_transaction(const Table& table, wire::Stamp number) {
@@ -206,6 +211,7 @@ void TransactionRules::moved(Position position, const wire::EventResult& envelop
 
 wire::Outcome TransactionRules::decide(const wire::KafkaChange& asked, TransactionalId row, wire::Stamp now) {
   const bool commits = asked.action == wire::KafkaAction::commit_transaction;
+  if (commits && row.state == TransactionState::refused) { return refused_before(); }
   if (row.state != TransactionState::open) {
     const bool has_committed = row.state == TransactionState::publishing || row.state == TransactionState::committed;
     if (commits != has_committed) { return none_is_open(); }
@@ -228,7 +234,8 @@ wire::Outcome TransactionRules::decide(const wire::KafkaChange& asked, Transacti
       tables_.transaction_partitions.put(key, partition);
     }
   } else {
-    row.state = TransactionState::aborted;
+    const bool keeps_refusal = refused && state_.level() >= wire::Level::refused_commits;
+    row.state = keeps_refusal ? TransactionState::refused : TransactionState::aborted;
     row.aborted = now;
     row.since_ms = state_.time_ms();
     discard(row.opened);
