@@ -6,7 +6,6 @@
 #include <chrono>
 #include <utility>
 
-#include "broker/kafka/protocol/frame.hpp"
 #include "broker/runtime/hop.hpp"
 
 namespace weir::broker::kafka {
@@ -19,20 +18,29 @@ namespace {
 constexpr std::size_t kInputBytesMin = std::size_t{4} << 10U;
 /// Before authentication: room for the largest JWT.
 constexpr std::size_t kStrangerFrameBytesMax = std::size_t{32} << 10U;
-/// Twice the largest batch. Clients send at most 1 MiB by default.
-constexpr std::size_t kFrameBytesMax = 2 * wire::kBatchBytesMax;
+/// Kafka's own default, up to which franz-go and KafkaJS fill a Produce.
+constexpr std::size_t kFrameBytesMax = std::size_t{100} << 20U;
 /// Kafka's own default. Clients close idle connections a minute sooner.
 constexpr std::uint32_t kIdleMs = 600'000;
 /// Responses that are expected or unsent. A producer without idempotence may pipeline any number of requests.
 constexpr std::size_t kSlotsMax = 1024;
 /// Such responses are always queued, and share a write if they are ready together.
 constexpr std::size_t kSmallResponseBytes = std::size_t{16} << 10U;
+/// The response to a Produce of 100 MiB in batches of 1 MiB is kept whatever the budget says.
+constexpr std::size_t kExpectedBytesGranted = std::size_t{32} << 10U;
+/// Nothing tells a connection when others give capacity back.
+constexpr std::chrono::milliseconds kCapacityPoll{25};
 
 /// Far less than any client waits for a response.
 constexpr std::chrono::milliseconds kPromptWithin{20};
 
 [[nodiscard]] SteadyClock::time_point in_ms(std::uint32_t ms) {
   return SteadyClock::now() + std::chrono::milliseconds(ms);
+}
+
+/// The kernel applies the same limit (TCP_USER_TIMEOUT), and tells whichever read or write comes first.
+void report_if_stalled(ClientSession& session, const boost::system::error_code& failed) {
+  if (failed && failed == asio::error::timed_out) { session.report(Limit::stalled_write); }
 }
 
 }  // namespace
@@ -75,6 +83,13 @@ bool Connection::has_hung_up() {
   return ::poll(&socket, 1, 0) > 0;
 }
 
+/// The client's close may be hidden behind the rest of a streamed request. A response would have brought it to light.
+ObservedStamps::Arrival Connection::arrival() {
+  if (has_hung_up()) { return {}; }
+  if (!is_streaming_) { return arrival_; }
+  return {.connection = first_slot_ > 0 ? arrival_.connection : 0, .request = {}};
+}
+
 void Connection::log_refusal(std::string_view text, std::string_view subject, std::string_view why) {
   const Log* const log = thread().log();
   if (const auto left_out = log == nullptr ? std::nullopt : port_->refusals.admit()) {
@@ -106,21 +121,66 @@ asio::awaitable<bool> Connection::open() {
   co_return true;
 }
 
-asio::awaitable<std::optional<std::string_view>> Connection::read_frame() {
-  forget_frame();
+asio::awaitable<bool> Connection::next_frame() {
+  is_streaming_ = false;
+  release_input();
   while (!is_leaving_ && !may_read()) { co_await wait(); }
-  expect_input(kIdleMs);
+  set_read_deadline(in_ms(kIdleMs), Limit::kafka_idle);
   const bool has_size = co_await fill(kSizeBytes);
-  if (!has_size) { co_return std::nullopt; }
-  const auto size = ByteReader(unread()).number<std::uint32_t>();
-  if (size > (session_->visitor().is_admitted() ? kFrameBytesMax : kStrangerFrameBytesMax)) { co_return std::nullopt; }
-  expect_input(thread().limits().body_timeout_ms);
-  const bool has_frame = co_await fill(kSizeBytes + size);
-  if (!has_frame) { co_return std::nullopt; }
-  if (session_->visitor().is_admitted()) { read_deadline_ = SteadyClock::time_point::max(); }
-  const std::string_view frame = unread().substr(kSizeBytes, size);
-  begin_ += kSizeBytes + size;
-  co_return frame;
+  if (!has_size) { co_return false; }
+  set_read_deadline(SteadyClock::time_point::max(), Limit::body_timeout);
+  frame_left_ = ByteReader(unread()).number<std::uint32_t>();
+  begin_ += kSizeBytes;
+  const bool is_admitted = session_->visitor().is_admitted();
+  if (frame_left_ > (is_admitted ? kFrameBytesMax : kStrangerFrameBytesMax)) {
+    close_at(is_admitted ? Limit::kafka_request_bytes : Limit::kafka_login_bytes,
+             std::to_string(frame_left_) + " bytes");
+    co_return false;
+  }
+  const auto timeouts = static_cast<std::int64_t>(1 + (frame_left_ / (kWholeFrameBytesMax + 1)));
+  frame_time_left_ = timeouts * std::chrono::milliseconds(thread().limits().body_timeout_ms);
+  co_return true;
+}
+
+asio::awaitable<std::optional<std::string_view>> Connection::peek(std::size_t bytes) {
+  const std::size_t size = std::min(bytes, frame_left_);
+  if (unread().size() < size) {
+    const SteadyClock::time_point deadline = SteadyClock::now() + frame_time_left_;
+    set_read_deadline(deadline, Limit::body_timeout);
+    const bool is_open = co_await fill(size);
+    if (!is_open) { co_return std::nullopt; }
+    set_read_deadline(SteadyClock::time_point::max(), Limit::body_timeout);
+    frame_time_left_ = deadline - SteadyClock::now();
+  }
+  if (!is_reading()) { co_return std::nullopt; }
+  co_return unread().substr(0, size);
+}
+
+void Connection::consume(std::size_t bytes) {
+  begin_ += bytes;
+  frame_left_ -= bytes;
+}
+
+asio::awaitable<bool> Connection::skip(std::size_t bytes) {
+  while (bytes > 0) {
+    const std::optional<std::string_view> piece = co_await peek(std::min(bytes, kLookaheadBytesMax));
+    if (!piece) { co_return false; }
+    consume(piece->size());
+    bytes -= piece->size();
+  }
+  co_return true;
+}
+
+/// Connections that wait for memory while they hold much of it would wait for each other.
+asio::awaitable<bool> Connection::await_capacity(std::size_t bytes, SteadyClock::time_point deadline) {
+  for (auto now = SteadyClock::now(); now < deadline && is_reading(); now = SteadyClock::now()) {
+    if (!session_->is_saturated() && session_->fair().may_write()) {
+      if (queued_.admits(std::min(bytes, thread().server().budget.bytes_max() / 2))) { co_return true; }
+      if (input_.size() > kLookaheadBytesMax) { co_return false; }
+    }
+    co_await wait(std::min(deadline, now + kCapacityPoll));
+  }
+  co_return false;
 }
 
 bool Connection::may_read() const {
@@ -128,35 +188,44 @@ bool Connection::may_read() const {
          queued_.bytes() < session_->thread()->limits().outbound_bytes_max;
 }
 
-void Connection::expect_input(std::uint32_t within_ms) {
-  if (session_->visitor().is_admitted()) { read_deadline_ = in_ms(within_ms); }
+void Connection::set_read_deadline(SteadyClock::time_point deadline, Limit limit) {
+  if (!session_->visitor().was_admitted()) { return; }
+  read_deadline_ = deadline;
+  read_limit_ = limit;
 }
 
-void Connection::forget_frame() {
-  if (input_.size() > kInputBytesMin) {
-    std::string rest(unread());
-    input_.swap(rest);
-    end_ -= std::exchange(begin_, 0);
+/// Only a streamed frame can leave much unread. It is not copied again for each small batch in it.
+void Connection::release_input() {
+  if (unread().size() <= kInputBytesMin) {
+    if (input_.size() > kInputBytesMin) {
+      std::string rest(unread());
+      input_.swap(rest);
+      end_ -= std::exchange(begin_, 0);
+    }
+    share_.release();
   }
-  share_.release();
   reserved_ = 0;
   session_->release();
 }
 
 /// The buffer grows with what arrives, so a size that lies takes no memory.
-asio::awaitable<bool> Connection::fill(std::size_t size) {
+bool Connection::grow_input(std::size_t size) {
   constexpr std::size_t kGrowth = 8;
-  while (!is_leaving_ && end_ - begin_ < size) {
-    if (end_ == input_.size()) {
-      input_.erase(0, begin_);
-      end_ -= std::exchange(begin_, 0);
-      const std::size_t wanted = std::max(kInputBytesMin, std::min(size, kGrowth * end_));
-      if (wanted > kInputBytesMin && !share_.hold(wanted)) { co_return false; }
-      input_.resize(wanted);
-    }
+  const std::size_t granted = std::max(input_.size(), kInputBytesMin);
+  input_.erase(0, begin_);
+  end_ -= std::exchange(begin_, 0);
+  const std::size_t wanted = std::min(size, kGrowth * end_);
+  input_.resize(wanted > granted && share_.hold(wanted) ? wanted : granted);
+  return end_ < input_.size();
+}
+
+asio::awaitable<bool> Connection::fill(std::size_t size) {
+  while (is_reading() && unread().size() < size) {
+    if (end_ == input_.size() && !grow_input(size)) { break; }
+    const auto space = asio::buffer(asio::buffer(input_) + end_, std::max(size, kInputBytesMin) - unread().size());
     // What has waited behind a slow request keeps the stamps of that one.
-    const bool is_prompt = SteadyClock::now() < prompt_at_ + kPromptWithin || !stream_.has_unread();
-    const auto [failed, count] = co_await stream_.async_read_some(asio::buffer(input_) + end_, kAwait);
+    const bool is_prompt = !is_streaming_ && (SteadyClock::now() < prompt_at_ + kPromptWithin || !stream_.has_unread());
+    const auto [failed, count] = co_await stream_.async_read_some(space, kAwait);
     if (is_prompt) {
       arrival_.request = thread().gateway().stamps();
       prompt_at_ = SteadyClock::now();
@@ -164,9 +233,10 @@ asio::awaitable<bool> Connection::fill(std::size_t size) {
     end_ += count;
     thread().metrics().bytes_received.fetch_add(count, std::memory_order_relaxed);
     session_->traffic().bytes_in += count;
+    report_if_stalled(*session_, failed);
     if (failed) { co_return false; }
   }
-  co_return !is_leaving_;
+  co_return is_reading();
 }
 
 /// Small requests are served whatever the budget says, so that a group's heartbeats outlast an overload.
@@ -178,11 +248,19 @@ bool Connection::reserve(std::size_t bytes) {
 
 // --- responses
 
-Connection::Slot Connection::expect_response(std::size_t bytes) {
+Connection::Slot Connection::expect_response() {
   ++open_slots_;
-  queued_.add(bytes);
-  responses_.push_back({.expected_bytes = bytes});
+  responses_.emplace_back();
   return first_slot_ + responses_.size() - 1;
+}
+
+void Connection::expect_more(Slot slot, std::size_t bytes) {
+  queued_.add(bytes);
+  responses_[slot - first_slot_].expected_bytes += bytes;
+}
+
+bool Connection::exceeds_budget(Slot slot) const {
+  return responses_[slot - first_slot_].expected_bytes > kExpectedBytesGranted && !queued_.admits(0);
 }
 
 void Connection::respond(Slot slot, std::string frame) {
@@ -221,6 +299,7 @@ asio::awaitable<void> Connection::write_responses(std::shared_ptr<Connection> se
       sent += count;
       self->thread().metrics().bytes_sent.fetch_add(count, std::memory_order_relaxed);
       self->session_->traffic().bytes_out += count;
+      report_if_stalled(*self->session_, failed);
       if (failed) { self->kill(); }
     }
     self->write_deadline_ = SteadyClock::time_point::max();
@@ -237,18 +316,40 @@ void Connection::leave() {
   is_leaving_ = true;
   // Ends a read that waits, and no write.
   boost::system::error_code ignored;
-  stream_.socket().shutdown(asio::socket_base::shutdown_receive, ignored);
+  if (!is_streaming_) { stream_.socket().shutdown(asio::socket_base::shutdown_receive, ignored); }
   has_output_.notify();
   wake();
 }
 
+void Connection::stop_reading() {
+  is_streaming_ = false;
+  leave();
+}
+
+void Connection::close_at(Limit limit, std::string_view detail) {
+  if (is_reading()) { session_->report(limit, detail); }
+  stop_reading();
+}
+
+void Connection::close_for(const RequestHeader& request, std::string_view why) {
+  log_refusal("closed the connection of a Kafka client",
+              "key " + std::to_string(request.key) + ", version " + std::to_string(request.version.number) +
+                  ", client " + request.client_id,
+              why);
+  stop_reading();
+}
+
 void Connection::tick(SteadyClock::time_point now) {
-  if (session_->visitor().has_to_leave(now) || now >= read_deadline_) { leave(); }
-  if (now >= write_deadline_) { kill(); }
+  if (session_->visitor().has_to_leave(now)) { stop_reading(); }
+  if (now >= read_deadline_) { close_at(read_limit_); }
+  if (now >= write_deadline_ && stream_.socket().is_open()) {
+    session_->report(Limit::stalled_write);
+    kill();
+  }
 }
 
 void Connection::kill() {
-  leave();
+  stop_reading();
   boost::system::error_code ignored;
   stream_.socket().close(ignored);
 }

@@ -10,39 +10,81 @@
 namespace weir::broker::kafka {
 namespace {
 
-void log_unknown(Connection& connection, const RequestHeader& header, const std::string& why) {
-  connection.log_refusal("closed the connection of a Kafka client",
-                         "key " + std::to_string(header.key) + ", version " + std::to_string(header.version.number) +
-                             ", client " + header.client_id,
-                         why);
+/// Twice what Java and librdkafka send at most by default. A larger Produce is served while it arrives.
+constexpr std::size_t kWholeProduceBytesMax = std::size_t{2} << 20U;
+
+[[nodiscard]] bool may_stream(Connection& connection, std::string_view start) {
+  return connection.session().visitor().is_admitted() && !connection.state().expects_bare_token &&
+         ByteReader(start).number<std::int16_t>() == ProduceRequest::kApi.key;
+}
+
+/// The whole frame, or the start of a Produce that is large or finds no memory. Empty: the connection ends.
+boost::asio::awaitable<std::optional<std::string_view>> read_frame(Connection& connection) {
+  const bool has_begun = co_await connection.next_frame();
+  if (!has_begun) { co_return std::nullopt; }
+  const std::size_t size = connection.frame_left();
+  std::optional<std::string_view> frame =
+      co_await connection.peek(size > kWholeProduceBytesMax ? sizeof(RequestHeader::key) : size);
+  if (!frame || frame->size() == size) { co_return frame; }
+  if (may_stream(connection, *frame)) { co_return co_await connection.peek(kLookaheadBytesMax); }
+  if (size <= kWholeFrameBytesMax) {
+    frame = co_await connection.peek(size);
+    if (!frame || frame->size() == size) { co_return frame; }
+  }
+  connection.close_at(size > kWholeFrameBytesMax ? Limit::kafka_request_bytes : Limit::buffer_memory,
+                      "a request of " + std::to_string(size) + " bytes");
+  co_return std::nullopt;
+}
+
+/// `body`: all that is left of the frame, unless read_frame() has returned only its start.
+Served serve_body(Call call, const ApiRow& row, std::string_view body) {
+  Connection& connection = *call.connection;
+  const bool is_produce = row.api.key == ProduceRequest::kApi.key;
+  // Only writes overlap. Anything else sees the effect of those before it.
+  while (!is_produce && connection.has_open_slots()) { co_await connection.wait(); }
+  if (body.size() < connection.frame_left()) { co_return co_await stream_produce(std::move(call)); }
+  bool has_memory = true;
+  Fields fields(call.header.version, body, [&](std::size_t bytes) {
+    has_memory = has_memory && connection.reserve(bytes);
+    return has_memory;
+  });
+  fields.tags();
+  if (std::optional<Served> handler = row.start(call, fields)) {
+    connection.consume(body.size());
+    co_await *std::move(handler);
+  } else if (fields.has_too_many_elements()) {
+    connection.close_at(Limit::kafka_request_elements, row.api.name);
+  } else if (has_memory) {
+    connection.close_for(call.header, "the request is malformed");
+  } else if (is_produce) {
+    co_await stream_produce(std::move(call));
+  } else {
+    connection.close_at(Limit::buffer_memory, row.api.name);
+  }
 }
 
 /// The protocol has no response for a request that cannot be read, or is not allowed yet: the connection is closed.
 Served serve_frame(std::shared_ptr<Connection> connection, std::string_view frame) {
-  std::optional<RequestHeader> header = take_header(frame);
-  const ApiRow* const row = header ? find_api(header->key) : nullptr;
-  if (header && row == nullptr) { log_unknown(*connection, *header, "weir does not offer this request"); }
-  if (row == nullptr || (!row->is_open && !connection->session().visitor().is_admitted())) {
-    co_return connection->leave();
+  std::string_view body = frame;
+  std::optional<RequestHeader> header = take_header(body);
+  if (!header) { co_return connection->close_for({.key = -1, .version = {}, .client_id = {}}, "it has no header"); }
+  const ApiRow* const row = find_api(header->key);
+  if (row == nullptr) { co_return connection->close_for(*header, "weir does not offer this request"); }
+  if (!row->is_open && !connection->session().visitor().is_admitted()) {
+    co_return connection->close_for(*header, "the client has not authenticated");
   }
   header->version.is_flexible = header->version.number >= row->api.flexible;
   Call call{.connection = connection, .header = *std::move(header)};
-  if (!row->has(call.header.version.number)) {
-    const bool negotiates = row->api.key == ApiVersionsRequest::kApi.key;
-    if (!negotiates) {
-      log_unknown(*connection, call.header,
-                  "weir has the versions " + std::to_string(row->api.oldest) + " to " +
-                      std::to_string(row->api.newest) + " of " + std::string(row->api.name));
-    }
-    co_return negotiates ? respond_with_versions(std::move(call), Error::unsupported_version) : connection->leave();
+  connection->consume(frame.size() - body.size());
+  if (row->has(call.header.version.number)) {
+    co_await serve_body(std::move(call), *row, body);
+  } else if (row->api.key == ApiVersionsRequest::kApi.key) {
+    connection->consume(body.size());
+    respond_with_versions(std::move(call), Error::unsupported_version);
+  } else {
+    connection->close_for(call.header, "weir has the versions " + std::to_string(row->api.oldest) + " to " +
+                                           std::to_string(row->api.newest) + " of " + std::string(row->api.name));
   }
-  // Only writes overlap. Anything else sees the effect of those before it.
-  while (row->api.key != ProduceRequest::kApi.key && connection->has_open_slots()) { co_await connection->wait(); }
-  Fields body(call.header.version, frame, [&connection](std::size_t bytes) { return connection->reserve(bytes); });
-  body.tags();
-  std::optional<Served> handler = row->start(std::move(call), body);
-  if (!handler) { co_return connection->leave(); }
-  co_await *std::move(handler);
 }
 
 /// None for a client that has given up already: the kernel accepts connections while the process is paused.
@@ -72,9 +114,10 @@ Served serve_connection(std::shared_ptr<Connection> connection) {
   co_await note_coordinator_term(connection);
   static_cast<void>(authenticate(session.visitor(), thread.credentials(), {}, Purpose::writing));
   while (true) {
-    const std::optional<std::string_view> frame = co_await connection->read_frame();
+    const std::optional<std::string_view> frame = co_await read_frame(*connection);
     if (!frame) { co_return connection->leave(); }
     if (std::exchange(connection->state().expects_bare_token, false)) {
+      connection->consume(frame->size());
       co_await serve_bare_token(connection, std::string(*frame));
     } else {
       co_await serve_frame(connection, *frame);

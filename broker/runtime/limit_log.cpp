@@ -16,6 +16,14 @@ constexpr auto kLimitRows = std::to_array<LimitRow>({
     // --- HTTP and WebSocket
 
     // --- Kafka's connections
+    {Limit::kafka_login_bytes, "kafka_login_bytes", "32 KiB", "make the client authenticate first"},
+    {Limit::kafka_request_bytes, "kafka_request_bytes", "100 MiB for Produce, else 16 MiB",
+     "send smaller requests, or check the client's protocol and its use of TLS"},
+    {Limit::kafka_request_elements, "kafka_request_elements", "250,000", "name fewer partitions in a request"},
+    {Limit::kafka_produce_time, "kafka_produce_time", "half its timeout", "send smaller requests, or allow more time"},
+    {Limit::kafka_unconfirmed, "kafka_unconfirmed", "1,024 partitions", "none is needed", LogLevel::info},
+    {Limit::kafka_idle, "kafka_idle", "10 min", "none is needed", LogLevel::debug},
+    {Limit::kafka_transactions, "kafka_transactions", "those of transactions", "commit more often"},
 
     // --- Kafka's groups and transactions
 

@@ -26,6 +26,13 @@ enum class Limit : std::uint8_t {
   // --- HTTP and WebSocket
 
   // --- Kafka's connections
+  kafka_login_bytes,
+  kafka_request_bytes,
+  kafka_request_elements,
+  kafka_produce_time,
+  kafka_unconfirmed,
+  kafka_idle,
+  kafka_transactions,
 
   // --- Kafka's groups and transactions
 

@@ -20,6 +20,8 @@ from wire import Claimed, Client, all_of, batch, errors, example, one_partition,
 MIB = 1 << 20
 MEMORY_MIB = 128
 FRAME_BYTES_MAX = 16 * MIB
+PRODUCE_BYTES_MAX = 100 * MIB
+PRODUCE, METADATA = b"\0\0", b"\0\3"
 ELEMENTS_MAX = 250_000
 
 
@@ -49,6 +51,10 @@ def lies(fields, length):
         if isinstance(field.of, list):
             for inner, values in lies(field.of, length):
                 yield inner._replace(versions=set(inner.versions) & set(field.versions)), {field.name: [values]}
+
+
+def reached(broker, limit):
+    return broker.metrics().get(f'weir_limits_reached_total{{limit="{limit}"}}', 0)
 
 
 class SmallNode(unittest.TestCase):
@@ -98,9 +104,12 @@ class SmallNode(unittest.TestCase):
             self.assertTrue(client.is_closed(), data[:100])
 
     def test_an_oversized_frame_is_refused_by_its_size_alone(self):
-        for size in (FRAME_BYTES_MAX + 1, 2**31 - 1, -1, -(2**31)):
+        for size in (PRODUCE_BYTES_MAX + 1, 2**31 - 1, -1, -(2**31)):
             self.check_closes(struct.pack(">i", size))
+        self.check_closes(struct.pack(">i", FRAME_BYTES_MAX + 1) + METADATA)
         self.check_closes(b"GET / HTTP/1.1\r\n\r\n")
+        self.assertEqual(reached(self.broker, "kafka_request_bytes"), 6)
+        wait_until(lambda: f"{PRODUCE_BYTES_MAX + 1} bytes" in self.broker.log_text(), 20, "it is logged")
 
     def test_a_frame_that_is_cut_anywhere_is_refused(self):
         for name in ("Produce", "Fetch", "JoinGroup"):
@@ -111,16 +120,19 @@ class SmallNode(unittest.TestCase):
 
     def test_frames_that_never_arrive_take_no_memory(self):
         before = self.broker.metric("weir_http_connections")
-        for _ in range(200):
-            self.connect().send(struct.pack(">i", FRAME_BYTES_MAX) + bytes(100))
+        batch_start = request("Produce", 7, topics=one_partition(self.topic, records=Claimed(8 * MIB)))[4:]
+        for start in (PRODUCE, METADATA, batch_start + bytes(40_000)) * 2 + (PRODUCE, METADATA) * 97:
+            self.connect().send(struct.pack(">i", FRAME_BYTES_MAX) + start + bytes(100))
         wait_until(lambda: self.broker.metric("weir_http_connections") >= before + 190, 20, "they are accepted")
         self.check_it_serves()
         self.assertLess(self.held(), MIB)
 
     def test_large_frames_that_never_end_stay_within_the_budget(self):
+        before = reached(self.broker, "buffer_memory")
         for _ in range(16):
-            self.connect().send(struct.pack(">i", 12 * MIB) + bytes(12 * MIB - 1))
+            self.connect().send(struct.pack(">i", 12 * MIB) + METADATA + bytes(12 * MIB - 3))
         self.check_memory()
+        self.assertGreater(reached(self.broker, "buffer_memory"), before)
         self.assertEqual(self.neighbour.produce("neighbour", batch(b"small"))[0], 0)
 
     def test_every_length_that_lies_is_refused(self):
@@ -141,6 +153,9 @@ class SmallNode(unittest.TestCase):
             self.check_closes(
                 wire.framed(request("DescribeGroups", groups=Claimed(count))[4:-2] + b"\1" * count + b"\0\0")
             )
+        many = request("Produce", 7, topics=[{"name": self.topic, "partitions": Claimed(ELEMENTS_MAX)}])[4:]
+        self.check_closes(wire.framed(many + bytes(3 * MIB)))
+        self.assertEqual(reached(self.broker, "kafka_request_elements"), 3)
 
     def test_a_small_request_for_a_huge_response_is_refused(self):
         """Each mention of the topic is answered with 1,000 partitions, or with 4,096 bytes."""
@@ -285,6 +300,12 @@ class Deadlines(unittest.TestCase):
             self.assertTrue(slow.is_closed())
             wait_until(lambda: broker.metric("weir_http_connections") == before, 20, "the deaf one is gone", 0.05)
             self.assertEqual(idle.produce("t", batch(b"x")), (0, 1))
+            wait_until(lambda: reached(broker, "stalled_write"), 20, "the deaf one is counted", 0.05)
+            greedy = connect()
+            greedy.send(struct.pack(">i", PRODUCE_BYTES_MAX) + PRODUCE)
+            self.assertTrue(greedy.is_closed())
+            limits = {"header_timeout": 2, "body_timeout": 1, "stalled_write": 1, "kafka_login_bytes": 1}
+            self.assertEqual({limit: reached(broker, limit) for limit in limits}, limits)
 
 
 class ManyTopics(unittest.TestCase):

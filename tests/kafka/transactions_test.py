@@ -249,6 +249,7 @@ class Limits(TransactionCase):
             self.client.create(producer.topic, 1000)
             results.append(producer.add(*range(1000)))
         self.assertEqual(results + [producer.abort()], [0] * 10 + [wire.POLICY_VIOLATION, 0])
+        self.assertEqual(self.leader.metric('weir_limits_reached_total{limit="kafka_transactions"}'), 1)
 
     def test_the_largest_batches_are_staged_and_published(self):
         producer, sequence = self.producer(), 0

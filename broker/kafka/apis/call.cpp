@@ -143,16 +143,18 @@ void Call::respond_with(std::string frame) const {
 }
 
 void Call::respond_in_pieces(std::vector<std::string> pieces) const {
-  if (connection->session().visitor().is_admitted() && connection->make_room_for(size_of(pieces))) {
-    for (std::string& piece : pieces) { connection->respond(connection->expect_response(), std::move(piece)); }
-  } else {
+  if (!connection->session().visitor().is_admitted()) {
     connection->leave();
+  } else if (const std::size_t bytes = size_of(pieces); !connection->make_room_for(bytes)) {
+    connection->close_at(Limit::buffer_memory, "a response of " + std::to_string(bytes) + " bytes");
+  } else {
+    for (std::string& piece : pieces) { connection->respond(connection->expect_response(), std::move(piece)); }
   }
 }
 
 bool Call::reserve(std::size_t bytes) const {
   if (connection->reserve(bytes)) { return true; }
-  connection->leave();
+  connection->close_at(Limit::buffer_memory, "the response to Kafka API " + std::to_string(header.key));
   return false;
 }
 

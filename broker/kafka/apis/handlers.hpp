@@ -31,6 +31,10 @@ Served serve(Call call, InitProducerIdRequest request);
 /// Ends when the batches are on their way. The response follows when they are stored.
 Served serve(Call call, ProduceRequest request);
 
+// --- produce_stream.cpp
+/// The same for a request of which only the header is consumed.
+Served stream_produce(Call call);
+
 // --- fetch.cpp
 Served serve(Call call, FetchRequest request);
 

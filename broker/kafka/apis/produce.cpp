@@ -16,7 +16,8 @@ namespace asio = boost::asio;
 
 namespace {
 
-/// What the batches of one request may come to, decompressed. Later ones are refused with a code that clients retry.
+/// What the batches that are read together may come to, decompressed. Later ones are refused with a code that clients
+/// retry.
 constexpr std::size_t kUnpackedBytesMax = 4 * wire::kBatchBytesMax;
 /// What an event takes in a request besides its bytes: its timestamp, and its rows in the columns.
 constexpr std::size_t kColumnBytesPerRecord = 40;
@@ -151,18 +152,22 @@ asio::awaitable<ReadBatches> read_request(Call call, Incoming& incoming) {
 
 }  // namespace
 
-Served serve(Call call, ProduceRequest request) {
+Served store_batches(Call call, ProduceRequest request, std::shared_ptr<Producing> producing, Refusal skipped,
+                     SteadyClock::time_point deadline) {
   Connection& connection = *call.connection;
   Incoming incoming{.request = std::move(request), .configs = call.thread().kafka_configs()};
   incoming.places = places_of(call, incoming.request.topics, wire::Verb::publish);
   incoming.tickets = note_arrival(incoming.request, incoming.places, connection);
   incoming.of_all = check_produce(call, incoming.request);
+  if (skipped.error == Error::none) {
+    const Decision admitted = announce_batches(incoming.request, connection.session());
+    if (!admitted) { skipped = refusal_of(std::unexpected(admitted.error()), Asked::produce); }
+  }
   ReadBatches batches;
-  if (const Decision admitted = announce_batches(incoming.request, connection.session()); !admitted) {
-    const Refusal throttled = refusal_of(std::unexpected(admitted.error()), Asked::produce);
+  if (skipped.error != Error::none) {
     for (const Place& place : incoming.places) {
       const Refusal own = incoming.check(place);
-      batches.emplace_back(std::unexpected(own.error == Error::none ? throttled : own));
+      batches.emplace_back(std::unexpected(own.error == Error::none ? skipped : own));
     }
   } else {
     batches = co_await read_request(call, incoming);
@@ -170,17 +175,27 @@ Served serve(Call call, ProduceRequest request) {
   const auto asked_ms = static_cast<std::uint32_t>(std::max(incoming.request.timeout_ms, 0));
   const WriteOptions options{
       .timeout_ms = std::min(std::max(asked_ms, kProduceTimeoutMsMin), call.thread().limits().publish_timeout_ms)};
-  const auto producing =
-      std::make_shared<Producing>(call, incoming.request, incoming.places, std::move(incoming.tickets));
+  const std::size_t first = producing->add(incoming.request.topics, incoming.tickets);
   for (std::size_t i = 0; i < batches.size(); ++i) {
     if (!batches[i]) {
-      producing->refuse(i, std::move(batches[i].error()));
+      producing->refuse(first + i, std::move(batches[i].error()));
       continue;
     }
+    if (!connection.session().fair().may_write()) { co_await connection.await_capacity(0, deadline); }
     while (connection.session().is_saturated()) { co_await connection.wait(); }
-    auto done = [producing, i, batch = *batches[i]](const Written& written) { producing->written(i, batch, written); };
+    auto done = [producing, number = first + i, batch = *batches[i]](const Written& written) {
+      producing->written(number, batch, written);
+    };
     connection.session().write(WriteRequest(*std::move(batches[i])), options, std::move(done));
   }
+}
+
+Served serve(Call call, ProduceRequest request) {
+  const auto producing = std::make_shared<Producing>(call, request.acks);
+  Refusal none;
+  co_await store_batches(std::move(call), std::move(request), producing, std::move(none),
+                         SteadyClock::time_point::min());
+  producing->finish();
 }
 
 /// An idempotent producer that has an id already gets a new one, as in Kafka.

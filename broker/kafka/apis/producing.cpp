@@ -17,16 +17,8 @@ namespace {
 constexpr std::size_t kUnconfirmedRowsMax = 1024;
 /// The first version of Produce whose response has texts.
 constexpr int kProduceWithTexts = 8;
-
-/// About what the response takes until it is complete, with a text for each partition.
-[[nodiscard]] std::size_t response_bytes(const ProduceRequest& request) {
-  constexpr std::size_t kBytesPerResult = 256;
-  std::size_t bytes = 0;
-  for (const auto& topic : request.topics) {
-    bytes += topic.name.size() + ((1 + topic.partitions.size()) * kBytesPerResult);
-  }
-  return bytes;
-}
+/// About what a topic or a partition takes until the response is complete, with a text.
+constexpr std::size_t kBytesPerResult = 256;
 
 /// What the cluster has refused, with the records that are at fault.
 [[nodiscard]] Refusal refusal_of_batch(const wire::PublishView& batch, const Written& written) {
@@ -47,32 +39,56 @@ constexpr int kProduceWithTexts = 8;
 
 }  // namespace
 
-Producing::Producing(Call call, const ProduceRequest& request, const std::vector<Place>& places, Tickets tickets)
-    : call_(std::move(call)),
-      slot_(call_.connection->expect_response(response_bytes(request))),
-      is_answered_(request.acks != 0),
-      response_{.topics = results_for<ProduceResponse::Partition>(request.topics, places)},
-      results_(in_a_row(response_.topics)),
-      tickets_(std::move(tickets)),
-      open_(results_.size()) {
-  if (open_ == 0) { respond(); }
+Producing::Producing(Call call, std::int16_t acks)
+    : call_(std::move(call)), slot_(call_.connection->expect_response()), is_answered_(acks != 0) {}
+
+std::size_t Producing::add(const Topics<ProduceRequest::Partition>& topics, const Tickets& tickets) {
+  const std::size_t first = batches_.size();
+  std::size_t bytes = tickets.size() * kBytesPerResult;
+  for (const auto& topic : topics) {
+    const bool continues = first > 0 && response_.topics.back().name == topic.name;
+    if (!continues) {
+      response_.topics.push_back({.name = topic.name});
+      bytes += topic.name.size() + kBytesPerResult;
+    }
+    auto& results = response_.topics.back().partitions;
+    for (const ProduceRequest::Partition& partition : topic.partitions) {
+      batches_.push_back({.topic = static_cast<std::uint32_t>(response_.topics.size() - 1),
+                          .partition = static_cast<std::uint32_t>(results.size()),
+                          .ticket = tickets[batches_.size() - first]});
+      results.push_back({.index = partition.index});
+    }
+  }
+  open_ += tickets.size();
+  call_.connection->expect_more(slot_, bytes);
+  return first;
+}
+
+void Producing::abandon() {
+  is_answered_ = false;
+  call_.connection->stop_reading();
+  finish();
+}
+
+ProduceResponse::Partition& Producing::result_of_batch(std::size_t number) {
+  return response_.topics[batches_[number].topic].partitions[batches_[number].partition];
 }
 
 void Producing::refuse(std::size_t number, Refusal refusal) {
-  if (const auto& ticket = tickets_[number]) { call_.connection->state().unconfirmed.refused(ticket->order); }
+  if (const auto& ticket = batches_[number].ticket) { call_.connection->state().unconfirmed.refused(ticket->order); }
   report(number, std::move(refusal));
 }
 
 void Producing::written(std::size_t number, const wire::PublishView& batch, const Written& written) {
   if (!written) { return refuse(number, refusal_of(written, Asked::produce)); }
-  const auto& ticket = tickets_[number];
+  const auto& ticket = batches_[number].ticket;
   const bool is_staged = ticket && ticket->stamp;
   if (is_staged) { call_.connection->state().stamps.answered(*ticket->stamp, *written); }
   if (ticket && call_.connection->state().unconfirmed.answered(ticket->order, *written)) {
     return report(number, {.error = Error::not_enough_replicas,
                            .text = "an earlier batch of this producer and partition is not stored; retry in order"});
   }
-  ProduceResponse::Partition& result = *results_[number];
+  ProduceResponse::Partition& result = result_of_batch(number);
   if (const auto* const by_cluster = std::get_if<wire::Refused>(&*written)) {
     // Without it, Java's producer retries in the same epoch until it gives the records up.
     if (by_cluster->kind == wire::RefusalKind::unknown_producer) {
@@ -94,31 +110,37 @@ void Producing::written(std::size_t number, const wire::PublishView& batch, cons
 }
 
 void Producing::report(std::size_t number, Refusal refusal) {
-  if (refusal.error == Error::invalid_record || refusal.error == Error::message_too_large) {
-    log_invalid(number, refusal);
+  if (!is_answered_ || refusal.error == Error::invalid_record || refusal.error == Error::message_too_large) {
+    log_untold(number, refusal);
   }
   keep_record_errors(refusal, record_errors_left_);
-  results_[number]->error = refusal.error;
-  results_[number]->record_errors = std::move(refusal.records);
-  results_[number]->text = std::move(refusal.text);
+  ProduceResponse::Partition& result = result_of_batch(number);
+  result.error = refusal.error;
+  result.record_errors = std::move(refusal.records);
+  result.text = std::move(refusal.text);
   // Closing is the only way to tell a client that waits for no response. If this node is cut off, it also spares the
   // client's further requests the same wait, and a pipeline that is cut takes no more batches anyway.
-  const bool is_cut_off = refusal.error == Error::not_leader_or_follower || refusal.error == Error::request_timed_out;
+  is_cut_off_ =
+      is_cut_off_ || refusal.error == Error::not_leader_or_follower || refusal.error == Error::request_timed_out;
   const bool has_too_many = call_.connection->state().unconfirmed.size() > kUnconfirmedRowsMax;
-  if (!is_answered_ || is_cut_off || has_too_many) { call_.connection->leave(); }
+  if (has_too_many && !call_.connection->is_leaving()) { call_.connection->session().report(Limit::kafka_unconfirmed); }
+  if (!is_answered_ || is_cut_off_ || has_too_many) { call_.connection->leave(); }
   one_is_done();
 }
 
-void Producing::log_invalid(std::size_t number, const Refusal& refusal) {
-  const Log* const log = call_.thread().log();
-  if (log == nullptr || (is_answered_ && call_.version() >= kProduceWithTexts) ||
+void Producing::log_untold(std::size_t number, const Refusal& refusal) {
+  if ((is_answered_ && call_.version() >= kProduceWithTexts) ||
       std::exchange(call_.connection->state().has_logged_refusal, true)) {
     return;
   }
-  auto topic = response_.topics.begin();
-  for (; number >= topic->partitions.size(); ++topic) { number -= topic->partitions.size(); }
-  log->warn("refused the records of a Kafka client, which cannot be told why",
-            {{"topic", topic->name}, {"host", call_.connection->host()}, {"why", refusal.text.value_or("")}});
+  const Log* const log = call_.thread().log();
+  const auto left_out = log == nullptr ? std::nullopt : call_.connection->port().refusals.admit();
+  if (!left_out) { return; }
+  const std::string& topic = response_.topics[batches_[number].topic].name;
+  log->warn("refused the records of a Kafka client, which cannot be told why", {{"topic", topic},
+                                                                                {"host", call_.connection->host()},
+                                                                                {"why", refusal.text.value_or("")},
+                                                                                {"lines_left_out", *left_out}});
 }
 
 void Producing::one_is_done() {

@@ -2,6 +2,9 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -18,19 +21,37 @@ struct BatchTicket {
 /// One for each batch of a request. Empty unless its producer is idempotent.
 using Tickets = std::vector<std::optional<BatchTicket>>;
 
-/// Batches are numbered like their places. Each gets one call of refuse() or written(); the last one responds.
+/// Batches are numbered as they are added. Each gets one call of refuse() or written(). After those and finish(), the
+/// response is given.
 class Producing {
  public:
-  Producing(Call call, const ProduceRequest& request, const std::vector<Place>& places, Tickets tickets);
+  Producing(Call call, std::int16_t acks);
+
+  /// The batches of the request, or its next ones. Returns the number of the first.
+  [[nodiscard]] std::size_t add(const Topics<ProduceRequest::Partition>& topics, const Tickets& tickets);
+  /// No batch follows.
+  void finish() { one_is_done(); }
+  /// The same for a request that cannot be read to its end. It gets no response.
+  void abandon();
+  /// A batch has found no leader in time. Later ones would wait as long.
+  [[nodiscard]] bool is_cut_off() const { return is_cut_off_; }
+  [[nodiscard]] bool exceeds_budget() const { return call_.connection->exceeds_budget(slot_); }
 
   /// The batch never left this node.
   void refuse(std::size_t number, Refusal refusal);
   void written(std::size_t number, const wire::PublishView& batch, const Written& written);
 
  private:
+  struct Batch {
+    std::uint32_t topic = 0;  ///< where its result is in the response
+    std::uint32_t partition = 0;
+    std::optional<BatchTicket> ticket = {};
+  };
+
+  [[nodiscard]] ProduceResponse::Partition& result_of_batch(std::size_t number);
   void report(std::size_t number, Refusal refusal);
-  /// For clients whose version of the response has no text.
-  void log_invalid(std::size_t number, const Refusal& refusal);
+  /// For clients that get no response, or one without a text.
+  void log_untold(std::size_t number, const Refusal& refusal);
   void one_is_done();
   void respond();
 
@@ -38,11 +59,17 @@ class Producing {
   Connection::Slot slot_;
   bool is_answered_;
   ProduceResponse response_;
-  std::vector<ProduceResponse::Partition*> results_;
-  Tickets tickets_;
-  std::size_t open_;
+  std::deque<Batch> batches_;
+  std::size_t open_ = 1;  ///< batches, and the request until it is finished
+  bool is_cut_off_ = false;
   std::size_t record_errors_left_ = kRecordErrorsMax;
   SteadyClock::time_point began_ = SteadyClock::now();
 };
+
+/// Reads the batches of a request, or of a part of one, and writes them. If `skipped` is an error, they get that
+/// instead, and need only their heads. Until `deadline`, a batch waits for its client's quota rather than being
+/// refused.
+Served store_batches(Call call, ProduceRequest request, std::shared_ptr<Producing> producing, Refusal skipped,
+                     SteadyClock::time_point deadline);
 
 }  // namespace weir::broker::kafka

@@ -56,13 +56,16 @@ namespace {
   }
 }
 
-[[nodiscard]] Changed transaction_outcome(Written written, wire::KafkaAction action) {
+[[nodiscard]] Changed transaction_outcome(const Call& call, Written written, wire::KafkaAction action) {
   if (!written) {
     const bool is_forbidden = written.error().kind == FailureKind::forbidden;
     return refused(is_forbidden ? Error::transactional_id_authorization_failed : Error::coordinator_not_available,
                    std::move(written.error().detail));
   }
   if (const auto* const by_cluster = std::get_if<wire::Refused>(&*written)) {
+    if (by_cluster->kind == wire::RefusalKind::quota || by_cluster->kind == wire::RefusalKind::quota_exceeded) {
+      call.connection->session().report(Limit::kafka_transactions, by_cluster->detail);
+    }
     return refused(transaction_error(by_cluster->kind, action), by_cluster->detail);
   }
   return *std::move(written);
@@ -167,7 +170,7 @@ asio::awaitable<Changed> change_transaction(Call call, TransactionalProducer pro
     }
   }
   if (written) { stamps.answered(ticket, *written); }
-  co_return transaction_outcome(std::move(written), change.action);
+  co_return transaction_outcome(call, std::move(written), change.action);
 }
 
 Served init_transactions(Call call, InitProducerIdRequest request) {
@@ -179,7 +182,7 @@ Served init_transactions(Call call, InitProducerIdRequest request) {
   }
   WriteRequest init(*std::move(change));
   Written written = co_await write_request(call, std::move(init));
-  if (const Changed changed = transaction_outcome(std::move(written), wire::KafkaAction::init_transactions)) {
+  if (const Changed changed = transaction_outcome(call, std::move(written), wire::KafkaAction::init_transactions)) {
     const auto& given = std::get<wire::KafkaChanged>(*changed);
     response.producer_id = static_cast<std::int64_t>(given.number);
     response.epoch = static_cast<std::int16_t>(given.epoch);

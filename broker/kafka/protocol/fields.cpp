@@ -51,11 +51,16 @@ void Fields::field(BlobView& value) {
   value.bytes = sized(value.bytes, Width::wide).value_or("");
 }
 
+void Fields::field(Length& value) {
+  const std::int64_t claimed = claimed_length(static_cast<std::int64_t>(value.value), Width::wide);
+  value.value = static_cast<std::size_t>(std::max<std::int64_t>(claimed, 0));
+}
+
 void Fields::field(Uuid& value) {
   (*this)(value.high, value.low);
 }
 
-std::int64_t Fields::length(std::int64_t value, Width width) {
+std::int64_t Fields::claimed_length(std::int64_t value, Width width) {
   if (version_.is_flexible && out_ != nullptr) {
     append_unsigned_varint(*out_, static_cast<std::uint64_t>(value + 1));
   } else if (version_.is_flexible) {
@@ -69,7 +74,14 @@ std::int64_t Fields::length(std::int64_t value, Width width) {
     field(number);
     value = number;
   }
-  if (out_ != nullptr || (value >= kNull && std::cmp_less_equal(value, in_.rest().size()))) { return value; }
+  if (value >= kNull) { return value; }
+  in_.fail();
+  return 0;
+}
+
+std::int64_t Fields::length(std::int64_t value, Width width) {
+  value = claimed_length(value, width);
+  if (out_ != nullptr || std::cmp_less_equal(value, in_.rest().size())) { return value; }
   in_.fail();
   return 0;
 }
@@ -88,10 +100,8 @@ std::optional<std::string_view> Fields::sized(std::optional<std::string_view> va
 
 std::size_t Fields::admit(std::int64_t count, std::size_t element_bytes) {
   const auto wanted = static_cast<std::size_t>(std::max<std::int64_t>(count, 0));
-  if (wanted <= elements_left_ && reserve_(wanted * (element_bytes + kBytesPerElement))) {
-    elements_left_ -= wanted;
-    return wanted;
-  }
+  elements_ += wanted;
+  if (!has_too_many_elements() && reserve_(wanted * (element_bytes + kBytesPerElement))) { return wanted; }
   in_.fail();
   return 0;
 }

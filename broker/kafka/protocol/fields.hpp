@@ -50,6 +50,10 @@ struct Blob {
 struct BlobView {
   std::string_view bytes;
 };
+/// The size of a Blob or the count of an array, read without what follows. Null is 0.
+struct Length {
+  std::size_t value = 0;
+};
 struct Uuid {
   std::int64_t high = 0;
   std::int64_t low = 0;
@@ -85,6 +89,15 @@ class Fields {
     field(whole);
     return in_.intact();
   }
+  /// Reads fields that are no whole structure. Returns how many bytes they took; nothing if they are cut or malformed.
+  template <class Part>
+  [[nodiscard]] std::optional<std::size_t> part(Part& some) {
+    const std::size_t before = in_.rest().size();
+    some.fields(*this);
+    return in_.intact() ? std::optional(before - in_.rest().size()) : std::nullopt;
+  }
+  /// Whether kElementsMax has ended the reading.
+  [[nodiscard]] bool has_too_many_elements() const { return elements_ > kElementsMax; }
   /// Skips the tagged fields that stand here, or writes none.
   void tags();
 
@@ -115,6 +128,7 @@ class Fields {
   void field(NullableText& value);
   void field(Blob& value);
   void field(BlobView& value);
+  void field(Length& value);
   void field(Uuid& value);
   template <class Structure>
     requires requires(Structure structure, Fields& f) { structure.fields(f); }
@@ -145,7 +159,9 @@ class Fields {
     for (Element& value : values) { field(value); }
   }
 
-  /// Writes `value` and returns it, or returns what it has read. That is kNull, or at most as many bytes as are left.
+  /// Writes `value` and returns it, or returns what it has read. That is at least kNull.
+  std::int64_t claimed_length(std::int64_t value, Width width);
+  /// The same, but it is at most as many bytes as are left.
   std::int64_t length(std::int64_t value, Width width);
   /// Writes `value`, or returns what it has read; nullopt for null.
   std::optional<std::string_view> sized(std::optional<std::string_view> value, Width width);
@@ -155,7 +171,7 @@ class Fields {
   Version version_;
   ByteReader in_;
   Reserve reserve_ = nullptr;
-  std::size_t elements_left_ = kElementsMax;
+  std::size_t elements_ = 0;
   std::string* out_ = nullptr;
   std::vector<std::string>* pieces_ = nullptr;
 };
