@@ -219,7 +219,7 @@ Checked take_json_payload(EventInput& event, const JsonPayload& payload, std::si
   }
   const bool typed = !payload.content_type.empty();
   if (typed && !media_type(payload.content_type)) {
-    return std::unexpected("'content_type' is not a media type such as application/json");
+    return std::unexpected("'content_type' " + std::string(kNotAMediaType));
   }
   event.body_is_own = true;
   if (payload.base64) {
@@ -403,7 +403,7 @@ std::expected<void, std::string> check_event(const wire::EventView& event, Check
   if (auto checked = check_header_room(event.headers); !checked) { return checked; }
   if (event.content_type != type.text) {
     if (!event.content_type.empty() && !media_type(event.content_type)) {
-      return std::unexpected("the content type is not a media type");
+      return std::unexpected("the content type " + std::string(kNotAMediaType));
     }
     type.text = event.content_type;
     type.is_json = payload_kind(event.content_type) == PayloadKind::json;

@@ -143,7 +143,7 @@ Added EventAdder::add_single() {
   }
   const std::string_view content_type = request_.field("content-type").value_or("");
   if (!media_type(content_type) && !is_untyped(content_type)) {
-    return std::unexpected(unsupported_format("the Content-Type is not a media type such as application/json"));
+    return std::unexpected(unsupported_format("the Content-Type " + std::string(kNotAMediaType)));
   }
   EventInput content;
   const bool is_cloud_event = is_binary_cloud_event(request_);

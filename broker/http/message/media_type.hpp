@@ -14,6 +14,8 @@ namespace weir::broker::http {
 
 /// Longer types are refused, as the type is stored with every event.
 inline constexpr std::size_t kContentTypeBytesMax = 256;
+/// Why media_type() has refused a text.
+inline constexpr std::string_view kNotAMediaType = "is not a media type such as application/json, of up to 256 bytes";
 
 /// The content type of bytes of which nothing is known.
 inline constexpr std::string_view kOctetStream = "application/octet-stream";

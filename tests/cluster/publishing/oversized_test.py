@@ -9,6 +9,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import skips
 from cluster import TIME_FACTOR, Cluster
+from manual import DOCS
 
 JSON = {"Content-Type": "application/json"}
 COUNT = 1_300_000
@@ -40,6 +41,20 @@ class Oversized(unittest.TestCase):
                 skips.note("memory is not checked, because a sanitizer keeps what is freed")
             else:
                 self.assertLess(peak_mib(broker) - before, 90)
+
+    def test_a_content_type_may_be_as_long_as_the_manual_says(self):
+        most = int(re.search(r"\| a content type[^|]*\| (\d+) bytes", (DOCS / "api/limits.md").read_text())[1])
+        with Cluster(1) as cluster:
+            client = cluster.wait_for_leader().client
+            for size in (most, most + 1):
+                kind = "text/plain; note=".ljust(size, "x")
+                batch = f'{{"publish":[{{"topic":"t","data":"x","content_type":"{kind}"}}]}}'
+                for response in (
+                    client.request("POST", "/v1/events/t", "x", {"Content-Type": kind}),
+                    client.request("POST", "/v1/batch", batch, JSON),
+                ):
+                    self.assertEqual(response.status < 300, size == most, repr(response))
+                    self.assertEqual(f"up to {most} bytes".encode() in response.body, size > most)
 
     def test_only_the_first_refusals_repeat_a_setting(self):
         with Cluster(1) as cluster:
