@@ -5,6 +5,7 @@
 
 #include "storage/file.hpp"
 #include "storage/quarantine.hpp"
+#include "storage/thread_start.hpp"
 
 namespace weir::broker {
 
@@ -32,8 +33,10 @@ void QuarantineWatch::tick() {
     case Quarantine::Step::none:
       break;
     case Quarantine::Step::verify:
-      verification_ =
-          std::async(std::launch::async, storage::verify_quarantined, config_.data, damage_, config_.node.name);
+      verification_ = std::async(std::launch::async, [data = config_.data, damage = damage_, node = config_.node.name] {
+        storage::begin_thread("weir-verify");
+        return storage::verify_quarantined(data, damage, node);
+      });
       break;
     case Quarantine::Step::take_back:
       log_.info("nobody has readmitted this node; it restarts with the data that was set aside");

@@ -7,12 +7,14 @@
 
 #include <array>
 #include <csignal>
+#include <cstdlib>
 #include <cstring>
 #include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "values/signal_stack.hpp"
 #include "values/version.hpp"
 
 namespace weir::broker {
@@ -66,7 +68,15 @@ void write_last_words(std::string_view text) {
   [[maybe_unused]] const ssize_t written = ::write(STDERR_FILENO, text.data(), text.size());
 }
 
+/// With the exit code by which shells and container engines report a signal.
+extern "C" void exit_as_if_killed(int signal) {
+  constexpr int kKilledBySignal = 128;
+  std::_Exit(kKilledBySignal + signal);
+}
+
+/// Linux drops the signals that process 1 of a container does not handle, so default actions are not enough.
 extern "C" void report_crash(int signal) {
+  std::signal(SIGALRM, exit_as_if_killed);
   ::alarm(kCrashReportSeconds);
   write_last_words("weir: crashed with ");
   for (const auto& [number, name] : kCrashSignals) {
@@ -75,6 +85,7 @@ extern "C" void report_crash(int signal) {
   write_last_words(crashed_build.data());
   std::array<void*, kCrashFramesMax> frames{};
   ::backtrace_symbols_fd(frames.data(), ::backtrace(frames.data(), kCrashFramesMax), STDERR_FILENO);
+  if (::getpid() == 1) { exit_as_if_killed(signal); }
   ::raise(signal);
 }
 
@@ -84,6 +95,7 @@ void report_crashes() {
   const std::string build =
       "; version " + std::string(values::version()) + ", build id " + own_build_id() + "; trace:\n";
   build.copy(crashed_build.data(), crashed_build.size() - 1);
+  values::SignalStack::give_to_this_thread();
   // The first call loads a library.
   void* frame = nullptr;
   ::backtrace(&frame, 1);

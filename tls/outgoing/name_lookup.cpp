@@ -4,6 +4,8 @@
 #include <boost/asio/io_context.hpp>
 #include <thread>
 
+#include "values/signal_stack.hpp"
+
 namespace weir::outgoing {
 namespace {
 
@@ -21,7 +23,10 @@ Result<Addresses> ask_resolver(const values::Address& host) {
 }  // namespace
 
 std::shared_future<Result<Addresses>> begin_lookup(const values::Address& host) {
-  std::packaged_task<Result<Addresses>()> task([host] { return ask_resolver(host); });
+  std::packaged_task<Result<Addresses>()> task([host] {
+    values::SignalStack::give_to_this_thread();
+    return ask_resolver(host);
+  });
   auto result = task.get_future().share();
   std::thread(std::move(task)).detach();
   return result;

@@ -3,6 +3,7 @@
 
 import os
 import pty
+import re
 import signal
 import subprocess
 import sys
@@ -99,17 +100,46 @@ class Signals(unittest.TestCase):
                 self.assertEqual(self.end_of(broker, number), 0)
                 self.assertIn("told to stop", broker.log_text())
 
-    def test_also_by_process_1_of_a_container(self):
+    def end_of_process_1(self, broker, number):
         isolated = ["unshare", "--user", "--map-root-user", "--pid", "--fork", "--kill-child"]
         if subprocess.run([*isolated, "true"], capture_output=True, check=False).returncode != 0:
             skips.skip("this machine gives no process namespaces")
+        broker.prefix = isolated + broker.prefix
+        opens_its_store(broker)
+        first = subprocess.run(["pgrep", "-P", str(broker.process.pid)], capture_output=True, text=True, check=True)
+        os.kill(int(first.stdout), number)
+        return broker.process.wait(STOP_BOUND_S * TIME_FACTOR)
+
+    def test_also_by_process_1_of_a_container(self):
         with Cluster(1, start=False) as cluster:
-            broker = cluster.brokers[0]
-            broker.prefix = isolated
-            opens_its_store(broker)
-            first = subprocess.run(["pgrep", "-P", str(broker.process.pid)], capture_output=True, text=True, check=True)
-            os.kill(int(first.stdout), signal.SIGTERM)
-            self.assertEqual(broker.process.wait(STOP_BOUND_S * TIME_FACTOR), 0)
+            self.assertEqual(self.end_of_process_1(cluster["n1"], signal.SIGTERM), 0)
+
+    def test_a_crash_ends_process_1_even_if_nobody_takes_the_report(self):
+        with Cluster(2, start=False) as cluster:
+            heard, unheard = cluster
+            self.assertEqual(self.end_of_process_1(heard, signal.SIGABRT), 128 + signal.SIGABRT)
+            self.assertIn("crashed with SIGABRT", heard.log_text())
+            pipe = cluster.folder / "full"
+            os.mkfifo(pipe)
+            with open(os.open(pipe, os.O_RDWR | os.O_NONBLOCK), "wb", buffering=0) as full:
+                while full.write(bytes(4096)):
+                    pass
+                unheard.prefix = ["sh", "-c", 'exec "$@" 2>"$0"', str(pipe)]
+                self.assertEqual(self.end_of_process_1(unheard, signal.SIGABRT), 128 + signal.SIGALRM)
+
+    @skips.unless(TIME_FACTOR == 1, "a sanitizer has threads and signal stacks of its own")
+    def test_every_thread_has_a_stack_on_which_to_report_an_overflow(self):
+        with Cluster(1, start=False) as cluster:
+            broker, trace = cluster["n1"], cluster.folder / "trace"
+            broker.prefix = [skips.program("strace"), "-Df", "-e", "trace=sigaltstack", "-o", str(trace)]
+            cluster.start_all()
+            cluster.wait_for_leader()
+
+            def without():
+                threads = set(os.listdir(f"/proc/{broker.process.pid}/task"))
+                return threads - set(re.findall(r"(?m)^(\d+) +sigaltstack\(\{ss_sp=0x", trace.read_text()))
+
+            wait_until(lambda: not without(), 20, lambda: f"the threads {without()} have one")
 
     def test_a_folder_that_cannot_be_one_is_a_mistake_of_the_call(self):
         with Cluster(1, start=False) as cluster:
