@@ -25,7 +25,8 @@ constexpr std::array kMemory = row::section(
         row::other("limits.memory", "limit-memory",
                    {.help = "Memory that the whole process may use. Other limits follow from it unless they are set",
                     .values = "`128MiB` to `1024GiB`",
-                    .preset = "three quarters of the memory of the machine or container",
+                    .preset = "three quarters of the memory of the machine, or of the cgroup's `memory.max` or "
+                              "`memory.high`",
                     .advice = "Lower it if other programs share the machine. [Operating weir](operating.md#memory) "
                               "says what happens when it is used up."},
                    set_memory, [](const Config& c) { return values::show_size(c.memory_max); }),

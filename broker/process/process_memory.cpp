@@ -46,7 +46,10 @@ void tell_all_arenas(const char* command) {
 std::uint64_t memory_allowed(const std::filesystem::path& root) {
   std::uint64_t allowed = machine_memory(root);
   for (const auto& group : control_groups("memory", root)) {
-    allowed = std::min({allowed, read_limit(group / "memory.max"), read_limit(group / "memory.limit_in_bytes")});
+    // Above memory.high nothing is killed, but the kernel slows the process down until it misses its heartbeats.
+    for (const char* const limit : {"memory.max", "memory.high", "memory.limit_in_bytes"}) {
+      allowed = std::min(allowed, read_limit(group / limit));
+    }
   }
   return allowed;
 }

@@ -187,6 +187,8 @@ TEST(Config, MemoryIsWhatTheMachineOrItsContainerAllows) {
   EXPECT_EQ(memory_allowed(root), 8192 * kMiB);
   write("sys/fs/cgroup/pods/memory.max", std::to_string(512 * kMiB));
   EXPECT_EQ(memory_allowed(root), 512 * kMiB) << "a group's parent limits it too";
+  write("sys/fs/cgroup/pods/one/memory.high", std::to_string(384 * kMiB));
+  EXPECT_EQ(memory_allowed(root), 384 * kMiB) << "the kernel throttles a group above this";
   write("proc/self/cgroup", "5:cpu,cpuacct:/x\n4:memory:/elsewhere/on/the/host\n");
   write("sys/fs/cgroup/memory/memory.limit_in_bytes", std::to_string(256 * kMiB));
   EXPECT_EQ(memory_allowed(root), 256 * kMiB) << "version 1, in a container";
