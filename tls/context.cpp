@@ -9,6 +9,7 @@
 #include <system_error>
 
 #include "tls/tls_error.hpp"
+#include "values/secret.hpp"
 
 namespace weir::tls {
 namespace {
@@ -32,15 +33,15 @@ Failed failed(const std::string& file, const std::string& what) {
       ERR_SYSTEM_ERROR(first) || ERR_GET_LIB(last) == ERR_LIB_SYS || ERR_GET_REASON(last) == ERR_R_SYS_LIB;
   if (is_unreadable) {
     ERR_clear_error();
-    return Failed(file + " cannot be read: " + std::generic_category().message(system_error));
+    return Failed(values::unreadable_file(file, system_error));
   }
   // To OpenSSL, a read that fails looks like the end of the file.
   if (std::ifstream again(file, std::ios::binary); again.ignore(kPemBytesMax).bad()) {
     const int read_error = errno;
     ERR_clear_error();
-    return Failed(file + " cannot be read: " + std::generic_category().message(read_error));
+    return Failed(values::unreadable_file(file, read_error));
   }
-  return Failed(file + ' ' + what + ": " + take_error().message());
+  return Failed(values::shown_file_name(file) + ' ' + what + ": " + take_error().message());
 }
 
 int select_http(SSL* /*connection*/, const unsigned char** chosen, unsigned char* chosen_size,

@@ -17,6 +17,7 @@
 #include <system_error>
 
 #include "values/base64.hpp"
+#include "values/secret.hpp"
 #include "values/text_file.hpp"
 #include "values/typed.hpp"
 
@@ -89,9 +90,7 @@ std::expected<std::string, std::string> read_secret_text(const std::string& path
   std::ifstream file(path, std::ios::binary);
   std::string text(kSecretFileBytesMax + 1, '\0');
   file.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (!file.is_open() || file.bad()) {
-    return std::unexpected(path + " cannot be read: " + std::generic_category().message(errno));
-  }
+  if (!file.is_open() || file.bad()) { return std::unexpected(values::unreadable_file(path, errno)); }
   text.resize(static_cast<std::size_t>(file.gcount()));
   if (text.size() > kSecretFileBytesMax) { return std::unexpected(path + " is too large to be the file of a secret"); }
   if (const std::string why = values::foreign_encoding(text); !why.empty()) {

@@ -22,6 +22,14 @@ bool is_secret_character(char c) {
          std::string_view("-._~+/=").contains(c);
 }
 
+/// Random secrets have capitals or are one long word, and a short one has neither a directory nor an extension.
+bool is_plain_file_name(std::string_view name) {
+  constexpr std::size_t kPasswordBytesMin = 8;
+  if (name.size() < kPasswordBytesMin) { return true; }
+  if (name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_./") != std::string_view::npos) { return false; }
+  return name.starts_with('/') || (name.size() < kSecretBytesMin && name.find_first_of("./") != std::string_view::npos);
+}
+
 }  // namespace
 
 Digest sha256(std::string_view text) {
@@ -60,6 +68,19 @@ bool is_open_to_others(const std::string& file) {
   std::error_code unknown;
   const auto others = std::filesystem::status(file, unknown).permissions() & std::filesystem::perms::others_read;
   return !unknown && others != std::filesystem::perms::none;
+}
+
+std::string shown_file_name(const std::string& name) {
+  namespace fs = std::filesystem;
+  std::error_code unknown;
+  const fs::path directory = fs::path(name).parent_path();
+  const bool is_name = is_plain_file_name(name) || fs::exists(fs::symlink_status(name, unknown)) ||
+                       (directory.has_relative_path() && fs::is_directory(directory, unknown));
+  return is_name ? name : "<hidden: may be a secret>";
+}
+
+std::string unreadable_file(const std::string& name, int error) {
+  return shown_file_name(name) + " cannot be read: " + std::generic_category().message(error);
 }
 
 bool is_same_secret(std::string_view a, std::string_view b) {

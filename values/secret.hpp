@@ -27,6 +27,12 @@ using Digest = std::array<std::uint8_t, 32>;
 /// Whether every user of this machine may read the file. False if nobody can tell.
 [[nodiscard]] bool is_open_to_others(const std::string& file);
 
+/// What to print for a file's name that somebody gave. People give a secret in place of the name of its file, so this
+/// is a placeholder unless the file or its directory exists, or the name is too plain to be a secret.
+[[nodiscard]] std::string shown_file_name(const std::string& name);
+/// "NAME cannot be read: …" for that `errno`, with the name as above.
+[[nodiscard]] std::string unreadable_file(const std::string& name, int error);
+
 /// Compares in a time that does not depend on where the two differ.
 [[nodiscard]] bool is_same_secret(std::string_view a, std::string_view b);
 [[nodiscard]] bool is_same_secret(const Digest& a, const Digest& b);

@@ -25,9 +25,7 @@ std::expected<AdminTokenFile, std::string> read_admin_token(const std::string& p
   std::ifstream file(path, std::ios::binary);
   std::string text(kTokenFileBytesMax, '\0');
   file.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (!file.is_open() || file.bad()) {
-    return std::unexpected(path + " cannot be read: " + std::generic_category().message(errno));
-  }
+  if (!file.is_open() || file.bad()) { return std::unexpected(values::unreadable_file(path, errno)); }
   text.resize(static_cast<std::size_t>(file.gcount()));
   const auto utf8 = values::as_utf8(text);
   if (!utf8) { return std::unexpected(path + ": " + utf8.error()); }

@@ -7,6 +7,7 @@
 #include "broker/config/config_rows.hpp"
 #include "broker/s3/bucket_address.hpp"
 #include "tls/outgoing/server.hpp"
+#include "values/secret.hpp"
 
 namespace weir::broker {
 namespace {
@@ -122,7 +123,7 @@ constexpr std::array kBucketRows = row::section(
              .values = "A PEM file",
              .preset = "the authorities that this machine trusts"},
             [](Config& c, std::string_view t) { return set_bucket_file(c.bucket.ca_file, t); },
-            [](const Config& c) { return c.bucket.ca_file; }),
+            [](const Config& c) { return values::shown_file_name(c.bucket.ca_file); }),
         row::other(
             "bucket.credentials_file", "bucket-credentials-file",
             {.help = "File with the access key for the bucket, or with a credential_process that prints one",
@@ -135,7 +136,7 @@ constexpr std::array kBucketRows = row::section(
                        "effect with the next request, and a changed command after a restart. weir never asks an "
                        "instance metadata service. See [temporary keys](guides/bucket.md#temporary-keys)."},
             [](Config& c, std::string_view t) { return set_bucket_file(c.bucket.credentials_file, t); },
-            [](const Config& c) { return c.bucket.credentials_file; }),
+            [](const Config& c) { return values::shown_file_name(c.bucket.credentials_file); }),
         row::other("bucket.proxy", "bucket-proxy",
                    {.help = "HTTP proxy for requests to the bucket and to its token service",
                     .values = "A URL such as `http://proxy.example:3128`, or file:PATH",

@@ -5,6 +5,7 @@
 #include "broker/config/config.hpp"
 #include "broker/config/config_rows.hpp"
 #include "broker/config/protection.hpp"
+#include "values/secret.hpp"
 #include "values/typed.hpp"
 
 namespace weir::broker {
@@ -40,7 +41,7 @@ constexpr Setting file(std::string_view key, std::string_view flag, std::string_
   return row::other(
       key, flag, {.help = help, .values = values, .preset = "none", .advice = advice},
       [](Config& config, std::string_view text) { return set_file(kField(config), text); },
-      [](const Config& config) { return std::string(kField(config)); });
+      [](const Config& config) { return values::shown_file_name(kField(config)); });
 }
 
 constexpr std::array kEncryption = row::section(

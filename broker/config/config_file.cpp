@@ -13,6 +13,7 @@
 #include <string_view>
 #include <system_error>
 
+#include "values/secret.hpp"
 #include "values/text_file.hpp"
 
 namespace weir::broker {
@@ -89,7 +90,7 @@ std::expected<std::string, std::string> read_text(const std::string& path) {
 
 std::expected<std::vector<FileSetting>, std::string> read_config_file(const std::string& path) {
   const auto text = read_text(path);
-  if (!text) { return std::unexpected("config file " + path + ": " + text.error()); }
+  if (!text) { return std::unexpected("config file " + values::shown_file_name(path) + ": " + text.error()); }
   const toml::parse_result parsed = toml::parse(*text, path);
   if (!parsed) {
     const toml::parse_error& error = parsed.error();

@@ -4,7 +4,6 @@
 #include <cerrno>
 #include <fstream>
 #include <functional>
-#include <system_error>
 #include <utility>
 
 #include "broker/config/config.hpp"
@@ -30,9 +29,7 @@ std::expected<std::string, std::string> read_key_file(const std::string& path) {
   std::ifstream in(path, std::ios::binary);
   std::string text(kJwtKeysBytesMax + 1, '\0');
   in.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (!in.is_open() || in.bad()) {
-    return std::unexpected(path + " cannot be read: " + std::generic_category().message(errno));
-  }
+  if (!in.is_open() || in.bad()) { return std::unexpected(values::unreadable_file(path, errno)); }
   text.resize(static_cast<std::size_t>(in.gcount()));
   if (text.size() > kJwtKeysBytesMax) { return std::unexpected(path + " is larger than 256 KiB"); }
   const auto utf8 = values::as_utf8(text);

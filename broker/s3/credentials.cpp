@@ -13,6 +13,7 @@
 #include "broker/s3/credential_process.hpp"
 #include "broker/s3/key_renewal.hpp"
 #include "broker/s3/web_identity.hpp"
+#include "values/secret.hpp"
 #include "values/text_file.hpp"
 #include "values/typed.hpp"
 
@@ -105,9 +106,7 @@ std::expected<std::string, std::string> read_secret_file(const std::string& file
   std::ifstream in(file, std::ios::binary);
   std::string text(kCredentialsBytesMax + 1, '\0');
   in.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (!in.is_open() || in.bad()) {
-    return std::unexpected(file + " cannot be read: " + std::generic_category().message(errno));
-  }
+  if (!in.is_open() || in.bad()) { return std::unexpected(values::unreadable_file(file, errno)); }
   text.resize(static_cast<std::size_t>(in.gcount()));
   if (text.size() > kCredentialsBytesMax) { return std::unexpected(file + " is larger than 64 KiB"); }
   return text;

@@ -141,15 +141,19 @@ int run(int argc, char** argv, const ServerCommands& server) {
   root.set_version_flag("--version", version_line());
   root.footer("Exit codes: 0 ok, 1 refused, 2 usage, 3 unreachable, 4 outcome unknown.");
   Command command;
+  const std::vector<std::string> typed(argv + std::min(argc, 1), argv + argc);
   try {
     add_verbs(root, command, server);
     group_commands_in_help(root);
-    const auto words = arrange_words(root, std::vector<std::string>(argv + std::min(argc, 1), argv + argc));
+    const auto words = arrange_words(root, typed);
     if (!words) {
-      say("weir: " + words.error());
+      say("weir: " + without_secrets(words.error(), typed));
       return static_cast<int>(ExitCode::usage);
     }
     root.parse(std::vector<std::string>(words->rbegin(), words->rend()));  // CLI11 takes them from the end
+  } catch (const CLI::ExtrasError& error) {
+    root.exit(CLI::ExtrasError(without_secrets(error.what(), typed), CLI::ExitCodes::ExtrasError));
+    return static_cast<int>(ExitCode::usage);
   } catch (const CLI::ParseError& error) {
     return root.exit(error) == 0 ? 0 : static_cast<int>(ExitCode::usage);
   } catch (const std::exception& error) {

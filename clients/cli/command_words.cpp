@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "clients/cli/base/text_format.hpp"
+#include "values/secret.hpp"
 #include "values/typed.hpp"
 
 namespace weir::cli {
@@ -130,6 +131,19 @@ std::expected<std::vector<std::string>, std::string> arrange_words(const CLI::Ap
   if (wants_help) { words.emplace_back("--help"); }
   words.insert(words.end(), word, typed.end());
   return words;
+}
+
+std::string without_secrets(std::string message, const std::vector<std::string>& typed) {
+  /// Shorter words are more likely slips than secrets.
+  constexpr std::size_t kWordBytesMin = 16;
+  for (const std::string& word : typed) {
+    const std::size_t flag_end = word.find_first_not_of("abcdefghijklmnopqrstuvwxyz-");
+    if (word.starts_with("--") && flag_end == std::string::npos) { continue; }
+    const std::string value = word.starts_with("--") && word[flag_end] == '=' ? word.substr(flag_end + 1) : word;
+    const std::size_t at = value.size() < kWordBytesMin ? std::string::npos : message.find(value);
+    if (at != std::string::npos) { message.replace(at, value.size(), values::shown_file_name(value)); }
+  }
+  return message;
 }
 
 }  // namespace weir::cli

@@ -16,4 +16,7 @@ namespace weir::cli {
 [[nodiscard]] std::expected<std::vector<std::string>, std::string> arrange_words(const CLI::App& root,
                                                                                  const std::vector<std::string>& typed);
 
+/// Hides what may be a secret in a complaint about unexpected words: `--token TOKEN`, or a key that a shell has split.
+[[nodiscard]] std::string without_secrets(std::string message, const std::vector<std::string>& typed);
+
 }  // namespace weir::cli

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "clients/cpp/sign_in.hpp"
+#include "values/secret.hpp"
 #include "values/text_file.hpp"
 #include "values/typed.hpp"
 
@@ -39,7 +40,10 @@ Result<std::string> read_credential_file(const std::string& path, std::string_vi
   std::error_code ignored;  // the file is opened next, and that reports what is wrong
   if (std::filesystem::is_directory(path, ignored)) { return failure(errc::bad_argument, path + ": it is a folder"); }
   std::ifstream in(path, std::ios::binary);
-  if (!in) { return failure(errc::bad_argument, path + ": " + std::generic_category().message(errno)); }
+  if (!in) {
+    const std::string why = std::generic_category().message(errno);
+    return failure(errc::bad_argument, values::shown_file_name(path) + ": " + why);
+  }
   std::string bytes(kTokenFileBytesMax + 1, '\0');
   in.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
   bytes.resize(static_cast<std::size_t>(in.gcount()));

@@ -14,6 +14,18 @@ TEST(Secret, DigestsAreSha256) {
   EXPECT_EQ(to_text(sha256("")), "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855");
 }
 
+TEST(Secret, IsNotShownAsTheNameOfAFile) {
+  for (const std::string& secret :
+       {token_text("admin", random_secret().value()), to_text(sha256("")), std::string("minioadmin"),
+        std::string("/Jalr/K7MDENG/bPxRfiCY"), std::string("correct.horse.battery.staple.again"),
+        std::string("-----BEGIN PRIVATE KEY-----\nMIG/Ag\n"), std::string(5000, 'A')}) {
+    EXPECT_EQ(shown_file_name(secret), "<hidden: may be a secret>");
+  }
+  for (const std::string name : {"", "key", "admin.token", "/none/such/token", "/proc/My Key.PEM"}) {
+    EXPECT_EQ(shown_file_name(name), name);
+  }
+}
+
 TEST(Secret, RandomOnesDifferAndFitIntoAToken) {
   std::set<std::string> seen;
   for (int i = 0; i < 100; ++i) {

@@ -86,7 +86,7 @@ ExitCode run_token_sign(const SignOptions& options) {
     return refuse(R"(--claims must be a JSON object without sub and exp, such as {"groups":["red"]})");
   }
   const auto secret = read_jwt_secret(options.secret_file);
-  if (!secret) { return refuse(escape(options.secret_file) + ": " + secret.error()); }
+  if (!secret) { return refuse(escape(values::shown_file_name(options.secret_file)) + ": " + secret.error()); }
   const std::string message =
       base64url(R"({"alg":"HS256","typ":"JWT"})") + '.' + base64url(claims_json(*claims, options, *lifetime_ms));
   std::array<char, std::tuple_size_v<values::Digest>> mac{};

@@ -157,7 +157,9 @@ Finding examine_ports(const LocalBroker& broker) {
 /// Returns nothing if all is well with the file.
 std::string why_not_secret(const std::string& file) {
   if (::access(file.c_str(), R_OK) != 0) {
-    return file + ": " + reason() + "; it must belong to the user that runs the broker, and to nobody else";
+    const std::string why = reason();
+    return values::shown_file_name(file) + ": " + why +
+           "; it must belong to the user that runs the broker, and to nobody else";
   }
   return values::is_open_to_others(file) ? "everybody on this machine can read " + file + ": chmod 600 " + file : "";
 }
