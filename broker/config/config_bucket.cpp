@@ -115,7 +115,8 @@ constexpr std::array kBucketRows = row::section(
         row::other("bucket.region", "bucket-region",
                    {.help = "The region for which requests to the bucket are signed",
                     .values = "A name such as `eu-west-1`",
-                    .preset = "the region in an AWS host name, else `AWS_REGION`, `AWS_DEFAULT_REGION` or `us-east-1`"},
+                    .preset = "the region in an AWS host name, else `AWS_REGION`, `AWS_DEFAULT_REGION`, the `region` "
+                              "in `AWS_CONFIG_FILE` or `us-east-1`"},
                    set_bucket_region, [](const Config& c) { return c.bucket.region; }),
         row::other(
             "bucket.ca", "bucket-ca",
@@ -129,8 +130,8 @@ constexpr std::array kBucketRows = row::section(
             {.help = "File with the access key for the bucket, or with a credential_process that prints one",
              .values = "A file in the format of AWS's shared credentials file",
              .preset = "`AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and `AWS_SESSION_TOKEN`, else the file in "
-                       "`AWS_SHARED_CREDENTIALS_FILE`, else the web identity in `AWS_WEB_IDENTITY_TOKEN_FILE`, else a "
-                       "container's agent",
+                       "`AWS_SHARED_CREDENTIALS_FILE`, else the web identity in `AWS_WEB_IDENTITY_TOKEN_FILE`, else "
+                       "the file in `AWS_CONFIG_FILE`, else a container's agent",
              .advice = "weir uses the profile in `AWS_PROFILE`, else `default`, else the only one of this file. A "
                        "changed key takes "
                        "effect with the next request, and a changed command after a restart. weir never asks an "

@@ -1,10 +1,12 @@
 #include "broker/s3/bucket_address.hpp"
 
 #include <algorithm>
+#include <initializer_list>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "broker/s3/credentials.hpp"
 #include "values/typed.hpp"
 
 namespace weir::broker::s3 {
@@ -130,26 +132,41 @@ std::expected<BucketUrl, std::string> parse_bucket_url(std::string_view url, Buc
   return parsed;
 }
 
+/// The first of these variables that is set, else the line of the profile in AWS_CONFIG_FILE. It may be empty.
+std::expected<values::Given, std::string> aws_setting(const values::Environment& environment,
+                                                      std::initializer_list<const char*> variables,
+                                                      std::string Profile::* line, const std::string& line_name) {
+  for (const char* const name : variables) {
+    if (std::string value = aws_variable(environment, name); !value.empty()) {
+      return values::Given{std::move(value), name};
+    }
+  }
+  const auto profile = aws_profile(environment, kConfigFileVariable);
+  if (!profile) { return std::unexpected(profile.error()); }
+  return values::Given{(*profile).*line, line_name + " in " + kConfigFileVariable};
+}
+
 std::expected<std::string, std::string> choose_region(const BucketSettings& settings, const BucketUrl& url,
                                                       const values::Environment& environment) {
   if (!settings.region.empty()) { return settings.region; }
   if (std::string named = url.server ? region_in_host(url.server->endpoint.host) : ""; !named.empty()) { return named; }
-  for (const std::string name : {"AWS_REGION", "AWS_DEFAULT_REGION"}) {
-    std::string region = aws_variable(environment, name);
-    if (is_region(region)) { return region; }
-    if (!region.empty()) { return std::unexpected(name + " must be the name of a region, such as eu-west-1"); }
-  }
-  return "us-east-1";
+  const auto region = aws_setting(environment, {"AWS_REGION", "AWS_DEFAULT_REGION"}, &Profile::region, "region");
+  if (!region) { return std::unexpected(region.error()); }
+  if (region->value.empty()) { return "us-east-1"; }
+  if (is_region(region->value)) { return region->value; }
+  return std::unexpected(region->origin + " must be the name of a region, such as eu-west-1");
 }
 
 /// Finds the server for s3://.
 std::expected<void, std::string> choose_server(BucketUrl& url, const std::string& region, BucketAddressing addressing,
                                                const values::Environment& environment) {
   url.is_virtual_hosted = addressing == BucketAddressing::virtual_hosted;
-  for (const std::string name : {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}) {
-    const std::string origin = aws_variable(environment, name);
-    if (origin.empty()) { continue; }
-    url.server = server_at(origin);
+  const auto given =
+      aws_setting(environment, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}, &Profile::endpoint_url, "endpoint_url");
+  if (!given) { return std::unexpected(given.error()); }
+  if (!given->value.empty()) {
+    const std::string& name = given->origin;
+    url.server = server_at(given->value);
     if (!url.server) {
       return std::unexpected(name + " must be a URL without a path, such as https://s3.example:9000");
     }

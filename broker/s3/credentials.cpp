@@ -46,6 +46,7 @@ std::string profile_name(std::string_view heading) {
 Profiles profiles_in(std::string_view text) {
   Profiles profiles;
   std::string profile = "default";
+  bool is_in_block = false;  // the indented lines after `dynamodb =` are that service's
   while (!text.empty()) {
     const std::size_t end = std::min(text.find_first_of("\r\n"), text.size());
     const std::string_view whole = text.substr(0, end);
@@ -56,6 +57,10 @@ Profiles profiles_in(std::string_view text) {
     if (equals == std::string_view::npos) { continue; }
     const std::string name = values::lower(values::bare(line.substr(0, equals)));
     const std::string_view value = values::bare(line.substr(equals + 1));
+    const bool is_nested = is_in_block && (whole.starts_with(' ') || whole.starts_with('\t'));
+    is_in_block = is_nested || value.empty();
+    if (name == "region" && !is_nested) { profiles[profile].region = value; }
+    if (name == "endpoint_url" && !is_nested) { profiles[profile].endpoint_url = value; }
     if (name == "aws_access_key_id") { profiles[profile].credentials.key_id = value; }
     if (name == "aws_secret_access_key") { profiles[profile].credentials.secret = value; }
     if (name == "aws_session_token" || name == "aws_security_token") {
@@ -84,14 +89,30 @@ std::expected<Profile, std::string> credentials_in(const values::Environment& en
                           .secret = aws_variable(environment, "AWS_SECRET_ACCESS_KEY"),
                           .session_token = aws_variable(environment, "AWS_SESSION_TOKEN")};
   if (credentials.key_id.empty() || credentials.secret.empty()) {
+    const bool has_config = credentials.key_id.empty() && !aws_variable(environment, kConfigFileVariable).empty();
     return std::unexpected(
         "bucket.url needs an access key; add --bucket-credentials-file FILE, or set both AWS_ACCESS_KEY_ID and "
-        "AWS_SECRET_ACCESS_KEY");
+        "AWS_SECRET_ACCESS_KEY" +
+        std::string(has_config ? "; AWS_CONFIG_FILE names no file with a key in the selected profile" : ""));
   }
   if (!fits_headers(credentials)) {
     return std::unexpected("AWS_ACCESS_KEY_ID and AWS_SESSION_TOKEN must be ASCII without blanks or line breaks");
   }
   return Profile{.credentials = std::move(credentials)};
+}
+
+/// The variable that names the file to take the key from. The config file comes after the credentials file and a web
+/// identity, and before a container's agent.
+std::expected<std::string, std::string> choose_aws_file(const values::Environment& environment) {
+  std::string shared = "AWS_SHARED_CREDENTIALS_FILE";
+  const std::string file = aws_variable(environment, shared);
+  if (file.empty() && !aws_variable(environment, kIdentityFileVariable).empty()) { return shared; }
+  // A pipe can be read only once.
+  if (std::error_code ignored; std::filesystem::is_fifo(file, ignored)) { return shared; }
+  if (const auto first = aws_profile(environment, shared); !first || first->names_key()) { return shared; }
+  const auto second = aws_profile(environment, kConfigFileVariable);
+  if (!second) { return std::unexpected(second.error()); }
+  return second->names_key() ? kConfigFileVariable : shared;
 }
 
 }  // namespace
@@ -116,10 +137,7 @@ std::expected<Profile, std::string> parse_credentials(std::string_view text, con
                                                       Sharing sharing) {
   if (std::string why = values::foreign_encoding(text); !why.empty()) { return std::unexpected(std::move(why)); }
   const Profiles profiles = profiles_in(text.substr(values::mark_size(text)));
-  const auto is_blank = [](const Profiles::value_type& each) {
-    return each.second.credentials == Credentials{} && each.second.command.empty() && each.second.unsupported.empty();
-  };
-  if (std::ranges::all_of(profiles, is_blank)) {
+  if (std::ranges::none_of(profiles, [](const auto& each) { return each.second.names_key(); })) {
     return std::unexpected("has no access key; write the lines aws_access_key_id = ID and aws_secret_access_key = KEY");
   }
   const std::string wanted = profile.empty() ? "default" : profile;
@@ -144,6 +162,18 @@ std::expected<Profile, std::string> parse_credentials(std::string_view text, con
   return Profile{.credentials = credentials};
 }
 
+std::expected<Profile, std::string> aws_profile(const values::Environment& environment, const std::string& variable) {
+  const std::string file = aws_variable(environment, variable);
+  if (std::error_code ignored; !std::filesystem::is_regular_file(file, ignored)) { return Profile{}; }
+  const auto text = read_secret_file(file);
+  if (!text) { return std::unexpected(variable + ": " + text.error()); }
+  if (const std::string why = values::foreign_encoding(*text); !why.empty()) {
+    return std::unexpected(variable + ": " + file + ": " + why);
+  }
+  const std::string name = aws_variable(environment, "AWS_PROFILE");
+  return profiles_in(std::string_view(*text).substr(values::mark_size(*text)))[name.empty() ? "default" : name];
+}
+
 CredentialSource::CredentialSource() = default;
 CredentialSource::~CredentialSource() = default;
 
@@ -153,7 +183,9 @@ std::expected<std::unique_ptr<CredentialSource>, std::string> CredentialSource::
   std::string file = settings.credentials_file;
   std::string origin = "bucket.credentials_file";
   if (file.empty() && aws_variable(environment, "AWS_ACCESS_KEY_ID").empty()) {
-    origin = "AWS_SHARED_CREDENTIALS_FILE";
+    const auto variable = choose_aws_file(environment);
+    if (!variable) { return std::unexpected(variable.error()); }
+    origin = *variable;
     file = aws_variable(environment, origin);
     source->sharing_ = Sharing::shared;
     const bool has_identity = !aws_variable(environment, kIdentityFileVariable).empty();

@@ -1,4 +1,4 @@
-// The access key for the bucket, from AWS's credentials file, AWS's variables, a command, a web identity or a
+// The access key for the bucket, from AWS's credentials or config file, AWS's variables, a command, a web identity or a
 // container's agent. No error repeats a value. Any thread.
 #pragma once
 
@@ -30,6 +30,13 @@ struct Profile {
   Credentials credentials = {};
   std::string command = {};
   std::string unsupported = {};  ///< a line's name that would make AWS's tools use another key
+  std::string region = {};
+  std::string endpoint_url = {};
+
+  /// Whether it says anything about which key to use.
+  [[nodiscard]] bool names_key() const {
+    return credentials != Credentials{} || !command.empty() || !unsupported.empty();
+  }
 };
 
 /// Reads the text of a credentials file. An empty `profile` means `default`, or else the only one, unless the file is
@@ -39,6 +46,11 @@ enum class Sharing : std::uint8_t { own = 1, shared = 2 };
                                                                     Sharing sharing = Sharing::own);
 /// Reads a file of at most 64 KiB. The error begins with its name.
 [[nodiscard]] std::expected<std::string, std::string> read_secret_file(const std::string& file);
+
+inline constexpr const char* kConfigFileVariable = "AWS_CONFIG_FILE";
+/// The selected profile in the file that this variable names. As for AWS's tools, it is empty if either is missing.
+[[nodiscard]] std::expected<Profile, std::string> aws_profile(const values::Environment& environment,
+                                                              const std::string& variable);
 
 class KeyRenewal;
 

@@ -8,6 +8,7 @@
 #include <fstream>
 #include <string>
 
+#include "broker/s3/bucket_address.hpp"
 #include "tests/broker/s3/environment.hpp"
 
 namespace weir::broker::s3 {
@@ -99,6 +100,45 @@ TEST_F(CredentialsFile, WinsOverTheVariablesIfItIsTheSetting) {
   variables.insert({{"AWS_ACCESS_KEY_ID", "ID"}, {"AWS_SECRET_ACCESS_KEY", "S\n"}, {"AWS_SESSION_TOKEN", "T"}});
   EXPECT_EQ(opened("", variables), "ID S T");
   EXPECT_EQ(opened(file_, variables), "FILE hush ");
+}
+
+TEST_F(CredentialsFile, ThatOfAwsConfigCountsIfNoEarlierSourceHasAKey) {
+  save("[default]\nregion = x\n[profile work]\n" + key_lines("CONFIG") + "[profile role]\nrole_arn = r\n");
+  Variables variables{{"AWS_CONFIG_FILE", file_}};
+  EXPECT_THAT(opened("", variables), HasSubstr("AWS_CONFIG_FILE names no file with a key"));
+  variables["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"] = "no-path";
+  EXPECT_THAT(opened("", variables), HasSubstr("begin with /")) << "a profile without a key leaves it to the agent";
+  variables["AWS_PROFILE"] = "role";
+  EXPECT_THAT(opened("", variables), HasSubstr("AWS_CONFIG_FILE: " + file_ + ": the profile 'role' has role_arn"));
+  variables["AWS_PROFILE"] = "work";
+  EXPECT_EQ(opened("", variables), "CONFIG hush ");
+  variables["AWS_WEB_IDENTITY_TOKEN_FILE"] = file_;
+  EXPECT_THAT(opened("", variables), HasSubstr("needs AWS_ROLE_ARN"));
+
+  const std::string shared = file_ + ".shared";
+  variables["AWS_SHARED_CREDENTIALS_FILE"] = shared;
+  std::ofstream(shared) << "[other]\n" << key_lines("OTHER");
+  EXPECT_EQ(opened("", variables), "CONFIG hush ");
+  std::ofstream(shared) << "[work]\n" << key_lines("SHARED");
+  EXPECT_EQ(opened("", variables), "SHARED hush ");
+  std::filesystem::remove(shared);
+}
+
+TEST_F(CredentialsFile, ThatOfAwsConfigGivesRegionAndServerUnlessVariablesDo) {
+  Variables variables{{"AWS_CONFIG_FILE", file_}};
+  const auto place = [&variables] {
+    const auto at = locate_bucket({.url = "s3://b"}, environment_of(variables));
+    return at ? at->region + ' ' + at->authority : at.error();
+  };
+  EXPECT_EQ(place(), "us-east-1 b.s3.us-east-1.amazonaws.com") << "the file need not exist";
+  save("[default]\nsqs =\n  endpoint_url = https://queue.example\nregion = eu-west-1\n");
+  EXPECT_EQ(place(), "eu-west-1 b.s3.eu-west-1.amazonaws.com");
+  save("[default]\nregion = far away\nendpoint_url = https://store.example\n");
+  EXPECT_THAT(place(), HasSubstr("region in AWS_CONFIG_FILE must be"));
+  variables["AWS_REGION"] = "here";
+  EXPECT_EQ(place(), "here store.example");
+  variables["AWS_ENDPOINT_URL"] = "https://other.example";
+  EXPECT_EQ(place(), "here other.example");
 }
 
 TEST_F(CredentialsFile, OrBothVariablesMustExist) {
