@@ -19,6 +19,19 @@ namespace {
   return {};
 }
 
+/// Without the white space between its tokens, with which a small change could fill the log.
+[[nodiscard]] std::string compacted(std::string_view json) {
+  std::string text;
+  bool is_in_string = false;
+  bool is_escaped = false;
+  for (const char c : json) {
+    if (is_in_string || !std::string_view(" \t\r\n").contains(c)) { text += c; }
+    if (c == '"' && !is_escaped) { is_in_string = !is_in_string; }
+    is_escaped = c == '\\' && !is_escaped;
+  }
+  return text;
+}
+
 }  // namespace
 
 void audit_request(Connection& connection, const Request& request, const Route* route, const Response& response) {
@@ -33,9 +46,11 @@ void audit_request(Connection& connection, const Request& request, const Route* 
       request.method_text + ' ' + request.path + (is_done && !request.query.empty() ? '?' + request.query : "");
   const std::string status = std::to_string(response.status);
   const std::string outcome = response.outcome.empty() ? problem_detail(response) : response.outcome;
+  const bool has_body = is_done && route != nullptr && route->operation->description.contains("\"requestBody\"");
+  const std::string body = has_body ? compacted(request.body) : "";
   const Audited what{.request = target,
                      .status = status,
-                     .body = request.body,
+                     .body = body,
                      .outcome = outcome,
                      .via = request.field(kForwardedBy).value_or("")};
   if (is_denied) {

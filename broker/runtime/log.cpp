@@ -30,9 +30,10 @@ void append_hex(std::string& out, unsigned char byte) {
 }
 
 /// The part of a long value that is shown. Ends after a whole character.
-[[nodiscard]] std::string_view shown_part(std::string_view text) {
-  if (text.size() <= kLogValueBytesMax) { return text; }
-  std::size_t end = kLogValueBytesMax;
+[[nodiscard]] std::string_view shown_part(const LogField& field) {
+  const std::string_view text = field.value;
+  if (text.size() <= field.bytes_max) { return text; }
+  std::size_t end = field.bytes_max;
   while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xC0U) == 0x80U) { --end; }
   return text.substr(0, end);
 }
@@ -53,8 +54,8 @@ void append_code_point(std::string& out, std::string_view character) {
 }
 
 /// Escapes control bytes, quotes, backslashes and everything beyond ASCII, so that an entry stays on one line.
-void append_escaped(std::string& out, LogFormat format, std::string_view text) {
-  const std::string_view kept = shown_part(text);
+void append_escaped(std::string& out, LogFormat format, const LogField& field) {
+  const std::string_view kept = shown_part(field);
   for (std::size_t at = 0; at < kept.size(); ++at) {
     const char c = kept[at];
     const auto byte = static_cast<unsigned char>(c);
@@ -75,7 +76,7 @@ void append_escaped(std::string& out, LogFormat format, std::string_view text) {
       append_code_unit(out, 0xFFFD);
     }
   }
-  if (kept.size() < text.size()) { out += "..."; }
+  if (kept.size() < field.value.size()) { out += "..."; }
 }
 
 [[nodiscard]] bool is_bare(std::string_view text) {
@@ -87,16 +88,16 @@ void append_escaped(std::string& out, LogFormat format, std::string_view text) {
   return true;
 }
 
-void append_text_field(std::string& out, std::string_view key, std::string_view value) {
+void append_text_field(std::string& out, const LogField& field) {
   if (!out.empty()) { out += ' '; }
-  out += key;
+  out += field.key;
   out += '=';
-  if (is_bare(value)) {
-    out += value;
+  if (is_bare(field.value)) {
+    out += field.value;
     return;
   }
   out += '"';
-  append_escaped(out, LogFormat::text, value);
+  append_escaped(out, LogFormat::text, field);
   out += '"';
 }
 
@@ -110,7 +111,7 @@ void append_json_field(std::string& out, const LogField& field) {
     return;
   }
   out += '"';
-  append_escaped(out, LogFormat::json, field.value);
+  append_escaped(out, LogFormat::json, field);
   out += '"';
 }
 
@@ -207,9 +208,9 @@ std::string log_payload(LogFormat format, LogLevel level, std::string_view node,
     return out;
   }
   out += to_string(level);
-  append_text_field(out, "node", node);
-  append_text_field(out, "msg", text);
-  for (const LogField& field : fields) { append_text_field(out, field.key, field.value); }
+  append_text_field(out, {"node", node});
+  append_text_field(out, {"msg", text});
+  for (const LogField& field : fields) { append_text_field(out, field); }
   return out;
 }
 

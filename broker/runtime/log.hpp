@@ -21,6 +21,9 @@ enum class LogFormat : std::uint8_t { text = 1, json = 2 };
 [[nodiscard]] std::expected<LogLevel, std::string> parse_log_level(std::string_view text);
 [[nodiscard]] std::expected<LogFormat, std::string> parse_log_format(std::string_view text);
 
+/// Longer values are truncated, so that a peer's refusal cannot fill the disk.
+inline constexpr std::size_t kLogValueBytesMax = 512;
+
 /// `key=value` in a line. Text is escaped when the line is written, because it may come from a peer (FAULTS 114).
 struct LogField {
   LogField(std::string_view name, std::string_view text) : key(name), value(text), is_number(false) {}
@@ -31,11 +34,9 @@ struct LogField {
   std::string_view key;
   std::string value;
   bool is_number;
+  std::size_t bytes_max = kLogValueBytesMax;
 };
 using LogFields = std::initializer_list<LogField>;
-
-/// Longer values are truncated, so that a peer's refusal cannot fill the disk.
-inline constexpr std::size_t kLogValueBytesMax = 512;
 
 /// The part of a line after the time (text), or inside the braces after the time (JSON).
 [[nodiscard]] std::string log_payload(LogFormat format, LogLevel level, std::string_view node, std::string_view text,

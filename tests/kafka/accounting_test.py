@@ -15,6 +15,12 @@ from wire import errors, example
 SECRET = new_secret()
 ADMINISTRATIVE = {"CreateTopics", "DeleteTopics", "CreatePartitions", "DeleteRecords", "DeleteGroups", "OffsetDelete"}
 ADMINISTRATIVE |= {"AlterConfigs", "IncrementalAlterConfigs"}
+# What the examples change, where the request's name does not say it.
+CHANGES = {
+    "AlterConfigs": "retention.ms=7654321 others:deleted",
+    "CreateTopics": "segment.ms=5 partitions=3",
+    "OffsetDelete": "body=shop/t",
+}
 
 
 class Accounting(unittest.TestCase):
@@ -43,7 +49,9 @@ class Accounting(unittest.TestCase):
                 self.admin.prepare(*names)
                 self.assertEqual(errors(self.admin.ask(name, **example(name, *names))), set())
                 what = rf'request="{name.removeprefix("Incremental")} shop\S*{number}x'
-                self.wait_for_line(rf"{what}.* status=0 by=ops from=127\.0\.0\.1:\d+ outcome=done")
+                self.wait_for_line(
+                    rf"{what}.*{CHANGES.get(name, '')}.* status=0 by=ops from=127\.0\.0\.1:\d+ outcome=done"
+                )
 
     def test_a_failure_and_a_denial_leave_one(self):
         self.admin.ask("DeleteTopics", **example("DeleteTopics", "shop.none", "none"))

@@ -247,12 +247,15 @@ Served serve(Call call, OffsetDeleteRequest request) {
   const std::vector<Place> places =
       co_await look_up_for_group(call, request.group, places_of(call, request.topics, wire::Verb::subscribe));
   wire::KafkaChange forget{.action = wire::KafkaAction::forget_offsets, .name = request.group};
+  std::string partitions;
   for (const Place& place : places) {
-    if (place.error == Error::none) { forget.offsets.push_back({.partition = place.name}); }
+    if (place.error != Error::none) { continue; }
+    forget.offsets.push_back({.partition = place.name});
+    partitions += (partitions.empty() ? "" : " ") + place.name;
   }
   OffsetDeleteResponse response;
   response.error = co_await change_group(call, std::move(forget));
-  audit_change(call, OffsetDeleteRequest::kApi.name, request.group, {.error = response.error});
+  audit_change(call, OffsetDeleteRequest::kApi.name, request.group, {.error = response.error}, partitions);
   if (response.error == Error::none) { response.topics = results_for<PartitionError>(request.topics, places); }
   call.respond(response);
 }

@@ -79,7 +79,10 @@ asio::awaitable<Refusal> make_changes(Call call, ConfigChange change, bool has_n
 [[nodiscard]] std::string edits_text(const std::vector<ConfigEdit>& edits) {
   std::string text;
   for (const ConfigEdit& edit : edits) {
-    text += (text.empty() ? "" : " ") + edit.config.name + '=' + edit.config.value.value_or("");
+    text += (text.empty() ? "" : " ") + edit.config.name;
+    if (edit.operation == ConfigEdit::kAppend) { text += '+'; }
+    if (edit.operation == ConfigEdit::kSubtract) { text += '-'; }
+    text += edit.operation == ConfigEdit::kDelete ? ":deleted" : '=' + edit.config.value.value_or("");
   }
   return text;
 }
@@ -147,7 +150,8 @@ Served alter_topics(Call call, IncrementalAlterConfigsRequest request, Others ot
   for (const ResourceWith<ConfigEdit>& asked : request.resources) {
     Refusal refusal = co_await alter_topic(call, asked, others, request.only_validates);
     if (!request.only_validates) {
-      audit_change(call, AlterConfigsRequest::kApi.name, asked.name, refusal, edits_text(asked.configs));
+      const std::string rest = others == Others::go ? " others:deleted" : "";
+      audit_change(call, AlterConfigsRequest::kApi.name, asked.name, refusal, edits_text(asked.configs) + rest);
     }
     response.resources.push_back({refusal.error, std::move(refusal.text), asked.kind, asked.name});
   }
@@ -171,7 +175,9 @@ Served serve(Call call, CreateTopicsRequest request) {
   for (const CreateTopicsRequest::Topic& asked : request.topics) {
     Refusal refusal = co_await create_topic(call, asked, request.only_validates);
     if (!request.only_validates) {
-      audit_change(call, CreateTopicsRequest::kApi.name, asked.name, refusal, edits_text(edits_of(asked.configs)));
+      std::vector<ConfigEdit> edits = edits_of(asked.configs);
+      edits.push_back({.config = {"partitions", std::to_string(partitions_of(asked, call.thread().limits()))}});
+      audit_change(call, CreateTopicsRequest::kApi.name, asked.name, refusal, edits_text(edits));
     }
     CreateTopicsResponse::Topic& result = response.topics.emplace_back(asked.name);
     result.error = refusal.error;

@@ -10,6 +10,14 @@ namespace {
   return session.caller() ? session.caller()->name : "anybody";
 }
 
+/// A change is logged in full. No administrative request over HTTP has a larger body.
+[[nodiscard]] LogField in_full(std::string_view name, std::string_view text) {
+  constexpr std::size_t kChangeBytesMax = std::size_t{64} << 10U;
+  LogField field(name, text);
+  field.bytes_max = kChangeBytesMax;
+  return field;
+}
+
 void audit_at_rate(ClientSession& session, LogRate& rate, const Audited& what) {
   const Log* const log = session.thread()->log();
   const auto left_out = log == nullptr ? std::nullopt : rate.admit();
@@ -30,12 +38,12 @@ void audit_done(ClientSession& session, std::string_view text, const Audited& wh
   LogField status("status", what.status);
   status.is_number = what.status.find_first_not_of("0123456789") == std::string_view::npos;
   log->info(what.via.empty() ? std::string(text) : std::string(text) + " of " + std::string(what.via),
-            {{"request", what.request},
-             {"body", what.body},
+            {in_full("request", what.request),
+             in_full("body", what.body),
              status,
              {"by", principal_in(session)},
              {"from", address_text(session.address())},
-             {"outcome", what.outcome.empty() ? "done" : what.outcome}});
+             in_full("outcome", what.outcome.empty() ? "done" : what.outcome)});
 }
 
 void audit_failure(ClientSession& session, const Audited& what) {

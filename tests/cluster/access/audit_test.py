@@ -79,6 +79,18 @@ class AuditTrail(unittest.TestCase):
                 self.assertEqual(line["outcome"] in ("done", "whole", "removed 0 topics"), status < 300, line)
                 self.assertEqual(line.get("body", ""), body if body and status < 300 else "")
 
+    def test_a_line_has_the_whole_change_without_its_white_space(self):
+        change = {"allow": [f"sub:{'a' * 240}/{number}" for number in range(31)] + ["admin"]}
+        self.assertEqual(self.broker.client.request("PUT", "/v1/tokens/wide", json.dumps(change, indent=9)).status, 201)
+        (line,) = self.lines(request="PUT /v1/tokens/wide")
+        self.assertEqual(line["body"], json.dumps(change, separators=(",", ":")))
+        ban = "/v1/revocations?subject=" + "%61" * 250
+        self.assertEqual(self.broker.client.request("PUT", ban, '{"for":"1h"}').status, 201)
+        self.lines(request=f"PUT {ban}")
+        places = '{"id_from":["json:/a \\" b"]}'
+        self.assertEqual(self.broker.client.request("PUT", "/v1/topics/t", f" {places} ").status, 201)
+        self.lines(body=places)
+
     def test_a_bulk_removal_says_what_went(self):
         for topic in ("a/1", "a/2", "b"):
             self.broker.client.publish(topic, "x")
