@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """Does what docs/guides/backup.md and members.md say, word for word, about backups every night, the restore drill, a
-lost disk, a lost majority and two clusters. `systemctl` stops and starts the brokers of this test."""
+lost disk, a snapshot, a lost majority and two clusters. `systemctl` stops and starts the brokers of this test."""
 
 import os
 import re
+import shutil
 import subprocess
 import sys
 import unittest
@@ -97,6 +98,32 @@ class Procedures(unittest.TestCase):
         self.type_on(lost, block)
         self.agree()
         self.assertEqual(len(lost.client.events(TOPIC)), 20)
+
+    def test_readers_of_a_single_node_notice_that_it_went_back_to_a_snapshot(self):
+        (block,) = blocks("guides/members.md", "A single node returns to a snapshot")
+        single = self.enterContext(Cluster(1))
+        broker, snapshot = single.wait_for_leader(), single.folder / "snapshot"
+
+        def publish(*texts):
+            single.wait_for_leader()
+            for text in texts:
+                response = broker.client.publish(TOPIC, text)
+                self.assertEqual(response.status, 201)
+            return response.json()["cursor"]
+
+        publish("kept")
+        broker.kill()  # a snapshot has what a crash leaves
+        shutil.copytree(broker.data, snapshot)
+        broker.start()
+        cursor = publish("lost")
+        broker.kill()
+        broker.wipe()
+        snapshot.rename(broker.data)
+        self.type_on(broker, block)
+        publish("in its place", "next")
+        response = broker.client.pull(TOPIC, f"after:{cursor}")
+        self.assertEqual((response.status, response.json()["type"]), (410, "urn:weir:problem:epoch-changed"))
+        self.assertEqual([event["data"] for event in broker.client.events(TOPIC)], ["kept", "in its place", "next"])
 
     def test_a_cluster_goes_on_after_a_lost_majority(self):
         look, recover, start, empty, add = blocks("guides/members.md", "Lost majority")
