@@ -38,9 +38,12 @@ void set_serial(X509* certificate) {
   require(ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate), serial >> 1U));
 }
 
-void set_name(X509_NAME* place, const std::string& name) {
-  require(X509_NAME_add_entry_by_txt(place, "CN", MBSTRING_UTF8, reinterpret_cast<const unsigned char*>(name.data()),
-                                     static_cast<int>(name.size()), -1, 0));
+void set_name(X509* certificate, const std::string& name) {
+  const std::unique_ptr<X509_NAME, decltype(&X509_NAME_free)> subject(require(X509_NAME_new()), &X509_NAME_free);
+  require(X509_NAME_add_entry_by_txt(subject.get(), "CN", MBSTRING_UTF8,
+                                     reinterpret_cast<const unsigned char*>(name.data()), static_cast<int>(name.size()),
+                                     -1, 0));
+  require(X509_set_subject_name(certificate, subject.get()));
 }
 
 void add_extension(X509* certificate, X509* issuer, int kind, const std::string& value) {
@@ -129,7 +132,7 @@ Authority::Authority(const std::string& name) : key_(require(EVP_EC_gen("P-256")
   require(X509_set_version(own, X509_VERSION_3));
   set_serial(own);
   set_validity(own, kAuthorityValidity);
-  set_name(X509_get_subject_name(own), name);
+  set_name(own, name);
   require(X509_set_issuer_name(own, X509_get_subject_name(own)));
   require(X509_set_pubkey(own, key_.get()));
   add_extension(own, own, NID_basic_constraints, "critical,CA:TRUE,pathlen:0");
@@ -169,7 +172,7 @@ KeyPair Authority::issue(const std::vector<std::string>& names, const Validity& 
   set_validity(own, validity);
   const ASN1_TIME* ca_end = X509_get0_notAfter(certificate_.get());
   if (ASN1_TIME_compare(X509_get0_notAfter(own), ca_end) > 0) { require(X509_set1_notAfter(own, ca_end)); }
-  set_name(X509_get_subject_name(own), common_name(names.front()));
+  set_name(own, common_name(names.front()));
   require(X509_set_issuer_name(own, X509_get_subject_name(certificate_.get())));
   require(X509_set_pubkey(own, key.get()));
   add_extension(own, certificate_.get(), NID_basic_constraints, "critical,CA:FALSE");
