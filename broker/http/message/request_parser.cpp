@@ -189,7 +189,8 @@ std::expected<void, HeadError> RequestParser::parse(std::string_view head) {
 
 std::expected<void, HeadError> RequestParser::limit_body(std::size_t bytes_max) {
   body_bytes_max_ = bytes_max;
-  body_limit(bytes_max);  // for chunks
+  body_limit(bytes_max);             // for chunks
+  header_limit(kChunkHeadBytesMax);  // for trailers, which newer releases of Beast take line by line
   if (request_.content_length > bytes_max) { return std::unexpected(body_too_long()); }
   return {};
 }

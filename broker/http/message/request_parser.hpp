@@ -63,6 +63,8 @@ class RequestParser final : private boost::beast::http::basic_parser<true> {
   void on_request_impl(boost::beast::http::verb verb, View method, View target, int version, Code& code) override;
   void on_response_impl(int /*status*/, View /*reason*/, int /*version*/, Code& /*code*/) override {}
   void on_field_impl(boost::beast::http::field field, View name, View value, Code& code) override;
+  /// Newer releases of Beast need it. Older ones give trailers to on_field_impl(), so this cannot say `override`.
+  void on_trailer_field_impl(boost::beast::http::field /*field*/, View /*name*/, View /*value*/, Code& /*code*/) {}
   void on_header_impl(Code& /*code*/) override {}
   void on_body_init_impl(const boost::optional<std::uint64_t>& /*length*/, Code& /*code*/) override {}
   std::size_t on_body_impl(View body, Code& code) override;
