@@ -183,6 +183,9 @@ add_library(weir_asio STATIC ${PROJECT_BINARY_DIR}/asio.cpp)
 target_compile_definitions(weir_asio PUBLIC BOOST_ASIO_SEPARATE_COMPILATION BOOST_BEAST_SEPARATE_COMPILATION)
 # Boost::json defines these. The precompiled headers fit only if all their users do.
 target_compile_definitions(weir_asio INTERFACE BOOST_CONTAINER_NO_LIB BOOST_JSON_NO_LIB)
+if(PROJECT_IS_TOP_LEVEL AND NOT Boost_USE_STATIC_LIBS)
+  target_compile_definitions(weir_asio INTERFACE BOOST_CONTAINER_DYN_LINK BOOST_JSON_DYN_LINK)
+endif()
 target_link_libraries(weir_asio PUBLIC Boost::boost Threads::Threads PRIVATE weir_options)
 
 weir_precompile_headers()

@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help run test quick build install package machines check fmt version bench micro sim mutants san asan tsan soak disks sweep upgrade s3 kafka sql runtimes fuzz release-check figures tools tools-test tools-check
+.PHONY: help run test quick build install package machines check fmt version bench micro sim mutants san asan tsan soak disks sweep upgrade s3 kafka sql newest runtimes fuzz release-check figures tools tools-test tools-check
 
 # Processors for tests. `make test` runs three times as many tests at a time, because those that start brokers mostly wait.
 TEST_JOBS ?= $(shell nproc)
@@ -158,6 +158,15 @@ sql: tools build ## the guides for PostgreSQL and DuckDB, with the real programs
 	.ci/conda databases python=3.12 postgresql=18 psycopg=3 duckdb-cli=1
 	export PATH="$$PWD/build/databases/bin:$$PATH" WEIR_BINARY=$(release)/weir PYTHONDONTWRITEBYTECODE=1; \
 	  tests/e2e/postgresql_guide.py; tests/e2e/duckdb_guide.py
+
+# The lower bounds keep the solver from trading these for newer libraries. Remove build/newest* to get later releases.
+newest: tools ## build weir unoptimised with the newest g++, Boost and libraries, and try it; needs micromamba
+	.ci/conda newest-tools 'gxx>=16' 'libboost-devel>=1.91' 'spdlog>=1.17' cli11 flatbuffers jemalloc libutf8proc lmdb \
+	  lz4-c openssl snappy tomlplusplus xxhash zlib zstd
+	cmake --preset newest
+	cmake --build --preset newest --target weir -- -k 0
+	export WEIR_BINARY=$(CURDIR)/build/newest/weir WEIR_TIME_FACTOR=3 PYTHONDONTWRITEBYTECODE=1; \
+	  python3 tests/cluster/encryption/dev_tls_test.py; python3 tests/cluster/publishing/bad_http_test.py
 
 runtimes: tools-test build ## the JavaScript client in Bun, Deno and workerd; needs npm
 	WEIR_BINARY=$(release)/weir PYTHONDONTWRITEBYTECODE=1 /usr/bin/python3 tests/clients_js/runtimes.py
