@@ -18,66 +18,75 @@ void ReadBarriers::add(std::uint64_t deadline_us, Done done) {
   Barrier barrier;
   barrier.deadline_us = deadline_us;
   barrier.done = std::move(done);
-  deadline_us_ = barriers_.empty() ? deadline_us : std::min(deadline_us_, deadline_us);
-  ask_at_us_ = 0;
   barriers_.emplace(++last_barrier_, std::move(barrier));
+  by_deadline_.emplace(deadline_us, last_barrier_);
+  by_ask_time_.emplace(0, last_barrier_);
 }
 
 std::optional<raft::ReadContext> ReadBarriers::ask(std::uint64_t now_us) {
-  if (now_us < ask_at_us_) { return std::nullopt; }
   bool any = false;
-  ask_at_us_ = UINT64_MAX;
-  for (auto& [number, barrier] : barriers_) {
-    if (!barrier.index && now_us >= barrier.ask_at_us) {
-      barrier.sequence = barrier.sequence == 0 ? last_sequence_ + 1 : barrier.sequence;
-      barrier.pause_us = std::clamp(2 * barrier.pause_us, kAskAgainUs, kAskAgainUsMax);
-      barrier.ask_at_us = now_us + barrier.pause_us;
-      any = true;
-    }
-    if (!barrier.index) { ask_at_us_ = std::min(ask_at_us_, barrier.ask_at_us); }
+  while (!by_ask_time_.empty() && by_ask_time_.begin()->first <= now_us) {
+    auto due = by_ask_time_.extract(by_ask_time_.begin());
+    Barrier& barrier = barriers_.at(due.value().second);
+    barrier.sequence = barrier.sequence == 0 ? last_sequence_ + 1 : barrier.sequence;
+    barrier.pause_us = std::clamp(2 * barrier.pause_us, kAskAgainUs, kAskAgainUsMax);
+    due.value().first = barrier.ask_at_us = now_us + barrier.pause_us;
+    by_ask_time_.insert(std::move(due));
+    any = true;
   }
   if (!any) { return std::nullopt; }
   return raft::ReadContext{.node = self_, .boot_nonce = boot_nonce_, .sequence = ++last_sequence_};
 }
 
 void ReadBarriers::ask_anew() {
-  ask_at_us_ = 0;
-  for (auto& [number, barrier] : barriers_) { barrier.ask_at_us = barrier.pause_us = 0; }
+  for (const auto& [at_us, number] : std::exchange(by_ask_time_, {})) {
+    Barrier& barrier = barriers_.at(number);
+    barrier.ask_at_us = barrier.pause_us = 0;
+    by_ask_time_.emplace(0, number);
+  }
 }
 
 void ReadBarriers::confirmed(const raft::ReadContext& context, raft::Index index) {
-  for (auto& [number, barrier] : barriers_) {
+  for (auto place = barriers_.upper_bound(last_confirmed_); place != barriers_.end(); ++place) {
+    auto& [number, barrier] = *place;
     const bool asked = barrier.sequence != 0 && barrier.sequence <= context.sequence;
-    if (!barrier.index && asked) {
-      barrier.index = index;
-      first_index_ = std::min(first_index_.value_or(index), index);
-    }
+    if (!asked) { break; }
+    barrier.index = index;
+    by_ask_time_.erase({barrier.ask_at_us, number});
+    by_index_.emplace(index, number);
+    last_confirmed_ = number;
   }
 }
 
 void ReadBarriers::settle(raft::Index applied, std::uint64_t now_us) {
-  const bool any_reached = first_index_ && applied >= *first_index_;
-  if (barriers_.empty() || (!any_reached && now_us < deadline_us_)) { return; }
-  std::vector<std::pair<Done, bool>> answers;
-  deadline_us_ = UINT64_MAX;
-  first_index_.reset();
-  for (auto place = barriers_.begin(); place != barriers_.end();) {
-    Barrier& barrier = place->second;
-    const bool reached = barrier.index && applied >= *barrier.index;
-    if (reached || barrier.deadline_us <= now_us) {
-      answers.emplace_back(std::move(barrier.done), reached);
-      place = barriers_.erase(place);
-      continue;
-    }
-    deadline_us_ = std::min(deadline_us_, barrier.deadline_us);
-    if (barrier.index) { first_index_ = std::min(first_index_.value_or(*barrier.index), *barrier.index); }
-    ++place;
+  std::map<std::uint64_t, bool> ended;  // whether each was reached, in order of arrival
+  for (const auto& [index, number] : by_index_) {
+    if (index > applied) { break; }
+    ended.emplace(number, true);
   }
+  for (const auto& [deadline_us, number] : by_deadline_) {
+    if (deadline_us > now_us) { break; }
+    ended.emplace(number, false);
+  }
+  std::vector<std::pair<Done, bool>> answers;
+  answers.reserve(ended.size());
+  for (const auto& [number, reached] : ended) { answers.emplace_back(remove(number), reached); }
   for (auto& [done, reached] : answers) { done(reached); }
 }
 
 void ReadBarriers::abandon() {
+  by_deadline_.clear();
+  by_ask_time_.clear();
+  by_index_.clear();
   for (auto& [number, barrier] : std::exchange(barriers_, {})) { barrier.done(false); }
+}
+
+ReadBarriers::Done ReadBarriers::remove(std::uint64_t number) {
+  Barrier barrier = std::move(barriers_.extract(number).mapped());
+  by_deadline_.erase({barrier.deadline_us, number});
+  by_ask_time_.erase({barrier.ask_at_us, number});
+  if (barrier.index) { by_index_.erase({*barrier.index, number}); }
+  return std::move(barrier.done);
 }
 
 }  // namespace weir::broker

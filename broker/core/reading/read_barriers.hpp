@@ -1,11 +1,13 @@
 // Linearizable reads. Each waits until Raft has confirmed an index (ReadIndex) and that index is applied here.
-// Runs on the core strand.
+// A call costs the barriers that it concerns, however many wait. Runs on the core strand.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
+#include <utility>
 
 #include "raft/message.hpp"
 #include "raft/types.hpp"
@@ -42,15 +44,18 @@ class ReadBarriers {
     Done done;
   };
 
+  [[nodiscard]] Done remove(std::uint64_t number);
+
   raft::NodeId self_;
   std::uint64_t boot_nonce_;
   std::uint64_t last_sequence_ = 0;
   std::map<std::uint64_t, Barrier> barriers_;  ///< in order of arrival
   std::uint64_t last_barrier_ = 0;
-  // When there is something to do next. Until then, nobody goes through all barriers.
-  std::uint64_t ask_at_us_ = 0;             ///< for the next question
-  std::uint64_t deadline_us_ = 0;           ///< the earliest one
-  std::optional<raft::Index> first_index_;  ///< the lowest that is confirmed but not applied
+  std::uint64_t last_confirmed_ = 0;  ///< barriers are confirmed in order of arrival
+  // The numbers of barriers, by what they wait for.
+  std::set<std::pair<std::uint64_t, std::uint64_t>> by_deadline_;
+  std::set<std::pair<std::uint64_t, std::uint64_t>> by_ask_time_;  ///< those that are not confirmed
+  std::set<std::pair<raft::Index, std::uint64_t>> by_index_;       ///< the others
 };
 
 }  // namespace weir::broker

@@ -5,6 +5,8 @@
 
 #include <vector>
 
+#include "tests/support/core/instructions.hpp"
+
 namespace weir::broker {
 namespace {
 
@@ -79,6 +81,26 @@ TEST_F(Barriers, EndWithTheirDeadline) {
   EXPECT_THAT(answers, IsEmpty());
   barriers.settle(raft::Index{9}, 1'000);
   EXPECT_THAT(answers, ElementsAre(false));
+}
+
+TEST_F(Barriers, CostTheSameHoweverManyWait) {
+  if (!test::kCountsInstructions) { GTEST_SKIP() << "instructions cannot be counted in this build"; }
+  std::vector<raft::ReadContext> questions;
+  const auto cost_among = [&](std::size_t count) {
+    while (questions.size() < count) {
+      add();
+      questions.push_back(barriers.ask(0).value());
+    }
+    return test::instructions_of([&] {
+      add();
+      static_cast<void>(barriers.ask(0));
+      barriers.confirmed(questions.at(answers.size()), raft::Index{1});
+      barriers.settle(raft::Index{1}, 0);
+    });
+  };
+  const std::uint64_t few = cost_among(10);
+  EXPECT_LE(cost_among(2'000), few + 5'000);
+  EXPECT_THAT(answers, ElementsAre(true, true));
 }
 
 TEST_F(Barriers, AllEndWhenAbandoned) {
