@@ -1,6 +1,7 @@
 #include "broker/core/state/tables/kafka/kafka_groups.hpp"
 
 #include <algorithm>
+#include <numeric>
 
 #include "values/partition_name.hpp"
 
@@ -22,16 +23,36 @@ static_assert(wire::kKafkaNoteBytesMax < kCommitHasDetails);
   return std::string(group).append(1, '\0').append(partition);
 }
 
+using MemberId = std::string wire::KafkaMember::*;
+
+[[nodiscard]] auto id_at(const std::vector<wire::KafkaMember>& members, MemberId id) {
+  return [&members, id](std::uint32_t place) -> const std::string& { return members[place].*id; };
+}
+
+[[nodiscard]] std::vector<std::uint32_t> places_by(const std::vector<wire::KafkaMember>& members, MemberId id) {
+  std::vector<std::uint32_t> places(members.size());
+  std::iota(places.begin(), places.end(), 0U);
+  std::ranges::stable_sort(places, {}, id_at(members, id));
+  return places;
+}
+
+void index_members(KafkaGroups::Group& group) {
+  group.by_id = places_by(group.generation.members, &wire::KafkaMember::id);
+  group.by_instance_id = places_by(group.generation.members, &wire::KafkaMember::instance_id);
+}
+
 /// Only who holds partitions may commit. Anybody may while the group has no members.
-[[nodiscard]] KafkaResult fence(const wire::KafkaGeneration& generation, const wire::KafkaCommitter& committer) {
+[[nodiscard]] KafkaResult fence(const KafkaGroups::Group& group, const wire::KafkaCommitter& committer) {
+  const wire::KafkaGeneration& generation = group.generation;
   const auto& members = generation.members;
   if (committer.generation < 0 && members.empty()) { return KafkaResult::done; }
   if (committer.generation > generation.number) { return KafkaResult::rebalancing; }
   if (!committer.instance_id.empty()) {
-    const auto holder = std::ranges::find(members, committer.instance_id, &wire::KafkaMember::instance_id);
-    if (holder != members.end() && holder->id != committer.member_id) { return KafkaResult::fenced_instance; }
+    const auto holders = std::ranges::equal_range(group.by_instance_id, committer.instance_id, {},
+                                                  id_at(members, &wire::KafkaMember::instance_id));
+    if (!holders.empty() && members[holders.front()].id != committer.member_id) { return KafkaResult::fenced_instance; }
   }
-  if (std::ranges::find(members, committer.member_id, &wire::KafkaMember::id) == members.end()) {
+  if (!std::ranges::binary_search(group.by_id, committer.member_id, {}, id_at(members, &wire::KafkaMember::id))) {
     return KafkaResult::unknown_member;
   }
   return committer.generation == generation.number ? KafkaResult::done : KafkaResult::old_generation;
@@ -104,7 +125,7 @@ std::optional<wire::Outcome> KafkaGroups::prepare_commit(const wire::KafkaChange
   const Group& group = find(asked.name) == nullptr ? none : *find(asked.name);
   // Below TxnOffsetCommit 3, a transaction names no member. Its epoch alone fences it.
   const bool is_exempt = asked.is_of_transaction() && asked.committer == wire::KafkaCommitter{};
-  if (const KafkaResult result = fence(group.generation, asked.committer); result != KafkaResult::done && !is_exempt) {
+  if (const KafkaResult result = fence(group, asked.committer); result != KafkaResult::done && !is_exempt) {
     return wire::KafkaChanged{.result = result};
   }
   const auto counted = offset_counts_.find(asked.name);
@@ -152,6 +173,7 @@ std::optional<wire::Refused> KafkaGroups::check_room(const std::string& name, st
 void KafkaGroups::put(const std::string& name, Group group) {
   if (const Group* const before = find(name)) { idle_.erase({before->idle_since_ms, name}); }
   if (group.generation.members.empty()) { idle_.emplace(group.idle_since_ms, name); }
+  index_members(group);
   groups_.put(name, std::move(group));
 }
 
@@ -239,6 +261,7 @@ std::string KafkaGroups::Group::restore(ImageReader& image) {
       protocol.bytes = image.text(image.u32());
     }
   }
+  index_members(*this);
   return name;
 }
 

@@ -32,6 +32,9 @@ class KafkaGroups {
   struct Group {
     wire::KafkaGeneration generation;
     std::uint64_t idle_since_ms = 0;  ///< only counts without members
+    /// The places of the members, sorted by each of their ids, as every commit looks for its own. Not saved.
+    std::vector<std::uint32_t> by_id = {};
+    std::vector<std::uint32_t> by_instance_id = {};
 
     void save(ImageWriter& image, const std::string& name) const;
     std::string restore(ImageReader& image);
