@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "raft/check.hpp"
+
 namespace weir::broker {
 namespace {
 
@@ -10,17 +12,13 @@ using wire::KafkaMember;
 
 /// What an id that was given out takes in memory.
 constexpr std::size_t kInvitationBytes = 384;
-/// Clients offer two or three. Choosing among them costs the square of their number, for each member.
+/// Clients offer two or three. Each is counted for each join.
 constexpr std::size_t kMemberProtocolsMax = 16;
 /// Between attempts to store that a group is empty.
 constexpr std::uint64_t kStoreAgainMs = 1000;
 
 [[nodiscard]] std::string_view order_of(std::string_view id) {
   return id.substr(id.rfind('-') + 1);
-}
-
-[[nodiscard]] bool speaks(const KafkaMember& member, std::string_view protocol) {
-  return std::ranges::find(member.protocols, protocol, &wire::NamedBytes::name) != member.protocols.end();
 }
 
 }  // namespace
@@ -43,7 +41,7 @@ Rebalance::Rebalance(const wire::KafkaGeneration& stored, std::uint64_t now_ms)
     : phase_(stored.members.empty() ? KafkaPhase::empty : KafkaPhase::stable), generation_(stored), now_ms_(now_ms) {
   for (KafkaMember& member : std::exchange(generation_.members, {})) {
     const std::uint64_t expires_ms = now_ms + member.session_ms;
-    members_.push_back({.is = std::move(member), .expires_ms = expires_ms});
+    members_.add(std::move(member)).expires_ms = expires_ms;
   }
 }
 
@@ -75,7 +73,7 @@ void Rebalance::join(ConsumerCall call, const std::string& new_id, ConsumerDone 
   KafkaMember& who = call.member;
   who.rebalance_ms = std::min(who.rebalance_ms, kRebalanceMsMax);
   const bool is_new = who.id.empty() || invited_.contains(who.id);
-  const auto known = is_new ? find(&KafkaMember::instance_id, who.instance_id) : identify(who);
+  const auto known = is_new ? members_.with_instance_id(who.instance_id) : identify(who);
   if (const ConsumerError error = known ? check_join(call, *known) : known.error(); error != ConsumerError::none) {
     effects_.replies.emplace_back(std::move(done), ConsumerReply{.error = error, .member_id = who.id});
     return;
@@ -90,7 +88,7 @@ void Rebalance::join(ConsumerCall call, const std::string& new_id, ConsumerDone 
   if (who.id.empty()) { who.id = new_id; }
   generation_.protocol_type = std::move(call.protocol_type);
   if (*known == nullptr) {
-    members_.push_back({.is = std::move(who), .join = std::move(done)});
+    await_join(members_.add(std::move(who)), std::move(done));
     prepare();
   } else if (is_new) {
     replace(**known, std::move(who), std::move(done));
@@ -104,15 +102,15 @@ ConsumerError Rebalance::check_join(const ConsumerCall& call, const Member* know
   const KafkaMember& who = call.member;
   if (who.session_ms < kSessionMsMin || who.session_ms > kSessionMsMax) { return ConsumerError::invalid_timeout; }
   const auto all_others_speak = [&](const wire::NamedBytes& protocol) {
-    return std::ranges::all_of(members_,
-                               [&](const Member& each) { return &each == known || speaks(each.is, protocol.name); });
+    const bool only_it_lacks = known != nullptr && !speaks(known->is, protocol.name);
+    return members_.speakers(protocol.name) + (only_it_lacks ? 1U : 0U) == members_.size();
   };
   if (call.protocol_type.empty() || (!members_.empty() && call.protocol_type != generation_.protocol_type) ||
       who.protocols.size() > kMemberProtocolsMax || std::ranges::none_of(who.protocols, all_others_speak)) {
     return ConsumerError::other_protocol;
   }
-  std::size_t bytes = who.bytes();
-  for (const Member& each : members_) { bytes += &each == known ? 0 : each.is.bytes() - each.is.assignment.size(); }
+  const std::size_t replaced = known == nullptr ? 0 : known->is.bytes() - known->is.assignment.size();
+  const std::size_t bytes = members_.bytes() - members_.assigned_bytes() - replaced + who.bytes();
   const bool has_place =
       known != nullptr || invited_.contains(who.id) || members_.size() + invited_.size() < wire::kKafkaMembersMax;
   return has_place && bytes <= kGroupMemberBytesMax ? ConsumerError::none : ConsumerError::full;
@@ -122,11 +120,10 @@ ConsumerError Rebalance::check_join(const ConsumerCall& call, const Member* know
 void Rebalance::rejoin(Member& member, KafkaMember as, ConsumerDone done) {
   const bool asks_for_rebalance =
       as.protocols != member.is.protocols || (phase_ == KafkaPhase::stable && as.id == generation_.leader);
-  as.instance_id = std::move(member.is.instance_id);
-  as.assignment = std::move(member.is.assignment);
-  member.is = std::move(as);
+  as.instance_id = member.is.instance_id;
+  members_.update(member, std::move(as));
   answer(member, &Member::join, {.error = ConsumerError::rebalancing});
-  member.join = std::move(done);
+  await_join(member, std::move(done));
   if (asks_for_rebalance) {
     prepare();
   } else if (phase_ != KafkaPhase::preparing) {
@@ -134,18 +131,28 @@ void Rebalance::rejoin(Member& member, KafkaMember as, ConsumerDone done) {
   }
 }
 
-/// In a stable group it gets its partitions back without a rebalance, once the log has fenced its old id.
+/// In a stable group it gets its partitions back without a rebalance, once the log has fenced its old id. A store has
+/// all members, so those that return during one share the next.
 void Rebalance::replace(Member& member, KafkaMember as, ConsumerDone done) {
   fail(member, ConsumerError::fenced_instance);
   if (generation_.leader == member.is.id) { generation_.leader = as.id; }
-  as.assignment = std::move(member.is.assignment);
-  member.is = std::move(as);
-  member.join = std::move(done);
-  if (phase_ == KafkaPhase::stable && choose_protocol() == generation_.protocol) {
-    store();
-  } else {
+  const bool votes_alike =
+      std::ranges::equal(as.protocols, member.is.protocols, {}, &wire::NamedBytes::name, &wire::NamedBytes::name);
+  members_.update(member, std::move(as));
+  await_join(member, std::move(done));
+  if (phase_ != KafkaPhase::stable || (!votes_alike && choose_protocol() != generation_.protocol)) {
     prepare();
+  } else if (is_storing_) {
+    is_store_outdated_ = true;
+  } else {
+    store();
   }
+}
+
+void Rebalance::await_join(Member& member, ConsumerDone done) {
+  WEIR_CHECK(member.join == nullptr && done != nullptr);
+  member.join = std::move(done);
+  ++joined_count_;
 }
 
 void Rebalance::prepare() {
@@ -159,9 +166,8 @@ void Rebalance::prepare() {
 }
 
 void Rebalance::complete_if_ready() {
-  const auto has_joined = [](const Member& member) { return member.join != nullptr; };
   const bool is_time = members_.empty() || now_ms_ >= not_before_ms_;
-  if (phase_ == KafkaPhase::preparing && is_time && std::ranges::all_of(members_, has_joined)) { complete(); }
+  if (phase_ == KafkaPhase::preparing && is_time && joined_count_ == members_.size()) { complete(); }
 }
 
 /// Static members that have not joined stay, and are assigned partitions, until their sessions end.
@@ -180,7 +186,7 @@ void Rebalance::complete() {
     store();
     return;
   }
-  const Member* const leader = find(&KafkaMember::id, generation_.leader);
+  const Member* const leader = members_.with_id(generation_.leader);
   if (leader == nullptr || leader->join == nullptr) { generation_.leader = first->is.id; }
   phase_ = KafkaPhase::completing;
   deadline_ms_ = rebalance_deadline();
@@ -191,9 +197,8 @@ void Rebalance::complete() {
 std::string Rebalance::choose_protocol() const {
   if (members_.empty()) { return {}; }
   std::map<std::string_view, std::size_t> votes;
-  for (const wire::NamedBytes& protocol : members_.front().is.protocols) {
-    const auto speaks_it = [&protocol](const Member& member) { return speaks(member.is, protocol.name); };
-    if (std::ranges::all_of(members_, speaks_it)) { votes.emplace(protocol.name, 0); }
+  for (const wire::NamedBytes& protocol : members_.begin()->is.protocols) {
+    if (members_.speakers(protocol.name) == members_.size()) { votes.emplace(protocol.name, 0); }
   }
   for (const Member& member : members_) {
     const auto is_common = [&votes](const wire::NamedBytes& protocol) { return votes.contains(protocol.name); };
@@ -212,22 +217,19 @@ void Rebalance::sync(Member& member, std::vector<wire::NamedBytes> assignments, 
   member.sync = std::move(done);
   if (phase_ == KafkaPhase::stable) { return answer(member, &Member::sync, reply_to(member)); }
   if (member.is.id != generation_.leader || is_storing_) { return; }
-  std::map<std::string, std::string> by_member;
   std::size_t bytes = 0;
-  for (wire::NamedBytes& each : assignments) {
-    bytes += each.bytes.size();
-    by_member[std::move(each.name)] = std::move(each.bytes);
-  }
+  for (const wire::NamedBytes& each : assignments) { bytes += each.bytes.size(); }
   if (bytes > kGroupMemberBytesMax) {
     fail(member, ConsumerError::full);
     return prepare();
   }
-  for (Member& each : members_) { each.is.assignment = std::move(by_member[each.is.id]); }
+  members_.assign(std::move(assignments));
   store();
 }
 
 void Rebalance::store() {
   is_storing_ = true;
+  is_store_outdated_ = false;
   effects_.store_number = ++last_store_;
   effects_.store = generation_;
   std::ranges::transform(members_, std::back_inserter(effects_.store->members), &Member::is);
@@ -244,6 +246,8 @@ void Rebalance::stored(std::uint64_t store_number, ConsumerError error, std::uin
   } else if (error != ConsumerError::none) {
     abandon(error);
     prepare();
+  } else if (is_store_outdated_) {
+    store();
   } else {
     phase_ = KafkaPhase::stable;
     for (Member& member : members_) {
@@ -258,20 +262,29 @@ void Rebalance::stored(std::uint64_t store_number, ConsumerError error, std::uin
 /// An operator may remove a static member by its instance id alone.
 ConsumerError Rebalance::leave(const KafkaMember& who) {
   if (invited_.erase(who.id) > 0) { return ConsumerError::none; }
-  const auto leaving = who.id.empty() ? find(&KafkaMember::instance_id, who.instance_id) : identify(who);
+  const auto leaving = who.id.empty() ? members_.with_instance_id(who.instance_id) : identify(who);
   if (!leaving || *leaving == nullptr) { return leaving ? ConsumerError::unknown_member : leaving.error(); }
-  expel([id = (*leaving)->is.id](const Member& member) { return member.is.id == id; });
+  remove(**leaving);
+  prepare();
   complete_if_ready();
   return ConsumerError::none;
 }
 
+void Rebalance::remove(Member& member) {
+  fail(member, ConsumerError::unknown_member);
+  members_.remove(member);
+}
+
 template <class Goes>
 void Rebalance::expel(Goes goes) {
-  const auto gone = std::ranges::stable_partition(members_, [&goes](const Member& member) { return !goes(member); });
-  if (gone.empty()) { return; }
-  for (Member& member : gone) { fail(member, ConsumerError::unknown_member); }
-  members_.erase(gone.begin(), gone.end());
-  prepare();
+  bool any_went = false;
+  for (auto each = members_.begin(); each != members_.end();) {
+    Member& member = *each++;
+    if (!goes(member)) { continue; }
+    remove(member);
+    any_went = true;
+  }
+  if (any_went) { prepare(); }
 }
 
 void Rebalance::tick(std::uint64_t now_ms) {
@@ -306,21 +319,15 @@ void Rebalance::abandon(ConsumerError error) {
 // --- leaves
 
 std::expected<Rebalance::Member*, ConsumerError> Rebalance::identify(const KafkaMember& who) {
-  const Member* const holder = find(&KafkaMember::instance_id, who.instance_id);
+  const Member* const holder = members_.with_instance_id(who.instance_id);
   // A later id is one that an earlier leader gave out and never stored. Being fenced would end that client for nothing.
   if (holder != nullptr && holder->is.id != who.id) {
     return std::unexpected(order_of(who.id) > order_of(holder->is.id) ? ConsumerError::unknown_member
                                                                       : ConsumerError::fenced_instance);
   }
-  Member* const member = find(&KafkaMember::id, who.id);
+  Member* const member = members_.with_id(who.id);
   if (member == nullptr) { return std::unexpected(ConsumerError::unknown_member); }
   return member;
-}
-
-Rebalance::Member* Rebalance::find(std::string KafkaMember::* field, std::string_view text) {
-  if (text.empty()) { return nullptr; }
-  const auto found = std::ranges::find_if(members_, [=](const Member& member) { return member.is.*field == text; });
-  return found == members_.end() ? nullptr : &*found;
 }
 
 std::uint64_t Rebalance::rebalance_deadline() const {
@@ -330,9 +337,7 @@ std::uint64_t Rebalance::rebalance_deadline() const {
 }
 
 std::size_t Rebalance::bytes() const {
-  std::size_t bytes = invited_.size() * kInvitationBytes;
-  for (const Member& member : members_) { bytes += member.is.bytes(); }
-  return bytes;
+  return (invited_.size() * kInvitationBytes) + members_.bytes();
 }
 
 ConsumerReply Rebalance::reply_to(const Member& member) const {
@@ -353,6 +358,7 @@ ConsumerReply Rebalance::joined(const Member& member) const {
 
 void Rebalance::answer(Member& member, ConsumerDone Member::* waiting, ConsumerReply reply) {
   if (member.*waiting == nullptr) { return; }
+  if (waiting == &Member::join) { --joined_count_; }
   member.expires_ms = now_ms_ + member.is.session_ms;
   effects_.replies.emplace_back(std::exchange(member.*waiting, nullptr), std::move(reply));
 }

@@ -1,6 +1,6 @@
 // The members of one Kafka group, as its coordinator sees them: who has joined, who still sends heartbeats, and how far
 // the rebalance is (docs/design/kafka.md#groups). Does no I/O: it collects Effects, which its owner carries out.
-// Runs on the core strand. Deterministic.
+// Only a tick, a store and a change of the phase visit all members. Runs on the core strand. Deterministic.
 //
 //   empty, stable ──a join, a leave, an expired session──> preparing ──all have joined, or time is up──> completing
 //   completing ──the leader's assignments are stored──> stable;  preparing ──nobody is left──> empty
@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/core/kafka/group_members.hpp"
 #include "broker/core/kafka/kafka_info.hpp"
 
 namespace weir::broker {
@@ -58,28 +59,24 @@ class Rebalance {
   [[nodiscard]] std::size_t bytes() const;
 
  private:
-  struct Member {
-    wire::KafkaMember is;
-    std::uint64_t expires_ms = 0;
-    ConsumerDone join = nullptr;  ///< while it waits for the response, its session does not end
-    ConsumerDone sync = nullptr;
-  };
+  using Member = GroupMembers::Member;
 
   void join(ConsumerCall call, const std::string& new_id, ConsumerDone done);
   [[nodiscard]] ConsumerError check_join(const ConsumerCall& call, const Member* known) const;
   void rejoin(Member& member, wire::KafkaMember as, ConsumerDone done);
   /// A static member comes back without its id.
   void replace(Member& member, wire::KafkaMember as, ConsumerDone done);
+  void await_join(Member& member, ConsumerDone done);
   void sync(Member& member, std::vector<wire::NamedBytes> assignments, ConsumerDone done);
   [[nodiscard]] ConsumerError leave(const wire::KafkaMember& who);
   /// The member with these ids, or why there is none.
   [[nodiscard]] std::expected<Member*, ConsumerError> identify(const wire::KafkaMember& who);
-  [[nodiscard]] Member* find(std::string wire::KafkaMember::* field, std::string_view text);
 
   void prepare();
   void complete_if_ready();
   void complete();
   void store();
+  void remove(Member& member);
   /// Removes the members for which `goes` is true. If there were any, a rebalance begins.
   template <class Goes>
   void expel(Goes goes);
@@ -94,7 +91,8 @@ class Rebalance {
 
   KafkaPhase phase_;
   wire::KafkaGeneration generation_;              ///< without members
-  std::vector<Member> members_;                   ///< in the order in which they came
+  GroupMembers members_;
+  std::size_t joined_count_ = 0;  ///< the members with a Member::join
   std::map<std::string, std::uint64_t> invited_;  ///< ids that were given out, and until when they may join
   std::uint64_t now_ms_;
   std::uint64_t wake_ms_ = 0;
@@ -102,6 +100,7 @@ class Rebalance {
   std::uint64_t deadline_ms_ = 0;    ///< while preparing or completing
   std::uint64_t last_store_ = 0;
   bool is_storing_ = false;   ///< the outcome of last_store_ still matters
+  bool is_store_outdated_ = false;  ///< while storing: a static member has returned since that began
   bool is_unstored_ = false;  ///< the group is empty, and the log does not say so yet
   Effects effects_;
 };

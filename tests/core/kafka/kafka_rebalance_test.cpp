@@ -4,6 +4,7 @@
 #include <map>
 
 #include "broker/core/kafka/rebalance.hpp"
+#include "tests/support/core/instructions.hpp"
 
 namespace weir::broker::test {
 namespace {
@@ -153,6 +154,21 @@ TEST_F(RebalanceTest, AStaticMemberReturnsWithoutARebalanceOnceItsOldIdIsFenced)
   EXPECT_EQ(heartbeat("b", 1, "pod"), ConsumerError::fenced_instance);
 }
 
+TEST_F(RebalanceTest, StaticMembersThatReturnDuringAStoreShareTheNext) {
+  for (const char* id : {"a", "b", "c"}) { join_new(id, id); }
+  pass_ms(kFirstJoinPauseMs);
+  sync("a", 1);
+  finish_store();
+  for (const std::string id : {"a", "b", "c"}) { join_new(id + "2", id); }
+  EXPECT_EQ(stores.size(), 2);
+  finish_store();
+  EXPECT_FALSE(replies.contains("c2")) << "its old id is not fenced yet";
+  finish_store();
+  ASSERT_EQ(stores.size(), 3);
+  EXPECT_EQ(stores.back().members.at(2).id, "c2");
+  for (const char* id : {"a2", "b2", "c2"}) { EXPECT_TRUE(replies.at(id).keeps_assignments) << id; }
+}
+
 TEST_F(RebalanceTest, AnIdThatWasNeverStoredIsUnknownAndNotFenced) {
   make_stable();
   EXPECT_EQ(heartbeat("b2", 2, "pod"), ConsumerError::unknown_member);
@@ -177,6 +193,55 @@ TEST_F(RebalanceTest, MembersAgreeOnAProtocolThatAllSpeak) {
   EXPECT_EQ(replies.at("c").error, ConsumerError::other_protocol);
   pass_ms(kFirstJoinPauseMs);
   EXPECT_EQ(replies.at("a").generation.protocol, "range");
+}
+
+TEST_F(RebalanceTest, WhatAMemberOfferedAndHeldGoesWithIt) {
+  take("a", joining("", {"range", "range"}));
+  take("b", joining("", {"sticky", "range"}));
+  pass_ms(kFirstJoinPauseMs);
+  sync("a", 1, {{"a", "0"}, {"b", "12"}, {"nobody", "345"}});
+  EXPECT_EQ(group.bytes(), stores.at(0).members.at(0).bytes() + stores.at(0).members.at(1).bytes());
+  finish_store();
+  take("a", joining("a", {"sticky"}));
+  take("b", joining("b", {"sticky", "range"}));
+  EXPECT_EQ(replies.at("a").generation.protocol, "sticky");
+  take("c", joining("", {"range"}));
+  EXPECT_EQ(replies.at("c").error, ConsumerError::other_protocol);
+  take("a", {.action = ConsumerAction::leave, .member = {.id = "a"}});
+  take("c", joining("", {"range"}));
+  take("b", joining("b", {"sticky", "range"}));
+  EXPECT_EQ(replies.at("c").generation.protocol, "range");
+  pass_ms(kSessionMs);
+  EXPECT_EQ(group.bytes(), 0);
+}
+
+TEST_F(RebalanceTest, ARequestCostsTheSameInAGroupOfAnySize) {
+  if (!kCountsInstructions) { GTEST_SKIP() << "instructions cannot be counted in this build"; }
+  const auto cost = [this](ConsumerCall call) {
+    return instructions_of([&] {
+      group.take(std::move(call), "new", [](const ConsumerReply& /*reply*/) {}, now_ms);
+      EXPECT_GT(group.bytes(), 0);
+      static_cast<void>(group.take_effects());
+    });
+  };
+  const auto costs = [&](std::size_t size) {
+    wire::KafkaGeneration stored{.number = 1, .protocol_type = "consumer", .protocol = "range", .leader = "0"};
+    for (std::size_t i = 0; i < size; ++i) { stored.members.push_back(joining(std::to_string(i)).member); }
+    group = Rebalance(stored, now_ms);
+    const wire::KafkaMember last = stored.members.back();
+    std::vector<std::uint64_t> all{cost({.action = ConsumerAction::heartbeat, .member = last, .generation = 1}),
+                                   cost({.action = ConsumerAction::sync, .member = last, .generation = 1})};
+    for (std::size_t i = 0; i + 2 < size; ++i) { take(std::to_string(i), joining(std::to_string(i))); }
+    all.push_back(cost(joining(last.id)));
+    all.push_back(cost({.action = ConsumerAction::leave, .member = last}));
+    all.push_back(cost(joining("")));
+    EXPECT_EQ(group.phase(), KafkaPhase::preparing);
+    return all;
+  };
+  const std::vector<std::uint64_t> few = costs(50);
+  const std::vector<std::uint64_t> many = costs(wire::kKafkaMembersMax);
+  // A visit of each member would add more than ten instructions for each.
+  for (std::size_t i = 0; i < few.size(); ++i) { EXPECT_LE(many[i], few[i] + 9'500) << "request " << i; }
 }
 
 TEST_F(RebalanceTest, IdsThatWereGivenOutCountAsMembersUntilTheyExpire) {
