@@ -226,11 +226,18 @@ FoundPartitions Node::partitions(std::span<const std::string> names) const {
 std::vector<std::string> Node::topic_names(std::span<const TopicUuid> ids) const {
   return find_topic_names(parts_->state, ids);
 }
-std::optional<KafkaGroupInfo> Node::kafka_group(std::string_view name) const {
-  return describe_kafka_group(parts_->state, parts_->chores.coordinator, name);
+std::vector<FoundOffset> Node::kafka_offsets(const std::string& group, std::span<const std::string> partitions) const {
+  return find_offsets(parts_->state, group, partitions);
 }
-KafkaGroupPage Node::kafka_groups(std::string_view from) const {
-  return list_kafka_groups(parts_->state, parts_->chores.coordinator, from, parts_->turns.looks());
+std::vector<std::string> Node::kafka_offset_partitions(const std::string& group, const std::string& after,
+                                                       std::size_t count_max) const {
+  return list_offset_partitions(parts_->state, group, after, count_max);
+}
+std::optional<KafkaGroupInfo> Node::kafka_group(std::string_view name, Lags lags) const {
+  return describe_kafka_group(parts_->state, parts_->chores.coordinator, name, lags);
+}
+KafkaGroupPage Node::kafka_groups(const KafkaGroupQuery& query) const {
+  return list_kafka_groups(parts_->state, parts_->chores.coordinator, query, parts_->turns.looks());
 }
 
 std::optional<TransactionInfo> Node::transaction(std::string_view id) const {

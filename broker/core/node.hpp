@@ -144,9 +144,15 @@ class Node {
   [[nodiscard]] FoundPartitions partitions(std::span<const std::string> names) const;
   /// Likewise. The name is empty if no topic has that id.
   [[nodiscard]] std::vector<std::string> topic_names(std::span<const TopicUuid> ids) const;
-  [[nodiscard]] std::optional<KafkaGroupInfo> kafka_group(std::string_view name) const;
-  /// In order of name, from `from` on, and as many as one turn allows.
-  [[nodiscard]] KafkaGroupPage kafka_groups(std::string_view from) const;
+  /// Likewise: what the group has in each of these partitions.
+  [[nodiscard]] std::vector<FoundOffset> kafka_offsets(const std::string& group,
+                                                       std::span<const std::string> partitions) const;
+  /// Likewise: the next partitions by name in which the group has an offset. Empty: there are no more.
+  [[nodiscard]] std::vector<std::string> kafka_offset_partitions(const std::string& group, const std::string& after,
+                                                                 std::size_t count_max) const;
+  [[nodiscard]] std::optional<KafkaGroupInfo> kafka_group(std::string_view name, Lags lags) const;
+  /// In order of name, and as many as one turn allows.
+  [[nodiscard]] KafkaGroupPage kafka_groups(const KafkaGroupQuery& query) const;
   [[nodiscard]] std::optional<TransactionInfo> transaction(std::string_view id) const;
   [[nodiscard]] TransactionPage transactions(const TransactionQuery& query) const;
   /// Waits for the transactions that have records staged in these partitions now, and are decided or have sent offsets.

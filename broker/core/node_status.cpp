@@ -182,6 +182,8 @@ Counters Node::counters() const {
   counters.schedule = schedule_counters(parts_->state.schedule(), now_ms);
   count_transactions(parts_->state.tables(), now_ms, counters.tables.transactions);
   counters.tables.groups = parts_->state.groups().all().size();
+  const KafkaGroups& kafka_groups = parts_->state.kafka().groups;
+  counters.tables.kafka_groups = {.count = kafka_groups.all().size()};
   counters.group_checks = parts_->dispatcher.checks();
   counters.ids.in_memory = parts_->state.ids().index().size();
   counters.ids.memory_bytes = parts_->state.ids().index().memory_bytes();

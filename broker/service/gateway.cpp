@@ -225,20 +225,37 @@ asio::awaitable<std::vector<std::string>> Gateway::topic_names(std::vector<Topic
   co_return all;
 }
 
-asio::awaitable<std::optional<KafkaGroupInfo>> Gateway::kafka_group(std::string name) {
-  return hop<std::optional<KafkaGroupInfo>>(core_,
-                                            [&node = node_, name = std::move(name)] { return node.kafka_group(name); });
+asio::awaitable<std::vector<FoundOffset>> Gateway::kafka_offsets(std::string group,
+                                                                 std::vector<std::string> partitions) {
+  return hop<std::vector<FoundOffset>>(core_,
+                                       [&node = node_, group = std::move(group), partitions = std::move(partitions)] {
+                                         return node.kafka_offsets(group, partitions);
+                                       });
 }
 
-asio::awaitable<std::vector<KafkaGroupInfo>> Gateway::kafka_groups() {
+asio::awaitable<std::vector<std::string>> Gateway::kafka_offset_partitions(std::string group, std::string after,
+                                                                           std::size_t count_max) {
+  return hop<std::vector<std::string>>(core_,
+                                       [&node = node_, group = std::move(group), after = std::move(after), count_max] {
+                                         return node.kafka_offset_partitions(group, after, count_max);
+                                       });
+}
+
+asio::awaitable<std::optional<KafkaGroupInfo>> Gateway::kafka_group(std::string name, Lags lags) {
+  return hop<std::optional<KafkaGroupInfo>>(
+      core_, [&node = node_, name = std::move(name), lags] { return node.kafka_group(name, lags); });
+}
+
+asio::awaitable<std::vector<KafkaGroupInfo>> Gateway::kafka_groups(Lags lags, std::size_t count_max) {
   std::vector<KafkaGroupInfo> all;
-  std::string from;
+  KafkaGroupQuery query{.lags = lags, .count_max = count_max};
   do {
-    auto look = [&node = node_, from] { return node.kafka_groups(from); };
+    auto look = [&node = node_, query] { return node.kafka_groups(query); };
     KafkaGroupPage page = co_await hop<KafkaGroupPage>(core_, std::move(look));
     std::ranges::move(page.groups, std::back_inserter(all));
-    from = std::move(page.next);
-  } while (!from.empty());
+    query.count_max -= page.groups.size();
+    query.from = std::move(page.next);
+  } while (!query.from.empty() && query.count_max > 0);
   co_return all;
 }
 

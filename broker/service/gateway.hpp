@@ -102,9 +102,14 @@ class Gateway {
   boost::asio::awaitable<FoundPartitions> partitions(std::vector<std::string> names);
   /// Like Node::topic_names, for any number of them.
   boost::asio::awaitable<std::vector<std::string>> topic_names(std::vector<TopicUuid> ids);
-  boost::asio::awaitable<std::optional<KafkaGroupInfo>> kafka_group(std::string name);
-  /// All of them, in order of name.
-  boost::asio::awaitable<std::vector<KafkaGroupInfo>> kafka_groups();
+  /// Each takes one turn, as in Node.
+  boost::asio::awaitable<std::vector<FoundOffset>> kafka_offsets(std::string group,
+                                                                 std::vector<std::string> partitions);
+  boost::asio::awaitable<std::vector<std::string>> kafka_offset_partitions(std::string group, std::string after,
+                                                                           std::size_t count_max);
+  boost::asio::awaitable<std::optional<KafkaGroupInfo>> kafka_group(std::string name, Lags lags);
+  /// The first ones in order of name.
+  boost::asio::awaitable<std::vector<KafkaGroupInfo>> kafka_groups(Lags lags, std::size_t count_max = SIZE_MAX);
   /// Takes no turn of the core strand.
   [[nodiscard]] StampClock::Reading stamps() const { return node_.stamps().read(); }
   boost::asio::awaitable<std::optional<TransactionInfo>> transaction(std::string id);

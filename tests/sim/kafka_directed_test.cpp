@@ -108,7 +108,9 @@ TEST_F(KafkaGroup, ADeposedCoordinatorsRebalanceChangesNothing) {
 
   EXPECT_EQ(script.converge(), "even");
   EXPECT_EQ(stored(), before);
-  for (const auto& node : script.world.nodes) { EXPECT_EQ(node->node().kafka_group("g")->generation, before); }
+  for (const auto& node : script.world.nodes) {
+    EXPECT_EQ(node->node().kafka_group("g", broker::Lags::omitted)->generation, before);
+  }
 }
 
 TEST_F(KafkaGroup, AStaticMemberWhoseNewIdWasNeverStoredIsNotFenced) {

@@ -167,7 +167,9 @@ TEST_F(Transaction, IsPublishedOnceAndInOrderAlthoughLeadersDieBetweenItsPieces)
     ASSERT_EQ(coverage.committed_transactions, 0U);
     for (const auto& node : script.world.nodes) {
       if (node->raft_status().role != raft::Role::leader) { continue; }
-      EXPECT_THAT(node->node().kafka_group(kTransactionsGroup).value().unstable, testing::ElementsAre("t"));
+      const std::vector<std::string> partitions = node->node().kafka_offset_partitions(kTransactionsGroup, "", 10);
+      ASSERT_THAT(partitions, testing::ElementsAre("t"));
+      EXPECT_TRUE(node->node().kafka_offsets(kTransactionsGroup, partitions).front().is_unstable);
       script.crash_and_start(*node);
     }
   }

@@ -1,6 +1,7 @@
 // What Kafka's clients ask of a node besides writes and reads, and what they get. Values only: no thread rule.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -84,14 +85,27 @@ struct KafkaGroupInfo {
   std::vector<UncommittedPartition> uncommitted = {};  ///< none in a list of groups
   /// Since this log time, some partition has had a lag and no commit that moved; 0 = none has, or that is not known.
   std::uint64_t waiting_since_ms = 0;
-  /// The partitions for which a transaction has sent offsets, and has not ended. Sorted; none in a list of groups.
-  std::vector<std::string> unstable = {};
+};
+
+/// Lags cost a visit of each partition of a group. Without them, KafkaGroupInfo ends with `member_count`.
+enum class Lags : std::uint8_t { omitted = 1, computed = 2 };
+
+struct KafkaGroupQuery {
+  Lags lags = Lags::omitted;
+  std::size_t count_max = SIZE_MAX;
+  std::string from = {};
 };
 
 /// One page. Ask again from `next` unless that is empty.
 struct KafkaGroupPage {
   std::vector<KafkaGroupInfo> groups;
   std::string next;
+};
+
+/// What a group has in one partition.
+struct FoundOffset {
+  std::optional<wire::KafkaOffset> commit = {};  ///< none in a partition that does not exist
+  bool is_unstable = false;                      ///< a transaction has sent an offset for it, and has not ended
 };
 
 /// A partition as Kafka's clients see it: its first offset follows DeleteRecords at once.

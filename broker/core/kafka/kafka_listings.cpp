@@ -5,7 +5,6 @@
 #include <variant>
 
 #include "broker/core/kafka/assignment.hpp"
-#include "broker/core/kafka/transaction_listings.hpp"
 #include "values/partition_name.hpp"
 
 namespace weir::broker {
@@ -55,16 +54,18 @@ std::uint64_t add_lag(const StateView& state, KafkaGroupInfo& group, std::string
   return lag;
 }
 
-/// Without its members.
-[[nodiscard]] KafkaGroupInfo outline_group(const StateView& state, const Coordinator& coordinator,
-                                           const std::string& name, const wire::KafkaGeneration& generation) {
+/// Without its members and lags.
+[[nodiscard]] KafkaGroupInfo outline_group(const Coordinator& coordinator, const std::string& name,
+                                           const wire::KafkaGeneration& generation) {
   const KafkaPhase stored = generation.members.empty() ? KafkaPhase::empty : KafkaPhase::stable;
-  KafkaGroupInfo group{
-      .name = name,
-      .phase = coordinator.phase_of(name).value_or(stored),
-      .generation = {generation.number, generation.protocol_type, generation.protocol, generation.leader},
-      .member_count = generation.members.size()};
-  for (wire::KafkaOffset& commit : state.kafka().groups.offsets(name)) {
+  return {.name = name,
+          .phase = coordinator.phase_of(name).value_or(stored),
+          .generation = {generation.number, generation.protocol_type, generation.protocol, generation.leader},
+          .member_count = generation.members.size()};
+}
+
+void add_lags(const StateView& state, KafkaGroupInfo& group, const wire::KafkaGeneration& generation) {
+  for (wire::KafkaOffset& commit : state.kafka().groups.offsets(group.name)) {
     const FoundPartition found = find_partition(state, commit.partition);
     if (!found.exists) { continue; }
     const std::uint64_t lag =
@@ -80,7 +81,20 @@ std::uint64_t add_lag(const StateView& state, KafkaGroupInfo& group, std::string
       group.uncommitted.push_back({.partition = std::move(partition), .lag = lag});
     }
   }
-  return group;
+}
+
+/// The first partition after `after` for which a transaction has sent an offset of the group; null if there is none.
+[[nodiscard]] const std::string* next_unstable(const StateView& state, const std::string& group,
+                                               const std::string& after) {
+  const auto& staged = state.tables().staged_offsets.index().by_subject;
+  const auto next = staged.upper_bound({{group, after}, UINT64_MAX});
+  return next != staged.end() && next->first.first == group ? &next->first.second : nullptr;
+}
+
+[[nodiscard]] bool is_unstable(const StateView& state, const StagedOffset::Subject& subject) {
+  const auto& staged = state.tables().staged_offsets.index().by_subject;
+  const auto first = staged.lower_bound({subject, 0});
+  return first != staged.end() && first->first == subject;
 }
 
 }  // namespace
@@ -111,30 +125,61 @@ std::vector<std::string> find_topic_names(const StateView& state, std::span<cons
   return names;
 }
 
+std::vector<FoundOffset> find_offsets(const StateView& state, const std::string& group,
+                                      std::span<const std::string> partitions) {
+  std::vector<FoundOffset> found(partitions.size());
+  if (state.kafka().groups.find(group) == nullptr) { return found; }
+  for (std::size_t i = 0; i < partitions.size(); ++i) {
+    if (state.topics().has_partition(partitions[i])) {
+      found[i].commit = state.kafka().groups.offset(group, partitions[i]);
+    }
+    found[i].is_unstable = is_unstable(state, {group, partitions[i]});
+  }
+  return found;
+}
+
+std::vector<std::string> list_offset_partitions(const StateView& state, const std::string& group,
+                                                const std::string& after, std::size_t count_max) {
+  std::vector<std::string> partitions;
+  for (wire::KafkaOffset& commit : state.kafka().groups.offsets(group, after, count_max)) {
+    partitions.push_back(std::move(commit.partition));
+  }
+  const std::string* unstable = next_unstable(state, group, after);
+  for (std::size_t left = count_max; left > 0 && unstable != nullptr; --left) {
+    partitions.push_back(*unstable);
+    unstable = next_unstable(state, group, *unstable);
+  }
+  std::ranges::sort(partitions);
+  partitions.erase(std::ranges::unique(partitions).begin(), partitions.end());
+  partitions.resize(std::min(partitions.size(), count_max));
+  return partitions;
+}
+
 std::optional<KafkaGroupInfo> describe_kafka_group(const StateView& state, const Coordinator& coordinator,
-                                                   std::string_view name) {
+                                                   std::string_view name, Lags lags) {
   const KafkaGroups::Group* const stored = state.kafka().groups.find(name);
   if (stored == nullptr) {
     const auto phase = coordinator.phase_of(name);
     return phase ? std::optional(KafkaGroupInfo{.name = std::string(name), .phase = *phase}) : std::nullopt;
   }
-  KafkaGroupInfo group = outline_group(state, coordinator, std::string(name), stored->generation);
+  KafkaGroupInfo group = outline_group(coordinator, std::string(name), stored->generation);
   group.generation.members = stored->generation.members;
-  group.unstable = unstable_partitions(state.tables(), group.name);
+  if (lags == Lags::computed) { add_lags(state, group, stored->generation); }
   return group;
 }
 
-KafkaGroupPage list_kafka_groups(const StateView& state, const Coordinator& coordinator, std::string_view from,
+KafkaGroupPage list_kafka_groups(const StateView& state, const Coordinator& coordinator, const KafkaGroupQuery& query,
                                  std::size_t looks) {
   KafkaGroupPage page;
   const auto& all = state.kafka().groups.all();
-  for (auto group = all.lower_bound(from); group != all.end(); ++group) {
-    if (looks == 0) {
+  for (auto group = all.lower_bound(query.from); group != all.end(); ++group) {
+    if (looks == 0 || page.groups.size() == query.count_max) {
       page.next = group->first;
       break;
     }
-    page.groups.push_back(outline_group(state, coordinator, group->first, group->second.generation));
+    page.groups.push_back(outline_group(coordinator, group->first, group->second.generation));
     KafkaGroupInfo& listed = page.groups.back();
+    if (query.lags == Lags::computed) { add_lags(state, listed, group->second.generation); }
     looks -=
         std::min(looks, 1 + std::exchange(listed.offsets, {}).size() + std::exchange(listed.uncommitted, {}).size());
   }

@@ -20,12 +20,19 @@ void add_first_offset(const StateView& state, std::string_view partition, wire::
 /// The name is empty if no topic has that id.
 [[nodiscard]] std::vector<std::string> find_topic_names(const StateView& state, std::span<const TopicUuid> ids);
 
+/// One for each of the partitions, in their order.
+[[nodiscard]] std::vector<FoundOffset> find_offsets(const StateView& state, const std::string& group,
+                                                    std::span<const std::string> partitions);
+/// The next partitions by name in which the group has an offset, committed or unstable. Empty: there are no more.
+[[nodiscard]] std::vector<std::string> list_offset_partitions(const StateView& state, const std::string& group,
+                                                              const std::string& after, std::size_t count_max);
+
 /// A group in its first rebalance is only known to the leader.
 [[nodiscard]] std::optional<KafkaGroupInfo> describe_kafka_group(const StateView& state, const Coordinator& coordinator,
-                                                                 std::string_view name);
+                                                                 std::string_view name, Lags lags);
 
 /// In order of name. The page ends once it has looked at `looks` groups and offsets.
 [[nodiscard]] KafkaGroupPage list_kafka_groups(const StateView& state, const Coordinator& coordinator,
-                                               std::string_view from, std::size_t looks);
+                                               const KafkaGroupQuery& query, std::size_t looks);
 
 }  // namespace weir::broker

@@ -69,13 +69,4 @@ void count_transactions(const Tables& tables, std::uint64_t now_ms, TransactionC
   counters.oldest_age_ms = active.empty() ? 0 : now_ms - std::min(now_ms, ids.find(active.begin()->second)->since_ms);
 }
 
-std::vector<std::string> unstable_partitions(const Tables& tables, const std::string& group) {
-  std::vector<std::string> partitions;
-  const auto& staged = tables.staged_offsets.index().by_subject;
-  for (auto each = staged.lower_bound({{group, ""}, 0}); each != staged.end() && each->first.first == group; ++each) {
-    append_once(partitions, each->first.second);
-  }
-  return partitions;
-}
-
 }  // namespace weir::broker

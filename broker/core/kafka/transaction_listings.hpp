@@ -20,7 +20,5 @@ namespace weir::broker {
                                                 std::uint64_t now_ms, std::size_t looks);
 /// Fills in all but `ends`.
 void count_transactions(const Tables& tables, std::uint64_t now_ms, TransactionCounters& counters);
-/// KafkaGroupInfo::unstable.
-[[nodiscard]] std::vector<std::string> unstable_partitions(const Tables& tables, const std::string& group);
 
 }  // namespace weir::broker

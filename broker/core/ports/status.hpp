@@ -232,12 +232,17 @@ struct ScheduleCounters {
   std::uint64_t overdue_ms = 0;  ///< of the first one
 };
 
+struct KafkaGroupCounters {
+  std::uint64_t count = 0;
+};
+
 struct TableCounters {
   std::uint64_t topics = 0;
   std::uint64_t removed_topics = 0;  ///< that still have a row
   std::uint64_t forgotten_topics = 0;
   std::uint64_t timed_keys = 0;
   std::uint64_t groups = 0;
+  KafkaGroupCounters kafka_groups;
   TransactionCounters transactions;
 };
 

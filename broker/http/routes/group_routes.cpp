@@ -150,7 +150,7 @@ Answer remove_kafka_group(std::shared_ptr<Connection> connection, std::string na
   const auto& thread = connection->thread_ptr();
   const auto passed = co_await pass_barrier(thread, timeout_ms);
   if (!passed) { co_return to_response(passed.error()); }
-  const auto group = co_await thread->gateway().kafka_group(name);
+  const auto group = co_await thread->gateway().kafka_group(name, Lags::omitted);
   if (!group) { co_return to_response(missing_group(name)); }
   const wire::KafkaChange asked{.action = wire::KafkaAction::remove_group, .name = name};
   const Written written = co_await write_for(*connection, asked, timeout_ms);
@@ -176,7 +176,7 @@ Answer groups_route(std::shared_ptr<Connection> connection, SharedRequest reques
     from = page.size() < kGroupsPerPage ? std::string{} : page.back().name + '\0';
     std::ranges::move(page, std::back_inserter(groups));
   } while (!from.empty());
-  auto kafka_groups = co_await thread->gateway().kafka_groups();
+  auto kafka_groups = co_await thread->gateway().kafka_groups(Lags::computed);
   const auto is_hidden = [&](const auto& group) { return !allows(request->caller, wire::Verb::group, group.name); };
   std::erase_if(groups, is_hidden);
   std::erase_if(kafka_groups, is_hidden);
@@ -192,7 +192,7 @@ Answer group_route(std::shared_ptr<Connection> connection, SharedRequest request
   if (!passed) { co_return to_response(passed.error()); }
   const auto found = co_await thread->gateway().groups(group, 1);
   if (found.empty() || found.front().name != group) {
-    const auto kafka = co_await thread->gateway().kafka_group(group);
+    const auto kafka = co_await thread->gateway().kafka_group(group, Lags::computed);
     co_return kafka ? json_response(kafka_group_json(*kafka) + '\n') : to_response(missing_group(group));
   }
   const auto status = co_await thread->status();

@@ -1,6 +1,6 @@
 // The committed offsets of groups, and what operators do with groups.
 #include <algorithm>
-#include <set>
+#include <map>
 #include <utility>
 
 #include "broker/kafka/apis/handlers.hpp"
@@ -19,6 +19,8 @@ namespace {
 constexpr int kOffsetFetchInBatches = 8;
 /// What an offset takes in memory and in a response, besides its texts.
 constexpr std::size_t kFetchedOffsetBytes = 256;
+/// For one turn of the core strand. Their metadata has 2 MiB at most, and is charged to the budget after each turn.
+constexpr std::size_t kOffsetsPerTurn = 512;
 
 [[nodiscard]] Error error_of(const Changed& changed) {
   if (!changed) { return changed.error().error; }
@@ -97,38 +99,70 @@ void extend_session(const Call& call, const OffsetCommitRequest& commit) {
   call.gateway().coordinate(std::move(heartbeat), call.thread().executor(), [](const ConsumerReply& /*reply*/) {});
 }
 
-[[nodiscard]] std::size_t bytes_of(const KafkaGroupInfo& group) {
-  std::size_t bytes = 0;
-  for (const wire::KafkaMember& member : group.generation.members) { bytes += 2 * member.bytes(); }
-  for (const CommittedOffset& each : group.offsets) {
-    bytes += kFetchedOffsetBytes + (2 * (each.commit.partition.size() + each.commit.metadata.size()));
-  }
-  for (const std::string& partition : group.unstable) { bytes += kFetchedOffsetBytes + (2 * partition.size()); }
-  return bytes;
+/// `is_current`: this node has caught up.
+[[nodiscard]] Error check_group_query(const Call& call, const std::string& group, bool is_current) {
+  if (!call.authorizes(wire::Verb::group, group)) { return Error::group_authorization_failed; }
+  return is_current && !call.connection->is_leaving() ? Error::none : Error::not_coordinator;
 }
 
-/// A group that does not exist has no members and no offsets. `is_current`: this node has caught up.
 using FoundGroup = std::expected<std::optional<KafkaGroupInfo>, Error>;
 asio::awaitable<FoundGroup> find_group(Call call, std::string name, bool is_current) {
-  if (!call.authorizes(wire::Verb::group, name)) { co_return std::unexpected(Error::group_authorization_failed); }
-  if (!is_current || call.connection->is_leaving()) { co_return std::unexpected(Error::not_coordinator); }
-  std::optional<KafkaGroupInfo> group = co_await call.gateway().kafka_group(std::move(name));
-  if (group && !call.reserve(bytes_of(*group))) { co_return std::unexpected(Error::coordinator_not_available); }
+  if (const Error error = check_group_query(call, name, is_current); error != Error::none) {
+    co_return std::unexpected(error);
+  }
+  std::optional<KafkaGroupInfo> group = co_await call.gateway().kafka_group(std::move(name), Lags::omitted);
+  if (!group) { co_return group; }
+  std::size_t bytes = 0;
+  for (const wire::KafkaMember& member : group->generation.members) { bytes += 2 * member.bytes(); }
+  if (!call.reserve(bytes)) { co_return std::unexpected(Error::coordinator_not_available); }
   co_return group;
 }
 
-void fill_in(OffsetFetchResponse::Partition& result, const wire::KafkaOffset& commit) {
-  result.offset = static_cast<std::int64_t>(commit.offset.value);
-  result.leader_epoch = commit.leader_epoch;
-  result.metadata = commit.metadata;
+/// By the names of their partitions.
+using GroupOffsets = std::map<std::string, FoundOffset>;
+
+/// Adds those of the partitions that have an offset, in one turn. Without memory, the connection ends.
+asio::awaitable<void> add_offsets(Call call, const OffsetFetchRequest& request, std::string group,
+                                  std::vector<std::string> partitions, GroupOffsets& offsets) {
+  std::vector<FoundOffset> found = co_await call.gateway().kafka_offsets(std::move(group), partitions);
+  for (std::size_t i = 0; i < found.size(); ++i) {
+    FoundOffset& each = found[i];
+    each.is_unstable = each.is_unstable && request.wants_stable;
+    if (!each.commit && !each.is_unstable) { continue; }
+    const std::size_t text_bytes = partitions[i].size() + (each.commit ? each.commit->metadata.size() : 0);
+    if (!call.reserve(kFetchedOffsetBytes + (2 * text_bytes))) { break; }
+    offsets.emplace(std::move(partitions[i]), std::move(each));
+  }
 }
 
-/// Those with an offset, whether it is committed or unstable.
-[[nodiscard]] Topics<std::int32_t> partitions_with_offsets(const Call& call, const KafkaGroupInfo& group) {
-  std::set<std::string_view> partitions(group.unstable.begin(), group.unstable.end());
-  for (const CommittedOffset& each : group.offsets) { partitions.insert(each.commit.partition); }
+asio::awaitable<GroupOffsets> named_offsets(Call call, const OffsetFetchRequest& request, std::string group,
+                                            const std::vector<Place>& places) {
+  GroupOffsets offsets;
+  for (auto place = places.begin(); place != places.end() && !call.connection->is_leaving();) {
+    std::vector<std::string> partitions;
+    for (; place != places.end() && partitions.size() < kOffsetsPerTurn; ++place) {
+      if (place->error == Error::none) { partitions.push_back(place->name); }
+    }
+    co_await add_offsets(call, request, group, std::move(partitions), offsets);
+  }
+  co_return offsets;
+}
+
+asio::awaitable<GroupOffsets> all_offsets(Call call, const OffsetFetchRequest& request, std::string group) {
+  GroupOffsets offsets;
+  for (std::string after; !call.connection->is_leaving();) {
+    std::vector<std::string> partitions =
+        co_await call.gateway().kafka_offset_partitions(group, after, kOffsetsPerTurn);
+    if (partitions.empty()) { break; }
+    after = partitions.back();
+    co_await add_offsets(call, request, group, std::move(partitions), offsets);
+  }
+  co_return offsets;
+}
+
+[[nodiscard]] Topics<std::int32_t> visible_topics_of(const Call& call, const GroupOffsets& offsets) {
   Topics<std::int32_t> topics;
-  for (const std::string_view partition : partitions) {
+  for (const auto& [partition, offset] : offsets) {
     const auto [topic, number] = values::split_partition(partition);
     auto name = call.may_see(topic) ? kafka_name(topic) : std::nullopt;
     if (!name) { continue; }
@@ -138,29 +172,36 @@ void fill_in(OffsetFetchResponse::Partition& result, const wire::KafkaOffset& co
   return topics;
 }
 
-[[nodiscard]] OffsetFetchResponse::Group offsets_of(const Call& call, const OffsetFetchRequest::Group& asked,
-                                                    const FoundGroup& group) {
-  const KafkaGroupInfo none{};
-  const KafkaGroupInfo& known = group && *group ? **group : none;
-  const Topics<std::int32_t> topics = asked.topics ? *asked.topics : partitions_with_offsets(call, known);
+void fill_in(const Call& call, OffsetFetchResponse::Partition& result, const FoundOffset& found) {
+  if (found.is_unstable) {
+    result.error = Error::unstable_offset_commit;
+  } else if (call.reserve(2 * found.commit->metadata.size())) {
+    result.offset = static_cast<std::int64_t>(found.commit->offset.value);
+    result.leader_epoch = found.commit->leader_epoch;
+    result.metadata = found.commit->metadata;
+  }
+}
+
+/// A group that does not exist has no offsets.
+asio::awaitable<OffsetFetchResponse::Group> offsets_of(Call call, const OffsetFetchRequest& request,
+                                                       const OffsetFetchRequest::Group& asked, bool is_current) {
+  const Error error = check_group_query(call, asked.name, is_current);
+  GroupOffsets offsets;
+  if (error == Error::none && !asked.topics) { offsets = co_await all_offsets(call, request, asked.name); }
+  const Topics<std::int32_t> topics = asked.topics ? *asked.topics : visible_topics_of(call, offsets);
   const std::vector<Place> places = places_of(call, topics, std::nullopt);
-  OffsetFetchResponse::Group result{.name = asked.name,
-                                    .topics = results_for<OffsetFetchResponse::Partition>(topics, places),
-                                    .error = group ? Error::none : group.error()};
-  const auto name_of = [](const CommittedOffset& each) -> const std::string& { return each.commit.partition; };
+  if (error == Error::none && asked.topics) { offsets = co_await named_offsets(call, request, asked.name, places); }
+  OffsetFetchResponse::Group result{
+      .name = asked.name, .topics = results_for<OffsetFetchResponse::Partition>(topics, places), .error = error};
   auto place = places.begin();
   for (OffsetFetchResponse::Partition* partition : in_a_row(result.topics)) {
-    const std::string& name = (place++)->name;
-    const auto found = std::ranges::equal_range(known.offsets, name, {}, name_of);
     // Versions 0 and 1 have no error for the whole group.
-    if (!group) { partition->error = group.error(); }
-    if (std::ranges::binary_search(known.unstable, name)) {
-      partition->error = Error::unstable_offset_commit;
-    } else if (!found.empty() && call.reserve(2 * found.front().commit.metadata.size())) {
-      fill_in(*partition, found.front().commit);
+    if (error != Error::none) { partition->error = error; }
+    if (const auto found = offsets.find((place++)->name); found != offsets.end()) {
+      fill_in(call, *partition, found->second);
     }
   }
-  return result;
+  co_return result;
 }
 
 [[nodiscard]] DescribeGroupsResponse::Group description_of(std::string name, FoundGroup found) {
@@ -232,9 +273,8 @@ Served serve(Call call, OffsetFetchRequest request) {
   if (call.version() < kOffsetFetchInBatches) { request.all.push_back(request.one); }
   OffsetFetchResponse response;
   for (const OffsetFetchRequest::Group& asked : request.all) {
-    FoundGroup group = co_await find_group(call, asked.name, is_current);
-    if (!request.wants_stable && group && *group) { (*group)->unstable.clear(); }
-    response.all.push_back(offsets_of(call, asked, group));
+    OffsetFetchResponse::Group group = co_await offsets_of(call, request, asked, is_current);
+    response.all.push_back(std::move(group));
   }
   // Without memory, some offsets may be missing.
   if (call.connection->is_leaving()) { co_return; }
@@ -278,7 +318,7 @@ Served serve(Call call, ListGroupsRequest request) {
   const NodeStatus status = co_await call.gateway().status();
   if (!is_current) { response.error = Error::coordinator_not_available; }
   if (!is_current || status.role != raft::Role::leader) { co_return call.respond(response); }
-  std::vector<KafkaGroupInfo> groups = co_await call.gateway().kafka_groups();
+  std::vector<KafkaGroupInfo> groups = co_await call.gateway().kafka_groups(Lags::omitted);
   std::ranges::sort(request.states);
   for (KafkaGroupInfo& group : groups) {
     std::string state(to_string(group.phase));

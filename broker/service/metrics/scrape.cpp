@@ -45,11 +45,11 @@ std::string kafka_group_label(std::string_view name) {
   return label("group", text);
 }
 
-std::string kafka_group_metrics(std::span<const KafkaGroupInfo> groups, std::uint64_t now_ms) {
+std::string kafka_group_metrics(const KafkaGroupCounters& all, std::span<const KafkaGroupInfo> groups,
+                                std::uint64_t now_ms) {
   MetricsText out;
   out.gauge("weir_kafka_groups", "Groups of Kafka's clients. The first 100 by name have lines of their own.",
-            groups.size());
-  groups = groups.first(std::min(groups.size(), kGroupsInMetrics));
+            all.count);
   out.begin("weir_kafka_group_lag", "gauge",
             "Offsets behind those that the group has committed. The same on every node.");
   for (const KafkaGroupInfo& group : groups) { out.sample(kafka_group_label(group.name), group.lag); }
@@ -70,12 +70,12 @@ boost::asio::awaitable<std::string> scrape_metrics(Gateway* gateway, ServiceMetr
   const NodeStatus status = co_await gateway->status();
   const Counters counters = co_await gateway->counters();
   const auto groups = co_await gateway->groups(std::string(), kGroupsInMetrics, kLooksForMetrics);
-  const auto kafka_groups = co_await gateway->kafka_groups();
+  const auto kafka_groups = co_await gateway->kafka_groups(Lags::computed, kGroupsInMetrics);
   TopicShares topics;
   if (status.caught_up) { topics = co_await topic_shares(gateway, metrics, status.position); }
   const Scrape scrape{.status = status, .counters = counters, .shell = shell, .topics = std::move(topics)};
   co_return metrics->text(scrape) + group_metrics(groups, wall_clock_ms()) +
-      kafka_group_metrics(kafka_groups, wall_clock_ms());
+      kafka_group_metrics(counters.tables.kafka_groups, kafka_groups, wall_clock_ms());
 }
 
 }  // namespace weir::broker

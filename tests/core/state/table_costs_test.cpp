@@ -150,7 +150,7 @@ std::vector<TableUse> uses_of_kafka() {
                  std::get<wire::KafkaChanged>(on.write(wire::KafkaChange{.action = wire::KafkaAction::new_producer}));
              accepted(on, record_batch("t", {.id = id.number}));
            },
-       .list = [](Node& node) { EXPECT_TRUE(node.kafka_group("r1000001")); },
+       .list = [](Node& node) { EXPECT_TRUE(node.kafka_group("r1000001", Lags::computed)); },
        .prepare = create_topic},
       {.tables = {"transactional_ids", "transaction_partitions", "staged_offsets", "staged_batches", "staged_ids"},
        .add = begin_transaction,

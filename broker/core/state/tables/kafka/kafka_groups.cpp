@@ -71,15 +71,23 @@ void save_blob(ImageWriter& image, std::string_view bytes) {
 
 }  // namespace
 
-std::vector<wire::KafkaOffset> KafkaGroups::offsets(std::string_view group) const {
+std::vector<wire::KafkaOffset> KafkaGroups::offsets(std::string_view group, std::string_view after,
+                                                    std::size_t count_max) const {
   std::vector<wire::KafkaOffset> found;
   const std::string prefix = commit_key(group, {});
   const auto& rows = commits_.rows();
-  for (auto row = rows.lower_bound(prefix); row != rows.end() && row->first.starts_with(prefix); ++row) {
+  for (auto row = rows.upper_bound(commit_key(group, after));
+       row != rows.end() && row->first.starts_with(prefix) && found.size() < count_max; ++row) {
     const Commit& commit = row->second;
     found.push_back({row->first.substr(prefix.size()), commit.offset, commit.metadata, commit.leader_epoch});
   }
   return found;
+}
+
+std::optional<wire::KafkaOffset> KafkaGroups::offset(std::string_view group, const std::string& partition) const {
+  const Commit* const commit = commits_.find(commit_key(group, partition));
+  if (commit == nullptr) { return std::nullopt; }
+  return wire::KafkaOffset{partition, commit->offset, commit->metadata, commit->leader_epoch};
 }
 
 std::uint64_t KafkaGroups::moved_ms(std::string_view group, std::string_view partition) const {

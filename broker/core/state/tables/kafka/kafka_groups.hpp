@@ -54,8 +54,10 @@ class KafkaGroups {
   [[nodiscard]] const SavedTable<std::string, Group>::Rows& all() const { return groups_.rows(); }
   /// Null if there is none.
   [[nodiscard]] const Group* find(std::string_view name) const { return groups_.find(name); }
-  /// In order of their partitions' names.
-  [[nodiscard]] std::vector<wire::KafkaOffset> offsets(std::string_view group) const;
+  /// In order of their partitions' names, beginning after the partition `after`.
+  [[nodiscard]] std::vector<wire::KafkaOffset> offsets(std::string_view group, std::string_view after = {},
+                                                       std::size_t count_max = SIZE_MAX) const;
+  [[nodiscard]] std::optional<wire::KafkaOffset> offset(std::string_view group, const std::string& partition) const;
   /// Commit::moved_ms; 0 without a commit.
   [[nodiscard]] std::uint64_t moved_ms(std::string_view group, std::string_view partition) const;
   [[nodiscard]] bool has_room_for(std::string_view name) const {
