@@ -19,9 +19,11 @@ namespace {
 constexpr std::size_t kFetchBytesMax = std::size_t{8} << 20U;
 /// Below the time after which clients give a request up.
 constexpr std::int32_t kFetchWaitMsMax = 25'000;
-/// The core waits for at most this many partitions of a fetch. One with more, or without memory, looks again after a
-/// pause.
-constexpr std::size_t kWatchedPartitionsMax = 512;
+/// The core begins or ends a watch in one turn, so a fetch of more partitions has several.
+constexpr std::size_t kPartitionsPerWatch = 512;
+/// About what a partition takes in a watch, besides its name.
+constexpr std::size_t kWatchedPartitionBytes = 384;
+/// A fetch without memory looks again after this time.
 constexpr std::chrono::milliseconds kFetchPause{50};
 
 [[nodiscard]] std::size_t as_size(std::int32_t bytes) {
@@ -123,21 +125,50 @@ class Fetching {
   }
 
   Served wait_for_events(SteadyClock::time_point deadline) {
-    if (is_held_back_ || asked_.empty() || asked_.size() > kWatchedPartitionsMax) {
-      co_await call_.connection->wait(std::min(deadline, SteadyClock::now() + kFetchPause));
-      co_return;
-    }
-    auto selector = std::make_shared<Selector>();
-    for (const Place& place : places_.all) { selector->patterns.push_back(pattern_of(place.name)); }
+    const bool is_large = asked_.size() > kPartitionsPerWatch;
+    // A large fetch that was woken for too little would otherwise visit all its partitions for each event.
+    const bool rests = is_large && has_watched_;
+    const bool watches = !is_held_back_ && !asked_.empty() && (!is_large || has_watched_ || reserve_watches());
+    if (rests || !watches) { co_await call_.connection->wait(std::min(deadline, SteadyClock::now() + kFetchPause)); }
+    if (watches) { co_await watch_partitions(deadline); }
+  }
+
+  [[nodiscard]] bool reserve_watches() const {
+    std::size_t bytes = 0;
+    for (const Place& place : places_.all) { bytes += kWatchedPartitionBytes + (3 * place.name.size()); }
+    return call_.connection->reserve(bytes);
+  }
+
+  Served watch_partitions(SteadyClock::time_point deadline) {
+    has_watched_ = true;
     bool is_woken = false;
-    const Gateway::Watch watch = call_.gateway().watch(selector, places_.applied, call_.thread().executor(), [&] {
+    const auto is_over = [&] { return is_woken || call_.connection->is_leaving() || SteadyClock::now() >= deadline; };
+    const auto wake = [&] {
       is_woken = true;
       call_.connection->wake();
-    });
-    while (!is_woken && !call_.connection->is_leaving() && SteadyClock::now() < deadline) {
-      co_await call_.connection->wait(deadline);
+    };
+    std::vector<Gateway::Watch> watches;
+    for (std::size_t from = 0; from < asked_.size() && !is_over(); from += kPartitionsPerWatch) {
+      if (!watches.empty()) { co_await await_turn(); }
+      watches.push_back(call_.gateway().watch(selector_from(from), places_.applied, call_.thread().executor(), wake));
+    }
+    while (!is_over()) { co_await call_.connection->wait(deadline); }
+    while (watches.size() > 1) {
+      watches.pop_back();
+      co_await await_turn();
     }
   }
+
+  [[nodiscard]] std::shared_ptr<const Selector> selector_from(std::size_t from) const {
+    auto selector = std::make_shared<Selector>();
+    for (std::size_t i = from; i < std::min(from + kPartitionsPerWatch, asked_.size()); ++i) {
+      selector->patterns.push_back(pattern_of(places_.all[i].name));
+    }
+    return selector;
+  }
+
+  /// Returns when the core has done what it was given, so that a fetch never fills its queue.
+  Served await_turn() const { static_cast<void>(co_await call_.gateway().wait_applied(places_.applied, 0)); }
 
   Call call_;
   FetchRequest request_;
@@ -148,6 +179,7 @@ class Fetching {
   std::deque<PartitionRead> reads_;
   std::size_t bytes_ = 0;      ///< of all records
   bool is_held_back_ = false;  ///< there are more records than room
+  bool has_watched_ = false;
 };
 
 asio::awaitable<std::vector<NamedTopic>> fetched_topics(Call call, const FetchRequest& request) {
