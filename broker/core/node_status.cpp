@@ -183,7 +183,8 @@ Counters Node::counters() const {
   count_transactions(parts_->state.tables(), now_ms, counters.tables.transactions);
   counters.tables.groups = parts_->state.groups().all().size();
   const KafkaGroups& kafka_groups = parts_->state.kafka().groups;
-  counters.tables.kafka_groups = {.count = kafka_groups.all().size()};
+  counters.tables.kafka_groups = {
+      .count = kafka_groups.all().size(), .spent = kafka_groups.spent().size(), .bytes = kafka_groups.saved_bytes()};
   counters.group_checks = parts_->dispatcher.checks();
   counters.ids.in_memory = parts_->state.ids().index().size();
   counters.ids.memory_bytes = parts_->state.ids().index().memory_bytes();

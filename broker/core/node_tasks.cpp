@@ -5,6 +5,7 @@
 #include "broker/core/delays/key_expiry.hpp"
 #include "broker/core/delays/schedule_writer.hpp"
 #include "broker/core/groups/dead_letter_writer.hpp"
+#include "broker/core/kafka/spent_group_proposals.hpp"
 #include "broker/core/node_parts.hpp"
 #include "broker/core/writing/expiry_proposals.hpp"
 #include "broker/core/writing/idle_row_proposals.hpp"
@@ -75,6 +76,8 @@ void Node::Parts::list_tasks(Node& node, Disk& disk, const Clock& clock) {
   tasks.add(std::make_unique<ExpiryProposals>(chores.settings, state, replica, log_time, clock), kEvery200Ms,
             DependsOn::role);
   tasks.add(std::make_unique<IdleRowProposals>(state, replica, log_time, clock), kEverySecond, DependsOn::role);
+  tasks.add(std::make_unique<SpentGroupProposals>(state, chores.coordinator, replica, log_time, clock), kEvery50Ms,
+            DependsOn::role);
   tasks.add(std::make_unique<KeyExpiry>(chores.settings, state, replica, log_time, clock, own_write(node)), kEvery50Ms,
             DependsOn::role);
   tasks.add(std::make_unique<DeadLetterWriter>(state, replica, fetching.log, log_time, clock, life, own_write(node)),

@@ -26,6 +26,9 @@ constexpr auto kLimitRows = std::to_array<LimitRow>({
     {Limit::kafka_transactions, "kafka_transactions", "those of transactions", "commit more often"},
 
     // --- Kafka's groups and transactions
+    {Limit::kafka_groups, "kafka_groups", "10,000 groups, 64 MiB; 50,000 offsets each",
+     "remove unused groups: weir group rm"},
+    {Limit::kafka_group_members, "kafka_group_members", "1,000 members, 4 MiB", "split the group"},
 
     // --- tables
 

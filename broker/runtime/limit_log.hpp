@@ -35,6 +35,8 @@ enum class Limit : std::uint8_t {
   kafka_transactions,
 
   // --- Kafka's groups and transactions
+  kafka_groups,
+  kafka_group_members,
 
   // --- tables
 

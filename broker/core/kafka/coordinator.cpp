@@ -15,12 +15,17 @@ constexpr std::size_t kGroupsOpenedPerTick = 256;
 /// So much of a client's id stands at the front of its member's id, for people who read lists of members.
 constexpr std::size_t kClientIdShownMax = 64;
 
-[[nodiscard]] ConsumerError error_of_store(const wire::Outcome& outcome) {
+/// Clients retry while spent groups are about to make way (SpentGroupProposals).
+[[nodiscard]] ConsumerError error_of_full_table(const KafkaGroups& groups) {
+  return groups.spent().empty() ? ConsumerError::table_full : ConsumerError::unavailable;
+}
+
+[[nodiscard]] ConsumerError error_of_store(const wire::Outcome& outcome, const KafkaGroups& groups) {
   if (const auto* changed = std::get_if<wire::KafkaChanged>(&outcome)) {
     return changed->result == wire::KafkaResult::done ? ConsumerError::none : ConsumerError::not_coordinator;
   }
   const wire::RefusalKind kind = std::get<wire::Refused>(outcome).kind;
-  if (kind == wire::RefusalKind::quota) { return ConsumerError::full; }
+  if (kind == wire::RefusalKind::quota) { return error_of_full_table(groups); }
   const bool is_final = kind == wire::RefusalKind::conflict || kind == wire::RefusalKind::malformed;
   return is_final ? ConsumerError::invalid_name : ConsumerError::unavailable;
 }
@@ -58,8 +63,9 @@ ConsumerError Coordinator::check(const ConsumerCall& call) const {
   }
   const bool has_desk = desks_.contains(call.group) || desks_.size() < kKafkaGroupsMax;
   const bool has_memory = bytes_ + call.member.bytes() <= kKafkaGroupBytesMax;
-  return has_desk && has_memory && state_.kafka().groups.has_room_for(call.group) ? ConsumerError::none
-                                                                                  : ConsumerError::full;
+  if (!has_desk || !has_memory) { return ConsumerError::table_full; }
+  const KafkaGroups& groups = state_.kafka().groups;
+  return groups.has_room_for(call.group) ? ConsumerError::none : error_of_full_table(groups);
 }
 
 Coordinator::Desks::iterator Coordinator::open(const std::string& name) {
@@ -114,7 +120,7 @@ void Coordinator::store(const std::string& name, wire::KafkaGeneration generatio
                            .generation = std::move(generation)};
   write_(std::move(change), kStoreTimeoutMs, scope().guard([this, name, store_number](const wire::Outcome& outcome) {
     if (const auto desk = desks_.find(name); desk != desks_.end()) {
-      desk->second.group.stored(store_number, error_of_store(outcome), now_ms());
+      desk->second.group.stored(store_number, error_of_store(outcome, state_.kafka().groups), now_ms());
       settle(desk);
     }
   }));

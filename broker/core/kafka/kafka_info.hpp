@@ -42,8 +42,9 @@ enum class ConsumerError : std::uint8_t {
   other_protocol,
   invalid_timeout,
   fenced_instance,
-  full,
+  full,          ///< the group has no room for this member, or for the assignments
   invalid_name,  ///< or that of one of weir's own groups
+  table_full,    ///< there are too many groups, or they are too large together
 };
 
 struct ConsumerReply {

@@ -155,6 +155,10 @@ std::vector<std::string> list_offset_partitions(const StateView& state, const st
   return partitions;
 }
 
+bool has_staged_offsets(const StateView& state, const std::string& group) {
+  return next_unstable(state, group, {}) != nullptr;
+}
+
 std::optional<KafkaGroupInfo> describe_kafka_group(const StateView& state, const Coordinator& coordinator,
                                                    std::string_view name, Lags lags) {
   const KafkaGroups::Group* const stored = state.kafka().groups.find(name);

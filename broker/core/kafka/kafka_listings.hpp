@@ -26,6 +26,8 @@ void add_first_offset(const StateView& state, std::string_view partition, wire::
 /// The next partitions by name in which the group has an offset, committed or unstable. Empty: there are no more.
 [[nodiscard]] std::vector<std::string> list_offset_partitions(const StateView& state, const std::string& group,
                                                               const std::string& after, std::size_t count_max);
+/// Whether a transaction has sent offsets for the group, and has not ended.
+[[nodiscard]] bool has_staged_offsets(const StateView& state, const std::string& group);
 
 /// A group in its first rebalance is only known to the leader.
 [[nodiscard]] std::optional<KafkaGroupInfo> describe_kafka_group(const StateView& state, const Coordinator& coordinator,

@@ -234,6 +234,8 @@ struct ScheduleCounters {
 
 struct KafkaGroupCounters {
   std::uint64_t count = 0;
+  std::uint64_t spent = 0;  ///< without members and offsets
+  std::uint64_t bytes = 0;
 };
 
 struct TableCounters {

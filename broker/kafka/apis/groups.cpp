@@ -46,6 +46,9 @@ constexpr std::size_t kOffsetsPerTurn = 512;
 asio::awaitable<Error> change_group(Call call, wire::KafkaChange change) {
   WriteRequest request(std::move(change));
   const Changed changed = co_await write_change(call, std::move(request), Asked::group);
+  if (!changed && changed.error().error == Error::invalid_commit_offset_size) {
+    call.connection->session().report(Limit::kafka_groups, changed.error().text.value_or(""));
+  }
   co_return error_of(changed);
 }
 

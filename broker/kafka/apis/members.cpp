@@ -37,6 +37,7 @@ constexpr int kLeaveInBatches = 3;
     case ConsumerError::fenced_instance:
       return Error::fenced_instance_id;
     case ConsumerError::full:
+    case ConsumerError::table_full:
       return Error::group_max_size_reached;
     case ConsumerError::invalid_name:
       return Error::invalid_group_id;
@@ -57,6 +58,7 @@ asio::awaitable<Coordinated> coordinate(Call call, ConsumerCall asked) {
     result.error = Error::group_authorization_failed;
     co_return result;
   }
+  const std::string group = asked.group;
   const auto reply = std::make_shared<std::optional<ConsumerReply>>();
   call.gateway().coordinate(std::move(asked), call.thread().executor(),
                             [reply, waiting = std::weak_ptr(call.connection)](ConsumerReply given) {
@@ -65,6 +67,9 @@ asio::awaitable<Coordinated> coordinate(Call call, ConsumerCall asked) {
                             });
   while (!*reply && !call.connection->is_leaving()) { co_await call.connection->wait(); }
   if (*reply) {
+    ClientSession& session = call.connection->session();
+    if ((*reply)->error == ConsumerError::full) { session.report(Limit::kafka_group_members, group); }
+    if ((*reply)->error == ConsumerError::table_full) { session.report(Limit::kafka_groups, group); }
     result.error = error_of((*reply)->error);
     result.reply = std::move(**reply);
   }

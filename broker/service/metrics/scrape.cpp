@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/core/state/tables/kafka/kafka_groups.hpp"
 #include "broker/runtime/wall_clock.hpp"
 
 namespace weir::broker {
@@ -50,6 +51,11 @@ std::string kafka_group_metrics(const KafkaGroupCounters& all, std::span<const K
   MetricsText out;
   out.gauge("weir_kafka_groups", "Groups of Kafka's clients. The first 100 by name have lines of their own.",
             all.count);
+  out.gauge("weir_kafka_groups_max", "The limit beyond which new Kafka groups are refused.", kKafkaGroupsMax);
+  out.gauge("weir_kafka_groups_unused", "Kafka groups without members and offsets, which make way for new ones.",
+            all.spent);
+  out.gauge("weir_kafka_groups_bytes", "The size of all Kafka groups and their offsets.", all.bytes);
+  out.gauge("weir_kafka_groups_bytes_max", "The limit of that size.", kKafkaGroupBytesMax);
   out.begin("weir_kafka_group_lag", "gauge",
             "Offsets behind those that the group has committed. The same on every node.");
   for (const KafkaGroupInfo& group : groups) { out.sample(kafka_group_label(group.name), group.lag); }

@@ -136,8 +136,7 @@ std::optional<wire::Outcome> KafkaGroups::prepare_commit(const wire::KafkaChange
   if (const KafkaResult result = fence(group, asked.committer); result != KafkaResult::done && !is_exempt) {
     return wire::KafkaChanged{.result = result};
   }
-  const auto counted = offset_counts_.find(asked.name);
-  std::size_t count = counted == offset_counts_.end() ? 0 : counted->second;
+  std::size_t count = offset_count(asked.name);
   std::size_t more_bytes = 0;
   for (const wire::KafkaOffset& each : asked.offsets) {
     const std::string key = commit_key(asked.name, each.partition);
@@ -161,7 +160,10 @@ std::optional<wire::Outcome> KafkaGroups::prepare_commit(const wire::KafkaChange
 void KafkaGroups::store_offset(const std::string& group, const wire::KafkaOffset& offset, When when) {
   const std::string key = commit_key(group, offset.partition);
   const Commit* const known = commits_.find(key);
-  if (known == nullptr) { count_offset(group, offset.partition); }
+  if (known == nullptr) {
+    count_offset(group, offset.partition);
+    spent_.erase({find(group)->idle_since_ms, group});
+  }
   Commit row{.offset = offset.offset, .metadata = offset.metadata};
   if (when.level >= wire::Level::kafka_commits) {
     row.leader_epoch = offset.leader_epoch;
@@ -179,10 +181,28 @@ std::optional<wire::Refused> KafkaGroups::check_room(const std::string& name, st
 }
 
 void KafkaGroups::put(const std::string& name, Group group) {
-  if (const Group* const before = find(name)) { idle_.erase({before->idle_since_ms, name}); }
-  if (group.generation.members.empty()) { idle_.emplace(group.idle_since_ms, name); }
+  unindex_idle(name);
+  index_idle(name, group);
   index_members(group);
   groups_.put(name, std::move(group));
+}
+
+void KafkaGroups::index_idle(const std::string& name, const Group& group) {
+  if (!group.generation.members.empty()) { return; }
+  idle_.emplace(group.idle_since_ms, name);
+  if (offset_count(name) == 0) { spent_.emplace(group.idle_since_ms, name); }
+}
+
+void KafkaGroups::unindex_idle(const std::string& name) {
+  if (const Group* const group = find(name)) {
+    idle_.erase({group->idle_since_ms, name});
+    spent_.erase({group->idle_since_ms, name});
+  }
+}
+
+std::size_t KafkaGroups::offset_count(std::string_view group) const {
+  const auto counted = offset_counts_.find(group);
+  return counted == offset_counts_.end() ? 0 : counted->second;
 }
 
 void KafkaGroups::count_offset(std::string_view group, std::string_view partition) {
@@ -193,7 +213,7 @@ void KafkaGroups::count_offset(std::string_view group, std::string_view partitio
 void KafkaGroups::forget_offset(const std::string& group, const std::string& partition) {
   const std::string key = commit_key(group, partition);
   if (commits_.find(key) == nullptr) { return; }
-  --offset_counts_[group];
+  if (--offset_counts_[group] == 0) { index_idle(group, *find(group)); }
   const auto counted = topic_counts_.find(values::whole_topic(partition));
   if (--counted->second == 0) { topic_counts_.erase(counted); }
   commits_.erase(key);
@@ -215,7 +235,7 @@ void KafkaGroups::forget_topic(std::string_view topic) {
 void KafkaGroups::remove(const std::string& name) {
   for (const wire::KafkaOffset& each : offsets(name)) { forget_offset(name, each.partition); }
   offset_counts_.erase(name);
-  idle_.erase({find(name)->idle_since_ms, name});
+  unindex_idle(name);
   groups_.erase(name);
 }
 
@@ -312,14 +332,12 @@ bool KafkaGroups::go_on_saving(std::size_t& looks, ImageWriter& image) {
 
 bool KafkaGroups::restore(ImageReader& image) {
   if (!groups_.restore(image) || !commits_.restore(image)) { return false; }
-  for (const auto& [name, group] : all()) {
-    if (group.generation.members.empty()) { idle_.emplace(group.idle_since_ms, name); }
-  }
   for (const auto& [key, commit] : commits_.rows()) {
     const std::size_t zero = key.find('\0');
     if (zero == std::string::npos) { return false; }
     count_offset(std::string_view(key).substr(0, zero), std::string_view(key).substr(zero + 1));
   }
+  for (const auto& [name, group] : all()) { index_idle(name, group); }
   return std::ranges::all_of(offset_counts_, [this](const auto& counted) { return find(counted.first) != nullptr; });
 }
 

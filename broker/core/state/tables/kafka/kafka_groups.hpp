@@ -64,6 +64,11 @@ class KafkaGroups {
     return all().size() < kKafkaGroupsMax || all().contains(name);
   }
 
+  /// Group::idle_since_ms, and the name.
+  using ByIdleTime = std::set<std::pair<std::uint64_t, std::string>>;
+  /// The groups without members and offsets.
+  [[nodiscard]] const ByIdleTime& spent() const { return spent_; }
+
   /// The entry that has a change.
   struct When {
     raft::Term term;
@@ -102,6 +107,10 @@ class KafkaGroups {
   /// The refusal if the group cannot be created, or cannot grow by that much.
   [[nodiscard]] std::optional<wire::Refused> check_room(const std::string& name, std::size_t more_bytes) const;
   void put(const std::string& name, Group group);
+  /// Enter a group in idle_ and spent_ as far as it belongs there, and take it out of both.
+  void index_idle(const std::string& name, const Group& group);
+  void unindex_idle(const std::string& name);
+  [[nodiscard]] std::size_t offset_count(std::string_view group) const;
   void count_offset(std::string_view group, std::string_view partition);
   void remove(const std::string& name);
 
@@ -109,7 +118,8 @@ class KafkaGroups {
   SavedTable<std::string, Commit> commits_;
   std::map<std::string, std::size_t, std::less<>> offset_counts_;  ///< of the groups that have committed
   std::map<std::string, std::size_t, std::less<>> topic_counts_;   ///< the same by whole topic; none is 0
-  std::set<std::pair<std::uint64_t, std::string>> idle_;  ///< the groups without members, by Group::idle_since_ms
+  ByIdleTime idle_;                                                ///< the groups without members
+  ByIdleTime spent_;
 };
 
 }  // namespace weir::broker
