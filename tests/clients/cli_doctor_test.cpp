@@ -102,6 +102,21 @@ TEST(Doctor, TellsWhenPacksAreUnavailableOrBehind) {
   EXPECT_THAT(judged(5, 0, 61), HasSubstr("n1 has removed events that were not erased within pack.erase_within"));
 }
 
+TEST(Doctor, TellsWhenKafkaGroupsInUseFillTheirTable) {
+  const auto judged = [](int count, int unused, int bytes) {
+    MemberExam member = examined("n2");
+    member.metrics += "weir_kafka_groups_max 100\nweir_kafka_groups_bytes_max 500\nweir_kafka_groups " +
+                      std::to_string(count) + "\nweir_kafka_groups_unused " + std::to_string(unused) +
+                      "\nweir_kafka_groups_bytes " + std::to_string(bytes) + "\n";
+    return cares(judge_members({examined("n1"), member, member}));
+  };
+  EXPECT_THAT(judged(100, 10, 450), IsEmpty());
+  EXPECT_THAT(judged(1, 0, 451), SizeIs(1));
+  const Findings found = judged(100, 9, 0);
+  ASSERT_THAT(found, SizeIs(1));
+  EXPECT_THAT(found[0].text, AllOf(HasSubstr("91 of 100 have members or offsets"), HasSubstr("weir group rm")));
+}
+
 TEST(Doctor, TellsWhatIsWrongWithTheBucket) {
   const auto judged = [](const client::BucketView& bucket) {
     MemberExam member = examined("n1");

@@ -276,6 +276,27 @@ void judge_key_servers(Findings& findings, const Members& members) {
   });
 }
 
+/// All members have the same table, so one line does. None says that all is well: most clusters have no such groups.
+void judge_kafka_groups(Findings& findings, const Members& members) {
+  constexpr double kMuch = 0.9;
+  for (const MemberExam& member : members) {
+    const auto count_max = metric(member, "weir_kafka_groups_max");
+    if (!count_max) { continue; }
+    const double used =
+        metric(member, "weir_kafka_groups").value_or(0) - metric(member, "weir_kafka_groups_unused").value_or(0);
+    const double bytes = metric(member, "weir_kafka_groups_bytes").value_or(0);
+    const double bytes_max = metric(member, "weir_kafka_groups_bytes_max").value_or(bytes);
+    if (used <= kMuch * *count_max && bytes <= kMuch * bytes_max) { continue; }
+    const auto whole = [](double number) { return static_cast<std::uint64_t>(number); };
+    findings.push_back({"Kafka groups", Verdict::care,
+                        std::to_string(whole(used)) + " of " + std::to_string(whole(*count_max)) +
+                            " have members or offsets, and take " + bytes_text(whole(bytes)) + " of " +
+                            bytes_text(whole(bytes_max)) +
+                            "; at either limit new groups are refused: remove unused ones with weir group rm"});
+    return;
+  }
+}
+
 void judge_buckets(Findings& findings, const Members& members) {
   const auto some = std::ranges::find_if(members, [](const MemberExam& member) { return member.bucket.has_value(); });
   if (some == members.end()) { return; }
@@ -342,6 +363,7 @@ Findings judge_members(const Members& members) {
   judge_key_servers(findings, known);
   judge_resources(findings, known);
   judge_packs(findings, known);
+  judge_kafka_groups(findings, known);
   judge_buckets(findings, known);
   return findings;
 }
