@@ -262,6 +262,12 @@ class Figures(unittest.TestCase):
             self.assertGreater(one["events/s"], 0)
         self.assertEqual(waiting[0]["waiting events"], 300)
 
+    def test_rebalance(self):
+        _, tables = self.take("rebalance", "--consumers", "20", "--rebalances", "1")
+        self.assertEqual(list(tables["rebalance"]), ["2", "20"])
+        for (one,) in tables["rebalance"].values():
+            self.assertGreater(one["with idle, ms"], 0)
+
     def test_delays(self):
         small = ["--only", "faults", "--events", "2000", "--drain", "0.5", "--kills", "0"]
         for lead in ("4", "16", "64"):  # a busy machine needs longer to prepare
