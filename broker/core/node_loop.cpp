@@ -116,14 +116,14 @@ void Node::happened(const raft::Event& event) {
   if (const auto* changed = std::get_if<raft::RoleChanged>(&event)) {
     role_changed(*changed);
   } else if (const auto* leader = std::get_if<raft::LeaderChanged>(&event)) {
-    if (leader->leader != raft::kNobody) { ++counters_.leader_changes; }
+    if (leader->leader != raft::kNobody) { ++counters_.consensus.leader_changes; }
     leader_heard_us_ = clock_.steady_us();
     parts_->reads.leader_changed();
     parts_->writes.leader_is(leader->leader);
   } else if (const auto* adopted = std::get_if<raft::ConfigurationAdopted>(&event)) {
     configuration_adopted(adopted->index);
   } else if (std::holds_alternative<raft::LogTruncated>(event)) {
-    ++counters_.truncations;
+    ++counters_.consensus.truncations;
   } else if (std::holds_alternative<raft::MessageRefused>(event)) {
     ++counters_.messages_refused;
   }
@@ -140,13 +140,13 @@ void Node::role_changed(const raft::RoleChanged& changed) {
   parts_->tasks.role_changed();
   if (changed.leader != raft::kNobody) { parts_->reads.leader_changed(); }
   if (changed.role == raft::Role::leader) {
-    ++counters_.leader_changes;
+    ++counters_.consensus.leader_changes;
     stamps_.leads(parts_->replica.raft().last_index());
     parts_->writes.leader_is(parts_->self.id());
     return;
   }
   stamps_.follows();
-  if (changed.role == raft::Role::candidate) { ++counters_.elections_started; }
+  if (changed.role == raft::Role::candidate) { ++counters_.consensus.elections_started; }
   parts_->writes.leader_is(changed.leader);
   parts_->writes.leadership_lost();
 }

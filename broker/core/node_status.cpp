@@ -163,6 +163,8 @@ Counters Node::counters() const {
   counters.packs.differing = parts_->packing.comparison().differing();
   counters.digests_compared = parts_->agreement.comparisons();
   counters.digests_differing = parts_->agreement.differing();
+  counters.consensus.slow_disk_hand_overs = parts_->replica.slow_hand_overs().disk;
+  counters.consensus.slow_link_hand_overs = parts_->replica.slow_hand_overs().link;
   if (parts_->replica.has_begun()) {
     counters.disk.writes = parts_->replica.disk_writes();
     counters.disk.write_us = parts_->replica.disk_write_us();

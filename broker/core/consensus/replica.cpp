@@ -6,6 +6,7 @@
 
 #include "broker/core/state/entries/decoded_entry.hpp"
 #include "raft/check.hpp"
+#include "raft/log.hpp"
 #include "wire/entry_checksum.hpp"
 
 namespace weir::broker {
@@ -27,6 +28,12 @@ constexpr std::uint64_t kClientLingerUs = 1'000'000;
 void show_output(Observer& observer, const raft::Output& output) {
   for (const raft::Event& event : output.events) { observer.happened(event); }
   if (output.commit_to && observer.looks_closely()) { observer.committed(*output.commit_to); }
+}
+
+[[nodiscard]] std::size_t size_of_all(const std::vector<raft::Entry>& entries) {
+  std::size_t bytes = 0;
+  for (const raft::Entry& entry : entries) { bytes += raft::size_of(entry); }
+  return bytes;
 }
 
 [[nodiscard]] std::vector<raft::Proposal> one_proposal(raft::Command command, raft::Bytes data) {
@@ -80,6 +87,7 @@ void Replica::tick() {
   raft_->tick();
   // Time alone ends a leadership only if no majority is heard.
   if (led && !leads() && life_.observer()) { life_.observer()->quorum_lost(raft_->current_term()); }
+  if (leads()) { hand_over_if_slow(); }
 }
 
 std::expected<raft::Index, raft::ProposeError> Replica::propose(std::vector<raft::Proposal> proposals) {
@@ -121,7 +129,7 @@ std::optional<raft::Output> Replica::next_output() {
     return std::nullopt;
   }
   raft::Output output = raft_->take_output();
-  note_commit();
+  if (leads()) { slow_leader_.committed(raft_->commit_index(), clock_.steady_us()); }
   // Before the messages leave that follow from these events.
   if (const auto& observer = life_.observer()) { show_output(*observer, output); }
   send(std::move(output.messages));
@@ -177,6 +185,7 @@ void Replica::write(raft::Output& output) {
     writing.term = output.append.back().term;
     writing.index = output.append.back().index;
     commit_hold_.appended(writing.since_us);
+    if (leads()) { slow_leader_.appended(writing.term, writing.index, size_of_all(output.append), writing.since_us); }
   }
   writing_.push_back(writing);
   disk_.write({.hard_state = output.hard_state,
@@ -207,26 +216,19 @@ void Replica::written(const std::expected<void, storage::Error>& result) {
   if (done.index != raft::Index{}) {
     snapshot_failures_.clear();
     raft_->persisted(done.term, done.index);
-    judge_own_disk(done);
+    slow_leader_.written(done.term, done.index, disk_done_us_);
   }
   if (done.installs) { hooks_.installed(); }
   hooks_.woken();
 }
 
-void Replica::note_commit() {
-  if (!leads()) { return; }
-  for (Writing& writing : writing_) {
-    if (writing.index > raft_->commit_index()) { break; }
-    if (writing.committed_us == 0) { writing.committed_us = clock_.steady_us(); }
+/// Raft appends nothing while a transfer is in progress.
+void Replica::hand_over_if_slow() {
+  if (slow_leader_.has_suspicion()) {
+    if (const auto why = slow_leader_.decide(raft_->progress(), clock_.steady_us())) { life_.notice(*why); }
   }
-}
-
-void Replica::judge_own_disk(const Writing& done) {
-  const std::uint64_t took_us = disk_done_us_ - done.since_us;
-  const std::uint64_t late_us = leads() && done.committed_us != 0 ? disk_done_us_ - done.committed_us : 0;
-  if (!slow_leader_.written(took_us, late_us, disk_done_us_)) { return; }
-  life_.notice("handing leadership over, as this disk is slow: a write took " + std::to_string(took_us / 1000) +
-               " ms, and " + std::to_string((took_us - late_us) / 1000) + " ms on a majority of the others");
+  if (!slow_leader_.wants_transfer() || !raft_->would_append(0)) { return; }
+  slow_leader_.transfer_begins();
   raft_->transfer_leadership();
 }
 

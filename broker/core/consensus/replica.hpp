@@ -105,6 +105,7 @@ class Replica : public Task {
   [[nodiscard]] std::uint64_t disk_write_us() const { return writes_.total_us; }
   /// The 99th percentile of the latest writes, or the duration of the current one if that is longer.
   [[nodiscard]] std::uint64_t disk_write_us_p99() const;
+  [[nodiscard]] SlowLeader::Counts slow_hand_overs() const { return slow_leader_.hand_overs(); }
   /// The write under way has made no progress for Limits::disk_stall_timeout_ms longer than the last ones suggest.
   [[nodiscard]] bool disk_is_stalled() const { return stalled_; }
   /// The disk has no room for the write under way, or had none for the last snapshot.
@@ -125,8 +126,7 @@ class Replica : public Task {
     raft::Index index;  ///< 0 if no entry was written
     bool installs = false;
     bool has_hard_state = false;
-    std::uint64_t committed_us = 0;  ///< when the followers alone had committed it; 0 = they have not
-    std::uint64_t flushes = 0;       ///< Disk::flushes() at the last look
+    std::uint64_t flushes = 0;  ///< Disk::flushes() at the last look
   };
 
   /// Of the writes that the disk has finished.
@@ -144,10 +144,9 @@ class Replica : public Task {
 
   void write(raft::Output& output);
   void written(const std::expected<void, storage::Error>& result);
-  void note_commit();
   [[nodiscard]] std::uint64_t hold_commit_notices();
   [[nodiscard]] raft::CommitNotice wanted_commit_notice() const;
-  void judge_own_disk(const Writing& done);
+  void hand_over_if_slow();
   [[nodiscard]] bool waits_for_hard_state() const;
   [[nodiscard]] bool waits_for_pieces() const;
   void hold_or_send(std::vector<raft::Message> messages);

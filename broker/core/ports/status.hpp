@@ -248,11 +248,17 @@ struct TableCounters {
   TransactionCounters transactions;
 };
 
-struct Counters {
-  ScheduleCounters schedule;
+struct RaftCounters {
   std::uint64_t elections_started = 0;
   std::uint64_t leader_changes = 0;
+  std::uint64_t slow_disk_hand_overs = 0;
+  std::uint64_t slow_link_hand_overs = 0;
   std::uint64_t truncations = 0;
+};
+
+struct Counters {
+  ScheduleCounters schedule;
+  RaftCounters consensus;
   std::uint64_t messages_refused = 0;
   std::uint64_t events_stored = 0;
   std::uint64_t events_duplicate = 0;

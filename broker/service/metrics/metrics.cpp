@@ -62,9 +62,12 @@ void add_counters(MetricsText& out, const Counters& counters) {
   const auto gauge = [&](std::string_view name, std::string_view help, std::uint64_t value) {
     out.gauge(name, help, value);
   };
-  counter("weir_raft_elections_started_total", "Elections this node started.", counters.elections_started);
-  counter("weir_raft_leader_changes_total", "Changes of leader seen.", counters.leader_changes);
-  counter("weir_raft_truncations_total", "Log suffixes removed on conflict.", counters.truncations);
+  counter("weir_raft_elections_started_total", "Elections this node started.", counters.consensus.elections_started);
+  counter("weir_raft_leader_changes_total", "Changes of leader seen.", counters.consensus.leader_changes);
+  out.begin("weir_raft_slow_hand_overs_total", "counter", "Hand-overs that this leader began as it held back commits.");
+  out.sample(label("cause", "disk"), counters.consensus.slow_disk_hand_overs);
+  out.sample(label("cause", "link"), counters.consensus.slow_link_hand_overs);
+  counter("weir_raft_truncations_total", "Log suffixes removed on conflict.", counters.consensus.truncations);
   counter("weir_peer_messages_refused_total", "Peer messages refused.", counters.messages_refused);
   counter("weir_events_stored_total", "Events applied. Every node counts the same ones.", counters.events_stored);
   counter("weir_events_duplicate_total", "Events recognised as stored before. Every node counts the same ones.",
