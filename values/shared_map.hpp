@@ -5,14 +5,17 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <iterator>
 #include <memory>
+#include <string_view>
 #include <utility>
 
 namespace weir::values {
 
-/// A treap. A node's priority is a hash of its key, so the shape depends on the keys alone.
-template <class Value>
+/// A treap. A node's priority is a hash of its key, so the shape depends on the keys alone. A key is a number, or
+/// a std::string_view of a text that its value keeps alive.
+template <class Value, class Key = std::uint64_t>
 class SharedMap {
  public:
   using value_type = Value;
@@ -40,7 +43,7 @@ class SharedMap {
   }
 
   /// Null if there is no such key.
-  [[nodiscard]] const Value* find(std::uint64_t key) const {
+  [[nodiscard]] const Value* find(Key key) const {
     const Node* node = root_.get();
     while (node != nullptr && node->key != key) { node = (key < node->key ? node->left : node->right).get(); }
     return node == nullptr ? nullptr : &node->value;
@@ -59,14 +62,14 @@ class SharedMap {
   }
 
   /// Adds the value, or replaces that of the same key.
-  void put(std::uint64_t key, Value value) { root_ = with(root_, key, std::move(value)); }
-  void erase(std::uint64_t key) { root_ = without(root_, key); }
+  void put(Key key, Value value) { root_ = with(root_, key, std::move(value)); }
+  void erase(Key key) { root_ = without(root_, key); }
 
  private:
   struct Node;
   using Tree = std::shared_ptr<const Node>;
   struct Node {
-    std::uint64_t key;
+    Key key;
     Value value;
     std::size_t size;
     Tree left;
@@ -80,8 +83,10 @@ class SharedMap {
     for (int round = 0; round < 3; ++round) { key = (key ^ (key >> 32U)) * 0x9E3779B97F4A7C15U; }
     return key;
   }
+  /// Two texts may have the same one, which only affects the shape.
+  [[nodiscard]] static std::uint64_t priority(std::string_view key) { return std::hash<std::string_view>{}(key); }
 
-  [[nodiscard]] static Tree make(std::uint64_t key, Value value, Tree left, Tree right) {
+  [[nodiscard]] static Tree make(Key key, Value value, Tree left, Tree right) {
     const std::size_t size = size_of(left) + 1 + size_of(right);
     return std::make_shared<const Node>(Node{key, std::move(value), size, std::move(left), std::move(right)});
   }
@@ -93,7 +98,7 @@ class SharedMap {
   }
 
   /// The keys below and above one that the tree does not have.
-  [[nodiscard]] static std::pair<Tree, Tree> split(const Tree& tree, std::uint64_t key) {
+  [[nodiscard]] static std::pair<Tree, Tree> split(const Tree& tree, Key key) {
     if (tree == nullptr) { return {}; }
     auto [below, above] = split(key < tree->key ? tree->left : tree->right, key);
     if (key < tree->key) { return {std::move(below), with_left(*tree, std::move(above))}; }
@@ -106,7 +111,7 @@ class SharedMap {
                                                        : with_left(*above, join(below, above->left));
   }
 
-  [[nodiscard]] static Tree with(const Tree& tree, std::uint64_t key, Value&& value) {
+  [[nodiscard]] static Tree with(const Tree& tree, Key key, Value&& value) {
     if (tree == nullptr || priority(key) > priority(tree->key)) {
       auto [below, above] = split(tree, key);
       return make(key, std::move(value), std::move(below), std::move(above));
@@ -116,7 +121,7 @@ class SharedMap {
     return with_right(*tree, with(tree->right, key, std::move(value)));
   }
 
-  [[nodiscard]] static Tree without(const Tree& tree, std::uint64_t key) {
+  [[nodiscard]] static Tree without(const Tree& tree, Key key) {
     if (tree == nullptr) { return nullptr; }
     if (key == tree->key) { return join(tree->left, tree->right); }
     return key < tree->key ? with_left(*tree, without(tree->left, key)) : with_right(*tree, without(tree->right, key));
@@ -125,8 +130,8 @@ class SharedMap {
   Tree root_;
 };
 
-template <class Value>
-class SharedMap<Value>::const_iterator {
+template <class Value, class Key>
+class SharedMap<Value, Key>::const_iterator {
  public:
   using iterator_category = std::forward_iterator_tag;
   using value_type = Value;

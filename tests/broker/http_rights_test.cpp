@@ -228,7 +228,7 @@ TEST(HttpRights, AWaitEndsWhenItsTokenRunsOut) {
   TestBroker broker;
   ASSERT_EQ(ask(broker, "PUT /v1/groups/g", kJson, R"({"pattern":"t"})").status, 201U);
   TokenTable tokens = usual_tokens();
-  tokens.at("worker").expires_ms = wall_clock_ms() + 300;
+  set_expiry(tokens, "worker", wall_clock_ms() + 300);
   broker.set_tokens(std::move(tokens));
   EXPECT_EQ(ask(broker, "POST /v1/groups/g/claim?wait=60s", bearer("worker")).status, 401U);
 }
@@ -389,7 +389,7 @@ TEST(WebSocketRights, WithoutATokenNothingElseIsTaken) {
 TEST(Session, IsACookieForPagesThatCanSendNoHeader) {
   TestBroker broker;
   TokenTable tokens = usual_tokens();
-  tokens.at("reader").expires_ms = wall_clock_ms() + 3'600'000;
+  set_expiry(tokens, "reader", wall_clock_ms() + 3'600'000);
   broker.set_tokens(std::move(tokens));
   const Reply begun = ask(broker, "POST /v1/session", bearer("ops"));
   EXPECT_EQ(begun.status, 204U) << begun.body;

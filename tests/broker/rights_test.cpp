@@ -174,7 +174,7 @@ TEST(Credentials, KnowTheOwnerOfAToken) {
   EXPECT_FALSE(credentials.are_needed());
   EXPECT_TRUE(credentials.admits(nullptr, 0));
   TokenTable table = table_of({{"ops", {"admin"}}, {"old", {"sub:a"}}});
-  table.at("old").expires_ms = 1000;
+  set_expiry(table, "old", 1000);
   credentials.set(std::make_shared<const TokenTable>(table));
   EXPECT_TRUE(credentials.are_needed());
   EXPECT_FALSE(credentials.admits(nullptr, 0));
@@ -187,7 +187,9 @@ TEST(Credentials, KnowTheOwnerOfAToken) {
   EXPECT_FALSE(credentials.owner_of(token_for("nobody"), 0));
   EXPECT_FALSE(credentials.owner_of(token_for("ops") + "x", 0));
   EXPECT_FALSE(credentials.owner_of("", 0));
-  table.at("old").grants = grants_of({"sub:b"});
+  Token changed = table.at("old");
+  changed.grants = grants_of({"sub:b"});
+  table.put("old", changed);
   credentials.set(std::make_shared<const TokenTable>(table));
   EXPECT_FALSE(credentials.admits(old, 0)) << "another token with the same text";
 }
@@ -241,7 +243,7 @@ TEST(Visitor, LeavesWhenTheTokenEnds) {
   visitor.admit(nullptr);
   EXPECT_TRUE(visitor.is_admitted());
   TokenTable table = table_of({{"ops", {"admin"}}});
-  table.at("ops").expires_ms = wall_clock_ms() + 60'000;
+  set_expiry(table, "ops", wall_clock_ms() + 60'000);
   credentials.set(std::make_shared<const TokenTable>(table));
   EXPECT_TRUE(visitor.has_to_leave(now)) << "there is a token now, and this visitor has none";
   EXPECT_FALSE(visitor.has_to_leave(now)) << "told once";
@@ -250,7 +252,7 @@ TEST(Visitor, LeavesWhenTheTokenEnds) {
   EXPECT_FALSE(visitor.has_to_leave(now));
   credentials.set(std::make_shared<const TokenTable>(table));
   EXPECT_FALSE(visitor.has_to_leave(now)) << "another token has changed";
-  table.at("ops").expires_ms = 1;
+  set_expiry(table, "ops", 1);
   credentials.set(std::make_shared<const TokenTable>(table));
   EXPECT_FALSE(visitor.is_admitted());
 }

@@ -36,10 +36,15 @@ namespace weir::broker::http {
     std::initializer_list<std::pair<const char*, std::initializer_list<const char*>>> tokens) {
   TokenTable table;
   for (const auto& [name, rights] : tokens) {
-    table[name] = {
-        .digest = values::sha256(token_for(name)), .grants = grants_of(rights), .created_ms = 1, .expires_ms = 0};
+    table.put(name, {.digest = values::sha256(token_for(name)), .grants = grants_of(rights), .created_ms = 1});
   }
   return table;
+}
+
+inline void set_expiry(TokenTable& table, const std::string& name, std::uint64_t expires_ms) {
+  Token token = table.at(name);
+  token.expires_ms = expires_ms;
+  table.put(name, std::move(token));
 }
 
 }  // namespace weir::broker::http

@@ -38,10 +38,10 @@ const Credentials& known_credentials() {
     jwt.allow = {broker::RightTemplate::parse("sub:users/{sub}/**").value()};
     Credentials credentials(broker::AdminToken{.name = "ops", .digest = values::sha256(kAdmin)}, std::move(jwt));
     broker::TokenTable table;
-    table["reader-7"] = {.digest = values::sha256(kReader),
-                         .grants = {{.verb = wire::Verb::subscribe, .pattern = "a/**"}},
-                         .created_ms = 1,
-                         .expires_ms = 0};
+    table.put("reader-7", {.digest = values::sha256(kReader),
+                           .grants = {{.verb = wire::Verb::subscribe, .pattern = "a/**"}},
+                           .created_ms = 1,
+                           .expires_ms = 0});
     credentials.set(std::make_shared<const broker::TokenTable>(std::move(table)));
     return credentials;
   }();

@@ -7,8 +7,11 @@
 #include <iterator>
 #include <map>
 #include <random>
+#include <string>
 #include <utility>
 #include <vector>
+
+#include "values/shared_name_map.hpp"
 
 namespace weir::values {
 namespace {
@@ -37,6 +40,31 @@ TEST(SharedMap, EveryCopyStaysWhatAMapWasAtThatTime) {
       ASSERT_EQ(std::ptrdiff_t(shared.partition_point([key](const Row& row) { return row.first < key; })),
                 std::distance(model.begin(), model.lower_bound(key)));
     }
+  }
+}
+
+TEST(SharedNameMap, ReadsLikeAMapAndOutlivesTheCopiesThatItCameFrom) {
+  std::mt19937_64 random(1);
+  SharedNameMap<int> shared;
+  std::map<std::string, int> model;
+  for (int step = 0; step < 600; ++step) {
+    const SharedNameMap<int> before = shared;
+    const auto model_before = model;
+    const std::string name = "a name that is too long for a string's own buffer " + std::to_string(random() % 50);
+    if (random() % 3 == 0) {
+      shared.erase(name);
+      model.erase(name);
+    } else {
+      shared.put(name, step);
+      model[name] = step;
+    }
+    ASSERT_THAT(before, testing::ElementsAreArray(model_before));
+    ASSERT_THAT(shared, testing::ElementsAreArray(model));
+    ASSERT_EQ(shared == before, model == model_before);
+    ASSERT_EQ(shared.contains(name), model.contains(name));
+    ASSERT_EQ(std::distance(shared.begin(), shared.find(name)), std::distance(model.begin(), model.find(name)));
+    ASSERT_EQ(std::distance(shared.begin(), shared.upper_bound(name)),
+              std::distance(model.begin(), model.upper_bound(name)));
   }
 }
 

@@ -1,26 +1,18 @@
 #include "broker/core/state/apply/expired_tokens.hpp"
 
-#include <algorithm>
-#include <ranges>
-#include <string>
-#include <utility>
 #include <variant>
-#include <vector>
 
 namespace weir::broker {
 namespace {
 
-/// Finding expired tokens takes a look at all, so each search makes room for this many. Members must agree on it.
+/// Members must agree on it.
 constexpr std::size_t kExpiredRemovedAtOnce = 1000;
 
 void remove_expired(Tokens& tokens, std::uint64_t time_ms) {
-  std::vector<std::pair<std::uint64_t, std::string>> expired;
-  for (const auto& [name, token] : *tokens.table()) {
-    if (token.expires_ms != 0 && token.expires_ms <= time_ms) { expired.emplace_back(token.expires_ms, name); }
-  }
-  std::ranges::sort(expired);
-  for (const auto& [expires_ms, name] : expired | std::views::take(kExpiredRemovedAtOnce)) {
-    tokens.change({.name = name, .action = wire::TokenAction::remove}, time_ms);
+  const Tokens::Expiries& expiries = tokens.expiries();
+  for (std::size_t left = kExpiredRemovedAtOnce; left > 0 && !expiries.empty(); --left) {
+    if (expiries.begin()->first > time_ms) { break; }
+    tokens.change({.name = expiries.begin()->second, .action = wire::TokenAction::remove}, time_ms);
   }
 }
 

@@ -20,11 +20,6 @@ constexpr std::size_t kGrantBytesMin = 1 + 2;
          std::ranges::find(token.grants, wire::Verb::admin, &wire::Grant::verb) != token.grants.end();
 }
 
-[[nodiscard]] bool has_lasting_admin(const TokenTable& tokens, std::string_view except = {}) {
-  return std::ranges::any_of(
-      tokens, [except](const auto& entry) { return entry.first != except && is_lasting_admin(entry.second); });
-}
-
 /// Bits in the size of the name.
 constexpr unsigned kTokenIsInUrl = 0x8000;
 constexpr unsigned kTokenHasRate = 0x4000;
@@ -108,17 +103,23 @@ wire::Outcome Tokens::create(const wire::TokenChange& asked, std::uint64_t time_
                          "there are " + std::to_string(wire::kTokensMax) +
                              " tokens; remove those that nobody uses, or sign in users with JWTs");
   }
-  totals_.add(saved_token(asked.name, token).content());
-  saving_.before_adding(asked.name);
-  tokens_.emplace(asked.name, std::move(token));
-  table_.reset();
+  add(asked.name, std::move(token));
   return wire::TokenChanged{.what = wire::TokenWhat::created};
+}
+
+void Tokens::add(const std::string& name, Token token) {
+  totals_.add(saved_token(name, token).content());
+  saving_.before_adding(name);
+  if (token.expires_ms != 0) { expiries_.emplace(token.expires_ms, name); }
+  lasting_admins_ += is_lasting_admin(token) ? 1 : 0;
+  tokens_.put(name, std::move(token));
+  table_.reset();
 }
 
 wire::Outcome Tokens::remove(const std::string& name) {
   const auto known = tokens_.find(name);
   if (known == tokens_.end()) { return refused_token(wire::RefusalKind::no_token, "token '" + name + "' not found"); }
-  if (is_lasting_admin(known->second) && !has_lasting_admin(tokens_, name)) {
+  if (is_lasting_admin(known->second) && lasting_admins_ == 1) {
     return refused_token(wire::RefusalKind::conflict, "token '" + name +
                                                           "' is the last admin that never expires; create another one "
                                                           "first");
@@ -126,7 +127,9 @@ wire::Outcome Tokens::remove(const std::string& name) {
   totals_.take_out(saved_token(name, known->second).content());
   saving_.before_change(name, [&](ImageWriter& image) { save_token(image, name, known->second); });
   saving_.removed(name);
-  tokens_.erase(known);
+  expiries_.erase({known->second.expires_ms, name});
+  lasting_admins_ -= is_lasting_admin(known->second) ? 1 : 0;
+  tokens_.erase(name);
   table_.reset();
   return wire::TokenChanged{.what = wire::TokenWhat::removed};
 }
@@ -148,14 +151,14 @@ bool Tokens::go_on_saving(std::size_t& looks, ImageWriter& image) {
 bool Tokens::restore(ImageReader& image) {
   for (std::uint32_t left = image.count(kTokenBytesMin); left > 0 && !image.at_end(); --left) {
     const unsigned size = image.u16();
-    std::string name(image.text(size & ~(kTokenIsInUrl | kTokenHasRate)));
-    const auto [place, is_new] = tokens_.emplace(std::move(name), restore_token(image));
-    if (!is_new) { return false; }
-    place->second.in_url = (size & kTokenIsInUrl) != 0;
-    if ((size & kTokenHasRate) != 0) { place->second.rate = {.events_per_s = image.u64(), .bytes_per_s = image.u64()}; }
-    totals_.add(saved_token(place->first, place->second).content());
+    const std::string name(image.text(size & ~(kTokenIsInUrl | kTokenHasRate)));
+    if (tokens_.contains(name)) { return false; }
+    Token token = restore_token(image);
+    token.in_url = (size & kTokenIsInUrl) != 0;
+    if ((size & kTokenHasRate) != 0) { token.rate = {.events_per_s = image.u64(), .bytes_per_s = image.u64()}; }
+    add(name, std::move(token));
   }
-  return tokens_.size() <= wire::kTokensMax && (tokens_.empty() || has_lasting_admin(tokens_));
+  return tokens_.size() <= wire::kTokensMax && (tokens_.empty() || lasting_admins_ > 0);
 }
 
 }  // namespace weir::broker

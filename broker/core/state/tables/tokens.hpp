@@ -5,14 +5,16 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <memory>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/core/state/saving/row_totals.hpp"
 #include "broker/core/state/saving/state_image.hpp"
 #include "broker/core/state/saving/table_saving.hpp"
+#include "values/shared_name_map.hpp"
 #include "wire/outcome.hpp"
 #include "wire/token.hpp"
 
@@ -29,12 +31,17 @@ struct Token {
 };
 
 /// By name. Never empty again once there was a token: the last admin cannot be removed.
-using TokenTable = std::map<std::string, Token, std::less<>>;
+using TokenTable = values::SharedNameMap<Token>;
 
 class Tokens {
  public:
+  /// Expiries and names, ascending.
+  using Expiries = std::set<std::pair<std::uint64_t, std::string>>;
+
   /// Never null. Replaced, not changed, by each change.
   [[nodiscard]] const std::shared_ptr<const TokenTable>& table() const;
+  /// Of the tokens that expire.
+  [[nodiscard]] const Expiries& expiries() const { return expiries_; }
   /// There has never been a token.
   [[nodiscard]] bool empty() const { return tokens_.empty(); }
   /// Of everything in the table; 0 while there has never been a token, as before there were any.
@@ -57,11 +64,13 @@ class Tokens {
  private:
   wire::Outcome create(const wire::TokenChange& asked, std::uint64_t time_ms);
   wire::Outcome remove(const std::string& name);
+  void add(const std::string& name, Token token);
 
   TokenTable tokens_;
-  /// A copy of `tokens_`, made when somebody asks for it; null = nobody has since the last change. An entry with many
-  /// changes thus costs one copy.
+  /// A copy of `tokens_`, made when somebody asks for it; null = nobody has since the last change.
   mutable std::shared_ptr<const TokenTable> table_;
+  Expiries expiries_;
+  std::size_t lasting_admins_ = 0;
   RowTotals totals_;
   TableSaving<std::string> saving_;
 };

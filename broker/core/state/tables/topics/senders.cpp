@@ -55,13 +55,13 @@ void Senders::set(const std::string& topic, const wire::SenderSettings& settings
     totals_.take_out(saved_senders(topic, known->second).content());
     saving_.before_change(topic, [&](ImageWriter& image) { save_senders(image, topic, known->second); });
     saving_.removed(topic);
-    own_.topics.erase(known);
+    own_.topics.erase(topic);
     table_.reset();
   }
   if (settings == wire::SenderSettings{}) { return; }
   totals_.add(saved_senders(topic, settings).content());
   saving_.before_adding(topic);
-  own_.topics.emplace(topic, settings);
+  own_.topics.put(topic, settings);
   table_.reset();
 }
 

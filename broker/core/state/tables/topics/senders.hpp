@@ -5,7 +5,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -15,6 +14,7 @@
 #include "broker/core/state/saving/state_image.hpp"
 #include "broker/core/state/saving/table_saving.hpp"
 #include "broker/core/state/tables/topics/defaults.hpp"
+#include "values/shared_name_map.hpp"
 #include "wire/outcome.hpp"
 #include "wire/topic.hpp"
 
@@ -26,7 +26,7 @@ inline constexpr std::size_t kSenderTopicsMax = 1024;
 
 struct SenderTable {
   /// By name of the topic. One without such settings has no entry.
-  using Own = std::map<std::string, wire::SenderSettings, std::less<>>;
+  using Own = values::SharedNameMap<wire::SenderSettings>;
   Own topics;
   Defaults defaults;
 
